@@ -12,6 +12,7 @@ use crate::cluster::quorum::unsettled_for;
 use crate::cluster::status::{ClusterStatus, HostStatus};
 use crate::error::{Failure, Problem};
 use crate::transport::Pool;
+use indexmap::IndexSet;
 use serde_json::{Map, Value};
 use std::time::Instant;
 
@@ -131,24 +132,18 @@ impl Session {
             .map(|host| host.client_url.clone())
             .filter(|url| !url.is_empty())
             .collect();
-        let mut names: Vec<&str> = wanted.hosts.iter().map(|host| host.host.as_str()).collect();
-        for host in wanted.senders() {
-            if !names.contains(&host.as_str()) {
-                names.push(host);
-            }
-        }
+        let senders: IndexSet<&str> = wanted.senders().map(String::as_str).collect();
+        let mut names: IndexSet<&str> =
+            wanted.hosts.iter().map(|host| host.host.as_str()).collect();
+        names.extend(&senders);
         // Of certificates and of what was lost, hosts have some that are no nodes.
         let all = matches!(wanted.goal, Goal::Renew { .. } | Goal::Bootstrap);
-        for other in wanted.others.iter().filter(|_| all) {
-            if !names.contains(&other.host.as_str()) {
-                names.push(&other.host);
-            }
-        }
+        names.extend(wanted.others.iter().filter(|_| all).map(|other| other.host.as_str()));
         let api_servers: Vec<String> =
             wanted.nodes.iter().filter_map(|node| node.api_server.clone()).collect();
         let probe_host = |name: &str| -> Result<ProbeHost, Problem> {
             let etcd = wanted.hosts.iter().find(|host| host.host == name);
-            let sends = wanted.senders().any(|host| host == name);
+            let sends = senders.contains(name);
             Ok(ProbeHost {
                 name: name.to_owned(),
                 paths: self.paths(name)?,

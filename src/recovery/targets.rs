@@ -48,9 +48,9 @@ impl Session {
 
     /// Refuses what cannot be read of these hosts, before any host is contacted.
     pub(super) fn need(&self, hosts: &[String]) -> Result<(), Problems> {
-        let needed = |host: &str| hosts.iter().any(|name| name == host);
+        let needed: BTreeSet<&String> = hosts.iter().collect();
         let mut problems = self.inventory.unread_of(hosts.iter().map(String::as_str));
-        let routes = self.routes().iter().filter(|(host, _)| needed(host));
+        let routes = self.routes().iter().filter(|(host, _)| needed.contains(host));
         for problem in routes.filter_map(|(_, route)| route.as_ref().err()) {
             // One line of `ssh_config` or of a file of variables may hold for many hosts.
             let told =

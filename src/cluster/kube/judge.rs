@@ -12,6 +12,7 @@ use super::certificates::{Issuer, day, due};
 use super::signs::{self, ApiSign};
 use super::status::{ApiView, Certificate, Disk, KubeHost, NodeView};
 use serde::{Deserialize, Serialize};
+use std::collections::{HashMap, HashSet};
 
 /// Kubernetes, judged: the second part of what `diagnose` prints.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -169,6 +170,10 @@ pub(in crate::cluster) struct KubeView<'a> {
     apis: Vec<(&'a str, &'a ApiView)>,
     /// The nodes as the first API server that lists them has them.
     nodes: Option<&'a [NodeView]>,
+    /// The same by name.
+    named: HashMap<&'a str, &'a NodeView>,
+    /// The addresses of all wanted hosts.
+    addresses: HashSet<&'a str>,
     /// When the observation began, in seconds since 1970.
     now: i64,
 }
@@ -186,7 +191,9 @@ impl<'a> KubeView<'a> {
         let nodes = apis.iter().find_map(|(_, api)| api.nodes.as_deref());
         let now =
             status.observed_at.parse::<jiff::Timestamp>().map_or(0, jiff::Timestamp::as_second);
-        Self { wanted, status, apis, nodes, now }
+        let named = nodes.into_iter().flatten().map(|node| (node.name.as_str(), node)).collect();
+        let addresses = wanted.nodes.iter().filter_map(|node| node.address.as_deref()).collect();
+        Self { wanted, status, apis, nodes, named, addresses, now }
     }
 
     /// When the observation began, in seconds since 1970.
@@ -212,7 +219,7 @@ impl<'a> KubeView<'a> {
 
     /// The node of that name, where an API server lists it.
     pub(in crate::cluster) fn node(&self, name: &str) -> Option<&'a NodeView> {
-        self.nodes.unwrap_or_default().iter().find(|node| node.name == name)
+        self.named.get(name).copied()
     }
 
     /// Whether an API server lists the node of that name as ready.
@@ -342,11 +349,9 @@ impl<'a> KubeView<'a> {
         if node.unschedulable {
             remarks.push("it is cordoned".to_owned());
         }
-        let known: Vec<&str> =
-            self.wanted.nodes.iter().filter_map(|one| one.address.as_deref()).collect();
         for upstream in kube.proxy_upstreams.iter().flatten() {
             let address = upstream.rsplit_once(':').map_or("", |(address, _)| address);
-            if !known.contains(&address.trim_matches(['[', ']'])) {
+            if !self.addresses.contains(address.trim_matches(['[', ']'])) {
                 remarks.push(format!("its API proxy still sends to {upstream}"));
             }
         }
@@ -363,12 +368,11 @@ impl<'a> KubeView<'a> {
 
     /// Nodes that the API knows and the inventory does not.
     fn unlisted(&self) -> impl Iterator<Item = KubeFinding> {
-        let own = |node: &NodeView| {
-            let hosts = self.status.hosts.values().filter_map(HostStatus::kube);
-            hosts.filter_map(|kube| kube.node.as_deref()).any(|name| name == node.name)
-        };
-        let listed = |node: &NodeView| self.wanted.nodes.iter().any(|one| one.node == node.name);
-        self.nodes.unwrap_or_default().iter().filter(move |node| !own(node) && !listed(node)).map(
+        let hosts = self.status.hosts.values().filter_map(HostStatus::kube);
+        let own = hosts.filter_map(|kube| kube.node.as_ref());
+        let listed: HashSet<&String> =
+            own.chain(self.wanted.nodes.iter().map(|one| &one.node)).collect();
+        self.nodes.unwrap_or_default().iter().filter(move |node| !listed.contains(&node.name)).map(
             |node| KubeFinding {
                 host: None,
                 node: node.name.clone(),

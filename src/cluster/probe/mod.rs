@@ -32,6 +32,7 @@ pub use access::EtcdAccess;
 pub use certificates::{CERTIFICATES, read_certificates};
 pub use error::AccessError;
 pub use sections::FrameError;
+pub(crate) use tunnel::etcd_said;
 
 use super::kube::paths::KubePaths;
 use super::kube::status::KubeHost;
@@ -44,6 +45,7 @@ use crate::transport::{Connection, Pool, RunAs, TransportError};
 use futures_util::future::join_all;
 use futures_util::stream::{self, StreamExt as _};
 use indexmap::IndexMap;
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 /// One host to be looked at.
@@ -103,10 +105,12 @@ const MOST_AT_ONCE: usize = 100;
 /// their order. Changes nothing.
 pub async fn observe(pool: &Pool, targets: &[ProbeHost], limits: &ProbeLimits) -> ClusterStatus {
     let observed_at = jiff::Timestamp::now().to_string();
-    let looks = targets.iter().map(|target| observe_host(pool, target, limits));
-    let seen: Vec<_> = stream::iter(looks).buffered(MOST_AT_ONCE).collect().await;
+    let look = async |(at, target)| (at, Box::pin(observe_host(pool, target, limits)).await);
+    // In any order: else all would wait behind each host that is off.
+    let looks = stream::iter(targets.iter().enumerate().map(look)).buffer_unordered(MOST_AT_ONCE);
+    let seen: BTreeMap<usize, _> = looks.collect().await;
     let (mut hosts, mut ways) = (IndexMap::new(), Vec::new());
-    for (target, (host, access)) in targets.iter().zip(seen) {
+    for (target, (host, access)) in targets.iter().zip(seen.into_values()) {
         ways.extend(access.map(|access| (target.name.clone(), access)));
         hosts.insert(target.name.clone(), host);
     }

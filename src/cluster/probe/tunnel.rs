@@ -156,11 +156,15 @@ fn one_connection(
 }
 
 pub(super) fn refused(url: &str, error: &etcd_client::Error) -> AccessError {
-    let reason = match error {
+    AccessError::Refused { url: url.to_owned(), reason: etcd_said(error) }
+}
+
+/// Why a request failed, in one line.
+pub(crate) fn etcd_said(error: &etcd_client::Error) -> String {
+    match error {
         etcd_client::Error::GRpcStatus(status) => status.message().to_owned(),
         error => with_causes(error),
-    };
-    AccessError::Refused { url: url.to_owned(), reason }
+    }
 }
 
 /// An error and what lies behind it, in one line.

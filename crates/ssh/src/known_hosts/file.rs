@@ -1,5 +1,6 @@
 //! `known_hosts` files, line by line.
 
+use super::index::lines_about;
 use super::{Distrust, HostKey};
 use crate::pattern;
 use base64::Engine as _;
@@ -76,10 +77,9 @@ pub(super) fn read_entries(
             });
         }
     };
-    for (index, line) in String::from_utf8_lossy(&bytes).lines().enumerate() {
-        let line_number = index + 1;
+    for (line_number, line) in lines_about(file, bytes, names) {
         for (nth, name) in names.iter().enumerate() {
-            let parsed = parse_line(line, name).map_err(|what| Distrust {
+            let parsed = parse_line(&line, name).map_err(|what| Distrust {
                 reason: format!("{}:{line_number}: {what}", file.display()),
                 hint: "correct or remove the line".into(),
             })?;

@@ -7,6 +7,7 @@
 
 mod certificate;
 mod file;
+mod index;
 #[cfg(test)]
 mod tests;
 
