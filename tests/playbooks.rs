@@ -172,7 +172,26 @@ fn every_built_in_playbook_loads_and_plans_before_anything_is_observed() {
 /// a later round, would read it in the place of its own variable.
 #[test]
 fn nothing_is_registered_under_the_name_of_a_variable() {
-    let (mut registered, mut defined) = (BTreeSet::new(), BTreeSet::new());
+    let (_, registered, defined) = all_names();
+    let both: Vec<_> = registered.intersection(&defined).collect();
+    assert!(both.is_empty(), "{both:?}");
+}
+
+/// No plan can tell, and a `rescue` may hide the failure.
+#[test]
+fn what_is_read_of_another_host_is_registered() {
+    let (text, registered, _) = all_names();
+    let read = regex::Regex::new(r"hostvars\[[^\]]+\]\.(\w+)\.").unwrap();
+    assert!(read.is_match(&text));
+    for found in read.captures_iter(&text) {
+        assert!(registered.contains(&found[1]), "{}", &found[0]);
+    }
+}
+
+/// The text of all playbooks, the names that they register, and those that they define.
+#[cfg(test)]
+fn all_names() -> (String, BTreeSet<String>, BTreeSet<String>) {
+    let (mut all, mut registered, mut defined) = (String::new(), BTreeSet::new(), BTreeSet::new());
     for directory in ["playbooks", "playbooks/parts"] {
         for file in std::fs::read_dir(directory).unwrap() {
             let path = file.unwrap().path();
@@ -180,12 +199,12 @@ fn nothing_is_registered_under_the_name_of_a_variable() {
                 let text = std::fs::read_to_string(&path).unwrap();
                 let tree = rrecover::yaml::parse(&path.display().to_string(), &text).unwrap();
                 tree.iter().for_each(|one| names(&one.value(), &mut registered, &mut defined));
+                all += &text;
             }
         }
     }
     assert!(registered.len() > 50 && defined.len() > 50);
-    let both: Vec<_> = registered.intersection(&defined).collect();
-    assert!(both.is_empty(), "{both:?}");
+    (all, registered, defined)
 }
 
 /// The names that tasks register, and those that `vars` define.

@@ -237,17 +237,12 @@
             msg: "{{ unprepared }}"
           when: unprepared is defined
 
-        - name: Create the run's directory
-          file:
-            path: "{{ snapshot | dirname }}"
-            state: directory
-            mode: "0700"
-
         - name: Copy the snapshot
-          copy:
-            src: "{{ restore.snapshot.path if restore.snapshot else hostvars[restore.host].saved.local_path }}"
-            dest: "{{ snapshot }}"
-            mode: "0600"
+          etcd_snapshot:
+            source: proved
+            given: "{{ restore.snapshot is not none }}"
+            src: "{{ restore.snapshot.path if restore.snapshot else hostvars[restore.host].survivor.local_path }}"
+            sha256: "{{ restore.snapshot.sha256 if restore.snapshot else hostvars[restore.host].survivor.sha256 }}"
           timeout: 1800
           when: inventory_hostname != restore.host and not ansible_check_mode | default(false)
 

@@ -137,7 +137,8 @@ pub async fn upload(
     Ok(expected)
 }
 
-async fn send(
+/// The same where its SHA-256 is known: what arrives with another one is not put in place.
+pub async fn send(
     to: &dyn Connection,
     run_as: Option<RunAs>,
     source: Input,

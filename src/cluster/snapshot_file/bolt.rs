@@ -211,10 +211,10 @@ impl<'a> Database<'a> {
     /// wrote, pages of different times point to each other.
     pub(super) fn check(&mut self) -> Result<(), BoltError> {
         let mut buckets = vec![self.page(self.root)?];
-        let mut seen = 0;
+        // By where they stand: small buckets share a page, so there may be more buckets than pages.
+        let mut seen = std::collections::HashSet::new();
         while let Some(node) = buckets.pop() {
-            seen += 1;
-            if seen > self.pages {
+            if !seen.insert(node.offset) {
                 return Err(BoltError::Page { page: node.page, problem: "is part of a loop" });
             }
             let (mut inside, mut last) = (Vec::new(), None::<Vec<u8>>);

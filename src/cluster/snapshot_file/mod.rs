@@ -11,9 +11,9 @@ mod passing;
 mod tests;
 
 pub use super::decision::SnapshotFile;
+pub(crate) use passing::Digests;
 pub use passing::PassingDigest;
 
-use sha2::{Digest, Sha256};
 use std::fs::File;
 use std::io::{ErrorKind, Read};
 use std::path::Path;
@@ -127,8 +127,8 @@ pub fn inspect(path: &Path) -> Result<SnapshotFile, SnapshotError> {
         let (path, way_out) = (name, Some(way_out));
         return Err(SnapshotError::NotASnapshot { path, reason: what, way_out });
     }
-    let digests = digests(&file, bytes).map_err(unreadable)?;
-    let has_digest = bytes % ALIGNMENT == DIGEST_BYTES;
+    let digests = digests(&file).map_err(unreadable)?;
+    let has_digest = has_digest(bytes);
     let database_bytes = if has_digest { bytes - DIGEST_BYTES } else { bytes };
 
     let mut database = bolt::Database::open(&file, database_bytes)
@@ -160,30 +160,18 @@ pub fn inspect(path: &Path) -> Result<SnapshotFile, SnapshotError> {
     })
 }
 
-/// Hexadecimal SHA-256 digests of a file.
-struct Digests {
-    /// Of every byte.
-    whole: String,
-    /// Of every byte but the last 32.
-    computed: String,
-    /// The last 32 bytes themselves.
-    stored: String,
+/// Reads a file once, to its end, and computes its digests.
+pub(crate) fn digests(mut file: &File) -> std::io::Result<Digests> {
+    let (mut digest, mut buffer) = (PassingDigest::default(), vec![0; 256 * 1024]);
+    loop {
+        match file.read(&mut buffer)? {
+            0 => return Ok(digest.finish()),
+            read => digest.add(&buffer[..read]),
+        }
+    }
 }
 
-/// Reads the file once, from its beginning to `bytes`, and computes both digests.
-fn digests(mut file: &File, bytes: u64) -> std::io::Result<Digests> {
-    let mut hasher = Sha256::new();
-    let mut buffer = vec![0; 256 * 1024];
-    let mut left = bytes.saturating_sub(DIGEST_BYTES);
-    while left > 0 {
-        let wanted = usize::try_from(left).unwrap_or(usize::MAX).min(buffer.len());
-        file.read_exact(&mut buffer[..wanted])?;
-        hasher.update(&buffer[..wanted]);
-        left -= wanted as u64;
-    }
-    let computed = hex::encode(hasher.clone().finalize());
-    let mut stored = Vec::new();
-    file.take(DIGEST_BYTES.min(bytes)).read_to_end(&mut stored)?;
-    hasher.update(&stored);
-    Ok(Digests { whole: hex::encode(hasher.finalize()), computed, stored: hex::encode(stored) })
+/// Whether a file of this size ends with a digest; a copied database does not.
+pub(crate) fn has_digest(bytes: u64) -> bool {
+    bytes % ALIGNMENT == DIGEST_BYTES
 }

@@ -24,6 +24,26 @@ impl PassingDigest {
     pub fn holds(self) -> bool {
         self.hasher.finalize()[..] == self.tail[..]
     }
+
+    /// Its digests, when all of it has passed.
+    pub(crate) fn finish(self) -> Digests {
+        Digests {
+            computed: hex::encode(self.hasher.clone().finalize()),
+            whole: hex::encode(self.hasher.chain_update(&self.tail).finalize()),
+            stored: hex::encode(self.tail),
+        }
+    }
+}
+
+/// Hexadecimal SHA-256 digests of a file.
+#[derive(Debug)]
+pub(crate) struct Digests {
+    /// Of every byte.
+    pub whole: String,
+    /// Of every byte but the last 32.
+    pub computed: String,
+    /// The last 32 bytes themselves.
+    pub stored: String,
 }
 
 #[cfg(test)]

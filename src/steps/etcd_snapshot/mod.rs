@@ -1,13 +1,14 @@
 //! `etcd_snapshot`: has a verified snapshot on the host, and a copy of it off the host.
 //!
 //! From the host's own member, live or stopped, or from a file here. All are verified the same
-//! way: the digest that etcd appends is computed again on the host, because `snapshot status`
+//! way: the digest that etcd appends is computed again, because `snapshot status`
 //! misses flipped bytes. A snapshot holds every Secret: only root may read it.
 //!
 //! A member that does not answer is saved from a whole copy of its data, on which etcd is started
 //! alone, reachable only for root of that host: the database by itself lacks what only the
 //! write-ahead log holds. Where etcd does not start with it, the database is copied.
 
+mod fetch;
 mod verify;
 
 #[cfg(test)]
@@ -19,10 +20,10 @@ use super::etcdctl::{self, Etcdctl, LISTENER};
 use super::host_script::{given, path_or, run_directory, text_or};
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter};
 use crate::transport::files::{self, Place, SHA256};
-use crate::transport::{Input, quote};
+use crate::transport::{Input, Output, quote};
 use async_trait::async_trait;
 use std::path::PathBuf;
-use verify::{Verified, local_digest};
+use verify::{Verified, local_digests};
 
 /// The module.
 pub(super) struct EtcdSnapshot;
@@ -34,9 +35,10 @@ pub(super) const SCRATCH: &str = include_str!("scratch.sh");
 const TAKE: &str = include_str!("take.sh");
 
 const PARAMETERS: &[Parameter] = &[
-    Parameter::optional("source").one_of(&["auto", "file", "live", "stopped"]),
+    Parameter::optional("source").one_of(&["auto", "file", "live", "proved", "stopped"]),
     Parameter::optional("src"),
     Parameter::optional("sha256"),
+    Parameter::optional("given"),
     Parameter::optional("skip_hash_check"),
     Parameter::optional("data_dir"),
     Parameter::optional("remote_dir"),
@@ -60,9 +62,10 @@ impl Module for EtcdSnapshot {
     fn preview(&self, args: &Args) -> Vec<String> {
         let text = |name| args.text(name).ok().flatten().unwrap_or_default();
         let file = "/var/lib/rrecover/(run)/etcd-snapshot.db";
-        let digest = format!("head -c -32 {file} | sha256sum; tail -c 32 {file}");
+        let status = format!("etcdutl snapshot status {file}");
         let first = match text("source").as_str() {
             "file" => format!("upload {} to {file}", quote(&text("src"))),
+            "proved" => return vec![format!("upload {} to {file}", quote(&text("src")))],
             "stopped" => {
                 let scratch = format!("{}.scratch-(run)", text("data_dir"));
                 return vec![
@@ -70,17 +73,21 @@ impl Module for EtcdSnapshot {
                     format!("etcd --force-new-cluster --data-dir {scratch} (on a socket in it)"),
                     format!("etcdctl snapshot save {file}"),
                     format!("rm -r {scratch}"),
-                    digest,
+                    status,
                 ];
             }
             _ => format!("etcdctl snapshot save {file}"),
         };
-        vec![first, digest]
+        vec![first, status]
     }
 
     async fn run(&self, context: &Context, args: &Args) -> Result<Outcome, ModuleError> {
         let task = Task::new(context, args)?;
-        if task.source == "file" { task.bring().await } else { task.take().await }
+        match task.source.as_str() {
+            "file" => task.bring().await,
+            "proved" => task.pass_on().await,
+            _ => task.take().await,
+        }
     }
 }
 
@@ -99,7 +106,8 @@ impl<'a> Task<'a> {
         let directory = run_directory(context, args)?;
         let source = text_or(args, "source", "auto")?;
         // The operator's file must not take the place of what was saved of the host itself.
-        let name = if source == "file" { "etcd-snapshot-given.db" } else { "etcd-snapshot.db" };
+        let is_given = source == "file" || args.boolean("given", false)?;
+        let name = if is_given { "etcd-snapshot-given.db" } else { "etcd-snapshot.db" };
         Ok(Self { context, args, file: format!("{directory}/{name}"), source, directory })
     }
 
@@ -110,25 +118,11 @@ impl<'a> Task<'a> {
         if context.check {
             return Ok(self.promise(&taken.would(), &self.local_copy()));
         }
-        let verified = self.verify().await?;
+        let (fetched, status) = tokio::try_join!(fetch::fetch(context, &self.file), self.status())?;
+        let verified = Verified::read(&self.file, &status, &fetched.digests)?;
         verified.digest_holds(taken.how == "copied")?;
         let local = self.local_copy();
-        let fetched = files::download(
-            context.connection.as_ref(),
-            context.run_as.clone(),
-            &self.file,
-            &local,
-            context.deadline,
-        )
-        .await
-        .map_err(file_error)?;
-        if fetched != verified.sha256 {
-            return Err(ModuleError::Failed(format!(
-                "{} arrived with digest {fetched}, not {}",
-                local.display(),
-                verified.sha256
-            )));
-        }
+        fetched.keep(&local, verified.bytes)?;
         let msg = format!("took a snapshot{}{}", verified.at_revision(), taken.remarks());
         let outcome = verified.describe(self.promise(&msg, &local));
         let outcome = outcome.with("source", taken.source());
@@ -162,8 +156,9 @@ impl<'a> Task<'a> {
     /// Brings the operator's file to the host.
     async fn bring(&self) -> Result<Outcome, ModuleError> {
         let local = self.local_source()?;
-        let here = local_digest(&local).await?;
-        if let Some(expected) = given(self.args, "sha256")?.filter(|wanted| *wanted != here) {
+        let digests = local_digests(&local).await?;
+        let here = &digests.whole;
+        if let Some(expected) = given(self.args, "sha256")?.filter(|wanted| wanted != here) {
             return Err(ModuleError::Refused {
                 reason: format!("{} has digest {here}, not {expected}", local.display()),
                 hint: "give the file that was meant".to_owned(),
@@ -172,16 +167,23 @@ impl<'a> Task<'a> {
         if self.context.check {
             return Ok(self.promise("would bring the snapshot", &local));
         }
-        let changed = self.upload(&local, &here).await?;
-        let verified = self.verify().await?;
-        if verified.sha256 != here {
-            return Err(ModuleError::Failed(format!("{} did not arrive whole", self.file)));
-        }
+        let changed = self.upload(&local, here).await?;
+        let verified = Verified::read(&self.file, &self.status().await?, &digests)?;
         verified.digest_holds(self.args.boolean("skip_hash_check", false)?)?;
         verified.holds_keys()?;
         let msg = format!("copied a snapshot{} to the host", verified.at_revision());
         let outcome = verified.describe(self.promise(&msg, &local)).with("source", "file");
         Ok(Outcome { changed, ..outcome })
+    }
+
+    /// Brings a snapshot that was proved on another host: its digest says that it is the same.
+    async fn pass_on(&self) -> Result<Outcome, ModuleError> {
+        let (local, digest) = (self.local_source()?, self.args.required_text("sha256")?);
+        if self.context.check {
+            return Ok(self.promise("would bring the snapshot", &local));
+        }
+        let changed = self.upload(&local, &digest).await?;
+        Ok(Outcome { changed, ..self.promise("copied the snapshot to the host", &local) })
     }
 
     /// Sends the file unless the host has it; says whether it was sent.
@@ -202,10 +204,11 @@ impl<'a> Task<'a> {
             owner: None,
             group: None,
         };
-        files::upload(
+        files::send(
             context.connection.as_ref(),
             context.run_as.clone(),
             Input::File(local.to_owned()),
+            digest,
             &place,
             context.deadline,
         )
@@ -214,14 +217,10 @@ impl<'a> Task<'a> {
         Ok(true)
     }
 
-    async fn verify(&self) -> Result<Verified, ModuleError> {
-        let output = etcdctl::on_host(self.context, self.args)?
-            .set("file", &self.file)
-            .then(SHA256)
-            .then(include_str!("verify.sh"))
-            .output(self.context)
-            .await?;
-        Verified::read(&self.file, &output)
+    /// What etcd's tool says of the file on the host.
+    async fn status(&self) -> Result<Output, ModuleError> {
+        let script = etcdctl::on_host(self.context, self.args)?.set("file", &self.file);
+        script.then(include_str!("verify.sh")).output(self.context).await
     }
 
     fn local_copy(&self) -> PathBuf {

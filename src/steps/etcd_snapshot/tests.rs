@@ -49,7 +49,7 @@ async fn a_live_member_is_saved_verified_and_fetched() {
         assert_eq!(there, cluster.directory.path().join("state/01RUN/etcd-snapshot.db"));
         let here = PathBuf::from(outcome.values["local_path"].as_str().unwrap());
         assert_eq!(std::fs::read(&there).unwrap(), std::fs::read(&here).unwrap());
-        assert_eq!(super::local_digest(&here).await.unwrap(), outcome.values["sha256"]);
+        assert_eq!(super::local_digests(&here).await.unwrap().whole, outcome.values["sha256"]);
         assert_eq!(outcome.values["bytes"], std::fs::metadata(&here).unwrap().len());
         assert_eq!((mode(&there), mode(&here)), (0o600, 0o600));
         assert_eq!(mode(there.parent().unwrap()), 0o700);

@@ -1,11 +1,10 @@
 //! What a snapshot file is worth.
 
 use crate::cluster::etcd_json::{self, SnapshotStatus};
+use crate::cluster::snapshot_file::{Digests, digests, has_digest};
 use crate::steps::{ModuleError, Outcome};
 use crate::transport::Output;
-use sha2::{Digest, Sha256};
 use std::path::Path;
-use tokio::io::AsyncReadExt;
 
 /// What `verify.sh` found.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -22,13 +21,14 @@ pub(super) struct Verified {
 }
 
 impl Verified {
-    pub(super) fn read(file: &str, output: &Output) -> Result<Self, ModuleError> {
+    pub(super) fn read(
+        file: &str,
+        output: &Output,
+        digests: &Digests,
+    ) -> Result<Self, ModuleError> {
         let text = output.stdout_text();
-        let value = |name: &str| {
-            let line = text.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix('='));
-            line.map(str::to_owned)
-        };
-        let (Some(size), Some(sha256)) = (value("size"), value("sha256")) else {
+        let size = text.lines().find_map(|line| line.strip_prefix("size=")?.parse().ok());
+        let Some(bytes) = size else {
             return Err(ModuleError::Failed(format!(
                 "cannot read the snapshot {file}: {}",
                 output.stderr_text().trim()
@@ -36,20 +36,15 @@ impl Verified {
         };
         let has_status = text.lines().any(|line| line.starts_with('{'));
         let status = if has_status { etcd_json::snapshot_status(&text).ok() } else { None };
-        let digests = value("recorded").zip(value("computed"));
+        let sha256 = digests.whole.clone();
+        let digests = has_digest(bytes).then(|| (digests.stored.clone(), digests.computed.clone()));
         let whole = digests.as_ref().is_none_or(|(recorded, computed)| recorded == computed);
         // etcd's tool panics on a truncated file, and on some flipped bytes, of which the digest
         // tells more.
         if whole && status.is_none() && !output.success() {
             return Err(refused(file, "etcd's own tool cannot read it"));
         }
-        Ok(Self {
-            file: file.to_owned(),
-            bytes: size.parse().unwrap_or(0),
-            sha256,
-            digests,
-            status,
-        })
+        Ok(Self { file: file.to_owned(), bytes, sha256, digests, status })
     }
 
     /// Refuses a file whose digest is wrong, and one without a digest unless that is accepted.
@@ -106,20 +101,12 @@ fn refused(file: &str, what: &str) -> ModuleError {
     }
 }
 
-/// SHA-256 of a local file, hexadecimal, read in constant memory.
-pub(super) async fn local_digest(path: &Path) -> Result<String, ModuleError> {
-    let failed =
-        |error: std::io::Error| ModuleError::Failed(format!("{}: {error}", path.display()));
-    let mut file = tokio::fs::File::open(path).await.map_err(failed)?;
-    let mut digest = Sha256::new();
-    let mut buffer = vec![0; 1 << 16];
-    loop {
-        let read = file.read(&mut buffer).await.map_err(failed)?;
-        if read == 0 {
-            return Ok(hex::encode(digest.finalize()));
-        }
-        digest.update(&buffer[..read]);
-    }
+/// The digests of a file on this machine.
+pub(super) async fn local_digests(path: &Path) -> Result<Digests, ModuleError> {
+    let file = path.to_owned();
+    let read = tokio::task::spawn_blocking(move || digests(&std::fs::File::open(file)?)).await;
+    let read = read.unwrap_or_else(|error| Err(error.into()));
+    read.map_err(|error| ModuleError::Failed(format!("{}: {error}", path.display())))
 }
 
 #[cfg(test)]
@@ -127,12 +114,16 @@ mod tests {
     use super::*;
     use serde_json::json;
 
+    fn with(computed: &str) -> Digests {
+        Digests { whole: "cc".into(), computed: computed.into(), stored: "aa".into() }
+    }
+
     #[test]
     fn a_revision_is_said_only_where_it_is_known() {
         let said = |status: &str| {
-            let text = format!("size=544\nrecorded=aa\ncomputed=aa\nsha256=cc\n{status}\n");
+            let text = format!("size=544\n{status}\n");
             let output = Output { stdout: text.into_bytes(), ..Output::default() };
-            Verified::read("/s.db", &output).unwrap().at_revision()
+            Verified::read("/s.db", &output, &with("aa")).unwrap().at_revision()
         };
         let status = |revision: i64| {
             json!({"hash": 1, "revision": revision, "totalKey": 3, "totalSize": 20480}).to_string()
@@ -145,10 +136,10 @@ mod tests {
     #[test]
     fn a_wrong_digest_is_named_although_etcds_tool_fell_over_the_file() {
         let looked = |computed: &str| {
-            let text = format!("size=544\nrecorded=aa\ncomputed={computed}\nsha256=cc\n");
             let output =
-                Output { rc: 2, stdout: text.into_bytes(), stderr: b"panic: ...".to_vec() };
-            let verified = Verified::read("/s.db", &output).and_then(|one| one.digest_holds(false));
+                Output { rc: 2, stdout: b"size=544\n".to_vec(), stderr: b"panic: ...".to_vec() };
+            let verified = Verified::read("/s.db", &output, &with(computed))
+                .and_then(|one| one.digest_holds(false));
             verified.unwrap_err().to_string()
         };
         assert!(looked("bb").contains("its own digest"), "{}", looked("bb"));
