@@ -173,7 +173,15 @@ impl Manifest {
             let reason = format!("its format is {}, this tool reads {VERSION}", value["version"]);
             return Err(wrong(reason));
         }
-        serde_json::from_value(value).map_err(|error| wrong(error.to_string()))
+        let manifest: Self =
+            serde_json::from_value(value).map_err(|error| wrong(error.to_string()))?;
+        // Parts are opened into files of their names.
+        let leads_out =
+            |name: &&String| name.starts_with('/') || name.split('/').any(|one| one == "..");
+        match manifest.parts.iter().map(|part| &part.name).find(leads_out) {
+            Some(name) => Err(wrong(format!("its part `{name}` lies outside of it"))),
+            None => Ok(manifest),
+        }
     }
 
     /// The manifest as it is signed and kept.
@@ -211,6 +219,22 @@ mod tests {
         let error = Manifest::read(&text, "01J", "dev").unwrap_err().to_string();
         assert_eq!(error, "the manifest in `01J` belongs to `prod`, not `dev`");
         assert!(matches!(Manifest::read(&text, "01K", "prod"), Err(BackupError::Foreign { .. })));
+    }
+
+    #[test]
+    fn a_part_whose_name_leads_out_of_the_backup_is_refused() {
+        let read = |name: &str| {
+            let mut value = serde_json::to_value(manifest()).unwrap();
+            value["parts"] = serde_json::json!([{
+                "name": name, "host": "a", "content": "etcd_snapshot",
+                "bytes": 0, "sha256": "", "stored_bytes": 0, "stored_sha256": "",
+            }]);
+            Manifest::read(value.to_string().as_bytes(), "01J", "prod")
+        };
+        read("a.etcd.db.zst.age").unwrap();
+        for name in ["../.profile", "/etc/cron.d/a", "a/../../b"] {
+            assert!(read(name).unwrap_err().to_string().contains("lies outside"), "{name}");
+        }
     }
 
     #[test]

@@ -218,3 +218,36 @@ fn who_reads_a_file_is_named_once() {
     ];
     assert_eq!(readers(&files), ["etcd", "kubelet", "flanneld"]);
 }
+
+#[tokio::test]
+async fn an_archive_writes_through_no_link_and_no_dots() {
+    let scratch = tempfile::tempdir().unwrap();
+    let top = scratch.path().display();
+    sh(&format!(
+        "cd {top}; mkdir outside; echo planted >file; ln -s {top}/outside link
+         tar -cf link.tar --transform 's,^file,link/file,' link file
+         tar -Pcf dots.tar --transform 's,^file,../../../..{top}/outside/file,' file"
+    ));
+    let context = context("here", scratch.path());
+    for archive in ["link.tar", "dots.tar"] {
+        let args =
+            json!({"src": scratch.path().join(archive), "remote_dir": scratch.path().join("kept")});
+        assert!(task(&context, "restore_files", args).await.is_err(), "{archive}");
+        assert!(!scratch.path().join("outside/file").exists(), "{archive}");
+    }
+}
+
+#[tokio::test]
+async fn a_link_in_the_place_of_a_file_is_replaced_and_not_followed() {
+    let scratch = tempfile::tempdir().unwrap();
+    let (etc, other) = (scratch.path().join("etc"), scratch.path().join("other"));
+    fs::create_dir(&etc).unwrap();
+    fs::write(etc.join("key"), "secret").unwrap();
+    let args = json!({"src": archive(&etc), "remote_dir": scratch.path().join("kept")});
+    fs::write(&other, "").unwrap();
+    fs::remove_file(etc.join("key")).unwrap();
+    symlink(&other, etc.join("key")).unwrap();
+    task(&context("here", scratch.path()), "restore_files", args).await.unwrap();
+    assert_eq!(fs::read_to_string(etc.join("key")).unwrap(), "secret");
+    assert_eq!(fs::read_to_string(other).unwrap(), "");
+}
