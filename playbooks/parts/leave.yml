@@ -120,9 +120,8 @@
       destructive: true
       undo: reverse the mv above
 
-# 5. The members that stay know each other, and not those that left.
-- import_playbook: settle-etcd.yml
-
+# 5. The members that stay know each other, and not those that left. Their settings come last: they tell a run that
+#    is resumed whether this is done.
 - name: Forget the removed members
   hosts: "{{ cluster.etcd.converge }}"
   gather_facts: false
@@ -137,6 +136,8 @@
       when: cluster.etcd.forget_certificates_of | length > 0
       destructive: true
       undo: copy them back from /var/lib/rrecover/<run>/pki
+
+- import_playbook: settle-etcd.yml
 
 # 6. API servers tolerate members that are gone, so this comes after their removal.
 - import_playbook: api-servers.yml

@@ -12,6 +12,7 @@
           ETCD_INITIAL_CLUSTER: >-
             {% for m in cluster.etcd.promised %}{{ m.name }}={{ m.peer_url }}{{ '' if loop.last else ',' }}{% endfor %}
           ETCD_INITIAL_CLUSTER_STATE: existing
+          ETCD_INITIAL_CLUSTER_TOKEN: "{{ cluster.etcd.unwritten_token or omit }}"
       when: etcd_deployment_type | default('') != 'server'
 
     # openshift-ansible keeps it on the first host alone. When that is lost, nobody else could issue certificates.

@@ -25,6 +25,7 @@ pub mod screen;
 mod secret;
 pub mod session;
 pub mod sources;
+pub mod state;
 pub mod typed;
 
 use crate::error::{Failure, Kind};
@@ -143,7 +144,7 @@ async fn run(command: Command, screen: &Screen) -> Result<ExitCode, Failure> {
         Command::Diagnose(args) => return diagnose::run(args).await,
         Command::Backup(args) => return Box::pin(backup::run(args)).await,
         Command::Exec(args) => return exec::run(args).await,
-        Command::Resume(args) => return Err(resume::run(&args, screen)),
+        Command::Resume(args) => return Err(resume::run_shared(&args, screen).await),
         Command::Runs(args) => {
             screen.page(&runs::run(&args).await?);
             return Ok(ExitCode::SUCCESS);

@@ -2,6 +2,7 @@
 
 use super::options::{OutputForm, Selection, TargetOptions};
 use super::screen::Screen;
+use super::state::StateOption;
 use crate::error::Failure;
 use crate::recovery::{Run, RunOptions};
 use clap::Args;
@@ -30,6 +31,9 @@ pub struct PlayArgs {
     /// Take over the cluster's lock from a run that is definitely dead.
     #[arg(long)]
     pub take_over: bool,
+    /// Where the run is shared.
+    #[command(flatten)]
+    pub shared: StateOption,
     /// List the hosts of each play and exit.
     #[arg(long, group = "only")]
     pub list_hosts: bool,
@@ -74,5 +78,6 @@ pub async fn run(args: PlayArgs) -> Result<ExitCode, Failure> {
         screen.result(&text);
         return Ok(ExitCode::SUCCESS);
     }
+    run.state = args.shared.open().await?;
     run.play().await.map(ExitCode::from)
 }

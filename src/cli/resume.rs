@@ -3,15 +3,19 @@
 //! Each round of a run begins with a fresh look, and each step looks before it changes: to go on is to begin
 //! again (`docs/decisions/0003-rounds.md`).
 
-use super::runs::{self, Standing};
+use super::runs::Standing;
 use super::screen::Screen;
+use super::state::{Runs, StateOption, unknown};
 use crate::error::{Failure, Kind};
 use crate::event::Event;
 use crate::exec::EventSink;
-use crate::journal::{Invocation, Run, STRUCK_OUT, latest, list};
+use crate::journal::{Invocation, Run, STRUCK_OUT};
+use crate::recovery::journal::RESUMES;
+use crate::recovery::shared::LEASE;
 use crate::transport::quote;
 use clap::Args;
 use std::os::unix::process::CommandExt;
+use std::path::Path;
 use std::process::Command;
 
 /// What `rrecover resume` takes.
@@ -22,38 +26,81 @@ pub struct ResumeArgs {
     /// Confirm what the plan shows without being asked.
     #[arg(long)]
     yes: bool,
+    /// Run its command in this directory [default: where it was typed].
+    #[arg(long, value_name = "DIRECTORY")]
+    directory: Option<String>,
+    #[command(flatten)]
+    shared: StateOption,
 }
 
 /// Becomes the run's command, in the directory where it was given; comes back only when it cannot.
 pub fn run(args: &ResumeArgs, screen: &Screen) -> Failure {
-    match invocation(args) {
-        Ok(mut call) => {
-            if args.yes && !call.arguments.iter().any(|word| word == "--yes") {
-                call.arguments.push("--yes".to_owned());
-            }
-            again(&call, screen)
+    resume(args, Runs::here(), screen)
+}
+
+/// The same, and with `--state` the run may be another machine's.
+pub(super) async fn run_shared(args: &ResumeArgs, screen: &Screen) -> Failure {
+    resume(args, args.shared.runs().await, screen)
+}
+
+fn resume(args: &ResumeArgs, runs: Result<Runs, Failure>, screen: &Screen) -> Failure {
+    let mut call = match runs.and_then(|runs| invocation(args, &runs)) {
+        Ok(call) => call,
+        Err(failure) => return failure,
+    };
+    if call.arguments.get(1).is_some_and(|command| command == "play") {
+        if args.yes && !call.arguments.iter().any(|word| word == "--yes") {
+            call.arguments.push("--yes".to_owned());
         }
-        Err(failure) => failure,
+        if let Some(url) = args.shared.url() {
+            set_state(&mut call.arguments, url);
+        }
     }
+    call.directory = args.directory.clone().unwrap_or(call.directory);
+    // In any other directory, its paths may lead to another cluster.
+    if !Path::new(&call.directory).is_dir() {
+        let message =
+            format!("there is no directory `{}` to resume run {} in", call.directory, call.run);
+        return Failure::new(Kind::Usage, message)
+            .hint("name the one that has the same inventory here: `--directory DIRECTORY`");
+    }
+    again(&call, screen)
+}
+
+/// This machine may reach the same state at another address.
+fn set_state(arguments: &mut Vec<String>, url: &str) {
+    if let Some(at) = arguments.iter().position(|word| word == "--state") {
+        arguments.drain(at..arguments.len().min(at + 2));
+    }
+    arguments.retain(|word| !word.starts_with("--state="));
+    arguments.push(format!("--state={url}"));
 }
 
 /// How the run was called, when it was interrupted.
-fn invocation(args: &ResumeArgs) -> Result<Invocation, Failure> {
-    let failed = |error: crate::journal::JournalError| Failure::new(Kind::Usage, error.to_string());
-    let root = runs::directory()?;
-    let run = match &args.run {
-        Some(id) => latest(&root, Some(id)).map_err(failed)?,
-        None => open(list(&root).map_err(failed)?).ok_or_else(|| {
+fn invocation(args: &ResumeArgs, runs: &Runs) -> Result<Invocation, Failure> {
+    let run = if let Some(id) = &args.run {
+        runs.latest(Some(id))?
+    } else {
+        let all = runs.list()?;
+        // It may have died a moment ago, and is the one that is meant then.
+        let leased = all.iter().find(|run| run.leased_by.is_some()).cloned();
+        leased.or_else(|| open(all)).ok_or_else(|| {
             Failure::new(Kind::Usage, "there is no interrupted run to resume")
                 .hint("`rrecover runs` lists every run")
-        })?,
+        })?
     };
-    run.state.as_ref().map_err(|error| failed(error.clone()))?;
+    run.state.as_ref().map_err(unknown)?;
     match Standing::of(&run) {
         Standing::Interrupted => {}
         Standing::Running => {
-            return Err(Failure::new(Kind::Usage, format!("run {} is still running", run.id))
-                .hint("wait until it ends, or stop it with Ctrl-C in its own terminal"));
+            let mut failure = Failure::new(Kind::Usage, format!("run {} is still running", run.id))
+                .hint("wait until it ends, or stop it with Ctrl-C in its own terminal");
+            failure.hints.extend(run.leased_by.map(|machine| {
+                format!(
+                    "if `{machine}` is dead, try again in {LEASE} s, when its lease has expired"
+                )
+            }));
+            return Err(failure);
         }
         standing => {
             let message = format!("run {} was not interrupted, but {standing}", run.id);
@@ -73,10 +120,16 @@ fn open(runs: Vec<Run>) -> Option<Run> {
         let call = run.invocation.clone().unwrap_or_default();
         (call.directory, call.inventories, call.playbooks)
     };
-    let mut newer = Vec::new();
-    runs.into_iter().find(|run| {
-        let followed = newer.contains(&work(run));
+    let (mut newer, mut resumed) = (Vec::new(), Vec::new());
+    // One that the lock has kept out has continued nothing.
+    let kept_out = |run: &Run| {
+        Standing::of(run) == Standing::Refused
+            && run.state.as_ref().is_ok_and(|state| state.plan.is_none())
+    };
+    runs.into_iter().filter(|run| !kept_out(run)).find(|run| {
+        let followed = newer.contains(&work(run)) || resumed.contains(&run.id);
         newer.push(work(run));
+        resumed.extend(run.invocation.as_ref().and_then(|call| call.resumes.clone()));
         !followed && Standing::of(run) == Standing::Interrupted
     })
 }
@@ -97,7 +150,11 @@ fn again(call: &Invocation, screen: &Screen) -> Failure {
     }
     screen.send(Event::Notice { message: format!("resuming run {}: {command}", call.run) });
     let error = match std::env::current_exe() {
-        Ok(program) => Command::new(program).args(arguments).current_dir(&call.directory).exec(),
+        Ok(program) => Command::new(program)
+            .args(arguments)
+            .env(RESUMES, &call.run)
+            .current_dir(&call.directory)
+            .exec(),
         Err(error) => error,
     };
     Failure::new(Kind::Usage, format!("cannot start `{command}`")).cause(error)
@@ -106,10 +163,10 @@ fn again(call: &Invocation, screen: &Screen) -> Failure {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::journal::{Journal, Record};
+    use crate::journal::{Journal, Record, list};
 
     /// A run of this playbook, ended with that code or killed.
-    fn run(root: &std::path::Path, id: u8, playbook: &str, code: Option<u8>) {
+    fn run(root: &Path, id: u8, playbook: &str, code: Option<u8>) {
         let invocation = Invocation {
             run: format!("01JD00000000000000000000{id:02}"),
             playbooks: vec![playbook.to_owned()],
@@ -131,6 +188,8 @@ mod tests {
         run(root.path(), 3, "recover", Some(0));
         assert_eq!(found().unwrap(), "01", "another one's success does not count");
         run(root.path(), 4, "scale", Some(3));
+        assert_eq!(found().unwrap(), "01", "it was refused before it began");
+        run(root.path(), 5, "scale", Some(2));
         assert_eq!(found(), None);
     }
 }

@@ -331,6 +331,9 @@ pub struct EtcdDecision {
     /// Reachable etcd hosts whose `/etc/etcd.env` is converged at the end: those of `promised`. None
     /// of kubeadm's own etcd: it would restart, and reads the membership only without data.
     pub converge: Vec<String>,
+    /// The token of a restore whose run died before the settings of all members had it.
+    #[serde(default)]
+    pub unwritten_token: Option<String>,
     /// The host that has the etcd CA's key, and signs.
     pub ca_host: Option<String>,
     /// Hosts that are gone for good: exactly their certificates are removed from the others.

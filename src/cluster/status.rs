@@ -84,6 +84,7 @@ pub enum Reach {
 
 /// etcd on one host.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts of a host")]
 pub struct EtcdHost {
     /// How it is run there; `None` where nothing of it is.
     #[serde(default)]
@@ -133,6 +134,9 @@ pub struct EtcdHost {
     /// The newest run that restored a member here and took that back, as the members found no quorum together.
     #[serde(default)]
     pub undone_by: Option<String>,
+    /// Whether a run has its lock here.
+    #[serde(default)]
+    pub locked: bool,
     /// The run that made a member of this host, by the mark that it left: a member that is healthy
     /// again although it is still declared broken. A reinstalled host has lost the mark.
     #[serde(default)]
@@ -176,6 +180,7 @@ impl Default for EtcdHost {
             leftovers: Vec::new(),
             restored: None,
             undone_by: None,
+            locked: false,
             recovered_by: None,
             told_operator: false,
             moved: IndexMap::new(),

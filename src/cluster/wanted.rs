@@ -18,6 +18,7 @@ use super::groups::{BROKEN_CONTROL_PLANE, BROKEN_ETCD, CONTROL_PLANE, ETCD, WORK
 use super::paths::Deployment;
 use crate::error::{Problem, did_you_mean, near_matches};
 use crate::inventory::Inventory;
+use indexmap::IndexSet;
 use serde_json::Value;
 use std::net::IpAddr;
 
@@ -163,6 +164,7 @@ pub fn wanted(
         bump_revision: bump(option("rr_bump_revision")?.as_ref())?,
         started: Vec::new(),
         rebuilt: Vec::new(),
+        resumes: false,
         goal: Goal::default(),
         nodes: {
             let [planes, broken] =
@@ -195,10 +197,9 @@ fn nodes(
     lookup: &Lookup<'_>,
 ) -> Result<Vec<WantedNode>, Problem> {
     let mut nodes: Vec<WantedNode> = Vec::new();
-    for host in control_plane.iter().chain(broken).chain(workers) {
-        if nodes.iter().any(|node| node.host == *host) {
-            continue;
-        }
+    let hosts: IndexSet<&String> = control_plane.iter().chain(broken).chain(workers).collect();
+    let workers: IndexSet<&String> = workers.iter().collect();
+    for host in hosts {
         let text = |name: &str| -> Result<Option<String>, Problem> {
             Ok(lookup(host, name)?.and_then(|value| text_of(&value)))
         };
@@ -288,7 +289,7 @@ pub fn hosts(inventory: &Inventory) -> Vec<String> {
     let etcd = [ETCD, BROKEN_ETCD];
     let groups = etcd.iter().chain(&CONTROL_PLANE).chain(&BROKEN_CONTROL_PLANE).chain(&WORKERS);
     let hosts = groups.chain(&["lb"]).flat_map(|group| inventory.group_hosts(group));
-    hosts.collect::<indexmap::IndexSet<_>>().into_iter().collect()
+    hosts.collect::<IndexSet<_>>().into_iter().collect()
 }
 
 /// One host of etcd. Without a default name it is kubeadm's own, which is called as its node is and

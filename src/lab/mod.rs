@@ -53,4 +53,4 @@ pub use programs::need as etcd_programs;
 pub use spec::{DataDirectory, EtcdVersion, Kubernetes, KubernetesVersion, Layout, Runtime, Spec};
 pub use state::{Groups, Host, Role};
 pub use status::{HostStatus, render as render_status};
-pub use writer::Writer;
+pub use writer::{Operation, Writer};

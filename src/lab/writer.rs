@@ -19,6 +19,35 @@ pub struct Writer {
     prefix: String,
 }
 
+/// What etcd has answered to a writer.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Operation {
+    /// A key was acknowledged.
+    Wrote {
+        /// The key's number, which is also its value.
+        number: u64,
+        /// The revision that it made.
+        revision: u64,
+    },
+    /// A linearizable read.
+    Read {
+        /// The highest number that was there; 0 for none.
+        number: u64,
+    },
+}
+
+impl Operation {
+    fn parse(line: &str) -> Option<Self> {
+        match line.split(' ').collect::<Vec<_>>()[..] {
+            ["wrote", number, revision] => {
+                Some(Self::Wrote { number: number.parse().ok()?, revision: revision.parse().ok()? })
+            }
+            ["read", number] => Some(Self::Read { number: number.parse().ok()? }),
+            _ => None,
+        }
+    }
+}
+
 impl Writer {
     /// Starts a writer that uses the members on `hosts`.
     pub async fn start(lab: &Lab, name: &str, hosts: &[&str]) -> Result<Self, LabError> {
@@ -68,14 +97,24 @@ impl Writer {
 
     /// Every key that etcd has acknowledged so far, with its value.
     pub fn acknowledged(&self) -> Result<BTreeMap<String, String>, LabError> {
-        let path = self.directory.join("acknowledged");
+        let pair = |operation| match operation {
+            Operation::Wrote { number, .. } => {
+                Some((format!("{}{number:08}", self.prefix), number.to_string()))
+            }
+            Operation::Read { .. } => None,
+        };
+        Ok(self.history()?.into_iter().filter_map(pair).collect())
+    }
+
+    /// All that etcd has answered so far, in order.
+    pub fn history(&self) -> Result<Vec<Operation>, LabError> {
+        let path = self.directory.join("history");
         let text = match std::fs::read_to_string(&path) {
             Ok(text) => text,
             Err(error) if error.kind() == std::io::ErrorKind::NotFound => String::new(),
             Err(source) => return Err(LabError::File { action: "read", path, source }),
         };
-        let pairs = text.lines().filter_map(|line| line.split_once(' '));
-        Ok(pairs.map(|(key, value)| (key.to_owned(), value.to_owned())).collect())
+        Ok(text.lines().filter_map(Operation::parse).collect())
     }
 
     /// Waits until `more` further keys have been acknowledged.

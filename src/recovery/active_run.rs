@@ -1,7 +1,8 @@
 //! The part of a run that changes something: its journal, its lock, its runner.
 
+use super::claim::Claim;
 use super::fence::Fence;
-use super::journal::{end, journal, unwritable};
+use super::journal::{end, unwritable};
 use super::operator::Operator;
 use super::routes::Routes;
 use super::run::{Run, cluster};
@@ -9,12 +10,10 @@ use super::variables::Current;
 use crate::cluster::decision::Decision;
 use crate::error::{Failure, Kind};
 use crate::event::{Event, VERSION};
-use crate::exec::lock::{Holder, Lock, LockError};
 use crate::exec::{Cancel, EventSink, Level, Options, RunOutcome, Runner, Services};
-use crate::journal::{Checkpoint, Journal, JournalError, Record};
+use crate::journal::{Checkpoint, JournalError, Record};
 use crate::plan::{Plan, view};
 use crate::transport::{Pool, RunAs};
-use indexmap::IndexMap;
 use serde_json::json;
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -36,8 +35,7 @@ pub(super) struct Begin<'b> {
 /// A run that changes something, or looks as if it did under check mode.
 pub(super) struct ActiveRun {
     runner: Runner,
-    journal: Option<Arc<Journal>>,
-    lock: Option<Lock>,
+    claim: Claim,
     events: Arc<dyn EventSink>,
     variables: Arc<Current>,
     outcome: RunOutcome,
@@ -59,17 +57,8 @@ impl ActiveRun {
         let run_id = run.session.run_id.clone();
         let redactor = Arc::new(run.session.redactor.clone());
         let check = run.options.check;
-        let journal = if check { None } else { Some(Arc::new(journal(run, &redactor)?)) };
-        let lock = if check || lock_hosts.is_empty() {
-            None
-        } else {
-            let lock =
-                lock(&*run.operator, pool, &lock_hosts, &run_id, run.options.take_over).await;
-            if let (Err(failure), Some(journal)) = (&lock, &journal) {
-                end(journal, failure, IndexMap::new());
-            }
-            Some(lock?)
-        };
+        let claim = Claim::take(run, pool, &lock_hosts).await?;
+        let Claim { journal, lock, .. } = &claim;
         let run_dir =
             journal.as_ref().map_or_else(PathBuf::new, |journal| journal.directory().to_owned());
         let routes = Arc::new(Routes::new(
@@ -96,8 +85,7 @@ impl ActiveRun {
         });
         Ok(Self {
             runner: Runner::new(services, options),
-            journal,
-            lock,
+            claim,
             events: Arc::clone(&run.operator) as Arc<dyn EventSink>,
             variables,
             outcome: RunOutcome::default(),
@@ -109,7 +97,7 @@ impl ActiveRun {
     /// Writes down what was decided; what follows reads it as `cluster`.
     pub(super) fn decided(&self, decision: &Decision) -> Result<(), Failure> {
         self.variables.decided(cluster(decision));
-        match &self.journal {
+        match &self.claim.journal {
             Some(journal) => {
                 journal.append(Record::Decided { decision: json!(decision) }).map_err(unwritable)
             }
@@ -119,7 +107,7 @@ impl ActiveRun {
 
     /// Runs a plan; its hash is in the journal before its first step.
     pub(super) async fn run(&mut self, plan: &Plan) -> Result<RunOutcome, Failure> {
-        if let Some(journal) = &self.journal {
+        if let Some(journal) = &self.claim.journal {
             journal.plan(&view(plan)).map_err(unwritable)?;
         }
         self.outcome = self.runner.run(plan).await;
@@ -138,7 +126,7 @@ impl ActiveRun {
 
     /// Writes a verification down.
     pub(super) fn note(&self, event: &Event) {
-        if let (Some(journal), Event::Verified { holds, findings }) = (&self.journal, event) {
+        if let (Some(journal), Event::Verified { holds, findings }) = (&self.claim.journal, event) {
             // A journal that cannot be written any more does not undo what holds.
             let _ = journal.append(Record::Verified { holds: *holds, findings: findings.clone() });
         }
@@ -148,14 +136,15 @@ impl ActiveRun {
     pub(super) async fn finish(mut self, outcome: &RunOutcome, code: u8) -> Result<u8, Failure> {
         let written = self.write_end(outcome, code).await;
         if outcome.unknown.is_empty() {
-            self.unlock().await;
-        } else if self.lock.is_some() {
+            self.unlock(written.is_ok()).await;
+        } else if self.claim.lock.is_some() {
             let message = "the lock stays: a step may still be running on a host".to_owned();
             self.events.send(Event::Notice { message });
         }
+        self.claim.revoke().await;
         written.map_err(unwritable)?;
         self.events.send(Event::RunFinished { stats: outcome.stats.clone(), exit_code: code });
-        if let Some(kind) = outcome.failure().filter(|_| self.journal.is_some()) {
+        if let Some(kind) = outcome.failure().filter(|_| self.claim.journal.is_some()) {
             let again = if kind == Kind::Interrupted {
                 "run `rrecover resume` to continue"
             } else {
@@ -168,7 +157,9 @@ impl ActiveRun {
     }
 
     async fn write_end(&self, outcome: &RunOutcome, code: u8) -> Result<(), JournalError> {
-        let Some(journal) = &self.journal else { return Ok(()) };
+        let Some(journal) = &self.claim.journal else { return Ok(()) };
+        // A run that failed for want of its journal has not finished: it is to be resumed.
+        journal.sync().await?;
         let stats = outcome.stats.clone();
         journal.append(Record::RunFinished { stats, exit_code: code })?;
         journal.sync().await
@@ -177,17 +168,18 @@ impl ActiveRun {
     /// Ends a run that cannot go on.
     pub(super) async fn abandon(mut self, failure: &Failure) {
         let exit_code = failure.kind.exit_code();
-        if let Some(journal) = &self.journal {
-            end(journal, failure, self.outcome.stats.clone());
+        if let Some(journal) = &self.claim.journal {
+            end(journal, failure, self.outcome.stats.clone()).await;
         }
-        self.unlock().await;
+        self.unlock(true).await;
+        self.claim.revoke().await;
         self.events.send(Event::RunFinished { stats: self.outcome.stats.clone(), exit_code });
     }
 
-    /// Gives the hosts back. They keep how the journal ended: here, whoever changed it could change that as well.
-    async fn unlock(&mut self) {
-        let Some(lock) = self.lock.take() else { return };
-        let end = self.journal.as_ref().map(|journal| journal.checkpoint());
+    /// Gives the hosts back. They keep how the journal ended, if it has: here, whoever changed it could change that as well.
+    async fn unlock(&mut self, ended: bool) {
+        let Some(lock) = self.claim.lock.take() else { return };
+        let end = self.claim.journal.as_ref().filter(|_| ended).map(|journal| journal.checkpoint());
         for left in lock.release_with(end.as_ref()).await {
             self.events.send(Event::Notice { message: left });
         }
@@ -197,37 +189,6 @@ impl ActiveRun {
             );
             self.events.send(Event::Notice { message });
         }
-    }
-}
-
-/// One run per cluster at a time. Hosts that are off are what a recovery is for: they only make a
-/// note.
-async fn lock(
-    operator: &dyn Operator,
-    pool: &Arc<Pool>,
-    hosts: &[String],
-    run_id: &str,
-    take_over: bool,
-) -> Result<Lock, Failure> {
-    let root = RunAs::default();
-    let pool = Arc::clone(pool) as Arc<_>;
-    let lock = Lock::acquire(pool, hosts, Holder::this_process(run_id), root, take_over)
-        .await
-        .map_err(|error| locked(&error))?;
-    for notice in &lock.notices {
-        operator.send(Event::Notice { message: notice.clone() });
-    }
-    Ok(lock)
-}
-
-/// Why the cluster is not ours, and what to do about it.
-pub(super) fn locked(error: &LockError) -> Failure {
-    let failure = Failure::new(Kind::Refused, error.to_string()).hint("nothing was changed");
-    match error {
-        LockError::NoHost(_) => failure.hint("restore SSH access to the hosts, then run again"),
-        _ => failure
-            .hint("wait for that run to end, then run again")
-            .hint("only if that run is definitely dead: `--take-over`"),
     }
 }
 

@@ -1,16 +1,12 @@
 //! What the operator agrees to: the questions, the answer, and whether the cluster is still what was shown.
 
-use super::active_run::locked;
 use super::operator::{Answer, Operator};
 use super::run::Run;
 use crate::cluster::decide;
 use crate::cluster::decision::{Action, Decision, WantedCluster};
 use crate::cluster::status::ClusterStatus;
 use crate::error::{Failure, Kind};
-use crate::exec::lock::{Holder, Lock};
 use crate::report;
-use crate::transport::{Pool, RunAs};
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 /// Whether two decisions do the same to the same hosts. Revisions and sizes move on by themselves.
@@ -100,20 +96,6 @@ impl Run {
         let answer = self.operator.ask_yes(&question.about).await;
         question.answered(answer)?;
         Ok(true)
-    }
-
-    /// Another run is named before somebody reads a plan that could not be carried out.
-    pub(super) async fn not_locked(
-        &self,
-        pool: &Arc<Pool>,
-        hosts: &[String],
-    ) -> Result<(), Failure> {
-        if self.options.yes || self.options.check || self.options.take_over {
-            return Ok(());
-        }
-        let (pool, own) = (Arc::clone(pool) as Arc<_>, Holder::this_process(&self.session.run_id));
-        let held = Lock::held(pool, hosts, own, RunAs::default()).await;
-        held.map_or(Ok(()), |error| Err(locked(&error)))
     }
 }
 

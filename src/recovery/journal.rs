@@ -1,15 +1,18 @@
 //! Where a run writes down what it does.
 
 use super::run::Run;
+use super::shared::WITHOUT;
 use crate::error::{Failure, Kind};
 use crate::event::Stats;
 use crate::journal::{
     FILE, Invocation, Journal, JournalError, Record, clean_arguments, clean_variables, root,
 };
-use crate::redact::Redactor;
 use indexmap::IndexMap;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+
+/// The environment variable in which `rrecover resume` names the run that it resumes.
+pub(crate) const RESUMES: &str = "RRECOVER_RESUMES";
 
 /// Where the journals of this user's runs are kept.
 pub fn directory() -> Result<PathBuf, Failure> {
@@ -20,14 +23,12 @@ pub fn directory() -> Result<PathBuf, Failure> {
 }
 
 /// The journal of this run; a run that was cut off goes on in its own.
-pub(super) fn journal(run: &Run, redactor: &Arc<Redactor>) -> Result<Journal, Failure> {
-    let root = run.journals.clone().map_or_else(directory, Ok)?;
+pub(super) fn journal(run: &Run, root: &Path) -> Result<Journal, Failure> {
+    let redactor = Arc::new(run.session.redactor.clone());
     let id = &run.session.run_id;
     let own = root.join(id);
     if own.join(FILE).is_file() {
-        return Journal::resume(&own, Arc::clone(redactor))
-            .map(|(journal, _)| journal)
-            .map_err(unwritable);
+        return Journal::resume(&own, redactor).map(|(journal, _)| journal).map_err(unwritable);
     }
     let arguments: Vec<String> = std::env::args().collect();
     let variables = run.session.inventory.extra_vars();
@@ -42,8 +43,9 @@ pub(super) fn journal(run: &Run, redactor: &Arc<Redactor>) -> Result<Journal, Fa
         inventories: sources(run.session.inventory.sources()),
         playbooks: run.selection.playbooks.clone(),
         variables: clean_variables(&variables),
+        resumes: std::env::var(RESUMES).ok(),
     };
-    Journal::create(&root, &invocation, Arc::clone(redactor)).map_err(unwritable)
+    Journal::create(root, &invocation, redactor).map_err(unwritable)
 }
 
 fn sources(paths: &[PathBuf]) -> Vec<String> {
@@ -51,14 +53,21 @@ fn sources(paths: &[PathBuf]) -> Vec<String> {
 }
 
 /// Ends the journal of a run that cannot go on. The failure itself is what is reported.
-pub(super) fn end(journal: &Journal, failure: &Failure, stats: IndexMap<String, Stats>) {
+pub(super) async fn end(journal: &Journal, failure: &Failure, stats: IndexMap<String, Stats>) {
     let _ = journal.append(Record::Notice { message: failure.message.clone() });
     let _ = journal.append(Record::RunFinished { stats, exit_code: failure.kind.exit_code() });
+    let _ = journal.sync().await;
 }
 
 /// Without a journal nothing is changed: it could not be finished after a crash.
 pub(super) fn unwritable(error: JournalError) -> Failure {
-    Failure::new(Kind::Interrupted, "the run's journal cannot be written")
-        .cause(error)
-        .hint("no further step was begun; make room under XDG_STATE_HOME, then run again")
+    let failure = Failure::new(Kind::Interrupted, "the run's journal cannot be written");
+    let failure = match error {
+        JournalError::Io { action: "share", .. } => failure
+            .hint("no further step was begun; `rrecover resume` continues, unless another run has")
+            .hint(WITHOUT),
+        _ => failure
+            .hint("no further step was begun; make room under XDG_STATE_HOME, then run again"),
+    };
+    failure.cause(error)
 }

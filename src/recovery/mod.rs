@@ -4,6 +4,7 @@
 //! [`Operator`]: the command line implements that trait, and so do the tests, which script hosts and answers.
 
 mod active_run;
+mod claim;
 mod consent;
 mod cost;
 mod events;
@@ -24,6 +25,7 @@ mod run;
 mod selection;
 pub mod session;
 mod settling;
+pub(crate) mod shared;
 mod targets;
 #[cfg(test)]
 mod tests;

@@ -34,6 +34,9 @@ impl Run {
         wanted.unattended = self.options.yes;
         agreed(&wanted)?;
         let mut status = self.first_look(pool, &wanted).await?;
+        if let Some(state) = &self.state {
+            state.must_be_outside(&status)?;
+        }
         self.continue_cut_off(&status, &mut wanted);
         let mut active: Option<ActiveRun> = None;
         for _ in 0..MOST_ROUNDS {
@@ -78,11 +81,7 @@ impl Run {
         self.wait_for_api(pool, wanted, status).await?;
         let mut decision = self.decide(wanted, status, active.is_some())?;
         if decision.action == Action::Nothing {
-            self.operator.decision(&decision, false);
-            self.settle(pool, wanted, &decision, status).await?;
-            let outcome = active.as_ref().map(ActiveRun::outcome).unwrap_or_default();
-            let code = self.verify(&decision, status, wanted, active.as_ref());
-            return Ok(Next::End(outcome, code));
+            return self.end_as_it_is(pool, wanted, &decision, status, active).await;
         }
         let mut plan = self.compile(Some(&decision))?;
         let begins = active.is_none();
@@ -135,6 +134,34 @@ impl Run {
         *status = self.session.observe_until(pool, wanted, SETTLING, holds).await?;
         let code = self.verify(&decision, status, wanted, active.as_ref());
         Ok(Next::End(outcome, code))
+    }
+
+    /// The round in which nothing is left to do.
+    async fn end_as_it_is(
+        &self,
+        pool: &Arc<Pool>,
+        wanted: &WantedCluster,
+        decision: &Decision,
+        status: &mut ClusterStatus,
+        active: &mut Option<ActiveRun>,
+    ) -> Result<Next, Failure> {
+        self.operator.decision(decision, false);
+        self.settle(pool, wanted, decision, status).await?;
+        if active.is_none() && wanted.resumes {
+            // Its end takes the dead run's lock away, and leaves nothing to resume.
+            let begin =
+                Begin { run: self, pool, lock_hosts: reached(status), known: Some(decision) };
+            match ActiveRun::begin(begin).await {
+                Ok(begun) => *active = Some(begun),
+                // The restore that was asked for is another run's, which may not be over.
+                Err(failure) if wanted.snapshot.is_some() && wanted.backup.is_none() => {
+                    return Err(failure);
+                }
+                Err(failure) => self.notice(&failure.message),
+            }
+        }
+        let outcome = active.as_ref().map(ActiveRun::outcome).unwrap_or_default();
+        Ok(Next::End(outcome, self.verify(decision, status, wanted, active.as_ref())))
     }
 
     /// Whether members that were restored together did not start together, and have their old data again.
@@ -255,6 +282,9 @@ impl Run {
     /// the names of what lies on the host, and the new cluster's token, hold that id.
     pub(super) fn continue_cut_off(&mut self, status: &ClusterStatus, wanted: &mut WantedCluster) {
         let hosts = status.hosts.values().filter_map(|host| host.etcd.as_ref());
+        // With two etcds, the part about the first takes the lock away.
+        self.resumes |= hosts.clone().any(|etcd| etcd.locked);
+        wanted.resumes = self.resumes;
         let runs = hosts.filter_map(EtcdHost::cut_off_run);
         let newest = runs.filter(|run| ulid::Ulid::from_string(run).is_ok()).max();
         if let Some(run) = newest {

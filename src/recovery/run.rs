@@ -2,9 +2,11 @@
 
 use super::extra_vars;
 use super::goals::goal;
+use super::journal::RESUMES;
 use super::operator::Operator;
 use super::selection::Selection;
 use super::session::Session;
+use super::shared::SharedState;
 use crate::cluster::decision::Decision;
 use crate::error::Failure;
 use crate::plan::{self, Known, Plan, PlanInput};
@@ -41,6 +43,10 @@ pub struct Run {
     pub(super) operator: Arc<dyn Operator>,
     /// Where its journal is kept; `None`: with those of all runs of this user.
     pub(super) journals: Option<PathBuf>,
+    /// Whether an earlier run has not come to its end.
+    pub(super) resumes: bool,
+    /// Where other machines see it.
+    pub(crate) state: Option<SharedState>,
     /// Whether something may run on the hosts: from then on Ctrl-C ends the run in order.
     pub(super) begun: Arc<AtomicBool>,
     /// Variables of `-e` that nothing reads.
@@ -63,7 +69,19 @@ impl Run {
             selection.must_be_all()?;
         }
         let (journals, begun) = (None, Arc::default());
-        Ok(Self { session, playbooks, goal, selection, options, operator, journals, begun, unread })
+        Ok(Self {
+            session,
+            playbooks,
+            goal,
+            selection,
+            options,
+            operator,
+            journals,
+            resumes: std::env::var_os(RESUMES).is_some(),
+            state: None,
+            begun,
+            unread,
+        })
     }
 
     /// Compiles the playbooks against what was decided.

@@ -1,58 +1,64 @@
-//! The tool dies again and again, ever later, while nodes leave and join and while a whole cluster comes back. Resumed, it
-//! finishes, and the cluster is as after a run that nobody disturbed.
+//! The crash matrix on a Kubernetes: nodes leave and join, and a whole cluster comes back.
 
 use crate::bootstrapped::lose_all;
-use crate::cut_off::kill_ever_later;
+use crate::crash_matrix::{CrashMatrix, kill_every};
 use crate::rehearsal::Rehearsal;
-use rrecover::lab::{Fault, Spec};
+use rrecover::lab::{Fault, Kubernetes, Spec};
 
-/// How many records of its journal a run gets further than the one before, while a node leaves or joins.
-const LATER: usize = 2;
-/// The same while all comes back, which takes hundreds of records.
-const MUCH_LATER: usize = 5;
+/// A cluster with so many control planes, each with a member, and so many workers.
+pub(crate) fn spec(control_plane: usize, workers: usize) -> Spec {
+    let whole = Spec::kubernetes("");
+    let kubernetes =
+        whole.kubernetes.clone().map(|one| Kubernetes { control_plane, workers, ..one });
+    Spec { etcd: control_plane, kubernetes, ..whole }
+}
 
 #[tokio::test]
-async fn killed_ever_later_nodes_leave_and_join() {
-    let mut cluster = Rehearsal::with("killed", Spec::kubernetes("")).await;
-    let all = ["node1", "node2", "node3", "node4"];
+async fn killed_while_a_worker_leaves_and_joins() {
+    let mut cluster = Rehearsal::with("killed", spec(1, 2)).await;
+    let all = ["node1", "node2", "node3"];
     cluster.wait_ready(&all).await.unwrap();
     cluster.kubectl("node1", "create secret generic before --from-literal=a=b").await.unwrap();
-
-    let image = cluster.keep_proxy_image("node1", "node4");
-    kill_ever_later(
-        &cluster,
-        &["remove-node", "-e", "node=node4", "-e", "drain_grace_period=5"],
-        LATER,
-    );
-    assert_eq!(cluster.nodes("node1").await, all[..3]);
-    cluster.on("node4", "! systemctl is-active kubelet && ! test -e /etc/kubernetes").await;
-    cluster.inflict("node4", Fault::Replace).await.unwrap();
-    let scale = ["scale", "--limit", "node4", "-e", "node_images=all", &image[0], &image[1]];
-    kill_ever_later(&cluster, &scale, LATER);
-    cluster.wait_ready(&all).await.unwrap();
-    cluster
-        .on("node4", "grep -q 'server: https://127.0.0.1:6443' /etc/kubernetes/kubelet.conf")
-        .await;
-    cluster.runs_pod("node1", "joined", "node4").await;
-
-    // A control plane leaves with its member.
-    kill_ever_later(
-        &cluster,
-        &["remove-node", "-e", "node=node3", "-e", "drain_grace_period=5"],
-        LATER,
-    );
-    assert_eq!(cluster.nodes("node1").await, ["node1", "node2", "node4"]);
-    let members = cluster.etcdctl("node1", "member list").await.unwrap();
-    assert_eq!(members.lines().count(), 2, "{members}");
-    cluster.forget(&["node3"]);
-    cluster.rrecover(&["diagnose"]).exits(0).says("2 of 2 API servers ready");
+    // From here on it is a host that has joined, each time.
+    cluster.remove("node3").exits(0);
+    let (mut joins, mut leaves) = (CrashMatrix::default(), CrashMatrix::default());
+    while !(joins.is_done() && leaves.is_done()) {
+        cluster.inflict("node3", Fault::Replace).await.unwrap();
+        joins.pass(&cluster, &cluster, &["scale", "--limit=node3", "-enode_images=all"]).await;
+        cluster.wait_ready(&all).await.unwrap();
+        cluster.runs_pod("node1", "joined", "node3").await;
+        leaves
+            .pass(&cluster, &cluster, &["remove-node", "-enode=node3", "-edrain_grace_period=1"])
+            .await;
+        assert_eq!(cluster.nodes("node1").await, all[..2]);
+    }
     cluster.kubectl("node1", "get secret before").await.unwrap();
 }
 
 #[tokio::test]
-async fn killed_ever_later_a_cluster_comes_back_from_its_backup_alone() {
+async fn killed_while_a_control_plane_leaves_and_is_recovered() {
+    let mut cluster = Rehearsal::with("killed-plane", spec(2, 1)).await;
+    let all = ["node1", "node2", "node3"];
+    cluster.wait_ready(&all).await.unwrap();
+    cluster.kubectl("node1", "create secret generic before --from-literal=a=b").await.unwrap();
+    let members = async |cluster: &Rehearsal| {
+        cluster.etcdctl("node1", "member list").await.unwrap().lines().count()
+    };
+    kill_every(4, &cluster, &["remove-node", "-enode=node2", "-edrain_grace_period=1"]);
+    assert_eq!(cluster.nodes("node1").await, ["node1", "node3"]);
+    assert_eq!(members(&cluster).await, 1);
+
+    cluster.inflict("node2", Fault::Replace).await.unwrap();
+    kill_every(12, &cluster, &["recover-control-plane"]);
+    cluster.wait_ready(&all).await.unwrap();
+    assert_eq!(members(&cluster).await, 2);
+    cluster.kubectl("node2", "get secret before").await.unwrap();
+}
+
+#[tokio::test]
+async fn killed_while_a_cluster_comes_back_from_its_backup_alone() {
     let bootstrap = |cluster: &Rehearsal, backup: &str| {
-        kill_ever_later(cluster, &["bootstrap-from-backup", "-e", backup], MUCH_LATER);
+        kill_every(20, cluster, &["bootstrap-from-backup", "-e", backup]);
     };
     lose_all("killed-bootstrap", Spec::kubernetes(""), bootstrap).await;
 }

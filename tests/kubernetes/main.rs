@@ -10,9 +10,16 @@ mod keys;
 #[path = "../support/cut_off.rs"]
 mod cut_off;
 
+#[path = "../support/crash_matrix.rs"]
+mod crash_matrix;
+
+#[path = "../support/witness.rs"]
+mod witness;
+
 mod authority;
 mod bootstrapped;
 mod diagnosed;
+mod faults;
 mod followed;
 mod killed;
 mod lone_control_plane;

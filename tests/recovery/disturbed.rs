@@ -1,7 +1,7 @@
 //! What goes wrong around a recovery while it works: its network, its operator, its own disk. It ends by itself, says
 //! so, and the same command finishes.
 
-use super::cut_off::start_until_step;
+use super::cut_off::{signal, start_until_step};
 use super::killed::RECOVER;
 use super::on_one_version;
 use super::rehearsal::Rehearsal;
@@ -17,14 +17,6 @@ on_one_version!(
 
 /// Where all members are about to be started from the snapshot.
 const RESTORE: &str = "restore-the-snapshot";
-
-/// Two of three hosts are new, and marked as broken.
-async fn lose_two(lab: &mut Rehearsal) {
-    for host in ["node2", "node3"] {
-        lab.replace(host).await.unwrap();
-    }
-    lab.groups(&["node1", "node2", "node3"], &["node2", "node3"]);
-}
 
 /// All three are members again, with every key.
 async fn assert_recovered(lab: &Rehearsal) {
@@ -47,7 +39,7 @@ fn end(mut run: Child) -> i32 {
 async fn the_network_of_a_host_goes_for_a_moment_for_long_and_for_good(version: EtcdVersion) {
     let mut lab = Rehearsal::three("network", version).await;
     for seconds in [Some(1), Some(30), None] {
-        lose_two(&mut lab).await;
+        lab.lose(&["node2", "node3"]).await;
         let run = start_until_step(&lab, &[RECOVER], RESTORE);
         lab.inflict("node2", Fault::Partition).await.unwrap();
         if let Some(seconds) = seconds {
@@ -77,11 +69,10 @@ async fn the_network_of_a_host_goes_for_a_moment_for_long_and_for_good(version: 
 async fn interrupted_once_and_twice_it_can_be_resumed(version: EtcdVersion) {
     let mut lab = Rehearsal::three("interrupted", version).await;
     for times in [1, 2] {
-        lose_two(&mut lab).await;
+        lab.lose(&["node2", "node3"]).await;
         let run = start_until_step(&lab, &[RECOVER], RESTORE);
         for _ in 0..times {
-            let sent = Command::new("kill").args(["-INT", &run.id().to_string()]).status();
-            assert!(sent.unwrap().success());
+            signal(&run, "-INT");
             // Two at once are one for the kernel.
             std::thread::sleep(Duration::from_millis(100));
         }
@@ -97,7 +88,7 @@ fn sh(script: &str) {
 
 async fn without_room_for_its_journal_it_begins_no_further_step(version: EtcdVersion) {
     let mut lab = Rehearsal::three("no-room", version).await;
-    lose_two(&mut lab).await;
+    lab.lose(&["node2", "node3"]).await;
     std::fs::create_dir_all(lab.state()).unwrap();
     let state = lab.state().display().to_string();
     sh(&format!("mount -t tmpfs -o size=16m none {state}"));

@@ -6,9 +6,18 @@ use rrecover::lab::EtcdVersion;
 
 on_both_versions!(one_command_has_it_take_writes_again_and_names_what_fills_it);
 
+/// To 64 MiB, on one member after the other.
+pub(crate) async fn lower_the_quota(lab: &Rehearsal) {
+    for host in ["node1", "node2", "node3"] {
+        let quota = "sed -i 's/^ETCD_QUOTA_BACKEND_BYTES=.*/ETCD_QUOTA_BACKEND_BYTES=67108864/' /etc/etcd.env";
+        lab.exec(host, &format!("{quota}; systemctl restart etcd")).await.unwrap();
+        lab.wait_for_quorum(host).await;
+    }
+}
+
 /// Puts values of a megabyte until etcd takes no more; `key` may have the number in it. Twenty at a time, as a call on a
 /// host has a minute.
-async fn fill(lab: &Rehearsal, key: &str) {
+pub(crate) async fn fill(lab: &Rehearsal, key: &str) {
     let mut alarms = String::new();
     for first in (0..500).step_by(20) {
         let puts = format!(
@@ -27,11 +36,7 @@ async fn fill(lab: &Rehearsal, key: &str) {
 
 async fn one_command_has_it_take_writes_again_and_names_what_fills_it(version: EtcdVersion) {
     let lab = Rehearsal::three("full", version).await;
-    for host in ["node1", "node2", "node3"] {
-        let quota = "sed -i 's/^ETCD_QUOTA_BACKEND_BYTES=.*/ETCD_QUOTA_BACKEND_BYTES=67108864/' /etc/etcd.env";
-        lab.exec(host, &format!("{quota}; systemctl restart etcd")).await.unwrap();
-        lab.wait_for_quorum(host).await;
-    }
+    lower_the_quota(&lab).await;
     lab.rrecover(&["play", "maintain-etcd"]).exits(0).says("no member has much space");
 
     // Old revisions of one key: nothing is missed when they go.

@@ -2,25 +2,16 @@
 //! Each ends in the right behaviour or in a clear refusal that changed nothing.
 
 use super::on_one_version;
-use super::rehearsal::Rehearsal;
+use super::rehearsal::{ALL, Rehearsal};
 use rrecover::lab::{DataDirectory, EtcdVersion, Spec};
 
 on_one_version!(no_room_for_the_copy, the_sudo_password_is_wrong, the_host_key_changed,);
-
-const ALL: [&str; 3] = ["node1", "node2", "node3"];
-
-/// Two of three are reinstalled: quorum is lost.
-async fn lose_quorum(lab: &mut Rehearsal) {
-    lab.replace("node2").await.unwrap();
-    lab.replace("node3").await.unwrap();
-    lab.groups(&ALL, &["node2", "node3"]);
-}
 
 async fn no_room_for_the_copy(version: EtcdVersion) {
     let data = DataDirectory::Sized("256m".to_owned());
     let spec = Spec { etcd_version: version, data, ..Spec::new("") };
     let mut lab = Rehearsal::with("full", spec).await;
-    lose_quorum(&mut lab).await;
+    lab.lose(&ALL[1..]).await;
     lab.fill_disk("node1").await.unwrap();
     let before = lab.listing(&ALL).await;
     lab.recover(&[]).exits(3).says("node1");
@@ -35,7 +26,7 @@ async fn no_room_for_the_copy(version: EtcdVersion) {
 async fn the_sudo_password_is_wrong(version: EtcdVersion) {
     let spec = Spec { etcd_version: version, sudo_password: true, ..Spec::new("") };
     let mut lab = Rehearsal::with("sudo", spec).await;
-    lose_quorum(&mut lab).await;
+    lab.lose(&ALL[1..]).await;
     let wrong = lab.state().with_file_name("wrong");
     std::fs::write(&wrong, "not the password\n").unwrap();
     let before = lab.listing(&ALL).await;
@@ -53,7 +44,7 @@ async fn the_sudo_password_is_wrong(version: EtcdVersion) {
 
 async fn the_host_key_changed(version: EtcdVersion) {
     let mut lab = Rehearsal::three("hostkey", version).await;
-    lose_quorum(&mut lab).await;
+    lab.lose(&ALL[1..]).await;
     let known_hosts = lab.directory().join("known_hosts");
     let before = lab.listing(&ALL).await;
     let saved = std::fs::read_to_string(&known_hosts).unwrap();
@@ -78,7 +69,7 @@ async fn the_host_key_changed(version: EtcdVersion) {
 #[tokio::test]
 async fn forwarding_is_forbidden_and_etcdutl_is_absent() {
     let mut lab = Rehearsal::three("bare", crate::OLDEST).await;
-    lose_quorum(&mut lab).await;
+    lab.lose(&ALL[1..]).await;
     for host in ALL {
         lab.exec(
             host,

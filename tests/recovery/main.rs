@@ -16,9 +16,17 @@ mod keys;
 #[path = "../support/cut_off.rs"]
 mod cut_off;
 
+#[path = "../support/crash_matrix.rs"]
+mod crash_matrix;
+
+#[path = "../support/witness.rs"]
+mod witness;
+
 mod backup;
+mod crashed;
 mod declared_wrongly;
 mod disturbed;
+mod faults;
 mod full;
 mod hosts_as_they_are;
 mod in_docker;
@@ -40,6 +48,7 @@ mod rke1;
 mod rolled_back;
 mod second_etcd;
 mod servers;
+mod shared;
 mod snapshot;
 mod stopped;
 mod unreadable_log;

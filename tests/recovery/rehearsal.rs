@@ -11,6 +11,9 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::{Duration, Instant};
 
+/// The hosts of most labs.
+pub(crate) const ALL: [&str; 3] = ["node1", "node2", "node3"];
+
 /// A cluster to break and recover.
 pub(crate) struct Rehearsal {
     lab: TestLab,
@@ -30,6 +33,16 @@ pub(crate) struct Ran {
 }
 
 impl Ran {
+    /// Runs a command to its end.
+    pub(crate) fn of(command: &mut Command) -> Self {
+        let output = command.output().unwrap();
+        Self {
+            code: output.status.code().unwrap_or(-1),
+            stdout: String::from_utf8_lossy(&output.stdout).into_owned(),
+            stderr: String::from_utf8_lossy(&output.stderr).into_owned(),
+        }
+    }
+
     /// Fails with everything that was printed when the exit code is another.
     pub(crate) fn exits(self, code: i32) -> Self {
         assert_eq!(self.code, code, "\n--- stdout\n{}\n--- stderr\n{}", self.stdout, self.stderr);
@@ -87,14 +100,9 @@ impl Rehearsal {
     /// Runs the binary without an inventory.
     pub(crate) fn here(&self, arguments: &[&str]) -> Ran {
         let start = Instant::now();
-        let output = self.command(arguments).output().unwrap();
+        let ran = Ran::of(&mut self.command(arguments));
         let took = start.elapsed().as_secs_f32();
         crate::say(&format!("{took:.1} s: rrecover {}", arguments.join(" ")));
-        let ran = Ran {
-            code: output.status.code().unwrap_or(-1),
-            stdout: String::from_utf8_lossy(&output.stdout).into_owned(),
-            stderr: String::from_utf8_lossy(&output.stderr).into_owned(),
-        };
         self.said.borrow_mut().extend([ran.stdout.as_str(), ran.stderr.as_str()]);
         ran
     }
@@ -123,6 +131,26 @@ impl Rehearsal {
     /// `rrecover play recover-control-plane --yes` and more.
     pub(crate) fn recover(&self, more: &[&str]) -> Ran {
         self.rrecover(&[&["play", "recover-control-plane", "--yes"], more].concat())
+    }
+
+    /// These hosts are reinstalled, and marked as broken.
+    pub(crate) async fn lose(&mut self, hosts: &[&str]) {
+        for host in hosts {
+            self.lab.replace(host).await.unwrap();
+        }
+        let broken_etcd = hosts.iter().map(ToString::to_string).collect();
+        let groups = Groups { broken_etcd, ..self.lab.groups().clone() };
+        self.lab.set_groups(groups).unwrap();
+    }
+
+    /// All three hosts are reinstalled after a backup. Gives the variable that names it.
+    pub(crate) async fn lose_all_but_a_backup(&mut self) -> String {
+        let store = self.home.path().join("store");
+        std::fs::create_dir(&store).unwrap();
+        let backup = self.back_up("etcd,control-plane,programs", &store);
+        self.lose(&ALL).await;
+        self.groups(&ALL, &[]);
+        format!("backup={}", backup.display())
     }
 
     /// Writes the groups as an operator would.

@@ -10,7 +10,7 @@ use std::path::PathBuf;
 on_both_versions!(a_snapshot_is_restored_and_bad_ones_are_refused);
 
 /// Saves a snapshot on a member and brings it here.
-async fn save(lab: &Rehearsal, host: &str, name: &str) -> PathBuf {
+pub(crate) async fn save(lab: &Rehearsal, host: &str, name: &str) -> PathBuf {
     lab.etcdctl(host, "snapshot save /root/saved.db >/dev/null").await.unwrap();
     let text = lab.exec(host, "base64 -w0 /root/saved.db; rm /root/saved.db").await.unwrap();
     let path = lab.state().with_file_name(name);

@@ -31,27 +31,9 @@ pub(crate) fn rrecover(home: &Path, arguments: &[&str]) -> Command {
     command
 }
 
-/// Runs a playbook with its arguments and kills run after run, each `later` records of its journal later than the one
-/// before, until one ends by itself, and well.
-#[expect(clippy::print_stdout, reason = "it is shown when the test fails, or with `--show-output`")]
-pub(crate) fn kill_ever_later(lab: &impl Operator, play: &[&str], later: usize) {
-    let mut killed = 0;
-    loop {
-        let known = journals(&lab.state()).len();
-        let what = if killed > 0 { &["resume"] } else { play };
-        let reached = || {
-            let journals = journals(&lab.state());
-            journals.len() > known && journals.last().unwrap().lines().count() > killed * later
-        };
-        let ended = !kill_when(lab, what, &format!("record {}", killed * later), reached);
-        // It may have been killed while it said goodbye.
-        if ended || journals(&lab.state()).last().unwrap().contains("run_finished") {
-            println!("{}: {killed} runs were killed", play[0]);
-            assert!(killed > 5, "only {killed} runs were killed");
-            return;
-        }
-        killed += 1;
-    }
+/// Sends a run a signal, such as `-STOP`.
+pub(crate) fn signal(run: &Child, name: &str) {
+    assert!(Command::new("kill").args([name, &run.id().to_string()]).status().unwrap().success());
 }
 
 /// Starts a playbook with its arguments, or resumes it, and kills it with SIGKILL when it reaches `point`. A run that
@@ -62,16 +44,24 @@ pub(crate) fn kill_at(lab: &impl Operator, what: &[&str], point: &str) -> bool {
 }
 
 /// The same as soon as `reached`, which `point` describes.
-fn kill_when(lab: &impl Operator, what: &[&str], point: &str, reached: impl Fn() -> bool) -> bool {
+pub(crate) fn kill_when(
+    lab: &impl Operator,
+    what: &[&str],
+    point: &str,
+    reached: impl FnMut() -> bool,
+) -> bool {
     let Some(mut child) = start_until(lab, what, point, reached) else { return false };
     child.kill().unwrap();
     let ended = child.wait().unwrap().code();
-    let said = || std::fs::read_to_string(log(lab)).unwrap();
-    assert!(ended.is_none_or(|code| code == 0), "at {point}: {ended:?}\n{}", said());
+    assert!(ended.is_none_or(|code| code == 0), "at {point}: {ended:?}\n{}", last_words(lab));
     ended.is_none()
 }
 
-/// What the last run said.
+/// What the run that was started last has said.
+pub(crate) fn last_words(lab: &impl Operator) -> String {
+    std::fs::read_to_string(log(lab)).unwrap()
+}
+
 fn log(lab: &impl Operator) -> PathBuf {
     lab.state().with_file_name("killed.log")
 }
@@ -88,7 +78,7 @@ fn start_until(
     lab: &impl Operator,
     what: &[&str],
     point: &str,
-    reached: impl Fn() -> bool,
+    mut reached: impl FnMut() -> bool,
 ) -> Option<Child> {
     let inventory = lab.inventory().display().to_string();
     let file = std::fs::File::create(log(lab)).unwrap();
@@ -102,11 +92,10 @@ fn start_until(
     let start = Instant::now();
     while !reached() {
         if let Some(status) = child.try_wait().unwrap() {
-            let said = std::fs::read_to_string(log(lab)).unwrap();
-            assert!(status.success(), "before {point}: {status}\n{said}");
+            assert!(status.success(), "before {point}: {status}\n{}", last_words(lab));
             return None;
         }
-        assert!(start.elapsed() < Duration::from_secs(180), "{point} is never reached");
+        assert!(start.elapsed() < Duration::from_secs(600), "{point} is never reached");
         std::thread::sleep(Duration::from_millis(5));
     }
     Some(child)

@@ -6,10 +6,11 @@ mod timeline;
 pub(super) mod times;
 mod verify;
 
+use super::state::{StateOption, unknown};
 use super::{Cli, typed};
 use crate::error::{Failure, Kind};
 use crate::event::Status;
-use crate::journal::{Invocation, JournalError, Run, Step, StepState, TaskNames, latest, list};
+use crate::journal::{Invocation, JournalError, Run, Step, StepState, TaskNames};
 use crate::report::table;
 use clap::{Args, CommandFactory as _, Subcommand};
 use std::path::{Path, PathBuf};
@@ -22,6 +23,8 @@ pub use standing::Standing;
 pub struct RunsArgs {
     #[command(subcommand)]
     what: Option<RunsCommand>,
+    #[command(flatten)]
+    shared: StateOption,
 }
 
 #[derive(Debug, Subcommand)]
@@ -50,25 +53,24 @@ enum RunsCommand {
 
 /// Gives what goes to stdout.
 pub async fn run(args: &RunsArgs) -> Result<String, Failure> {
-    let root = directory()?;
-    let failed = |error: JournalError| Failure::new(Kind::Usage, error.to_string());
+    let known = args.shared.runs().await?;
     match &args.what {
         None | Some(RunsCommand::List) => {
-            let runs = list(&root).map_err(failed)?;
+            let runs = known.list()?;
             if runs.is_empty() {
-                return Ok(format!("there are no runs in `{}`", root.display()));
+                return Ok(format!("there are no runs in `{}`", known.root.display()));
             }
             Ok(listed(&runs))
         }
         Some(RunsCommand::Show { run, timeline }) => {
-            let run = latest(&root, run.as_deref()).map_err(failed)?;
+            let run = known.latest(run.as_deref())?;
             let show = if *timeline { timeline::timeline } else { steps };
-            let steps = show(&run).map_err(failed)?;
+            let steps = show(&run).map_err(|error| unknown(&error))?;
             Ok(format!("{}\n{steps}", listed(&[run])))
         }
-        Some(RunsCommand::Verify(args)) => verify::run(args).await,
+        Some(RunsCommand::Verify(args)) => verify::run(args, &known).await,
         Some(RunsCommand::Report { run, html }) => {
-            let run = latest(&root, run.as_deref()).map_err(failed)?;
+            let run = known.latest(run.as_deref())?;
             std::fs::write(html, page::page(&run)?).map_err(|error| {
                 Failure::new(Kind::Usage, format!("cannot write `{}`", html.display())).cause(error)
             })?;

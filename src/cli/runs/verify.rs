@@ -1,11 +1,12 @@
 //! `rrecover runs verify`: whether a run's journal is still the one that was written.
 
-use super::{directory, inventories};
+use super::inventories;
 use crate::cli::options::TargetOptions;
 use crate::cli::session::{Opening, Session};
+use crate::cli::state::Runs;
 use crate::error::{Failure, Kind};
 use crate::exec::lock::CHECKPOINTS;
-use crate::journal::{Checkpoint, JournalError, Run, hashes, latest};
+use crate::journal::{Checkpoint, Run, hashes};
 use crate::transport::{Command, Pool, RunAs};
 use clap::Args;
 use futures_util::future::join_all;
@@ -32,9 +33,8 @@ pub(super) struct VerifyArgs {
 type Known = (String, Checkpoint);
 
 /// Checks the journal itself, then compares it with what the hosts or the operator kept.
-pub(super) async fn run(args: &VerifyArgs) -> Result<String, Failure> {
-    let failed = |error: JournalError| Failure::new(Kind::Usage, error.to_string());
-    let run = latest(&directory()?, args.run.as_deref()).map_err(failed)?;
+pub(super) async fn run(args: &VerifyArgs, runs: &Runs) -> Result<String, Failure> {
+    let run = runs.latest(args.run.as_deref())?;
     let hashes = sound(&run)?;
     let whole = format!("run {}: all {} records are as they were written", run.id, hashes.len());
     if let Some(hash) = &args.hash {

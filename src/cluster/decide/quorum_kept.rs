@@ -23,17 +23,34 @@ pub(super) fn decide(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuil
     if draft.action == Action::Repair {
         refuse::denied(view)?;
     }
-    if view.wanted.snapshot.is_some() {
-        // The cluster is whole: another restore would be a rollback.
-        let Some(run) = continued.filter(|_| draft.action == Action::Repair) else {
-            return roll_back(view);
-        };
-        draft.confirm.push(format!(
+    match continued {
+        None => {}
+        Some(run) if draft.action == Action::Repair => draft.confirm.push(format!(
             "grow the cluster back as the plan shows: run {run} has restored this snapshot already, and \
              it is not restored again"
-        ));
+        )),
+        Some(run) if finishes(view) => draft.warn(format!(
+            "run {run} has restored this snapshot already, and it is not restored again; the playbook \
+             restore-cluster-state would roll the cluster back to it"
+        )),
+        // The cluster is whole: another restore would be a rollback.
+        Some(_) => return roll_back(view),
+    }
+    let restored =
+        view.voters().any(|node| node.etcd().is_some_and(|etcd| etcd.restored.is_some()));
+    if finishes(view) && restored && view.wanted.openshift3 {
+        draft.warn(
+            "a restore that was interrupted may not have put back the data of etcd's version 2, where Flannel keeps \
+             its network; if that is missing: `rrecover play restore-etcd-v2 -e backup=DIRECTORY`",
+        );
     }
     Ok(draft)
+}
+
+/// Whether a restore that is found is that of the run which died. Who goes back to a snapshot may have done so before,
+/// so there it is restored again.
+pub(super) fn finishes(view: &EtcdView<'_>) -> bool {
+    view.wanted.resumes && view.wanted.goal != Goal::RollBack
 }
 
 /// Goes back to the snapshot, where that is what the run is for. Every member is looked at first: one
@@ -63,7 +80,7 @@ fn continues_restore(view: &EtcdView<'_>) -> Option<String> {
         let marks = |left: &&Leftover| {
             left.kind == LeftoverKind::Aside
                 && record.token.contains(&format!("-rr-{}", left.run))
-                && (alone || settled)
+                && (alone || settled || finishes(view))
         };
         etcd.leftovers.iter().rfind(marks).map(|left| left.run.clone())
     })

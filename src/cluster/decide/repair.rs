@@ -8,6 +8,7 @@ use super::super::status::Reach;
 use super::super::url::same_urls;
 use super::super::words::{names as names_of, seen};
 use super::grow::{self, Base};
+use super::quorum_kept::finishes;
 use super::{DecisionBuilder, RefusalBuilder, loose_ends, names, refuse, space};
 
 pub(super) fn repair(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuilder> {
@@ -27,6 +28,9 @@ pub(super) fn repair(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuil
     let alarms = view.stale_alarms();
     let told_operator =
         view.members().any(|node| node.etcd().is_some_and(|etcd| etcd.told_operator));
+    // RKE's containers keep the settings that they were made with.
+    let settles = finishes(view) && has_settings(view) && !view.of_rke();
+    draft.etcd.unwritten_token = unwritten_token(&stays).filter(|_| settles);
     let etcd = &draft.etcd;
     let change = alarms.is_some()
         || !etcd.dead.is_empty()
@@ -35,6 +39,8 @@ pub(super) fn repair(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuil
         || etcd.embedded.as_ref().is_some_and(|servers| !servers.join.is_empty())
         || etcd.operator.as_ref().is_some_and(|operator| !operator.adds.is_empty())
         || told_operator
+        || etcd.unwritten_token.is_some()
+        || (settles && (is_unsettled(&stays) || !etcd.forget_certificates_of.is_empty()))
         || !is_converged(view, &etcd.promised);
     if !change {
         draft.etcd.converge.clear();
@@ -228,14 +234,37 @@ fn confirm_stragglers(view: &EtcdView<'_>, draft: &mut DecisionBuilder) {
     }
 }
 
-/// Whether the settings of every reachable member name exactly these members. Servers and operators that start etcd
-/// tell it themselves.
+/// The token of the last restore, where a run that died has not written it into the settings of all that stay.
+fn unwritten_token(stays: &[&EtcdNode<'_>]) -> Option<String> {
+    let etcds = || stays.iter().filter_map(|node| node.etcd());
+    // The last restore on a host may be that of its other etcd, whose tokens begin differently.
+    let restored = etcds().filter_map(|etcd| {
+        let (token, written) = (&etcd.restored.as_ref()?.token, &etcd.config.as_ref()?.token);
+        (token.split("-rr-").next() == written.split("-rr-").next()).then_some(token)
+    });
+    // They end with the ids of their runs, which sort by time.
+    let token = restored.max()?;
+    let lacks = etcds().flat_map(|etcd| &etcd.config).any(|config| config.token != *token);
+    lacks.then(|| token.clone())
+}
+
+/// Whether a run that died has changed the members, and left one that would begin a cluster of its own without its data.
+fn is_unsettled(stays: &[&EtcdNode<'_>]) -> bool {
+    let etcds = || stays.iter().filter_map(|node| node.etcd());
+    etcds().any(|etcd| etcd.recovered_by.is_some() || etcd.restored.is_some())
+        && etcds().flat_map(|etcd| &etcd.config).any(|config| config.initial_cluster_state == "new")
+}
+
+/// Whether members have settings for us to write. Servers and operators that start etcd tell it themselves.
+fn has_settings(view: &EtcdView<'_>) -> bool {
+    let in_server = view.nodes.iter().any(|node| node.is_run(Deployment::Server));
+    !(view.stacked() || view.embedded() || view.operated() || in_server)
+}
+
+/// Whether the settings of every reachable member name exactly these members.
 pub(super) fn is_converged(view: &EtcdView<'_>, promised: &[JoiningMember]) -> bool {
     let urls: Vec<String> = promised.iter().map(|member| member.peer_url.clone()).collect();
-    view.stacked()
-        || view.embedded()
-        || view.operated()
-        || view.nodes.iter().any(|node| node.is_run(Deployment::Server))
+    !has_settings(view)
         || promised.iter().all(|member| {
             let host = view.status.hosts.get(&member.host);
             let config =

@@ -42,6 +42,9 @@ pub struct WantedCluster {
     /// Hosts that this run has made from a backup. Another time would change nothing.
     #[serde(default)]
     pub rebuilt: Vec<String>,
+    /// Whether an earlier run has not come to its end: its last steps may be left to do.
+    #[serde(default)]
+    pub resumes: bool,
     /// What the run is for.
     #[serde(default)]
     pub goal: Goal,

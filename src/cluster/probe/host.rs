@@ -124,6 +124,7 @@ pub(super) fn read(text: &str, data_dir: &str, our_ms: i64) -> Result<Look, Look
         restored: restored(sections.lines("restored")),
         undone_by: sections.lines("undone").first().map(|run| (*run).to_owned()),
         recovered_by: recovered_by(sections.lines("joined")),
+        locked: sections.get("locked").is_some(),
         told_operator: sections.get("told").is_some(),
         moved: {
             let pairs = sections.lines("moved").iter().filter_map(|line| line.split_once(' '));

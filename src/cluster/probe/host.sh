@@ -130,6 +130,8 @@ fi
 section moved
 file /var/lib/rrecover/moved
 
+[ ! -e /var/lib/rrecover/lock ] || section locked
+
 section undone
 if [ "$unit" = etcd ]; then
 	file /var/lib/rrecover/undone

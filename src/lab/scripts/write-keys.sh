@@ -1,11 +1,18 @@
 # Runs in a container of its own beside the hosts, with PREFIX and etcdctl's settings in the
 # environment. Writes numbered keys one after another for ever and records each one that etcd
 # acknowledged. A put that failed may still have happened: its key is given up, never retried.
+# After each it reads the highest number, from whichever member answers.
 number=0
 while :; do
     number=$((number + 1))
     key=$(printf '%s%08d' "$PREFIX" "$number")
-    if etcdctl put "$key" "$number" >/dev/null 2>/writer/last-refusal; then
-        printf '%s %s\n' "$key" "$number" >>/writer/acknowledged
+    if said=$(etcdctl put "$key" "$number" -w json 2>/writer/last-refusal); then
+        said=${said#*\"revision\":}
+        printf 'wrote %s %s\n' "$number" "${said%%[!0-9]*}" >>/writer/history
     fi
+    if said=$(etcdctl get --prefix "$PREFIX" --sort-by KEY --order DESCEND --limit 1 --print-value-only 2>/dev/null); then
+        printf 'read %s\n' "${said:-0}" >>/writer/history
+    fi
+    # The hosts need this machine's processor, too.
+    sleep 0.1
 done

@@ -53,6 +53,26 @@ impl Holder {
             since: jiff::Timestamp::now().to_string(),
         }
     }
+
+    /// Whether it was a process of this machine, and is gone.
+    pub fn has_ended_here(&self) -> bool {
+        self.machine == Self::this_process("").machine && !is_alive(self.pid)
+    }
+}
+
+/// Whose lock may be taken, although its process is not known to be gone.
+#[derive(Debug, Clone, Default)]
+pub struct TakeOver {
+    /// Anybody's.
+    pub any: bool,
+    /// That of these holders, whose leases have expired.
+    pub expired: Vec<Holder>,
+}
+
+impl From<bool> for TakeOver {
+    fn from(any: bool) -> Self {
+        Self { any, expired: Vec::new() }
+    }
 }
 
 /// Cron jobs and containers have no `USER`.
@@ -125,15 +145,16 @@ enum Answer {
 impl Lock {
     /// Locks every host that can be reached, or none: when one is held by another run, what was
     /// taken is given back. A lock whose process is gone from this machine is stale and is taken
-    /// with a notice; with `take_over` any lock is. Hosts that are off cannot be locked and only
+    /// with a notice; so are those of `take_over`. Hosts that are off cannot be locked and only
     /// make a notice: they are what a recovery is for.
     pub async fn acquire(
         hosts: Arc<dyn Hosts>,
         names: &[String],
         holder: Holder,
         default: RunAs,
-        take_over: bool,
+        take_over: impl Into<TakeOver>,
     ) -> Result<Self, LockError> {
+        let take_over = &take_over.into();
         let mut lock = Self { hosts, holder, locked: Vec::new(), default, notices: Vec::new() };
         let answers = join_all(names.iter().map(|host| lock.take(host, take_over))).await;
         let mut refused = None;
@@ -176,7 +197,7 @@ impl Lock {
         };
         let looks = join_all(names.iter().map(look)).await;
         looks.into_iter().find_map(|(host, said)| match said {
-            Ok((HELD, text)) => nothing.may_take(&host, &text, false).err(),
+            Ok((HELD, text)) => nothing.may_take(&host, &text, &TakeOver::default()).err(),
             _ => None,
         })
     }
@@ -206,7 +227,7 @@ impl Lock {
         });
         let script = format!(
             "if grep -Fq {} {PATH} 2>/dev/null; then\n{keep}rm -f {PATH}\nfi",
-            quote(&format!("\"run\":\"{}\"", self.holder.run))
+            quote(&json!(self.holder).to_string())
         );
         let give = |host: &String| {
             let (host, script) = (host.clone(), script.clone());
@@ -222,7 +243,7 @@ impl Lock {
         join_all(self.locked.iter().map(give)).await.into_iter().flatten().collect()
     }
 
-    async fn take(&self, host: &str, take_over: bool) -> Answer {
+    async fn take(&self, host: &str, take_over: &TakeOver) -> Answer {
         let mut notice = None;
         // Twice: once to see who holds it, once more when that lock may be taken.
         let mut expected: Option<String> = None;
@@ -247,11 +268,11 @@ impl Lock {
         &self,
         host: &str,
         text: &str,
-        take_over: bool,
+        take_over: &TakeOver,
     ) -> Result<Option<String>, LockError> {
         let Ok(holder) = serde_json::from_str::<Holder>(text) else {
             let (host, text) = (host.to_owned(), text.to_owned());
-            if take_over {
+            if take_over.any {
                 return Ok(Some(format!("`{host}`: a lock that cannot be read was taken over")));
             }
             return Err(LockError::Unreadable { host, text });
@@ -263,7 +284,12 @@ impl Lock {
         if holder.machine == self.holder.machine && !is_alive(holder.pid) {
             return Ok(Some(format!("`{host}`: the lock of {of} was stale: its process is gone")));
         }
-        if take_over {
+        if take_over.expired.contains(&holder) {
+            return Ok(Some(format!(
+                "`{host}`: the lock of {of} was stale: its lease has expired"
+            )));
+        }
+        if take_over.any {
             return Ok(Some(format!("`{host}`: the lock of {of} was taken over")));
         }
         Err(LockError::Held { host: host.to_owned(), holder: Box::new(holder) })

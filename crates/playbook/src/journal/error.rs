@@ -8,7 +8,7 @@ pub enum JournalError {
     /// The file system says no.
     #[error("cannot {action} `{}`: {reason}", .path.display())]
     Io {
-        /// `read` or `write`.
+        /// `read`, `write` or `share`.
         action: &'static str,
         /// The file or directory.
         path: PathBuf,

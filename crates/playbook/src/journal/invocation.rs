@@ -23,6 +23,9 @@ pub struct Invocation {
     pub playbooks: Vec<String>,
     /// Extra variables; secret-looking ones without their value.
     pub variables: Map<String, Value>,
+    /// The run that it resumes, which another machine may have begun in another directory.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub resumes: Option<String>,
 }
 
 impl Invocation {

@@ -24,7 +24,7 @@ pub use invocation::{Invocation, STRUCK_OUT, clean_arguments, clean_variables};
 pub use record::{Line, Record, Step, VERSION};
 pub use runs::{Run, TaskNames, latest, list, new_id, root};
 pub use state::{State, StepState};
-pub use writer::Journal;
+pub use writer::{Journal, Replica};
 
 /// The journal's file in a run's directory.
 pub const FILE: &str = "journal.jsonl";

@@ -20,6 +20,8 @@ pub struct Run {
     pub invocation: Option<Invocation>,
     /// What its journal says, or why that cannot be believed.
     pub state: Result<State, JournalError>,
+    /// The machine that works on it, where shared state says so.
+    pub leased_by: Option<String>,
 }
 
 impl Run {
@@ -34,6 +36,7 @@ impl Run {
             directory: directory.to_owned(),
             invocation,
             state: State::read(directory),
+            leased_by: None,
         }
     }
 }
@@ -43,7 +46,7 @@ impl Run {
     pub fn is_running(&self) -> bool {
         let state = self.state.as_ref().ok().filter(|state| state.finished.is_none());
         let pid = state.and_then(|state| state.pid);
-        pid.is_some_and(|pid| writes(pid, &self.directory.join(FILE)))
+        pid.is_some_and(|pid| self.leased_by.is_some() || writes(pid, &self.directory.join(FILE)))
     }
 
     /// The names of its tasks by their ids, as its last plan has them.

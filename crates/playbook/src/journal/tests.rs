@@ -256,3 +256,14 @@ fn a_record_that_finds_no_room_leaves_no_part_of_itself() {
     let run = std::fs::read_dir(root.path()).unwrap().next().unwrap().unwrap().path();
     assert!(!State::read(&run).unwrap().torn);
 }
+
+#[test]
+fn a_run_that_was_taken_over_adds_no_record() {
+    let root = tempfile::tempdir().unwrap();
+    let asleep = journal(root.path());
+    let (next, _) = Journal::resume(asleep.directory(), Arc::default()).unwrap();
+    let notice = || Record::Notice { message: String::new() };
+    assert!(asleep.append(notice()).is_err());
+    next.append(notice()).unwrap();
+    assert_eq!(State::read(next.directory()).unwrap().records, 3);
+}

@@ -8,6 +8,7 @@ use super::invocation::Invocation;
 use super::record::{Line, Record, VERSION};
 use super::state::State;
 use crate::redact::Redactor;
+use async_trait::async_trait;
 use serde_json::Value;
 use sha2::{Digest, Sha256};
 use std::fs::{DirBuilder, File, OpenOptions};
@@ -19,6 +20,13 @@ use std::sync::{Arc, Mutex, PoisonError};
 /// A longer result is not kept: what it is good for can be looked up on the host.
 const LONGEST_RESULT: usize = 64 * 1024;
 
+/// A copy of a journal on another machine.
+#[async_trait]
+pub trait Replica: std::fmt::Debug + Send + Sync {
+    /// Comes back when it has every record of the run in `directory`, or says why it has not.
+    async fn catch_up(&self, directory: &Path) -> Result<(), String>;
+}
+
 /// The journal of a run that goes on.
 #[derive(Debug)]
 pub struct Journal {
@@ -28,6 +36,7 @@ pub struct Journal {
     /// How many records are on disk. Held while syncing, so that those who wait for the disk at
     /// the same time wait for one sync together.
     synced: tokio::sync::Mutex<u64>,
+    replica: Option<Arc<dyn Replica>>,
 }
 
 #[derive(Debug)]
@@ -43,6 +52,10 @@ impl End {
     /// Adds a record's line whole, or nothing: a disk that is full takes the first part of it, and what is
     /// written when there is room again would stand behind that.
     fn write(&mut self, text: &str) -> std::io::Result<()> {
+        // A run that slept would break the chain of the one that took over.
+        if self.file.metadata()?.len() != self.length {
+            return Err(std::io::Error::other("another process has taken this run over"));
+        }
         let written = self.file.as_ref().write_all(text.as_bytes());
         if written.is_err() {
             self.file.set_len(self.length)?;
@@ -66,8 +79,13 @@ impl Journal {
         let path = directory.join(FILE);
         let file = private_file(&path).map_err(|error| JournalError::write(&path, &error))?;
         let end = End { file: Arc::new(file), hash: ORIGIN.to_owned(), records: 0, length: 0 };
-        let journal =
-            Self { directory, redactor, end: Mutex::new(end), synced: tokio::sync::Mutex::new(0) };
+        let journal = Self {
+            directory,
+            redactor,
+            end: Mutex::new(end),
+            synced: tokio::sync::Mutex::new(0),
+            replica: None,
+        };
         journal.keep("invocation.json", &invocation.to_value())?;
         journal.append(Record::RunStarted {
             run: invocation.run.clone(),
@@ -99,10 +117,16 @@ impl Journal {
             redactor,
             end: Mutex::new(end),
             synced: tokio::sync::Mutex::new(0),
+            replica: None,
         };
         journal.append(Record::Resumed { pid: std::process::id() })?;
         journal.sync_now()?;
         Ok((journal, state))
+    }
+
+    /// From now on [`Journal::sync`] waits for this copy, too.
+    pub fn replicate_to(&mut self, replica: Arc<dyn Replica>) {
+        self.replica = Some(replica);
     }
 
     /// The run's directory, mode 0700.
@@ -149,6 +173,10 @@ impl Journal {
                 let error = std::io::Error::other(error.to_string());
                 return Err(JournalError::write(&path, &error));
             }
+        }
+        if let Some(replica) = &self.replica {
+            let shared = replica.catch_up(&self.directory).await;
+            shared.map_err(|reason| JournalError::Io { action: "share", path, reason })?;
         }
         *synced = records;
         Ok(())

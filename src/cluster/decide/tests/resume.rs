@@ -3,6 +3,7 @@
 use super::cases;
 use super::lab::{Lab, five, lab, three};
 use super::{decision, refusal};
+use crate::cluster::goal::Goal;
 use crate::cluster::status::{DataContent, RestoreRecord, Unit};
 
 /// The others are gone for good.
@@ -251,4 +252,22 @@ fn deciding_twice_gives_the_same() {
     {
         assert_eq!(decision(&lab), decision(&lab));
     }
+}
+
+#[test]
+fn the_token_of_a_restore_is_written_by_the_run_that_finishes_it() {
+    let unwritten = |token: &str, resumes| {
+        let mut case = super::join::wanting(Goal::Recover, &three());
+        case.wanted.resumes = resumes;
+        case.status.hosts["node1"].etcd.as_mut().unwrap().restored =
+            Some(RestoreRecord { token: token.into(), at: 0, snapshot: None, alone: false });
+        case.decided().etcd.unwritten_token
+    };
+    assert_eq!(unwritten("k8s_etcd-rr-OLD", true).unwrap(), "k8s_etcd-rr-OLD");
+    assert_eq!(
+        unwritten("k8s_etcd-rr-OLD", false),
+        None,
+        "the installer has written its own since"
+    );
+    assert_eq!(unwritten("k8s_events_etcd-rr-OLD", true), None, "it is of the other etcd");
 }

@@ -133,3 +133,15 @@ async fn what_is_no_lock_is_refused_and_the_same_run_may_lock_again() {
     let again = acquire(&farm, &["a"], holder("R1", "here", 1), false).await.unwrap();
     assert!(again.notices.is_empty());
 }
+
+#[tokio::test]
+async fn a_run_that_wakes_up_leaves_the_lock_to_the_one_that_continues_it() {
+    let root = tempfile::tempdir().unwrap();
+    let farm = farm(&root, &["a"]);
+    let asleep = acquire(&farm, &["a"], holder("R1", "here", 1), false).await.unwrap();
+    let next = acquire(&farm, &["a"], holder("R1", "there", 1), true).await.unwrap();
+    asleep.release().await;
+    assert!(root.path().join("a/lock").exists());
+    next.release().await;
+    assert!(!root.path().join("a/lock").exists());
+}

@@ -1,0 +1,134 @@
+//! What a run holds while it changes something: its lease, the cluster's lock, its journal.
+
+use super::journal::{directory, end, journal};
+use super::run::Run;
+use super::shared::Lease;
+use crate::error::{Failure, Kind};
+use crate::event::Event;
+use crate::exec::lock::{Holder, Lock, LockError, TakeOver};
+use crate::journal::{FILE, Journal};
+use crate::transport::{Pool, RunAs};
+use indexmap::IndexMap;
+use std::sync::Arc;
+
+/// Under check mode a run holds nothing.
+#[derive(Default)]
+pub(super) struct Claim {
+    pub journal: Option<Arc<Journal>>,
+    /// `None` where no host is to be locked.
+    pub lock: Option<Lock>,
+    /// `None` without shared state.
+    lease: Option<Arc<Lease>>,
+}
+
+impl Claim {
+    /// Takes all of it, or nothing.
+    pub(super) async fn take(
+        run: &Run,
+        pool: &Arc<Pool>,
+        hosts: &[String],
+    ) -> Result<Self, Failure> {
+        let mut claim = Self::default();
+        if !run.options.check
+            && let Err(failure) = claim.fill(run, pool, hosts).await
+        {
+            if let Some(journal) = &claim.journal {
+                end(journal, &failure, IndexMap::new()).await;
+            }
+            if let Some(lock) = claim.lock.take() {
+                lock.release().await;
+            }
+            claim.revoke().await;
+            return Err(failure);
+        }
+        Ok(claim)
+    }
+
+    async fn fill(&mut self, run: &Run, pool: &Arc<Pool>, hosts: &[String]) -> Result<(), Failure> {
+        let root = run.journals.clone().map_or_else(directory, Ok)?;
+        let holder = Holder::this_process(&run.session.run_id);
+        if let Some(state) = &run.state {
+            self.lease = Some(Arc::new(state.lease(&holder, &root, run.options.take_over).await?));
+        }
+        let open = || {
+            let mut journal = journal(run, &root)?;
+            if let Some(lease) = &self.lease {
+                journal.replicate_to(Arc::clone(lease) as Arc<_>);
+            }
+            Ok::<_, Failure>(Some(Arc::new(journal)))
+        };
+        // A run that looks cut off may be at work: its journal is ours only once its lock is.
+        let continues = root.join(&holder.run).join(FILE).is_file();
+        if !continues {
+            self.journal = open()?;
+        }
+        if !hosts.is_empty() {
+            self.lock = Some(run.lock(pool, hosts, holder).await?);
+        }
+        if continues {
+            self.journal = open()?;
+        }
+        Ok(())
+    }
+
+    /// Tells other machines that this run has ended.
+    pub(super) async fn revoke(&self) {
+        if let Some(lease) = &self.lease {
+            lease.revoke().await;
+        }
+    }
+}
+
+impl Run {
+    /// One run per cluster at a time. Hosts that are off are what a recovery is for: they only make a note.
+    async fn lock(
+        &self,
+        pool: &Arc<Pool>,
+        hosts: &[String],
+        holder: Holder,
+    ) -> Result<Lock, Failure> {
+        let take_over = TakeOver { any: self.options.take_over, expired: self.expired().await? };
+        let pool = Arc::clone(pool) as Arc<_>;
+        let lock = Lock::acquire(pool, hosts, holder, RunAs::default(), take_over).await;
+        let lock = lock.map_err(|error| locked(&error))?;
+        for notice in &lock.notices {
+            self.operator.send(Event::Notice { message: notice.clone() });
+        }
+        Ok(lock)
+    }
+
+    /// Another run is named before somebody reads a plan that could not be carried out.
+    pub(super) async fn not_locked(
+        &self,
+        pool: &Arc<Pool>,
+        hosts: &[String],
+    ) -> Result<(), Failure> {
+        if self.options.yes || self.options.check || self.options.take_over {
+            return Ok(());
+        }
+        let (pool, own) = (Arc::clone(pool) as Arc<_>, Holder::this_process(&self.session.run_id));
+        match Lock::held(pool, hosts, own, RunAs::default()).await {
+            Some(LockError::Held { holder, .. }) if self.expired().await?.contains(&holder) => {
+                Ok(())
+            }
+            held => held.map_or(Ok(()), |error| Err(locked(&error))),
+        }
+    }
+
+    /// Those whose lease has expired.
+    async fn expired(&self) -> Result<Vec<Holder>, Failure> {
+        let Some(state) = &self.state else { return Ok(Vec::new()) };
+        Ok(state.holders().await?.expired)
+    }
+}
+
+/// Why the cluster is not ours, and what to do about it.
+fn locked(error: &LockError) -> Failure {
+    let failure = Failure::new(Kind::Refused, error.to_string()).hint("nothing was changed");
+    match error {
+        LockError::NoHost(_) => failure.hint("restore SSH access to the hosts, then run again"),
+        _ => failure
+            .hint("wait for that run to end, then run again")
+            .hint("only if that run is definitely dead: `--take-over`"),
+    }
+}

@@ -1,0 +1,132 @@
+//! Requests to the etcd that keeps shared state: each with a deadline, to whichever member answers.
+
+use super::address::Address;
+use crate::cluster::probe::etcd_said;
+use etcd_client::{
+    Certificate, Client, ConnectOptions, Error, GetOptions, Identity, ResponseHeader, TlsOptions,
+};
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::time::Duration;
+
+/// How long a member has for one request.
+const DEADLINE: Duration = Duration::from_secs(3);
+/// How often each member is asked, with [`PAUSE`] between: enough for an election.
+const ROUNDS: usize = 4;
+const PAUSE: Duration = Duration::from_secs(1);
+/// The most bytes in one value; etcd takes 1.5 MiB in a request.
+pub(super) const PIECE: usize = 96 << 10;
+/// Values in one answer: together below the 4 MiB that gRPC takes.
+const PAGE: i64 = 32;
+
+/// A client of each member.
+pub(super) struct Etcd {
+    pub address: Address,
+    clients: Vec<Client>,
+    /// Who answered last, and is asked first.
+    answered: AtomicUsize,
+}
+
+impl std::fmt::Debug for Etcd {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("Etcd").field("address", &self.address).finish_non_exhaustive()
+    }
+}
+
+impl Etcd {
+    /// Reads the certificates; no member is contacted yet.
+    pub(super) async fn connect(address: Address) -> Result<Self, String> {
+        let options = if address.tls { Some(ConnectOptions::new().with_tls(tls()?)) } else { None };
+        let mut clients = Vec::new();
+        for member in &address.members {
+            let client = Client::connect([member], options.clone()).await;
+            clients.push(client.map_err(|error| format!("{member}: {}", etcd_said(&error)))?);
+        }
+        Ok(Self { address, clients, answered: AtomicUsize::new(0) })
+    }
+
+    /// The whole key.
+    pub(super) fn key(&self, name: &str) -> String {
+        format!("{}{name}", self.address.prefix)
+    }
+
+    /// The first answer to a request that may be made twice; else what each member said last.
+    pub(super) async fn ask<T, F>(&self, request: impl Fn(Client) -> F) -> Result<T, String>
+    where
+        F: Future<Output = Result<T, Error>>,
+    {
+        let (first, count) = (self.answered.load(Ordering::Relaxed), self.clients.len());
+        let mut reasons = Vec::new();
+        for round in 0..ROUNDS {
+            if round > 0 {
+                tokio::time::sleep(PAUSE).await;
+            }
+            reasons.clear();
+            for at in (first..count).chain(0..first) {
+                let asked = tokio::time::timeout(DEADLINE, request(self.clients[at].clone()));
+                let reason = match asked.await {
+                    Ok(Ok(answer)) => {
+                        self.answered.store(at, Ordering::Relaxed);
+                        return Ok(answer);
+                    }
+                    Ok(Err(error)) => etcd_said(&error),
+                    Err(_) => format!("no answer after {} s", DEADLINE.as_secs()),
+                };
+                reasons.push(format!("{}: {reason}", self.address.members[at]));
+            }
+        }
+        Err(reasons.join("; "))
+    }
+
+    /// Its id, from a read that needs its quorum.
+    pub(super) async fn cluster_id(&self) -> Result<u64, String> {
+        let read = self.ask(|mut client| async move { client.get(self.key(""), None).await });
+        Ok(read.await?.header().map_or(0, ResponseHeader::cluster_id))
+    }
+
+    /// The first key behind all those in `directory`, which ends with a slash.
+    pub(super) fn end_of(&self, directory: &str) -> String {
+        self.key(&format!("{}0", directory.trim_end_matches('/')))
+    }
+
+    /// All keys in `directory`, without it, and their values: in order, and as they were at one moment.
+    pub(super) async fn below(&self, directory: &str) -> Result<Vec<(String, Vec<u8>)>, String> {
+        let prefix = self.key(directory);
+        let (mut found, mut from, mut revision) = (Vec::new(), prefix.clone().into_bytes(), 0);
+        loop {
+            let options = GetOptions::new().with_range(self.end_of(directory)).with_limit(PAGE);
+            let read = |mut client: Client| {
+                let (from, options) = (from.clone(), options.clone().with_revision(revision));
+                async move { client.get(from, Some(options)).await }
+            };
+            let page = self.ask(read).await?;
+            for pair in page.kvs() {
+                let name = pair.key().get(prefix.len()..).unwrap_or_default();
+                found.push((String::from_utf8_lossy(name).into_owned(), pair.value().to_vec()));
+            }
+            let Some(last) = page.kvs().last().filter(|_| page.more()) else { return Ok(found) };
+            from = [last.key(), &[0]].concat();
+            if revision == 0 {
+                revision = page.header().map_or(0, ResponseHeader::revision);
+            }
+        }
+    }
+}
+
+/// Certificates are named by the environment: a command line is repeated on other machines, which have their own.
+fn tls() -> Result<TlsOptions, String> {
+    let read = |name: &str| {
+        let path = std::env::var(name).ok().filter(|path| !path.is_empty());
+        let read = |path| {
+            std::fs::read(&path).map_err(|error| format!("cannot read `{path}` ({name}): {error}"))
+        };
+        path.map(read).transpose()
+    };
+    let ca = read("RRECOVER_STATE_CACERT")?
+        .ok_or("`etcds://` needs the file with its CA's certificate in `RRECOVER_STATE_CACERT`")?;
+    let tls = TlsOptions::new().ca_certificate(Certificate::from_pem(ca));
+    match (read("RRECOVER_STATE_CERT")?, read("RRECOVER_STATE_KEY")?) {
+        (Some(certificate), Some(key)) => Ok(tls.identity(Identity::from_pem(certificate, key))),
+        (None, None) => Ok(tls),
+        _ => Err("set both `RRECOVER_STATE_CERT` and `RRECOVER_STATE_KEY`, or neither".to_owned()),
+    }
+}

@@ -1,0 +1,105 @@
+//! The crash matrix for each way that a recovery of etcd takes, with a new cluster for each pass.
+
+use super::crash_matrix::CrashMatrix;
+use super::killed::RECOVER;
+use super::on_one_version;
+use super::rehearsal::{ALL, Rehearsal};
+use super::snapshot::save;
+use rrecover::lab::EtcdVersion;
+
+on_one_version!(
+    killed_while_it_starts_stopped_members,
+    killed_with_quorum_kept,
+    killed_with_quorum_lost,
+    killed_while_the_survivor_is_restored_alone,
+    killed_while_it_restores_the_operators_snapshot,
+    killed_while_it_goes_back_to_a_snapshot,
+    killed_while_a_member_leaves,
+    killed_while_it_starts_anew_from_a_backup
+);
+
+/// `inflict` breaks a cluster, and gives the playbook's variable if it needs one. `members` are what it ends with.
+async fn matrix(
+    (tag, version): (&str, EtcdVersion),
+    playbook: &str,
+    members: &[&str],
+    inflict: impl AsyncFn(&mut Rehearsal) -> Option<String>,
+) {
+    let mut matrix = CrashMatrix::default();
+    while !matrix.is_done() {
+        let mut lab = Rehearsal::three(&format!("crash-{tag}"), version).await;
+        let variable = inflict(&mut lab).await.map(|variable| format!("-e{variable}"));
+        let play: Vec<&str> = [playbook].into_iter().chain(variable.as_deref()).collect();
+        matrix.pass(&lab, &lab, &play).await;
+        lab.assert_members(members).await;
+        for host in members {
+            lab.assert_keys(host).await;
+        }
+        lab.here(&["resume"]).exits(1).says("no interrupted run");
+    }
+}
+
+/// Saves a snapshot, and deletes the keys that only it can bring back.
+async fn snapshot(lab: &Rehearsal) -> String {
+    let file = save(lab, "node1", "saved.db").await;
+    lab.etcdctl("node1", "del --prefix /before/").await.unwrap();
+    format!("etcd_snapshot={}", file.display())
+}
+
+async fn killed_while_it_starts_stopped_members(version: EtcdVersion) {
+    let stop = async |lab: &mut Rehearsal| {
+        lab.stop_etcd("node2").await.unwrap();
+        lab.stop_etcd("node3").await.unwrap();
+        None
+    };
+    matrix(("start", version), RECOVER, &ALL, stop).await;
+}
+
+async fn killed_with_quorum_kept(version: EtcdVersion) {
+    let lose = async |lab: &mut Rehearsal| {
+        lab.lose(&["node3"]).await;
+        None
+    };
+    matrix(("kept", version), RECOVER, &ALL, lose).await;
+}
+
+async fn killed_with_quorum_lost(version: EtcdVersion) {
+    let lose = async |lab: &mut Rehearsal| {
+        lab.lose(&ALL[1..]).await;
+        None
+    };
+    matrix(("lost", version), RECOVER, &ALL, lose).await;
+}
+
+async fn killed_while_the_survivor_is_restored_alone(version: EtcdVersion) {
+    let lose = async |lab: &mut Rehearsal| {
+        lab.lose(&ALL[1..]).await;
+        lab.groups(&["node1"], &ALL[1..]);
+        None
+    };
+    matrix(("alone", version), RECOVER, &["node1"], lose).await;
+}
+
+async fn killed_while_it_restores_the_operators_snapshot(version: EtcdVersion) {
+    let lose = async |lab: &mut Rehearsal| {
+        let snapshot = snapshot(lab).await;
+        lab.lose(&ALL[1..]).await;
+        Some(snapshot)
+    };
+    matrix(("given", version), RECOVER, &ALL, lose).await;
+}
+
+async fn killed_while_it_goes_back_to_a_snapshot(version: EtcdVersion) {
+    matrix(("back", version), "restore-cluster-state", &ALL, async |lab| Some(snapshot(lab).await))
+        .await;
+}
+
+async fn killed_while_a_member_leaves(version: EtcdVersion) {
+    matrix(("leaves", version), "remove-etcd", &ALL[..2], async |_| Some("node=node3".to_owned()))
+        .await;
+}
+
+async fn killed_while_it_starts_anew_from_a_backup(version: EtcdVersion) {
+    let lose = async |lab: &mut Rehearsal| Some(lab.lose_all_but_a_backup().await);
+    matrix(("anew", version), "bootstrap-from-backup", &ALL, lose).await;
+}

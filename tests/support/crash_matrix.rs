@@ -1,0 +1,216 @@
+//! Kills a playbook with SIGKILL after each record of its journal and at random moments, resumes it, and compares
+//! the hosts with what a run leaves that nobody disturbs.
+//!
+//! The caller breaks the cluster in the same way before each pass. A run is killed as soon as its journal has a record
+//! that no killed run had. Resumed, it may take another way, so passes follow until no record is left.
+
+use crate::cut_off::{Operator, kill_when, last_words, run_directories};
+use rrecover::lab::Lab;
+use std::collections::{BTreeMap, BTreeSet};
+use std::io::{Read as _, Seek as _, SeekFrom};
+use std::path::PathBuf;
+use std::time::{Duration, Instant};
+
+/// How many runs of the last pass are killed at random, unless one ends before.
+const AT_RANDOM: usize = 5;
+
+/// Files, etcd's settings, services, and what a run may have left unfinished. Certificates and ids are new each time.
+const HOST: &str = r"
+find /etc/etcd.env /etc/ssl/etcd /etc/kubernetes /etc/nginx /etc/systemd/system /usr/local/bin \
+    \( -type f -o -type l \) -printf '%p %m %u\n' 2>/dev/null
+find /usr/local/bin -type f -printf '%p %s bytes\n'
+find /var/lib/etcd /var/lib/etcd/member /var/lib/etcd/.complete -maxdepth 0 -printf '%p %m %u\n' 2>/dev/null
+ls -d /var/lib/rrecover/lock /var/lib/rrecover/joining /var/lib/rrecover/rebuilding 2>/dev/null
+sed 's/-rr-.*/-rr-RUN/; s/^ETCD_INITIAL_CLUSTER=//; s/,/\n/g' /etc/etcd.env 2>/dev/null
+for unit in etcd kubelet containerd; do
+    echo $unit $(systemctl is-active --quiet $unit && echo active) $(systemctl is-enabled $unit 2>/dev/null)
+done";
+
+/// The passes of one playbook.
+#[derive(Default)]
+pub(crate) struct CrashMatrix {
+    undisturbed: Option<Undisturbed>,
+    /// The records after which a run was killed.
+    covered: BTreeSet<String>,
+    /// How many new records a run may write before the one that it is killed at.
+    spared: usize,
+    kills: usize,
+    done: bool,
+}
+
+struct Undisturbed {
+    records: BTreeSet<String>,
+    took: Duration,
+    hosts: BTreeSet<String>,
+}
+
+impl CrashMatrix {
+    /// Whether no further pass is needed.
+    pub(crate) fn is_done(&self) -> bool {
+        self.done
+    }
+
+    /// Takes a playbook with its arguments to its end; the first time without a kill.
+    pub(crate) async fn pass(&mut self, operator: &impl Operator, lab: &Lab, play: &[&str]) {
+        let mut journals = Journals::of(operator);
+        let Some(undisturbed) = self.undisturbed.take() else {
+            let start = Instant::now();
+            kill_when(operator, play, "its end", || false);
+            let (took, records) = (start.elapsed(), journals.news());
+            self.undisturbed = Some(Undisturbed { records, took, hosts: hosts(lab).await });
+            return;
+        };
+        let last = undisturbed.records.is_subset(&self.covered);
+        if last {
+            self.kill_at_random(operator, play, &mut journals, undisturbed.took);
+        } else {
+            let before = self.covered.len();
+            self.kill_after_records(operator, play, &mut journals);
+            let left: Vec<_> = undisturbed.records.difference(&self.covered).collect();
+            assert!(self.covered.len() > before, "never reached again: {left:?}");
+        }
+        let mut hosts = hosts(lab).await;
+        // A run that is killed after its last record leaves its lock, which the next one knows to be stale.
+        let unlocked = last_words(operator).contains("of its journal, the last");
+        hosts.retain(|line| unlocked || !line.ends_with("/rrecover/lock"));
+        let missing: Vec<_> = undisturbed.hosts.difference(&hosts).collect();
+        let more: Vec<_> = hosts.difference(&undisturbed.hosts).collect();
+        assert!(
+            hosts == undisturbed.hosts,
+            "missing: {missing:#?}\nunexpected: {more:#?}\n{}",
+            last_words(operator)
+        );
+        if last && !self.done {
+            self.report(play);
+        }
+        (self.undisturbed, self.done) = (Some(undisturbed), last);
+    }
+
+    #[expect(clippy::print_stdout, reason = "the result is for docs/reliability.md")]
+    fn report(&self, play: &[&str]) {
+        assert!(self.kills > 3, "only {} runs were killed", self.kills);
+        let points = if self.spared == 0 { self.covered.len() } else { self.kills };
+        println!("result: {}: {points} kill points, {} runs killed", play[0], self.kills);
+    }
+
+    fn kill_after_records(
+        &mut self,
+        operator: &impl Operator,
+        play: &[&str],
+        journals: &mut Journals<'_, impl Operator>,
+    ) {
+        while let Some(what) = journals.next_command(play) {
+            let known = self.covered.len();
+            let reached = || {
+                self.covered.extend(journals.news());
+                self.covered.len() > known + self.spared
+            };
+            if !kill_when(operator, what, "a new record", reached) {
+                break;
+            }
+            self.kills += 1;
+        }
+    }
+
+    fn kill_at_random(
+        &mut self,
+        operator: &impl Operator,
+        play: &[&str],
+        journals: &mut Journals<'_, impl Operator>,
+        took: Duration,
+    ) {
+        let enough = self.kills + AT_RANDOM;
+        while let Some(what) = journals.next_command(play) {
+            let (start, moment) = (Instant::now(), took.mul_f64(fastrand::f64() * 0.7));
+            let reached = || self.kills < enough && start.elapsed() > moment;
+            if !kill_when(operator, what, &format!("{moment:?}"), reached) {
+                break;
+            }
+            self.kills += 1;
+        }
+    }
+}
+
+/// One pass alone, with a kill every so many new records, where a cluster takes too long to make anew.
+/// The caller looks at what it leaves.
+#[allow(dead_code, reason = "each test binary uses its own part")]
+pub(crate) fn kill_every(records: usize, operator: &impl Operator, play: &[&str]) {
+    let mut matrix = CrashMatrix { spared: records - 1, ..CrashMatrix::default() };
+    matrix.kill_after_records(operator, play, &mut Journals::of(operator));
+    matrix.report(play);
+}
+
+/// Follows an operator's journals.
+struct Journals<'a, O> {
+    operator: &'a O,
+    /// How many bytes of each were read.
+    read: BTreeMap<PathBuf, u64>,
+    /// The kind of the last record of this pass.
+    last: Option<String>,
+}
+
+impl<'o, O: Operator> Journals<'o, O> {
+    fn of(operator: &'o O) -> Self {
+        let mut journals = Self { operator, read: BTreeMap::new(), last: None };
+        journals.news();
+        Self { last: None, ..journals }
+    }
+
+    /// The records since the last call, each by what is the same in every run.
+    fn news(&mut self) -> BTreeSet<String> {
+        let mut news = BTreeSet::new();
+        for run in run_directories(&self.operator.state()) {
+            let path = run.join("journal.jsonl");
+            let (read, mut bytes) = (self.read.entry(run).or_default(), Vec::new());
+            if !path.metadata().is_ok_and(|file| file.len() > *read) {
+                continue;
+            }
+            let mut file = std::fs::File::open(path).unwrap();
+            file.seek(SeekFrom::Start(*read)).unwrap();
+            file.read_to_end(&mut bytes).unwrap();
+            for line in
+                bytes.split_inclusive(|byte| *byte == b'\n').filter(|line| line.ends_with(b"\n"))
+            {
+                *read += line.len() as u64;
+                let record = &serde_json::from_slice::<serde_json::Value>(line).unwrap()["record"];
+                let (kind, step) = (record["kind"].as_str().unwrap(), &record["step"]);
+                let task =
+                    step["id"].as_str().and_then(|id| id.split('+').next()).unwrap_or_default();
+                // Without the host: which one has which part changes with etcd's leader.
+                news.insert(format!("{kind} {task} {}", step["item"]));
+                let failed = record["exit_code"].as_u64().is_some_and(|code| code != 0);
+                assert!(
+                    !failed,
+                    "{}\n{}",
+                    String::from_utf8_lossy(&bytes),
+                    last_words(self.operator)
+                );
+                self.last = Some(kind.to_owned());
+            }
+        }
+        news
+    }
+
+    /// What an operator types now; nothing when the run has finished.
+    fn next_command<'a>(&mut self, play: &'a [&'a str]) -> Option<&'a [&'a str]> {
+        self.news();
+        match self.last.as_deref() {
+            None => Some(play),
+            Some("run_finished") => None,
+            Some(_) => Some(&["resume"]),
+        }
+    }
+}
+
+/// What is compared of all hosts that are on, with names in the place of addresses.
+async fn hosts(lab: &Lab) -> BTreeSet<String> {
+    let mut lines = BTreeSet::new();
+    for host in lab.status().await.unwrap().iter().filter(|host| host.is_running()) {
+        let mut text = lab.exec(&host.name, HOST).await.unwrap();
+        for known in lab.hosts() {
+            text = text.replace(&format!("{}:", known.address), &format!("{}:", known.name));
+        }
+        lines.extend(text.lines().map(|line| format!("{}: {line}", host.name)));
+    }
+    lines
+}

@@ -1,0 +1,64 @@
+#!/usr/bin/env python3
+"""Runs the tests that docs/reliability.md names, and writes what came of each into its row.
+
+    tools/reliability.py            all of them
+    tools/reliability.py WORD...    those with one of these words in their name or their file's path
+
+A test adds figures to its row by printing `result: ...`. All that it printed is kept in target/reliability/.
+"""
+
+import os
+import re
+import subprocess
+import sys
+import threading
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+PAGE = Path("docs/reliability.md")
+LOGS = Path("target/reliability")
+# The last two cells of a row are the result and the test.
+TEST = r"\|[^|\n]*\| `({})` \|$"
+# Labs of etcd alone run side by side. All else measures, or needs the whole machine.
+LABS = 3
+DEADLINE = 7200
+
+writing = threading.Lock()
+
+
+def target(file):
+    """How Cargo builds the tests of a source file. Hundreds of runs are killed, so the program is optimized."""
+    if file.parts[0] == "tests":
+        return ["--release", "--test", Path(file.parts[1]).stem]
+    return ["--lib"]
+
+
+def run(name, file):
+    """Whether the test passes."""
+    command = ["timeout", str(DEADLINE), "cargo", "test", "--locked", *target(file), "--", name, "--show-output"]
+    done = subprocess.run(command, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+    (LOGS / f"{name}.log").write_text(done.stdout)
+    passed = done.returncode == 0 and bool(re.search(r" ok\. [1-9]\d* passed", done.stdout))
+    result = "; ".join(["passed" if passed else "**failed**", *re.findall(r"^result: (.*)", done.stdout, re.MULTILINE)])
+    with writing:
+        print(f"{name}: {result}", flush=True)
+        PAGE.write_text(re.sub(TEST.format(name), lambda _: f"| {result} | `{name}` |", PAGE.read_text(), flags=re.MULTILINE))
+    return passed
+
+
+def main(words):
+    os.chdir(Path(__file__).resolve().parent.parent)
+    os.environ.setdefault("RRECOVER_TEST_HOSTS", "10000")
+    LOGS.mkdir(parents=True, exist_ok=True)
+    sources = [file for top in ["crates", "src", "tests"] for file in Path(top).rglob("*.rs")]
+    files = {name: file for file in sources for name in re.findall(r"fn (\w+)\(", file.read_text())}
+    named = dict.fromkeys(re.findall(TEST.format(r"\w+"), PAGE.read_text(), re.MULTILINE))
+    tests = [(name, files[name]) for name in named if any(word in f"{files[name]} {name}" for word in words or [""])]
+    labs = [test for test in tests if "recovery" in target(test[1])]
+    with ThreadPoolExecutor(LABS) as pool:
+        passed = list(pool.map(lambda test: run(*test), labs))
+    passed += [run(*test) for test in tests if test not in labs]
+    return not (passed and all(passed))
+
+
+sys.exit(main(sys.argv[1:]))
