@@ -198,7 +198,9 @@ fn all_names() -> (String, BTreeSet<String>, BTreeSet<String>) {
             if path.is_file() {
                 let text = std::fs::read_to_string(&path).unwrap();
                 let tree = rrecover::yaml::parse(&path.display().to_string(), &text).unwrap();
-                tree.iter().for_each(|one| names(&one.value(), &mut registered, &mut defined));
+                for one in &tree {
+                    names(&one.value(), &mut registered, &mut defined);
+                }
                 all += &text;
             }
         }
@@ -218,7 +220,9 @@ fn names(tree: &Value, registered: &mut BTreeSet<String>, defined: &mut BTreeSet
         Value::Object(map) => map.values().collect(),
         _ => Vec::new(),
     };
-    children.into_iter().for_each(|one| names(one, registered, defined));
+    for one in children {
+        names(one, registered, defined);
+    }
 }
 
 #[test]
