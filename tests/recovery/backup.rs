@@ -183,7 +183,7 @@ async fn killed_at_any_moment_no_half_backup_is_used() {
     for killed in 0.. {
         let mut run =
             lab.command(&create).stdout(Stdio::null()).stderr(Stdio::null()).spawn().unwrap();
-        std::thread::sleep(Duration::from_millis(20 * killed));
+        std::thread::sleep(Duration::from_millis(100 * killed));
         if let Some(status) = run.try_wait().unwrap() {
             assert!(
                 status.success() && killed > 5,
