@@ -1,7 +1,7 @@
 # Two commands matter: `make demo` shows the main job on real hosts, `make test` runs the tests.
 # Both install what they need on a Debian machine with root and Rust.
 
-.PHONY: demo test test-all test-kube test-peers bench build lint setup ci advisories fuzz
+.PHONY: demo test test-all test-kube test-peers bench reliability build lint setup ci advisories fuzz
 
 demo: setup
 	cargo build --release --locked
@@ -26,11 +26,17 @@ test-peers: setup
 	RRECOVER_PEERS=$(ASK) cargo test --locked --no-fail-fast --test playbook_differential \
 		--test template_differential --test inventory_differential --test facts_differential
 
-# Times the engine beside other tools, which it installs outside of this tree, and writes docs/performance.md. Half an
-# hour on a machine that does nothing else.
+# Times recoveries beside the same by hand, and the engine beside other tools, which it installs outside of this tree, and
+# writes docs/performance.md. An hour on a machine that does nothing else, and 60 GB of disk.
 bench: setup
 	cargo build --release --locked --bin rrecover --example floor
+	./benches/recovery.py $${CARGO_TARGET_DIR:-target}/release/rrecover
+	./benches/large.py $${CARGO_TARGET_DIR:-target}/release/rrecover
 	./benches/speed.py $${CARGO_TARGET_DIR:-target}/release/rrecover $${CARGO_TARGET_DIR:-target}/release/examples/floor
+
+# The crash matrix and all other tests that docs/reliability.md names; it gets their results. `ONLY=WORD` runs some.
+reliability: setup
+	./tools/reliability.py $(ONLY)
 
 build: setup
 	cargo build --release --locked

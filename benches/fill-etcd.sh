@@ -30,7 +30,7 @@ transaction() {
 fill() {
 	batch=$1
 	while [ "$(stat -c %s /var/lib/etcd/member/snap/db)" -lt $(((mebibytes + 16) << 20)) ]; do
-		transaction "$batch" | etcdctl txn >/dev/null
+		transaction "$batch" | etcdctl txn >/dev/null 2>&1
 		batch=$((batch + 2))
 	done
 }

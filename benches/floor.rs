@@ -5,6 +5,10 @@
 //! floor PORT KEY run TASKS DIRECTORY ADDRESS...        appends a line to DIRECTORY/ADDRESS with each command
 //! floor PORT KEY write FILE DIRECTORY ADDRESS...       writes the file to DIRECTORY/ADDRESS
 //! ```
+//!
+//! `run-safely` and `write-safely` do the same as a recovery needs it: each command in a `sh` of its own, whatever the
+//! login shell is, that says on both streams when it begins; what stands there is looked at first, and a file gets its
+//! name when its digest is right and it is on the disk.
 
 use bytes::Bytes;
 use futures_util::future::try_join_all;
@@ -13,6 +17,7 @@ use russh::keys::{
     HashAlg, PrivateKey, PrivateKeyWithHashAlg, PublicKeyOrCertificate, load_secret_key,
 };
 use russh::{Channel, ChannelMsg, Preferred, cipher};
+use sha2::{Digest, Sha256};
 use std::borrow::Cow;
 use std::error::Error;
 use std::pin::Pin;
@@ -25,12 +30,13 @@ type Result<T = ()> = std::result::Result<T, Box<dyn Error>>;
 
 /// How much of a file goes to SSH at once, in bytes.
 const PIECE: usize = 512 * 1024;
+/// As long as rrecover's.
+const MARK: &str = "rrecover-started-0123456789abcdef";
 
-/// What every host is given to do.
-enum Work {
-    Run { tasks: usize },
-    Write { file: Bytes },
-}
+/// A command and what it reads.
+type Command = (String, Bytes);
+/// The commands of a host, by the file that they write.
+type Work = Box<dyn Fn(&str) -> Vec<Command>>;
 
 #[tokio::main(flavor = "current_thread")]
 async fn main() -> Result {
@@ -40,47 +46,71 @@ async fn main() -> Result {
     let [port, key, what, argument, directory, addresses @ ..] = &arguments[..] else {
         return Err("usage: floor PORT KEY run|write TASKS|FILE DIRECTORY ADDRESS...".into());
     };
-    let work = match what.as_str() {
-        "run" => Work::Run { tasks: argument.parse()? },
-        _ => Work::Write { file: std::fs::read(argument)?.into() },
-    };
     let (port, key) = (port.parse()?, Arc::new(load_secret_key(key, None)?));
-    let hosts = addresses.iter().map(|address| host(address, port, &key, &work, directory));
+    let work: Work = match what.as_str() {
+        "run" | "run-safely" => {
+            let (tasks, safe) = (argument.parse::<usize>()?, what.ends_with("safely"));
+            Box::new(move |target| run(tasks, safe, target))
+        }
+        "write" => {
+            let file = Bytes::from(std::fs::read(argument)?);
+            Box::new(move |target| vec![(format!("cat >{target}"), file.clone())])
+        }
+        _ => {
+            let file = Bytes::from(std::fs::read(argument)?);
+            let digest = hex::encode(Sha256::digest(&file));
+            Box::new(move |target| write_safely(&file, &digest, target))
+        }
+    };
+    let work = |address: &String| work(&format!("{directory}/{address}"));
+    let hosts = addresses.iter().map(|address| host(address, port, &key, work(address)));
     try_join_all(hosts).await?;
     Ok(())
 }
 
+fn run(tasks: usize, safe: bool, target: &str) -> Vec<Command> {
+    let line = |task| format!("echo {task} >>{target}");
+    let command = |task| if safe { safely(&line(task)) } else { line(task) };
+    (1..=tasks).map(|task| (command(task), Bytes::new())).collect()
+}
+
+fn write_safely(file: &Bytes, digest: &str, target: &str) -> Vec<Command> {
+    let look = format!("umask; [ ! -e {target} ] || {{ stat {target}; sha256sum <{target}; }}");
+    // As rrecover chooses: openssl is faster, but takes longer to start.
+    let sha256 = if file.len() < 1 << 20 { "sha256sum" } else { "openssl dgst -sha256 -r" };
+    let write = format!(
+        "cat >{target}.new; case $({sha256} <{target}.new) in {digest}*) ;; *) exit 1 ;; esac\n\
+         chmod 644 {target}.new; sync {target}.new; mv {target}.new {target}; sync {target}; stat {target}"
+    );
+    vec![(safely(&look), Bytes::new()), (safely(&write), file.clone())]
+}
+
+/// Tells the script's output from whatever a login shell says before.
+fn safely(script: &str) -> String {
+    format!("sh -c 'printf %s {MARK}; printf %s {MARK} >&2\n{script}'")
+}
+
 /// All of one host's work.
-async fn host(
-    address: &str,
-    port: u16,
-    key: &Arc<PrivateKey>,
-    work: &Work,
-    directory: &str,
-) -> Result {
+async fn host(address: &str, port: u16, key: &Arc<PrivateKey>, work: Vec<Command>) -> Result {
     let session = login(address, port, key).await?;
     let mut channel = session.channel_open_session().await?;
-    match work {
-        Work::Write { file } => {
-            channel.exec(true, format!("cat >{directory}/{address}")).await?;
-            for start in (0..file.len()).step_by(PIECE) {
-                channel.data_bytes(file.slice(start..file.len().min(start + PIECE))).await?;
+    let mut left = work.len();
+    for (command, input) in work {
+        channel.exec(true, command).await?;
+        if !input.is_empty() {
+            for start in (0..input.len()).step_by(PIECE) {
+                channel.data_bytes(input.slice(start..input.len().min(start + PIECE))).await?;
             }
             channel.eof().await?;
-            end(channel).await
         }
-        Work::Run { tasks } => {
-            for task in 1..=*tasks {
-                channel.exec(true, format!("echo {task} >>{directory}/{address}")).await?;
-                if task == *tasks {
-                    return end(channel).await;
-                }
-                let next = async { Ok(session.channel_open_session().await?) };
-                ((), channel) = futures_util::future::try_join(end(channel), next).await?;
-            }
-            Ok(())
+        left -= 1;
+        if left == 0 {
+            return end(channel).await;
         }
+        let next = async { Ok(session.channel_open_session().await?) };
+        ((), channel) = futures_util::future::try_join(end(channel), next).await?;
     }
+    Ok(())
 }
 
 /// Waits until the command is over, and fails with it.

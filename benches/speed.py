@@ -10,6 +10,7 @@ what was asked for. FLOOR is benches/floor.rs.
 
 import argparse
 import contextlib
+import functools
 import hashlib
 import os
 import shutil
@@ -17,36 +18,34 @@ import statistics
 import subprocess
 import sys
 import tempfile
-import textwrap
 import time
 from dataclasses import dataclass
 from pathlib import Path
 
+import page
+
 HERE = Path(__file__).resolve().parent
-PAGE = HERE.parent / "docs/performance.md"
 TOOLS = HERE.parent / "tests/tools"
 ANSIBLE, MITOGEN, PYINFRA = "2.19.14", "0.3.54", "3.10.0"
 PORT = 2200
 # sshd listens on 16 addresses at the most.
 MOST_ADDRESSES = 16
-ROUNDS = 3
+ROUNDS = 5
 # Peers that take minutes are told apart by one.
 FEW_ROUNDS = 1
 DEADLINE = 900
 
-PAGE_HEAD = """\
-# Performance
-
-How long the engine takes, beside SSH itself and beside other tools. `make bench` measures it and writes this page.
-
+SECTION = """\
 The hosts are addresses of the machine that measures, so that the network costs nothing. All tools run in turns, start
-without a connection, and are checked to have done the same on every host. "SSH itself" is a program that does nothing but
-the work: one connection a host, one channel a command. Each cell is the median of three runs in seconds (Ansible runs once)
-and, in brackets, how many times as long as SSH itself that is. Before each task, rrecover waits until its journal is on
-disk: the column beside it shows what that costs.
+without a connection, and are checked to have done the same on every host. Each cell is the median of five runs in seconds
+(Ansible runs once) and, in brackets, how many times as long as SSH itself that is.
 
-With many hosts, each takes 0.1 MiB of memory: 1.1 GiB for five commands on each of 10,000, of which one in a hundred is dead
-and one hangs (`RRECOVER_TEST_HOSTS=10000 cargo test --test scale`).
+- **SSH itself** is a program that does nothing but the work: one connection a host, one channel a command.
+- **The same, safely** adds what a recovery can't do without. Each command runs in `sh`, whatever the login shell is, and says
+  on both streams when it begins: so an rc file that prints can't be taken for its output, nor a command that never began for
+  one that failed. What a file replaces is looked at first, and the file gets its name once its digest is right and it is on
+  the disk.
+- **rrecover** also waits before each task until its journal is on the disk; the next column shows what that costs.
 
 """
 
@@ -62,16 +61,15 @@ class Job:
     # Tasks of a playbook, and operations of pyinfra.
     tasks: str
     operations: str
-    # The SHA-256 of what each host has to have afterwards. The file itself would count as memory of every tool: a process
-    # begins as a copy of this one.
+    # The SHA-256 of what each host has to have afterwards.
     wanted: bytes
 
 
 def jobs(work):
     """The jobs, with the files that they need."""
-    page = "".join(f"line {number} of a file as services have them\n" for number in range(100))
-    (work / "page.j2").write_text("# {{ title }}\n" + page)
-    (work / "page").write_text("# A title\n" + page)
+    lines = "".join(f"line {number} of a file as services have them\n" for number in range(100))
+    (work / "page.j2").write_text("# {{ title }}\n" + lines)
+    (work / "page").write_text("# A title\n" + lines)
     with (work / "big").open("wb") as big:
         for _ in range(64):
             big.write(os.urandom(1 << 20))
@@ -170,14 +168,16 @@ def tools(arguments, work):
         )
         (work / "play.yml").write_text(f"- hosts: all\n  gather_facts: false\n  tasks:\n{job.tasks}")
 
-    def floor(job):
-        return [arguments.floor, str(PORT), work / "key", *job.floor, results, *addresses(job.hosts)]
+    def floor(job, how=""):
+        what, argument = job.floor
+        return [arguments.floor, str(PORT), work / "key", what + how, argument, results, *addresses(job.hosts)]
 
     def rrecover(job):
         playbook(job)
         return [arguments.rrecover, "play", "-i", "inventory", "play.yml", "--forks", "50"]
 
     yield "SSH itself", floor, {}, ROUNDS
+    yield "the same, safely", lambda job: floor(job, "-safely"), {}, ROUNDS
     yield "rrecover", rrecover, {"XDG_STATE_HOME": str(work / "state")}, ROUNDS
     if arguments.short:
         return
@@ -218,13 +218,20 @@ def memory(work):
     return Path("/dev/shm") / work.name
 
 
+@functools.cache
+def timer():
+    """GNU time. A process that is started from here would count this one's memory as its own."""
+    command = ["sh", TOOLS / "debian.sh", "time", "bookworm", "time", "time"]
+    return Path(subprocess.run(command, check=True, capture_output=True, text=True).stdout.strip()) / "time"
+
+
 def measure(job, tool, work):
-    """Seconds and MiB of one run, which has to have done its work."""
+    """Seconds, processor seconds and MiB of one run, which has to have done its work."""
     name, command, environment, _ = tool
     results = work / "results"
     shutil.rmtree(results, ignore_errors=True)
     results.mkdir()
-    command = ["timeout", str(DEADLINE), *map(str, command(job))]
+    command = ["timeout", str(DEADLINE), timer(), "-f", "%M", "-o", "memory", *map(str, command(job))]
     with (work / "said").open("wb") as said:
         start = time.monotonic()
         process = subprocess.Popen(command, cwd=work, stdout=said, stderr=said, env={**os.environ, **environment})
@@ -234,26 +241,22 @@ def measure(job, tool, work):
     if status or found != dict.fromkeys(addresses(job.hosts), job.wanted):
         done = f"{len(found)} of {job.hosts} hosts have a result"
         sys.exit(f"{name} has not done its work ({job.name}, {done}):\n{(work / 'said').read_text(errors='replace')[-3000:]}")
-    return took, usage.ru_maxrss / 1024
+    return took, usage.ru_utime + usage.ru_stime, int((work / "memory").read_text()) / 1024
 
 
 def compare(job, known, work):
-    """Runs every tool in turns and gives the median of each, with its memory at the most."""
-    times, memory = {}, {}
+    """Runs every tool in turns. Gives the job's row of times, and that of what rrecover itself takes."""
+    runs = {}
     for turn in range(max(rounds for *_, rounds in known)):
         for tool in known:
             name, *_, rounds = tool
             if turn < rounds:
-                took, used = measure(job, tool, work)
-                times.setdefault(name, []).append(took)
-                memory[name] = max(memory.get(name, 0), used)
-    floor = statistics.median(times["SSH itself"])
-    cells = {}
-    for name, all_times in times.items():
-        median = statistics.median(all_times)
-        cells[name] = f"{median:.2f} ({median / floor:.1f})" if name != "SSH itself" else f"{median:.2f}"
-    print(f"{job.name}: " + "; ".join(f"{name} {cell}" for name, cell in cells.items()), flush=True)
-    return cells, memory["rrecover"]
+                runs.setdefault(name, []).append(measure(job, tool, work))
+    medians = {name: [statistics.median(figures) for figures in zip(*measured)] for name, measured in runs.items()}
+    floor, safe, ours, *_ = medians.values()
+    cells = [f"{took:.2f} ({took / floor[0]:.2f})" for took, *_ in medians.values()]
+    print(f"{job.name}: " + "; ".join(map(" ".join, zip(medians, cells))), flush=True)
+    return [job.name, *cells], [job.name, f"{ours[0] / safe[0]:.2f}", f"{ours[1]:.2f} ({floor[1]:.2f})", f"{ours[2]:.0f}"]
 
 
 def main():
@@ -268,17 +271,13 @@ def main():
         rows = list(jobs(work))
         with servers(work, max(job.hosts for job in rows)):
             known = [(*tool, 1 if arguments.short else rounds) for *tool, rounds in tools(arguments, work)]
-            compared = [(job, *compare(job, known, work)) for job in rows]
+            times, costs = zip(*(compare(job, known, work) for job in rows))
         shutil.rmtree(memory(work), ignore_errors=True)
     if arguments.short:
         return
-    names = [name for name, *_ in known]
-    table = [["", *names], ["---"] * (len(names) + 1)]
-    table += [[job.name, *(cells[name] for name in names)] for job, cells, _ in compared]
-    lines = "".join(f"| {' | '.join(row)} |\n" for row in table)
-    most = max(memory for *_, memory in compared)
-    closing = f"rrecover took {most:.0f} MiB of memory at the most. Measured on {os.cpu_count()} cores, which the hosts shared."
-    PAGE.write_text(PAGE_HEAD + lines + "\n" + textwrap.fill(closing, 120) + "\n")
+    times = page.table([["", *(name for name, *_ in known)], *times])
+    costs = page.table([["rrecover", 'times "the same, safely"', "its own processor seconds (SSH itself)", "MiB"], *costs])
+    page.write("The engine", f"{SECTION}{times}\n{costs}\nMeasured on {os.cpu_count()} cores, which the hosts shared.")
 
 
 main()

@@ -1,0 +1,89 @@
+"""A cluster on this machine to measure on, and the ways into it."""
+
+import contextlib
+import os
+import shlex
+import shutil
+import subprocess
+import sys
+import tempfile
+import time
+from pathlib import Path
+
+DEADLINE = 3600
+FILL = Path(__file__).resolve().parent / "fill-etcd.sh"
+# Lets etcdctl talk to the host's member.
+ETCD = "set -eu; set -a; . /etc/etcd.env; set +a; "
+
+
+class Lab:
+    """`memory` is the most that the tool's last call took, in MiB."""
+
+    def __init__(self, rrecover, work):
+        self.rrecover, self.work, self.memory = Path(rrecover).resolve(), work, 0
+        self.name = f"bench-{os.getpid()}"
+        self.inventory = work / "lab/inventory"
+        self.connect_anew()
+
+    def call(self, *arguments):
+        """What the tool prints; it has to succeed."""
+        command = ["timeout", str(DEADLINE), *map(str, [self.rrecover, *arguments])]
+        environment = {**os.environ, "XDG_STATE_HOME": str(self.work / "state"), "RRECOVER_INVENTORY": str(self.inventory)}
+        process = subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, env=environment)
+        said = process.stdout.read()
+        _, status, usage = os.wait4(process.pid, 0)
+        self.memory = usage.ru_maxrss / 1024
+        if status:
+            sys.exit(f"{shlex.join(command)} has failed:\n{said}")
+        return said
+
+    def on(self, host, script, source=os.devnull, target=None):
+        """Runs a script as root on a host, and gives what it prints; files are read and written here."""
+        # The cipher that rrecover prefers: OpenSSH's own choice is slower.
+        config = self.work / f"ssh_config.{host}"
+        config.write_text("Ciphers aes128-gcm@openssh.com\n" + (self.work / "lab/ssh_config").read_text())
+        ssh = ["ssh", "-F", config, "-o", "ControlMaster=auto", "-o", "ControlPersist=20"]
+        ssh += ["-o", f"ControlPath={self.sockets}/%n", host, f"sudo sh -c {shlex.quote(script)}"]
+        said = self.work / f"said.{host}"
+        with open(source, "rb") as stdin, open(target or said, "wb") as stdout:
+            subprocess.run(ssh, stdin=stdin, stdout=stdout, check=True, timeout=DEADLINE)
+        return None if target else said.read_text()
+
+    def connect_anew(self):
+        """No connection is left from the run before."""
+        self.sockets = tempfile.mkdtemp(prefix="s", dir=self.work)
+
+    def fill(self, mebibytes):
+        """Writes to etcd until its database is that large."""
+        self.on("node1", f"mebibytes={mebibytes}\n{FILL.read_text()}")
+
+    def keys(self, host):
+        """How many keys a host's member has."""
+        return self.on(host, f"{ETCD} etcdctl get --prefix /registry --limit 1 --keys-only -w fields | grep Count")
+
+    def tidy(self):
+        """Removes what runs have kept, and waits for the disk: the next one is not to pay for it."""
+        self.on("node1", "rm -rf /var/lib/etcd.rrecover-* /var/lib/rrecover/*/*.db /root/by-hand.db")
+        shutil.rmtree(self.work / "state", ignore_errors=True)
+        (self.work / "by-hand.db").unlink(missing_ok=True)
+        os.sync()
+        self.connect_anew()
+
+
+@contextlib.contextmanager
+def up(rrecover, *options):
+    """A lab with these options of `rrecover lab up`."""
+    with tempfile.TemporaryDirectory(prefix="bench.", dir="/var/tmp") as work:
+        lab = Lab(rrecover, Path(work))
+        try:
+            lab.call("lab", "up", "--name", lab.name, "--dir", lab.work / "lab", *options)
+            yield lab
+        finally:
+            lab.call("lab", "down", "--name", lab.name)
+
+
+def timed(do, *arguments):
+    """Seconds."""
+    start = time.monotonic()
+    do(*arguments)
+    return time.monotonic() - start

@@ -1,0 +1,71 @@
+#!/usr/bin/env python3
+"""Times snapshot, restore and a new member of a large etcd, and writes them into docs/performance.md.
+
+    benches/large.py RRECOVER [MEBIBYTES]
+
+The disk needs room for seven such databases.
+"""
+
+import statistics
+import sys
+
+import page
+from lab import ETCD, timed, up
+
+ROUNDS = 3
+SAVE = f"{ETCD} etcdctl snapshot save /root/by-hand.db >/dev/null 2>&1; cat /root/by-hand.db"
+# etcd drops its log, which holds all that was written once more, only behind a snapshot of its own.
+SHORT_LOG = "sed -i /^ETCD_SNAPSHOT_COUNT=/d /etc/etcd.env; echo ETCD_SNAPSHOT_COUNT=500 >>/etc/etcd.env"
+
+
+def snapshots(lab, kept):
+    """Both ways in turns; the last snapshot is moved to `kept`."""
+    hand, ours, memory = [], [], 0
+    for _ in range(ROUNDS):
+        lab.tidy()
+        hand.append(timed(lambda: lab.on("node1", SAVE, target=lab.work / "by-hand.db")))
+        size = (lab.work / "by-hand.db").stat().st_size
+        lab.tidy()
+        ours.append(timed(lab.call, "exec", "node1", "-b", "-m", "etcd_snapshot", "--", "source=live"))
+        memory = max(memory, lab.memory)
+        (copy,) = lab.work.glob("state/rrecover/runs/*/*.db")
+        if copy.stat().st_size != size:
+            sys.exit(f"the snapshots differ: {size} and {copy.stat().st_size} bytes")
+    copy.rename(kept)
+    ratio = statistics.median(ours) / statistics.median(hand)
+    yield ["`etcdctl snapshot save`, then `cat` through `ssh`", page.spread(hand), ""]
+    yield ["the same by rrecover, with its checks", f"{page.spread(ours)}: {ratio:.2f} times that", f"{memory:.0f}"]
+
+
+def rows(lab):
+    """Each step, after which all keys have to be there."""
+    keys, kept = lab.keys("node1"), lab.work / "kept.db"
+
+    def play(name, host, *arguments):
+        lab.tidy()
+        took = timed(lab.call, "play", "--yes", *arguments)
+        if lab.keys(host) != keys:
+            sys.exit(f"{host} lacks keys after {arguments[0]}")
+        return [name, f"{took:.1f}", f"{lab.memory:.0f}"]
+
+    yield from snapshots(lab, kept)
+    lab.on("node1", "systemctl stop etcd; rm -r /var/lib/etcd/member")
+    restore = ["recover-control-plane", "-e", f"etcd_snapshot={kept}"]
+    yield play("the data is lost: verify, upload, test and restore the snapshot", "node1", *restore)
+    kept.unlink()
+    lab.call("inventory", "add", "node2", "--group", "etcd")
+    yield play("back up, and add a second member", "node2", "grow-etcd")
+
+
+def main(rrecover, mebibytes=8192):
+    table = [["", "seconds", "MiB of memory"]]
+    with up(rrecover, "--etcd", "1", "--spare", "1") as lab:
+        lab.on("node1", SHORT_LOG)
+        lab.fill(mebibytes)
+        for row in rows(lab):
+            print(*row, sep=" | ", flush=True)
+            table.append(row)
+    page.write("A large etcd", f"One member with a database of {mebibytes} MiB, behind a bastion.\n\n{page.table(table)}")
+
+
+main(*sys.argv[1:])

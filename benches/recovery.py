@@ -1,0 +1,176 @@
+#!/usr/bin/env python3
+"""Times recoveries beside the same work done by hand, and writes them into docs/performance.md.
+
+    benches/recovery.py RRECOVER
+
+Real clusters on this machine lose hosts, which come back empty. The hand knows what was lost, has copies of all its files,
+and makes no mistake: what it takes is what the machines need.
+"""
+
+import json
+import re
+import shlex
+import statistics
+import sys
+from concurrent.futures import ThreadPoolExecutor
+
+import page
+from lab import ETCD, timed, up
+
+ROUNDS = 3
+# Of etcd, in MiB.
+LARGE = 1024
+SECTION = """\
+Hosts of etcd are lost for good, and empty ones have taken their places; all are behind a bastion. "By hand" is a script that
+knows what was lost and has copies of all its files, keys included: it looks at nothing, proves nothing, and keeps nothing of
+what it replaces. Both run in turns, three times, and all members have to have the same keys afterwards. Seconds: the median,
+the least and the most. The last column is from `rrecover runs show --timeline` of the median run.
+
+"""
+# Where a member's programs, settings and certificates are.
+FILES = "usr/local/bin/etcd usr/local/bin/etcdctl usr/local/bin/etcdutl etc/etcd.env etc/systemd/system/etcd.service etc/ssl/etcd"
+UNPACK = "{ id etcd 2>&1 || useradd --system etcd; } >/dev/null; tar -C / -xf -; chown -R etcd /etc/ssl/etcd"
+START = "chown -R etcd: $ETCD_DATA_DIR; systemctl daemon-reload; systemctl enable --now --no-block etcd 2>/dev/null"
+RESTORE = (
+    "rm -rf $ETCD_DATA_DIR; etcdutl snapshot restore /root/by-hand.db --data-dir $ETCD_DATA_DIR --name $ETCD_NAME "
+    "--initial-cluster $ETCD_INITIAL_CLUSTER --initial-advertise-peer-urls $ETCD_INITIAL_ADVERTISE_PEER_URLS "
+    "--initial-cluster-token by-hand --bump-revision 1000000000 --mark-compacted >/dev/null 2>&1; "
+)
+# All members answer, and have the same data.
+HEALTHY = (
+    "until etcdctl endpoint health --cluster >/dev/null 2>&1 && etcdctl endpoint hashkv --cluster 2>/dev/null | "
+    "awk -F, '{ seen[$2] = 1 } END { for (hash in seen) count++; exit !(NR == 3 && count == 1) }'; do sleep 0.1; done"
+)
+
+
+def lost_by_hand(lab, new):
+    """The survivor's snapshot, restored on all members at once."""
+    snapshot = lab.work / "by-hand.db"
+    lab.on("node1", f"{ETCD} etcdctl snapshot save /root/by-hand.db >/dev/null 2>&1; systemctl stop etcd; cat /root/by-hand.db", target=snapshot)
+
+    def restore(host):
+        if host in new:
+            lab.on(host, UNPACK, source=lab.work / f"{host}.tar")
+            lab.on(host, "cat >/root/by-hand.db", source=snapshot)
+        lab.on(host, ETCD + RESTORE + START)
+
+    beside(restore, ["node1", *new])
+    lab.on("node1", ETCD + HEALTHY)
+
+
+def kept_by_hand(lab, new):
+    """The lost member is removed, and one in its place is added."""
+    (host,) = new
+    member = f"etcdctl member list | grep ', etcd{host[-1]}, '"
+
+    def replace(where):
+        if where == host:
+            lab.on(host, UNPACK, source=lab.work / f"{host}.tar")
+        else:
+            replaced = f"line=$({member}); url=$(echo \"$line\" | cut -d' ' -f4 | tr -d ,); etcdctl member remove ${{line%%,*}}; "
+            lab.on(where, f"{ETCD} {replaced} until etcdctl member add etcd{host[-1]} --peer-urls=$url; do sleep 0.1; done")
+
+    beside(replace, ["node1", host])
+    joins = "sed -i s/^ETCD_INITIAL_CLUSTER_STATE=.*/ETCD_INITIAL_CLUSTER_STATE=existing/ /etc/etcd.env"
+    lab.on(host, f"{joins}; {ETCD} mkdir -pm 700 $ETCD_DATA_DIR; {START}")
+    lab.on("node1", ETCD + HEALTHY)
+
+
+def beside(do, hosts):
+    """Does it on all hosts at once."""
+    with ThreadPoolExecutor() as pool:
+        list(pool.map(do, hosts))
+
+
+def lose(lab, new):
+    """Hosts are lost and reinstalled; their files are kept here for the hand."""
+    lab.connect_anew()
+    for host in new:
+        lab.on(host, f"tar -C / -cf - {FILES}", target=lab.work / f"{host}.tar")
+        lab.call("lab", "break", "--name", lab.name, host, "--how", "replace")
+    if len(new) == 1:
+        # The lost one may have been the leader.
+        lab.on("node1", f"{ETCD} until etcdctl endpoint health 2>&1; do sleep 0.1; done")
+    lab.tidy()
+
+
+def play(lab, *arguments):
+    """Seconds of a run, and its longest tasks."""
+    took = timed(lab.call, "play", "--yes", *arguments)
+    tasks = re.findall(r"^[\d.]+s +([\d.]+)s +(.+?)  ", lab.call("runs", "show", "--timeline"), re.MULTILINE)
+    longest = sorted(tasks, key=lambda task: -float(task[0]))[:6]
+    return took, "; ".join(f"{seconds} {name[0].lower()}{name[1:]}" for seconds, name in longest)
+
+
+def recoveries(lab, by_hand, new):
+    """Both in turns."""
+    keys = lab.keys("node1")
+
+    def check():
+        lab.on("node1", ETCD + HEALTHY)
+        if any(lab.keys(host) != keys for host in new):
+            sys.exit(f"{', '.join(new)} should have {keys}")
+
+    for _ in range(ROUNDS):
+        lose(lab, new)
+        for host in new:
+            lab.call("inventory", "mark-broken", host)
+        ours = play(lab, "recover-control-plane")
+        for host in new:
+            lab.call("inventory", "unmark", host)
+        check()
+        lose(lab, new)
+        yield timed(by_hand, lab, new), ours
+        check()
+
+
+def removals(lab):
+    """Both in turns, each of a worker with two pods that do not listen when they are asked to end."""
+    kubectl = "kubectl --kubeconfig /etc/kubernetes/admin.conf"
+    workers = [f"node{2 + number}" for number in range(2 * ROUNDS)]
+    for pod, worker in enumerate(workers * 2):
+        spec = json.dumps({"spec": {"nodeName": worker, "terminationGracePeriodSeconds": 3}})
+        image = "--image=docker.io/library/busybox:1.35.0 --image-pull-policy=IfNotPresent --restart=Never"
+        lab.on("node1", f"{kubectl} run pod{pod} {image} --overrides={shlex.quote(spec)} -- /bin/busybox sleep 9999")
+    # The lab's own workload would move from one worker to the next.
+    lab.on("node1", f"{kubectl} delete deployment --all --cascade=foreground")
+    lab.on("node1", f"{kubectl} wait pod --all --for=condition=Ready --timeout=120s")
+
+    def by_hand(worker):
+        lab.on("node1", f"{kubectl} drain {worker} --force --ignore-daemonsets --delete-emptydir-data 2>&1")
+        lab.on(worker, "kubeadm reset --force 2>&1")
+        lab.on("node1", f"{kubectl} delete node {worker}")
+
+    for first, second in zip(workers[::2], workers[1::2]):
+        lab.connect_anew()
+        hand = timed(by_hand, first)
+        lab.call("inventory", "remove", first)
+        yield hand, play(lab, "remove-node", "-e", f"node={second}")
+        lab.call("inventory", "remove", second)
+    if (left := lab.on("node1", f"{kubectl} get nodes,pods -o name").split()) != ["node/node1"]:
+        sys.exit(f"these are left: {left}")
+
+
+def row(name, pairs):
+    """Both times, their ratio, and the tasks of the run in the middle."""
+    hand, runs = zip(*pairs)
+    middle, tasks = statistics.median_low(runs)
+    cells = [name, page.spread(hand), page.spread([took for took, _ in runs]), f"{middle / statistics.median(hand):.1f}", tasks]
+    print(*cells, sep=" | ", flush=True)
+    return cells
+
+
+def main(rrecover):
+    rows, two = [["", "by hand", "rrecover", "ratio", "its longest tasks"]], ["node2", "node3"]
+    with up(rrecover, "--etcd", "3") as lab:
+        lab.on("node1", f"{ETCD} etcdctl put /registry/bench/first value")
+        rows.append(row("two of three hosts are new", recoveries(lab, lost_by_hand, two)))
+        rows.append(row("one of three hosts is new", recoveries(lab, kept_by_hand, ["node3"])))
+        lab.fill(LARGE)
+        rows.append(row(f"two are new, with {LARGE // 1024} GiB of data", recoveries(lab, lost_by_hand, two)))
+    with up(rrecover, "--flavour", "kube", "--control-plane", "1", "--etcd", "1", "--workers", 2 * ROUNDS) as lab:
+        rows.append(row("a worker leaves, whose two pods take 3 s to end", removals(lab)))
+    page.write("Recoveries", SECTION + page.table(rows))
+
+
+main(*sys.argv[1:])
