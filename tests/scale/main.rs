@@ -18,7 +18,7 @@ use std::fmt::Write as _;
 use std::sync::Arc;
 
 /// What a run takes before it knows any host, in MiB.
-const BASE: usize = 64;
+const BASE: usize = 24;
 
 /// Of a hundred hosts one is dead and one hangs.
 fn many() -> Vec<String> {
