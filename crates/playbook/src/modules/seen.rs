@@ -1,7 +1,6 @@
 //! What the scripts printed of a host, by name, before anything is made of it.
 
 use std::collections::HashMap;
-use std::ops::RangeFrom;
 
 /// Records as the scripts print them: a line with a record separator and a name, then content.
 #[derive(Debug, Default)]
@@ -57,9 +56,4 @@ impl Seen {
     pub(super) fn names<'a>(&'a self, prefix: &'a str) -> impl Iterator<Item = &'a str> {
         self.names.iter().filter_map(move |name| name.strip_prefix(prefix))
     }
-}
-
-/// The words of a line from one on, joined by blanks.
-pub(super) fn words(line: &str, range: RangeFrom<usize>) -> String {
-    line.split_whitespace().skip(range.start).collect::<Vec<_>>().join(" ")
 }

@@ -1,15 +1,16 @@
 //! The kernel, the machine, the host's names.
 
 use super::{Facts, object};
-use crate::modules::seen::{Seen, words};
+use crate::modules::seen::Seen;
 use serde_json::json;
 
 pub(super) fn facts(seen: &Seen) -> Facts {
     let line = seen.text("uname -snrvm").unwrap_or_default();
     let word = |index: usize| line.split_whitespace().nth(index).unwrap_or_default();
     let machine = line.split_whitespace().last().unwrap_or_default();
-    let version = words(line, 3..);
-    let version = version.strip_suffix(machine).unwrap_or(&version).trim_end();
+    // It has blanks of its own, and two before a day of one digit.
+    let version = line.splitn(4, ' ').nth(3).unwrap_or_default();
+    let version = version.strip_suffix(machine).unwrap_or(version).trim_end();
     let node = word(1);
     let full = full_name(seen, node);
     let domain = full.split_once('.').map_or("", |(_, domain)| domain);

@@ -91,6 +91,13 @@ fn words_of_the_kernel_keep_their_quotes_and_all_values() {
 }
 
 #[test]
+fn the_version_of_the_kernel_keeps_its_blanks() {
+    let version = "#1 SMP Tue Jan  1 00:00:00 UTC 1980";
+    let line = format!("Linux node1 6.1.0 {version} x86_64\n");
+    assert_eq!(platform::facts(&seen(&[("uname -snrvm", &line)]))["kernel_version"], version);
+}
+
+#[test]
 fn summer_is_the_half_of_the_year_that_is_further_east() {
     let line = "2026 01 Friday 5 46 20 18 47 01 1795200421 CET +0100 321561002\n";
     let zone = |halves: &str| {
