@@ -74,7 +74,8 @@ fn told(lines: &[Line], names: &TaskNames) -> String {
     }
     let spent = |on: Spent| -> f64 {
         let of = |task: &&Task| Spent::on(names.module(&task.first).unwrap_or_default()) == on;
-        tasks.iter().filter(of).map(Task::seconds).sum()
+        // The sum of nothing is -0.0.
+        tasks.iter().filter(of).map(Task::seconds).sum::<f64>().abs()
     };
     let (etcd, copying, hosts) = (spent(Spent::Etcd), spent(Spent::Copying), spent(Spent::Hosts));
     let all = since(*ended);
@@ -138,6 +139,7 @@ mod tests {
         let told = told(&lines, &TaskNames::default());
         assert!(told.contains("0.0s   2.5s  copy it  node1, node2"), "{told}");
         assert!(!told.contains("  look  "), "a short one is only counted: {told}");
-        assert!(told.contains("4.0s in all") && told.contains("1.5s between tasks"), "{told}");
+        assert!(told.contains("4.0s in all: 0.0s for etcd"), "{told}");
+        assert!(told.contains("1.5s between tasks"), "{told}");
     }
 }
