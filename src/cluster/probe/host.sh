@@ -161,7 +161,8 @@ done
 is_ca_key() {
 	command -v openssl >/dev/null 2>&1 || return 0
 	public=$(openssl pkey -in "$ca_key" -passin pass: -pubout 2>/dev/null </dev/null)
-	[ -n "$public" ] && [ "$public" = "$(openssl x509 -in "$ca_certificate" -noout -pubkey 2>/dev/null)" ]
+	[ -n "$public" ] &&
+		[ "$public" = "$(SSL_CERT_FILE=/dev/null openssl x509 -in "$ca_certificate" -noout -pubkey 2>/dev/null)" ]
 }
 
 if [ -s "$ca_key" ] && is_ca_key; then section ca_key; fi

@@ -4,6 +4,8 @@
 # none of this host's has signed is left out. The module sets: authorities, their certificates, one a line.
 set -eu
 umask 077
+# Else each `openssl x509` first reads all CAs of the system, which takes six times as long as its work.
+export SSL_CERT_FILE=/dev/null
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 cd "$work"

@@ -3,6 +3,8 @@
 # which a link points. The module sets: directory config kubelet.
 set -eu
 umask 077
+# Else each `openssl x509` first reads all CAs of the system, which takes six times as long as its work.
+export SSL_CERT_FILE=/dev/null
 pki=$kubelet/pki
 current=$pki/kubelet-client-current.pem
 key=$directory/kubelet-key.pem

@@ -3,6 +3,8 @@
 # stays on this host. The module sets: config certs days.
 set -eu
 umask 077
+# Else each `openssl x509` first reads all CAs of the system, which takes six times as long as its work.
+export SSL_CERT_FILE=/dev/null
 [ -d "$certs" ] || certs=$config/pki
 scratch=$(mktemp -d)
 trap 'rm -rf "$scratch"' EXIT

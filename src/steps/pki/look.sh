@@ -4,6 +4,8 @@
 # certificates, lines `KIND<TAB>CERTIFICATE<TAB>KEY`.
 set -eu
 umask 077
+# Else each `openssl x509` first reads all CAs of the system, which takes six times as long as its work.
+export SSL_CERT_FILE=/dev/null
 scratch=$(mktemp -d)
 trap 'rm -rf "$scratch"' EXIT
 cat >"$scratch/ca.pem"

@@ -4,6 +4,8 @@
 # own_key own_ca own_ca_key.
 set -eu
 umask 077
+# Else each `openssl x509` first reads all CAs of the system, which takes six times as long as its work.
+export SSL_CERT_FILE=/dev/null
 key=$directory/pki/$kind-$host-key.pem.new
 certificate=$directory/pki/$kind-$host.pem.new
 cat >"$certificate"
