@@ -130,15 +130,12 @@
             - name: Copy etcd from an existing member
               peer_copy:
                 from: "{{ cluster.etcd.programs_from }}"
-                path: "{{ item.path }}"
-                optional: "{{ item.optional }}"
-              loop:
-                - { path: "{{ programs }}/{{ unit if cluster.etcd.image | default(none) else 'etcd' }}", optional: false }
-                - { path: "{{ programs }}/etcdctl", optional: false }
-                - { path: "{{ programs }}/etcdutl", optional: true }
-                - { path: "{{ unit_file }}", optional: false }
-              loop_control:
-                label: "{{ item.path }}"
+                path:
+                  - "{{ programs }}/{{ unit if cluster.etcd.image | default(none) else 'etcd' }}"
+                  - "{{ programs }}/etcdctl"
+                  - "{{ programs }}/etcdutl"
+                  - "{{ unit_file }}"
+                optional: ["{{ programs }}/etcdutl"]
               when: not started and not pods and inventory_hostname != cluster.etcd.programs_from
               timeout: 600
 

@@ -9,7 +9,7 @@ stop_listener() {
 	if [ -n "$pid" ] && { tr '\0' ' ' <"/proc/$pid/cmdline"; } 2>/dev/null | grep -qF -e "$scratch"; then
 		kill "$pid" 2>/dev/null
 		# It ends late where peers are still connected: `timeout` kills it then.
-		while kill -0 "$pid" 2>/dev/null; do sleep 0.1 2>/dev/null || sleep 1; done
+		while kill -0 "$pid" 2>/dev/null; do sleep 0.05 2>/dev/null || sleep 1; done
 	fi
 	rm -rf -- "$scratch"
 }
@@ -20,6 +20,8 @@ run_listener() {
 		--listen-client-urls "$listen" --advertise-client-urls "$url" --enable-grpc-gateway=false \
 		--listen-peer-urls http://127.0.0.1:0 --initial-advertise-peer-urls http://127.0.0.1:0 \
 		--initial-cluster "$token=http://127.0.0.1:0"
+	# It serves nobody until it has elected itself.
+	set -- "$@" --heartbeat-interval 10 --election-timeout 50
 	case $listen in
 	https:*)
 		find_peer_certificate
@@ -54,6 +56,6 @@ start_listener() {
 			stop_listener
 			exit 1
 		fi
-		sleep 0.2 2>/dev/null || sleep 1
+		sleep 0.05 2>/dev/null || sleep 1
 	done
 }

@@ -1,6 +1,6 @@
 //! Adding a member and making it a voter.
 
-use super::super::etcdctl::{Answer, POLL, View, has_peer, label};
+use super::super::etcdctl::{Answer, POLL, View, has_peer, label, pause};
 use super::super::host_script::given;
 use super::newcomer::{Newcomer, STILL};
 use super::{Change, add_words, describe, worth_another_try};
@@ -123,6 +123,9 @@ impl Change<'_> {
                 Ok(view) => {
                     let size = view.leader_answer().map_or(0, |leader| leader.db_size);
                     end = begun + self.sync_time(size);
+                    if let Some(newcomer) = &mut newcomer {
+                        newcomer.reads(size.unsigned_abs());
+                    }
                     progress = self.progress(&view)?;
                     unheard = !serves && size <= QUICKLY_READ && self.is_unheard(&view)?;
                     match self.promote_once(&view).await? {
@@ -150,7 +153,7 @@ impl Change<'_> {
                     "not a voter after {waited} s: {reason}; see `journalctl -u etcd` on its host"
                 )));
             }
-            tokio::time::sleep(POLL).await;
+            pause(begun).await;
         }
     }
 

@@ -1,19 +1,31 @@
 //! Whether a member that joins gets on, and what its host says when it does not.
 
 use super::super::etcd_log;
-use super::super::etcdctl::{self, POLL};
+use super::super::etcdctl::{self, pause};
 use crate::steps::{Args, Context, ModuleError};
+use crate::transport::Output;
 use std::time::Duration;
 use tokio::time::Instant;
 
 /// A member that shows no progress for so long is not waited for any more.
 pub(super) const STILL: Duration = Duration::from_secs(30);
 
+/// How fast a member may be expected to read its database, in bytes a second.
+const READ_RATE: u64 = 50_000_000;
+
+/// Ends the script unless etcd runs and serves nobody yet.
+const STARTING: &str = "service_state | grep -q '^ActiveState=activating' || exit 1";
+
+/// The leader's snapshot arrives as `*.snap.db`, is recorded as `*.snap`, and then becomes the database.
+const SNAPSHOTS: &str = "ls \"$(setting ETCD_DATA_DIR)/member/snap\" 2>/dev/null || :";
+
 /// The new member, as seen on its own host.
 pub(super) struct Newcomer {
     host: Context,
     /// How long it may stand still.
     patience: Duration,
+    /// How much longer for the size of its database.
+    reading: Duration,
     /// What was seen last, and since when.
     seen: Option<(String, Instant)>,
     /// What etcd complains of in its log.
@@ -31,10 +43,16 @@ impl Newcomer {
         Ok(Self {
             host: context.on(host).await?,
             patience,
+            reading: Duration::ZERO,
             seen: None,
             complaint: None,
             woken: false,
         })
+    }
+
+    /// Nothing shows of a member while it reads a database of so many bytes, so it may stand still for longer.
+    pub(super) fn reads(&mut self, bytes: u64) {
+        self.reading = self.reading.max(Duration::from_secs(bytes / READ_RATE));
     }
 
     /// Looks at it. `progress` is what its peers see of it. Says why it is not waited for any more.
@@ -47,7 +65,8 @@ impl Newcomer {
         self.complaint = complaint_in(&output);
         let now = format!("{progress} {}", value("kilobytes").unwrap_or_default());
         match &self.seen {
-            Some((before, since)) if *before == now => (since.elapsed() >= self.patience)
+            Some((before, since)) if *before == now => (since.elapsed()
+                >= self.patience + self.reading)
                 .then(|| self.reason(value("state").unwrap_or_default())),
             _ => {
                 self.seen = Some((now, Instant::now()));
@@ -56,15 +75,19 @@ impl Newcomer {
         }
     }
 
-    /// Whether its unit says that it has started, which etcd does when it serves clients; waits for that until `end`.
+    /// Whether its unit says that it has started, which etcd does when it serves clients. Waits for that until `end`,
+    /// or until a moment after it has taken the leader's snapshot.
     pub(super) async fn serves(&self, args: &Args, end: Instant) -> bool {
         let Ok(script) = etcdctl::on_host(&self.host, args) else { return true };
-        let starts = script.then("service_state | grep -q '^ActiveState=activating'");
-        while starts.output(&self.host).await.is_ok_and(|output| output.success()) {
-            if Instant::now() >= end {
+        let starts = script.then(STARTING).then(SNAPSHOTS);
+        let (begun, mut has_data) = (Instant::now(), false);
+        while let Some(output) = starts.output(&self.host).await.ok().filter(Output::success) {
+            if has_data || Instant::now() >= end {
                 return false;
             }
-            tokio::time::sleep(POLL).await;
+            let files = output.stdout_text();
+            has_data = files.contains(".snap\n") && !files.contains(".snap.db\n");
+            pause(begun).await;
         }
         true
     }
@@ -78,12 +101,12 @@ impl Newcomer {
         let Ok(script) = etcdctl::on_host(&self.host, args) else { return };
         let restart = "[ \"$deployment$pod\" != host ] || systemctl --no-block restart \"$unit\"";
         // Where that fails, the wait is as long as etcd's own.
-        drop(script.then(restart).output(&self.host).await);
+        drop(script.then(STARTING).then(restart).output(&self.host).await);
     }
 
     fn reason(&self, state: &str) -> String {
         let host = self.host.connection.host();
-        let still = format!("no progress for {} s", self.patience.as_secs());
+        let still = format!("no progress for {} s", (self.patience + self.reading).as_secs());
         match &self.complaint {
             Some(complaint) => format!("{still}; etcd on {host} logs: {complaint}"),
             None if state == "active" => format!("{still}; etcd runs on {host}"),

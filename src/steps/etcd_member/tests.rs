@@ -182,6 +182,8 @@ async fn a_member_that_stands_still_is_not_waited_for() {
     assert_eq!(newcomer.stands_still(&args, "false").await, None, "data comes in");
     assert_eq!(newcomer.stands_still(&args, "true").await, None, "it has started");
     let still = newcomer.stands_still(&args, "true").await.unwrap();
+    newcomer.reads(8 << 30);
+    assert_eq!(newcomer.stands_still(&args, "true").await, None, "it has much to read");
     assert!(still.starts_with("no progress for 0 s; etcd"), "{still}");
 }
 

@@ -27,8 +27,13 @@ pub(super) const LISTENER: &str = include_str!("listener.sh");
 /// change is tried again for each retry.
 pub(super) const UNHEALTHY: Duration = Duration::from_secs(6);
 
-/// Between two looks while something is waited for.
+/// The longest pause between two looks while something is waited for.
 pub(super) const POLL: Duration = Duration::from_millis(500);
+
+/// Pauses in a wait that has `begun` then. Most are over within a second; a long one must not keep the host busy.
+pub(super) async fn pause(begun: Instant) {
+    tokio::time::sleep((begun.elapsed() / 8).clamp(POLL / 5, POLL)).await;
+}
 
 /// The client URL that is asked; the host's own by default.
 pub(super) const ENDPOINT: Parameter = Parameter::optional("endpoint");
@@ -167,7 +172,7 @@ impl<'a> Etcdctl<'a> {
         polls: u64,
         good: impl Fn(&View) -> Result<(), String> + Send,
     ) -> Result<View, ModuleError> {
-        let end = Instant::now() + deadline;
+        let begun = Instant::now();
         let (mut accepted, mut reign) = (0, None);
         loop {
             let reason = match self.view().await? {
@@ -186,13 +191,13 @@ impl<'a> Etcdctl<'a> {
             };
             if let Some(reason) = reason {
                 accepted = 0;
-                if Instant::now() + POLL > end {
+                if begun.elapsed() + POLL > deadline {
                     return Err(ModuleError::Failed(format!(
                         "still not ready after {deadline:?}: {reason}"
                     )));
                 }
             }
-            tokio::time::sleep(POLL).await;
+            pause(begun).await;
         }
     }
 }

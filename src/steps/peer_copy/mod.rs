@@ -11,6 +11,8 @@ use super::{Args, Context, Module, ModuleError, Outcome, Parameter};
 use crate::transport::files::{self, Place, SHA256};
 use crate::transport::quote;
 use async_trait::async_trait;
+use futures_util::future::join_all;
+use serde_json::Value;
 
 /// The module.
 pub(super) struct PeerCopy;
@@ -33,34 +35,65 @@ impl Module for PeerCopy {
     }
 
     fn preview(&self, args: &Args) -> Vec<String> {
-        let text = |name| args.text(name).ok().flatten().unwrap_or_default();
-        vec![format!("copy {0} from `{1}`", text("path"), text("from"))]
+        let from = args.text("from").ok().flatten().unwrap_or_default();
+        let paths = paths(args).unwrap_or_default();
+        paths.iter().map(|path| format!("copy {path} from `{from}`")).collect()
     }
 
     async fn run(&self, context: &Context, args: &Args) -> Result<Outcome, ModuleError> {
-        let path = absolute("path", &args.required_text("path")?)?;
-        let from = args.required_text("from")?;
-        let source = context.on(&from).await?;
-        let src = given(args, "src")?.unwrap_or_else(|| path.clone());
-        let src = absolute("src", &src)?;
-        let Some(theirs) = look(&source, &src).await? else {
-            if args.boolean("optional", false)? {
-                return Ok(Outcome::ok(format!("`{from}` has no {src}")));
-            }
-            return Err(ModuleError::Failed(format!("`{from}` has no file {src}")));
-        };
-        let ours = look(context, &path).await?;
-        if ours.as_ref().is_some_and(|ours| ours.digest == theirs.digest) {
-            return Ok(Outcome::ok(format!("{path} is the same on `{from}`")));
+        let paths = paths(args)?;
+        if let [path] = &paths[..] {
+            return copy(context, args, path).await;
         }
-        let outcome = Outcome::changed(format!("copied {path} from `{from}`"))
-            .with("sha256", theirs.digest.clone());
-        if context.check {
-            return Ok(Outcome { msg: format!("would copy {path} from `{from}`"), ..outcome });
+        if given(args, "src")?.is_some() {
+            let reason = "is for one `path` only".to_owned();
+            return Err(ModuleError::Argument { name: "src".to_owned(), reason });
         }
-        carry((&source, &src), context, &path, &theirs).await?;
-        Ok(outcome)
+        // None is cut off because another one fails.
+        let copies = join_all(paths.iter().map(|path| copy(context, args, path))).await;
+        let copies = copies.into_iter().collect::<Result<Vec<_>, _>>()?;
+        let said: Vec<&str> = copies.iter().map(|copy| copy.msg.as_str()).collect();
+        let changed = copies.iter().any(|copy| copy.changed);
+        Ok(Outcome { changed, ..Outcome::ok(said.join("; ")) })
     }
+}
+
+/// A text is one path, also with a comma in it.
+fn paths(args: &Args) -> Result<Vec<String>, ModuleError> {
+    match args.0.get("path") {
+        Some(Value::Array(_)) => args.list("path"),
+        _ => Ok(vec![args.required_text("path")?]),
+    }
+}
+
+/// Copies one of the task's files.
+async fn copy(context: &Context, args: &Args, path: &str) -> Result<Outcome, ModuleError> {
+    let optional = match args.0.get("optional") {
+        Some(Value::Array(paths)) => paths.iter().any(|one| one == path),
+        _ => args.boolean("optional", false)?,
+    };
+    let path = absolute("path", path)?;
+    let from = args.required_text("from")?;
+    let source = context.on(&from).await?;
+    let src = given(args, "src")?.unwrap_or_else(|| path.clone());
+    let src = absolute("src", &src)?;
+    let Some(theirs) = look(&source, &src).await? else {
+        if optional {
+            return Ok(Outcome::ok(format!("`{from}` has no {src}")));
+        }
+        return Err(ModuleError::Failed(format!("`{from}` has no file {src}")));
+    };
+    let ours = look(context, &path).await?;
+    if ours.as_ref().is_some_and(|ours| ours.digest == theirs.digest) {
+        return Ok(Outcome::ok(format!("{path} is the same on `{from}`")));
+    }
+    let outcome = Outcome::changed(format!("copied {path} from `{from}`"))
+        .with("sha256", theirs.digest.clone());
+    if context.check {
+        return Ok(Outcome { msg: format!("would copy {path} from `{from}`"), ..outcome });
+    }
+    carry((&source, &src), context, &path, &theirs).await?;
+    Ok(outcome)
 }
 
 /// A file as it is on a host.
@@ -122,7 +155,10 @@ pub(super) async fn place(target: &Context, path: &str, file: &Seen) -> Result<P
         quote(&file.owner),
         quote(&file.group)
     );
-    let output = target.must("looking for the file's owner", known).await?.stdout_text();
+    let output = match (file.owner.as_str(), file.group.as_str()) {
+        ("root", "root") => "root\nroot".to_owned(),
+        _ => target.must("looking for the file's owner", known).await?.stdout_text(),
+    };
     let mut names = output.lines().map(str::to_owned);
     Ok(Place {
         path: path.to_owned(),

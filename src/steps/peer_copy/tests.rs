@@ -37,4 +37,13 @@ async fn a_file_comes_over_with_mode_and_owner_and_only_once() {
     assert!(task(&context, "peer_copy", missing).await.is_err());
     let optional = json!({"from": "node1", "path": ours.join("etcdutl"), "optional": true});
     assert!(!task(&context, "peer_copy", optional).await.unwrap().changed);
+
+    // Of several, only those that are named may be missing.
+    std::fs::write(theirs.join("etcdctl"), "client").unwrap();
+    let paths = ["etcd", "etcdctl", "etcdutl"].map(|name| ours.join(name));
+    let several = |optional| json!({"from": "node1", "path": paths, "optional": [optional]});
+    assert!(task(&context, "peer_copy", several(&paths[2])).await.unwrap().changed);
+    assert_eq!(std::fs::read(&paths[1]).unwrap(), b"client");
+    assert!(!task(&context, "peer_copy", several(&paths[2])).await.unwrap().changed);
+    assert!(task(&context, "peer_copy", several(&paths[1])).await.is_err());
 }
