@@ -22,6 +22,7 @@ on_one_version!(
     a_database_is_corrupt,
     a_healthy_member_has_no_ssh_and_then_no_network,
     all_hosts_are_lost,
+    an_old_machine_boots_after_all_were_lost,
     the_quota_is_reached,
     a_second_operator_starts_the_same,
 );
@@ -216,6 +217,25 @@ async fn all_hosts_are_lost(version: EtcdVersion) {
     let ran = lab.rrecover(&["play", "bootstrap-from-backup", "--yes", "-e", &backup]).exits(0);
     witness.loses_after(before, last_kept(&ran));
     witness.check(&lab, "node3").await;
+}
+
+async fn an_old_machine_boots_after_all_were_lost(version: EtcdVersion) {
+    let (mut lab, mut witness) = three("boots", version).await;
+    let store = tempfile::tempdir().unwrap();
+    let backup = lab.back_up("etcd,control-plane,programs", store.path());
+    lab.kill("node3").await.unwrap();
+    lab.lose(&ALL[..2]).await;
+    lab.groups(&ALL[..2], &["node3"]);
+    let (before, backup) = (witness.so_far(), format!("backup={}", backup.display()));
+    let ran = lab.rrecover(&["play", "bootstrap-from-backup", "--yes", "-e", &backup]).exits(0);
+    witness.loses_after(before, last_kept(&ran));
+
+    lab.start("node3").await.unwrap();
+    lab.groups(&ALL, &[]);
+    lab.rrecover(&["diagnose"]).says("node3").says("another cluster");
+    assert_eq!(lab.members("node1").await.len(), 2);
+    lab.groups(&ALL, &["node3"]);
+    recover(&lab, witness, &ALL).await;
 }
 
 async fn the_quota_is_reached(version: EtcdVersion) {
