@@ -54,7 +54,7 @@ def rows(lab):
     yield play("the data is lost: verify, upload, test and restore the snapshot", "node1", *restore)
     kept.unlink()
     lab.call("inventory", "add", "node2", "--group", "etcd")
-    yield play("back up, and add a second member", "node2", "grow-etcd")
+    yield play("add a second member", "node2", "grow-etcd")
 
 
 def main(rrecover, mebibytes=8192):
