@@ -17,10 +17,10 @@ ETCD = "set -eu; set -a; . /etc/etcd.env; set +a; "
 
 
 class Lab:
-    """`memory` is the most that the tool's last call took, in MiB."""
+    """Of the tool's last call, `memory` is the most that it took, in MiB, and `processor` its own seconds."""
 
     def __init__(self, rrecover, work):
-        self.rrecover, self.work, self.memory = Path(rrecover).resolve(), work, 0
+        self.rrecover, self.work, self.memory, self.processor = Path(rrecover).resolve(), work, 0, 0
         self.name = f"bench-{os.getpid()}"
         self.inventory = work / "lab/inventory"
         self.connect_anew()
@@ -32,7 +32,7 @@ class Lab:
         process = subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, env=environment)
         said = process.stdout.read()
         _, status, usage = os.wait4(process.pid, 0)
-        self.memory = usage.ru_maxrss / 1024
+        self.memory, self.processor = usage.ru_maxrss / 1024, usage.ru_utime + usage.ru_stime
         if status:
             sys.exit(f"{shlex.join(command)} has failed:\n{said}")
         return said
@@ -87,3 +87,9 @@ def timed(do, *arguments):
     start = time.monotonic()
     do(*arguments)
     return time.monotonic() - start
+
+
+def busy():
+    """The seconds that all processors of this machine have worked so far."""
+    user, nice, system, _, _, *interrupts = map(int, Path("/proc/stat").read_text().split()[1:8])
+    return (user + nice + system + sum(interrupts)) / os.sysconf("SC_CLK_TCK")

@@ -8,6 +8,7 @@ and makes no mistake: what it takes is what the machines need.
 """
 
 import json
+import os
 import re
 import shlex
 import statistics
@@ -15,7 +16,7 @@ import sys
 from concurrent.futures import ThreadPoolExecutor
 
 import page
-from lab import ETCD, timed, up
+from lab import ETCD, busy, timed, up
 
 ROUNDS = 3
 # Of etcd, in MiB.
@@ -23,8 +24,9 @@ LARGE = 1024
 SECTION = """\
 Hosts of etcd are lost for good, and empty ones have taken their places; all are behind a bastion. "By hand" is a script that
 knows what was lost and has copies of all its files, keys included: it looks at nothing, proves nothing, and keeps nothing of
-what it replaces. Both run in turns, three times, and all members have to have the same keys afterwards. Seconds: the median,
-the least and the most. The last column is from `rrecover runs show --timeline` of the median run.
+what it replaces. Both begin when etcd has noticed the loss, which takes it one or two election timeouts. They run in turns,
+three times, and all members have to have the same keys afterwards. Seconds: the median, the least and the most. The last two
+columns are of the median run; `rrecover runs show --timeline` shows the tasks of any.
 
 """
 # Where a member's programs, settings and certificates are.
@@ -88,18 +90,20 @@ def lose(lab, new):
     for host in new:
         lab.on(host, f"tar -C / -cf - {FILES}", target=lab.work / f"{host}.tar")
         lab.call("lab", "break", "--name", lab.name, host, "--how", "replace")
-    if len(new) == 1:
-        # The lost one may have been the leader.
-        lab.on("node1", f"{ETCD} until etcdctl endpoint health 2>&1; do sleep 0.1; done")
+    # Nobody is there before etcd itself has noticed: it has a leader again, or knows that it has none.
+    noticed = "endpoint health 2>&1" if len(new) == 1 else "endpoint status | grep 'no leader'"
+    lab.on("node1", f"{ETCD} until etcdctl {noticed}; do sleep 0.1; done")
     lab.tidy()
 
 
 def play(lab, *arguments):
-    """Seconds of a run, and its longest tasks."""
+    """Seconds of a run, its processor seconds, and its longest tasks."""
+    before = busy()
     took = timed(lab.call, "play", "--yes", *arguments)
+    processor = f"{busy() - before:.1f} ({lab.processor:.1f})"
     tasks = re.findall(r"^[\d.]+s +([\d.]+)s +(.+?)  ", lab.call("runs", "show", "--timeline"), re.MULTILINE)
     longest = sorted(tasks, key=lambda task: -float(task[0]))[:6]
-    return took, "; ".join(f"{seconds} {name[0].lower()}{name[1:]}" for seconds, name in longest)
+    return took, processor, "; ".join(f"{seconds} {name[0].lower()}{name[1:]}" for seconds, name in longest)
 
 
 def recoveries(lab, by_hand, new):
@@ -152,16 +156,17 @@ def removals(lab):
 
 
 def row(name, pairs):
-    """Both times, their ratio, and the tasks of the run in the middle."""
+    """Both times, their ratio, and the profile of the run in the middle."""
     hand, runs = zip(*pairs)
-    middle, tasks = statistics.median_low(runs)
-    cells = [name, page.spread(hand), page.spread([took for took, _ in runs]), f"{middle / statistics.median(hand):.1f}", tasks]
+    middle, *profile = statistics.median_low(runs)
+    cells = [name, page.spread(hand), page.spread([took for took, *_ in runs]), f"{middle / statistics.median(hand):.1f}", *profile]
     print(*cells, sep=" | ", flush=True)
     return cells
 
 
 def main(rrecover):
-    rows, two = [["", "by hand", "rrecover", "ratio", "its longest tasks"]], ["node2", "node3"]
+    processor = f"processor seconds of all hosts, on {os.cpu_count()} cores (rrecover's own)"
+    rows, two = [["", "by hand", "rrecover", "ratio", processor, "its longest tasks"]], ["node2", "node3"]
     with up(rrecover, "--etcd", "3") as lab:
         lab.on("node1", f"{ETCD} etcdctl put /registry/bench/first value")
         rows.append(row("two of three hosts are new", recoveries(lab, lost_by_hand, two)))
