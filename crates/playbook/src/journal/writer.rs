@@ -164,6 +164,8 @@ impl Journal {
         if *synced >= wanted {
             return Ok(());
         }
+        // The other hosts of a task add their records in this same moment, and would have to wait for the next sync.
+        tokio::task::yield_now().await;
         let (file, records) = self.file();
         let path = self.directory.join(FILE);
         let done = tokio::task::spawn_blocking(move || file.sync_data()).await;

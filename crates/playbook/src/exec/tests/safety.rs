@@ -1,9 +1,10 @@
 use super::*;
 use crate::error::Kind;
-use crate::journal::{Invocation, Journal, State};
+use crate::journal::{Invocation, Journal, Replica, State};
 use crate::redact::Secret;
 use crate::transport::{BoxStream, Command};
 use std::path::PathBuf;
+use std::sync::atomic::{AtomicUsize, Ordering};
 
 fn lost(host: &str) -> TransportError {
     TransportError::Lost { host: host.to_owned(), reason: "reset".to_owned() }
@@ -57,6 +58,30 @@ async fn a_step_is_in_the_journal_before_its_command_goes_out() {
     assert_eq!(saw, wanted);
     let state = State::read(journal.directory()).unwrap();
     assert_eq!((state.done().count(), state.in_flight().count()), (2, 0));
+}
+
+/// Counts how often the journal is synced.
+#[derive(Debug, Default)]
+struct Syncs(AtomicUsize);
+
+#[async_trait]
+impl Replica for Syncs {
+    async fn catch_up(&self, _: &Path) -> Result<(), String> {
+        self.0.fetch_add(1, Ordering::Relaxed);
+        Ok(())
+    }
+}
+
+#[tokio::test]
+async fn the_hosts_of_a_task_wait_for_the_disk_together() {
+    let (root, syncs) = (tempfile::tempdir().unwrap(), Arc::new(Syncs::default()));
+    let mut journal = Arc::into_inner(journal(&root, Redactor::default())).unwrap();
+    journal.replicate_to(syncs.clone());
+    let mut bench = Bench::new(vec![fine("a"), fine("b"), fine("c")]);
+    bench.services.journal = Some(Arc::new(journal));
+    bench.run(vec![play(&[&["a", "b", "c"]], vec![shell("one"), shell("two")])]).await;
+    assert_eq!(bench.scripts("c"), ["one", "two"]);
+    assert_eq!(syncs.0.load(Ordering::Relaxed), 3, "one for each task, and one at the end");
 }
 
 #[tokio::test]
