@@ -11,7 +11,9 @@ certificate() {
 	*) key=${1%.pem}-key.pem ;;
 	esac
 	[ ! -f "$key" ] || echo '|key'
-	sed -n '/-----BEGIN CERTIFICATE-----/,/-----END CERTIFICATE-----/{p; /-----END/q;}' "$1" | sed 's/^/|/'
+	sed -n '/-----BEGIN CERTIFICATE-----/,/-----END CERTIFICATE-----/{s/^/|/p; /-----END/q;}' "$1"
+	# A file may end in the middle of a line.
+	echo
 }
 
 certificates() {
@@ -32,6 +34,7 @@ certificates() {
 		set -- "$@" "$one"
 		printf '|kubeconfig %s\n' "$one"
 		sed -n 's/^ *client-certificate-data: */|data /p' "$one"
+		echo
 	done
 	for one in "$config"/*.conf /root/.kube/config; do
 		[ -f "$one" ] || continue
@@ -39,6 +42,7 @@ certificates() {
 		printf '|kubeconfig %s\n' "$one"
 		sed -n -e 's/^ *client-certificate-data: */|data /p' -e 's/^ *client-certificate: */|path /p' \
 			-e 's/^ *server: */|server /p' "$one"
+		echo
 	done
 	stat -L -c '|written %Y %n' -- "$@" 2>/dev/null
 }

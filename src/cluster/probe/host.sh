@@ -8,9 +8,9 @@
 LC_ALL=C
 export LC_ALL
 
-section() { printf '== %s\n' "$1"; }
+# A file or a log before it may end in the middle of a line.
+section() { printf '\n== %s\n' "$1"; }
 lines() { sed 's/^/|/'; }
-# The added newline keeps a file without one at its end from running into the next section.
 file() { { cat -- "$1" && echo; } 2>/dev/null | lines; }
 
 # The seconds since the start of a process, whose time is given in hundredths since the boot.

@@ -13,7 +13,8 @@ unset http_proxy https_proxy all_proxy HTTP_PROXY HTTPS_PROXY ALL_PROXY
 # OpenShift 3 has names of its own for most of this.
 openshift=$([ "$config" != /etc/origin ] || echo yes)
 
-section() { printf '== %s\n' "$1"; }
+# A file or a log before it may end in the middle of a line.
+section() { printf '\n== %s\n' "$1"; }
 lines() { sed 's/^/|/'; }
 
 # The state of a systemd unit on one line; nothing where there is no such unit.

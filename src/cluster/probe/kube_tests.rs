@@ -1,7 +1,11 @@
 //! What the script prints, as hosts of the lab printed it.
 
-use super::kube::read;
+use super::kube::{look, read};
+use crate::cluster::kube::paths::KubePaths;
+use crate::cluster::paths::EtcdPaths;
 use crate::cluster::status::Unit;
+use crate::transport::LocalConnection;
+use std::time::Duration;
 
 #[test]
 fn a_control_plane_is_read_whole() {
@@ -91,4 +95,27 @@ fn a_host_without_kubernetes_shows_nothing_of_it() {
     let host = read("== units\n|kubelet absent\n|containerd absent\n== proxy\n== end\n").unwrap();
     assert_eq!(host.kubelet, Unit::Absent);
     assert!(host.runtime.is_none() && host.proxy_upstreams.is_none() && host.node.is_none());
+}
+
+#[tokio::test]
+async fn a_file_that_ends_in_the_middle_of_a_line_hides_no_other() {
+    let directory = tempfile::tempdir().unwrap();
+    let path = |name: &str| directory.path().join(name).to_str().unwrap().to_owned();
+    std::fs::write(path("a.crt"), "-----BEGIN CERTIFICATE-----\nMIIC").unwrap();
+    let made = std::process::Command::new("openssl")
+        .args(["req", "-x509", "-newkey", "rsa:2048", "-nodes", "-keyout", "/dev/null"])
+        .args(["-subj", "/CN=whole", "-out", &path("b.crt")])
+        .output();
+    assert!(made.unwrap().status.success());
+    for name in ["admin.conf", "kubelet.conf"] {
+        std::fs::write(path(name), "    server: https://localhost:6443").unwrap();
+    }
+    std::fs::write(path("kube-apiserver.yaml"), "    image: kube-apiserver:v1.36.3").unwrap();
+    let (config_dir, manifest_dir, cert_dir) = (path(""), path(""), path(""));
+    let kube = KubePaths { config_dir, manifest_dir, cert_dir, ..KubePaths::default() };
+    let (here, paths) = (LocalConnection::new("node1"), (&kube, &EtcdPaths::default()));
+    let host = look(&here, None, paths, &[], Duration::from_secs(60)).await.unwrap();
+    assert!(host.certificates.iter().any(|one| one.path.ends_with("b.crt")));
+    assert_eq!(host.kubelet_server.as_deref(), Some("https://localhost:6443"));
+    assert_eq!(host.api_server_version, "1.36.3");
 }

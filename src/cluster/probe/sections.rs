@@ -1,4 +1,5 @@
-//! The framing that the probe scripts print: `== NAME`, then lines behind `|`, at last `== end`.
+//! The framing that the probe scripts print: `== NAME`, then lines behind `|`, at last `== end`. Empty lines
+//! say nothing.
 
 /// Sections in the order in which they came.
 #[derive(Debug)]
@@ -20,7 +21,7 @@ impl<'a> Sections<'a> {
     /// an error, as everything after it could be somebody else's.
     pub(super) fn parse(text: &'a str) -> Result<Self, FrameError> {
         let mut sections: Vec<(&str, Vec<&str>)> = Vec::new();
-        for line in text.lines() {
+        for line in text.lines().filter(|line| !line.is_empty()) {
             if let Some(name) = line.strip_prefix("== ") {
                 sections.push((name, Vec::new()));
             } else if let (Some(content), Some((_, lines))) =
