@@ -18,6 +18,9 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use zeroize::Zeroizing;
 
 const SCRIPT: &str = include_str!("host.sh");
+/// Where etcd is not looked at, the user and the clock are all that counts. Most hosts are such.
+const WITHOUT_ETCD: &str =
+    "date '+== begin%n|%s %N'; echo '== user'; echo \"|$(id -u)\"; date '+== end%n|%s %N'";
 
 /// What was seen on a host. Nobody has asked the members yet.
 #[derive(Debug)]
@@ -58,9 +61,12 @@ pub(super) async fn look(
     deadline: Duration,
 ) -> Result<Look, LookError> {
     let paths = &target.paths;
-    let found = paths.script(&target.name);
-    let data = format!("data={}\n{}", quote(&paths.data_dir), left_places());
-    let script = format!("{found}{data}{CERTIFICATES}{SCRIPT}");
+    let script = if target.etcd {
+        let data = format!("data={}\n{}", quote(&paths.data_dir), left_places());
+        format!("{}{data}{CERTIFICATES}{SCRIPT}", paths.script(&target.name))
+    } else {
+        WITHOUT_ETCD.to_owned()
+    };
     let command = Command::new(script).run_as(run_as).deadline(deadline);
     let before = now_ms();
     let output = connection.run(command).await?;

@@ -288,17 +288,34 @@ fn what_no_host_answers_to_is_off_and_what_refuses_is_not() {
 
 /// What is seen of this machine with etcd's files at these paths.
 async fn look_here(paths: EtcdPaths) -> EtcdHost {
+    look_at(paths, true).await.etcd
+}
+
+async fn look_at(paths: EtcdPaths, etcd: bool) -> host::Look {
     let target = ProbeHost {
         name: "node1".to_owned(),
         paths,
         client_url: String::new(),
         peers: Vec::new(),
-        etcd: true,
+        etcd,
         kube: None,
         api_servers: Vec::new(),
     };
     let host = crate::transport::LocalConnection::new("node1");
-    super::host::look(&host, None, &target, Duration::from_secs(60)).await.unwrap().etcd
+    super::host::look(&host, None, &target, Duration::from_secs(60)).await.unwrap()
+}
+
+#[tokio::test]
+async fn of_a_host_without_etcd_the_clock_is_read_and_no_key() {
+    let directory = tempfile::tempdir().unwrap();
+    for name in ["ca.pem", "node-node1.pem", "node-node1-key.pem"] {
+        std::fs::write(directory.path().join(name), "text").unwrap();
+    }
+    let cert_dir = directory.path().to_str().unwrap().to_owned();
+    let paths = EtcdPaths { cert_dir, ..EtcdPaths::default() };
+    assert!(look_at(paths.clone(), true).await.credentials.is_some());
+    let look = look_at(paths, false).await;
+    assert!(look.credentials.is_none() && look.clock_offset_ms.is_some());
 }
 
 /// Looking changes nothing, so no container is started to ask it for its version.
