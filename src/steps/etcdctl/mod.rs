@@ -205,22 +205,22 @@ impl<'a> Etcdctl<'a> {
 /// Two looks at the same reign: a member that has just started may still cause an election.
 pub(super) const GOOD_POLLS: u64 = 2;
 
-/// Asks every URL for its health and its status at once; a dead one costs its timeout only once.
+/// Asks every URL for its health and its status at once; a dead one costs its timeout only once. One etcdctl asks all
+/// for their health side by side, but for their status one after the other.
 fn look_script(urls: &[String]) -> String {
-    let words: Vec<String> = urls.iter().map(|url| quote(url)).collect();
-    format!(
-        "for url in {}; do\n\
-         export ETCDCTL_ENDPOINTS=\"$url\"\n\
-         for what in health status; do\n\
-         (\n\
-         answer=$(client endpoint \"$what\" -w json 2>/dev/null) || :\n\
-         printf '%s\\t%s\\n' \"$what\" \"$answer\"\n\
-         ) &\n\
-         done\n\
-         done\n\
-         wait\n",
-        words.join(" ")
-    )
+    let mut script = "ask() {\n\
+                      ETCDCTL_ENDPOINTS=$2\n\
+                      answer=$(client endpoint \"$1\" -w json 2>/dev/null) || :\n\
+                      printf '%s\\t%s\\n' \"$1\" \"$answer\"\n\
+                      }\n"
+    .to_owned();
+    if !urls.is_empty() {
+        script += &format!("ask health {} &\n", quote(&urls.join(",")));
+    }
+    for url in urls {
+        script += &format!("ask status {} &\n", quote(url));
+    }
+    script + "wait\n"
 }
 
 fn unreadable(error: &JsonError) -> ModuleError {

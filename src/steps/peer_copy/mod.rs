@@ -77,14 +77,14 @@ async fn copy(context: &Context, args: &Args, path: &str) -> Result<Outcome, Mod
     let source = context.on(&from).await?;
     let src = given(args, "src")?.unwrap_or_else(|| path.clone());
     let src = absolute("src", &src)?;
-    let Some(theirs) = look(&source, &src).await? else {
+    let (theirs, ours) = tokio::join!(look(&source, &src), look(context, &path));
+    let Some(theirs) = theirs? else {
         if optional {
             return Ok(Outcome::ok(format!("`{from}` has no {src}")));
         }
         return Err(ModuleError::Failed(format!("`{from}` has no file {src}")));
     };
-    let ours = look(context, &path).await?;
-    if ours.as_ref().is_some_and(|ours| ours.digest == theirs.digest) {
+    if ours?.is_some_and(|ours| ours.digest == theirs.digest) {
         return Ok(Outcome::ok(format!("{path} is the same on `{from}`")));
     }
     let outcome = Outcome::changed(format!("copied {path} from `{from}`"))
