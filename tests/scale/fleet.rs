@@ -1,6 +1,8 @@
 //! Hosts behind the bastion, with all that an operator has of them.
 
-use crate::server::{Answer, bastion};
+use crate::server::{Answer, bastion, kind};
+use jiff::Timestamp;
+use rrecover::journal::{Record, State};
 use russh::keys::{PrivateKey, load_secret_key};
 use serde_json::Value;
 use std::collections::HashMap;
@@ -84,6 +86,22 @@ impl Fleet {
     /// How many tasks have run on a host.
     pub(crate) fn done(&self, host: &str) -> usize {
         std::fs::read(self.0.path().join("done").join(host)).unwrap_or_default().len()
+    }
+
+    /// The most seconds between two records of healthy hosts in the run's journal.
+    pub(crate) fn longest_wait(&self) -> f64 {
+        let mut runs = self.0.path().join("state/rrecover/runs").read_dir().unwrap();
+        let mut times: Vec<Timestamp> = Vec::new();
+        State::read_with(&runs.next().unwrap().unwrap().path(), |line| {
+            if let Record::StepStarted { step } | Record::StepFinished { step, .. } = &line.record
+                && kind(&step.host) == "healthy"
+            {
+                times.push(line.at.parse().unwrap());
+            }
+        })
+        .unwrap();
+        let waits = times.windows(2).map(|pair| pair[1].duration_since(pair[0]).as_secs_f64());
+        waits.fold(0.0, f64::max)
     }
 
     pub(crate) async fn run(&self, arguments: &[&str]) -> Ran {

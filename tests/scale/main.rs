@@ -65,13 +65,14 @@ async fn of_many_hosts_some_are_dead_and_some_hang() {
     };
     println!(
         "result: {} hosts in {:.1} s and {} MiB, the healthy ones alone in {:.1} s; with timeouts of 20 s, dead ones end \
-         after {:.1} s at most, hanging ones after {:.1} s",
+         after {:.1} s at most, hanging ones after {:.1} s with their login, and the others wait {:.1} s for them",
         hosts.len(),
         ran.seconds,
         ran.mebibytes,
         alone.seconds,
         longest("dead"),
-        longest("hanging")
+        longest("hanging"),
+        fleet.longest_wait()
     );
 }
 
