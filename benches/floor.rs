@@ -7,8 +7,8 @@
 //! ```
 //!
 //! `run-safely` and `write-safely` do the same as a recovery needs it: each command in a `sh` of its own, whatever the
-//! login shell is, that says on both streams when it begins; what stands there is looked at first, and a file gets its
-//! name when its digest is right and it is on the disk.
+//! login shell is, that says on both streams when it begins, and after the one before has ended on all hosts; what
+//! stands there is looked at first, and a file gets its name when its digest is right and it is on the disk.
 
 use bytes::Bytes;
 use futures_util::future::try_join_all;
@@ -25,6 +25,7 @@ use std::sync::Arc;
 use std::task::{Context, Poll};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::net::TcpStream;
+use tokio::sync::Barrier;
 
 type Result<T = ()> = std::result::Result<T, Box<dyn Error>>;
 
@@ -63,7 +64,8 @@ async fn main() -> Result {
         }
     };
     let work = |address: &String| work(&format!("{directory}/{address}"));
-    let hosts = addresses.iter().map(|address| host(address, port, &key, work(address)));
+    let others = Barrier::new(if what == "run-safely" { addresses.len() } else { 1 });
+    let hosts = addresses.iter().map(|address| host(address, port, &key, work(address), &others));
     try_join_all(hosts).await?;
     Ok(())
 }
@@ -90,8 +92,14 @@ fn safely(script: &str) -> String {
     format!("sh -c 'printf %s {MARK}; printf %s {MARK} >&2\n{script}'")
 }
 
-/// All of one host's work.
-async fn host(address: &str, port: u16, key: &Arc<PrivateKey>, work: Vec<Command>) -> Result {
+/// All of one host's work; it waits for `others` after each command.
+async fn host(
+    address: &str,
+    port: u16,
+    key: &Arc<PrivateKey>,
+    work: Vec<Command>,
+    others: &Barrier,
+) -> Result {
     let session = login(address, port, key).await?;
     let mut channel = session.channel_open_session().await?;
     let mut left = work.len();
@@ -109,6 +117,7 @@ async fn host(address: &str, port: u16, key: &Arc<PrivateKey>, work: Vec<Command
         }
         let next = async { Ok(session.channel_open_session().await?) };
         ((), channel) = futures_util::future::try_join(end(channel), next).await?;
+        others.wait().await;
     }
     Ok(())
 }

@@ -13,6 +13,10 @@ import page
 from lab import ETCD, timed, up
 
 ROUNDS = 3
+SECTION = """\
+One member with a database of {} MiB, behind a bastion. The targets of a snapshot are 1.2 times the pipe, and 100 MiB.
+
+"""
 SAVE = f"{ETCD} etcdctl snapshot save /root/by-hand.db >/dev/null 2>&1; cat /root/by-hand.db"
 # etcd drops its log, which holds all that was written once more, only behind a snapshot of its own.
 SHORT_LOG = "sed -i /^ETCD_SNAPSHOT_COUNT=/d /etc/etcd.env; echo ETCD_SNAPSHOT_COUNT=500 >>/etc/etcd.env"
@@ -65,7 +69,7 @@ def main(rrecover, mebibytes=8192):
         for row in rows(lab):
             print(*row, sep=" | ", flush=True)
             table.append(row)
-    page.write("A large etcd", f"One member with a database of {mebibytes} MiB, behind a bastion.\n\n{page.table(table)}")
+    page.write("A large etcd", SECTION.format(mebibytes) + page.table(table))
 
 
 main(*sys.argv[1:])

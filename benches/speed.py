@@ -10,9 +10,9 @@ what was asked for. FLOOR is benches/floor.rs.
 
 import argparse
 import contextlib
-import functools
 import hashlib
 import os
+import re
 import shutil
 import statistics
 import subprocess
@@ -30,21 +30,21 @@ ANSIBLE, MITOGEN, PYINFRA = "2.19.14", "0.3.54", "3.10.0"
 PORT = 2200
 # sshd listens on 16 addresses at the most.
 MOST_ADDRESSES = 16
-ROUNDS = 5
+ROUNDS = 9
 # Peers that take minutes are told apart by one.
 FEW_ROUNDS = 1
 DEADLINE = 900
 
 SECTION = """\
 The hosts are addresses of the machine that measures, so that the network costs nothing. All tools run in turns, start
-without a connection, and are checked to have done the same on every host. Each cell is the median of five runs in seconds
-(Ansible runs once) and, in brackets, how many times as long as SSH itself that is.
+without a connection, and are checked to have done the same on every host. Each cell is the median of nine turns
+(Ansible takes part in the first): seconds and, in brackets, how many times as long as SSH itself in the same turn.
 
 - **SSH itself** is a program that does nothing but the work: one connection a host, one channel a command.
 - **The same, safely** adds what a recovery can't do without. Each command runs in `sh`, whatever the login shell is, and says
   on both streams when it begins: so an rc file that prints can't be taken for its output, nor a command that never began for
-  one that failed. What a file replaces is looked at first, and the file gets its name once its digest is right and it is on
-  the disk.
+  one that failed. No host begins a task before all have ended the one before. What a file replaces is looked at first, and
+  the file gets its name once its digest is right and it is on the disk.
 - **rrecover** also waits before each task until its journal is on the disk; the next column shows what that costs.
 
 """
@@ -63,6 +63,8 @@ class Job:
     operations: str
     # The SHA-256 of what each host has to have afterwards.
     wanted: bytes
+    # How many times as long as SSH itself it may take.
+    target: float
 
 
 def jobs(work):
@@ -83,10 +85,11 @@ def jobs(work):
             f"for task in range(1, {tasks + 1}):\n"
             '    server.shell(commands=[f"echo {task} >>{results}/{host.name}"])\n',
             hashlib.sha256("".join(f"{task}\n" for task in range(1, tasks + 1)).encode()).digest(),
+            1.25,
         )
-    for name, hosts, source, module, operation in [
-        ("a template of 4 KiB to 50 hosts", 50, "page", "template: src=page.j2", 'template(src="page.j2", title="A title"'),
-        ("a file of 64 MiB to 3 hosts", 3, "big", "copy: src=big", 'put(src="big"'),
+    for name, hosts, source, module, operation, target in [
+        ("a template of 4 KiB to 50 hosts", 50, "page", "template: src=page.j2", 'template(src="page.j2", title="A title"', 1.2),
+        ("a file of 64 MiB to 3 hosts", 3, "big", "copy: src=big", 'put(src="big"', 1.1),
     ]:
         yield Job(
             name,
@@ -95,6 +98,7 @@ def jobs(work):
             f'    - {module} dest="{{{{ results }}}}/{{{{ inventory_hostname }}}}"\n',
             f'files.{operation}, dest=f"{{results}}/{{host.name}}")\n',
             digest(work / source),
+            target,
         )
 
 
@@ -202,8 +206,9 @@ def tools(arguments, work):
         playbook(job)
         # No connection is left from the run before.
         sockets = tempfile.mkdtemp(prefix="s", dir=work)
+        # Fifty interpreters that start on few cores take longer than Ansible's ten seconds.
         (work / "ansible.cfg").write_text(
-            f"[defaults]\nforks = 50\n[ssh_connection]\npipelining = true\ncontrol_path_dir = {sockets}\n"
+            f"[defaults]\nforks = 50\ntimeout = 120\n[ssh_connection]\npipelining = true\ncontrol_path_dir = {sockets}\n"
             "ssh_args = -o ControlMaster=auto -o ControlPersist=30s\n"
         )
         return [ansible / "ansible-playbook", "-i", "inventory", "play.yml"]
@@ -218,45 +223,68 @@ def memory(work):
     return Path("/dev/shm") / work.name
 
 
-@functools.cache
-def timer():
-    """GNU time. A process that is started from here would count this one's memory as its own."""
-    command = ["sh", TOOLS / "debian.sh", "time", "bookworm", "time", "time"]
-    return Path(subprocess.run(command, check=True, capture_output=True, text=True).stdout.strip()) / "time"
+def memory_of(job, tool, work):
+    """The most MiB that a tool has of its own, and of mapped files. In a run of its own: looking takes time."""
+    _, command, environment, _ = tool
+    most = {"RssAnon": 0, "RssFile": 0}
+    with start(["timeout", DEADLINE, "sh", "-c", 'echo $$ >pid; exec "$@"', "sh", *command(job)], environment, work) as process:
+        while process.poll() is None:
+            # It has not begun yet, or has just ended.
+            with contextlib.suppress(OSError, ValueError):
+                status = Path(f"/proc/{int((work / 'pid').read_text())}/status").read_text()
+                for kind, kibibytes in re.findall(r"(RssAnon|RssFile):\s*(\d+)", status):
+                    most[kind] = max(most[kind], int(kibibytes) / 1024)
+            time.sleep(0.005)
+    (work / "pid").unlink()
+    return most.values()
+
+
+def start(command, environment, work):
+    """A tool, on hosts that have nothing yet."""
+    shutil.rmtree(work / "results", ignore_errors=True)
+    (work / "results").mkdir()
+    with (work / "said").open("wb") as said:
+        return subprocess.Popen(map(str, command), cwd=work, stdout=said, stderr=said, env={**os.environ, **environment})
 
 
 def measure(job, tool, work):
-    """Seconds, processor seconds and MiB of one run, which has to have done its work."""
+    """Seconds and processor seconds of one run, which has to have done its work."""
     name, command, environment, _ = tool
-    results = work / "results"
-    shutil.rmtree(results, ignore_errors=True)
-    results.mkdir()
-    command = ["timeout", str(DEADLINE), timer(), "-f", "%M", "-o", "memory", *map(str, command(job))]
-    with (work / "said").open("wb") as said:
-        start = time.monotonic()
-        process = subprocess.Popen(command, cwd=work, stdout=said, stderr=said, env={**os.environ, **environment})
-        _, status, usage = os.wait4(process.pid, 0)
-        took = time.monotonic() - start
-    found = {path.name: digest(path) for path in results.iterdir()}
+    process = start(["timeout", DEADLINE, *command(job)], environment, work)
+    begun = time.monotonic()
+    _, status, usage = os.wait4(process.pid, 0)
+    took = time.monotonic() - begun
+    found = {path.name: digest(path) for path in (work / "results").iterdir()}
     if status or found != dict.fromkeys(addresses(job.hosts), job.wanted):
         done = f"{len(found)} of {job.hosts} hosts have a result"
         sys.exit(f"{name} has not done its work ({job.name}, {done}):\n{(work / 'said').read_text(errors='replace')[-3000:]}")
-    return took, usage.ru_utime + usage.ru_stime, int((work / "memory").read_text()) / 1024
+    return took, usage.ru_utime + usage.ru_stime
 
 
 def compare(job, known, work):
     """Runs every tool in turns. Gives the job's row of times, and that of what rrecover itself takes."""
-    runs = {}
+    times, processor = {name: [] for name, *_ in known}, {name: [] for name, *_ in known}
     for turn in range(max(rounds for *_, rounds in known)):
         for tool in known:
             name, *_, rounds = tool
             if turn < rounds:
-                runs.setdefault(name, []).append(measure(job, tool, work))
-    medians = {name: [statistics.median(figures) for figures in zip(*measured)] for name, measured in runs.items()}
-    floor, safe, ours, *_ = medians.values()
-    cells = [f"{took:.2f} ({took / floor[0]:.2f})" for took, *_ in medians.values()]
-    print(f"{job.name}: " + "; ".join(map(" ".join, zip(medians, cells))), flush=True)
-    return [job.name, *cells], [job.name, f"{ours[0] / safe[0]:.2f}", f"{ours[1]:.2f} ({floor[1]:.2f})", f"{ours[2]:.0f}"]
+                took, worked = measure(job, tool, work)
+                times[name].append(took)
+                processor[name].append(worked)
+
+    def ratio(one, other):
+        return statistics.median(ours / theirs for ours, theirs in zip(times[one], times[other]))
+
+    floor, safe, ours, *_ = times
+    cells = [f"{statistics.median(times[name]):.2f} ({ratio(name, floor):.2f})" for name in times]
+    print(f"{job.name}: " + "; ".join(map(" ".join, zip(times, cells))), flush=True)
+    return [job.name, *cells], [
+        job.name,
+        page.against(ratio(ours, floor), job.target),
+        f"{ratio(ours, safe):.2f}",
+        "{:.2f} ({:.2f})".format(*(statistics.median(processor[name]) for name in [ours, floor])),
+        "{:.0f} + {:.0f}".format(*memory_of(job, known[2], work)),
+    ]
 
 
 def main():
@@ -276,7 +304,8 @@ def main():
     if arguments.short:
         return
     times = page.table([["", *(name for name, *_ in known)], *times])
-    costs = page.table([["rrecover", 'times "the same, safely"', "its own processor seconds (SSH itself)", "MiB"], *costs])
+    head = ["rrecover", "target", 'times "the same, safely"', "its processor seconds (SSH itself)", "MiB: its own + mapped code"]
+    costs = page.table([head, *costs])
     page.write("The engine", f"{SECTION}{times}\n{costs}\nMeasured on {os.cpu_count()} cores, which the hosts shared.")
 
 
