@@ -44,12 +44,12 @@ async fn killed_while_a_control_plane_leaves_and_is_recovered() {
     let members = async |cluster: &Rehearsal| {
         cluster.etcdctl("node1", "member list").await.unwrap().lines().count()
     };
-    kill_every(4, &cluster, &["remove-node", "-enode=node2", "-edrain_grace_period=1"]);
+    kill_every(1, &cluster, &["remove-node", "-enode=node2", "-edrain_grace_period=1"]);
     assert_eq!(cluster.nodes("node1").await, ["node1", "node3"]);
     assert_eq!(members(&cluster).await, 1);
 
     cluster.inflict("node2", Fault::Replace).await.unwrap();
-    kill_every(12, &cluster, &["recover-control-plane"]);
+    kill_every(1, &cluster, &["recover-control-plane"]);
     cluster.wait_ready(&all).await.unwrap();
     assert_eq!(members(&cluster).await, 2);
     cluster.kubectl("node2", "get secret before").await.unwrap();
