@@ -13,6 +13,8 @@ use std::time::Duration;
 const BOOT: Duration = Duration::from_secs(120);
 /// 300 MB go onto a disk that many hosts share.
 const UNPACK: Duration = Duration::from_secs(600);
+/// A script may wait for a service, or do much: on a busy machine, twenty calls of `etcdctl` take more than a minute.
+const SCRIPT: Duration = Duration::from_secs(300);
 const PREPARE: &str = include_str!("scripts/prepare-host.sh");
 /// The name that stands for the load balancer, as Kubespray calls it by default.
 pub(super) const BALANCER_NAME: &str = "lb-apiserver.kubernetes.local";
@@ -77,7 +79,7 @@ pub(super) fn container(lab: &str, host: &str) -> String {
 
 /// Runs a script on a host as root, whether or not its network works.
 pub(super) fn script(lab: &str, host: &str, script: &str) -> Process {
-    Process::docker().args(["exec", &container(lab, host), "sh", "-c", script])
+    Process::docker().args(["exec", &container(lab, host), "sh", "-c", script]).deadline(SCRIPT)
 }
 
 /// Unpacks an archive, rooted at `/`, on a host.

@@ -15,8 +15,8 @@ pub(crate) async fn lower_the_quota(lab: &Rehearsal) {
     }
 }
 
-/// Puts values of a megabyte until etcd takes no more; `key` may have the number in it. Twenty at a time, as a call on a
-/// host has a minute.
+/// Puts values of a megabyte until etcd takes no more; `key` may have the number in it. Twenty at a time: each may take
+/// the five seconds that `etcdctl` gives it, and a script on a host has five minutes.
 pub(crate) async fn fill(lab: &Rehearsal, key: &str) {
     let mut alarms = String::new();
     for first in (0..500).step_by(20) {
