@@ -165,18 +165,40 @@ fn every_rule_is_in_the_reference() {
     assert!(known > 50, "only {known} rules are named");
 }
 
+/// `sync` alone never ends on a host with a network mount whose server is gone. It may only stand behind `||`.
+#[test]
+fn no_script_waits_for_every_file_system() {
+    let mut wrong = Vec::new();
+    for file in ["src", "crates", "playbooks"].into_iter().flat_map(|top| files(Path::new(top))) {
+        let text = std::fs::read_to_string(&file).unwrap_or_default();
+        for (number, line) in text.lines().enumerate() {
+            let mut commands = line.split("\\n").flat_map(|part| part.split([';', '&']));
+            if commands.any(|command| command.trim() == "sync") {
+                wrong.push(format!("{}:{}", file.display(), number + 1));
+            }
+        }
+    }
+    assert!(wrong.is_empty(), "use `sync_disks PATH`:\n{}", wrong.join("\n"));
+}
+
 fn rust_files(dir: &Path) -> Vec<PathBuf> {
-    let mut files = Vec::new();
+    let mut files = files(dir);
+    files.retain(|path| path.extension().is_some_and(|extension| extension == "rs"));
+    files
+}
+
+fn files(dir: &Path) -> Vec<PathBuf> {
+    let mut found = Vec::new();
     for entry in std::fs::read_dir(dir).unwrap() {
         let path = entry.unwrap().path();
         if path.is_dir() {
-            files.extend(rust_files(&path));
-        } else if path.extension().is_some_and(|extension| extension == "rs") {
-            files.push(path);
+            found.extend(files(&path));
+        } else {
+            found.push(path);
         }
     }
-    files.sort();
-    files
+    found.sort();
+    found
 }
 
 /// `src/cluster/probe/mod.rs` belongs to `cluster`, `src/modules.rs` to `modules`.

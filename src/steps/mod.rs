@@ -40,6 +40,9 @@ use rrecover_playbook::modules::{
 #[cfg(test)]
 use crate::modules::find;
 
+/// The function `sync_disks`.
+const SYNC_DISKS: &str = include_str!("sync_disks.sh");
+
 /// The steps of a recovery, sorted by name.
 pub(crate) static STEPS: &[&dyn Module] = &[
     &api_proxy::ApiProxy,

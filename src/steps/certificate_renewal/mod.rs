@@ -7,7 +7,7 @@
 pub(super) mod tests;
 
 use super::host_script::{HostScript, run_directory};
-use super::{Args, Context, Module, ModuleError, Outcome, Parameter};
+use super::{Args, Context, Module, ModuleError, Outcome, Parameter, SYNC_DISKS};
 use crate::transport::Input;
 use async_trait::async_trait;
 use indexmap::IndexMap;
@@ -50,6 +50,7 @@ impl Module for CertificateRenewal {
         let new = signed(context, args, read(&old.stdout_text())).await?;
         HostScript::default()
             .set("directory", &run_directory(context, args)?)
+            .then(SYNC_DISKS)
             .then(include_str!("place.sh"))
             .run_with(context, "putting certificates in place", "mv", written(&new))
             .await?;

@@ -19,7 +19,9 @@ write() {
 	fi
 	cp -p "$1" "$1.new"
 	cat >"$1.new"
+	sync_disks "$kept" "$1.new"
 	mv "$1.new" "$1"
+	sync_disks "$1"
 }
 
 data() { sed -n 's/^ *client-certificate-data: *//p' "$1" | head -n 1; }
@@ -48,4 +50,3 @@ for new in "$work"/*.pem; do
 		;;
 	esac
 done
-sync

@@ -1,7 +1,7 @@
 //! Where a run puts data: in the plan's words, and in the names that the scripts use.
 
 use crate::cluster::status::beside_data;
-use crate::steps::Args;
+use crate::steps::{Args, SYNC_DISKS};
 
 /// What the plan writes for the run's id.
 const RUN: &str = "(run)";
@@ -24,7 +24,7 @@ pub(in crate::steps) fn script() -> String {
         NAMES.map(line).concat()
     };
     format!(
-        "set_names() {{\nif [ \"$mounted\" = yes ]; then\n{}else\n{}fi\n}}\n{}",
+        "set_names() {{\nif [ \"$mounted\" = yes ]; then\n{}else\n{}fi\n}}\n{SYNC_DISKS}{}",
         names(true),
         names(false),
         include_str!("place.sh")

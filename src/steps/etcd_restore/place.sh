@@ -117,7 +117,7 @@ move_to() {
 			mv "$entry" "$1/"
 		done
 	fi
-	sync
+	sync_disks "$parent"
 }
 
 label_for_selinux() {

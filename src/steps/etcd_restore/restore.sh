@@ -106,7 +106,7 @@ else
 	if must_restore; then
 		# First, because without member it would say that what was there is in place.
 		rm -f "$new/.complete"
-		sync
+		sync_disks "$parent"
 		rm -rf "$new"
 		#@ cleared
 		restore_into "$new"
@@ -114,10 +114,10 @@ else
 		look_at_owner
 		chown -R "$owner" "$new"
 		chmod "$mode" "$new"
-		sync
+		sync_disks "$parent"
 		printf '%s\n' "$token" "$from" >"$new/.complete.part"
 		mv "$new/.complete.part" "$new/.complete"
-		sync
+		sync_disks "$parent"
 	fi
 	#@ complete
 	# The restore may have taken long.
@@ -131,14 +131,14 @@ else
 	else
 		mv "$new/member" "$data_dir/member"
 	fi
-	sync
+	sync_disks "$parent"
 fi
 #@ placed
 label_for_selinux "$data_dir"
 mkdir -p "$remote_dir/restored"
 printf '%s\n' "$data_dir" "$from" "$initial_cluster" >"$record.part"
 mv "$record.part" "$record"
-sync
+sync_disks "$parent" "$record"
 #@ recorded
 remove_marker
 echo "restored $data_dir $aside"

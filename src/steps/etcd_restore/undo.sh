@@ -25,5 +25,5 @@ fi
 mark=$remote_dir/undone
 [ "$unit" = etcd ] || mark=$mark-$unit
 printf '%s\n' "$run" >"$mark"
-sync
+sync_disks "$parent" "$mark"
 echo "$undone"

@@ -9,7 +9,7 @@
 mod tests;
 
 use super::service::Service;
-use super::{Args, Context, Module, ModuleError, Outcome, Parameter, etcdctl};
+use super::{Args, Context, Module, ModuleError, Outcome, Parameter, SYNC_DISKS, etcdctl};
 use crate::cluster::paths::Deployment;
 use crate::transport::quote;
 use async_trait::async_trait;
@@ -94,6 +94,7 @@ impl Module for EtcdService {
         let did = format!("{done} etcd's {what}");
         etcdctl::on_host(context, args)?
             .then("set -eu")
+            .then(SYNC_DISKS)
             .then(SERVICE)
             .then(step)
             .run(context, &did, step)

@@ -38,7 +38,7 @@ move_manifest() {
 	new=${manifest%/*/*}/.rrecover-etcd.yaml.new
 	cp -p -- "$1" "$new"
 	mv -- "$new" "$2"
-	sync
+	sync_disks "$2"
 	rm -- "$1"
 }
 

@@ -91,6 +91,6 @@ esac
 	exit 0
 }
 chmod 0600 "$file.new"
-sync
+sync_disks "$file.new"
 mv "$file.new" "$file"
 echo "how=$how"

@@ -12,7 +12,7 @@ use super::etcdctl::{self, bin_dir, cert_dir};
 use super::host_script::{HostScript, absolute, given, path_or, run_directory, text_or};
 use super::kube_csr::Request;
 use super::kubectl::node_name;
-use super::{Args, Context, Module, ModuleError, Outcome, Parameter};
+use super::{Args, Context, Module, ModuleError, Outcome, Parameter, SYNC_DISKS};
 use crate::cluster::kube::certificates::{Issuer, day, due};
 use crate::cluster::kube::status::Certificate;
 use crate::cluster::probe::{CERTIFICATES, read_certificates};
@@ -173,7 +173,7 @@ impl Host<'_> {
         let certificate = script.run_with(&signer, what, "openssl x509 -req", input).await?;
         let script = self.script.clone().set("directory", &run_directory(self.context, self.args)?);
         let input = Input::Bytes(certificate.stdout.into());
-        let script = script.then(include_str!("place.sh"));
+        let script = script.then(SYNC_DISKS).then(include_str!("place.sh"));
         let what = "giving the kubelet its certificate";
         script.run_with(self.context, what, "mv", input).await.map(drop)
     }

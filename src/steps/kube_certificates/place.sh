@@ -25,4 +25,4 @@ if grep -q '^ *client-certificate-data: ' "$conf"; then
 	mv "$conf.new" "$conf"
 fi
 rm "$key"
-sync
+sync_disks "$pki" "$config"

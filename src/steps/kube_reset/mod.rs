@@ -14,7 +14,7 @@ use super::args::whole_number;
 use super::etcdctl::{self, bin_dir};
 use super::host_script::{HostScript, path_or, run_directory};
 use super::kubectl::node_name;
-use super::{Args, Context, Module, ModuleError, Outcome, Parameter};
+use super::{Args, Context, Module, ModuleError, Outcome, Parameter, SYNC_DISKS};
 use crate::transport::Input;
 use async_trait::async_trait;
 use identity::{Claim, Identity};
@@ -194,7 +194,7 @@ impl<'a> Host<'a> {
 
     /// Runs a part of the script; gives its two outputs.
     async fn script(&self, part: &str) -> Result<(String, String), ModuleError> {
-        let script = self.script.clone().then(RESET).then(part);
+        let script = self.script.clone().then(SYNC_DISKS).then(RESET).then(part);
         let output = script.output_with(self.context, Input::Empty, self.limit).await?;
         // The shell itself failed: what it printed may be half of the truth.
         if !output.success() {

@@ -316,9 +316,10 @@ do_files() {
 			done
 		else
 			move "$path"
+			path=${path%/*}/
 		fi
+		sync_disks "$kept" "$path"
 	done
-	sync
 }
 
 # --- the steps -----------------------------------------------------------------------------------

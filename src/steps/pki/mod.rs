@@ -12,7 +12,7 @@ mod tests;
 use super::args::whole_number;
 use super::etcdctl::{self, BIN_DIR, CERT_DIR, DEFAULT_CERT_DIR, ENV_FILE, cert_dir};
 use super::host_script::{HostScript, given, path_or, run_directory, text_or};
-use super::{Args, Context, Module, ModuleError, Outcome, Parameter};
+use super::{Args, Context, Module, ModuleError, Outcome, Parameter, SYNC_DISKS};
 use crate::transport::{Input, quote};
 use async_trait::async_trait;
 use futures_util::future::try_join_all;
@@ -292,6 +292,7 @@ impl<'a> Issue<'a> {
             .set("own_ca", &files.ca())
             .set("own_ca_key", &files.ca_key())
             .set("owner", &text_or(self.args, "owner", "etcd")?)
+            .then(SYNC_DISKS)
             .then(include_str!("place.sh"))
             .run_with(self.context, "putting a certificate in place", "mv", bytes(certificate))
             .await?;

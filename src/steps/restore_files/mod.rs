@@ -25,7 +25,11 @@ const PARAMETERS: &[Parameter] = &[
 ];
 
 /// Puts the files of a `tar` in place.
-const RESTORE: &str = concat!(include_str!("readdress.sh"), include_str!("restore.sh"));
+const RESTORE: &str = concat!(
+    include_str!("../sync_disks.sh"),
+    include_str!("readdress.sh"),
+    include_str!("restore.sh")
+);
 
 /// Which service has to be started anew to read what lies there. Those of OpenShift 3 have a name in each edition.
 const READ_BY: [(&str, &str); 19] = [

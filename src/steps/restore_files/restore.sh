@@ -99,4 +99,7 @@ find . -type f -o -type l | sed 's/^\.//' | sort | only=$only except=$except awk
 	fi
 	printf 'file %s\n' "$path"
 done
-sync
+if [ "$check" = no ] && [ -e "$unread" ]; then
+	sed 's#[^/]*$##' "$unread" | sort -u | while IFS= read -r path; do sync_disks "$path"; done
+	sync_disks "$unread"
+fi
