@@ -1,7 +1,7 @@
 //! The crash matrix on a Kubernetes: nodes leave and join, and a whole cluster comes back.
 
 use crate::bootstrapped::lose_all;
-use crate::crash_matrix::{CrashMatrix, kill_every};
+use crate::crash_matrix::{CrashMatrix, kill_at_every_record};
 use crate::rehearsal::Rehearsal;
 use rrecover::lab::{Fault, Kubernetes, Spec};
 
@@ -44,12 +44,12 @@ async fn killed_while_a_control_plane_leaves_and_is_recovered() {
     let members = async |cluster: &Rehearsal| {
         cluster.etcdctl("node1", "member list").await.unwrap().lines().count()
     };
-    kill_every(1, &cluster, &["remove-node", "-enode=node2", "-edrain_grace_period=1"]);
+    kill_at_every_record(&cluster, &["remove-node", "-enode=node2", "-edrain_grace_period=1"]);
     assert_eq!(cluster.nodes("node1").await, ["node1", "node3"]);
     assert_eq!(members(&cluster).await, 1);
 
     cluster.inflict("node2", Fault::Replace).await.unwrap();
-    kill_every(1, &cluster, &["recover-control-plane"]);
+    kill_at_every_record(&cluster, &["recover-control-plane"]);
     cluster.wait_ready(&all).await.unwrap();
     assert_eq!(members(&cluster).await, 2);
     cluster.kubectl("node2", "get secret before").await.unwrap();
@@ -58,7 +58,7 @@ async fn killed_while_a_control_plane_leaves_and_is_recovered() {
 #[tokio::test]
 async fn killed_while_a_cluster_comes_back_from_its_backup_alone() {
     let bootstrap = |cluster: &Rehearsal, backup: &str| {
-        kill_every(20, cluster, &["bootstrap-from-backup", "-e", backup]);
+        kill_at_every_record(cluster, &["bootstrap-from-backup", "-e", backup]);
     };
     lose_all("killed-bootstrap", Spec::kubernetes(""), bootstrap).await;
 }

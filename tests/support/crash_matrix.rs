@@ -32,8 +32,6 @@ pub(crate) struct CrashMatrix {
     undisturbed: Option<Undisturbed>,
     /// The records after which a run was killed.
     covered: BTreeSet<String>,
-    /// How many new records a run may write before the one that it is killed at.
-    spared: usize,
     kills: usize,
     done: bool,
 }
@@ -89,7 +87,7 @@ impl CrashMatrix {
     #[expect(clippy::print_stdout, reason = "the result is for docs/reliability.md")]
     fn report(&self, play: &[&str]) {
         assert!(self.kills > 3, "only {} runs were killed", self.kills);
-        let points = if self.spared == 0 { self.covered.len() } else { self.kills };
+        let points = self.covered.len();
         println!("result: {}: {points} kill points, {} runs killed", play[0], self.kills);
     }
 
@@ -103,7 +101,7 @@ impl CrashMatrix {
             let known = self.covered.len();
             let reached = || {
                 self.covered.extend(journals.news());
-                self.covered.len() > known + self.spared
+                self.covered.len() > known
             };
             if !kill_when(operator, what, "a new record", reached) {
                 break;
@@ -131,11 +129,11 @@ impl CrashMatrix {
     }
 }
 
-/// One pass alone, with a kill every so many new records, where a cluster takes too long to make anew.
+/// One pass alone, where a cluster takes too long to make anew.
 /// The caller looks at what it leaves.
 #[allow(dead_code, reason = "each test binary uses its own part")]
-pub(crate) fn kill_every(records: usize, operator: &impl Operator, play: &[&str]) {
-    let mut matrix = CrashMatrix { spared: records - 1, ..CrashMatrix::default() };
+pub(crate) fn kill_at_every_record(operator: &impl Operator, play: &[&str]) {
+    let mut matrix = CrashMatrix::default();
     matrix.kill_after_records(operator, play, &mut Journals::of(operator));
     matrix.report(play);
 }
