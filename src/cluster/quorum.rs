@@ -69,9 +69,9 @@ pub fn count(members: &[Member], views: &BTreeMap<u64, &MemberView>, read: bool)
 }
 
 /// For how many seconds, from the first look on, what is seen may still change; 0 when it is settled. It
-/// is not when a member was just started, and answers when it has a leader; nor when nobody proves
-/// quorum, and yet a member follows a leader, or enough of them answer to elect one. Judging before would
-/// take a living cluster for a lost one, or a lost one for living.
+/// is not when a member was just started, and answers when it has a leader; nor when one has still to hear
+/// of the leader; nor when nobody proves quorum, and yet a member follows a leader, or enough of them answer
+/// to elect one. Judging before would take a living cluster for a lost one, or a lost one for living.
 pub fn unsettled_for(status: &ClusterStatus) -> u64 {
     let etcd = || status.hosts.values().filter_map(|host| host.etcd.as_ref());
     let starts = |etcd: &EtcdHost| {
@@ -85,12 +85,23 @@ pub fn unsettled_for(status: &ClusterStatus) -> u64 {
     if views.iter().any(|view| view.linearizable_read) {
         // A read waits for the leader that others were asked for just before there was one, or another one.
         let led = enough(&views, |view| view.leader.is_some()) && !disagree(&views);
-        return if led { starting } else { ELECTION_SECONDS };
+        return if led && !yet_to_follow(&views) { starting } else { ELECTION_SECONDS };
     }
     if views.iter().any(|view| view.leader.is_some()) {
         return PROOF_SECONDS;
     }
     if enough(&views, |_| true) { ELECTION_SECONDS } else { starting }
+}
+
+/// Whether a member has no leader beside a quorum that lists it. Right after an election that is no split network.
+fn yet_to_follow(views: &[&MemberView]) -> bool {
+    let listed = |view: &MemberView| {
+        let proved = |other: &&&MemberView| other.linearizable_read;
+        let quorum =
+            views.iter().filter(proved).filter(|other| other.cluster_id == view.cluster_id);
+        quorum.flat_map(|other| other.members.iter().flatten()).any(|one| one.id == view.member_id)
+    };
+    views.iter().any(|view| view.leader.is_none() && listed(view))
 }
 
 /// Whether members of one cluster follow two leaders: they were asked before and after an election.
@@ -175,6 +186,13 @@ mod tests {
         assert_eq!(unsettled_for(&elected), ELECTION_SECONDS);
         let another = seen(&[(1, Some(3), false), (2, Some(1), true), (3, Some(1), true)]);
         assert_eq!(unsettled_for(&another), ELECTION_SECONDS);
+    }
+
+    #[test]
+    fn a_member_may_hear_of_the_leader_later_than_those_that_elected_it() {
+        let late = |id| seen(&[(id, None, false), (2, Some(2), true), (3, Some(2), true)]);
+        assert_eq!(unsettled_for(&late(1)), ELECTION_SECONDS);
+        assert_eq!(unsettled_for(&late(4)), 0, "it is no member");
     }
 
     #[test]
