@@ -92,6 +92,29 @@ impl Command {
         self
     }
 
+    /// Sets what it reads, and keeps the script from starting until all of that text has arrived. When the sender dies,
+    /// a script sees an ordinary end of its input, and would put half a file in place, or an empty one.
+    ///
+    /// The text waits in the shell's memory, as it may be a secret. So a file, or bytes with a zero among them, are
+    /// passed on as they come, and the script has to check them itself.
+    #[must_use]
+    pub fn whole_stdin(mut self, stdin: Input) -> Self {
+        if let Input::Bytes(text) = &stdin
+            && !text.is_empty()
+            && !text.contains(&0)
+        {
+            // The dot keeps the line ends before it.
+            self.script = format!(
+                "whole_stdin=$(cat; echo .)\n\
+                 [ $(printf %s \"$whole_stdin\" | wc -c) -eq {} ] || {{ echo 'its input was cut off' >&2; exit 1; }}\n\
+                 printf %s \"${{whole_stdin%.}}\" 2>/dev/null | (unset whole_stdin\n{}\n)",
+                text.len() + 1,
+                self.script
+            );
+        }
+        self.stdin(stdin)
+    }
+
     /// Sets where its standard output goes.
     #[must_use]
     pub fn stdout(mut self, stdout: Sink) -> Self {

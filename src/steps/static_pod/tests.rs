@@ -1,6 +1,8 @@
 use super::super::etcdctl::testing::{context, task};
 use crate::steps::Context;
-use crate::transport::{BoxStream, Command, Connection, LocalConnection, Output, TransportError};
+use crate::transport::{
+    BoxStream, Command, Connection, Input, LocalConnection, Output, TransportError,
+};
 use async_trait::async_trait;
 use serde_json::json;
 use std::path::Path;
@@ -21,6 +23,8 @@ struct Kubelet {
     manifest: std::path::PathBuf,
     /// Whether the pod is up before anything is changed.
     up: bool,
+    /// Whether the run dies before a script gets its input.
+    dies: bool,
 }
 
 #[async_trait]
@@ -32,7 +36,8 @@ impl Connection for Kubelet {
     async fn run(&self, command: Command) -> Result<Output, TransportError> {
         // Only what looks at the pod ends so.
         if !command.script.trim_end().ends_with("\napi_server_ready") {
-            return self.files.run(command).await;
+            let stdin = if self.dies { Input::Empty } else { command.stdin };
+            return self.files.run(Command { stdin, ..command }).await;
         }
         let old = std::fs::read_to_string(&self.manifest).unwrap() == MANIFEST;
         let exit = if old && self.up { "exit 0" } else { "exit 1" };
@@ -44,21 +49,27 @@ impl Connection for Kubelet {
     }
 }
 
-async fn changed(directory: &Path, up: bool) -> String {
+/// The step's error, and the manifest that it leaves.
+async fn tried(directory: &Path, up: bool, dies: bool) -> (String, String) {
     let manifests = directory.join("manifests");
     std::fs::create_dir_all(&manifests).unwrap();
     let manifest = manifests.join("kube-apiserver.yaml");
     std::fs::write(&manifest, MANIFEST).unwrap();
-    let kubelet = Kubelet { files: LocalConnection::new("node1"), manifest: manifest.clone(), up };
+    let files = LocalConnection::new("node1");
+    let kubelet = Kubelet { files, manifest: manifest.clone(), up, dies };
     let context = Context { connection: Arc::new(kubelet), ..context("node1", directory) };
     let args = json!({
         "name": "kube-apiserver", "arguments": {"etcd-servers": "https://10.0.0.9:2379"},
         "kube_config_dir": directory, "remote_dir": directory.join("state"), "deadline": 1,
     });
     let error = task(&context, "static_pod", args).await.unwrap_err().to_string();
+    (error, std::fs::read_to_string(manifest).unwrap())
+}
+
+async fn changed(directory: &Path, up: bool) -> String {
+    let (error, now) = tried(directory, up, false).await;
     let kept = directory.join("state/01RUN/manifests/kube-apiserver.yaml");
     assert_eq!(std::fs::read_to_string(kept).unwrap(), MANIFEST);
-    let now = std::fs::read_to_string(&manifest).unwrap();
     assert_eq!(now == MANIFEST, up, "{error}");
     error
 }
@@ -68,6 +79,12 @@ async fn an_api_server_that_was_ready_gets_its_old_manifest_back() {
     let directory = tempfile::tempdir().unwrap();
     let error = changed(directory.path(), true).await;
     assert!(error.contains("was put back, and kube-apiserver runs again"), "{error}");
+}
+
+#[tokio::test]
+async fn a_run_that_dies_before_it_has_sent_the_manifest_leaves_the_old_one() {
+    let directory = tempfile::tempdir().unwrap();
+    assert_eq!(tried(directory.path(), false, true).await.1, MANIFEST);
 }
 
 #[tokio::test]

@@ -189,7 +189,7 @@ impl Lock {
         default: RunAs,
     ) -> Option<LockError> {
         let nothing = Self { hosts, holder, locked: Vec::new(), default, notices: Vec::new() };
-        let script = format!("if [ -f {PATH} ]; then cat {PATH}; exit {HELD}; fi");
+        let script = format!("if cat {PATH} 2>/dev/null; then exit {HELD}; fi");
         let look = |host: &String| {
             let (host, script) = (host.clone(), script.clone());
             let sent = nothing.send_to(host.clone(), script, Input::Empty);
@@ -271,6 +271,7 @@ impl Lock {
         take_over: &TakeOver,
     ) -> Result<Option<String>, LockError> {
         let Ok(holder) = serde_json::from_str::<Holder>(text) else {
+            let text = if text.is_empty() { "it is empty" } else { text };
             let (host, text) = (host.to_owned(), text.to_owned());
             if take_over.any {
                 return Ok(Some(format!("`{host}`: a lock that cannot be read was taken over")));
@@ -318,7 +319,7 @@ impl Lock {
     ) -> Result<(i32, String), TransportError> {
         let connection = self.hosts.connect(&host).await?;
         let run_as = self.hosts.run_as(&host).or_else(|| Some(self.default.clone()));
-        let command = Command::new(script).stdin(stdin).run_as(run_as).deadline(DEADLINE);
+        let command = Command::new(script).whole_stdin(stdin).run_as(run_as).deadline(DEADLINE);
         let output = connection.run(command).await?;
         let text = if output.rc == HELD { output.stdout_text() } else { output.stderr_text() };
         Ok((output.rc, text.trim().to_owned()))
@@ -329,11 +330,12 @@ impl Lock {
 const HELD: i32 = 75;
 
 /// Writes the holder beside the lock and links it in. A stale lock is moved aside first, and moved
-/// back when it turns out to be another one than was judged.
+/// back when it turns out to be another one than was judged. That of a killed run may still be at work beside the
+/// one that resumes it, and a lock may be given back between the link and the look at it.
 fn script(run: &str, expected: Option<&str>) -> String {
     let directory = PATH.trim_end_matches("/lock");
     let mut script = format!(
-        "umask 077\nmkdir -p {directory} || exit\nmine={PATH}.{run}\n\
+        "umask 077\nmkdir -p {directory} || exit\nmine={PATH}.{run}.$$\n\
          trap 'rm -f \"$mine\" \"$mine.old\"' EXIT\ncat > \"$mine\" || exit\n\
          sync \"$mine\" 2>/dev/null || sync\n\
          if [ -d {PATH} ]; then echo 'it is a directory'; exit {HELD}; fi\n"
@@ -346,7 +348,7 @@ fn script(run: &str, expected: Option<&str>) -> String {
         ));
     }
     script.push_str(&format!(
-        "if ln \"$mine\" {PATH} 2>/dev/null; then exit 0; fi\ncat {PATH}\nexit {HELD}\n"
+        "for try in 1 2 3; do\nln \"$mine\" {PATH} && exit 0\ncat {PATH} 2>/dev/null && break\ndone\nexit {HELD}\n"
     ));
     script
 }

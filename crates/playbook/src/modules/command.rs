@@ -187,7 +187,7 @@ pub(super) async fn run(
     }
     let mut text = prelude(args)?;
     text.push_str(if context.check { "echo rrecover-guard-would-run" } else { script });
-    let command = context.command(text).stdin(stdin(args)?);
+    let command = context.command(text).whole_stdin(stdin(args)?);
     let began = Zoned::now();
     let output = context.connection.run(command).await?;
     let outcome = if let Some(outcome) = guard(context.check, &output.stdout_text()) {

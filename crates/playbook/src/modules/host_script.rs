@@ -51,7 +51,7 @@ impl HostScript {
         stdin: Input,
         deadline: Duration,
     ) -> Result<Output, ModuleError> {
-        let command = context.command(self.text.clone()).stdin(stdin).deadline(deadline);
+        let command = context.command(self.text.clone()).whole_stdin(stdin).deadline(deadline);
         Ok(context.connection.run(command).await?)
     }
 
@@ -80,7 +80,7 @@ impl HostScript {
         stdin: Input,
     ) -> Result<Output, ModuleError> {
         let output =
-            context.connection.run(context.command(self.text.clone()).stdin(stdin)).await?;
+            context.connection.run(context.command(self.text.clone()).whole_stdin(stdin)).await?;
         if output.success() {
             return Ok(output);
         }

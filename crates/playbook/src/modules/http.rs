@@ -235,7 +235,7 @@ impl Request {
         };
         let output = context
             .connection
-            .run(context.command(script).stdin(Input::Bytes(stdin.into())))
+            .run(context.command(script).whole_stdin(Input::Bytes(stdin.into())))
             .await?;
         if output.rc == NO_CURL {
             return Err(no_curl(context));

@@ -2,7 +2,7 @@
 
 use super::command::{ended, expand, split};
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter, source};
-use crate::transport::{Command, quote};
+use crate::transport::{Command, Input, quote};
 use async_trait::async_trait;
 
 /// The module.
@@ -41,7 +41,7 @@ impl Module for Script {
         let name = split(&text)?.into_iter().next().filter(|name| !name.is_empty());
         let name = name.ok_or_else(|| super::args::wrong("cmd", "is empty"))?;
         let file = source::find_file(context, &name, "files")?;
-        let content = source::opened(context, args, &file)?;
+        let content = source::opened(context, args, &file)?.bytes()?;
         let (creates, removes) = (args.text("creates")?, args.text("removes")?);
         if let Some(skipped) = skipped(context, creates.as_deref(), removes.as_deref()).await? {
             return Ok(skipped);
@@ -68,13 +68,16 @@ impl Module for Script {
         let script = format!(
             "d=$(mktemp -d \"$HOME/.rrecover-XXXXXX\" 2>/dev/null || mktemp -d) || exit\n\
              trap 'rm -rf -- \"$d\"' EXIT\ntrap 'exit 129' HUP; trap 'exit 143' TERM\n\
-             cat > \"$d\"/{name} && chmod 700 \"$d\"/{name} || exit\n{chdir}{environment}{program}\"$d\"/{name}{}\n",
+             cat > \"$d\"/{name} && chmod 700 \"$d\"/{name} || exit\n\
+             [ $(wc -c < \"$d\"/{name}) -eq {size} ] || {{ echo 'the script was cut off' >&2; exit 1; }}\n\
+             {chdir}{environment}{program}\"$d\"/{name}{}\n",
             &text[first_word(&text)..],
             name = quote(&base),
+            size = content.len(),
         );
         let command =
             Command::new(script).run_as(context.run_as.clone()).deadline(context.deadline);
-        let command = command.stdin(content.into());
+        let command = command.stdin(Input::Bytes(content));
         let mut outcome = ended(&context.connection.run(command).await?, false);
         if !outcome.failed {
             outcome.values.shift_remove("msg");

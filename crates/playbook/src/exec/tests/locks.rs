@@ -1,9 +1,10 @@
 use super::*;
 use crate::exec::lock::{Holder, Lock, LockError};
-use crate::transport::{BoxStream, Command, LocalConnection};
+use crate::transport::{BoxStream, Command, Input, LocalConnection};
 use std::path::PathBuf;
 
-/// A host whose `/var/lib/rrecover` is a directory of the test.
+/// A host whose `/var/lib/rrecover` is a directory of the test. Scripts on `late` get no input, as if their run
+/// was killed.
 #[derive(Debug)]
 struct Sandbox(LocalConnection, PathBuf);
 
@@ -15,7 +16,8 @@ impl Connection for Sandbox {
 
     async fn run(&self, command: Command) -> Result<Output, TransportError> {
         let script = command.script.replace("/var/lib/rrecover", &self.1.to_string_lossy());
-        self.0.run(Command { script, run_as: None, ..command }).await
+        let stdin = if self.host() == "late" { Input::Empty } else { command.stdin };
+        self.0.run(Command { script, stdin, run_as: None, ..command }).await
     }
 
     async fn open_tcp(&self, address: &str, port: u16) -> Result<BoxStream, TransportError> {
@@ -119,6 +121,14 @@ async fn hosts_that_are_off_are_not_locked_and_do_not_stand_in_the_way() {
     assert!(lock.notices[0].contains("not locked"));
     let none = acquire(&farm, &["off"], holder("R2", "here", 1), false).await;
     assert!(matches!(none, Err(LockError::NoHost(_))));
+}
+
+#[tokio::test]
+async fn a_run_that_is_killed_while_it_locks_leaves_no_empty_lock() {
+    let root = tempfile::tempdir().unwrap();
+    let farm = farm(&root, &["late"]);
+    assert!(acquire(&farm, &["late"], holder("R1", "here", 1), false).await.is_err());
+    assert!(!root.path().join("late/lock").exists());
 }
 
 #[tokio::test]

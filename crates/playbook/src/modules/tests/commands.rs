@@ -117,11 +117,34 @@ async fn a_script_of_this_machine_runs_on_the_host_and_leaves_nothing() {
     assert!(bench.run("script", made.clone()).await.unwrap().skipped);
     let gone = json!({"cmd": "'my script.sh'", "removes": "/no/such"});
     assert!(bench.run("script", gone).await.unwrap().skipped);
+    *bench.shell.dies_after.lock().unwrap() = Some(35);
+    let half = bench.run("script", task.clone()).await.unwrap();
+    assert_eq!((half.stdout.as_str(), half.stderr.as_str()), ("", "the script was cut off\n"));
     bench.context.check = true;
     assert!(bench.run("script", task).await.unwrap().skipped);
     let would = json!({"cmd": "'my script.sh'", "creates": "/no/such"});
     assert!(bench.run("script", would).await.unwrap().changed);
     assert!(bench.run("script", json!({"cmd": "none.sh"})).await.is_err());
+}
+
+#[tokio::test]
+async fn nothing_is_done_with_input_that_is_cut_off() {
+    let bench = Bench::new();
+    let file = bench.host("settings");
+    let (old, new) = ("a = 1\nb = 2\n", "ü = 'x' \\n $y.\n\n");
+    std::fs::write(&file, old).unwrap();
+    let shell = json!({"cmd": format!("cat >{file}"), "stdin": new});
+    let sysctl = json!({"name": "c", "value": "3", "sysctl_file": file, "reload": false});
+    for bytes in [0, 6] {
+        *bench.shell.dies_after.lock().unwrap() = Some(bytes);
+        assert!(bench.run("shell", shell.clone()).await.unwrap().failed);
+        let error = bench.run("sysctl", sysctl.clone()).await.unwrap_err().to_string();
+        assert!(error.contains("its input was cut off"), "{error}");
+        assert_eq!(std::fs::read_to_string(&file).unwrap(), old);
+    }
+    *bench.shell.dies_after.lock().unwrap() = None;
+    bench.run("shell", shell).await.unwrap();
+    assert_eq!(std::fs::read_to_string(&file).unwrap(), format!("{new}\n"));
 }
 
 #[tokio::test]

@@ -23,6 +23,8 @@ use tokio::io::AsyncWriteExt;
 #[derive(Debug, Default)]
 pub(crate) struct LocalShell {
     pub(crate) sent: Mutex<Vec<String>>,
+    /// After how many bytes of a script's input its sender dies.
+    dies_after: Mutex<Option<usize>>,
 }
 
 #[async_trait]
@@ -46,11 +48,12 @@ impl Connection for LocalShell {
             .kill_on_drop(true)
             .spawn()
             .map_err(broken)?;
-        let input = match command.stdin {
+        let mut input = match command.stdin {
             Input::Empty => Vec::new(),
             Input::Bytes(bytes) => bytes.to_vec(),
             Input::File(path) => std::fs::read(path).map_err(broken)?,
         };
+        input.truncate(self.dies_after.lock().unwrap().unwrap_or(usize::MAX));
         let mut stdin = child.stdin.take().unwrap();
         let feed = async move { stdin.write_all(&input).await };
         let (_, output) = tokio::join!(feed, child.wait_with_output());
