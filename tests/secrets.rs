@@ -95,7 +95,7 @@ const WORKING: &str = r#"
     - copy: {content: "planted-behind-no-log\n", dest: "{{ here }}/hidden"}
       no_log: true
     - template: {src: t.j2, dest: "{{ here }}/rendered"}
-    - shell: for p in /proc/[0-9]*; do tr '\0' ' ' < $p/cmdline; done > {{ here }}/arguments
+    - shell: for p in /proc/[0-9]*; do tr '\0' ' ' < $p/cmdline || :; done > {{ here }}/arguments
       become: true
     - set_fact: {made: "x {{ sealed }}"}
     - debug: {var: made}
