@@ -46,4 +46,4 @@ fi
 put "$key" "$own_key"
 put "$certificate" "$own_certificate"
 rm "$key" "$certificate" "$directory/pki/ca.pem.new"
-sync_disks "$directory" "$own_ca" "$own_certificate"
+sync_disks "$directory" "$own_ca" "$own_key" "$own_certificate"
