@@ -17,7 +17,8 @@ const SAVE: &str =
 async fn processes(cluster: &Rehearsal, pod: &str) -> String {
     let uid = format!("get pod {pod} -o jsonpath='{{.metadata.uid}}'");
     let uid = cluster.kubectl("node1", &uid).await.unwrap();
-    format!("grep -ls pod{} /proc/[0-9]*/cgroup", uid.trim())
+    // The first `grep` also fails when any other process ends meanwhile.
+    format!("grep -ls pod{} /proc/[0-9]*/cgroup | grep .", uid.trim())
 }
 
 #[tokio::test]
