@@ -330,8 +330,10 @@ impl Lock {
 const HELD: i32 = 75;
 
 /// Writes the holder beside the lock and links it in. A stale lock is moved aside first, and moved
-/// back when it turns out to be another one than was judged. That of a killed run may still be at work beside the
-/// one that resumes it, and a lock may be given back between the link and the look at it.
+/// back when it turns out to be another one than was judged.
+///
+/// The file is named after the shell, as a killed run's script may still be at work beside that of the run which
+/// resumes it. The link is tried again, as a lock may be given back before it is read.
 fn script(run: &str, expected: Option<&str>) -> String {
     let directory = PATH.trim_end_matches("/lock");
     let mut script = format!(
