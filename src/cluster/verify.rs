@@ -267,6 +267,11 @@ fn nodes_joined(decision: &Decision, view: &EtcdView<'_>, findings: &mut Vec<Str
             }
             Some(_) => {}
         }
+        // The cluster takes a node for ready for a while after its kubelet has stopped.
+        let seen = view.status.hosts.get(&joined.host).and_then(HostStatus::kube);
+        if seen.is_some_and(|kube| kube.kubelet != Unit::Active) {
+            findings.push(format!("the kubelet on {} does not run", joined.host));
+        }
         if joined.control_plane && !kube_view.ready_apis().any(|host| host == joined.host) {
             findings.push(format!("the API server of {} is not ready", joined.host));
         }

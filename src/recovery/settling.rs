@@ -4,6 +4,7 @@ use super::observe::{MISSED, SETTLING};
 use super::run::Run;
 use crate::cluster::decision::{Decision, WantedCluster};
 use crate::cluster::kube::judge::{LONGEST_PAUSE, apis_to_come, maybe_off};
+use crate::cluster::kube::status::KubeHost;
 use crate::cluster::status::ClusterStatus;
 use crate::cluster::{decide, verify};
 use crate::error::Failure;
@@ -11,6 +12,9 @@ use crate::transport::Pool;
 
 /// Rules that refuse where no API server is ready.
 const NEED_API: [&str; 3] = ["P19", "P20", "P22"];
+
+/// For how many seconds `kubeadm join` goes on at the most, unless a playbook gives it longer.
+const JOINING: u32 = 600;
 
 impl Run {
     /// Whether a host that gives no sign of life is off is known when the cluster misses its kubelet.
@@ -20,7 +24,7 @@ impl Run {
         pool: &Pool,
         wanted: &WantedCluster,
     ) -> Result<ClusterStatus, Failure> {
-        let status = self.session.observe(pool, wanted).await?;
+        let status = self.look_after_joins(pool, wanted).await?;
         let silent = maybe_off(wanted, &status);
         if silent.is_empty() {
             return Ok(status);
@@ -33,6 +37,28 @@ impl Run {
         ));
         let known = |status: &ClusterStatus| maybe_off(wanted, status).is_empty();
         self.session.observe_until(pool, wanted, MISSED, known).await
+    }
+
+    /// kubeadm outlives the run that started it. Until it ends, nobody can say whether its host is a node, or has to be reset.
+    async fn look_after_joins(
+        &self,
+        pool: &Pool,
+        wanted: &WantedCluster,
+    ) -> Result<ClusterStatus, Failure> {
+        let status = self.session.observe(pool, wanted).await?;
+        let hosts = still_joining(&status);
+        if hosts.is_empty() {
+            return Ok(status);
+        }
+        self.notice(&format!(
+            "`kubeadm join` of another run still runs on {}: waiting up to {} for it to end",
+            hosts.join(", "),
+            minutes(JOINING)
+        ));
+        let ended = |status: &ClusterStatus| still_joining(status).is_empty();
+        self.session.observe_until(pool, wanted, JOINING, ended).await?;
+        // The other hosts may have been seen a moment before its end.
+        self.session.observe(pool, wanted).await
     }
 
     /// Where nothing is to be done, something may still be on its way.
@@ -81,6 +107,12 @@ impl Run {
         *status = self.session.observe_until(pool, wanted, LONGEST_PAUSE, ready).await?;
         Ok(())
     }
+}
+
+fn still_joining(status: &ClusterStatus) -> Vec<&str> {
+    let joins = |kube: &KubeHost| kube.joining && kube.processes.contains_key("kubeadm");
+    let hosts = status.hosts.iter().filter(|(_, host)| host.kube().is_some_and(joins));
+    hosts.map(|(name, _)| name.as_str()).collect()
 }
 
 fn minutes(seconds: u32) -> String {

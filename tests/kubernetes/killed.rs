@@ -2,6 +2,7 @@
 
 use crate::bootstrapped::lose_all;
 use crate::crash_matrix::{CrashMatrix, kill_at_every_record};
+use crate::cut_off::start_until_step;
 use crate::rehearsal::Rehearsal;
 use rrecover::lab::{Fault, Kubernetes, Spec};
 
@@ -33,6 +34,34 @@ async fn killed_while_a_worker_leaves_and_joins() {
         assert_eq!(cluster.nodes("node1").await, all[..2]);
     }
     cluster.kubectl("node1", "get secret before").await.unwrap();
+}
+
+/// These moments lie within one task, where the matrix meets them only by chance.
+#[tokio::test]
+async fn a_join_is_finished_that_was_cut_off_within_its_task() {
+    let mut cluster = Rehearsal::with("killed-join", spec(1, 2)).await;
+    cluster.wait_ready(&["node1", "node2", "node3"]).await.unwrap();
+    let scale = ["play", "scale", "--yes", "--limit=node3"];
+
+    // The kubelet was stopped to be led to its API proxy, and is not started yet.
+    let stopped =
+        "mkdir -p /var/lib/rrecover; touch /var/lib/rrecover/joining; systemctl stop kubelet";
+    cluster.on("node3", stopped).await;
+    let ran = cluster.rrecover(&scale).exits(0).says("VERIFIED");
+    assert!(!ran.said.contains("degraded"), "{}", ran.said);
+    cluster.on("node3", "systemctl is-active kubelet").await;
+
+    // kubeadm outlives the run that started it.
+    cluster.remove("node3").exits(0);
+    cluster.inflict("node3", Fault::Replace).await.unwrap();
+    let mut run = start_until_step(&cluster, &["scale", "--limit=node3"], "run-kubeadm-join");
+    cluster.on("node3", "until pkill -STOP -f '^kubeadm join'; do :; done").await;
+    run.kill().unwrap();
+    run.wait().unwrap();
+    cluster.on("node3", "systemd-run --quiet sh -c 'sleep 10; pkill -CONT -x kubeadm'").await;
+    let resumed = cluster.here(&["resume"]).exits(0).says("VERIFIED");
+    resumed.says("finish setting up node3, which has joined already");
+    cluster.on("node3", "! pgrep -x kubeadm && systemctl is-active kubelet").await;
 }
 
 #[tokio::test]

@@ -27,7 +27,7 @@ pub struct KubeHost {
     pub disks: Vec<Disk>,
     /// Static pods by the name of their manifest's file without its ending.
     pub manifests: IndexMap<String, Manifest>,
-    /// Processes of the control plane and the proxy that run, by name, and when each started, in
+    /// Processes of the control plane, the proxy and kubeadm that run, by name, and when each started, in
     /// seconds since 1970.
     pub processes: IndexMap<String, i64>,
     /// How often each static pod's container was started again, and its last words.

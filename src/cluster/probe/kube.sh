@@ -75,7 +75,7 @@ for process in /proc/[0-9]*; do
 	read -r name 2>/dev/null <"$process/comm" || continue
 	# The kernel keeps fifteen letters of a name.
 	case $name in
-	kubelet | kube-apiserver | kube-controller | kube-scheduler | openshift | etcd | nginx | haproxy)
+	kubelet | kubeadm | kube-apiserver | kube-controller | kube-scheduler | openshift | etcd | nginx | haproxy)
 		age=$(age "$process") && printf '|%s %s\n' "$name" $((now - age))
 		;;
 	esac

@@ -4,6 +4,7 @@ PATH=$bin_dir:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
 export PATH LC_ALL=C
 
 [ ! -f "$config_dir/kubelet.conf" ] || echo 'is node'
+systemctl is-active --quiet kubelet.service || echo 'is stopped'
 [ ! -f "$manifest_dir/kube-apiserver.yaml" ] || echo 'is control-plane'
 for one in nginx-proxy.yml nginx-proxy.yaml haproxy.yml haproxy.yaml; do
 	[ ! -f "$manifest_dir/$one" ] || echo 'is proxied'

@@ -263,34 +263,46 @@ impl Join {
         )))
     }
 
-    /// Lets the host ask the API servers that others of its kind ask.
+    /// Lets the host ask the API servers that others of its kind ask, and sees to it that its kubelet runs.
     async fn settle(
         &self,
         context: &Context,
         args: &Args,
         joined: bool,
     ) -> Result<Outcome, ModuleError> {
-        let mut changed = false;
-        if let Some(like) = &self.like {
-            let host = Host::look(&self.script, context).await?;
-            let other = Host::look(&self.script, &context.on(like).await?).await?;
-            let server = |conf| host.server_like(&other, conf, &self.address);
-            let (kubelet, admin) = (server("kubelet"), server("admin"));
-            changed = kubelet.is_some() || admin.is_some();
-            if changed && !context.check {
-                let script = self.script.clone();
-                let script = script.set("kubelet", &kubelet.unwrap_or_default());
-                let script = script.set("admin", &admin.unwrap_or_default());
-                let script = script.then(include_str!("servers.sh"));
-                script.run(context, "pointing the host at its API servers", "sed").await?;
-                self.start(context, args).await?;
-            }
+        let host = Host::look(&self.script, context).await?;
+        let led = self.lead(context, &host).await?;
+        // A run that was cut off may have stopped it, and not started it again.
+        let stopped = host.is("stopped");
+        if (led || stopped) && !context.check {
+            self.start(context, args).await?;
         }
-        Ok(match (joined, changed) {
-            (true, _) => Outcome::changed(format!("joined as node `{}`", self.node)),
-            (false, true) => Outcome::changed("now uses the same API servers as similar nodes"),
-            (false, false) => Outcome::ok(format!("is already node `{}`", self.node)),
+        Ok(if joined {
+            Outcome::changed(format!("joined as node `{}`", self.node))
+        } else if led {
+            Outcome::changed("now uses the same API servers as similar nodes")
+        } else if stopped {
+            let started = if context.check { "would start" } else { "started" };
+            Outcome::changed(format!("{started} the kubelet of node `{}`", self.node))
+        } else {
+            Outcome::ok(format!("is already node `{}`", self.node))
         })
+    }
+
+    /// Whether its kubeconfigs had to be led to other API servers. Its kubelet may be stopped then.
+    async fn lead(&self, context: &Context, host: &Host) -> Result<bool, ModuleError> {
+        let Some(like) = &self.like else { return Ok(false) };
+        let other = Host::look(&self.script, &context.on(like).await?).await?;
+        let server = |conf| host.server_like(&other, conf, &self.address);
+        let (kubelet, admin) = (server("kubelet"), server("admin"));
+        let differs = kubelet.is_some() || admin.is_some();
+        if differs && !context.check {
+            let script = self.script.clone().set("kubelet", &kubelet.unwrap_or_default());
+            let script = script.set("admin", &admin.unwrap_or_default());
+            let script = script.then(include_str!("servers.sh"));
+            script.run(context, "pointing the host at its API servers", "sed").await?;
+        }
+        Ok(differs)
     }
 
     /// Starts the kubelet and waits until it is heard on its new way: what the cluster says of a node

@@ -369,6 +369,16 @@ fn a_join_that_was_cut_off_after_kubeadm_is_finished() {
     assert_eq!((from("worker1").as_deref(), from("worker2")), (Some("node1"), None));
 }
 
+#[test]
+fn no_join_is_verified_while_the_kubelet_is_stopped() {
+    let case = wanting(Goal::Scale, &three()).on("worker2", |kube| kube.joining = true);
+    let decision = case.decided();
+    assert!(verify(&decision, &case.status, &case.wanted).holds);
+    let case = case.on("worker2", |kube| kube.kubelet = Unit::Inactive);
+    let findings = verify(&decision, &case.status, &case.wanted).findings;
+    assert_eq!(findings, ["the kubelet on worker2 does not run"]);
+}
+
 fn kube_of<'a>(decision: &'a Decision, host: &str) -> &'a JoiningNode {
     kube(decision).joining.iter().find(|one| one.host == host).unwrap()
 }
