@@ -268,7 +268,7 @@
           ignore_errors: true
           register: written
 
-    # The proxy may be there since a run that was cut off. With another worker, `kubeadm join` was followed by this.
+    # The proxy may be there since a run that was cut off. With a node to copy from, the join above sees to that.
     - name: Let its kubelet ask the proxy
       kubeadm:
         state: joined
@@ -277,7 +277,7 @@
         api_host: "{{ coordinator.name }}"
         api_server: "{{ coordinator.address }}"
         like: "{{ coordinator.name }}"
-      when: not me.control_plane and not me.from and (api_proxy.found | default(false) or written | default({}) is changed)
+      when: not me.control_plane and (written | default({}) is changed or (not me.from and api_proxy.found | default(false)))
 
     - name: Remove the mark
       file:
