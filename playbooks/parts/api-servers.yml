@@ -121,17 +121,26 @@
           register: read
           no_log: true
 
+        # The copy is put into place by the script that restarts: after a run that died in between, nothing would tell
+        # that the API server still has the old list.
+        - name: Copy its settings
+          command: cp -p {{ config }} {{ config }}.new
+          when: differs
+
         - name: Update the list
           replace:
-            path: "{{ config }}"
+            path: "{{ config if ansible_check_mode else config ~ '.new' }}"
             regexp: '(?m)^(etcdClientInfo:\n(?:[ ]+.*\n)*?([ ]+)urls:\n)(?:[ ]+- .*\n)+'
             replace: "\\g<1>{% for url in urls.split() %}\\g<2>- {{ url }}\n{% endfor %}"
-            backup: true
           when: differs
 
         # After a restore it has cached what no longer is, and it reads certificates when it starts.
         - name: Restart its API server
-          command: "{{ master.stdout_lines | first }}"
+          shell: |
+            {% if differs %}
+            cp -p {{ config }} {{ config }}.{{ run_id }}~ && mv {{ config }}.new {{ config }} || exit 1
+            {% endif %}
+            {{ master.stdout_lines | first }}
           when: differs or cluster.etcd.restore is not none or inventory_hostname in cluster.kube.renew.again
 
         - name: Wait until it is ready
@@ -164,15 +173,9 @@
       check_mode: false
       register: flannel
 
-    - name: Update the list
-      replace:
-        path: "{{ config }}"
-        regexp: '(?m)^(FLANNEL_ETCD_ENDPOINTS=).*$'
-        replace: '\g<1>{{ urls.split() | join(",") }}'
-        backup: true
+    # In one script: after a run that died in between, nothing would tell that it still has to be restarted.
+    - name: Update the list, and restart it where it runs
+      shell: |
+        sed -i.{{ run_id }}~ 's#^\(FLANNEL_ETCD_ENDPOINTS=\).*#\1{{ urls.split() | join(",") }}#' {{ config }} &&
+          systemctl try-restart flanneld
       when: flannel.stdout | default('') != '' and urls.split() | sort != known | sort
-      register: updated
-
-    - name: Restart it where it runs
-      command: systemctl try-restart flanneld
-      when: updated is changed

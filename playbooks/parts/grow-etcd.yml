@@ -13,10 +13,10 @@
       register: installed
       timeout: 1800
 
+    # Also for units that a run has copied that was cut off.
     - name: Reload systemd
       systemd:
         daemon_reload: true
-      when: installed.changed
 
     - name: Start Docker
       service:

@@ -30,10 +30,10 @@
       loop_control:
         label: "{{ item.key }}"
 
+    # Also for units that a run has copied that was cut off.
     - name: Reload systemd
       systemd:
         daemon_reload: true
-      when: installed.changed
 
     - name: Start the container runtime
       service:

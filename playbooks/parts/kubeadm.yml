@@ -65,24 +65,22 @@
       register: astray
       when: gone | length > 0
 
-    - name: Let them lead to the API server of this host
-      replace:
-        path: "{{ item.path }}"
-        regexp: 'https://({{ gone }})(?=/?"? *$)'
-        replace: "https://{{ own }}"
+    # In one script: after a run that died in between, nothing would tell who still has the old address.
+    - name: Let them lead to the API server of this host, and restart who reads them
+      shell: |
+        sed -E -i 's#https://({{ gone }})(/?"? *)$#https://{{ own }}\2#' {{ item.path | quote }} || exit 1
+        case {{ item.path | quote }} in
+        */kubelet.conf) systemctl restart kubelet ;;
+        */controller-manager.conf) pkill -x kube-controller || : ;;
+        */scheduler.conf) pkill -x kube-scheduler || : ;;
+        esac
       loop: "{{ astray.files | default([]) }}"
       loop_control:
         label: "{{ item.path }}"
 
-    - name: Restart the kubelet
-      service:
-        name: kubelet
-        state: restarted
-      when: astray.files | default([]) | selectattr('path', 'search', '/kubelet.conf$') | list | length > 0
-
-    - name: Restart the controller manager and scheduler
+    - name: Wait until the controller manager and scheduler run with them
       static_pod:
         name: "kube-{{ item }}"
-        state: restarted
+        state: current
       loop: [controller-manager, scheduler]
       when: astray.files | default([]) | selectattr('path', 'search', item ~ '.conf$') | list | length > 0

@@ -39,10 +39,11 @@
       when: (haproxy.stat | default({})).exists | default(false)
       register: changed
 
-    # Connections that are open go on with the old one.
+    # Also where a run that was cut off has removed the lines. Connections that are open go on with the old process.
     - name: Let haproxy read its settings
-      shell: systemctl reload haproxy || systemctl restart haproxy
-      when: changed is changed
+      shell: "! systemctl is-active --quiet haproxy || systemctl reload haproxy || systemctl restart haproxy"
+      changed_when: changed is changed
+      when: (haproxy.stat | default({})).exists | default(false)
 
 # 2. Workloads move away before anything is removed. Uncordon the node to undo this.
 - name: Drain the nodes

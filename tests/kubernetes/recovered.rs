@@ -90,6 +90,11 @@ pub(crate) async fn lose_control_planes(cluster: &mut Rehearsal, kept: &[&str]) 
     for host in ["node2", "node3"] {
         cluster.on(host, &lead).await;
     }
+    // With kubeadm alone, kubelets do too, and with an old one schedulers.
+    let others = format!(
+        "cd /etc/kubernetes && {lead} kubelet.conf scheduler.conf && systemctl restart kubelet"
+    );
+    cluster.on("node3", &others).await;
 
     for host in ["node1", "node2", "node3"] {
         run_virtual_address(cluster, host).await;
@@ -106,6 +111,8 @@ pub(crate) async fn lose_control_planes(cluster: &mut Rehearsal, kept: &[&str]) 
         cluster.on(host, "kubectl --request-timeout 10s get nodes").await;
     }
     assert_eq!(cluster.nodes("node5").await, ["node2", "node3", "node4", "node5"]);
+    cluster.runs_pod("node5", "led", "node3").await;
+    cluster.kubectl("node5", "delete pod led --force").await.unwrap();
     let manifest = "/etc/kubernetes/manifests/kube-vip.yml";
     cluster.on("node5", &format!("grep -x '      value: node5' {manifest}")).await;
     cluster

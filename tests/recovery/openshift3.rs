@@ -29,7 +29,7 @@ impl Rehearsal {
 }
 
 /// The members that a master knows.
-const KNOWN: &str = "sed -n 's/^  - //p' /etc/origin/master/master-config.yaml";
+const KNOWN: &str = "sed -n 's/^  - //p' /etc/origin/master/master-config.yaml | sort";
 
 #[tokio::test]
 async fn a_run_that_was_killed_is_finished_with_a_quorum_and_without() {

@@ -1,6 +1,7 @@
 //! Clusters that neither Kubespray nor kubeadm laid out are looked at, and their members are
 //! started; nothing else is touched.
 
+use super::cut_off::kill_at;
 use super::keys::Keys;
 use super::rehearsal::Rehearsal;
 use rrecover::lab::{EtcdVersion, Kubernetes, Layout, Spec};
@@ -117,7 +118,7 @@ async fn openshift_3_gets_its_members_back_and_its_masters_follow() {
     let owner = "stat -c %U /var/lib/etcd/member /etc/etcd/peer.key /etc/etcd/ca/ca.key";
     assert_eq!(lab.exec("node3", owner).await.unwrap(), "etcd\netcd\nroot\n");
 
-    let urls = "sed -n 's/^  - //p' /etc/origin/master/master-config.yaml";
+    let urls = "sed -n 's/^  - //p' /etc/origin/master/master-config.yaml | sort";
     let urls = lab.exec("node1", urls).await.unwrap();
     assert_eq!(urls, "https://node1:2379\nhttps://node3:2379\n");
     let healthz = "curl --silent --insecure https://127.0.0.1:8443/healthz";
@@ -186,7 +187,11 @@ async fn openshift_3_retires_a_node_and_its_first_master() {
     let on = "systemctl is-active origin-node origin-master-api origin-master-controllers etcd
         systemctl is-enabled origin-node origin-master-api origin-master-controllers etcd";
 
+    // The lines are gone by then, and haproxy may not know it.
+    assert!(kill_at(&lab, &["deprecate-node", "-enode=node4"], "let-haproxy-read-its-settings"));
+    let process = lab.exec("lb", "pgrep -nx haproxy").await.unwrap();
     lab.rrecover(&["play", "deprecate-node", "--yes", "-e", "node=node4"]).exits(0);
+    assert_ne!(lab.exec("lb", "pgrep -nx haproxy").await.unwrap(), process);
     let left = lab.exec("node2", &seen).await.unwrap();
     assert_eq!(left, "node/node1 node/node2 node/node3 pod/on-node1 ");
     assert_eq!(lab.exec("lb", balanced).await.unwrap(), "node1 node2 node3 ");
@@ -200,7 +205,7 @@ async fn openshift_3_retires_a_node_and_its_first_master() {
     let stopped = lab.run("node1", on).await.unwrap().stdout;
     assert_eq!(stopped, "inactive\n".repeat(4) + &"disabled\n".repeat(4));
     lab.assert_cluster(&["node2", "node3"]).await;
-    let urls = "sed -n 's/^  - //p' /etc/origin/master/master-config.yaml";
+    let urls = "sed -n 's/^  - //p' /etc/origin/master/master-config.yaml | sort";
     let urls = lab.exec("node3", urls).await.unwrap();
     assert_eq!(urls, "https://node2:2379\nhttps://node3:2379\n");
     lab.exec("node3", "test -s /etc/etcd/ca/ca.key").await.unwrap();

@@ -23,6 +23,9 @@ pub(super) struct ApiProxy;
 /// The kubelet starts again what ended, at once the first time and after a pause later.
 const WAIT: u64 = 120;
 
+/// Connections that are open go on with the old process.
+const RELOAD: &str = "systemctl reload haproxy || systemctl restart haproxy";
+
 const PARAMETERS: &[Parameter] = &[
     Parameter::optional("servers"),
     Parameter::optional("state").one_of(&["present", "restarted"]),
@@ -79,11 +82,10 @@ impl Module for ApiProxy {
         let was_up = after != before && !service && pod.is_up(context).await?;
         if after != before {
             replace(context, args, &path, &after, service).await?;
+        } else if service {
+            context.must("letting haproxy read its settings", RELOAD).await?;
         }
         if service {
-            // Connections that are open go on with the old one.
-            let reload = "systemctl reload haproxy || systemctl restart haproxy";
-            context.must("letting haproxy read its settings", reload.to_owned()).await?;
             return Ok(outcome);
         }
         match pod.restart(context).await {
@@ -184,7 +186,8 @@ async fn is_outdated(context: &Context, proxy: Proxy, path: &str) -> Result<bool
 
 /// Puts the text in place with what the old file had as owner and mode, which is kept in the run's
 /// directory. The file is written in place: a container that mounts the file itself, and not its
-/// directory, would go on seeing the old one. A load balancer's is proved to be good before.
+/// directory, would go on seeing the old one. A load balancer's is proved to be good before, and read
+/// in the same script: after a run that died in between, nothing would tell that it still has to be.
 async fn replace(
     context: &Context,
     args: &Args,
@@ -206,7 +209,8 @@ async fn replace(
              [ -z \"$SERVICE\" ] || haproxy -c -q -f \"$KEPT/new\"\n\
              cat \"$KEPT/new\" >\"$CONFIG\"\n\
              rm -- \"$KEPT/new\"",
-        );
+        )
+        .then(if service { RELOAD } else { "" });
     let input = Input::Bytes(text.as_bytes().to_vec().into());
     script.run_with(context, &format!("replacing {path}"), "cat", input).await.map(drop)
 }
