@@ -7,24 +7,24 @@ demo: setup
 	cargo build --release --locked
 	./demo/quorum-lost.sh target/release/rrecover
 
-# What every change has to pass. `WITH=lint` adds the lints.
+# What every change has to pass. `WITH=lint` adds the lints; `ONLY='WORD…'` selects tests by name.
 test: setup
-	./tools/test.py $(WITH)
+	./tools/test.py $(WITH:%=--%) $(ONLY)
 
-# Each scenario on each etcd, and all that needs a real Kubernetes: two hours.
+# Every tier, which takes hours: it skips what has passed at this commit, starts no test after `MINUTES=`, and writes
+# the table in docs/versions.md.
 test-all: setup
-	RRECOVER_PEERS=all ./tools/test.py all
+	./tools/test.py --all $(MINUTES:%=--minutes=%) $(ONLY)
 
-# The tests on a real Kubernetes, or some of them: `make test-kube ONLY=removed::`. The first time they
-# build it, which takes a quarter of an hour.
+# The same for the tests on a real Kubernetes. The first time they build it, which takes a quarter of an hour.
 test-kube: setup
-	cargo test --locked --test kube_lab --test kube_modules --test kubernetes -- $(ONLY) --test-threads=1
+	./tools/test.py --all --test=kube_lab --test=kube_modules --test=kubernetes $(MINUTES:%=--minutes=%) $(ONLY)
 
 # Asks ansible-core about every case and renews the record in tests/answers; `ASK=new` only where there is none.
 test-peers: ASK = all
 test-peers: setup
 	RRECOVER_PEERS=$(ASK) cargo test --locked --no-fail-fast --test playbook_differential \
-		--test template_differential --test inventory_differential --test facts_differential
+		--test template_differential --test inventory_differential --test facts_differential -- --skip needs_checkout_of_
 
 # Times recoveries beside the same by hand, and the engine beside other tools, which it installs outside of this tree, and
 # writes docs/performance.md. An hour on a machine that does nothing else, and 60 GB of disk.
@@ -48,6 +48,7 @@ lint: setup
 	RUSTDOCFLAGS='-D warnings -A rustdoc::private-intra-doc-links' cargo doc --locked --no-deps --document-private-items
 	git ls-files -z '*.sh' | xargs -0 shellcheck --shell=sh
 	shellcheck .ci/run
+	./tools/python-lint.sh
 	./tools/deny.sh bans licenses sources
 
 setup:

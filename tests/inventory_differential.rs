@@ -1,6 +1,5 @@
 //! Asks `ansible-inventory` and `ansible --list-hosts` the same questions as [`Inventory`], for every
-//! folder below `tests/inventories`, for our sample inventory and, when `RRECOVER_KUBESPRAY` points
-//! to a checkout of Kubespray, for the inventories in it.
+//! folder below `tests/inventories`, for our sample inventory, and for the inventories in a checkout of Kubespray.
 //!
 //! A case folder holds an inventory and, when it is not called `inventory`, the file `args`: one
 //! option of `ansible-inventory` a line. Paths in it are relative to the folder. The file `patterns`
@@ -8,6 +7,8 @@
 
 #![expect(clippy::unwrap_used, clippy::panic, reason = "a test fails by panicking")]
 
+#[path = "support/checkout.rs"]
+mod checkout;
 #[path = "support/peers.rs"]
 mod peers;
 
@@ -280,35 +281,40 @@ fn listed(case: &Case, inventory: &Inventory, pattern: &str) -> Question {
     case.question("ansible", &["--list-hosts", pattern], ours)
 }
 
-#[test]
-fn listings_of_kubespray_s_own_inventories_are_those_of_ansible() {
-    let Some(checkout) = std::env::var_os("RRECOVER_KUBESPRAY").map(PathBuf::from) else { return };
-    let mut found: Vec<Case> = [
-        "inventory/sample",
-        "inventory/sample/inventory.ini",
-        "inventory/local",
-        "test-infra/image-builder/hosts.ini",
-    ]
-    .iter()
-    .map(|path| Case::new(path, &checkout, &format!("-i {path}")))
-    .collect();
-    // The variables of Kubespray's own test clusters, over its sample.
-    let mut clusters: Vec<String> = std::fs::read_dir(checkout.join("tests/files"))
-        .unwrap()
-        .map(|entry| entry.unwrap().path())
-        .filter(|path| path.extension().is_some_and(|extension| extension == "yml"))
-        .map(|path| path.file_name().unwrap().to_string_lossy().into_owned())
+mod needs_checkout_of_kubespray {
+    use super::*;
+
+    #[test]
+    fn listings_of_kubespray_s_own_inventories_are_those_of_ansible() {
+        let checkout = checkout::of("kubespray");
+        let mut found: Vec<Case> = [
+            "inventory/sample",
+            "inventory/sample/inventory.ini",
+            "inventory/local",
+            "test-infra/image-builder/hosts.ini",
+        ]
+        .iter()
+        .map(|path| Case::new(path, &checkout, &format!("-i {path}")))
         .collect();
-    clusters.sort();
-    assert!(clusters.len() > 10, "only {} test clusters", clusters.len());
-    found.extend(clusters.iter().map(|name| {
-        Case::new(name, &checkout, &format!("-i inventory/local\n-e @tests/files/{name}"))
-    }));
-    let questions: Vec<Question> = found.iter().flat_map(listings).collect();
-    let answers = ask_ansible(questions.iter());
-    assert_eq!(answers.len(), questions.len(), "Ansible did not answer everything");
-    let differences = questions.iter().zip(&answers).filter_map(|(one, it)| difference(one, it));
-    assert_none(&differences.collect::<Vec<_>>());
+        // The variables of Kubespray's own test clusters, over its sample.
+        let mut clusters: Vec<String> = std::fs::read_dir(checkout.join("tests/files"))
+            .unwrap()
+            .map(|entry| entry.unwrap().path())
+            .filter(|path| path.extension().is_some_and(|extension| extension == "yml"))
+            .map(|path| path.file_name().unwrap().to_string_lossy().into_owned())
+            .collect();
+        clusters.sort();
+        assert!(clusters.len() > 10, "only {} test clusters", clusters.len());
+        found.extend(clusters.iter().map(|name| {
+            Case::new(name, &checkout, &format!("-i inventory/local\n-e @tests/files/{name}"))
+        }));
+        let questions: Vec<Question> = found.iter().flat_map(listings).collect();
+        let answers = ask_ansible(questions.iter());
+        assert_eq!(answers.len(), questions.len(), "Ansible did not answer everything");
+        let differences =
+            questions.iter().zip(&answers).filter_map(|(one, it)| difference(one, it));
+        assert_none(&differences.collect::<Vec<_>>());
+    }
 }
 
 /// Patterns, each with the inventory below: what Ansible selects and in which order.

@@ -2,6 +2,10 @@
 //! One cluster for each layout; each is broken in several ways, one after another.
 #![expect(clippy::unwrap_used, reason = "a test says what failed by failing")]
 
+#[macro_use]
+#[path = "support/tiers.rs"]
+mod tiers;
+
 #[path = "support/docker.rs"]
 mod docker;
 #[path = "support/lab.rs"]
@@ -11,6 +15,11 @@ use docker::objects;
 use rrecover::lab::{DataDirectory, Fault, Kubernetes, Lab, Power, Spec};
 use std::time::{Duration, Instant};
 use support::boot;
+
+slow!(
+    kubernetes_over_an_external_etcd_boots_as_kubespray_lays_it_out_and_breaks,
+    kubernetes_over_its_own_etcd_boots_behind_a_load_balancer_and_breaks
+);
 
 /// kubelets and controllers look again every minute or so.
 const PATIENCE: Duration = Duration::from_secs(240);
@@ -97,7 +106,6 @@ async fn need_kubesprays_layout(lab: &Lab, all: [&str; 4]) {
     need(lab, "node5", "command -v conntrack socat ebtables ethtool iptables").await;
 }
 
-#[tokio::test]
 async fn kubernetes_over_an_external_etcd_boots_as_kubespray_lays_it_out_and_breaks() {
     let mut lab = boot("external", Spec { spare: 1, ..Spec::kubernetes("") }).await;
     let name = lab.name().to_owned();
@@ -185,7 +193,6 @@ async fn kubernetes_over_an_external_etcd_boots_as_kubespray_lays_it_out_and_bre
     assert_eq!(objects(&name), "");
 }
 
-#[tokio::test]
 async fn kubernetes_over_its_own_etcd_boots_behind_a_load_balancer_and_breaks() {
     let spec = Spec { data: DataDirectory::Sized("1g".to_owned()), ..Spec::stacked("") };
     let kubernetes = spec.kubernetes.clone().map(|one| Kubernetes { haproxy: true, ..one });

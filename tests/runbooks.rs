@@ -71,7 +71,7 @@ const KUBESPRAY: &[Procedure] = &[
     ),
 ];
 
-const SCRIPTS: &str = "openshift4::a_lost_quorum_and_a_backup_are_restored_by_openshifts_scripts";
+const SCRIPTS: &str = "openshift4::quorum_is_lost_with_stand_in_scripts";
 
 const MACHINES: &str = "openshift::nodes_and_members_come_and_go";
 
@@ -91,7 +91,7 @@ const OPENSHIFT4: &[Procedure] = &[
     (
         "back up etcd and the static pods' resources",
         "backup create",
-        "openshift4::a_lost_quorum_and_a_backup_are_restored_by_openshifts_scripts",
+        "openshift4::quorum_is_lost_with_stand_in_scripts",
     ),
     ("approve the certificates of new control planes", "play approve-csrs", MACHINES),
     ("add the other members", "play recover-control-plane", MACHINES),
@@ -100,7 +100,7 @@ const OPENSHIFT4: &[Procedure] = &[
     (
         "come back when all control planes are lost",
         "play bootstrap-from-backup -e backup=DIRECTORY",
-        "openshift4::all_machines_are_lost_and_a_new_one_begins_with_the_backup",
+        "openshift4::all_machines_are_lost_with_stand_in_scripts",
     ),
     ("recover from expired certificates", "play recover-certificates", MACHINES),
     ("recover the kubelets", "play recover-certificates", MACHINES),

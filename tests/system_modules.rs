@@ -10,11 +10,25 @@
     reason = "a test fails by panicking"
 )]
 
+#[macro_use]
+#[path = "support/tiers.rs"]
+mod tiers;
+
 mod support;
 
 use rrecover::modules::{ModuleError, Outcome};
 use serde_json::{Map, Value, json};
 use support::modules::{Container, Host, Oracle};
+
+slow!(
+    accounts_become_what_ansible_makes_of_them,
+    a_password_is_never_an_argument_of_a_program,
+    without_useradd_an_account_that_would_change_is_refused,
+    services_are_managed_and_listed_as_by_ansible,
+    the_name_of_a_host_is_the_one_it_keeps,
+    settings_modules_and_mounts_are_as_wanted,
+    packages_are_installed_updated_and_removed
+);
 
 /// What a task registers, as far as modules say it.
 fn answer(result: Result<Outcome, ModuleError>) -> Map<String, Value> {
@@ -105,7 +119,6 @@ const HASH: &str = "$6$rounds=5000$abcdefgh$\
 const OTHER_HASH: &str = "$6$rounds=5000$abcdefgh$\
     bbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbb";
 
-#[tokio::test]
 async fn accounts_become_what_ansible_makes_of_them() {
     let twins = Twins::boot("accounts").await;
     for args in [
@@ -166,7 +179,6 @@ async fn accounts_become_what_ansible_makes_of_them() {
     }
 }
 
-#[tokio::test]
 async fn a_password_is_never_an_argument_of_a_program() {
     let container = Container::boot("secret", &[]).await;
     let spy = "mv /usr/sbin/chpasswd /usr/sbin/chpasswd.real && mv /usr/sbin/useradd \
@@ -182,7 +194,6 @@ async fn a_password_is_never_an_argument_of_a_program() {
     assert!(shadow.contains(HASH), "{shadow}");
 }
 
-#[tokio::test]
 async fn without_useradd_an_account_that_would_change_is_refused() {
     let root = tempfile::tempdir().unwrap();
     let host = Host::busybox(root.path().to_str().unwrap(), &[], "");
@@ -216,7 +227,6 @@ sed '/Install/,$d' /etc/systemd/system/demo.service >/etc/systemd/system/fixed.s
 cp /etc/systemd/system/demo.service /etc/systemd/user/own.service
 systemctl daemon-reload";
 
-#[tokio::test]
 async fn services_are_managed_and_listed_as_by_ansible() {
     let twins = Twins::boot("services").await;
     twins.sh(UNITS).await;
@@ -280,7 +290,6 @@ async fn settles(host: &Host, module: &str, args: Value) -> Outcome {
     outcome
 }
 
-#[tokio::test]
 async fn the_name_of_a_host_is_the_one_it_keeps() {
     let twins = Twins::boot("name").await;
     twins.sh("umount /etc/hostname 2>/dev/null; echo old >/etc/hostname; exit 0").await;
@@ -299,7 +308,6 @@ async fn the_name_of_a_host_is_the_one_it_keeps() {
     assert_eq!(twins.ours.host.sh("uname -n").await, "short\n");
 }
 
-#[tokio::test]
 async fn settings_modules_and_mounts_are_as_wanted() {
     let container = Container::boot("kernel", &[]).await;
     settings(&container.host).await;
@@ -415,7 +423,6 @@ echo 'deb [trusted=yes] file:/repo ./' >/etc/apt/sources.list
 rm -rf /var/lib/apt/lists/* /var/lib/apt/periodic
 touch -d '2 days ago' /var/lib/apt/lists"#;
 
-#[tokio::test]
 async fn packages_are_installed_updated_and_removed() {
     let container = Container::boot("packages", &[]).await;
     let host = &container.host;

@@ -3,6 +3,8 @@
 
 #![expect(clippy::unwrap_used, clippy::panic, reason = "a test fails by panicking")]
 
+#[path = "support/checkout.rs"]
+mod checkout;
 #[path = "support/peers.rs"]
 mod peers;
 
@@ -177,20 +179,24 @@ fn addresses_are_those_of_ansible_utils() {
     assert!(differences.is_empty(), "{} differ:\n{}", differences.len(), shown.join("\n"));
 }
 
-/// With `RRECOVER_KUBESPRAY` pointing to a checkout: each of its templates can be rendered.
-#[test]
-fn templates_of_kubespray_are_understood() {
-    let Some(checkout) = std::env::var_os("RRECOVER_KUBESPRAY").map(PathBuf::from) else { return };
-    let mut found = Found::default();
-    for folder in ["roles", "playbooks", "inventory"] {
-        found.folder(&checkout.join(folder));
+mod needs_checkout_of_kubespray {
+    use super::*;
+
+    #[test]
+    fn templates_of_kubespray_are_understood() {
+        let checkout = checkout::of("kubespray");
+        let mut found = Found::default();
+        for folder in ["roles", "playbooks", "inventory"] {
+            found.folder(&checkout.join(folder));
+        }
+        assert!(found.checked > 3000, "only {} templates", found.checked);
+        // Refused on purpose: see docs/reference/templates.md. The last one is no condition in
+        // ansible-core 2.19 either.
+        let known =
+            ["`password`", "`password_hash`", "x509_certificate_info`", "{{ download.repo }}:"];
+        found.refused.retain(|refused| !known.iter().any(|known| refused.contains(known)));
+        assert!(found.refused.is_empty(), "{}", found.refused.join("\n"));
     }
-    assert!(found.checked > 3000, "only {} templates", found.checked);
-    // Refused on purpose: see docs/reference/templates.md. The last one is no condition in
-    // ansible-core 2.19 either.
-    let known = ["`password`", "`password_hash`", "x509_certificate_info`", "{{ download.repo }}:"];
-    found.refused.retain(|refused| !known.iter().any(|known| refused.contains(known)));
-    assert!(found.refused.is_empty(), "{}", found.refused.join("\n"));
 }
 
 #[derive(Default)]

@@ -26,27 +26,33 @@ DEADLINE = 7200
 writing = threading.Lock()
 
 
-def target(file):
+def target(file: Path) -> list[str]:
     """How Cargo builds the tests of a source file. Hundreds of runs are killed, so the program is optimized."""
     if file.parts[0] == "tests":
         return ["--release", "--test", Path(file.parts[1]).stem]
     return ["--lib"]
 
 
-def run(name, file):
+def run(name: str, file: Path) -> bool:
     """Whether the test passes."""
-    command = ["timeout", str(DEADLINE), "cargo", "test", "--locked", *target(file), "--", name, "--show-output"]
-    done = subprocess.run(command, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+    chosen = [name, "--skip=with_the_other_etcd", "--show-output"]
+    command = ["timeout", str(DEADLINE), "cargo", "test", "--locked", *target(file), "--", *chosen]
+    done = subprocess.run(
+        command, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False
+    )
     (LOGS / f"{name}.log").write_text(done.stdout)
     passed = done.returncode == 0 and bool(re.search(r" ok\. [1-9]\d* passed", done.stdout))
-    result = "; ".join(["passed" if passed else "**failed**", *re.findall(r"^result: (.*)", done.stdout, re.MULTILINE)])
+    figures = re.findall(r"^result: (.*)", done.stdout, re.MULTILINE)
+    result = "; ".join(["passed" if passed else "**failed**", *figures])
     with writing:
         print(f"{name}: {result}", flush=True)
-        PAGE.write_text(re.sub(TEST.format(name), lambda _: f"| {result} | `{name}` |", PAGE.read_text(), flags=re.MULTILINE))
+        row = f"| {result} | `{name}` |"
+        PAGE.write_text(re.sub(TEST.format(name), lambda _: row, PAGE.read_text(), flags=re.MULTILINE))
     return passed
 
 
-def main(words):
+def main(words: list[str]) -> bool:
+    """Returns whether a test has failed, or none has run."""
     os.chdir(Path(__file__).resolve().parent.parent)
     os.environ.setdefault("RRECOVER_TEST_HOSTS", "10000")
     LOGS.mkdir(parents=True, exist_ok=True)

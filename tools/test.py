@@ -1,234 +1,214 @@
 #!/usr/bin/env python3
-"""Builds the tests once and runs them in lanes beside each other.
+"""Builds the tests once, runs a tier of them, and records each result. A new test needs no change here.
 
-    tools/test.py         what every change has to pass
-    tools/test.py lint    the same, and the lints
-    tools/test.py all     everything: each scenario on each etcd, and all that needs a real Kubernetes
-
-Two lanes: tests of recoveries on hosts, and all others one program after the other beside them. Then a Kubernetes, for
-whose deadlines two cores would be too slow beside them, and the lints. Last, how long the engine takes. What each lane
-prints is kept in target/lanes/NAME.log and shown whole when it ends. A new test needs no change here.
+A test declares its tier by its path, as CONTRIBUTING.md describes. The exit status is 0 only if every selected test has
+passed at this commit. What the tests print is kept in target/test-logs/.
 """
 
+import argparse
 import json
+import math
 import os
 import re
-import shutil
 import subprocess
 import sys
-import threading
 import time
+from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import dataclass, field
+from datetime import date
 from pathlib import Path
 
-LOGS = Path("target/lanes")
-# What ran on which versions: noted by the tests, and shown by `all` to whoever reads the docs.
-RAN = LOGS / "ran.tsv"
-VERSIONS = Path("docs/versions.md")
-VERSIONS_HEAD = """\
-# Versions
+from results import Result, Results, Row
 
-What passed on real hosts, and on which etcd and Kubernetes. `make test-all` writes this table.
-
-Of other installers, what ran is this: k3s and k0s themselves; `rke up` of RKE 1.6.2 with Kubernetes 1.30 and etcd 3.5, on
-three hosts with images made by hand; etcd as OKD 3 and OpenShift 4 lay it out, with scripts of OpenShift's operator; and a
-Kubernetes of kubeadm, laid out as OpenShift 4's. After a lost quorum was recovered, and after all
-certificates had expired and were renewed, the next `rke up` made the administrator's certificate and the container that
-takes snapshots anew, as it does on an untouched cluster, and nothing else.
-
-openshift-ansible has not run, as it needs OpenShift's packages. Its template of etcd's settings (3.9 and 3.11) was rendered
-for recovered hosts: it changes nothing there, with the lines in the inventory that `diagnose` gives. What OpenShift's etcd
-operator compares was read in its source. RKE2 was built from its documents and from k3s, which it shares its server with,
-and has not run. MicroShift has not run either: etcd ran with the files and settings that its source has, started by scripts
-of ours.
-
-| test | etcd | Kubernetes |
-|---|---|---|
-"""
-# Recoveries of whole clusters.
-HOSTS = ["recovery"]
-# Scenarios on hosts that are variations of another one; only `all` runs them.
-VARIATIONS = [
-    "backup::etcd_comes_back",
-    "backup::the_timers_service",
-    "crashed::",
-    "declared_wrongly::a_dead",
-    "declared_wrongly::an_unseen",
-    "disturbed::",
-    "faults::a",
-    "faults::half",
-    "faults::more",
-    "faults::one",
-    "faults::the",
-    "hosts_as_they_are::forwarding",
-    "hosts_as_they_are::no_room",
-    "hosts_as_they_are::the_sudo_password",
-    "in_docker::",
-    "k0s::",
-    "k3s::",
-    "microshift::",
-    "openshift3::",
-    "openshift4::",
-    "other_installers::openshift_3",
-    "quorum_kept::last",
-    "quorum_kept::middle",
-    "quorum_lost::one_is_restored_alone",
-    "quorum_lost::the_survivor_has_no_tool",
-    "quorum_lost::three_of_five",
-    "quorum_lost::two_of_three_dead_and_the_data",
-    "rke1::",
-    "rolled_back::",
-    "shared::without",
-    "stopped::one_waits_silently_until_the_other_is_started_too::with_the_oldest",
-    "unreadable_log::",
-    "updated::",
-]
-# Slow steps that take the same way on the oldest etcd as on the newest; only `all` runs them on both.
-OLDEST = [
-    "a_corrupt_member_is_replaced_on_3_4",
-    "a_dead_member_is_removed_and_grown_back_on_3_4",
-    "a_member_that_does_not_make_it_is_taken_back_on_3_4",
-    "what_only_the_write_ahead_log_holds_is_kept_on_3_4",
-]
-# Changes systems side by side with ansible-core; only `all` runs it.
-SYSTEMS = ["system_modules"]
-# Need a real Kubernetes; Cargo.toml says that `cargo test` runs them only when they are named.
-KUBERNETES = ["kube_lab", "kube_modules", "kubernetes"]
-# The one story on a real Kubernetes that every change has to pass.
-STORY = "removed::"
-# They take only what a Kubernetes leaves of the processor. `nice` alone counts within a session, and the hosts are in
+LOGS = Path("target/test-logs")
+# Seconds after which a job is killed and has failed.
+DEADLINE = 7200
+# Binaries whose tests each start a lab, and their lanes. Such a test is a job and a row of the table by itself.
+LABS = {"recovery": "hosts", "system_modules": "hosts", "kube_lab": "kubernetes", "kubernetes": "kubernetes"}
+# The lanes of a stage run in parallel, each with this many jobs at a time. Two cores are too slow for the deadlines of
+# a Kubernetes next to other tests, and speed is measured alone.
+STAGES = [{"hosts": 4, "other": 1}, {"kubernetes": 1, "lint": 1}, {"speed": 1}]
+# Binaries that `make test-all` runs a second time, with a variable that makes them check more.
+THOROUGH = {"etcd": "RRECOVER_ETCD=all"} | {
+    f"{name}_differential": "RRECOVER_PEERS=all" for name in ("facts", "inventory", "playbook", "template")
+}
+# Lints take only the processor time that Kubernetes leaves. `nice` alone counts within a session, and the hosts are in
 # the container engine's.
 LINT = "{ echo 19 >/proc/self/autogroup; } 2>/dev/null; exec nice -n19 make --no-print-directory lint"
-
-begun = time.monotonic()
-printing = threading.Lock()
-times = []
-failed = []
-
-
-def note(name, start, faults):
-    """Remembers how a lane ended and how long it took."""
-    end = f"FAILED: {', '.join(faults)}" if faults else "passed"
-    line = f"{time.monotonic() - start:6.0f} s  {name:<12} {end}"
-    times.append(line)
-    failed.extend(faults)
-    return line
+# Ratios of the unoptimized build, which show what gets slower. No test depends on them.
+SPEED = """cargo build --locked --example floor && built=${CARGO_TARGET_DIR:-target}/debug &&
+    exec benches/speed.py --short "$built/rrecover" "$built/examples/floor" """
+EVERY_CHANGE, SLOW = "test", "test-all"
 
 
-def run(name, commands):
-    """A lane: runs commands one after the other, all of them whatever fails, and shows what they printed."""
-    start = time.monotonic()
-    log = LOGS / f"{name}.log"
-    faults = []
-    with log.open("wb") as output:
-        for command in commands:
-            output.write(f"\n     Running {' '.join(command)}\n".encode())
-            output.flush()
-            done = subprocess.run(command, stdin=subprocess.DEVNULL, stdout=output, stderr=output)
-            if done.returncode != 0:
-                faults.append(" ".join(command))
-    with printing:
-        print(f"\n===== {name}", flush=True)
-        sys.stdout.buffer.write(log.read_bytes())
-        print(note(name, start, faults), flush=True)
+@dataclass
+class Job:
+    """One process: some tests of one binary, or a command that counts as one test."""
+
+    title: str
+    tier: str
+    lane: str
+    command: list[str]
+    # The tests to run by the names under which they are recorded, each with its name in the binary.
+    tests: dict[str, str]
+    # All tests of the binary; none for another command.
+    listed: list[str] = field(default_factory=list)
+
+    def arguments(self) -> list[str]:
+        """Selects the tests. Some binaries accept only one name, but all accept many to skip."""
+        if not self.listed:
+            return []
+        names = list(self.tests.values())
+        chosen = names if len(names) == 1 else [f"--skip={name}" for name in self.listed if name not in names]
+        return ["--test-threads=4", "--show-output", "--exact", *chosen]
+
+    def lacks_input(self) -> bool:
+        """Whether its tier needs a variable that is not set."""
+        return self.tier.startswith("RRECOVER_") and not os.environ.get(self.tier)
 
 
-def failures():
-    """What each failed test said first. Shown last, where an output that is cut off still has it."""
-    for log in sorted(LOGS.glob("*.log")):
-        said = re.split(r"^---- (.+?)(?: stdout)? ----$", log.read_text(errors="replace"), flags=re.MULTILINE)
-        for test, text in zip(said[1::2], said[2::2]):
-            yield "\n".join([f"----- {test}", *[line for line in text.splitlines() if line][:12]])
+def tier(test: str) -> str:
+    """The tier that a test's path declares: a target of make, or the variable that names its checkout."""
+    if checkout := re.search(r"\bneeds_checkout_of_(\w+)::", test):
+        return f"RRECOVER_{checkout[1].upper()}"
+    return SLOW if "slow" in test.split("::") else EVERY_CHANGE
 
 
-def versions():
-    """The table of what ran on what."""
-    stories = {}
-    for line in RAN.read_text().splitlines():
-        test, *ran = line.split("\t")
-        words = [part.replace("_", " ") for part in test.split("::") if not part.startswith("with_")]
-        for seen, version in zip(stories.setdefault(": ".join(words), (set(), set())), ran):
-            seen.update(filter(None, [version]))
-    rows = [f"| {test} | {', '.join(sorted(etcd))} | {', '.join(sorted(kubernetes))} |\n"
-            for test, (etcd, kubernetes) in sorted(stories.items())]
-    return VERSIONS_HEAD + "".join(rows)
-
-
-def beside(lanes):
-    """Runs lanes beside each other, and waits for all of them."""
-    threads = [threading.Thread(target=run, args=lane) for lane in lanes.items()]
-    for thread in threads:
-        thread.start()
-    for thread in threads:
-        thread.join()
-
-
-def build():
-    """Compiles tests, and gives their programs by name; none when it fails."""
-    start = time.monotonic()
-    command = ["cargo", "test", "--locked", "--no-run", "--lib", "--bins", "--test=*"]
-    built = subprocess.run(
-        [*command, "--message-format=json-render-diagnostics"], stdout=subprocess.PIPE
-    )
-    print(note("build", start, [] if built.returncode == 0 else [" ".join(command)]), flush=True)
-    programs = {}
+def build(targets: list[str]) -> dict[str, str]:
+    """Compiles these test binaries, or all, and returns their paths by name. Exits if that fails."""
+    chosen = [f"--test={name}" for name in targets] or ["--lib", "--test=*"]
+    command = ["cargo", "test", "--locked", "--no-run", *chosen, "--message-format=json-render-diagnostics"]
+    built = subprocess.run(command, stdout=subprocess.PIPE, check=False, timeout=DEADLINE)
     if built.returncode != 0:
-        return programs
-    for message in map(json.loads, built.stdout.splitlines()):
-        if message.get("executable") and message["profile"]["test"]:
-            programs.setdefault(message["target"]["name"], []).append(message["executable"])
-    return programs
+        sys.exit("the tests do not compile")
+    messages = [json.loads(line) for line in built.stdout.splitlines()]
+    tests = [one for one in messages if one.get("executable") and one["profile"]["test"]]
+    return {one["target"]["name"]: one["executable"] for one in tests}
 
 
-def tests(programs, names, threads, *arguments):
-    """The commands that run the tests of these names."""
-    # For them alone: cargo would compile anew all that depends on it, in each checkout.
-    place = f"CARGO_MANIFEST_DIR={os.getcwd()}"
-    found = [program for name in names for program in programs[name]]
-    return [["env", place, program, f"--test-threads={threads}", *arguments] for program in found]
+def jobs_of(binary: str, path: str) -> Iterator[Job]:
+    """The jobs that run all tests of a binary."""
+    # Set for the tests alone: cargo would recompile everything that depends on it in each checkout.
+    command = ["env", f"CARGO_MANIFEST_DIR={Path.cwd()}", path]
+    listing = subprocess.check_output([*command, "--list"], text=True, timeout=600)
+    listed = re.findall(r"^(.+): test$", listing, re.MULTILINE)
+    if binary in LABS:
+        for name in listed:
+            title = f"{binary} {name}"
+            yield Job(title, tier(name), LABS[binary], command, {title: name}, listed)
+        return
+    for declared in sorted({tier(name) for name in listed}):
+        tests = {f"{binary} {name}": name for name in listed if tier(name) == declared}
+        yield Job(binary, declared, "other", command, tests, listed)
+    if variable := THOROUGH.get(binary):
+        title = f"{binary} with {variable}"
+        tests = {f"{title} {name}": name for name in listed if tier(name) == EVERY_CHANGE}
+        yield Job(title, SLOW, "other", ["env", variable, *command], tests, listed)
 
 
-def main(what):
+def checks(*, lint: bool) -> Iterator[Job]:
+    """The jobs that are not test binaries."""
+    for title, declared, lane, command in [
+        ("doc tests", EVERY_CHANGE, "other", ["cargo", "test", "--locked", "--doc"]),
+        ("lint", EVERY_CHANGE if lint else SLOW, "lint", ["setsid", "--wait", "sh", "-c", LINT]),
+        ("speed", EVERY_CHANGE, "speed", ["sh", "-c", SPEED]),
+    ]:
+        yield Job(title, declared, lane, command, {title: title})
+
+
+def run(job: Job, results: Results) -> str:
+    """Runs a job and records its results. Returns what its failures said first; nothing if it passed."""
+    start = time.monotonic()
+    log = LOGS / re.sub(r"[^\w.]+", "-", f"{job.title}.{job.tier}.log")
+    with log.open("wb") as file:
+        command = ["timeout", "--foreground", str(DEADLINE), *job.command, *job.arguments()]
+        status = subprocess.call(command, stdin=subprocess.DEVNULL, stdout=file, stderr=file)
+    output = log.read_text(errors="replace")
+    if status == 0 and (not job.listed or f" ok. {len(job.tests)} passed;" in output):
+        passed = set(job.tests.values())
+    else:
+        passed = set(re.findall(r"^test (.+?) +\.\.\. ok$", output, re.MULTILINE))
+        # A binary that fails although each test has passed has not passed.
+        passed = set() if passed >= set(job.tests.values()) else passed
+    etcd, kubernetes = (
+        ", ".join(sorted(set(re.findall(rf"^lab: {what} (\S+)$", output, re.MULTILINE))))
+        for what in ("etcd", "Kubernetes")
+    )
+    ended = (results.commit, date.today().isoformat(), etcd, kubernetes)
+    results.add([Result(test, name in passed, *ended) for test, name in job.tests.items()])
+    failed = [name for name in job.tests.values() if name not in passed]
+    count = f" ({len(job.tests)} tests)" if len(job.tests) > 1 else ""
+    # The output of what has passed comes first, and is left out.
+    shown = output[max(output.find("\nfailures:\n"), 0) :] if failed or job.lane == "speed" else ""
+    outcome = "FAILED" if failed else "passed"
+    print(f"{shown}{time.monotonic() - start:5.0f} s  {outcome}  {job.title}{count}", flush=True)
+    lines = [line for line in shown.splitlines() if line]
+    first = lines[:20] if job.listed else lines[-20:]
+    return "\n".join([f"----- {job.title}: {', '.join(failed[:10])} ({log})", *first]) if failed else ""
+
+
+def run_in_stages(jobs: list[Job], results: Results, end: float) -> list[str]:
+    """Runs jobs, but starts none after the monotonic time `end`. Returns what the failed ones said first."""
+
+    def in_time(job: Job) -> str:
+        return run(job, results) if time.monotonic() < end else ""
+
+    failures: list[str] = []
+    for stage in STAGES:
+        lanes = {lane: ThreadPoolExecutor(width) for lane, width in stage.items()}
+        try:
+            started = [lanes[job.lane].submit(in_time, job) for job in jobs if job.lane in lanes]
+            failures += filter(None, (job.result() for job in started))
+        finally:
+            for lane in lanes.values():
+                lane.shutdown(wait=False, cancel_futures=True)
+    return failures
+
+
+def parse_options() -> argparse.Namespace:
+    """The command line."""
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("words", nargs="*", help="select only the tests with one of these words in `BINARY PATH`")
+    parser.add_argument("--all", action="store_true", help="every tier: skip what has passed, and write the table")
+    parser.add_argument("--lint", action="store_true", help="also run `make lint`")
+    parser.add_argument("--minutes", type=float, default=math.inf, help="start no test after this many minutes")
+    parser.add_argument("--test", action="append", default=[], help="build and run only this binary; repeatable")
+    return parser.parse_args()
+
+
+def main() -> bool:
+    """Returns whether every selected test has passed."""
+    options, start = parse_options(), time.monotonic()
     os.chdir(Path(__file__).resolve().parent.parent)
-    shutil.rmtree(LOGS, ignore_errors=True)
-    LOGS.mkdir(parents=True)
-    if what == "all":
-        os.environ["RRECOVER_ETCD"] = "all"
+    LOGS.mkdir(parents=True, exist_ok=True)
+    results = Results()
+    jobs = [job for binary in build(options.test).items() for job in jobs_of(*binary)]
+    jobs += [] if options.test else checks(lint=options.lint)
+    rows = [Row(job.title, job.tier, list(job.tests)) for job in jobs]
+    print(f"{time.monotonic() - start:5.0f} s  built at {results.commit}", flush=True)
 
-    last = {}
-    if programs := build():
-        later, skipped, oldest, story = KUBERNETES, [], [], (KUBERNETES, 1)
-        if what != "all":
-            later = KUBERNETES + SYSTEMS
-            skipped = [f"--skip={name}" for name in VARIATIONS]
-            oldest = [f"--skip={name}" for name in OLDEST]
-            story = (["kubernetes"], 1, STORY)
-        others = [name for name in programs if name not in HOSTS + later]
-        documented = ["cargo", "test", "--locked", "--doc"]
-        beside({
-            "hosts": tests(programs, HOSTS, 4, *skipped),
-            "tests": [documented, *tests(programs, others, 4, *oldest)],
-        })
-        last["kubernetes"] = tests(programs, *story)
-    if what == "lint":
-        last["lint"] = [["setsid", "--wait", "sh", "-c", LINT]]
-    beside(last)
-    if programs:
-        # Ratios of the build that is tested, which is not optimized: what gets slower shows. Nothing depends on them.
-        build_directory = Path(os.environ.get("CARGO_TARGET_DIR", "target")) / "debug"
-        speed = ["benches/speed.py", "--short", str(build_directory / "rrecover")]
-        run("speed", [["cargo", "build", "--locked", "--example", "floor"],
-                      [*speed, str(build_directory / "examples/floor")]])
-    story = LOGS / "kubernetes.log"
-    if story.exists() and b" ok. 0 passed" in story.read_bytes():
-        failed.append(STORY)
-        print(f"no test has the name {STORY}")
-    if what == "all" and RAN.exists():
-        VERSIONS.write_text(versions())
-    print("", *failures(), sep="\n")
-    print("\n===== times", *times, f"{time.monotonic() - begun:6.0f} s  all", sep="\n")
-    (LOGS / "times").write_text("\n".join(times) + "\n")
-    return bool(failed)
+    jobs = [job for job in jobs if options.all or job.tier == EVERY_CHANGE]
+    selected = {test for job in jobs for test in job.tests if any(word in test for word in options.words or [""])}
+    due = {test for test in selected if not (options.all and results.has_passed(test))}
+    for job in jobs:
+        job.tests = {test: name for test, name in job.tests.items() if test in due}
+        if job.tests and job.lacks_input():
+            print(f"         not run  {job.title}: set {job.tier} to a checkout")
+    # With a time limit, tests that have never run come first.
+    jobs = [job for job in jobs if job.tests and not job.lacks_input()]
+    jobs.sort(key=lambda job: options.minutes < math.inf and job.tests.keys() <= results.latest.keys())
+    try:
+        failures = run_in_stages(jobs, results, start + options.minutes * 60)
+    finally:
+        if options.all:
+            results.write_table(rows, complete=not options.test)
+
+    passed = sum(map(results.has_passed, selected))
+    # Last, where truncated output still has it.
+    print(*failures, f"{time.monotonic() - start:5.0f} s  {passed} of {len(selected)} tests have passed", sep="\n")
+    return 0 < passed == len(selected)
 
 
 if __name__ == "__main__":
-    sys.exit(main(sys.argv[1] if len(sys.argv) > 1 else ""))
+    sys.exit(0 if main() else 1)

@@ -4,6 +4,8 @@ use crate::servers::Servers;
 use serde_json::{Value, json};
 use std::time::{Duration, Instant};
 
+slow!(pods_are_moved_away_and_what_stays_is_told);
+
 fn drain(more: &Value) -> Value {
     // Without a kubelet a pod ends only when it is given no time to.
     let mut args = json!({"name": "w1", "state": "drained", "grace_period": 0, "retries": 0});
@@ -13,7 +15,6 @@ fn drain(more: &Value) -> Value {
     args
 }
 
-#[tokio::test]
 async fn pods_are_moved_away_and_what_stays_is_told() {
     let servers = Servers::with_controllers();
     servers.node("w1");

@@ -4,6 +4,8 @@ use crate::servers::Servers;
 use rrecover::modules::ModuleError;
 use serde_json::{Value, json};
 
+slow!(a_machine_that_is_off_is_let_go_of);
+
 fn evict(more: &Value) -> Value {
     let mut args = json!({"name": "w1", "state": "evicted_by_force"});
     for (key, value) in more.as_object().unwrap() {
@@ -12,7 +14,6 @@ fn evict(more: &Value) -> Value {
     args
 }
 
-#[tokio::test]
 async fn a_machine_that_is_off_is_let_go_of() {
     let servers = Servers::start();
     servers.node("w1");

@@ -2,6 +2,10 @@
 //! this machine with the certificates that kubeadm makes. There are no kubelets: nodes and pods are
 //! made, and end, through the API.
 
+#[macro_use]
+#[path = "../support/tiers.rs"]
+mod tiers;
+
 #[cfg(test)]
 mod draining;
 #[cfg(test)]

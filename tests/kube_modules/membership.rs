@@ -7,6 +7,8 @@ use serde_json::{Value, json};
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;
 
+slow!(what_kubeadm_keeps_follows_the_members);
+
 const CONFIG: &str = "/api/v1/namespaces/kube-system/configmaps/kubeadm-config";
 const INFO: &str = "/api/v1/namespaces/kube-public/configmaps/cluster-info";
 
@@ -39,7 +41,6 @@ impl Servers {
     }
 }
 
-#[tokio::test]
 async fn what_kubeadm_keeps_follows_the_members() {
     let servers = Servers::start();
     let said = servers.not_configured(json!({"forget_nodes": ["n2"]})).await;

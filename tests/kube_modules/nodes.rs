@@ -5,6 +5,8 @@ use rrecover::modules::ModuleError;
 use serde_json::{Value, json};
 use std::time::Duration;
 
+slow!(a_node_is_looked_at_changed_waited_for_and_missed);
+
 fn of(name: &str, state: &str) -> Value {
     json!({"name": name, "state": state})
 }
@@ -22,7 +24,6 @@ fn error(result: Result<rrecover::modules::Outcome, ModuleError>) -> String {
     }
 }
 
-#[tokio::test]
 async fn a_node_is_looked_at_changed_waited_for_and_missed() {
     let mut servers = Servers::start();
     servers.node("w1");

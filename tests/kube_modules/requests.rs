@@ -5,6 +5,8 @@ use serde_json::{Value, json};
 use std::process::Command;
 use std::time::Duration;
 
+slow!(expected_nodes_get_their_certificates_and_nobody_else_does);
+
 const PATH: &str = "/apis/certificates.k8s.io/v1/certificatesigningrequests";
 
 impl Servers {
@@ -64,7 +66,6 @@ fn reasons(outcome: &rrecover::modules::Outcome) -> Vec<String> {
     refused.map(|one| format!("{}: {}", text(one, "name"), text(one, "reason"))).collect()
 }
 
-#[tokio::test]
 async fn expected_nodes_get_their_certificates_and_nobody_else_does() {
     let servers = Servers::with_controllers();
     servers.must(

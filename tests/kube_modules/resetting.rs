@@ -5,6 +5,8 @@ use crate::support::modules::Container;
 use rrecover::modules::{ModuleError, Outcome};
 use serde_json::{Value, json};
 
+slow!(a_host_that_leaves_keeps_what_cannot_be_made_anew);
+
 /// A node: kubelet, certificates, a process in a pod's cgroup, mounts, an interface.
 const NODE: &str = r#"set -eu
 cp /bin/sleep /usr/local/bin/kubelet
@@ -82,7 +84,6 @@ fn texts(outcome: &Outcome, key: &str) -> Vec<String> {
     list.map(|item| item.as_str().unwrap().to_owned()).collect()
 }
 
-#[tokio::test]
 async fn a_host_that_leaves_keeps_what_cannot_be_made_anew() {
     let node = Node(Container::boot("reset", &[]).await);
     node.sh(NODE).await;

@@ -5,6 +5,12 @@ use crate::cut_off::kill_at;
 use crate::rehearsal::Rehearsal;
 use rrecover::lab::{Kubernetes, Spec};
 
+slow!(
+    the_authority_is_replaced_and_pods_keep_running,
+    runs_that_die_finish_when_they_are_resumed,
+    a_cluster_comes_back_after_its_authority_expired
+);
+
 const ALL: [&str; 5] = ["node1", "node2", "node3", "node4", "node5"];
 const SMALL: [&str; 3] = ["node1", "node2", "node3"];
 
@@ -81,7 +87,6 @@ impl Rehearsal {
     }
 }
 
-#[tokio::test]
 async fn the_authority_is_replaced_and_pods_keep_running() {
     let cluster = Rehearsal::with_workloads("authority").await;
     let before = cluster.kubectl("node1", CONTAINERS).await.unwrap();
@@ -136,7 +141,6 @@ const RETIRING: [&str; 3] = [
     "restart-the-kubelet",
 ];
 
-#[tokio::test]
 async fn runs_that_die_finish_when_they_are_resumed() {
     let cluster = small("authority-killed").await;
     let before = cluster.kubectl("node1", CONTAINERS).await.unwrap();
@@ -171,7 +175,6 @@ echo "$1" | base64 -d >/etc/kubernetes/ssl/ca.crt
 systemctl restart kubelet
 pkill 'kube-(api|con|sch)' || true"#;
 
-#[tokio::test]
 async fn a_cluster_comes_back_after_its_authority_expired() {
     let cluster = small("authority-expired").await;
     let before = cluster.kubectl("node1", CONTAINERS).await.unwrap();

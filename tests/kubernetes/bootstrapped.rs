@@ -4,6 +4,15 @@ use crate::keys::Keys;
 use crate::rehearsal::Rehearsal;
 use rrecover::lab::{Fault, Runtime, Spec};
 
+slow!(
+    a_cluster_comes_back_from_its_backup_alone,
+    a_cluster_with_kubeadms_etcd_comes_back_from_its_backup_alone,
+    a_cluster_on_cri_o_comes_back_from_its_backup_alone,
+    a_cluster_on_docker_comes_back_from_its_backup_alone,
+    a_cluster_on_ipv6_alone_comes_back_from_its_backup_alone,
+    a_cluster_with_an_etcd_for_events_comes_back_from_its_backup_alone
+);
+
 /// What must be the same afterwards, through the API server of `node1`.
 async fn known(cluster: &Rehearsal) -> String {
     let uids = "-o jsonpath='{range .items[*]}{.metadata.name} {.metadata.uid}{\"\\n\"}{end}'";
@@ -64,23 +73,19 @@ pub(crate) async fn lose_all(tag: &str, spec: Spec, bring_back: impl Fn(&Rehears
     cluster.rrecover(&again).exits(0).says("no changes needed");
 }
 
-#[tokio::test]
 async fn a_cluster_comes_back_from_its_backup_alone() {
     lose_all("bootstrapped", Spec::kubernetes(""), at_once).await;
 }
 
-#[tokio::test]
 async fn a_cluster_with_kubeadms_etcd_comes_back_from_its_backup_alone() {
     lose_all("bootstrapped-stacked", Spec::stacked(""), at_once).await;
 }
 
-#[tokio::test]
 async fn a_cluster_on_cri_o_comes_back_from_its_backup_alone() {
     lose_all("bootstrapped-crio", Spec { runtime: Runtime::Crio, ..Spec::kubernetes("") }, at_once)
         .await;
 }
 
-#[tokio::test]
 async fn a_cluster_on_docker_comes_back_from_its_backup_alone() {
     lose_all(
         "bootstrapped-docker",
@@ -90,12 +95,10 @@ async fn a_cluster_on_docker_comes_back_from_its_backup_alone() {
     .await;
 }
 
-#[tokio::test]
 async fn a_cluster_on_ipv6_alone_comes_back_from_its_backup_alone() {
     lose_all("bootstrapped-ipv6", Spec { ipv6: true, ..Spec::kubernetes("") }, at_once).await;
 }
 
-#[tokio::test]
 async fn a_cluster_with_an_etcd_for_events_comes_back_from_its_backup_alone() {
     lose_all("bootstrapped-events", Spec { events: true, ..Spec::kubernetes("") }, at_once).await;
 }

@@ -4,6 +4,8 @@ use crate::rehearsal::Rehearsal;
 use rrecover::lab::{DataDirectory, Fault, Groups, Kubernetes, Spec};
 use std::time::{Duration, Instant};
 
+slow!(each_failure_of_a_cluster_is_named, hosts_that_hang_hide_no_failure);
+
 /// Kubelets are missed after 40 s, and a container that ends is started again after a pause.
 const PATIENCE: Duration = Duration::from_secs(180);
 
@@ -29,7 +31,6 @@ async fn cut_off(cluster: &Rehearsal, host: &str) {
     }
 }
 
-#[tokio::test]
 async fn each_failure_of_a_cluster_is_named() {
     let mut cluster = Rehearsal::with("diagnosed", Spec::kubernetes("")).await;
     cluster.wait_ready(&["node1", "node2", "node3", "node4"]).await.unwrap();
@@ -60,7 +61,6 @@ async fn each_failure_of_a_cluster_is_named() {
 }
 
 /// All at once, while half of the hosts accept connections and never answer.
-#[tokio::test]
 async fn hosts_that_hang_hide_no_failure() {
     let whole = Spec::kubernetes("");
     let kubernetes = whole.kubernetes.clone().map(|one| Kubernetes { workers: 2, ..one });

@@ -5,7 +5,8 @@ use crate::rehearsal::Rehearsal;
 use crate::witness::Witness;
 use rrecover::lab::Fault;
 
-#[tokio::test]
+slow!(all_certificates_expire_and_then_a_worker_goes_off);
+
 async fn all_certificates_expire_and_then_a_worker_goes_off() {
     let mut cluster = Rehearsal::with("faults", spec(1, 1)).await;
     let all = ["node1", "node2"];

@@ -3,6 +3,8 @@
 use crate::rehearsal::{Ran, Rehearsal};
 use rrecover::lab::{Groups, Kubernetes, Spec};
 
+slow!(whoever_counts_on_others_follows_them);
+
 const NOTHING: &str = "no changes needed";
 
 impl Rehearsal {
@@ -48,7 +50,6 @@ impl Rehearsal {
     }
 }
 
-#[tokio::test]
 async fn whoever_counts_on_others_follows_them() {
     let whole = Spec::kubernetes("");
     let kubernetes = whole.kubernetes.clone().map(|one| Kubernetes { control_plane: 2, ..one });

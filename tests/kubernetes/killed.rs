@@ -6,6 +6,13 @@ use crate::cut_off::start_until_step;
 use crate::rehearsal::Rehearsal;
 use rrecover::lab::{Fault, Kubernetes, Spec};
 
+slow!(
+    killed_while_a_worker_leaves_and_joins,
+    a_join_is_finished_that_was_cut_off_within_its_task,
+    killed_while_a_control_plane_leaves_and_is_recovered,
+    killed_while_a_cluster_comes_back_from_its_backup_alone
+);
+
 /// A cluster with so many control planes, each with a member, and so many workers.
 pub(crate) fn spec(control_plane: usize, workers: usize) -> Spec {
     let whole = Spec::kubernetes("");
@@ -14,7 +21,6 @@ pub(crate) fn spec(control_plane: usize, workers: usize) -> Spec {
     Spec { etcd: control_plane, kubernetes, ..whole }
 }
 
-#[tokio::test]
 async fn killed_while_a_worker_leaves_and_joins() {
     let mut cluster = Rehearsal::with("killed", spec(1, 2)).await;
     let all = ["node1", "node2", "node3"];
@@ -37,7 +43,6 @@ async fn killed_while_a_worker_leaves_and_joins() {
 }
 
 /// These moments lie within one task, where the matrix meets them only by chance.
-#[tokio::test]
 async fn a_join_is_finished_that_was_cut_off_within_its_task() {
     let mut cluster = Rehearsal::with("killed-join", spec(1, 2)).await;
     cluster.wait_ready(&["node1", "node2", "node3"]).await.unwrap();
@@ -64,7 +69,6 @@ async fn a_join_is_finished_that_was_cut_off_within_its_task() {
     cluster.on("node3", "! pgrep -x kubeadm && systemctl is-active kubelet").await;
 }
 
-#[tokio::test]
 async fn killed_while_a_control_plane_leaves_and_is_recovered() {
     let mut cluster = Rehearsal::with("killed-plane", spec(2, 1)).await;
     let all = ["node1", "node2", "node3"];
@@ -84,7 +88,6 @@ async fn killed_while_a_control_plane_leaves_and_is_recovered() {
     cluster.kubectl("node2", "get secret before").await.unwrap();
 }
 
-#[tokio::test]
 async fn killed_while_a_cluster_comes_back_from_its_backup_alone() {
     let bootstrap = |cluster: &Rehearsal, backup: &str| {
         kill_at_every_record(cluster, &["bootstrap-from-backup", "-e", backup]);

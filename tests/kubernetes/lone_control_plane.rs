@@ -3,7 +3,8 @@
 use crate::rehearsal::Rehearsal;
 use rrecover::lab::{Kubernetes, Spec};
 
-#[tokio::test]
+slow!(its_api_server_gets_another_etcd);
+
 async fn its_api_server_gets_another_etcd() {
     let kubernetes =
         Kubernetes { control_plane: 1, workers: 0, stacked_etcd: false, haproxy: false };

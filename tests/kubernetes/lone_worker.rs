@@ -4,7 +4,8 @@ use crate::cut_off::kill_at;
 use crate::rehearsal::Rehearsal;
 use rrecover::lab::{Fault, Groups, Kubernetes, Spec};
 
-#[tokio::test]
+slow!(a_worker_gets_an_api_proxy_although_no_other_worker_is_left);
+
 async fn a_worker_gets_an_api_proxy_although_no_other_worker_is_left() {
     let whole = Spec::kubernetes("");
     let kubernetes = whole.kubernetes.clone().map(|one| Kubernetes { control_plane: 1, ..one });

@@ -1,5 +1,9 @@
 //! Real Kubernetes clusters, really broken, looked at and changed by the real binary.
-#![expect(clippy::unwrap_used, reason = "a test says what failed by failing")]
+#![expect(clippy::unwrap_used, clippy::panic, reason = "a test says what failed by failing")]
+
+#[macro_use]
+#[path = "../support/tiers.rs"]
+mod tiers;
 
 #[path = "../support/lab.rs"]
 mod support;

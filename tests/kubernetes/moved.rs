@@ -6,6 +6,12 @@ use rrecover::lab::Spec;
 use std::path::PathBuf;
 use std::process::Command;
 
+slow!(
+    three_control_planes_move_to_new_addresses,
+    control_planes_move_with_the_etcd_of_kubeadm,
+    a_cluster_comes_back_that_was_moved_already
+);
+
 const HOSTS: [&str; 4] = ["node1", "node2", "node3", "node4"];
 
 /// What may name an address on a host, of Kubernetes and of etcd. Certificates are printed.
@@ -135,18 +141,15 @@ fn addresses(cluster: &Rehearsal, host: &str) -> (String, String) {
     (old, new)
 }
 
-#[tokio::test]
 async fn three_control_planes_move_to_new_addresses() {
     moves(Rehearsal::with("moved", Spec::kubernetes("")).await).await;
 }
 
-#[tokio::test]
 async fn control_planes_move_with_the_etcd_of_kubeadm() {
     moves(Rehearsal::with("moved-stacked", Spec::stacked("")).await).await;
 }
 
 /// Nobody was asked: the machines came up in another network, and etcd's members don't find each other.
-#[tokio::test]
 async fn a_cluster_comes_back_that_was_moved_already() {
     let cluster = Rehearsal::with("stranded", Spec::kubernetes("")).await;
     cluster.wait_ready(&HOSTS).await.unwrap();

@@ -9,6 +9,8 @@ use std::fmt::Write as _;
 use std::path::PathBuf;
 use std::process::Command;
 
+slow!(nodes_and_members_come_and_go);
+
 const API: &str = include_str!("openshift/api.sh");
 const NODE: &str = include_str!("openshift/node.sh");
 const OPERATOR: &str = include_str!("openshift/operator.sh");
@@ -118,7 +120,6 @@ impl Operator for Openshift {
     }
 }
 
-#[tokio::test]
 async fn nodes_and_members_come_and_go() {
     let mut openshift = Openshift::boot().await;
     let all = ["node1", "node2", "node3"];

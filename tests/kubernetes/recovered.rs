@@ -4,6 +4,8 @@
 use crate::rehearsal::Rehearsal;
 use rrecover::lab::{Fault, Groups, Spec};
 
+slow!(control_planes_come_back_whichever_and_however_many_are_lost);
+
 /// What must be the same afterwards, through the API server of `host`: namespaces, the nodes that
 /// survive, pods that run, and what was written.
 async fn known(cluster: &Rehearsal, host: &str, nodes: &[&str]) -> String {
@@ -38,7 +40,31 @@ pub(crate) fn planes(cluster: &mut Rehearsal, wanted: &[&str], broken: &[&str]) 
     cluster.set_groups(groups).unwrap();
 }
 
+/// The main job: two of three control planes are reinstalled, so etcd has lost its quorum.
 #[tokio::test]
+async fn quorum_is_lost_and_two_control_planes_are_new() {
+    let mut cluster = Rehearsal::with("main-job", Spec::kubernetes("")).await;
+    let all = ["node1", "node2", "node3", "node4"];
+    cluster.wait_ready(&all).await.unwrap();
+    cluster.kubectl("node3", "create configmap before --from-literal=a=b").await.unwrap();
+    cluster.runs_pod("node3", "before", "node4").await;
+    let before = known(&cluster, "node3", &all[2..]).await;
+
+    for host in &all[..2] {
+        cluster.inflict(host, Fault::Replace).await.unwrap();
+    }
+    planes(&mut cluster, &["node3", "node1", "node2"], &all[..2]);
+    let limit = ["--limit", "etcd,kube_control_plane", "-e", "etcd_retries=10"];
+    cluster.recover(&limit).exits(0).says("VERIFIED").says("3 of 3 API servers ready");
+
+    for host in &all[..3] {
+        assert_eq!(known(&cluster, host, &all[2..]).await, before, "{host}");
+    }
+    cluster.wait_ready(&all).await.unwrap();
+    cluster.runs_pod("node1", "after", "node4").await;
+    cluster.recover(&[]).exits(0).says("no changes needed");
+}
+
 async fn control_planes_come_back_whichever_and_however_many_are_lost() {
     let mut cluster = Rehearsal::with("recovered", Spec::kubernetes("")).await;
     cluster.wait_ready(&["node1", "node2", "node3", "node4"]).await.unwrap();

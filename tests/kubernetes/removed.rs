@@ -4,6 +4,8 @@
 use crate::rehearsal::Rehearsal;
 use rrecover::lab::{Fault, Kubernetes, Spec};
 
+slow!(nodes_leave_one_after_the_other_until_one_control_plane_is_left);
+
 /// No proxy, manifest, etcd or API of those that stay knows the address any more.
 async fn no_trace(cluster: &Rehearsal, node: &str, stays: &[&str]) {
     let address = cluster.host(node).unwrap().address.clone();
@@ -27,7 +29,6 @@ async fn members(cluster: &Rehearsal, host: &str) -> Vec<String> {
     list.lines().filter_map(|line| line.split(", ").nth(2)).map(str::to_owned).collect()
 }
 
-#[tokio::test]
 async fn nodes_leave_one_after_the_other_until_one_control_plane_is_left() {
     let whole = Spec::kubernetes("");
     let kubernetes =

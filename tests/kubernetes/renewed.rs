@@ -3,6 +3,11 @@
 use crate::rehearsal::Rehearsal;
 use rrecover::lab::{Fault, Kubernetes, Spec};
 
+slow!(
+    a_cluster_comes_back_after_all_its_certificates_ended,
+    a_stacked_etcd_comes_back_with_its_certificates
+);
+
 /// Asks for the certificate of node $2 as a new node does; the request is called $1.
 const ASK: &str = r#"request=$(openssl req -new -nodes -newkey rsa:2048 -keyout /dev/null \
     -subj "/O=system:nodes/CN=system:node:$2" 2>/dev/null | base64 -w 0)
@@ -38,7 +43,6 @@ impl Rehearsal {
     }
 }
 
-#[tokio::test]
 async fn a_cluster_comes_back_after_all_its_certificates_ended() {
     let whole = Spec::kubernetes("");
     let kubernetes = whole.kubernetes.clone().map(|one| Kubernetes { control_plane: 2, ..one });
@@ -86,7 +90,6 @@ async fn a_cluster_comes_back_after_all_its_certificates_ended() {
 }
 
 /// etcd refuses its own members and the API servers: nothing answers any more.
-#[tokio::test]
 async fn a_stacked_etcd_comes_back_with_its_certificates() {
     let whole = Spec::stacked("");
     let planes = |one| Kubernetes { control_plane: 2, workers: 0, ..one };

@@ -5,6 +5,8 @@
 use crate::rehearsal::Rehearsal;
 use rrecover::lab::{Fault, Groups, Kubernetes, Spec};
 
+slow!(a_cluster_recovers_grows_and_exchanges_a_control_plane);
+
 /// How a host is set up, and since when it runs so: nothing of it changes when it is left alone.
 const STATE: &str = "systemctl show kubelet containerd --property=ExecMainStartTimestamp; \
                      find /etc /usr/local/bin /opt/cni -type f -exec sha256sum {} + | sort";
@@ -13,7 +15,6 @@ fn names(hosts: &[&str]) -> Vec<String> {
     hosts.iter().map(ToString::to_string).collect()
 }
 
-#[tokio::test]
 async fn a_cluster_recovers_grows_and_exchanges_a_control_plane() {
     let whole = Spec::kubernetes("");
     let kubernetes = whole.kubernetes.clone().map(|one| Kubernetes { control_plane: 2, ..one });

@@ -6,6 +6,8 @@ use rrecover::lab::{Kubernetes, Spec};
 use std::path::Path;
 use std::process::Command;
 
+slow!(a_cronjob_takes_a_backup);
+
 const IMAGE: &str = "registry.example.com/rrecover:latest";
 
 /// An image with nothing but the binary and what it is linked with.
@@ -25,7 +27,6 @@ fn image(directory: &Path) -> String {
     archive.to_string()
 }
 
-#[tokio::test]
 async fn a_cronjob_takes_a_backup() {
     let kubernetes =
         Kubernetes { control_plane: 1, workers: 1, stacked_etcd: false, haproxy: false };

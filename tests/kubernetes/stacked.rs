@@ -5,11 +5,15 @@ use crate::recovered::{lose_control_planes, planes};
 use crate::rehearsal::Rehearsal;
 use rrecover::lab::{Fault, Kubernetes, Spec};
 
+slow!(
+    control_planes_and_their_members_come_back_and_leave_together,
+    a_control_plane_whose_member_cannot_join_weakens_nobody
+);
+
 /// Nothing of a control plane is left on the host but what was set aside.
 const LEFT: &str = "! pgrep -x etcd && ! systemctl is-active kubelet && ! test -e /etc/kubernetes && \
                     ls -d /var/lib/etcd.rrecover-*";
 
-#[tokio::test]
 async fn control_planes_and_their_members_come_back_and_leave_together() {
     let mut cluster = Rehearsal::with("stacked", Spec::stacked("")).await;
     cluster.wait_ready(&["node1", "node2", "node3", "node4"]).await.unwrap();
@@ -44,7 +48,6 @@ const IMPATIENT: &str = "systemd-run --quiet --unit impatient sh -c 'until grep 
                          /var/log/pods/*_etcd-*/etcd/*.log; do sleep 1; done; pkill -x kubeadm'";
 
 /// kubeadm adds the member itself, and starts it later.
-#[tokio::test]
 async fn a_control_plane_whose_member_cannot_join_weakens_nobody() {
     let whole = Spec::stacked("");
     let two = |one| Kubernetes { control_plane: 2, workers: 0, ..one };

@@ -3,6 +3,8 @@
 use crate::rehearsal::Rehearsal;
 use rrecover::lab::{Kubernetes, Spec};
 
+slow!(what_a_restored_snapshot_does_not_know_is_found_and_cleared);
+
 /// A node whose machine is gone.
 const OLD: &str = "kubectl create -f - <<END
 apiVersion: v1
@@ -21,7 +23,6 @@ async fn processes(cluster: &Rehearsal, pod: &str) -> String {
     format!("grep -ls pod{} /proc/[0-9]*/cgroup | grep .", uid.trim())
 }
 
-#[tokio::test]
 async fn what_a_restored_snapshot_does_not_know_is_found_and_cleared() {
     let whole = Spec::kubernetes("");
     let kubernetes = whole.kubernetes.clone().map(|one| Kubernetes { control_plane: 1, ..one });

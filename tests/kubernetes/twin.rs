@@ -6,6 +6,12 @@ use rrecover::lab::{Kubernetes, Spec};
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
+slow!(
+    a_backup_is_read_like_a_cluster_and_leaves_nothing_behind,
+    a_deleted_namespace_comes_back_and_nothing_else_changes,
+    a_rehearsal_says_whether_a_backup_would_save_the_cluster
+);
+
 /// Has the API server encrypt Secrets with a key of its own.
 const ENCRYPT: &str = r#"
 keys=/etc/kubernetes/ssl
@@ -148,7 +154,6 @@ impl Site {
     }
 }
 
-#[tokio::test]
 async fn a_backup_is_read_like_a_cluster_and_leaves_nothing_behind() {
     let site = Site::new("twin", true).await;
     let cluster = &site.cluster;
@@ -204,7 +209,6 @@ for kind in $(kubectl api-resources --verbs=list,create -o name | grep -v -E "$o
 done | grep -v shop
 "#;
 
-#[tokio::test]
 async fn a_deleted_namespace_comes_back_and_nothing_else_changes() {
     let site = Site::new("returned", true).await;
     let cluster = &site.cluster;
@@ -245,7 +249,6 @@ async fn a_deleted_namespace_comes_back_and_nothing_else_changes() {
     cluster.on("node1", "kubectl -n shop2 get secret/till widget/gear deployment/web").await;
 }
 
-#[tokio::test]
 async fn a_rehearsal_says_whether_a_backup_would_save_the_cluster() {
     let site = Site::new("rehearsed", false).await;
     site.take("etcd,control-plane");

@@ -8,6 +8,11 @@ use std::path::Path;
 use std::process::Stdio;
 use std::time::Duration;
 
+slow!(
+    etcd_comes_back_on_new_hosts_and_files_go_back_to_where_they_were,
+    the_timers_service_takes_a_backup
+);
+
 /// Runs a subcommand of `backup` that needs no inventory.
 fn kept(lab: &Rehearsal, store: &str, arguments: &[&str]) -> Ran {
     lab.here(&[&["backup"], arguments, &["--store", store, "--cluster", "prod"]].concat())
@@ -114,7 +119,6 @@ async fn files_go_back(lab: &Rehearsal, opened: &str) {
     std::fs::write(&archive, saved).unwrap();
 }
 
-#[tokio::test]
 async fn etcd_comes_back_on_new_hosts_and_files_go_back_to_where_they_were() {
     let spec = Spec { etcd: 3, etcd_version: crate::NEWEST, ..Spec::new("") };
     let mut lab = Rehearsal::with("bootstrap", spec).await;
@@ -201,7 +205,6 @@ async fn killed_at_any_moment_no_half_backup_is_used() {
 }
 
 /// The units of docs/examples, on a host as the machine that takes the backups.
-#[tokio::test]
 async fn the_timers_service_takes_a_backup() {
     let spec = Spec { etcd: 1, etcd_version: crate::NEWEST, ..Spec::new("") };
     let lab = Rehearsal::with("timer", spec).await;

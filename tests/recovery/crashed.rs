@@ -7,7 +7,8 @@ use super::rehearsal::{ALL, Rehearsal};
 use super::snapshot::save;
 use rrecover::lab::EtcdVersion;
 
-on_one_version!(
+on_one_version!(killed_at_four_points_with_quorum_lost);
+on_one_version!(slow:
     killed_while_it_starts_stopped_members,
     killed_with_quorum_kept,
     killed_with_quorum_lost,
@@ -15,17 +16,27 @@ on_one_version!(
     killed_while_it_restores_the_operators_snapshot,
     killed_while_it_goes_back_to_a_snapshot,
     killed_while_a_member_leaves,
-    killed_while_it_starts_anew_from_a_backup
+    killed_while_it_starts_anew_from_a_backup,
 );
 
 /// `inflict` breaks a cluster, and gives the playbook's variable if it needs one. `members` are what it ends with.
 async fn matrix(
+    lab: (&str, EtcdVersion),
+    playbook: &str,
+    members: &[&str],
+    inflict: impl AsyncFn(&mut Rehearsal) -> Option<String>,
+) {
+    passes(CrashMatrix::default(), lab, playbook, members, inflict).await;
+}
+
+/// The same with a matrix of the caller's choice.
+async fn passes(
+    mut matrix: CrashMatrix,
     (tag, version): (&str, EtcdVersion),
     playbook: &str,
     members: &[&str],
     inflict: impl AsyncFn(&mut Rehearsal) -> Option<String>,
 ) {
-    let mut matrix = CrashMatrix::default();
     while !matrix.is_done() {
         let mut lab = Rehearsal::three(&format!("crash-{tag}"), version).await;
         let variable = inflict(&mut lab).await.map(|variable| format!("-e{variable}"));
@@ -63,12 +74,17 @@ async fn killed_with_quorum_kept(version: EtcdVersion) {
     matrix(("kept", version), RECOVER, &ALL, lose).await;
 }
 
+async fn lose_quorum(lab: &mut Rehearsal) -> Option<String> {
+    lab.lose(&ALL[1..]).await;
+    None
+}
+
 async fn killed_with_quorum_lost(version: EtcdVersion) {
-    let lose = async |lab: &mut Rehearsal| {
-        lab.lose(&ALL[1..]).await;
-        None
-    };
-    matrix(("lost", version), RECOVER, &ALL, lose).await;
+    matrix(("lost", version), RECOVER, &ALL, lose_quorum).await;
+}
+
+async fn killed_at_four_points_with_quorum_lost(version: EtcdVersion) {
+    passes(CrashMatrix::sample(4), ("sample", version), RECOVER, &ALL, lose_quorum).await;
 }
 
 async fn killed_while_the_survivor_is_restored_alone(version: EtcdVersion) {

@@ -9,10 +9,10 @@ use rrecover::lab::{EtcdVersion, Fault};
 use std::process::{Child, Command};
 use std::time::{Duration, Instant};
 
-on_one_version!(
+on_one_version!(slow:
     the_network_of_a_host_goes_for_a_moment_for_long_and_for_good,
     interrupted_once_and_twice_it_can_be_resumed,
-    without_room_for_its_journal_it_begins_no_further_step
+    without_room_for_its_journal_it_begins_no_further_step,
 );
 
 /// Where all members are about to be started from the snapshot.

@@ -9,11 +9,11 @@ use super::snapshot::save;
 use super::witness::Witness;
 use rrecover::lab::{DataDirectory, EtcdVersion, Fault, Spec};
 
-on_one_version!(
+on_one_version!(two_hosts_are_destroyed);
+on_one_version!(slow:
     one_member_is_stopped_and_then_two,
     the_first_host_is_off_for_good_and_another_takes_its_place,
     a_host_is_reinstalled_behind_a_proxy,
-    two_hosts_are_destroyed,
     the_only_survivor_lags,
     the_survivor_lags_and_another_disk_can_be_read,
     a_copied_database_is_older_than_the_survivor,
@@ -26,6 +26,7 @@ on_one_version!(
     the_quota_is_reached,
     a_second_operator_starts_the_same,
 );
+slow!(the_survivor_has_no_tool_then_no_room_and_then_the_run_dies);
 
 async fn three(tag: &str, version: EtcdVersion) -> (Rehearsal, Witness) {
     with(tag, Spec { etcd_version: version, ..Spec::new("") }).await
@@ -149,7 +150,6 @@ async fn a_copied_database_is_older_than_the_survivor(version: EtcdVersion) {
 }
 
 /// Older ones restore with `etcdctl`.
-#[tokio::test]
 async fn the_survivor_has_no_tool_then_no_room_and_then_the_run_dies() {
     let data = DataDirectory::Sized("1g".to_owned());
     let spec = Spec { etcd_version: crate::NEWEST, data, ..Spec::new("") };

@@ -5,7 +5,9 @@ use super::on_one_version;
 use super::rehearsal::{ALL, Rehearsal};
 use rrecover::lab::{DataDirectory, EtcdVersion, Spec};
 
-on_one_version!(no_room_for_the_copy, the_sudo_password_is_wrong, the_host_key_changed,);
+on_one_version!(the_host_key_changed);
+on_one_version!(slow: no_room_for_the_copy, the_sudo_password_is_wrong);
+slow!(forwarding_is_forbidden_and_etcdutl_is_absent);
 
 async fn no_room_for_the_copy(version: EtcdVersion) {
     let data = DataDirectory::Sized("256m".to_owned());
@@ -66,7 +68,6 @@ async fn the_host_key_changed(version: EtcdVersion) {
 
 /// sshd forbids tunnels, and only etcdctl is there: everything goes through it, on the hosts. The oldest one
 /// restores, too.
-#[tokio::test]
 async fn forwarding_is_forbidden_and_etcdutl_is_absent() {
     let mut lab = Rehearsal::three("bare", crate::OLDEST).await;
     lab.lose(&ALL[1..]).await;

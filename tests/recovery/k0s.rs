@@ -4,6 +4,8 @@ use super::rehearsal::Rehearsal;
 use super::servers::{Brought, a_snapshot_is_restored, one_survives};
 use rrecover::lab::{Fault, Layout, Spec};
 
+slow!(controllers_of_k0s_come_back);
+
 /// How its API server is asked, which comes after etcd.
 const KUBECTL: &str = "timeout 55 sh -c 'until k0s kubectl get --raw=/readyz; do sleep 1; done' >/dev/null 2>&1 && \
                        k0s kubectl";
@@ -16,7 +18,6 @@ const BROUGHT: [&str; 4] = [
     "/etc/etcd/etcd.conf",
 ];
 
-#[tokio::test]
 async fn controllers_of_k0s_come_back() {
     let mut lab = Rehearsal::with("k0s", Spec { layout: Layout::K0s, ..Spec::new("") }).await;
     lab.rrecover(&["diagnose"]).exits(0).says("3 of 3 voters healthy");

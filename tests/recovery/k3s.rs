@@ -4,6 +4,8 @@ use super::rehearsal::Rehearsal;
 use super::servers::{Brought, a_snapshot_is_restored, one_survives};
 use rrecover::lab::{Fault, Layout, Spec};
 
+slow!(servers_of_k3s_come_back, all_servers_of_k3s_are_lost, of_two_servers_of_k3s_one_leaves);
+
 /// The server says that it has started once its API server is ready.
 const KUBECTL: &str = "systemctl start k3s && k3s kubectl";
 
@@ -20,7 +22,6 @@ const BROUGHT: [&str; 6] = [
 /// What a node says of its member, once it has one.
 const MEMBER: &str = "etcd.k3s.cattle.io/node-name:";
 
-#[tokio::test]
 async fn servers_of_k3s_come_back() {
     let mut lab = Rehearsal::with("k3s", Spec { layout: Layout::K3s, ..Spec::new("") }).await;
     lab.rrecover(&["diagnose"]).exits(0).says("3 of 3 voters healthy");
@@ -71,7 +72,6 @@ async fn servers_of_k3s_come_back() {
     lab.assert_keys("node2").await;
 }
 
-#[tokio::test]
 async fn all_servers_of_k3s_are_lost() {
     let mut lab = Rehearsal::with("k3s-lost", Spec { layout: Layout::K3s, ..Spec::new("") }).await;
     lab.exec("node1", &format!("{KUBECTL} create configmap kept")).await.unwrap();
@@ -82,7 +82,6 @@ async fn all_servers_of_k3s_are_lost() {
 }
 
 /// The one that leaves counts for the quorum until it is no member any more.
-#[tokio::test]
 async fn of_two_servers_of_k3s_one_leaves() {
     let spec = Spec { etcd: 2, layout: Layout::K3s, ..Spec::new("") };
     let lab = Rehearsal::with("k3s-leaves", spec).await;

@@ -4,14 +4,21 @@
 //! were acknowledged, the cluster's id, the files on the hosts.
 //!
 //! Scenarios in which etcd's versions behave differently run on the oldest and on the newest, the others on
-//! one of the two. With `RRECOVER_ETCD=all` (`make test-all`) every scenario runs on both.
+//! one of the two. `make test-all` runs every scenario on both.
 #![expect(clippy::unwrap_used, reason = "a test says what failed by failing")]
+
+#[macro_use]
+#[path = "../support/tiers.rs"]
+mod tiers;
 
 #[path = "../support/lab.rs"]
 mod support;
 
 #[path = "../support/backup_keys.rs"]
 mod keys;
+
+#[path = "../support/checkout.rs"]
+mod checkout;
 
 #[path = "../support/cut_off.rs"]
 mod cut_off;
@@ -77,31 +84,44 @@ macro_rules! on_both_versions {
     };
 }
 
-/// Makes one test of each scenario, which takes the etcd version.
+/// Makes two tests of each scenario, which takes the etcd version. `make test` runs the one on the scenario's usual
+/// version, unless the list begins with `slow:`. The one on the other version is always slow.
 macro_rules! on_one_version {
+    (slow: $($scenario:ident),+ $(,)?) => {
+        $(mod $scenario {
+            mod slow {
+                crate::on_version!(with_etcd, super::super::$scenario, $scenario, 0);
+                crate::on_version!(with_the_other_etcd, super::super::$scenario, $scenario, 1);
+            }
+        })+
+    };
     ($($scenario:ident),+ $(,)?) => {
         $(mod $scenario {
-            #[tokio::test]
-            async fn with_etcd() {
-                for version in crate::versions(stringify!($scenario)) {
-                    crate::say(&format!("with etcd {}", version.number()));
-                    Box::pin(super::$scenario(version)).await;
-                }
+            crate::on_version!(with_etcd, super::$scenario, $scenario, 0);
+
+            mod slow {
+                crate::on_version!(with_the_other_etcd, super::super::$scenario, $scenario, 1);
             }
         })+
     };
 }
 
-pub(crate) use {on_both_versions, on_one_version};
+/// Makes the test `$name`, which calls `$function` with one of the [`versions`] of the scenario.
+macro_rules! on_version {
+    ($name:ident, $function:path, $scenario:ident, $index:literal) => {
+        #[tokio::test]
+        async fn $name() {
+            Box::pin($function(crate::versions(stringify!($scenario))[$index])).await;
+        }
+    };
+}
 
-/// The version that a scenario runs on: always the same one, and about half of the scenarios each. With
-/// `RRECOVER_ETCD=all` it is both.
-fn versions(scenario: &str) -> Vec<EtcdVersion> {
-    if std::env::var_os("RRECOVER_ETCD").is_some_and(|which| which == "all") {
-        return vec![OLDEST, NEWEST];
-    }
+pub(crate) use {on_both_versions, on_one_version, on_version};
+
+/// A scenario's usual version, then the other one. Each version is the usual one for about half of the scenarios.
+fn versions(scenario: &str) -> [EtcdVersion; 2] {
     let sum: usize = scenario.bytes().map(usize::from).sum();
-    vec![if sum.is_multiple_of(2) { OLDEST } else { NEWEST }]
+    if sum.is_multiple_of(2) { [OLDEST, NEWEST] } else { [NEWEST, OLDEST] }
 }
 
 /// For whoever reads the output of a test that fails, or asks for all with `--show-output`.

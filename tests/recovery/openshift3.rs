@@ -1,12 +1,15 @@
 //! OpenShift 3 loses its quorum, all of its masters, or all of its certificates.
-//!
-//! `RRECOVER_OPENSHIFT_ANSIBLE` may name a checkout of `openshift/openshift-ansible`, whose template then says what its
-//! next run would write.
 
 use super::cut_off::kill_at;
 use super::killed::RECOVER;
 use super::rehearsal::Rehearsal;
 use rrecover::lab::{Fault, Layout, Spec};
+
+slow!(
+    a_stand_in_for_its_installer_changes_nothing,
+    all_masters_are_lost_and_come_back_from_a_backup,
+    all_certificates_ended_and_are_signed_again
+);
 
 const HOSTS: [&str; 2] = ["node1", "node2"];
 
@@ -54,16 +57,25 @@ async fn a_run_that_was_killed_is_finished_with_a_quorum_and_without() {
     assert_eq!(known, "https://node1:2379\nhttps://node2:2379\nhttps://node3:2379\n");
 }
 
-#[tokio::test]
-async fn the_next_run_of_its_installer_changes_nothing() {
+async fn a_stand_in_for_its_installer_changes_nothing() {
+    the_next_run_of_its_installer_changes_nothing("openshift3-next", &[]).await;
+}
+
+mod needs_checkout_of_openshift_ansible {
+    #[tokio::test]
+    async fn its_template_changes_nothing() {
+        let checkout = format!("-echeckout={}", crate::checkout::of("openshift_ansible").display());
+        super::the_next_run_of_its_installer_changes_nothing("openshift3-own", &[&checkout]).await;
+    }
+}
+
+/// `variables` are options for `openshift3.yml`, which writes etcd's configuration as the installer does.
+async fn the_next_run_of_its_installer_changes_nothing(tag: &str, variables: &[&str]) {
     let spec = Spec { layout: Layout::Openshift3, ..Spec::new("") };
-    let lab = Rehearsal::with("openshift3-next", spec).await;
+    let lab = Rehearsal::with(tag, spec).await;
     let playbook = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/recovery/openshift3.yml");
-    let checkout = std::env::var("RRECOVER_OPENSHIFT_ANSIBLE").ok();
-    let checkout = checkout.map(|path| ["-e".to_owned(), format!("checkout={path}")]);
     let run = |more: &[&str]| {
-        let own = checkout.iter().flatten().map(String::as_str).collect::<Vec<_>>();
-        lab.rrecover(&[&["play", playbook, "--yes"], more, &own].concat()).exits(0)
+        lab.rrecover(&[&["play", playbook, "--yes"], more, variables].concat()).exits(0)
     };
     run(&[]);
     let advice = || lab.rrecover(&["diagnose"]).exits(0).stdout;
@@ -85,7 +97,6 @@ async fn the_next_run_of_its_installer_changes_nothing() {
     assert_eq!(next.matches("would-change=0").count(), 3, "{next}");
 }
 
-#[tokio::test]
 async fn all_masters_are_lost_and_come_back_from_a_backup() {
     let mut lab = Rehearsal::openshift3("openshift3-lost").await;
     let store = tempfile::tempdir().unwrap();
@@ -101,7 +112,6 @@ async fn all_masters_are_lost_and_come_back_from_a_backup() {
     lab.assert_masters().await;
 }
 
-#[tokio::test]
 async fn all_certificates_ended_and_are_signed_again() {
     let mut lab = Rehearsal::openshift3("openshift3-ended").await;
     let key = "openssl pkey -in /etc/origin/master/admin.key -pubout";

@@ -1,7 +1,7 @@
-//! OpenShift 4's own scripts restore etcd, and its operator adds the other members.
+//! OpenShift 4's scripts restore etcd, and its operator adds the other members.
 //!
-//! The lab has scripts of ours, with the operator's contract. Where `RRECOVER_ETCD_OPERATOR` names a checkout of
-//! `openshift/cluster-etcd-operator`, its own are run.
+//! The lab's scripts are stand-ins with the same contract. Each scenario also runs with the real ones, from a checkout of
+//! `openshift/cluster-etcd-operator`.
 
 use super::cut_off::kill_at;
 use super::killed::RECOVER;
@@ -10,11 +10,41 @@ use rrecover::lab::{Fault, Layout, Spec};
 use std::fmt::Write as _;
 use std::path::Path;
 
+slow!(all_machines_are_lost_with_stand_in_scripts);
+
 const SCRIPTS: &str = "/etc/kubernetes/static-pod-resources/etcd-certs/configmaps/etcd-scripts";
 
-/// Puts the operator's own scripts on the host, where there are any.
-async fn public_scripts(lab: &Rehearsal, host: &str) {
-    let Some(checkout) = std::env::var_os("RRECOVER_ETCD_OPERATOR") else { return };
+#[tokio::test]
+async fn quorum_is_lost_with_stand_in_scripts() {
+    Box::pin(a_lost_quorum_and_a_backup_are_restored(two("openshift4").await)).await;
+}
+
+async fn all_machines_are_lost_with_stand_in_scripts() {
+    a_new_machine_begins_with_the_backup(two("openshift4-lost").await).await;
+}
+
+mod needs_checkout_of_etcd_operator {
+    #[tokio::test]
+    async fn quorum_is_lost() {
+        let lab = super::two_with_real_scripts("operator").await;
+        Box::pin(super::a_lost_quorum_and_a_backup_are_restored(lab)).await;
+    }
+
+    #[tokio::test]
+    async fn all_machines_are_lost() {
+        let lab = super::two_with_real_scripts("operator-lost").await;
+        Box::pin(super::a_new_machine_begins_with_the_backup(lab)).await;
+    }
+}
+
+/// Two members, with the lab's stand-ins for the operator's scripts.
+async fn two(tag: &str) -> Rehearsal {
+    Rehearsal::with(tag, Spec { etcd: 2, layout: Layout::Openshift4, ..Spec::new("") }).await
+}
+
+/// Two members, with the operator's own scripts.
+async fn two_with_real_scripts(tag: &str) -> Rehearsal {
+    let checkout = crate::checkout::of("etcd_operator");
     let mut install = String::new();
     for (name, place) in [
         ("quorum-restore.sh", "/usr/local/bin"),
@@ -23,20 +53,18 @@ async fn public_scripts(lab: &Rehearsal, host: &str) {
         ("disable-etcd.sh", "/usr/local/bin"),
         ("etcd-common-tools", SCRIPTS),
     ] {
-        let text = std::fs::read_to_string(Path::new(&checkout).join("bindata/etcd").join(name));
+        let text = std::fs::read_to_string(checkout.join("bindata/etcd").join(name));
         let text = text.unwrap();
         writeln!(install, "cat >{place}/{name} <<'END-OF-SCRIPT'\n{text}\nEND-OF-SCRIPT").unwrap();
     }
-    lab.exec(host, &install).await.unwrap();
+    let lab = two(tag).await;
+    for host in ["node1", "node2"] {
+        lab.exec(host, &install).await.unwrap();
+    }
+    lab
 }
 
-#[tokio::test]
-async fn a_lost_quorum_and_a_backup_are_restored_by_openshifts_scripts() {
-    let spec = Spec { etcd: 2, layout: Layout::Openshift4, ..Spec::new("") };
-    let mut lab = Rehearsal::with("openshift4", spec).await;
-    for host in ["node1", "node2"] {
-        public_scripts(&lab, host).await;
-    }
+async fn a_lost_quorum_and_a_backup_are_restored(mut lab: Rehearsal) {
     lab.exec("node1", "/usr/local/bin/cluster-backup.sh /root/backup").await.unwrap();
     lab.etcdctl("node1", "put /late yes").await.unwrap();
 
@@ -98,13 +126,7 @@ const ANEW: &str = "systemctl stop lab-pods
     rm -rf /etc/kubernetes /var/lib/etcd /var/lib/etcd-backup /home/core /var/lib/rrecover /usr/local/bin/etcd* \
         /usr/local/bin/*-*.sh";
 
-#[tokio::test]
-async fn all_machines_are_lost_and_a_new_one_begins_with_the_backup() {
-    let spec = Spec { etcd: 2, layout: Layout::Openshift4, ..Spec::new("") };
-    let lab = Rehearsal::with("openshift4-lost", spec).await;
-    for host in ["node1", "node2"] {
-        public_scripts(&lab, host).await;
-    }
+async fn a_new_machine_begins_with_the_backup(lab: Rehearsal) {
     let store = tempfile::tempdir().unwrap();
     let backup = lab.back_up("etcd,control-plane,programs", store.path());
     for host in ["node1", "node2"] {

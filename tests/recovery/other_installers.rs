@@ -6,6 +6,16 @@ use super::keys::Keys;
 use super::rehearsal::Rehearsal;
 use rrecover::lab::{EtcdVersion, Kubernetes, Layout, Spec};
 
+slow!(
+    openshift_3_has_its_members_started_and_no_more,
+    openshift_3_gets_its_members_back_and_its_masters_follow,
+    openshift_3_gets_its_files_back_and_lets_a_member_go,
+    openshift_3_retires_a_node_and_its_first_master,
+    openshift_3_has_etcd_in_static_pods,
+    openshift_3_tells_flannel_who_the_members_are,
+    openshift_3_gets_data_of_etcds_version_2_back
+);
+
 /// Puts etcd where OpenShift 3 has it.
 const OKD3: &str = "systemctl stop etcd
     mkdir -p /etc/etcd
@@ -76,7 +86,6 @@ impl Rehearsal {
     }
 }
 
-#[tokio::test]
 async fn openshift_3_has_its_members_started_and_no_more() {
     let mut lab = Rehearsal::three("okd3", EtcdVersion::V3_5).await;
     lab.forget_deployment();
@@ -103,7 +112,6 @@ async fn an_etcd_that_no_unit_runs_is_seen_through_its_process() {
     lab.rrecover(&["diagnose"]).exits(0).says("etcd is healthy: 1 of 1 voters healthy");
 }
 
-#[tokio::test]
 async fn openshift_3_gets_its_members_back_and_its_masters_follow() {
     let spec = Spec { etcd: 2, layout: Layout::Openshift3, spare: 1, ..Spec::new("") };
     let mut lab = Rehearsal::with("openshift3", spec).await;
@@ -126,7 +134,6 @@ async fn openshift_3_gets_its_members_back_and_its_masters_follow() {
     lab.recover(&[]).exits(0).says("no changes needed");
 }
 
-#[tokio::test]
 async fn openshift_3_gets_its_files_back_and_lets_a_member_go() {
     let spec = Spec { etcd: 2, layout: Layout::Openshift3, ..Spec::new("") };
     let lab = Rehearsal::with("openshift3-files", spec).await;
@@ -170,7 +177,6 @@ const POD: &str = r#"kubectl create -f - <<END
  "spec": {"nodeName": "$node", "containers": [{"name": "c", "image": "nothing"}]}}
 END"#;
 
-#[tokio::test]
 async fn openshift_3_retires_a_node_and_its_first_master() {
     let kubernetes =
         Kubernetes { control_plane: 3, workers: 1, stacked_etcd: false, haproxy: true };
@@ -212,7 +218,6 @@ async fn openshift_3_retires_a_node_and_its_first_master() {
     lab.rrecover(&first).exits(0).says("no changes needed");
 }
 
-#[tokio::test]
 async fn openshift_3_has_etcd_in_static_pods() {
     let layout = Layout::Openshift3;
     let lab = Rehearsal::with("openshift3-pods", Spec { layout, ..Spec::new("") }).await;
@@ -248,7 +253,6 @@ const FLANNEL: &str = "mkdir -p /etc/sysconfig
     printf '%s\\n' '[Service]' 'ExecStart=/bin/sleep infinity' >/etc/systemd/system/flanneld.service
     systemctl daemon-reload; systemctl start flanneld";
 
-#[tokio::test]
 async fn openshift_3_tells_flannel_who_the_members_are() {
     let spec = Spec { etcd: 2, layout: Layout::Openshift3, ..Spec::new("") };
     let lab = Rehearsal::with("openshift3-flannel", spec).await;
@@ -282,7 +286,6 @@ async fn openshift_3_tells_flannel_who_the_members_are() {
 const ETCDCTL2: &str = "set -a; . /etc/etcd/etcd.conf; ETCDCTL_API=2
     etcdctl2() { etcdctl --ca-file $ETCDCTL_CACERT --cert-file $ETCDCTL_CERT --key-file $ETCDCTL_KEY \"$@\"; }";
 
-#[tokio::test]
 async fn openshift_3_gets_data_of_etcds_version_2_back() {
     let spec = Spec {
         etcd: 2,

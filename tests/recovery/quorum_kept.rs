@@ -8,8 +8,8 @@ use std::time::Duration;
 
 const PATIENCE: Duration = Duration::from_secs(60);
 
-on_one_version!(
-    first_member_dead_and_reinstalled,
+on_one_version!(first_member_dead_and_reinstalled);
+on_one_version!(slow:
     middle_member_dead_moved_out_and_succeeded,
     last_member_dead_and_succeeded_at_once,
 );

@@ -6,11 +6,12 @@ use super::{on_both_versions, on_one_version};
 use rrecover::lab::{DataDirectory, EtcdVersion, Fault, Spec};
 
 on_both_versions!(two_of_three_dead_and_the_survivor_is_listed_last);
-on_one_version!(
+on_one_version!(slow:
     three_of_five_dead_and_the_survivors_differ,
     two_of_three_dead_and_the_data_is_on_a_disk_of_its_own,
     one_is_restored_alone_where_the_others_cannot_start,
 );
+slow!(the_survivor_has_no_tool_to_restore_with);
 
 /// Two are off; the survivor alone is recovered first, then grown back on reinstalled hosts.
 async fn two_of_three_dead_and_the_survivor_is_listed_last(version: EtcdVersion) {
@@ -62,7 +63,6 @@ async fn one_is_restored_alone_where_the_others_cannot_start(version: EtcdVersio
 }
 
 /// An image without `etcdutl`, as Kubernetes 1.34.0 had it: it comes from a host whose data is lost.
-#[tokio::test]
 async fn the_survivor_has_no_tool_to_restore_with() {
     let spec = Spec { etcd: 2, etcd_version: crate::NEWEST, ..Spec::new("") };
     let mut lab = Rehearsal::with("tool", spec).await;

@@ -6,6 +6,8 @@ use super::rehearsal::Rehearsal;
 use rrecover::lab::{Fault, Layout, Spec};
 use serde_json::json;
 
+slow!(its_certificates_ended_and_are_signed_again_in_its_state_file_too);
+
 #[tokio::test]
 async fn members_in_containers_of_rke_come_back() {
     let mut lab = Rehearsal::with("rke1", Spec { layout: Layout::Rke1, ..Spec::new("") }).await;
@@ -72,7 +74,6 @@ async fn members_in_containers_of_rke_come_back() {
     lab.rrecover(&["diagnose"]).exits(0).says("run `rke up`");
 }
 
-#[tokio::test]
 async fn its_certificates_ended_and_are_signed_again_in_its_state_file_too() {
     let spec = Spec { etcd: 2, layout: Layout::Rke1, ..Spec::new("") };
     let mut lab = Rehearsal::with("rke1-ended", spec).await;

@@ -7,6 +7,8 @@ use etcd_client::{Client, ConnectOptions, GetOptions, Identity, TlsOptions};
 use futures_util::{StreamExt as _, TryStreamExt as _};
 use std::time::Duration;
 
+slow!(a_cluster_goes_back_five_thousand_writes_and_watchers_hear_of_it);
+
 /// A key as etcd holds it: name, value, revisions of its making and its last change, and its version.
 type Record = (Vec<u8>, Vec<u8>, i64, i64, i64);
 
@@ -49,7 +51,6 @@ async fn everything(lab: &Rehearsal, host: &str) -> Vec<Record> {
     found.kvs().iter().map(record).collect()
 }
 
-#[tokio::test]
 async fn a_cluster_goes_back_five_thousand_writes_and_watchers_hear_of_it() {
     let lab = Rehearsal::three("rolled-back", crate::NEWEST).await;
     let (keys, store) = (Keys::new(), tempfile::tempdir().unwrap());

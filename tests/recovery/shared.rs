@@ -6,6 +6,8 @@ use super::rehearsal::{ALL, Ran, Rehearsal};
 use rrecover::lab::{Lab, Spec};
 use std::time::{Duration, Instant};
 
+slow!(without_its_shared_state_a_run_begins_no_further_step);
+
 /// What leads to a lab's etcd. Nobody listens at the first address.
 fn state_in(lab: &Lab) -> Vec<(&'static str, String)> {
     let address = &lab.host("node1").unwrap().address;
@@ -55,7 +57,6 @@ async fn another_bastion_resumes_a_run_whose_lease_has_expired() {
     lab.here(&["runs", "verify"]).exits(0).says("node1, node2, node3 confirm it");
 }
 
-#[tokio::test]
 async fn without_its_shared_state_a_run_begins_no_further_step() {
     let (state, mut lab) =
         tokio::join!(outside("gone-state"), Rehearsal::three("gone", crate::OLDEST));

@@ -4,7 +4,7 @@ use super::on_one_version;
 use super::rehearsal::Rehearsal;
 use rrecover::lab::EtcdVersion;
 
-on_one_version!(the_last_writes_are_given_up_only_when_the_operator_agrees);
+on_one_version!(slow: the_last_writes_are_given_up_only_when_the_operator_agrees);
 
 async fn the_last_writes_are_given_up_only_when_the_operator_agrees(version: EtcdVersion) {
     let mut lab = Rehearsal::three("unread", version).await;

@@ -4,7 +4,8 @@ use super::rehearsal::Rehearsal;
 use rrecover::lab::{EtcdVersion, Writer, etcd_programs};
 use std::time::Duration;
 
-#[tokio::test]
+slow!(a_cluster_of_3_4_becomes_one_of_3_5, members_that_an_upgrade_would_bring_back_are_named);
+
 async fn a_cluster_of_3_4_becomes_one_of_3_5() {
     let lab = Rehearsal::three("update", EtcdVersion::V3_4).await;
     let writer = Writer::start(&lab, "writer", &["node1", "node2", "node3"]).await.unwrap();
@@ -28,7 +29,6 @@ async fn a_cluster_of_3_4_becomes_one_of_3_5() {
 }
 
 /// A restore with the tools of etcd 3.4 leaves the old members in the database, which etcd 3.6 goes by.
-#[tokio::test]
 async fn members_that_an_upgrade_would_bring_back_are_named() {
     let mut lab = Rehearsal::three("zombies", EtcdVersion::V3_4).await;
     for host in ["node2", "node3"] {

@@ -32,6 +32,8 @@ pub(crate) struct CrashMatrix {
     undisturbed: Option<Undisturbed>,
     /// The records after which a run was killed.
     covered: BTreeSet<String>,
+    /// How many records are kill points, where not all are.
+    sample: Option<usize>,
     kills: usize,
     done: bool,
 }
@@ -43,6 +45,12 @@ struct Undisturbed {
 }
 
 impl CrashMatrix {
+    /// A matrix with only `points` kill points, the same ones each time, and no kills at random moments.
+    #[allow(dead_code, reason = "each test binary uses its own part")]
+    pub(crate) fn sample(points: usize) -> Self {
+        Self { sample: Some(points), ..Self::default() }
+    }
+
     /// Whether no further pass is needed.
     pub(crate) fn is_done(&self) -> bool {
         self.done
@@ -54,7 +62,13 @@ impl CrashMatrix {
         let Some(undisturbed) = self.undisturbed.take() else {
             let start = Instant::now();
             kill_when(operator, play, "its end", || false);
-            let (took, records) = (start.elapsed(), journals.news());
+            let (took, mut records) = (start.elapsed(), journals.news());
+            if let Some(points) = self.sample {
+                let steps: Vec<_> = records.iter().filter(|one| one.starts_with("step_")).collect();
+                let middle =
+                    |part: usize| steps[(2 * part + 1) * steps.len() / (2 * points)].clone();
+                records = (0..points).map(middle).collect();
+            }
             self.undisturbed = Some(Undisturbed { records, took, hosts: hosts(lab).await });
             return;
         };
@@ -63,7 +77,8 @@ impl CrashMatrix {
             self.kill_at_random(operator, play, &mut journals, undisturbed.took);
         } else {
             let before = self.covered.len();
-            self.kill_after_records(operator, play, &mut journals);
+            let only = self.sample.map(|_| &undisturbed.records);
+            self.kill_after_records(operator, play, &mut journals, only);
             let left: Vec<_> = undisturbed.records.difference(&self.covered).collect();
             assert!(self.covered.len() > before, "never reached again: {left:?}");
         }
@@ -81,7 +96,8 @@ impl CrashMatrix {
         if last && !self.done {
             self.report(play);
         }
-        (self.undisturbed, self.done) = (Some(undisturbed), last);
+        self.done = last || (self.sample.is_some() && undisturbed.records.is_subset(&self.covered));
+        self.undisturbed = Some(undisturbed);
     }
 
     #[expect(clippy::print_stdout, reason = "the result is for docs/reliability.md")]
@@ -91,16 +107,19 @@ impl CrashMatrix {
         println!("result: {}: {points} kill points, {} runs killed", play[0], self.kills);
     }
 
+    /// Kills after each record that is not covered yet, or after `only` these.
     fn kill_after_records(
         &mut self,
         operator: &impl Operator,
         play: &[&str],
         journals: &mut Journals<'_, impl Operator>,
+        only: Option<&BTreeSet<String>>,
     ) {
         while let Some(what) = journals.next_command(play) {
             let known = self.covered.len();
             let reached = || {
-                self.covered.extend(journals.news());
+                let is_point = |record: &String| only.is_none_or(|only| only.contains(record));
+                self.covered.extend(journals.news().into_iter().filter(is_point));
                 self.covered.len() > known
             };
             if !kill_when(operator, what, "a new record", reached) {
@@ -134,7 +153,7 @@ impl CrashMatrix {
 #[allow(dead_code, reason = "each test binary uses its own part")]
 pub(crate) fn kill_at_every_record(operator: &impl Operator, play: &[&str]) {
     let mut matrix = CrashMatrix::default();
-    matrix.kill_after_records(operator, play, &mut Journals::of(operator));
+    matrix.kill_after_records(operator, play, &mut Journals::of(operator), None);
     matrix.report(play);
 }
 

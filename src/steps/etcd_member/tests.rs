@@ -85,11 +85,6 @@ async fn grow_back(cluster: &mut Cluster) {
 }
 
 #[tokio::test]
-async fn a_dead_member_is_removed_and_grown_back_on_3_4() {
-    a_dead_member_is_replaced("3.4").await;
-}
-
-#[tokio::test]
 async fn a_dead_member_is_removed_and_grown_back_on_3_7() {
     a_dead_member_is_replaced("3.7").await;
 }
@@ -113,11 +108,6 @@ async fn a_second_voter_is_waited_for_although_quorum_is_away_until_it_starts() 
     cluster.run(new, &initial, "existing");
     let promoted = waiting.await.unwrap().unwrap();
     assert!(!promoted.changed && promoted.values["started"] == true, "{promoted:?}");
-}
-
-#[tokio::test]
-async fn a_member_that_does_not_make_it_is_taken_back_on_3_4() {
-    a_member_that_does_not_make_it_is_taken_back("3.4").await;
 }
 
 #[tokio::test]
@@ -230,11 +220,6 @@ async fn a_member_with_an_alarm_is_replaced(version: &str, alarm: &str) {
 }
 
 #[tokio::test]
-async fn a_corrupt_member_is_replaced_on_3_4() {
-    a_member_with_an_alarm_is_replaced("3.4", "CORRUPT").await;
-}
-
-#[tokio::test]
 async fn a_corrupt_member_is_replaced_on_3_7() {
     a_member_with_an_alarm_is_replaced("3.7", "CORRUPT").await;
 }
@@ -298,4 +283,22 @@ async fn under_check_mode_no_quorum_is_what_the_steps_before_would_have_mended()
     }
     let added = ask("present").await.unwrap();
     assert_eq!(added.values["initial_cluster"], "etcd9=http://127.0.0.1:1");
+}
+
+/// These take the same path on the oldest etcd as on the newest.
+mod slow {
+    #[tokio::test]
+    async fn a_dead_member_is_removed_and_grown_back_on_3_4() {
+        super::a_dead_member_is_replaced("3.4").await;
+    }
+
+    #[tokio::test]
+    async fn a_member_that_does_not_make_it_is_taken_back_on_3_4() {
+        super::a_member_that_does_not_make_it_is_taken_back("3.4").await;
+    }
+
+    #[tokio::test]
+    async fn a_corrupt_member_is_replaced_on_3_4() {
+        super::a_member_with_an_alarm_is_replaced("3.4", "CORRUPT").await;
+    }
 }

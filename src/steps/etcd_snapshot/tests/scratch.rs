@@ -162,12 +162,6 @@ async fn the_tail_is_kept(version: &str, members: usize) {
 }
 
 #[tokio::test]
-async fn what_only_the_write_ahead_log_holds_is_kept_on_3_4() {
-    the_tail_is_kept("3.4", 1).await;
-    the_tail_is_kept("3.4", 3).await;
-}
-
-#[tokio::test]
 async fn what_only_the_write_ahead_log_holds_is_kept_on_3_7() {
     the_tail_is_kept("3.7", 1).await;
     the_tail_is_kept("3.7", 3).await;
@@ -288,4 +282,13 @@ async fn too_little_space_is_refused_with_numbers_before_anything_is_stopped() {
     let reason = refusal(host.take("auto").await);
     assert!(reason.contains("1024 bytes are free"), "{reason}");
     assert_eq!(host.changes(), Vec::<String>::new());
+}
+
+/// These take the same path on the oldest etcd as on the newest.
+mod slow {
+    #[tokio::test]
+    async fn what_only_the_write_ahead_log_holds_is_kept_on_3_4() {
+        super::the_tail_is_kept("3.4", 1).await;
+        super::the_tail_is_kept("3.4", 3).await;
+    }
 }
