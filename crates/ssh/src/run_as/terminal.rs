@@ -2,7 +2,8 @@
 //! `requiretty`, an old `su`.
 //!
 //! A terminal is one stream that changes bytes. The script first makes it raw, takes as many bytes
-//! of input as there are, and says its standard error at its end, behind a mark.
+//! of input as there are, and says its standard error at its end, behind a mark. Its output goes
+//! through a pipe: `tar`, `gzip` and `zstd` refuse to write to a terminal, and others add colors or a pager.
 
 use super::quote;
 use crate::{Input, TransportError};
@@ -41,7 +42,7 @@ impl Terminal {
         };
         format!(
             "stty raw -echo; printf %s {mark}; exec 3>&1\n\
-             err=$({{ {run}; }} 2>&1 >&3 3>&-; printf x%d $?)\n\
+             err=$({{ {{ {run}; printf x%d $? >&2; }} 3>&- | cat >&3; }} 2>&1)\n\
              printf %s%s {end} \"${{err%x*}}\"; exit \"${{err##*x}}\""
         )
     }
