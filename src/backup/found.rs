@@ -84,7 +84,7 @@ impl<'a> Backup<'a> {
 
     /// Whether a rehearsal has proved that it would save the cluster.
     pub fn is_rehearsed(&self) -> bool {
-        self.objects.contains_key(REHEARSED)
+        self.objects.contains_key(REHEARSED) && self.manifest.missing.is_empty()
     }
 
     /// Reads a part as it is stored and compares its digest: needs no key.

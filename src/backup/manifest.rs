@@ -184,6 +184,12 @@ impl Manifest {
         }
     }
 
+    /// Why parts that were asked for are not in the backup; `None` if it is complete.
+    pub(crate) fn gaps(&self) -> Option<String> {
+        let reasons: Vec<&str> = self.missing.iter().map(|one| one.reason.as_str()).collect();
+        (!reasons.is_empty()).then(|| reasons.join("; "))
+    }
+
     /// The manifest as it is signed and kept.
     pub fn text(&self) -> Result<Vec<u8>, BackupError> {
         serde_json::to_vec_pretty(self).map_err(|error| BackupError::Manifest {

@@ -62,12 +62,20 @@ pub(super) async fn end(journal: &Journal, failure: &Failure, stats: IndexMap<St
 /// Without a journal nothing is changed: it could not be finished after a crash.
 pub(super) fn unwritable(error: JournalError) -> Failure {
     let failure = Failure::new(Kind::Interrupted, "the run's journal cannot be written");
-    let failure = match error {
+    let failure = match &error {
         JournalError::Io { action: "share", .. } => failure
             .hint("no further step was begun; `rrecover resume` continues, unless another run has")
             .hint(WITHOUT),
-        _ => failure
-            .hint("no further step was begun; make room under XDG_STATE_HOME, then run again"),
+        JournalError::Io { reason, .. } if is_out_of_space(reason) => failure
+            .hint("no further step was begun; free up space under XDG_STATE_HOME, then run again"),
+        _ => failure.hint(
+            "no further step was begun; set XDG_STATE_HOME to a directory that you can write to, then run again",
+        ),
     };
     failure.cause(error)
+}
+
+/// Whether the text of an I/O error is that of `ENOSPC` or `EDQUOT`.
+pub(crate) fn is_out_of_space(reason: &str) -> bool {
+    reason.contains("No space left") || reason.to_lowercase().contains("quota exceeded")
 }

@@ -31,6 +31,9 @@ pub(super) async fn run(args: &FetchArgs, screen: &Screen) -> Result<String, Fai
     let store = args.signed.store.open(screen)?;
     let identities = Identities::read(&args.identity)?;
     let backup = args.signed.backup(&store, screen).await?;
+    if let Some(gaps) = backup.manifest.gaps() {
+        screen.talk(&format!("warning: backup {} is incomplete: {gaps}", backup.manifest.id));
+    }
     let made = DirBuilder::new().mode(0o700).create(&args.into);
     made.map_err(|error| unusable(&args.into, &error))?;
     match open(&backup, &identities, &args.into, screen).await {

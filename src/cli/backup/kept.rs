@@ -1,6 +1,6 @@
 //! `rrecover backup list | show | prune`: the backups that are kept.
 
-use super::{SignerArgs, StoreArgs, mebibytes};
+use super::{SignerArgs, StoreArgs, complete, mebibytes};
 use crate::backup::{
     Backup, BackupError, Listed, Store, Trusted, list as list_backups, prune as prune_backups,
 };
@@ -10,6 +10,7 @@ use crate::error::Failure;
 use crate::report::table;
 use clap::Args;
 use std::num::NonZeroUsize;
+use std::process::ExitCode;
 
 /// What `rrecover backup list` takes.
 #[derive(Debug, Args)]
@@ -21,7 +22,7 @@ pub(super) struct ListArgs {
 /// What `rrecover backup show` takes.
 #[derive(Debug, Args)]
 pub(super) struct ShowArgs {
-    /// The backup's ID [default: the newest complete backup].
+    /// The backup's ID [default: the newest usable backup].
     id: Option<String>,
     #[command(flatten)]
     store: StoreArgs,
@@ -39,16 +40,18 @@ pub(super) struct PruneArgs {
     keep: NonZeroUsize,
 }
 
-/// Every backup in a line.
-pub(super) async fn list(args: &ListArgs, screen: &Screen) -> Result<String, Failure> {
+/// Prints every backup in a line. Exits with 6 if one is incomplete.
+pub(super) async fn list(args: &ListArgs, screen: &Screen) -> Result<ExitCode, Failure> {
     let store = args.store.open(screen)?;
     let listed = list_backups(&store).await?;
     if listed.is_empty() {
-        return Ok(format!("there are no backups of {} yet", store.cluster()));
+        screen.page(&format!("there are no backups of {} yet", store.cluster()));
+        return Ok(ExitCode::SUCCESS);
     }
     let header = ["BACKUP", "TAKEN", "SIZE", "CONTENTS"].map(str::to_owned).to_vec();
     let rows: Vec<_> = std::iter::once(header).chain(listed.iter().map(row)).collect();
-    Ok(table(&rows))
+    screen.page(&table(&rows));
+    complete(listed.iter().flat_map(|one| &one.backup).map(|backup| &backup.manifest))
 }
 
 fn row(listed: &Listed<'_>) -> Vec<String> {
@@ -60,7 +63,12 @@ fn row(listed: &Listed<'_>) -> Vec<String> {
                 Some(etcd) => format!("etcd {} from {}", etcd.version, etcd.host),
                 None => "no etcd data".to_owned(),
             };
-            (whole(&manifest.taken_at), mebibytes(stored), etcd)
+            let contents = match manifest.missing.len() {
+                0 => etcd,
+                1 => format!("incomplete, 1 part is missing; {etcd}"),
+                count => format!("incomplete, {count} parts are missing; {etcd}"),
+            };
+            (whole(&manifest.taken_at), mebibytes(stored), contents)
         }
         Err(error) => ("-".to_owned(), "-".to_owned(), format!("not usable: {error}")),
     };

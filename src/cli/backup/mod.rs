@@ -15,8 +15,9 @@ mod verify;
 
 use super::options::OutputForm;
 use super::screen::Screen;
-use crate::backup::{Backup, BackupError, Store, Trusted};
+use crate::backup::{Backup, BackupError, Manifest, Store, Trusted};
 use crate::error::{Failure, Kind};
+use crate::recovery::journal::is_out_of_space;
 use clap::{Args, Subcommand};
 use std::path::PathBuf;
 use std::process::ExitCode;
@@ -87,7 +88,7 @@ impl SignerArgs {
 /// Which backup, and who has to have signed it.
 #[derive(Debug, Args)]
 struct SignedArgs {
-    /// The backup's ID [default: the newest complete backup that these keys signed].
+    /// The backup's ID [default: the newest usable backup that these keys signed].
     id: Option<String>,
     #[command(flatten)]
     store: StoreArgs,
@@ -125,15 +126,28 @@ pub async fn run(args: BackupArgs) -> Result<ExitCode, Failure> {
             return Box::pin(rehearse::run(*args, &screen)).await;
         }
         BackupCommand::Fetch(args) => fetch::run(&args, &screen).await?,
-        BackupCommand::List(args) => {
-            screen.page(&kept::list(&args, &screen).await?);
-            return Ok(ExitCode::SUCCESS);
-        }
+        BackupCommand::List(args) => return kept::list(&args, &screen).await,
         BackupCommand::Show(args) => kept::show(&args, &screen).await?,
         BackupCommand::Prune(args) => kept::prune(&args, &screen).await?,
     };
     screen.result(&text);
     Ok(ExitCode::SUCCESS)
+}
+
+/// Fails if one of the backups lacks a part that was asked for.
+fn complete<'a>(manifests: impl IntoIterator<Item = &'a Manifest>) -> Result<ExitCode, Failure> {
+    let incomplete: Vec<&Manifest> =
+        manifests.into_iter().filter(|manifest| !manifest.missing.is_empty()).collect();
+    let Some(newest) = incomplete.last() else { return Ok(ExitCode::SUCCESS) };
+    let message = match incomplete.len() {
+        1 => format!("backup {} is incomplete", newest.id),
+        count => format!("{count} backups are incomplete, most recently {}", newest.id),
+    };
+    let mut failure = Failure::new(Kind::Unverified, message);
+    failure.causes = newest.missing.iter().map(|one| one.reason.clone()).collect();
+    Err(failure.hint(
+        "fix that, then take another one with `rrecover backup create`; the parts that are there can still be fetched",
+    ))
 }
 
 impl From<BackupError> for Failure {
@@ -155,9 +169,13 @@ impl From<BackupError> for Failure {
             BackupError::WrongKey { .. } => {
                 (Kind::Refused, "`--identity` takes the private key of one of the recipients")
             }
-            BackupError::Unwritten { .. } => (
+            BackupError::Unwritten { reason, .. } if is_out_of_space(reason) => (
                 Kind::Usage,
                 "make room on the disk: `fetch` writes to `--into`, `verify` to the directory in TMPDIR",
+            ),
+            BackupError::Unwritten { .. } => (
+                Kind::Usage,
+                "choose a directory that you can write to: `--into` for `fetch`, TMPDIR for `verify`",
             ),
             BackupError::Source { .. } => {
                 (Kind::HostFailed, "`rrecover diagnose` says what is wrong with the host")

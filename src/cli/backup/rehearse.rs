@@ -89,6 +89,8 @@ impl Rehearsal {
         let backup = args.signed.backup(&store, screen).await?;
         self.backup = Some(backup.manifest.id.clone());
         self.taken_at = Some(backup.manifest.taken_at.clone());
+        self.problems
+            .extend(backup.manifest.gaps().map(|gaps| format!("it is incomplete: {gaps}")));
         let place = Place::reach(&args.place).await?;
         let begun = Instant::now();
         let twin = place.open_backup(&backup, &identities, false, screen).await?;

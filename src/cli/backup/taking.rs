@@ -176,12 +176,32 @@ impl Taking<'_> {
             let embedded = Some(Deployment::Embedded);
             seen.is_some_and(|etcd| etcd.tools.etcd.is_some() || etcd.deployment == embedded)
         };
-        if !plane.or(master).is_some_and(|plane| plane.etcd)
-            && let Some(member) = self.hosts.iter().find(runs_etcd)
-        {
-            self.host(member, Content::Programs, manifest).await?;
+        if !plane.or(master).is_some_and(|plane| plane.etcd) {
+            let unseen = |host: &&ProbeHost| {
+                host.etcd && self.status.hosts.get(&host.name).is_none_or(|it| it.etcd.is_none())
+            };
+            if let Some(member) = self.hosts.iter().find(runs_etcd) {
+                self.host(member, Content::Programs, manifest).await?;
+            } else if let Some(host) = self.hosts.iter().find(unseen) {
+                self.no_programs(&host.name, "no etcd host that has them answers", manifest);
+            }
+        }
+        if let (None, Some(node)) = (plane, wanted.nodes.iter().find(|node| node.control_plane)) {
+            self.no_programs(&node.host, "no control plane runs", manifest);
         }
         Ok(())
+    }
+
+    /// Notes that neither `host` nor a host like it could give its programs.
+    fn no_programs(&self, host: &str, reason: &str, manifest: &mut Manifest) {
+        let (what, reason) = (Content::Programs.words(), reason.to_owned());
+        self.note(host, &BackupError::Source { host: host.to_owned(), what, reason }, manifest);
+    }
+
+    /// Says why a part is missing, and records that.
+    fn note(&self, host: &str, error: &BackupError, manifest: &mut Manifest) {
+        self.screen.talk(&error.to_string());
+        manifest.missing.push(Missing { host: host.to_owned(), reason: error.to_string() });
     }
 
     /// Saves one thing of a host, or notes why it is missing. Without a store there is no use in the rest.
@@ -193,11 +213,7 @@ impl Taking<'_> {
     ) -> Result<(), BackupError> {
         match self.part_of(host, content).await {
             Ok(part) => manifest.parts.extend(part),
-            Err(error @ BackupError::Source { .. }) => {
-                self.screen.talk(&error.to_string());
-                let reason = error.to_string();
-                manifest.missing.push(Missing { host: host.name.clone(), reason });
-            }
+            Err(error @ BackupError::Source { .. }) => self.note(&host.name, &error, manifest),
             Err(error) => return Err(error),
         }
         Ok(())

@@ -1,7 +1,7 @@
 //! `rrecover backup verify`: a backup that was never restored is a hope.
 
-use super::SignedArgs;
 use super::transfer::{Transfer, fetch};
+use super::{SignedArgs, complete};
 use crate::backup::{Backup, BackupError, Content, Host, Identities, Part};
 use crate::cli::options::TargetOptions;
 use crate::cli::screen::Screen;
@@ -31,12 +31,14 @@ pub(super) struct VerifyArgs {
     target: TargetOptions,
 }
 
-/// Proves a backup as far as the keys that are given allow.
+/// Proves a backup as far as the keys that are given allow. Exits with 6 if it is incomplete.
 pub(super) async fn run(args: VerifyArgs, screen: &Screen) -> Result<ExitCode, Failure> {
     let store = args.signed.store.open(screen)?;
     let identities = args.identity.as_deref().map(Identities::read).transpose()?;
     let backup = args.signed.backup(&store, screen).await?;
     let id = &backup.manifest.id;
+    let every =
+        if backup.manifest.missing.is_empty() { "every part" } else { "every part that it has" };
     let Some(identities) = identities else {
         for part in &backup.manifest.parts {
             let transfer = Transfer::begin(screen, part.name.clone(), Some(part.stored_bytes));
@@ -44,14 +46,18 @@ pub(super) async fn run(args: VerifyArgs, screen: &Screen) -> Result<ExitCode, F
             transfer.done(part.stored_bytes);
         }
         screen.result(&format!(
-            "backup {id}: every part is intact; add `--identity FILE` to decrypt them and test the restore"
+            "backup {id}: {every} is intact; add `--identity FILE` to decrypt them and test the restore"
         ));
-        return Ok(ExitCode::SUCCESS);
+        return complete([&backup.manifest]);
     };
     let verifying = Verifying { backup: &backup, identities: &identities, screen };
-    let said = verifying.all(&args).await?;
-    screen.result(&format!("backup {id}: every part can be decrypted and is intact{said}"));
-    Ok(ExitCode::SUCCESS)
+    let said = verifying.all(&args).await.map_err(|mut failure| {
+        let gaps = backup.manifest.gaps();
+        failure.causes.extend(gaps.map(|gaps| format!("the backup is also incomplete: {gaps}")));
+        failure
+    })?;
+    screen.result(&format!("backup {id}: {every} can be decrypted and is intact{said}"));
+    complete([&backup.manifest])
 }
 
 /// What a host without etcd says to a trial restore.
