@@ -204,6 +204,24 @@
           `rke up`; if they are still in it, `rke up` makes a second, empty etcd
       when: state.missing | default(false)
 
+# Members with wrong data whose votes the quorum needs can't be stopped while they are in the member list.
+- name: Remove members that quorum still depends on
+  hosts: "{{ [cluster.etcd.coordinator] if cluster.etcd.remove_first | default(false) else [] }}"
+  gather_facts: false
+  become: true
+  any_errors_fatal: true
+  tasks:
+    - name: Remove the member while it still runs
+      etcd_member:
+        state: absent
+        id: "{{ item.id }}"
+        retries: "{{ etcd_retries | default(4) }}"
+      loop: "{{ cluster.etcd.dead }}"
+      loop_control:
+        label: "{{ item.name }}"
+      destructive: true
+      undo: none; add its host again as a new member
+
 # 4. From here on, services are stopped. A flapping member disturbs elections, and after a restore no old
 #    member may run, or there would be two diverging clusters.
 #

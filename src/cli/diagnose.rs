@@ -10,7 +10,7 @@ use crate::cluster::kube::judge::judge;
 use crate::cluster::status::ClusterStatus;
 use crate::error::{Failure, Kind};
 use crate::recovery::EVENTS;
-use crate::report;
+use crate::report::Findings;
 use crate::transport::Pool;
 use clap::Args;
 use futures_util::future::try_join;
@@ -46,29 +46,24 @@ pub async fn run(args: DiagnoseArgs) -> Result<ExitCode, Failure> {
     let kubernetes = judge(&wanted, &status);
     let mut not_read = session.not_read();
     not_read.extend(okd_alone(&status).filter(|_| kubernetes.is_none()));
+    let findings = Findings {
+        etcd: (&diagnosis, &status),
+        events: events.as_ref().map(|(diagnosis, status)| (EVENTS, diagnosis, status)),
+        kubernetes: kubernetes.as_ref(),
+        complete: not_read.is_empty(),
+    };
     let text = match args.output {
         OutputForm::Human => {
             for problem in &not_read {
                 screen.talk(&format!("not checked: {problem}"));
             }
-            let style = screen.result_style();
-            let mut text = report::diagnosis(&diagnosis, &status, style);
-            if let Some((diagnosis, status)) = &events {
-                text.push_str(&format!(
-                    "\n{EVENTS}:\n{}",
-                    report::diagnosis(diagnosis, status, style)
-                ));
-            }
-            if let Some(kubernetes) = &kubernetes {
-                text.push('\n');
-                text.push_str(&report::kubernetes(kubernetes, &status, style));
-            }
-            text
+            findings.text(screen.result_style())
         }
         OutputForm::Json => {
             let mut said = json!({
                 "event": "diagnosis",
                 "version": crate::event::VERSION,
+                "severity": findings.severity(),
                 "status": status,
                 "diagnosis": diagnosis,
                 "kubernetes": kubernetes,

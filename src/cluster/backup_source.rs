@@ -18,8 +18,8 @@ pub enum NoBackupSource {
 
 /// The host whose own member is saved, and what that member says of itself.
 ///
-/// With a quorum it is a follower that is up to date, since the leader has the most to do; without
-/// one it is the most advanced member.
+/// With a quorum it is a follower that is up to date and has the majority's data, since the leader has the most to do;
+/// without one it is the most advanced member.
 pub fn backup_source(status: &ClusterStatus) -> Result<(&str, &MemberView), NoBackupSource> {
     let members: Vec<(&str, &MemberView)> = status
         .hosts
@@ -37,7 +37,16 @@ pub fn backup_source(status: &ClusterStatus) -> Result<(&str, &MemberView), NoBa
     let rank = |view: &MemberView| {
         let up_to_date = view.linearizable_read && applied(view) + MAX_LAG >= most;
         let follows = up_to_date && view.leader != Some(view.member_id);
-        (up_to_date, follows, view.raft_term, applied(view), view.revision)
+        let samples = members.iter().filter_map(|(_, other)| other.sample.as_ref());
+        let differing = samples.filter(|other| view.sample.iter().any(|own| own.differs(other)));
+        (
+            up_to_date,
+            Reverse(differing.count()),
+            follows,
+            view.raft_term,
+            applied(view),
+            view.revision,
+        )
     };
     // Of equal ones the first, so that the same cluster always gives the same answer.
     let best = members.iter().enumerate().max_by_key(|(at, (_, view))| (rank(view), Reverse(*at)));

@@ -7,9 +7,11 @@ use serde::{Deserialize, Serialize};
 use std::fmt;
 
 mod restore;
+mod severity;
 mod wanted;
 
 pub use restore::*;
+pub use severity::Severity;
 pub use wanted::*;
 
 /// The state of the whole cluster.
@@ -48,7 +50,7 @@ pub enum MemberVerdict {
     EtcdDown,
     /// Its data is gone, damaged or cannot be read.
     StorageLost,
-    /// CORRUPT alarm or corrupt backend.
+    /// CORRUPT alarm, corrupt backend, or other data than the majority.
     Corrupt,
     /// NOSPACE alarm or full disk.
     NoSpace,
@@ -123,6 +125,9 @@ impl Finding {
 pub struct Diagnosis {
     /// The judgement on the cluster.
     pub verdict: Verdict,
+    /// How urgent that is.
+    #[serde(default)]
+    pub severity: Severity,
     /// The verdict in one sentence.
     pub sentence: String,
     /// The count.
@@ -311,6 +316,9 @@ pub struct EtcdDecision {
     pub retire: Vec<String>,
     /// Members to be removed from the member list, one at a time.
     pub dead: Vec<DeadMember>,
+    /// Whether `dead` are removed before `retire` are stopped: they run with wrong data, and quorum needs their votes.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub remove_first: bool,
     /// The restore, when the action is one.
     pub restore: Option<Restore>,
     /// What OpenShift 4's own scripts restore; its operator adds the other members.

@@ -3,7 +3,7 @@
 mod troubles;
 
 use self::troubles::troubles;
-use super::decision::{Diagnosis, Finding, MemberVerdict, Remedy, Verdict};
+use super::decision::{Diagnosis, Finding, MemberVerdict, Remedy, Severity, Verdict};
 use super::etcd_view::{EtcdNode, EtcdView, not_checked};
 use super::kube::judge;
 use super::quorum_options::{QuorumOptions, survivors};
@@ -13,8 +13,10 @@ use super::words::{are, names};
 pub(super) fn diagnosis(view: &EtcdView<'_>, ways: Vec<Remedy>) -> Diagnosis {
     let options = QuorumOptions::of(view);
     let verdict = verdict(view, &options);
+    let severity = severity(view, verdict, &ways);
     Diagnosis {
         verdict,
+        severity,
         sentence: sentence(view, &options, verdict),
         quorum: view.quorum,
         findings: view.nodes.iter().map(finding).collect(),
@@ -22,24 +24,52 @@ pub(super) fn diagnosis(view: &EtcdView<'_>, ways: Vec<Remedy>) -> Diagnosis {
         leader: leader(view),
         revision: view.revision(),
         version: view.version().map(|version| version.to_string()),
-        next: next(view, &ways),
+        next: next(view, severity, &ways),
         ways,
     }
 }
 
+fn severity(view: &EtcdView<'_>, verdict: Verdict, ways: &[Remedy]) -> Severity {
+    let diverged = view.nodes.iter().any(|node| !node.differs_from.is_empty());
+    let endangered = diverged || !view.alarms().is_empty() || !view.full_disks().is_empty();
+    match verdict {
+        Verdict::Unknown if may_have_quorum(view) => Severity::Unknown,
+        _ if endangered || !view.quorum.present || view.split_brain() => Severity::Critical,
+        Verdict::Ok if ways.is_empty() => Severity::Ok,
+        _ => Severity::Warning,
+    }
+}
+
 /// The first way. A command that stands alone is given as it is typed, whatever it loses.
-fn next(view: &EtcdView<'_>, ways: &[Remedy]) -> String {
+fn next(view: &EtcdView<'_>, severity: Severity, ways: &[Remedy]) -> String {
     match ways.first() {
         Some(way) if way.what.is_empty() => way.command.clone(),
         Some(way) => way.to_string(),
-        None if judge::judge(view.wanted, view.status).is_none_or(|it| it.next.is_empty()) => {
-            match not_checked(&view.nodes) {
-                None => "nothing: all is well".to_owned(),
-                Some(_) => "nothing, as far as was checked".to_owned(),
-            }
+        None if judge::judge(view.wanted, view.status)
+            .is_some_and(|it| it.severity != Severity::Ok) =>
+        {
+            "nothing for etcd: see to Kubernetes".to_owned()
         }
-        None => "nothing for etcd: see to Kubernetes".to_owned(),
+        None if severity != Severity::Ok => "see what is said of each host".to_owned(),
+        None if unchecked(view).is_empty() => Diagnosis::ALL_IS_WELL.to_owned(),
+        None => Diagnosis::PARTLY_CHECKED.to_owned(),
     }
+}
+
+impl Diagnosis {
+    /// The next step if every check has passed.
+    pub(crate) const ALL_IS_WELL: &str = "nothing: all is well";
+    /// The next step if no check has failed, but some could not be made.
+    pub(crate) const PARTLY_CHECKED: &str = "nothing, as far as was checked";
+}
+
+/// The checks that could not be made on members that answer.
+fn unchecked(view: &EtcdView<'_>) -> Vec<String> {
+    let hashes = view.hashes_unconfirmed().map(|_| {
+        let why = view.hashes_skipped().map(|why| format!(" ({why})")).unwrap_or_default();
+        format!("the members' hashes were not compared{why}")
+    });
+    not_checked(&view.nodes).into_iter().chain(hashes).collect()
 }
 
 fn verdict(view: &EtcdView<'_>, options: &QuorumOptions<'_, '_>) -> Verdict {
@@ -119,18 +149,19 @@ fn sentence(view: &EtcdView<'_>, options: &QuorumOptions<'_, '_>, verdict: Verdi
         .filter(|node| !node.healthy() || node.declared())
         .filter(|node| node.member.is_some() || node.in_etcd())
         .collect();
+    let full = view.full_disks();
+    let full = (!full.is_empty()).then(|| format!("the disk of {} is full", names(&full)));
+    let why = [Some(troubles(view, &unwell)), view.stale_alarms(), full.clone()];
+    let why: Vec<String> = why.into_iter().flatten().filter(|text| !text.is_empty()).collect();
     match verdict {
+        Verdict::Ok if full.is_some() => format!("etcd has quorum, but {}", why.join("; ")),
         Verdict::Ok => {
-            let marked = Some(troubles(view, &unwell)).filter(|text| !text.is_empty());
-            let but: Vec<String> = marked.into_iter().chain(not_checked(&view.nodes)).collect();
-            let but = but.join("; ");
+            let but = [why, unchecked(view)].concat().join("; ");
             let but = if but.is_empty() { but } else { format!(", but {but}") };
             let (healthy, voters) = (quorum.healthy, quorum.voters);
             format!("etcd is healthy: {healthy} of {voters} voters healthy{but}")
         }
         Verdict::DegradedQuorumKept => {
-            let unwell = Some(troubles(view, &unwell)).filter(|text| !text.is_empty());
-            let why: Vec<String> = unwell.into_iter().chain(view.stale_alarms()).collect();
             format!("etcd has quorum, but is degraded: {}", why.join("; "))
         }
         Verdict::QuorumLostRecoverable if crashing(view).is_some() => {
@@ -152,14 +183,25 @@ fn sentence(view: &EtcdView<'_>, options: &QuorumOptions<'_, '_>, verdict: Verdi
             "etcd has quorum, but {} can't reach the other members: the network is split",
             names(&view.cut_off().collect::<Vec<_>>())
         ),
-        Verdict::SplitPartition => {
-            "enough members run for quorum, but they don't agree on a leader: \
-                                    the network is split, or an election is going on"
-                .to_owned()
-        }
+        Verdict::SplitPartition => unconfirmed(view),
         Verdict::SplitBrain => "two etcd clusters have quorum side by side".to_owned(),
         Verdict::Unknown => unknown(view),
     }
+}
+
+/// Enough members answer, but quorum is not proven.
+fn unconfirmed(view: &EtcdView<'_>) -> String {
+    let followers = view.voters().filter(|node| node.counted).filter_map(|node| node.view);
+    let mut leaders: Vec<Option<u64>> = followers.map(|view| view.leader).collect();
+    let enough = leaders.len() >= view.quorum.needed;
+    leaders.dedup();
+    let but = if enough && leaders.len() == 1 {
+        "and they follow one leader, but it has not confirmed quorum: an election has just ended, or disks or the \
+         network are slow"
+    } else {
+        "but they don't agree on a leader: the network is split, or an election is going on"
+    };
+    format!("enough members run for quorum, {but}")
 }
 
 /// The host whose only member ends whenever it is started.
@@ -185,12 +227,17 @@ fn lost(view: &EtcdView<'_>, options: &QuorumOptions<'_, '_>) -> String {
     }
 }
 
-/// Too little was seen. Those that nobody sees may have a quorum of their own, if they are enough.
+/// Whether the voters that nobody sees are enough for a quorum of their own.
+fn may_have_quorum(view: &EtcdView<'_>) -> bool {
+    let unseen = view.voters().filter(|node| !node.reached() && node.view.is_none());
+    !view.membership_seen || unseen.count() >= view.quorum.needed
+}
+
+/// Too little was seen.
 fn unknown(view: &EtcdView<'_>) -> String {
     let unseen: Vec<&EtcdNode<'_>> = view.nodes.iter().filter(|node| !node.reached()).collect();
-    let voters = unseen.iter().filter(|node| node.voter() && node.view.is_none()).count();
     let why = troubles(view, &unseen);
-    if view.membership_seen && voters < view.quorum.needed {
+    if !may_have_quorum(view) {
         let unwell = |node: &&EtcdNode<'_>| {
             !node.healthy()
                 && node.member.is_some()

@@ -3,6 +3,7 @@
 
 mod clusters;
 mod configured;
+mod divergence;
 mod judge;
 mod peers;
 
@@ -22,6 +23,9 @@ use super::status::{
 use super::url::{same_url, share_url};
 use std::collections::BTreeSet;
 
+/// etcd reserves this much for each file of its log, and exits when it cannot.
+const WAL_FILE_BYTES: u64 = 64 << 20;
+
 /// One member of the cluster that has the say, or one wanted host that is no member.
 pub(super) struct EtcdNode<'a> {
     pub(super) member: Option<Member>,
@@ -34,6 +38,8 @@ pub(super) struct EtcdNode<'a> {
     /// Whether it is counted as a healthy voter.
     pub(super) counted: bool,
     pub(super) reasons: Vec<String>,
+    /// The members whose data differs from its own, unless it is known to be the one that is right.
+    pub(super) differs_from: Vec<String>,
 }
 
 /// All that was seen of etcd, put together.
@@ -72,6 +78,7 @@ impl<'a> EtcdView<'a> {
         let mut view = Self { wanted, status, clusters, membership_seen, quorum, snapshot, nodes };
         view.nodes = view.place_nodes(members);
         peers::judge(&mut view.nodes);
+        divergence::judge(&mut view);
         if view.grows_from_restore() {
             view.snapshot = None;
         }
@@ -170,6 +177,13 @@ impl<'a> EtcdView<'a> {
             .filter(|node| node.verdict == MemberVerdict::NoQuorumSurvivor && !node.declared())
     }
 
+    /// Members that answer, and will stop because their disk has no space for the next file of their log.
+    pub(super) fn full_disks(&self) -> Vec<&EtcdNode<'a>> {
+        let full =
+            |etcd: &EtcdHost| etcd.data.free_bytes < WAL_FILE_BYTES && etcd.data.size_bytes > 0;
+        self.members().filter(|node| node.view.is_some() && node.etcd().is_some_and(full)).collect()
+    }
+
     /// Every alarm that is raised, by member id.
     pub(super) fn alarms(&self) -> BTreeSet<(u64, Alarm)> {
         let views = self.authority().into_iter().flat_map(|cluster| cluster.views.values());
@@ -235,8 +249,18 @@ impl<'a> EtcdView<'a> {
             host.and_then(|host| self.wanted.hosts.iter().find(|candidate| candidate.host == host));
         let status = host.and_then(|host| self.status.hosts.get(host));
         let verdict = MemberVerdict::Unknown;
-        let mut node =
-            EtcdNode { member, view, host, wanted, status, verdict, counted, reasons: Vec::new() };
+        let (reasons, differs_from) = (Vec::new(), Vec::new());
+        let mut node = EtcdNode {
+            member,
+            view,
+            host,
+            wanted,
+            status,
+            verdict,
+            counted,
+            reasons,
+            differs_from,
+        };
         (node.verdict, node.reasons) = judge::judge(self, &node);
         node
     }

@@ -263,5 +263,17 @@ pub(super) fn is_survivor(node: &EtcdNode<'_>) -> bool {
 pub(super) fn survivors<'p, 'a>(view: &'p EtcdView<'a>) -> Vec<&'p EtcdNode<'a>> {
     let known = view.membership_seen;
     let belongs = |node: &&EtcdNode<'a>| node.member.is_some() || !known;
-    view.nodes.iter().filter(belongs).filter(|node| is_survivor(node)).collect()
+    let of = |test: fn(&EtcdNode<'_>) -> bool| -> Vec<&EtcdNode<'a>> {
+        view.nodes.iter().filter(belongs).filter(|node| test(node)).collect()
+    };
+    let sound = of(is_survivor);
+    if sound.is_empty() { of(has_readable_database) } else { sound }
+}
+
+/// Whether etcd fails on damaged files, such as its write-ahead log, but the database can still be read.
+fn has_readable_database(node: &EtcdNode<'_>) -> bool {
+    node.verdict == MemberVerdict::StorageLost
+        && node.etcd().is_some_and(|etcd| {
+            etcd.log_signs.contains(&LogSign::DiskBroken) && etcd.data_revision().is_some()
+        })
 }

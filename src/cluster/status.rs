@@ -5,10 +5,12 @@
 use super::kube::status::{Certificate, KubeHost};
 use super::paths::Deployment;
 mod member;
+mod sample;
 
 pub use super::unit::Unit;
 use indexmap::IndexMap;
 pub use member::{Alarm, Directory, Member, MemberView, PeerAnswer, PeerList};
+pub use sample::{DataSample, HashSample, RevisionSample};
 use serde::{Deserialize, Serialize};
 
 /// Everything that was seen in one observation, by inventory name, in the inventory's order.
@@ -223,7 +225,7 @@ pub struct EtcdConfig {
     /// `ETCD_DATA_DIR`; empty when not set.
     #[serde(default)]
     pub data_dir: String,
-    /// `ETCD_WAL_DIR`; empty when not set, and the log is in the data directory then.
+    /// `ETCD_WAL_DIR` or `--wal-dir`; empty when not set, and the log is in the data directory then.
     #[serde(default)]
     pub wal_dir: String,
 }
@@ -272,7 +274,7 @@ pub enum DataContent {
     Missing,
     /// It holds no member data.
     Empty,
-    /// `member/snap/db` and `member/wal` are there.
+    /// `member/snap/db` and the write-ahead log are there.
     Present {
         /// Size of `member/snap/db`.
         db_bytes: u64,

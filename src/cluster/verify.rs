@@ -33,6 +33,7 @@ pub fn verify(decision: &Decision, after: &ClusterStatus, wanted: &WantedCluster
     } else {
         quorum(&view, &mut findings);
         membership(decision, &view, &mut findings);
+        same_data(&view, &mut findings);
         peers(&view, false, &mut findings);
         removed(decision, &view, &mut findings);
         retired(decision, &view, &mut findings);
@@ -139,6 +140,19 @@ fn membership(decision: &Decision, view: &EtcdView<'_>, findings: &mut Vec<Strin
             findings.push(format!("{} is a voter, but not in the plan", node.label()));
         }
     }
+}
+
+/// The members that answer have the same hash at one revision.
+fn same_data(view: &EtcdView<'_>, findings: &mut Vec<String>) {
+    let diverged = view.members().filter(|node| !node.differs_from.is_empty());
+    let diverged: Vec<String> = diverged.map(unhealthy).collect();
+    if diverged.is_empty() && view.hashes_skipped().is_none() {
+        let unconfirmed = view.hashes_unconfirmed();
+        findings
+            .extend(unconfirmed.map(|who| format!("the hashes of {who} could not be compared")));
+    }
+    findings.retain(|finding| !diverged.contains(finding));
+    findings.extend(diverged);
 }
 
 fn unhealthy(node: &EtcdNode<'_>) -> String {

@@ -3,9 +3,10 @@
 
 use super::style::{Style, harmless};
 use super::table::table;
-use crate::cluster::decision::{Diagnosis, Finding, MemberVerdict, Verdict};
+use crate::cluster::decision::{Diagnosis, Finding, MemberVerdict, Quorum, Verdict};
 use crate::cluster::probe::BUSY;
-use crate::cluster::status::{ClusterStatus, DataContent, HostStatus, Reach, Unit};
+use crate::cluster::status::{ClusterStatus, DataContent, EtcdHost, HostStatus, Reach, Unit};
+use std::collections::BTreeSet;
 
 /// The diagnosis as text, with a newline at its end.
 pub fn diagnosis(diagnosis: &Diagnosis, status: &ClusterStatus, style: Style) -> String {
@@ -31,7 +32,7 @@ pub fn diagnosis(diagnosis: &Diagnosis, status: &ClusterStatus, style: Style) ->
         rows.push(row(&place, None, Some(finding)));
         remarks.push_str(&reasons(&place, Some(finding)));
     }
-    let mut text = table(&telling(rows));
+    let mut text = table(&telling(only_mixed_versions(rows)));
     text.push_str(&format!("\n{remarks}\n"));
     text.push_str(&quorum(diagnosis, style));
     text.push_str(&format!("verdict: {}\n", style.bold(&harmless(&diagnosis.sentence))));
@@ -62,6 +63,13 @@ fn quorum(diagnosis: &Diagnosis, style: Style) -> String {
     if quorum.voters == 0 || (diagnosis.verdict == Verdict::Unknown && !told) {
         return "quorum: unknown\n".to_owned();
     }
+    if !quorum.present && quorum.healthy >= quorum.needed {
+        let Quorum { healthy, voters, needed, .. } = quorum;
+        let state = style.bad("not confirmed");
+        return format!(
+            "quorum: {state} ({healthy} of {voters} voters have a leader, {needed} needed)\n"
+        );
+    }
     let present = if quorum.present { style.good("yes") } else { style.bad("no") };
     let healthy = format!("{} of {} voters healthy", quorum.healthy, quorum.voters);
     if diagnosis.sentence.contains(&healthy) {
@@ -82,7 +90,9 @@ fn next(diagnosis: &Diagnosis) -> String {
 }
 
 fn header() -> Vec<String> {
-    ["HOST", "SSH", "SERVICE", "DATA", "MEMBER", "STATE", "MARKED"].map(str::to_owned).to_vec()
+    ["HOST", "SSH", "SERVICE", "DATA", "MEMBER", VERSION, "STATE", "MARKED"]
+        .map(str::to_owned)
+        .to_vec()
 }
 
 fn row(host: &str, seen: Option<&HostStatus>, finding: Option<&Finding>) -> Vec<String> {
@@ -97,9 +107,31 @@ fn row(host: &str, seen: Option<&HostStatus>, finding: Option<&Finding>) -> Vec<
             "" => unknown(),
             name => harmless(name),
         }),
+        etcd.and_then(version).map_or_else(unknown, harmless),
         finding.map_or_else(unknown, |finding| member(finding.verdict).to_owned()),
         marked(finding.is_some_and(|finding| finding.declared_broken)),
     ]
+}
+
+/// The version that a member runs, or would start with.
+fn version(etcd: &EtcdHost) -> Option<&str> {
+    etcd.own_view.as_ref().map(|view| view.version.as_str()).ok().or(etcd.tools.etcd.as_deref())
+}
+
+/// The heading of the column with versions.
+pub(super) const VERSION: &str = "VERSION";
+
+/// The rows without the column [`VERSION`], unless hosts differ in it.
+pub(super) fn only_mixed_versions(mut rows: Vec<Vec<String>>) -> Vec<Vec<String>> {
+    let column = rows.first().and_then(|header| header.iter().position(|name| name == VERSION));
+    let Some(column) = column else { return rows };
+    let cells = rows.iter().skip(1).map(|row| row[column].as_str());
+    if cells.filter(|cell| *cell != "-").collect::<BTreeSet<_>>().len() < 2 {
+        for row in &mut rows {
+            row.remove(column);
+        }
+    }
+    rows
 }
 
 /// What the inventory says of a host that it has in a group of broken ones.

@@ -1,6 +1,6 @@
 //! The second part of what `diagnose` prints: Kubernetes on every host, the verdict, what to do.
 
-use super::diagnosis::{marked, telling};
+use super::diagnosis::{VERSION, marked, only_mixed_versions, telling};
 use super::style::{Style, harmless};
 use super::table::table;
 use crate::cluster::kube::certificates::{Issuer, day};
@@ -11,15 +11,15 @@ use crate::cluster::status::{ClusterStatus, HostStatus};
 /// The diagnosis of Kubernetes as text, with a newline at its end.
 pub fn kubernetes(diagnosis: &KubeDiagnosis, status: &ClusterStatus, style: Style) -> String {
     let mut rows = vec![
-        ["HOST", "NODE", "KUBELET", "RUNTIME", "API", "CERTS UNTIL", "STATE", "MARKED"]
+        ["HOST", "NODE", "KUBELET", VERSION, "RUNTIME", "API", "CERTS UNTIL", "STATE", "MARKED"]
             .map(str::to_owned)
             .to_vec(),
     ];
     for finding in &diagnosis.findings {
         let seen = finding.host.as_ref().and_then(|host| status.hosts.get(host));
-        rows.push(row(finding, seen, diagnosis));
+        rows.push(row(finding, seen, diagnosis, kubelet_version(status, &finding.node)));
     }
-    let mut text = table(&telling(rows));
+    let mut text = table(&telling(only_mixed_versions(rows)));
     text.push('\n');
     for finding in &diagnosis.findings {
         let who = finding.host.as_deref().unwrap_or(&finding.node);
@@ -36,7 +36,19 @@ pub fn kubernetes(diagnosis: &KubeDiagnosis, status: &ClusterStatus, style: Styl
     text
 }
 
-fn row(finding: &KubeFinding, seen: Option<&HostStatus>, whole: &KubeDiagnosis) -> Vec<String> {
+/// The version of a node's kubelet, as an API server reports it.
+fn kubelet_version<'a>(status: &'a ClusterStatus, node: &str) -> Option<&'a str> {
+    let apis = status.hosts.values().filter_map(|host| host.kube()?.api.as_ref()?.as_ref().ok());
+    let node = apis.flat_map(|api| api.nodes.iter().flatten()).find(|one| one.name == node)?;
+    Some(node.kubelet_version.as_str()).filter(|version| !version.is_empty())
+}
+
+fn row(
+    finding: &KubeFinding,
+    seen: Option<&HostStatus>,
+    whole: &KubeDiagnosis,
+    version: Option<&str>,
+) -> Vec<String> {
     let unknown = || "-".to_owned();
     let kube = seen.and_then(HostStatus::kube);
     let node = Some(&finding.node).filter(|node| finding.host.as_ref() != Some(*node));
@@ -44,6 +56,7 @@ fn row(finding: &KubeFinding, seen: Option<&HostStatus>, whole: &KubeDiagnosis) 
         finding.host.as_deref().map_or_else(unknown, harmless),
         node.map_or_else(unknown, |node| harmless(node)),
         kube.map_or_else(unknown, |kube| kube.kubelet.word().to_owned()),
+        version.map_or_else(unknown, harmless),
         kube.and_then(|kube| kube.runtime.as_ref())
             .map_or_else(unknown, |(_, unit)| unit.word().to_owned()),
         kube.and_then(|kube| kube.api.as_ref()).map_or_else(unknown, |_| {

@@ -5,6 +5,7 @@
 
 mod decision;
 mod diagnosis;
+mod findings;
 mod human;
 mod json;
 mod kubernetes;
@@ -17,6 +18,7 @@ mod wrap;
 
 pub use decision::{decision, in_short, seen};
 pub use diagnosis::diagnosis;
+pub(crate) use findings::Findings;
 pub use human::Human;
 pub use json::Json;
 pub use kubernetes::kubernetes;

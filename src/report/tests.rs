@@ -172,6 +172,7 @@ fn example_diagnosis() -> Diagnosis {
     };
     Diagnosis {
         verdict: Verdict::DegradedQuorumKept,
+        severity: crate::cluster::decision::Severity::Warning,
         sentence: "quorum is there, etcd3 is lost".into(),
         quorum: Quorum { voters: 3, needed: 2, healthy: 2, present: true },
         findings: vec![

@@ -15,7 +15,7 @@ use std::time::{Duration, Instant};
 
 /// What a view says that does not change from one moment to the next.
 fn lasting(view: &MemberView) -> MemberView {
-    let view = view.clone();
+    let view = MemberView { sample: None, ..view.clone() };
     MemberView { raft_index: 0, raft_applied_index: 0, db_size: 0, db_size_in_use: 0, ..view }
 }
 

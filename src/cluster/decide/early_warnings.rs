@@ -11,9 +11,6 @@ use super::space;
 /// How long before its end a certificate is due, in seconds.
 const SOON: i64 = 30 * 86_400;
 
-/// etcd reserves this much for each file of its log, in bytes, and ends when it cannot.
-const FULL: u64 = 64 << 20;
-
 /// What is due, what comes first before the rest.
 pub(super) fn soon(view: &EtcdView<'_>) -> Vec<Remedy> {
     let ways = [certificates(view), quota(view), disks(view)];
@@ -70,10 +67,7 @@ fn disks(view: &EtcdView<'_>) -> Option<Remedy> {
     let short = |node: &&EtcdNode<'_>| {
         node.etcd().is_some_and(|etcd| etcd.data.free_bytes < etcd.data.size_bytes / 10)
     };
-    let full = |node: &&EtcdNode<'_>| {
-        node.etcd().is_some_and(|etcd| etcd.data.free_bytes < FULL && etcd.data.size_bytes > 0)
-    };
-    let full: Vec<&EtcdNode<'_>> = view.members().filter(full).collect();
+    let full = view.full_disks();
     if !full.is_empty() {
         let list = names(&full);
         let what = format!(

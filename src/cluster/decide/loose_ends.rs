@@ -7,7 +7,7 @@ use super::super::wanted::INITIAL_CLUSTER;
 use super::super::words::{are, listed, names, option};
 use super::grow::left_to_installer;
 use super::seed::{missing_tools, tool};
-use super::{PLAY, early_warnings, remedy};
+use super::{PLAY, early_warnings, remedy, upgrade};
 
 /// Everything that keeps a cluster from being all well, what weighs most first.
 pub(super) fn of(view: &EtcdView<'_>) -> Vec<Remedy> {
@@ -26,6 +26,7 @@ pub(super) fn of(view: &EtcdView<'_>) -> Vec<Remedy> {
     })));
     let off = |node: &EtcdNode<'_>| node.status.is_some_and(|host| view.clock_is_off(host));
     ends.extend(clocks(&nodes(&off)));
+    ends.extend(upgrade::versions(view));
     ends.extend(without_tool(view));
     ends.extend(rewritten(view));
     ends.extend(other_members_stored(view));

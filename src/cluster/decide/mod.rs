@@ -14,6 +14,7 @@
 mod advice;
 mod approve;
 mod authority;
+mod divergence;
 mod early_warnings;
 mod embedded;
 mod endpoints;

@@ -165,6 +165,7 @@ pub(super) fn is_replaced(view: &EtcdView<'_>, node: &EtcdNode<'_>) -> bool {
 
 /// No change while a voter that stays is not healthy.
 pub(super) fn unhealthy(view: &EtcdView<'_>) -> Result<(), RefusalBuilder> {
+    super::divergence::undecided(view)?;
     let unwell: Vec<&EtcdNode<'_>> = view
         .voters()
         .filter(|node| !node.declared() && !node.healthy() && !is_dead(node.verdict))
@@ -246,7 +247,7 @@ pub(super) fn fixable(
     let list = names(&options.fixable);
     let they = are(options.fixable.len(), "it", "they");
     let reason =
-        format!("the data on {list} is intact, and quorum is back once {they} can join again");
+        format!("the data on {list} is still there, and quorum is back once {they} can join again");
     let ways = remedies(view, &options.fixable);
     Err(RefusalBuilder::new("I-03", reason).seen(seen(&options.fixable)).ways(ways))
 }
@@ -419,7 +420,8 @@ pub(super) fn data_elsewhere(
                 )));
         }
         // A restore makes its log in `member/wal`; etcd would go on with an old one elsewhere.
-        if !wal.is_empty() && wal != format!("{looked}/member/wal") {
+        let elsewhere = !wal.is_empty() && wal != format!("{looked}/member/wal");
+        if elsewhere && draft.action != Action::Start {
             let reason = format!(
                 "{host} keeps etcd's write-ahead log in `{wal}` (ETCD_WAL_DIR), and would go on with the \
                  old log after a restore"
@@ -427,8 +429,8 @@ pub(super) fn data_elsewhere(
             return Err(RefusalBuilder::new("I-10", reason)
                 .seen([format!("{host}: `ETCD_WAL_DIR={wal}`, the data is in `{looked}`")])
                 .remedy(format!(
-                    "stop etcd on {host}, take ETCD_WAL_DIR out of its settings, `mv {wal} {looked}/member/wal`, \
-                     then try again"
+                    "stop etcd on {host}, remove ETCD_WAL_DIR or `--wal-dir` from its configuration, \
+                     `mv {wal} {looked}/member/wal`, then try again"
                 )));
         }
     }

@@ -9,12 +9,13 @@ use super::super::url::same_urls;
 use super::super::words::{names as names_of, seen};
 use super::grow::{self, Base};
 use super::quorum_kept::finishes;
-use super::{DecisionBuilder, RefusalBuilder, loose_ends, names, refuse, space};
+use super::{DecisionBuilder, RefusalBuilder, divergence, loose_ends, names, refuse, space};
 
 pub(super) fn repair(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuilder> {
     let mut draft = DecisionBuilder::new(Action::Nothing);
     let dead = dead(view);
     removable(view, &dead)?;
+    draft.etcd.remove_first = divergence::remove_first(view, &working(&dead));
     confirm_removals(view, &dead, &mut draft);
     let is_dead = |node: &EtcdNode<'_>| dead.iter().any(|one| std::ptr::eq(*one, node));
     let stays: Vec<&EtcdNode<'_>> = view.voters().filter(|node| !is_dead(node)).collect();
@@ -107,7 +108,7 @@ fn removable(view: &EtcdView<'_>, dead: &[&EtcdNode<'_>]) -> Result<(), RefusalB
     }
     let stopped = working(dead);
     let needed = view.quorum.needed;
-    if !stopped.is_empty() && healthy < needed {
+    if !stopped.is_empty() && healthy < needed && !divergence::remove_first(view, &stopped) {
         let reason = format!(
             "with {} stopped to be replaced, only {healthy} of {} voters would be healthy, and {needed} are \
              needed",
@@ -141,6 +142,11 @@ fn confirm_removals(view: &EtcdView<'_>, dead: &[&EtcdNode<'_>], draft: &mut Dec
             draft.confirm.push(format!(
                 "if {label} can come back, answer no and bring it back online, which is all it takes; a yes removes \
                  its member {id} ({})",
+                node.reasons.join("; ")
+            ));
+        } else if !node.differs_from.is_empty() {
+            draft.confirm.push(format!(
+                "remove the member {id} of {label}, which loses what only it has: {}",
                 node.reasons.join("; ")
             ));
         } else if !node.declared() {

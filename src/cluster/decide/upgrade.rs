@@ -15,7 +15,7 @@ const DAY: i64 = 86_400;
 pub(super) fn decide(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuilder> {
     let mut ways = advice::ways_out(view);
     ways.extend(learners(view));
-    ways.extend(versions(view));
+    ways.extend(versions(view).filter(|way| !ways.contains(way)));
     let kubernetes = judge(view.wanted, view.status).map(|judged| judged.next);
     ways.extend(kubernetes.filter(|next| !next.is_empty()).map(Remedy::from));
     ways.extend(kubernetes_versions(view).into_iter().map(Remedy::from));
@@ -46,7 +46,7 @@ fn learners(view: &EtcdView<'_>) -> Option<Remedy> {
 }
 
 /// An upgrade that was begun is finished first: etcd allows for one minor version between its members.
-fn versions(view: &EtcdView<'_>) -> Option<Remedy> {
+pub(super) fn versions(view: &EtcdView<'_>) -> Option<Remedy> {
     let version = |node: &EtcdNode<'_>| node.view.map(|view| view.version.clone());
     let newest = view.members().filter_map(version).max_by_key(|version| numbers(version))?;
     let older = |node: &&EtcdNode<'_>| version(node).is_some_and(|version| version != newest);

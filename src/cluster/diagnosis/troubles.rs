@@ -34,6 +34,9 @@ fn trouble(node: &EtcdNode<'_>, listed: bool) -> &'static str {
         MemberVerdict::NoQuorumSurvivor => "WHO ARE running without a leader",
         MemberVerdict::EtcdDown => "etcd is down on WHO",
         MemberVerdict::StorageLost => "the etcd data on WHO is lost",
+        MemberVerdict::Corrupt if !node.differs_from.is_empty() => {
+            "the etcd data on WHO differs from that of the other members"
+        }
         MemberVerdict::Corrupt => "the etcd data on WHO is corrupt",
         MemberVerdict::NoSpace if node.view.is_some() => {
             "the database on WHO has reached its quota (alarm NOSPACE), so etcd takes no writes"
@@ -53,6 +56,9 @@ fn trouble(node: &EtcdNode<'_>, listed: bool) -> &'static str {
         MemberVerdict::HostDown => "WHO ARE unreachable and not in etcd's member list",
         MemberVerdict::Denied => "WHO can't be looked at",
         MemberVerdict::NotAMember => "WHO ARE in the inventory, but not an etcd member yet",
+        MemberVerdict::Unknown if !node.differs_from.is_empty() => {
+            "WHO have different data, and no majority shows which is right"
+        }
         MemberVerdict::Unknown if node.view.is_some() => "WHO ARE lagging behind",
         MemberVerdict::Unknown => "etcd doesn't answer on WHO",
     }

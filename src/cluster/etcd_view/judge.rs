@@ -212,6 +212,9 @@ fn stopped(view: &EtcdView<'_>, host: &HostStatus, etcd: &EtcdHost) -> Judgement
     if let Some(line) = etcd.crash.as_ref().filter(|_| view.quorum.voters == 1) {
         reasons = vec![format!("it ends whenever it is started; its last log line: {line}")];
     }
+    if let Some((MemberVerdict::Corrupt | MemberVerdict::StorageLost, history)) = signs(etcd) {
+        reasons.extend(history.iter().map(|sign| format!("it may not start: {sign}")));
+    }
     (verdict, reasons)
 }
 
@@ -254,7 +257,11 @@ fn signs(etcd: &EtcdHost) -> Option<Judgement> {
     [
         (Sign::Corrupt, Verdict::Corrupt, "its log says that its data is corrupt"),
         (Sign::RaftLogLost, Verdict::StorageLost, "its log says that its raft log is lost"),
-        (Sign::DiskBroken, Verdict::StorageLost, "its log says that its disk is broken"),
+        (
+            Sign::DiskBroken,
+            Verdict::StorageLost,
+            "its log reports a checksum error or an I/O error in its data",
+        ),
         (
             Sign::PermanentlyRemoved,
             Verdict::ForeignCluster,

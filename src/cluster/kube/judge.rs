@@ -3,7 +3,7 @@
 mod words;
 
 use self::words::{fill, next, sentence};
-use super::super::decision::{WantedCluster, WantedNode};
+use super::super::decision::{Severity, WantedCluster, WantedNode};
 use super::super::distribution::OPENSHIFT4;
 use super::super::goal::Goal;
 use super::super::paths::Deployment;
@@ -19,6 +19,9 @@ use std::collections::{HashMap, HashSet};
 pub struct KubeDiagnosis {
     /// The judgement on the whole.
     pub verdict: KubeVerdict,
+    /// How urgent that is.
+    #[serde(default)]
+    pub severity: Severity,
     /// The verdict in one sentence.
     pub sentence: String,
     /// Each wanted host, then each node that the API knows and the inventory does not.
@@ -118,10 +121,17 @@ pub fn judge(wanted: &WantedCluster, status: &ClusterStatus) -> Option<KubeDiagn
         wanted.nodes.iter().map(|node| kube_view.finding(node)).collect();
     findings.extend(kube_view.unlisted());
     let verdict = kube_view.verdict(&findings);
+    let next = next(&kube_view, verdict, &findings);
     Some(KubeDiagnosis {
         verdict,
+        severity: match verdict {
+            KubeVerdict::Ok if next.is_empty() => Severity::Ok,
+            KubeVerdict::Ok | KubeVerdict::Degraded => Severity::Warning,
+            KubeVerdict::ApiDown => Severity::Critical,
+            KubeVerdict::Unknown => Severity::Unknown,
+        },
         sentence: sentence(&kube_view, verdict, &findings),
-        next: next(&kube_view, verdict, &findings),
+        next,
         findings,
         cluster_uid: kube_view.cluster_uid(),
         api_servers: kube_view.ready_apis().map(str::to_owned).collect(),

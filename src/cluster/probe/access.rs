@@ -23,7 +23,7 @@ pub struct EtcdAccess {
     pub(super) credentials: Option<Credentials>,
     /// Those of the host's own member.
     peer_credentials: Option<Credentials>,
-    deadline: Duration,
+    pub(super) deadline: Duration,
 }
 
 impl EtcdAccess {
@@ -167,7 +167,7 @@ impl EtcdAccess {
             return answers;
         }
         let again_urls: Vec<_> = again.iter().map(|at| urls[*at].clone()).collect();
-        let second = self.ask_with_etcdctl(&again_urls).await;
+        let second = self.etcdctl(self.deadline).ask(&again_urls).await;
         for (at, answer) in again.into_iter().zip(second) {
             // When both ways failed, what TLS says is plainer than etcdctl's time-out.
             if answer.is_ok() || !matches!(answers[at], Err(AccessError::Handshake { .. })) {
@@ -177,15 +177,15 @@ impl EtcdAccess {
         answers
     }
 
-    async fn ask_with_etcdctl(&self, urls: &[String]) -> Vec<Result<MemberView, AccessError>> {
-        let tool = etcdctl::Tool {
+    /// The host's etcdctl, with a deadline for each question.
+    pub(super) fn etcdctl(&self, deadline: Duration) -> etcdctl::Tool<'_> {
+        etcdctl::Tool {
             connection: &*self.connection,
             run_as: self.run_as.clone(),
             bin_dir: &self.programs,
             credentials: self.credentials.as_ref(),
-            deadline: self.deadline,
-        };
-        tool.ask(urls).await
+            deadline,
+        }
     }
 }
 

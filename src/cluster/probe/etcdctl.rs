@@ -3,9 +3,9 @@
 use super::credentials::Credentials;
 use super::error::AccessError;
 use super::sections::Sections;
-use crate::cluster::etcd_json;
+use crate::cluster::etcd_json::{self, EndpointHash};
 use crate::cluster::status::MemberView;
-use crate::transport::{Command, Connection, RunAs, quote};
+use crate::transport::{Command, Connection, RunAs, TransportError, quote};
 use serde_json::Value;
 use std::time::Duration;
 
@@ -27,12 +27,8 @@ pub(super) struct Tool<'a> {
 impl Tool<'_> {
     /// Asks each member for its status, its members and a linearizable read, all at once.
     pub(super) async fn ask(&self, urls: &[String]) -> Vec<Result<MemberView, AccessError>> {
-        // The member list is asked for in another way where the first got no answer.
-        let command = Command::new(self.script(urls))
-            .run_as(self.run_as.clone())
-            .deadline(self.deadline * 2 + FOR_PROCESSES);
-        let output = match self.connection.run(command).await {
-            Ok(output) => output.stdout_text(),
+        let output = match self.run(urls, &["status", "members", "read"]).await {
+            Ok(output) => output,
             Err(error) => return urls.iter().map(|_| Err(error.clone().into())).collect(),
         };
         match Sections::parse(&output) {
@@ -51,7 +47,27 @@ impl Tool<'_> {
         }
     }
 
-    fn script(&self, urls: &[String]) -> String {
+    /// The member's hash up to `revision`, where 0 is its current one; `Err` is etcdctl's reason.
+    pub(super) async fn hash(&self, url: &str, revision: i64) -> Result<EndpointHash, String> {
+        let kind = format!("hash={revision}");
+        let output = self.run(&[url.to_owned()], &[&kind]).await;
+        let output = output.map_err(|error| error.to_string())?;
+        let sections = Sections::parse(&output).map_err(|error| error.to_string())?;
+        let answer = Answer::of(&sections, &format!("0 {kind}"));
+        let hashes = etcd_json::endpoint_hash_kv(&answer.stdout).unwrap_or_default();
+        hashes.into_iter().next().ok_or_else(|| answer.stderr.join("; "))
+    }
+
+    /// Asks each member each kind of question, and returns the script's output.
+    async fn run(&self, urls: &[String], kinds: &[&str]) -> Result<String, TransportError> {
+        // The member list is asked for in another way where the first got no answer.
+        let command = Command::new(self.script(urls, kinds))
+            .run_as(self.run_as.clone())
+            .deadline(self.deadline * 2 + FOR_PROCESSES);
+        Ok(self.connection.run(command).await?.stdout_text())
+    }
+
+    fn script(&self, urls: &[String], kinds: &[&str]) -> String {
         let paths = match self.credentials {
             Some(files) => [&*files.ca_path, &*files.certificate_path, &*files.key_path],
             None => [""; 3],
@@ -61,8 +77,8 @@ impl Tool<'_> {
         words.extend(paths.map(quote));
         words.push(seconds);
         for (number, url) in urls.iter().enumerate() {
-            for kind in ["status", "members", "read"] {
-                words.extend([number.to_string(), kind.to_owned(), quote(url)]);
+            for kind in kinds {
+                words.extend([number.to_string(), (*kind).to_owned(), quote(url)]);
             }
         }
         format!("set -- {}\n{SCRIPT}", words.join(" "))

@@ -57,6 +57,7 @@ answer() {
 			case $2 in
 			status) ctl "$3" endpoint status ;;
 			members) members "$3" ;;
+			hash=*) ctl "$3" endpoint hashkv "--rev=${2#hash=}" ;;
 			read) ctl "$3" get rrecover-probe ;;
 			esac 2>&1 >&3 3>&-
 		)

@@ -9,7 +9,8 @@ use crate::cluster::env_file::EnvFile;
 use crate::cluster::etcd_json::snapshot_status;
 use crate::cluster::paths::Deployment;
 use crate::cluster::status::{
-    DataContent, DataDir, EtcdHost, Leftover, LeftoverKind, RestoreRecord, Tools, Unit, beside_data,
+    DataContent, DataDir, EtcdConfig, EtcdHost, Leftover, LeftoverKind, RestoreRecord, Tools, Unit,
+    beside_data,
 };
 use crate::redact::Secret;
 use crate::transport::{Command, Connection, RunAs, TransportError, quote};
@@ -117,7 +118,7 @@ pub(super) fn read(text: &str, data_dir: &str, our_ms: i64) -> Result<Look, Look
         enabled,
         running_for: running_for(sections.lines("unit")),
         crash: sections.lines("crash").first().map(ToString::to_string),
-        config: settings.as_ref().map(EnvFile::config),
+        config: settings.as_ref().map(|settings| config(settings, sections.lines("data"))),
         data: data(sections.lines("data"), revision(&sections), data_dir),
         tools: tools(sections.lines("tools")),
         has_ca_key: sections.get("ca_key").is_some(),
@@ -154,6 +155,16 @@ pub(super) fn read(text: &str, data_dir: &str, our_ms: i64) -> Result<Look, Look
         programs: programs.map(str::to_owned),
         quota: settings.as_ref().map_or(0, quota),
     })
+}
+
+/// The configuration, with the directory of the write-ahead log from wherever that is set.
+fn config(settings: &EnvFile, data: &[&str]) -> EtcdConfig {
+    let config = settings.config();
+    EtcdConfig { wal_dir: wal_dir(data).map_or(config.wal_dir, str::to_owned), ..config }
+}
+
+fn wal_dir<'a>(data: &[&'a str]) -> Option<&'a str> {
+    data.iter().find_map(|line| line.strip_prefix("wal_dir "))
 }
 
 /// A negative one says that there is no limit.
@@ -262,7 +273,9 @@ fn content(
         (true, false, None, _) => DataContent::Empty,
         (true, _, Some(Ok(0) | Err(_)), _) => damaged("`member/snap/db` is empty"),
         (true, _, Some(Ok(db_bytes)), true) => DataContent::Present { db_bytes, revision },
-        (true, _, Some(_), false) => damaged("`member/wal` holds no log"),
+        (true, _, Some(_), false) => {
+            damaged(&format!("`{}` holds no log", wal_dir(lines).unwrap_or("member/wal")))
+        }
         (true, true, None, _) => damaged("`member/snap/db` is missing"),
     }
 }

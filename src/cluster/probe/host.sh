@@ -73,8 +73,30 @@ timeout 2 etcdctl version 2>/dev/null | sed -n 's/^etcdctl version: */|etcdctl /
 timeout 2 etcdutl version 2>/dev/null | sed -n 's/^etcdutl version: */|etcdutl /p'
 command -v etcdutl | sed 's/^/|at /'
 
+# Every place that can name the directory of the write-ahead log, as settings. The last one counts: a flag overrides
+# the environment, and a running process shows what it really uses.
+wal_settings() {
+	service=
+	if [ "$deployment" = host ] && [ -z "$pod" ]; then
+		service=$(timeout 2 systemctl show "$unit" --property=Environment,EnvironmentFiles,ExecStart)
+	fi
+	printf '%s\n' "$service" | sed -n 's/^Environment=//p' | tr ' ' '\n'
+	settings && echo
+	printf '%s\n' "$service" | sed -n 's/^EnvironmentFiles=\(.*\) (.*/\1/p' | while IFS= read -r found; do
+		cat -- "$found" && echo
+	done
+	[ "${pid:-0}" -eq 0 ] || tr '\0' '\n' <"/proc/$pid/environ"
+	{
+		printf '%s\n' "$service" | sed -n '/^ExecStart=/p'
+		[ -z "$pod" ] || sed '/^[[:space:]]*#/d; s/^[[:space:]]*- //' "$(find_manifest)"
+		[ "${pid:-0}" -eq 0 ] || cat "/proc/$pid/cmdline"
+	} | tr -s '\0[:space:],=' '\n' | tr -d "\"'" | sed -n '/^--\{0,1\}wal-dir$/{n; /\$/d; s/^/ETCD_WAL_DIR=/p;}'
+}
+
 section data
 db=$data/member/snap/db
+wal=$(wal_settings 2>/dev/null | tr -d "\"'\r" | sed -n 's/^[[:space:]]*ETCD_WAL_DIR[[:space:]]*=[[:space:]]*//p' | tail -n 1)
+[ -z "$wal" ] || printf '|wal_dir %s\n' "$wal"
 directory=$data
 if [ -L "$data" ]; then
 	directory=$(readlink -f "$data")
@@ -91,9 +113,11 @@ if [ -d "$data" ]; then
 		reason=$(dd if="$db" of=/dev/null bs=4096 count=4 2>&1) ||
 			printf '|unreadable %s\n' "$reason" | head -n 1
 	fi
-	for found in "$data"/member/wal/*.wal; do
+	for found in "${wal:-$data/member/wal}"/*.wal; do
 		[ -s "$found" ] && echo '|wal'
 	done | head -n 1
+	# A container may have the directory under another path than the host: a log that can't be found there isn't lost.
+	if [ -n "$wal" ] && [ ! -d "$wal" ] && [ -n "$pod$image" ]; then echo '|wal'; fi
 elif [ -e "$data" ] || [ -L "$data" ]; then
 	echo '|unreadable it is not a directory'
 fi

@@ -18,6 +18,7 @@ mod kube;
 mod log;
 mod peer;
 mod peer_port;
+mod sample;
 mod sections;
 mod snapshot;
 mod stored;
@@ -31,6 +32,7 @@ mod tests;
 pub use access::EtcdAccess;
 pub use certificates::{CERTIFICATES, read_certificates};
 pub use error::AccessError;
+pub(crate) use sample::TOO_LARGE;
 pub use sections::FrameError;
 pub(crate) use tunnel::etcd_said;
 
@@ -82,6 +84,8 @@ pub struct ProbeLimits {
     pub busy_host: Duration,
     /// Asking a member, connecting to it included.
     pub member: Duration,
+    /// The size in bytes of the largest database that is hashed. etcd reads all of it, and delays writes meanwhile.
+    pub hash_bytes: u64,
 }
 
 impl Default for ProbeLimits {
@@ -91,6 +95,7 @@ impl Default for ProbeLimits {
             host: Duration::from_secs(8),
             busy_host: Duration::ZERO,
             member: Duration::from_secs(3),
+            hash_bytes: 512 << 20,
         }
     }
 }
@@ -115,6 +120,7 @@ pub async fn observe(pool: &Pool, targets: &[ProbeHost], limits: &ProbeLimits) -
         hosts.insert(target.name.clone(), host);
     }
     ask_the_unasked(&mut hosts, &ways, targets).await;
+    Box::pin(sample::add(&mut hosts, &ways, targets, limits.hash_bytes)).await;
     ClusterStatus { observed_at, hosts, backup: None }
 }
 

@@ -70,7 +70,7 @@ async fn linearizable_read(mut client: Client, until: Instant) -> bool {
     }
 }
 
-fn view(status: &etcd_client::StatusResponse) -> MemberView {
+pub(super) fn view(status: &etcd_client::StatusResponse) -> MemberView {
     let header = status.header();
     MemberView {
         cluster_id: header.map_or(0, etcd_client::ResponseHeader::cluster_id),
@@ -85,6 +85,7 @@ fn view(status: &etcd_client::StatusResponse) -> MemberView {
         db_size_in_use: status.raft_used_db_size(),
         db_size_quota: status.db_size_quota(),
         fullest: None,
+        sample: None,
         version: status.version().to_owned(),
         learner: status.is_learner(),
         linearizable_read: false,

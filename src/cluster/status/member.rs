@@ -1,5 +1,6 @@
 //! What members of etcd say of themselves, and of each other.
 
+use super::DataSample;
 use serde::{Deserialize, Serialize};
 
 /// Keys that begin alike, as those of one kind and namespace do.
@@ -44,6 +45,9 @@ pub struct MemberView {
     /// Where most of the database is, if that is nearly full; only the leader is asked.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub fullest: Option<Directory>,
+    /// What its data is compared by; `None` for a learner, for the only member that answers, and without quorum.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub sample: Option<DataSample>,
     /// The server's version.
     pub version: String,
     /// Whether it is a learner.

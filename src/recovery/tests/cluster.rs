@@ -289,6 +289,9 @@ fn member(state: &State, number: u64, kind: &str, endpoint: &str) -> Option<Valu
             let members: Vec<Value> = state.members.iter().map(listed).collect();
             Some(json!({"header": header, "members": members}))
         }
+        hash if hash.starts_with("hash=") => {
+            Some(json!([{"Endpoint": endpoint, "HashKV": {"header": header, "hash": 1}}]))
+        }
         _ => (leader != 0).then(|| json!({"header": header})),
     }
 }

@@ -218,7 +218,7 @@ fn a_refusal_names_what_was_seen_and_the_fix() {
     let expired = &[LogSign::CertificateExpired];
     let refused = refusal(&three().hanging("node1", expired).hanging("node2", expired));
     let reason =
-        "the data on node1 and node2 is intact, and quorum is back once they can join again";
+        "the data on node1 and node2 is still there, and quorum is back once they can join again";
     assert_eq!(refused.reason, reason);
 }
 

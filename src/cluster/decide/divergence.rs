@@ -1,0 +1,48 @@
+//! Members with different data and no majority: only the operator can say which data to keep.
+
+use super::super::decision::Remedy;
+use super::super::etcd_view::{EtcdNode, EtcdView};
+use super::super::words::{listed, names, seen};
+use super::{PLAY, RefusalBuilder};
+
+/// Refuses while it is not known which members have the right data, and names the commands for each choice.
+pub(super) fn undecided(view: &EtcdView<'_>) -> Result<(), RefusalBuilder> {
+    let disputed = view.disputed();
+    if disputed.is_empty() {
+        return Ok(());
+    }
+    let reason =
+        format!("{} have different data, and no majority shows which is right", names(&disputed));
+    let silent: Vec<&EtcdNode<'_>> = view.voters().filter(|node| node.view.is_none()).collect();
+    let mut ways: Vec<Remedy> = Vec::new();
+    if !silent.is_empty() {
+        let list = names(&silent);
+        ways.push(format!("bring etcd on {list} back, which may give a majority").into());
+    }
+    for node in &disputed {
+        let way = keep(&disputed, &node.differs_from);
+        if !ways.contains(&way) {
+            ways.push(way);
+        }
+    }
+    Err(RefusalBuilder::new("I-05", reason).seen(seen(&disputed)).ways(ways))
+}
+
+/// How the members called `wrong` are rebuilt from the other disputed ones.
+fn keep(disputed: &[&EtcdNode<'_>], wrong: &[String]) -> Remedy {
+    let right: Vec<&EtcdNode<'_>> =
+        disputed.iter().copied().filter(|node| !wrong.contains(&node.label())).collect();
+    let marked = right.iter().filter(|node| node.declared());
+    let unmark = marked.map(|node| format!("`rrecover inventory unmark {}`", node.label()));
+    let mark = wrong.iter().map(|host| format!("`rrecover inventory mark-broken {host}`"));
+    let commands = unmark.chain(mark).collect::<Vec<_>>().join(", ");
+    Remedy::from(format!("to keep the data of {}: {commands}, then `{PLAY}`", names(&right)))
+        .losing(format!("what is only on {}", listed(wrong, "or")))
+}
+
+/// Whether members have to be removed while they still run: they have the wrong data, but quorum needs their votes.
+pub(super) fn remove_first(view: &EtcdView<'_>, voting: &[&EtcdNode<'_>]) -> bool {
+    let diverged = voting.iter().all(|node| !node.differs_from.is_empty());
+    let left = view.quorum.healthy.saturating_sub(voting.len());
+    !voting.is_empty() && diverged && left < view.quorum.needed && !view.embedded()
+}

@@ -1,0 +1,89 @@
+//! Voters whose data differs, although they applied the same log: which of them are wrong.
+
+use super::super::decision::MemberVerdict;
+use super::super::status::DataSample;
+use super::super::words::{listed, names};
+use super::{EtcdNode, EtcdView};
+
+/// A voter that was sampled, by its position among the nodes.
+type Sampled<'a> = (usize, &'a DataSample);
+
+/// Marks as corrupt the members that differ from the majority, or from those that the operator has not marked as
+/// broken. If neither decides, the state of every member that differs from another is unknown.
+pub(super) fn judge(view: &mut EtcdView<'_>) {
+    if !view.quorum.present {
+        return;
+    }
+    let nodes = view.nodes.iter().enumerate();
+    let all: Vec<Sampled<'_>> = nodes.filter_map(|(at, node)| Some((at, sample(node)?))).collect();
+    let majority = majority(&all, view.quorum.needed);
+    let unmarked: Vec<Sampled<'_>> =
+        all.iter().copied().filter(|(at, _)| !view.nodes[*at].declared()).collect();
+    let unmarked = Some(unmarked).filter(|group| is_consistent(group));
+    // Marks are often left over from an earlier recovery, so they overrule a majority only on request.
+    let right =
+        if view.wanted.trust_declared { unmarked.or(majority) } else { majority.or(unmarked) };
+    for (at, own) in &all {
+        let others = differing(own, right.as_deref().unwrap_or(&all));
+        let rivals: Vec<String> = others.iter().map(|(at, _)| view.nodes[*at].label()).collect();
+        let first = others.first().zip(rivals.first());
+        let Some(how) = first.and_then(|((_, other), name)| own.difference(other, name)) else {
+            continue;
+        };
+        let node = &mut view.nodes[*at];
+        let from = listed(&rivals, "and");
+        node.reasons.insert(0, format!("its data differs from that of {from}: {how}"));
+        node.differs_from = rivals;
+        node.verdict =
+            if right.is_some() { MemberVerdict::Corrupt } else { MemberVerdict::Unknown };
+        // It still votes, and counts as long as quorum needs it.
+        if right.is_some() && node.counted && view.quorum.healthy > view.quorum.needed {
+            node.counted = false;
+            view.quorum.healthy -= 1;
+        }
+    }
+}
+
+/// A member for which etcd has raised the alarm `CORRUPT` has no say.
+fn sample<'a>(node: &EtcdNode<'a>) -> Option<&'a DataSample> {
+    let compared = node.verdict != MemberVerdict::Corrupt || !node.differs_from.is_empty();
+    node.view.filter(|_| node.voter() && compared)?.sample.as_ref()
+}
+
+fn differing<'a>(one: &DataSample, group: &[Sampled<'a>]) -> Vec<Sampled<'a>> {
+    group.iter().copied().filter(|(_, other)| one.differs(other)).collect()
+}
+
+fn is_consistent(group: &[Sampled<'_>]) -> bool {
+    !group.is_empty() && group.iter().all(|(_, one)| differing(one, group).is_empty())
+}
+
+/// At least `needed` members with no difference among them, if each of the others differs from as many of them.
+fn majority<'a>(all: &[Sampled<'a>], needed: usize) -> Option<Vec<Sampled<'a>>> {
+    let (group, others): (Vec<Sampled<'a>>, Vec<Sampled<'a>>) =
+        all.iter().partition(|(_, one)| all.len() - differing(one, all).len() >= needed);
+    let outvoted = others.iter().all(|(_, one)| differing(one, &group).len() >= needed);
+    (is_consistent(&group) && outvoted).then_some(group)
+}
+
+impl<'a> EtcdView<'a> {
+    /// The members whose data differs from that of another one, while it is not known which is right.
+    pub(in crate::cluster) fn disputed(&self) -> Vec<&EtcdNode<'a>> {
+        let open = |node: &&EtcdNode<'_>| node.verdict == MemberVerdict::Unknown;
+        self.nodes.iter().filter(|node| !node.differs_from.is_empty()).filter(open).collect()
+    }
+
+    /// Why the members' hashes were not requested, if they were not.
+    pub(in crate::cluster) fn hashes_skipped(&self) -> Option<&'a str> {
+        self.nodes.iter().filter_map(sample).find_map(|one| one.hash_skipped.as_deref())
+    }
+
+    /// The sampled members, if they are not proven to have the same hash at one revision.
+    pub(in crate::cluster) fn hashes_unconfirmed(&self) -> Option<String> {
+        let nodes: Vec<&EtcdNode<'a>> =
+            self.nodes.iter().filter(|node| sample(node).is_some()).collect();
+        let samples = || nodes.iter().filter_map(|node| sample(node));
+        let same = samples().all(|one| samples().all(|other| one.same_hash(other)));
+        (!same && nodes.len() > 1).then(|| names(&nodes))
+    }
+}

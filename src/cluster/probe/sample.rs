@@ -1,0 +1,196 @@
+//! Samples revisions and hashes of all voters together, so that their data can be compared.
+
+use super::access::EtcdAccess;
+use super::tunnel::{self, etcd_said};
+use super::{ProbeHost, own_urls};
+use crate::cluster::status::{DataSample, HashSample, HostStatus, MemberView, RevisionSample};
+use etcd_client::{Client, ResponseHeader};
+use futures_util::future::join_all;
+use indexmap::IndexMap;
+use std::time::Duration;
+use tokio::time::{Instant, timeout};
+
+/// Why the hashes of a database above the limit are not requested.
+pub(crate) const TOO_LARGE: &str = "the database is too large to hash it in every probe";
+
+/// How often the revisions are read at most, while writes keep the members at different indexes.
+const REVISION_ROUNDS: usize = 8;
+/// How often the hashes are requested at most: a compaction can get between them, and a mismatch is checked again.
+const HASH_ROUNDS: usize = 3;
+/// How many bytes of its database a member on a slow disk hashes in a second.
+const HASHED_PER_SECOND: u64 = 32 << 20;
+/// What etcd answers if authentication is enabled, and the client is not its user `root`.
+const NOT_AUTHORIZED: [&str; 2] = ["permission denied", "user name"];
+
+/// One member while it is sampled.
+struct Sampler<'a> {
+    access: &'a EtcdAccess,
+    url: String,
+    /// `None` where only etcdctl reaches it.
+    client: Option<Client>,
+    /// Its latest status.
+    status: MemberView,
+    sample: DataSample,
+}
+
+/// Adds a sample to every view of each voter of the cluster that has quorum. Databases larger than `hash_bytes` are
+/// not hashed.
+pub(super) async fn add(
+    hosts: &mut IndexMap<String, HostStatus>,
+    ways: &[(String, EtcdAccess)],
+    targets: &[ProbeHost],
+    hash_bytes: u64,
+) {
+    let mut voters = voters(hosts, ways, targets);
+    if voters.len() < 2 {
+        return;
+    }
+    join_all(voters.iter_mut().map(Sampler::connect)).await;
+    if voters.iter().any(|voter| voter.bytes() > hash_bytes) {
+        read_revisions(&mut voters).await;
+        for voter in &mut voters {
+            voter.sample.hash_skipped = Some(TOO_LARGE.to_owned());
+        }
+    } else {
+        read_hashes(&mut voters).await;
+    }
+    for etcd in hosts.values_mut().filter_map(|host| host.etcd.as_mut()) {
+        for view in etcd.own_view.iter_mut().chain(etcd.peer_views.values_mut().flatten()) {
+            let voter = voters.iter().find(|voter| voter.is(view));
+            view.sample = voter.map(|voter| voter.sample.clone());
+        }
+    }
+}
+
+/// The voters that follow a leader, each with a host and a URL at which it has answered.
+fn voters<'a>(
+    hosts: &IndexMap<String, HostStatus>,
+    ways: &'a [(String, EtcdAccess)],
+    targets: &[ProbeHost],
+) -> Vec<Sampler<'a>> {
+    let (mut answers, mut own) = (Vec::new(), Vec::new());
+    for (name, access) in ways {
+        let Some(etcd) = hosts.get(name).and_then(|host| host.etcd.as_ref()) else { continue };
+        for (url, view) in &etcd.peer_views {
+            answers.extend(view.iter().map(|view| (access, url.clone(), view)));
+        }
+        let target = targets.iter().find(|target| target.name == *name);
+        let url = target.and_then(|target| own_urls(target, etcd.config.as_ref()).pop());
+        own.extend(url.zip(etcd.own_view.as_ref().ok()).map(|(url, view)| (access, url, view)));
+    }
+    // Last, because it is not known at which of its URLs a host's own member answered.
+    answers.extend(own);
+    let serving = answers.iter().find(|(.., view)| view.linearizable_read);
+    let cluster = serving.map(|(.., view)| view.cluster_id);
+    let mut voters: Vec<Sampler<'a>> = Vec::new();
+    for (access, url, view) in answers {
+        let votes = Some(view.cluster_id) == cluster && view.leader.is_some() && !view.learner;
+        if votes && !voters.iter().any(|voter| voter.is(view)) {
+            let (status, sample) = (view.clone(), DataSample::default());
+            voters.push(Sampler { access, url, client: None, status, sample });
+        }
+    }
+    voters
+}
+
+/// Reads the revisions until all are known to belong to the same log index.
+async fn read_revisions(voters: &mut [Sampler<'_>]) {
+    let patience = voters.iter().map(|voter| voter.access.deadline).max().unwrap_or_default();
+    let until = Instant::now() + patience;
+    for _ in 0..REVISION_ROUNDS {
+        let read = join_all(voters.iter_mut().map(Sampler::read_revision)).await;
+        let applied = read.iter().flatten().map(|sample| sample.applied_index).min();
+        let committed = read.iter().flatten().map(|sample| sample.committed_index).max();
+        if applied == committed || Instant::now() >= until {
+            return;
+        }
+    }
+}
+
+/// Reads revisions and hashes until the hashes agree.
+async fn read_hashes(voters: &mut [Sampler<'_>]) {
+    for round in 0..HASH_ROUNDS {
+        read_revisions(voters).await;
+        let common = voters.iter().map(|voter| voter.status.revision).min().unwrap_or(0);
+        // Once the store is compacted up to its current revision, etcd hashes that only as revision 0.
+        let revision = if round == 1 { 0 } else { common };
+        let timely = join_all(voters.iter_mut().map(|voter| voter.read_hash(revision))).await;
+        let samples = || voters.iter().map(|voter| &voter.sample);
+        let agree = samples().all(|one| samples().all(|other| one.same_hash(other)));
+        // A member that is still hashing gets no more work.
+        if agree || timely.contains(&false) || samples().any(|one| one.hash_skipped.is_some()) {
+            return;
+        }
+    }
+}
+
+impl Sampler<'_> {
+    fn is(&self, view: &MemberView) -> bool {
+        (view.cluster_id, view.member_id) == (self.status.cluster_id, self.status.member_id)
+    }
+
+    fn bytes(&self) -> u64 {
+        u64::try_from(self.status.db_size).unwrap_or(0)
+    }
+
+    async fn connect(&mut self) {
+        let access = self.access;
+        let client = tunnel::connect(&*access.connection, &self.url, access.credentials.as_ref());
+        self.client = timeout(access.deadline, client).await.ok().and_then(Result::ok);
+    }
+
+    async fn read_revision(&mut self) -> Option<RevisionSample> {
+        let status = match &mut self.client {
+            Some(client) => {
+                tunnel::view(&timeout(self.access.deadline, client.status()).await.ok()?.ok()?)
+            }
+            None => self.access.status(&self.url).await.ok()?,
+        };
+        // A load balancer may have passed the request to another member.
+        if !self.is(&status) {
+            return None;
+        }
+        let sample = RevisionSample {
+            revision: status.revision,
+            applied_index: self.status.raft_applied_index,
+            committed_index: status.raft_index.max(status.raft_applied_index),
+        };
+        self.status = status;
+        if self.sample.revisions.last() != Some(&sample) {
+            self.sample.revisions.push(sample);
+        }
+        Some(sample)
+    }
+
+    /// Requests the hash up to `revision`, where 0 is the current one. Returns whether any answer came in time.
+    async fn read_hash(&mut self, revision: i64) -> bool {
+        let deadline = self.access.deadline + Duration::from_secs(self.bytes() / HASHED_PER_SECOND);
+        let Ok(answer) = timeout(deadline, self.hash(revision, deadline)).await else {
+            return false;
+        };
+        match answer {
+            // The answer names the current revision, whichever was hashed.
+            Ok(hash) if revision > 0 => self.sample.hashes.push(HashSample { revision, ..hash }),
+            Ok(hash) => self.sample.hashes.push(hash),
+            Err(reason) if NOT_AUTHORIZED.iter().any(|text| reason.contains(text)) => {
+                self.sample.hash_skipped = Some("etcd gives hashes only to its user `root`".into());
+            }
+            Err(_) => {}
+        }
+        true
+    }
+
+    async fn hash(&self, revision: i64, deadline: Duration) -> Result<HashSample, String> {
+        let Some(mut client) = self.client.clone() else {
+            let answer = self.access.etcdctl(deadline).hash(&self.url, revision).await?;
+            let (revision, compact_revision) = (answer.revision, answer.compact_revision);
+            return Ok(HashSample { revision, compact_revision, hash: answer.hash });
+        };
+        let answer = client.hash_kv(revision).await.map_err(|error| etcd_said(&error))?;
+        Ok(HashSample {
+            revision: answer.header().map_or(0, ResponseHeader::revision),
+            compact_revision: answer.compact_version(),
+            hash: answer.hash().into(),
+        })
+    }
+}

@@ -1,0 +1,83 @@
+//! Samples of a member's key-value store, and when two of them prove that members have different data.
+
+use serde::{Deserialize, Serialize};
+
+/// What a member answered while all members were sampled together.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct DataSample {
+    /// Its revisions, oldest first.
+    pub revisions: Vec<RevisionSample>,
+    /// Its hashes, oldest first. There are several if the members did not agree at once.
+    pub hashes: Vec<HashSample>,
+    /// Why no hash can be had from it; `None` if one was requested, whether or not it came.
+    pub hash_skipped: Option<String>,
+}
+
+/// A revision and the log indexes that enclose it. etcd does not read revision and index atomically, so under writes
+/// a single status may pair a revision with the wrong index.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RevisionSample {
+    /// The revision.
+    pub revision: i64,
+    /// The applied index before the revision was read: the revision includes all entries up to it.
+    pub applied_index: u64,
+    /// The committed index after the revision was read: the revision includes no entry after it.
+    pub committed_index: u64,
+}
+
+/// The answer to `HashKV`. Hashes are comparable only if both revisions are equal.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct HashSample {
+    /// The revision up to which the store was hashed.
+    pub revision: i64,
+    /// The revision up to which it was compacted then.
+    pub compact_revision: i64,
+    /// The hash.
+    pub hash: u64,
+}
+
+impl RevisionSample {
+    /// Whether it has a lower revision than `other`, although it includes every log entry that `other` can include.
+    fn lacks_writes_of(&self, other: &Self) -> bool {
+        self.applied_index >= other.committed_index && self.revision < other.revision
+    }
+}
+
+impl DataSample {
+    /// How this member's data differs from that of the member called `name`; `None` if no difference is proven.
+    pub(in crate::cluster) fn difference(&self, other: &Self, name: &str) -> Option<String> {
+        let mut pairs =
+            self.revisions.iter().flat_map(|own| other.revisions.iter().map(move |it| (own, it)));
+        if let Some((own, theirs)) =
+            pairs.find(|(own, theirs)| own.lacks_writes_of(theirs) || theirs.lacks_writes_of(own))
+        {
+            let (own, theirs) = (own.revision, theirs.revision);
+            return Some(format!(
+                "the same log entries gave it revision {own}, and {name} revision {theirs}"
+            ));
+        }
+        let (own, theirs) = self.comparable(other).filter(|(own, theirs)| own != theirs)?;
+        Some(format!(
+            "at revision {} it has the hash {}, and {name} has {}",
+            own.revision, own.hash, theirs.hash
+        ))
+    }
+
+    /// Whether a difference between the two members is proven.
+    pub(in crate::cluster) fn differs(&self, other: &Self) -> bool {
+        self.difference(other, "").is_some()
+    }
+
+    /// Whether both have the same hash at one revision.
+    pub(in crate::cluster) fn same_hash(&self, other: &Self) -> bool {
+        self.comparable(other).is_some_and(|(own, theirs)| own == theirs)
+    }
+
+    /// The newest two hashes that can be compared.
+    fn comparable(&self, other: &Self) -> Option<(HashSample, HashSample)> {
+        let range = |one: &HashSample| (one.revision, one.compact_revision);
+        self.hashes.iter().rev().find_map(|own| {
+            Some((*own, *other.hashes.iter().rfind(|theirs| range(theirs) == range(own))?))
+        })
+    }
+}
