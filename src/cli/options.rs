@@ -46,6 +46,9 @@ pub struct TargetOptions {
     /// Seconds to wait for a connection [default: `ConnectTimeout` of `ssh_config`, or 10].
     #[arg(short = 'T', long = "timeout", value_name = "SECONDS")]
     pub connect_timeout: Option<u64>,
+    /// Seconds to wait for the probe of a slow host [default: 120, but only while it makes progress].
+    #[arg(long, value_name = "SECONDS", value_parser = clap::value_parser!(u64).range(1..=86_400))]
+    pub probe_timeout: Option<u64>,
     /// How many hosts to work on at the same time [default: 50].
     #[arg(short, long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..))]
     pub forks: Option<u16>,

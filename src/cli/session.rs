@@ -1,13 +1,14 @@
 //! What one command line loads.
 
 use super::configuration::Configuration;
-use super::options::TargetOptions;
+use super::options::{OutputForm, TargetOptions};
+use super::screen::Screen;
 use crate::cluster::distribution;
 use crate::error::Failure;
 use crate::inventory::{Inventory, Variable, extra_variables};
 use crate::plan::HostScopes;
 use crate::playbook::{Means, Modules};
-use crate::recovery::Given;
+use crate::recovery::{Given, Patience};
 use crate::redact::Redactor;
 use crate::vault::Vault;
 use serde_json::Value;
@@ -113,6 +114,9 @@ impl Session {
             routes: OnceLock::new(),
             not_read: only_looks.then(|| Mutex::new(not_read)),
             ask_secret: super::screen::ask_secret,
+            patience: Patience::new(options.probe_timeout.map(Duration::from_secs), |text| {
+                Screen::new(OutputForm::Human, 0).talk(text);
+            }),
             second: Duration::from_secs(1),
         })
     }

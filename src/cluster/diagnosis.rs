@@ -50,8 +50,9 @@ fn next(view: &EtcdView<'_>, severity: Severity, ways: &[Remedy]) -> String {
         {
             "nothing for etcd: see to Kubernetes".to_owned()
         }
-        None if severity != Severity::Ok => "see what is said of each host".to_owned(),
-        None if unchecked(view).is_empty() => Diagnosis::ALL_IS_WELL.to_owned(),
+        None if severity == Severity::Ok && unchecked(view).is_empty() => {
+            Diagnosis::ALL_IS_WELL.to_owned()
+        }
         None => Diagnosis::PARTLY_CHECKED.to_owned(),
     }
 }
@@ -69,7 +70,9 @@ fn unchecked(view: &EtcdView<'_>) -> Vec<String> {
         let why = view.hashes_skipped().map(|why| format!(" ({why})")).unwrap_or_default();
         format!("the members' hashes were not compared{why}")
     });
-    not_checked(&view.nodes).into_iter().chain(hashes).collect()
+    let slow: Vec<&EtcdNode<'_>> = view.nodes.iter().filter(|node| node.slow()).collect();
+    let slow = (!slow.is_empty()).then(|| format!("the probe of {} timed out", names(&slow)));
+    [slow, not_checked(&view.nodes), hashes].into_iter().flatten().collect()
 }
 
 fn verdict(view: &EtcdView<'_>, options: &QuorumOptions<'_, '_>) -> Verdict {

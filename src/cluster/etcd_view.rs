@@ -395,6 +395,11 @@ impl<'a> EtcdNode<'a> {
         }
     }
 
+    /// Whether the probe of its host timed out.
+    pub(super) fn slow(&self) -> bool {
+        self.status.is_some_and(|status| !status.unanswered.is_empty())
+    }
+
     /// What would let us look at its host.
     pub(super) fn access(&self) -> String {
         let known = self.status.and_then(|status| status.remedy.clone());

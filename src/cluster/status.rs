@@ -44,6 +44,10 @@ pub struct HostStatus {
     /// What would let us in, where that is known.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub remedy: Option<String>,
+    /// The sections of the probe that timed out. The host is then [`Reach::Denied`], and `etcd` has only what was
+    /// answered.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub unanswered: Vec<String>,
     /// The host's clock minus ours, in milliseconds.
     pub clock_offset_ms: Option<i64>,
     /// What was found of etcd; `None` when we did not get in, and where none is wanted.
@@ -57,7 +61,14 @@ pub struct HostStatus {
 impl HostStatus {
     /// A host that was not looked at.
     pub fn unseen(reach: Reach) -> Self {
-        Self { reach, remedy: None, clock_offset_ms: None, etcd: None, kube: None }
+        Self {
+            reach,
+            remedy: None,
+            unanswered: Vec::new(),
+            clock_offset_ms: None,
+            etcd: None,
+            kube: None,
+        }
     }
 
     /// What was found of Kubernetes.

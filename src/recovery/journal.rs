@@ -79,3 +79,20 @@ pub(super) fn unwritable(error: JournalError) -> Failure {
 pub(crate) fn is_out_of_space(reason: &str) -> bool {
     reason.contains("No space left") || reason.to_lowercase().contains("quota exceeded")
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_full_disk_is_blamed_on_free_space() {
+        let hint = |errno| {
+            let reason = std::io::Error::from_raw_os_error(errno).to_string();
+            unwritable(JournalError::Io { action: "write", path: "/x".into(), reason })
+                .hints
+                .concat()
+        };
+        assert!(hint(28).contains("free up space"));
+        assert!(hint(13).contains("that you can write to") && !hint(13).contains("space"));
+    }
+}

@@ -33,6 +33,7 @@ mod variables;
 mod wanted;
 
 pub use events::EVENTS;
+pub(crate) use observe::Patience;
 pub use operator::{Answer, Operator};
 pub(crate) use overruled::Given;
 pub use run::{Run, RunOptions};

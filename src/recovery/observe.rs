@@ -7,14 +7,16 @@ use crate::cluster::goal::Goal;
 use crate::cluster::kube::paths::KubePaths;
 use crate::cluster::kube::status::KubeHost;
 use crate::cluster::paths::EtcdPaths;
-use crate::cluster::probe::{BUSY, ProbeHost, ProbeLimits, observe};
+use crate::cluster::probe::{ProbeHost, ProbeLimits, TOO_LARGE, observe_telling};
 use crate::cluster::quorum::unsettled_for;
 use crate::cluster::status::{ClusterStatus, HostStatus};
 use crate::error::{Failure, Problem};
 use crate::transport::Pool;
 use indexmap::IndexSet;
 use serde_json::{Map, Value};
-use std::time::Instant;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Once};
+use std::time::{Duration, Instant};
 
 /// Seconds between two looks at a cluster that is not settled yet.
 const BETWEEN_LOOKS: u32 = 1;
@@ -31,9 +33,58 @@ const MORE_TIME: u32 = 3;
 /// and one look may take all the time that an election does.
 const FEWEST_LOOKS: usize = 4;
 
+/// How long a command waits for slow hosts, and how it says so.
+#[derive(Clone)]
+pub(crate) struct Patience {
+    /// `--probe-timeout`.
+    timeout: Option<Duration>,
+    say: fn(&str),
+    said: Arc<Once>,
+}
+
+impl Patience {
+    /// Waits for `timeout` even while a host is silent; without one, only while hosts make progress.
+    pub(crate) fn new(timeout: Option<Duration>, say: fn(&str)) -> Self {
+        Self { timeout, say, said: Arc::new(Once::new()) }
+    }
+
+    /// The limits of a probe; a silent host gets `more_time` times as long again, if that is more than 1.
+    fn limits(&self, more_time: u32) -> ProbeLimits {
+        let usual = ProbeLimits::default();
+        match self.timeout {
+            Some(total) => ProbeLimits {
+                connect: usual.connect.max(total),
+                host: (total / 4).clamp(usual.host, usual.host * MORE_TIME),
+                busy_host: total,
+                total,
+                ..usual
+            },
+            None if more_time > 1 => ProbeLimits { busy_host: usual.host * more_time, ..usual },
+            None => usual,
+        }
+    }
+
+    /// Says once that a host is waited for.
+    fn waits_for(&self, host: &str, total: Duration) {
+        self.said.call_once(|| {
+            let how = if self.timeout.is_some() { "" } else { " while slow hosts make progress," };
+            (self.say)(&format!(
+                "{host} is slow to answer: waiting{how} for up to {} s (`--probe-timeout`)",
+                total.as_secs()
+            ));
+        });
+    }
+}
+
+/// Whether members were not hashed because their databases are large.
+pub(super) fn hashes_postponed(status: &ClusterStatus) -> bool {
+    let views = status.hosts.values().filter_map(|host| host.etcd.as_ref()?.own_view.as_ref().ok());
+    views.flat_map(|view| &view.sample).any(|one| one.hash_skipped.as_deref() == Some(TOO_LARGE))
+}
+
 /// Whether all hosts let us in and were too busy to answer in time: nothing can be told then.
 fn all_too_busy(status: &ClusterStatus) -> bool {
-    let busy = |host: &HostStatus| host.remedy.as_deref() == Some(BUSY);
+    let busy = |host: &HostStatus| !host.unanswered.is_empty() && host.etcd.is_none();
     !status.hosts.is_empty() && status.hosts.values().all(busy)
 }
 
@@ -55,7 +106,7 @@ impl Session {
         pool: &Pool,
         wanted: &WantedCluster,
     ) -> Result<ClusterStatus, Failure> {
-        self.look(pool, wanted, MORE_TIME).await
+        self.look(pool, wanted, self.patience.limits(MORE_TIME)).await
     }
 
     /// The same for somebody who waits for the answer: nobody gets more time the second time, as long as anybody has
@@ -65,24 +116,28 @@ impl Session {
         pool: &Pool,
         wanted: &WantedCluster,
     ) -> Result<ClusterStatus, Failure> {
-        self.look(pool, wanted, 1).await
+        self.look(pool, wanted, self.patience.limits(1)).await
     }
 
     async fn look(
         &self,
         pool: &Pool,
         wanted: &WantedCluster,
-        more_time: u32,
+        mut limits: ProbeLimits,
     ) -> Result<ClusterStatus, Failure> {
         let hosts = self.probe_hosts(wanted)?;
         let start = Instant::now();
-        let (mut looks, mut limits) = (0, ProbeLimits::default());
-        if more_time > 1 {
-            limits.busy_host = limits.host * more_time;
-        }
+        let (mut looks, total, waited) = (0, limits.total, AtomicBool::new(false));
+        let waits_for = |host: &str| {
+            waited.store(true, Ordering::Relaxed);
+            self.patience.waits_for(host, total);
+        };
         loop {
-            let status = observe(pool, &hosts, &limits).await;
-            if limits.busy_host.is_zero() && all_too_busy(&status) {
+            let begun = Instant::now();
+            let status = observe_telling(pool, &hosts, &limits, &waits_for).await;
+            // Another probe that ran out of time would know less than this one.
+            let in_time = start.elapsed() + begun.elapsed() < total;
+            if in_time && limits.busy_host.is_zero() && all_too_busy(&status) {
                 limits.busy_host = limits.host * MORE_TIME;
                 continue;
             }
@@ -93,13 +148,13 @@ impl Session {
                 looks >= FEWEST_LOOKS && start.elapsed() + self.second * BETWEEN_LOOKS > patience;
             let again = !patience.is_zero() && !enough;
             let slow = too_slow(&status);
-            if !again && (looks > 1 || !slow) {
+            if !in_time || (!again && (looks > 1 || !slow)) {
                 let asks = wanted.goal == Goal::CheckUpgrade;
                 let backup = if asks { newest_backup().await } else { None };
                 return Ok(ClusterStatus { backup, ..status });
             }
-            if slow {
-                limits.host = ProbeLimits::default().host * more_time;
+            if slow && (waited.load(Ordering::Relaxed) || !limits.busy_host.is_zero()) {
+                limits.host = ProbeLimits::default().host * MORE_TIME;
             }
             tokio::time::sleep(self.second * BETWEEN_LOOKS).await;
         }
@@ -114,14 +169,41 @@ impl Session {
         seconds: u32,
         holds: impl Fn(&ClusterStatus) -> bool,
     ) -> Result<ClusterStatus, Failure> {
+        self.look_until(pool, wanted, self.patience.limits(MORE_TIME), seconds, holds).await
+    }
+
+    async fn look_until(
+        &self,
+        pool: &Pool,
+        wanted: &WantedCluster,
+        limits: ProbeLimits,
+        seconds: u32,
+        holds: impl Fn(&ClusterStatus) -> bool,
+    ) -> Result<ClusterStatus, Failure> {
         let end = Instant::now() + self.second * seconds;
         loop {
-            let status = self.observe(pool, wanted).await?;
+            let status = self.look(pool, wanted, limits).await?;
             if holds(&status) || Instant::now() >= end {
                 return Ok(status);
             }
             tokio::time::sleep(self.second * BETWEEN_LOOKS).await;
         }
+    }
+
+    /// Probes until the result of a run `holds`, or the time for it to settle is over. Once all else holds, databases
+    /// of any size are hashed.
+    pub(super) async fn observe_result(
+        &self,
+        pool: &Pool,
+        wanted: &WantedCluster,
+        holds: impl Fn(&ClusterStatus) -> bool,
+    ) -> Result<ClusterStatus, Failure> {
+        let status = self.observe_until(pool, wanted, SETTLING, &holds).await?;
+        if !holds(&status) || !hashes_postponed(&status) {
+            return Ok(status);
+        }
+        let limits = ProbeLimits { hash_bytes: u64::MAX, ..self.patience.limits(MORE_TIME) };
+        self.look_until(pool, wanted, limits, SETTLING, holds).await
     }
 
     /// What is looked at on each host of etcd, then on each other one of Kubernetes and in front of it.

@@ -5,7 +5,6 @@
 
 use super::active_run::{ActiveRun, Begin};
 use super::consent::{ended, needs_a_yes, same_way};
-use super::observe::SETTLING;
 use super::run::Run;
 use super::wanted::agreed;
 use crate::cluster::decide::RESTART_CONTROL_PLANE;
@@ -131,7 +130,7 @@ impl Run {
             return Ok(Next::Look(Done { started: decision.etcd.start, rebuilt }));
         }
         let holds = |status: &ClusterStatus| verify(&decision, status, wanted).holds;
-        *status = self.session.observe_until(pool, wanted, SETTLING, holds).await?;
+        *status = self.session.observe_result(pool, wanted, holds).await?;
         let code = self.verify(&decision, status, wanted, active.as_ref());
         Ok(Next::End(outcome, code))
     }

@@ -1,6 +1,6 @@
 //! What a run waits for, so that nothing is judged while it is still on its way.
 
-use super::observe::{MISSED, SETTLING};
+use super::observe::{MISSED, SETTLING, hashes_postponed};
 use super::run::Run;
 use crate::cluster::decision::{Decision, WantedCluster};
 use crate::cluster::kube::judge::{LONGEST_PAUSE, apis_to_come, maybe_off};
@@ -76,8 +76,10 @@ impl Run {
                 "{findings}: waiting up to {} for that to settle",
                 minutes(SETTLING)
             ));
+        }
+        if !verification.holds || hashes_postponed(status) {
             let holds = |status: &ClusterStatus| verify(decision, status, wanted).holds;
-            *status = self.session.observe_until(pool, wanted, SETTLING, holds).await?;
+            *status = self.session.observe_result(pool, wanted, holds).await?;
         }
         Ok(())
     }

@@ -98,17 +98,24 @@ fn header() -> Vec<String> {
 fn row(host: &str, seen: Option<&HostStatus>, finding: Option<&Finding>) -> Vec<String> {
     let unknown = || "-".to_owned();
     let etcd = seen.and_then(|seen| seen.etcd.as_ref());
+    let slow = seen.is_some_and(|seen| !seen.unanswered.is_empty());
     vec![
         harmless(host),
         seen.map_or_else(unknown, |seen| reach(seen).to_owned()),
-        etcd.map_or_else(unknown, |etcd| service(etcd.unit, etcd.enabled)),
+        // A service that was not seen in time is not an absent one.
+        etcd.filter(|etcd| !slow || etcd.unit != Unit::Absent)
+            .map_or_else(unknown, |etcd| service(etcd.unit, etcd.enabled)),
         etcd.map_or_else(unknown, |etcd| data(&etcd.data.content)),
         finding.map_or_else(unknown, |finding| match finding.name.as_str() {
             "" => unknown(),
             name => harmless(name),
         }),
         etcd.and_then(version).map_or_else(unknown, harmless),
-        finding.map_or_else(unknown, |finding| member(finding.verdict).to_owned()),
+        finding.map_or_else(unknown, |finding| match finding.verdict {
+            MemberVerdict::ServingWithoutSsh if slow => member(MemberVerdict::Healthy).to_owned(),
+            MemberVerdict::Denied if slow => member(MemberVerdict::Unknown).to_owned(),
+            verdict => member(verdict).to_owned(),
+        }),
         marked(finding.is_some_and(|finding| finding.declared_broken)),
     ]
 }

@@ -35,6 +35,7 @@ mod declared_wrongly;
 mod disturbed;
 mod faults;
 mod full;
+mod health;
 mod hosts_as_they_are;
 mod in_docker;
 mod joining;

@@ -114,6 +114,13 @@ async fn carries_everything(connection: &Arc<dyn Connection>, run_as: &RunAs) {
         assert!(output.stdout == input, "{} bytes of {}", output.stdout.len(), input.len());
         assert_eq!(output.stderr_text(), format!("{}\nerr\n\n", run_as.user));
     }
+    // These refuse a terminal, and the stream is larger than any buffer on its way.
+    let large: Vec<u8> = (0..=255).cycle().take(8 << 20).collect();
+    let script = "! [ -t 0 ] && ! [ -t 1 ] && ! [ -t 2 ] && tar -C /etc -cf - passwd && cat";
+    let command = Command::new(script).stdin(Input::Bytes(large.clone().into()));
+    let output = connection.run(command.run_as(Some(run_as.clone()))).await.unwrap();
+    assert!(output.success(), "{}", output.stderr_text());
+    assert!(output.stdout.starts_with(b"passwd") && output.stdout.ends_with(&large));
 }
 
 #[tokio::test]

@@ -7,7 +7,7 @@ use clap::{Arg, ArgAction, ArgMatches, Command};
 use std::collections::BTreeMap;
 
 /// What says which cluster is reached, how, and with which variables; and which backups.
-const REACH: [&str; 20] = [
+const REACH: [&str; 21] = [
     "inventory",
     EXTRA_VARS,
     "vault_id",
@@ -24,6 +24,7 @@ const REACH: [&str; 20] = [
     "become_password_file",
     "host_keys",
     "connect_timeout",
+    "probe_timeout",
     "state",
     "store",
     "cluster",

@@ -193,6 +193,7 @@ impl From<RawStatus> for MemberView {
             db_size_in_use: raw.db_size_in_use,
             db_size_quota: raw.db_size_quota,
             fullest: None,
+            sample: None,
             version: raw.version,
             learner: raw.learner,
             linearizable_read: false,

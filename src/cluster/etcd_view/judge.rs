@@ -75,6 +75,11 @@ fn answering(
         let text = format!("answers at revision {}, {}", answer.revision, role(answer, leader));
         return because(MemberVerdict::Healthy, text);
     }
+    if let Some(why) = node.denied().filter(|_| node.slow()) {
+        let text =
+            format!("answers at revision {}, {}; {why}", answer.revision, role(answer, leader));
+        return because(MemberVerdict::ServingWithoutSsh, text);
+    }
     let how = match (node.host, node.denied()) {
         (None, _) => "not in the inventory".to_owned(),
         (_, Some(why)) => format!("SSH access is denied ({why})"),

@@ -4,7 +4,7 @@ use super::credentials::Credentials;
 use super::error::AccessError;
 use super::peer_port::PeerError;
 use super::tunnel::{self, Questions};
-use super::{acceptance, etcdctl, host, peer};
+use super::{ProbeLimits, acceptance, etcdctl, host, peer};
 use crate::cluster::paths::EtcdPaths;
 use crate::cluster::status::{Member, MemberView, PeerAnswer, PeerList};
 use crate::transport::{Connection, RunAs, TransportError};
@@ -45,8 +45,9 @@ impl EtcdAccess {
             kube: None,
             api_servers: Vec::new(),
         };
+        let limits = ProbeLimits { host: deadline, total: deadline, ..ProbeLimits::default() };
         let look =
-            host::look(&*connection, run_as.clone(), &target, deadline).await.map_err(|error| {
+            host::look(&*connection, run_as.clone(), &target, &limits).await.map_err(|error| {
                 match error {
                     host::LookError::Transport(error) => AccessError::Transport(error),
                     error => {

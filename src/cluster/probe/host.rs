@@ -1,10 +1,9 @@
 //! What one host shows of itself: one script, one round trip.
 
-use super::ProbeHost;
 use super::certificates::{self, CERTIFICATES};
 use super::credentials::Credentials;
-use super::log;
 use super::sections::{FrameError, Sections};
+use super::{ProbeHost, ProbeLimits, log, script};
 use crate::cluster::env_file::EnvFile;
 use crate::cluster::etcd_json::snapshot_status;
 use crate::cluster::paths::Deployment;
@@ -13,10 +12,8 @@ use crate::cluster::status::{
     beside_data,
 };
 use crate::redact::Secret;
-use crate::transport::{Command, Connection, RunAs, TransportError, quote};
+use crate::transport::{Connection, RunAs, TransportError, quote};
 use indexmap::IndexMap;
-use std::time::{Duration, SystemTime, UNIX_EPOCH};
-use zeroize::Zeroizing;
 
 const SCRIPT: &str = include_str!("host.sh");
 /// Where etcd is not looked at, the user and the clock are all that counts. Most hosts are such.
@@ -36,6 +33,10 @@ pub(super) struct Look {
     pub(super) programs: Option<String>,
     /// The space quota by the settings, in bytes; 0 where it is not known.
     pub(super) quota: i64,
+    /// The sections that were not answered in time.
+    pub(super) unanswered: Vec<String>,
+    /// Whether the data directory was inspected. If not, `etcd.data` says nothing.
+    pub(super) data_seen: bool,
 }
 
 /// etcd's quota where none is set, in bytes.
@@ -50,7 +51,7 @@ pub(super) enum LookError {
     Frame(#[from] FrameError),
     #[error("commands run there as uid {0}, not as root: set `ansible_become`")]
     NotRoot(String),
-    #[error("the script for looking ended with {rc}: {stderr}")]
+    #[error("the probe script exited with status {rc}: {stderr}")]
     Script { rc: i32, stderr: String },
 }
 
@@ -59,26 +60,19 @@ pub(super) async fn look(
     connection: &dyn Connection,
     run_as: Option<RunAs>,
     target: &ProbeHost,
-    deadline: Duration,
+    limits: &ProbeLimits,
 ) -> Result<Look, LookError> {
     let paths = &target.paths;
     let script = if target.etcd {
         let data = format!("data={}\n{}", quote(&paths.data_dir), left_places());
-        format!("{}{data}{CERTIFICATES}{SCRIPT}", paths.script(&target.name))
+        let prelude = script::prelude(limits);
+        format!("{prelude}{}{data}{CERTIFICATES}{SCRIPT}", paths.script(&target.name))
     } else {
         WITHOUT_ETCD.to_owned()
     };
-    let command = Command::new(script).run_as(run_as).deadline(deadline);
-    let before = now_ms();
-    let output = connection.run(command).await?;
-    let after = now_ms();
-    if !output.success() {
-        let stderr = output.stderr_text().lines().last().unwrap_or_default().to_owned();
-        return Err(LookError::Script { rc: output.rc, stderr });
-    }
-    // The output holds a private key.
-    let text = Zeroizing::new(String::from_utf8_lossy(&Zeroizing::new(output.stdout)).into_owned());
-    read(&text, &paths.data_dir, i64::midpoint(before, after))
+    let answer = script::run(connection, run_as, script, limits).await?;
+    let look = read(&answer.text, &paths.data_dir, answer.our_ms)?;
+    Ok(Look { unanswered: answer.unanswered, ..look })
 }
 
 /// Shell that prints where runs may have left data. It looks beside the data directory and inside it:
@@ -91,13 +85,7 @@ fn left_places() -> String {
     of(LeftoverKind::Aside) + &of(LeftoverKind::Restored)
 }
 
-/// Milliseconds since 1970, by our clock.
-fn now_ms() -> i64 {
-    let since = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
-    i64::try_from(since.as_millis()).unwrap_or(i64::MAX)
-}
-
-/// Reads the script's output; `our_ms` is our clock in the middle of the round trip.
+/// Reads the script's output; `our_ms` is our clock midway between its first and its last line.
 pub(super) fn read(text: &str, data_dir: &str, our_ms: i64) -> Result<Look, LookError> {
     let sections = Sections::parse(text)?;
     let user = sections.lines("user").first().copied().unwrap_or("unknown");
@@ -140,7 +128,7 @@ pub(super) fn read(text: &str, data_dir: &str, our_ms: i64) -> Result<Look, Look
         stored_members: None,
         certificates: certificates::read(sections.lines("certificates")).0,
     };
-    // Both times stand equally far from the middle of the round trip, however long it was.
+    // Both times stand equally far from that middle, however long the script took.
     let times = [sections.lines("begin"), sections.lines("end")].map(clock_ms);
     let clock_offset_ms = match times {
         [Some(begin), Some(end)] => Some(i64::midpoint(begin, end) - our_ms),
@@ -154,6 +142,8 @@ pub(super) fn read(text: &str, data_dir: &str, our_ms: i64) -> Result<Look, Look
         peer_credentials: credentials(&sections, "peer", clock_offset_ms),
         programs: programs.map(str::to_owned),
         quota: settings.as_ref().map_or(0, quota),
+        unanswered: Vec::new(),
+        data_seen: sections.get("data").is_some(),
     })
 }
 

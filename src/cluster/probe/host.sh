@@ -1,6 +1,6 @@
 # shellcheck shell=sh disable=SC2154
 # Looks at etcd on this host and writes nothing, not even a temporary file. Stands behind
-# on_host.sh and certificates.sh; `data` is set, and left_rrecover and left_new print where runs may
+# script.sh, on_host.sh and certificates.sh; `data` is set, and left_rrecover and left_new print where runs may
 # have left data.
 #
 # Prints sections: a line "== NAME", then lines that begin with "|". The last section is "end":
@@ -8,9 +8,6 @@
 LC_ALL=C
 export LC_ALL
 
-# A file or a log before it may end in the middle of a line.
-section() { printf '\n== %s\n' "$1"; }
-lines() { sed 's/^/|/'; }
 file() { { cat -- "$1" && echo; } 2>/dev/null | lines; }
 
 # The seconds since the start of a process, whose time is given in hundredths since the boot.
@@ -21,11 +18,6 @@ age() {
 	printf '|age %s\n' $((${uptime%%.*} - $1 / 100))
 }
 
-section begin
-date '+|%s %N'
-section user
-id -u | lines
-
 if [ -n "$deployment" ]; then
 	section deployment
 	printf '|%s\n' "$deployment" "$profile"
@@ -33,6 +25,22 @@ fi
 if [ -n "$pod" ]; then
 	section manifest
 	printf '|%s\n' "$manifest"
+fi
+
+# credentials NAME CA CERTIFICATE KEY
+credentials() {
+	section "$1"
+	printf '|%s\n' "$2" "$3" "$4"
+	section "$1_ca"
+	file "$2"
+	section "$1_certificate"
+	file "$3"
+	section "$1_key"
+	file "$4"
+}
+# Early, so that members can be asked even if a later section hangs.
+if find_client_certificate; then
+	credentials client "$client_ca" "$client_certificate" "$client_key"
 fi
 
 section unit
@@ -223,22 +231,8 @@ set -- "$@" "$ca"
 for found; do certificate "$found"; done
 stat -L -c '|written %Y %n' -- "$@" 2>/dev/null
 
-# credentials NAME CA CERTIFICATE KEY
-credentials() {
-	section "$1"
-	printf '|%s\n' "$2" "$3" "$4"
-	section "$1_ca"
-	file "$2"
-	section "$1_certificate"
-	file "$3"
-	section "$1_key"
-	file "$4"
-}
 if [ -s "$peer_ca" ] && [ -s "$peer_certificate" ] && [ -s "$peer_key" ]; then
 	credentials peer "$peer_ca" "$peer_certificate" "$peer_key"
-fi
-if find_client_certificate; then
-	credentials client "$client_ca" "$client_certificate" "$client_key"
 fi
 section end
 date '+|%s %N'

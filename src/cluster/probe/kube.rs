@@ -2,11 +2,12 @@
 
 use super::certificates::{self, CERTIFICATES};
 use super::sections::{FrameError, Sections};
+use super::{ProbeLimits, script, too_slow};
 use crate::cluster::kube::paths::KubePaths;
 use crate::cluster::kube::status::{ApiView, Disk, KubeHost, Manifest, NodeView, PodLog};
 use crate::cluster::paths::EtcdPaths;
 use crate::cluster::status::Unit;
-use crate::transport::{Command, Connection, RunAs, TransportError, quote};
+use crate::transport::{Connection, RunAs, TransportError, quote};
 use futures_util::future::join_all;
 use indexmap::IndexMap;
 use std::time::Duration;
@@ -25,11 +26,11 @@ pub(super) async fn look(
     run_as: Option<RunAs>,
     paths: (&KubePaths, &EtcdPaths),
     api_servers: &[String],
-    deadline: Duration,
+    limits: &ProbeLimits,
 ) -> Result<KubeHost, String> {
     let (kube, etcd) = paths;
     let port = kube.port.to_string();
-    let patience = (deadline.as_secs() / 2).max(2).to_string();
+    let patience = (limits.host.as_secs() / 2).max(2).to_string();
     let parameters = [
         &kube.config_dir,
         &kube.manifest_dir,
@@ -41,17 +42,17 @@ pub(super) async fn look(
         &patience,
     ];
     let words = parameters.map(|text| quote(text)).join(" ");
-    let command = Command::new(format!("set -- {words}\n{CERTIFICATES}{SCRIPT}"))
-        .run_as(run_as)
-        .deadline(deadline);
-    let (output, reaches) =
-        tokio::join!(connection.run(command), reaches(connection, api_servers, deadline / 2));
-    let output = output.map_err(|error| error.to_string())?;
-    if !output.success() {
-        let last = output.stderr_text().lines().last().unwrap_or_default().to_owned();
-        return Err(format!("the script for looking ended with {}: {last}", output.rc));
+    let text = format!("set -- {words}\n{}{CERTIFICATES}{SCRIPT}", script::prelude(limits));
+    let (answer, reaches) = tokio::join!(
+        script::run(connection, run_as, text, limits),
+        reaches(connection, api_servers, limits.host / 2)
+    );
+    let answer = answer.map_err(|error| error.to_string())?;
+    // Without its later sections, a control plane would be taken for a host that has none.
+    if !answer.unanswered.is_empty() {
+        return Err(too_slow(&answer.unanswered));
     }
-    let host = read(&output.stdout_text()).map_err(|error| error.to_string())?;
+    let host = read(&answer.text).map_err(|error| error.to_string())?;
     Ok(KubeHost { reaches, ..host })
 }
 

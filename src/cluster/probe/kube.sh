@@ -3,7 +3,7 @@
 # Parameters: CONFIG_DIR MANIFEST_DIR CERT_DIR BIN_DIR PORT ETCD_CERT_DIR DATA_DIR SECONDS
 # The last is what a question to the API server may take.
 #
-# Prints sections as host.sh does. Of files that hold keys only certificates are printed.
+# Stands behind script.sh, and prints sections as host.sh does. Of files that hold keys only certificates are printed.
 # shellcheck disable=SC2034 # certificates.sh, which stands in front, reads the others
 config=$1 manifests=$2 certs=$3 port=$5 etcd_certs=$6 data=$7 patience=$8 kubelet=/var/lib/kubelet
 PATH=$4:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin:$PATH
@@ -12,10 +12,6 @@ export PATH LC_ALL
 unset http_proxy https_proxy all_proxy HTTP_PROXY HTTPS_PROXY ALL_PROXY
 # OpenShift 3 has names of its own for most of this.
 openshift=$([ "$config" != /etc/origin ] || echo yes)
-
-# A file or a log before it may end in the middle of a line.
-section() { printf '\n== %s\n' "$1"; }
-lines() { sed 's/^/|/'; }
 
 # The state of a systemd unit on one line; nothing where there is no such unit.
 unit() {
@@ -148,7 +144,7 @@ if [ -n "$found" ] && [ -n "$kubeconfig" ] && command -v kubectl >/dev/null 2>&1
 	[ -z "$openshift" ] || server='' health=healthz
 	ask() {
 		# shellcheck disable=SC2086 # several words
-		timeout "$patience" kubectl --kubeconfig "$kubeconfig" $server --request-timeout "$((patience - 1))s" "$@" 2>&1
+		command timeout "$patience" kubectl --kubeconfig "$kubeconfig" $server --request-timeout "$((patience - 1))s" "$@" 2>&1
 	}
 	# One line a node: name, UID, readiness, why, cordoned, labels, addresses, version.
 	tab='{{"\t"}}'

@@ -114,7 +114,8 @@ async fn a_file_that_ends_in_the_middle_of_a_line_hides_no_other() {
     let (config_dir, manifest_dir, cert_dir) = (path(""), path(""), path(""));
     let kube = KubePaths { config_dir, manifest_dir, cert_dir, ..KubePaths::default() };
     let (here, paths) = (LocalConnection::new("node1"), (&kube, &EtcdPaths::default()));
-    let host = look(&here, None, paths, &[], Duration::from_secs(60)).await.unwrap();
+    let limits = super::ProbeLimits { host: Duration::from_secs(60), ..Default::default() };
+    let host = look(&here, None, paths, &[], &limits).await.unwrap();
     assert!(host.certificates.iter().any(|one| one.path.ends_with("b.crt")));
     assert_eq!(host.kubelet_server.as_deref(), Some("https://localhost:6443"));
     assert_eq!(host.api_server_version, "1.36.3");

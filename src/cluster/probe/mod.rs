@@ -19,6 +19,7 @@ mod log;
 mod peer;
 mod peer_port;
 mod sample;
+mod script;
 mod sections;
 mod snapshot;
 mod stored;
@@ -40,14 +41,15 @@ use super::kube::paths::KubePaths;
 use super::kube::status::KubeHost;
 use super::paths::EtcdPaths;
 use super::status::{
-    ClusterStatus, EtcdConfig, EtcdHost, HostStatus, Member, MemberView, Reach, Unit,
+    ClusterStatus, DataContent, EtcdConfig, EtcdHost, HostStatus, Member, MemberView, Reach, Unit,
 };
 use super::url::same_url;
 use crate::transport::{Connection, Pool, RunAs, TransportError};
-use futures_util::future::join_all;
+use futures_util::future::{join, join_all};
 use futures_util::stream::{self, StreamExt as _};
 use indexmap::IndexMap;
 use std::collections::BTreeMap;
+use std::pin::pin;
 use std::time::Duration;
 
 /// One host to be looked at.
@@ -77,11 +79,12 @@ pub struct ProbeLimits {
     /// Connecting and logging in. The pool has a deadline of its own for that and remembers who
     /// did not answer; this one only ends what hangs in spite of it, so it has to be longer.
     pub connect: Duration,
-    /// The script on the host.
+    /// How long the script on a host may print nothing; twice as long once it has begun to answer.
     pub host: Duration,
-    /// The same once more, on a host that let us in and was too busy to answer in time; zero: it is not
-    /// asked again.
+    /// How much longer than `host` it may print nothing in any case.
     pub busy_host: Duration,
+    /// The whole script, whatever progress it makes.
+    pub total: Duration,
     /// Asking a member, connecting to it included.
     pub member: Duration,
     /// The size in bytes of the largest database that is hashed. etcd reads all of it, and delays writes meanwhile.
@@ -94,6 +97,7 @@ impl Default for ProbeLimits {
             connect: Duration::from_secs(15),
             host: Duration::from_secs(8),
             busy_host: Duration::ZERO,
+            total: Duration::from_secs(120),
             member: Duration::from_secs(3),
             hash_bytes: 512 << 20,
         }
@@ -101,7 +105,13 @@ impl Default for ProbeLimits {
 }
 
 /// What helps where a host let us in, and did not answer in time.
-pub const BUSY: &str = "wait until the load is lower, then try again";
+pub const BUSY: &str =
+    "wait until the load is lower, or allow more time with `--probe-timeout SECONDS`";
+
+/// A host whose script takes longer than this is slow. It is more than an idle host waits for its API server.
+const SLOW: Duration = Duration::from_secs(9);
+/// How many times as long members may take to answer a slow host.
+const SLOW_MEMBERS: u32 = 3;
 
 /// A cluster has few control planes, but may have thousands of workers.
 const MOST_AT_ONCE: usize = 100;
@@ -109,8 +119,18 @@ const MOST_AT_ONCE: usize = 100;
 /// Looks at all of `targets` at once, thousands of them by the hundred, and gives what was seen, in
 /// their order. Changes nothing.
 pub async fn observe(pool: &Pool, targets: &[ProbeHost], limits: &ProbeLimits) -> ClusterStatus {
+    observe_telling(pool, targets, limits, &|_| ()).await
+}
+
+/// The same; `slow` is called with the name of each host that keeps it waiting.
+pub(crate) async fn observe_telling(
+    pool: &Pool,
+    targets: &[ProbeHost],
+    limits: &ProbeLimits,
+    slow: &(dyn Fn(&str) + Sync),
+) -> ClusterStatus {
     let observed_at = jiff::Timestamp::now().to_string();
-    let look = async |(at, target)| (at, Box::pin(observe_host(pool, target, limits)).await);
+    let look = async |(at, target)| (at, Box::pin(observe_host(pool, target, limits, slow)).await);
     // In any order: else all would wait behind each host that is off.
     let looks = stream::iter(targets.iter().enumerate().map(look)).buffer_unordered(MOST_AT_ONCE);
     let seen: BTreeMap<usize, _> = looks.collect().await;
@@ -167,12 +187,12 @@ async fn observe_host(
     pool: &Pool,
     target: &ProbeHost,
     limits: &ProbeLimits,
+    slow: &(dyn Fn(&str) + Sync),
 ) -> (HostStatus, Option<EtcdAccess>) {
     let not_seen = |reach| (HostStatus::unseen(reach), None);
-    let failed = |error: &TransportError| {
-        let busy = matches!(error, TransportError::Deadline { .. }).then(|| BUSY.to_owned());
-        let remedy = error.hint().or(busy);
-        (HostStatus { remedy, ..HostStatus::unseen(reach(error)) }, None)
+    let failed = |error: &TransportError| match error {
+        TransportError::Deadline { .. } => (unfinished(vec!["begin".to_owned()]), None),
+        _ => (HostStatus { remedy: error.hint(), ..HostStatus::unseen(reach(error)) }, None),
     };
     let connected = tokio::time::timeout(limits.connect, pool.connect(&target.name)).await;
     let run_as = pool.run_as(&target.name);
@@ -184,46 +204,89 @@ async fn observe_host(
             return not_seen(Reach::Unreachable { reason });
         }
     };
-    let (look, kube) = tokio::join!(
-        look_at_host(&*connection, run_as.clone(), target, limits),
-        look_at_kube(&*connection, run_as.clone(), target, limits.host),
-    );
+    let (look, kube, was_slow) = scripts(&*connection, run_as.clone(), target, limits, slow).await;
     let look = match look {
         Ok(look) => look,
         Err(host::LookError::Transport(error)) => return failed(&error),
         Err(error) => return not_seen(Reach::Denied { reason: error.to_string() }),
     };
-    let clock_offset_ms = look.clock_offset_ms;
-    let (mut etcd, mut way) = (None, None);
-    if target.etcd {
-        let access =
-            EtcdAccess::new(connection, run_as, &target.paths, &look).deadline(limits.member);
-        let known = other_peers(&look.etcd);
-        let database = stored::database(&look.etcd);
-        let (mut asked, answers, stored) = tokio::join!(
-            ask_members(look.etcd, &access, target),
-            access.peer_answers(&known),
-            stored::members(&access, database, limits.member),
-        );
-        asked.stored_members = stored;
-        asked.peer_answers.extend(answers);
-        // Those that joined after the settings were written.
-        let more = unasked_peers(&asked);
-        asked.peer_answers.extend(access.peer_answers(&more).await);
-        size_up(&mut asked, look.quota, &access, target).await;
-        // Without them nobody can ask it: a cluster that lives would be taken for a lost one.
-        if asked.config.is_none() && asked.own_view.is_err() && asked.unit == Unit::Active {
-            let file = &target.paths.env_file;
-            let reason = format!("etcd runs, but its settings are not in `{file}`");
-            let remedy =
-                Some("set `etcd_env_file` in the inventory to the file that they are in".into());
-            let unseen = HostStatus::unseen(Reach::Denied { reason });
-            return (HostStatus { remedy, ..unseen }, None);
-        }
-        etcd = Some(asked);
-        way = Some(access);
+    let (whole, data_seen) = (look.unanswered.is_empty(), look.data_seen);
+    let seen = if whole {
+        HostStatus::unseen(Reach::Reached)
+    } else {
+        unfinished(look.unanswered.clone())
+    };
+    let seen = HostStatus { clock_offset_ms: look.clock_offset_ms, kube, ..seen };
+    if !target.etcd {
+        return (seen, None);
     }
-    (HostStatus { clock_offset_ms, etcd, kube, ..HostStatus::unseen(Reach::Reached) }, way)
+    let deadline = limits.member * if was_slow && whole { SLOW_MEMBERS } else { 1 };
+    let access = EtcdAccess::new(connection, run_as, &target.paths, &look).deadline(deadline);
+    let mut etcd = ask_from(&access, look, target).await;
+    // Without them nobody can ask it: a cluster that lives would be taken for a lost one.
+    if whole && etcd.config.is_none() && etcd.own_view.is_err() && etcd.unit == Unit::Active {
+        let file = &target.paths.env_file;
+        let reason = format!("etcd runs, but its settings are not in `{file}`");
+        let remedy =
+            Some("set `etcd_env_file` in the inventory to the file that they are in".into());
+        return (HostStatus { remedy, ..HostStatus::unseen(Reach::Denied { reason }) }, None);
+    }
+    // A data directory that was not inspected is not a missing one. A member that answers knows its size.
+    if !data_seen {
+        let Ok(view) = &etcd.own_view else { return (seen, Some(access)) };
+        let db_bytes = u64::try_from(view.db_size).unwrap_or(0);
+        etcd.data.content = DataContent::Present { db_bytes, revision: None };
+    }
+    (HostStatus { etcd: Some(etcd), ..seen }, Some(access))
+}
+
+/// A host whose probe lacks these sections. It counts as not reached, so that no decision rests on what is absent.
+fn unfinished(unanswered: Vec<String>) -> HostStatus {
+    let unseen = HostStatus::unseen(Reach::Denied { reason: too_slow(&unanswered) });
+    HostStatus { remedy: Some(BUSY.to_owned()), unanswered, ..unseen }
+}
+
+fn too_slow(unanswered: &[String]) -> String {
+    format!("the host is too slow: its probe timed out at `{}`", unanswered.join("`, `"))
+}
+
+/// Runs the scripts for etcd and Kubernetes side by side. The last value says whether the host was slow.
+async fn scripts(
+    connection: &dyn Connection,
+    run_as: Option<RunAs>,
+    target: &ProbeHost,
+    limits: &ProbeLimits,
+    slow: &(dyn Fn(&str) + Sync),
+) -> (Result<host::Look, host::LookError>, Option<Result<KubeHost, String>>, bool) {
+    let kube = async {
+        let paths = (target.kube.as_ref()?, &target.paths);
+        Some(kube::look(connection, run_as.clone(), paths, &target.api_servers, limits).await)
+    };
+    let mut both = pin!(join(host::look(connection, run_as.clone(), target, limits), kube));
+    if let Ok((look, kube)) = tokio::time::timeout(SLOW, &mut both).await {
+        return (look, kube, false);
+    }
+    slow(&target.name);
+    let (look, kube) = both.await;
+    (look, kube, true)
+}
+
+/// Adds what the members and their peer ports answer the host.
+async fn ask_from(access: &EtcdAccess, look: host::Look, target: &ProbeHost) -> EtcdHost {
+    let known = other_peers(&look.etcd);
+    let database = stored::database(&look.etcd);
+    let (mut asked, answers, stored) = tokio::join!(
+        ask_members(look.etcd, access, target),
+        access.peer_answers(&known),
+        stored::members(access, database, access.deadline),
+    );
+    asked.stored_members = stored;
+    asked.peer_answers.extend(answers);
+    // Those that joined after the settings were written.
+    let more = unasked_peers(&asked);
+    asked.peer_answers.extend(access.peer_answers(&more).await);
+    size_up(&mut asked, look.quota, access, target).await;
+    asked
 }
 
 /// Adds what a member doesn't tell of its database: the quota, before 3.6, and what fills it when that is near.
@@ -257,33 +320,6 @@ fn unasked_peers(etcd: &EtcdHost) -> Vec<String> {
     let mut urls: Vec<String> = members.flat_map(|member| member.peer_urls.clone()).collect();
     urls.retain(|url| !etcd.peer_answers.keys().any(|asked| same_url(asked, url)));
     urls
-}
-
-async fn look_at_host(
-    connection: &dyn Connection,
-    run_as: Option<RunAs>,
-    target: &ProbeHost,
-    limits: &ProbeLimits,
-) -> Result<host::Look, host::LookError> {
-    let look = host::look(connection, run_as.clone(), target, limits.host).await;
-    match look {
-        Err(host::LookError::Transport(TransportError::Deadline { .. }))
-            if !limits.busy_host.is_zero() =>
-        {
-            host::look(connection, run_as, target, limits.busy_host).await
-        }
-        look => look,
-    }
-}
-
-async fn look_at_kube(
-    connection: &dyn Connection,
-    run_as: Option<RunAs>,
-    target: &ProbeHost,
-    deadline: Duration,
-) -> Option<Result<KubeHost, String>> {
-    let paths = (target.kube.as_ref()?, &target.paths);
-    Some(kube::look(connection, run_as, paths, &target.api_servers, deadline).await)
 }
 
 /// A host that gave no sign of life may be off; one that answers and refuses certainly is not.

@@ -241,6 +241,8 @@ fn log_lines_are_known_by_what_etcd_writes() {
         ("mvcc: database space exceeded", LogSign::NoSpace),
         ("write: no space left on device", LogSign::NoSpace),
         ("wal: crc mismatch", LogSign::DiskBroken),
+        ("walpb: crc mismatch", LogSign::DiskBroken),
+        ("failed to open database: checksum error", LogSign::DiskBroken),
         ("freepages: failed to get all reachable pages", LogSign::DiskBroken),
         ("invalid database", LogSign::DiskBroken),
         ("file already closed", LogSign::DiskBroken),
@@ -302,7 +304,8 @@ async fn look_at(paths: EtcdPaths, etcd: bool) -> host::Look {
         api_servers: Vec::new(),
     };
     let host = crate::transport::LocalConnection::new("node1");
-    super::host::look(&host, None, &target, Duration::from_secs(60)).await.unwrap()
+    let limits = ProbeLimits { host: Duration::from_secs(60), ..ProbeLimits::default() };
+    super::host::look(&host, None, &target, &limits).await.unwrap()
 }
 
 #[tokio::test]
@@ -374,4 +377,27 @@ async fn data_behind_a_link_and_a_manifest_in_another_place_are_found() {
     let mut left: Vec<String> = seen.leftovers.into_iter().map(|one| one.path).collect();
     left.sort();
     assert_eq!(left, [path("disk/etcd.rrecover-01A"), path("disk/etcd/rrecover-01B")]);
+}
+
+#[tokio::test]
+async fn a_write_ahead_log_in_its_own_directory_is_found_by_file_and_manifest() {
+    let directory = tempfile::tempdir().unwrap();
+    let path = |name: &str| directory.path().join(name).to_str().unwrap().to_owned();
+    for (place, file) in [("etcd/member/snap", "db"), ("log", "0.wal")] {
+        std::fs::create_dir_all(path(place)).unwrap();
+        std::fs::write(path(&format!("{place}/{file}")), "data").unwrap();
+    }
+    let log = path("log");
+    for (file, text) in [
+        ("etcd.env", format!("ETCD_WAL_DIR=\"{log}\"")),
+        ("etcd.yaml", format!("    - etcd\n    - --wal-dir={log}\n    # - --wal-dir=/old\n")),
+        ("etcd.yaml", format!("    - --wal-dir\n    - '{log}'\n")),
+    ] {
+        std::fs::write(path(file), &text).unwrap();
+        let (data_dir, env_file, manifest) = (path("etcd"), path("etcd.env"), path("etcd.yaml"));
+        let seen =
+            look_here(EtcdPaths { data_dir, env_file, manifest, ..EtcdPaths::default() }).await;
+        assert!(matches!(seen.data.content, DataContent::Present { .. }), "{text}");
+        assert_eq!(seen.config.unwrap().wal_dir, log);
+    }
 }

@@ -48,6 +48,8 @@ struct Host {
     revision: i64,
     index: u64,
     term: u64,
+    /// The hash of its data, if the members are sampled.
+    hash: Option<u64>,
     cluster: u64,
     /// Still runs with the data of the cluster before.
     old: bool,
@@ -161,6 +163,7 @@ fn host(name: &str, role: Role) -> Host {
         revision: 1000,
         index: 2000,
         term: 5,
+        hash: None,
         cluster: CLUSTER,
         old: false,
     }
@@ -401,6 +404,14 @@ impl Lab {
     /// How far the member's data goes.
     pub(super) fn at(self, name: &str, term: u64, index: u64, revision: i64) -> Self {
         self.with(name, |host| (host.term, host.index, host.revision) = (term, index, revision))
+    }
+
+    /// The members are sampled, and have these hashes in the order of the hosts.
+    pub(super) fn hashes(mut self, hashes: &[u64]) -> Self {
+        for (host, hash) in self.hosts.iter_mut().zip(hashes) {
+            host.hash = Some(*hash);
+        }
+        self
     }
 
     pub(super) fn clock(self, name: &str, milliseconds: i64) -> Self {

@@ -14,6 +14,7 @@ mod at_once;
 mod authority;
 mod embedded;
 mod follow;
+mod health;
 mod hold;
 mod join;
 mod lab;

@@ -2,7 +2,9 @@
 
 use super::{DB, Etcd, Host, Lab, Role, client, peer};
 use crate::cluster::decision::{WantedCluster, WantedHost};
-use crate::cluster::status::{ClusterStatus, HostStatus, Member, MemberView, Tools};
+use crate::cluster::status::{
+    ClusterStatus, DataSample, HashSample, HostStatus, Member, MemberView, RevisionSample, Tools,
+};
 use crate::cluster::version::Version;
 
 impl Lab {
@@ -123,6 +125,15 @@ impl Lab {
             linearizable_read: quorum && self.read,
             alarms: self.alarms.clone(),
             errors: Vec::new(),
+            sample: host.hash.map(|hash| DataSample {
+                revisions: vec![RevisionSample {
+                    revision: host.revision,
+                    applied_index: host.index,
+                    committed_index: host.index,
+                }],
+                hashes: vec![HashSample { revision: host.revision, compact_revision: -1, hash }],
+                hash_skipped: None,
+            }),
             ..MemberView::default()
         }
     }
