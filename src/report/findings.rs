@@ -48,3 +48,61 @@ impl Findings<'_> {
         format!("{text}next: {}{with}\n", Diagnosis::ALL_IS_WELL)
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::super::tests::example_diagnosis;
+    use super::*;
+    use crate::cluster::kube::judge::KubeVerdict;
+    use crate::cluster::status::{EtcdHost, HostStatus, Reach, Tools};
+
+    fn well() -> Diagnosis {
+        let next = Diagnosis::ALL_IS_WELL.to_owned();
+        Diagnosis { severity: Severity::Ok, next, ..example_diagnosis() }
+    }
+
+    /// What is printed of hosts with these versions of etcd, beside a Kubernetes with this severity.
+    fn printed(etcd: &Diagnosis, versions: [&str; 2], severity: Severity) -> String {
+        let host = |(name, version): (&str, &str)| {
+            let tools = Tools { etcd: Some(version.into()), ..Tools::default() };
+            let etcd = Some(EtcdHost { tools, ..EtcdHost::default() });
+            (name.to_owned(), HostStatus { etcd, ..HostStatus::unseen(Reach::Reached) })
+        };
+        let hosts = ["etcd1", "etcd3"].into_iter().zip(versions).map(host).collect();
+        let status = ClusterStatus { hosts, ..ClusterStatus::default() };
+        let kubernetes = KubeDiagnosis {
+            verdict: KubeVerdict::Ok,
+            severity,
+            sentence: String::new(),
+            findings: Vec::new(),
+            cluster_uid: None,
+            api_servers: Vec::new(),
+            next: String::new(),
+        };
+        let (events, kubernetes) = (Some(("events", etcd, &status)), Some(&kubernetes));
+        Findings { etcd: (etcd, &status), events, kubernetes, complete: true }.text(Style::Plain)
+    }
+
+    #[test]
+    fn all_is_well_is_said_once_at_the_end_and_of_all_parts() {
+        let text = printed(&well(), ["3.5.9"; 2], Severity::Ok);
+        assert!(text.ends_with("next: nothing: all is well with etcd and Kubernetes\n"), "{text}");
+        assert_eq!(text.matches("next:").count(), 1);
+        assert!(!printed(&well(), ["3.5.9"; 2], Severity::Warning).contains("all is well"));
+    }
+
+    #[test]
+    fn versions_are_shown_if_they_differ() {
+        let text = printed(&well(), ["3.4.30", "3.5.9"], Severity::Ok);
+        assert!(["VERSION", "3.4.30", "3.5.9"].iter().all(|cell| text.contains(cell)), "{text}");
+        assert!(!printed(&well(), ["3.5.9"; 2], Severity::Ok).contains("VERSION"));
+    }
+
+    #[test]
+    fn enough_voters_with_a_leader_are_not_called_no_quorum() {
+        let mut diagnosis = example_diagnosis();
+        diagnosis.quorum.present = false;
+        let text = printed(&diagnosis, ["3.5.9"; 2], Severity::Ok);
+        assert!(text.contains("quorum: not confirmed (2 of 3 voters have a leader"), "{text}");
+    }
+}

@@ -160,7 +160,7 @@ fn colour_is_only_in_the_colour_style() {
     assert_eq!(Style::Colour.bad("x"), "\x1b[31mx\x1b[0m");
 }
 
-fn example_diagnosis() -> Diagnosis {
+pub(super) fn example_diagnosis() -> Diagnosis {
     let finding = |host: &str, verdict, reason: &str| Finding {
         host: Some(host.into()),
         id: Some("8e9e05c52164694d".into()),

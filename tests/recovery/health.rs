@@ -8,11 +8,13 @@ use serde_json::Value;
 
 on_one_version!(
     a_leader_with_other_values_is_rebuilt,
-    of_two_members_that_differ_the_operator_chooses,
+    archives_pass_a_terminal_and_an_incomplete_backup_fails,
+);
+on_one_version!(
+    slow: of_two_members_that_differ_the_operator_chooses,
     writes_and_compactions_raise_no_alarm,
     a_write_ahead_log_named_by_a_flag_is_found,
     slow_hosts_are_waited_for_and_what_hangs_is_unknown,
-    archives_pass_a_terminal_and_an_incomplete_backup_fails,
 );
 
 fn diagnosed(lab: &Rehearsal, more: &[&str]) -> Value {

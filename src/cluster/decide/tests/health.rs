@@ -6,7 +6,6 @@ use crate::cluster::backup_source::backup_source;
 use crate::cluster::decision::{Diagnosis, Severity};
 use crate::cluster::status::{ClusterStatus, DataContent, DataSample, LogSign};
 use crate::cluster::{assess, verify};
-use crate::report::{Findings, Style};
 
 fn diagnosed(lab: &Lab) -> Diagnosis {
     assess(&lab.wanted(), &lab.status())
@@ -128,32 +127,16 @@ fn a_readable_database_beside_a_damaged_log_is_the_last_resort() {
     assert_eq!(decision(&damaged(three(), "node1").wiped("node2")).etcd.survivor.unwrap(), "node3");
 }
 
-/// What `diagnose` prints of `main` and the etcd for `events`.
-fn printed(main: &ClusterStatus, events: &ClusterStatus) -> String {
-    let [of_main, of_events] = [main, events].map(|status| assess(&three().wanted(), status));
-    let events = Some(("events", &of_events, events));
-    Findings { etcd: (&of_main, main), events, kubernetes: None, complete: true }.text(Style::Plain)
-}
-
 #[test]
-fn all_is_well_is_said_once_at_the_end_and_of_all_parts() {
-    let text = printed(&three().status(), &three().status());
-    assert!(text.ends_with("next: nothing: all is well\n") && text.matches("next:").count() == 1);
-    assert!(!printed(&three().status(), &three().dead("node1").status()).contains("all is well"));
-}
-
-#[test]
-fn mixed_versions_are_shown() {
+fn mixed_versions_are_a_next_step() {
     let mut mixed = three().status();
     mixed.hosts["node2"].etcd.as_mut().unwrap().own_view.as_mut().unwrap().version = "3.5.9".into();
-    let text = printed(&mixed, &three().status());
-    assert_eq!(text.matches("VERSION").count(), 1, "{text}");
-    assert!(text.contains("3.4.30") && text.contains("on node1 and node3 to 3.5.9"), "{text}");
+    let next = assess(&three().wanted(), &mixed).next;
+    assert_eq!(next, "update etcd on node1 and node3 to 3.5.9, as on the others");
 }
 
 #[test]
 fn members_that_follow_one_leader_are_not_said_to_disagree() {
-    let text = printed(&three().no_read().status(), &three().status());
-    assert!(text.contains("quorum: not confirmed") && text.contains("follow one leader"), "{text}");
-    assert!(!text.contains("don't agree") && !text.contains("quorum: no "), "{text}");
+    let sentence = diagnosed(&three().no_read()).sentence;
+    assert!(sentence.contains("follow one leader, but it has not confirmed quorum"), "{sentence}");
 }
