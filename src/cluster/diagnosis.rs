@@ -194,8 +194,7 @@ fn sentence(view: &EtcdView<'_>, options: &QuorumOptions<'_, '_>, verdict: Verdi
 
 /// Enough members answer, but quorum is not proven.
 fn unconfirmed(view: &EtcdView<'_>) -> String {
-    let followers = view.voters().filter(|node| node.counted).filter_map(|node| node.view);
-    let mut leaders: Vec<Option<u64>> = followers.map(|view| view.leader).collect();
+    let mut leaders: Vec<u64> = view.voters().filter_map(|node| node.view?.leader).collect();
     let enough = leaders.len() >= view.quorum.needed;
     leaders.dedup();
     let but = if enough && leaders.len() == 1 {

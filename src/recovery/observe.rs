@@ -56,6 +56,7 @@ impl Patience {
                 connect: usual.connect.max(total),
                 host: (total / 4).clamp(usual.host, usual.host * MORE_TIME),
                 busy_host: total,
+                member: (total / 20).clamp(usual.member, usual.member * MORE_TIME),
                 total,
                 ..usual
             },
@@ -106,7 +107,10 @@ impl Session {
         pool: &Pool,
         wanted: &WantedCluster,
     ) -> Result<ClusterStatus, Failure> {
-        self.look(pool, wanted, self.patience.limits(MORE_TIME)).await
+        let limits = self.patience.limits(MORE_TIME);
+        // A recovery has to find every difference that would fail its verification.
+        let hash_bytes = if wanted.goal == Goal::Recover { u64::MAX } else { limits.hash_bytes };
+        self.look(pool, wanted, ProbeLimits { hash_bytes, ..limits }).await
     }
 
     /// The same for somebody who waits for the answer: nobody gets more time the second time, as long as anybody has

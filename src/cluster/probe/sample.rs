@@ -33,8 +33,8 @@ struct Sampler<'a> {
     sample: DataSample,
 }
 
-/// Adds a sample to every view of each voter of the cluster that has quorum. Databases larger than `hash_bytes` are
-/// not hashed.
+/// Adds a sample to every view of each voter of the cluster that has quorum, and the indexes and revision that the voter
+/// had at the same moment as the others. Databases larger than `hash_bytes` are not hashed.
 pub(super) async fn add(
     hosts: &mut IndexMap<String, HostStatus>,
     ways: &[(String, EtcdAccess)],
@@ -56,8 +56,12 @@ pub(super) async fn add(
     }
     for etcd in hosts.values_mut().filter_map(|host| host.etcd.as_mut()) {
         for view in etcd.own_view.iter_mut().chain(etcd.peer_views.values_mut().flatten()) {
-            let voter = voters.iter().find(|voter| voter.is(view));
-            view.sample = voter.map(|voter| voter.sample.clone());
+            let Some(voter) = voters.iter().find(|voter| voter.is(view)) else { continue };
+            view.sample = Some(voter.sample.clone());
+            // Hosts answer at different times. Under heavy writes, the member that was asked first would seem to lag.
+            view.raft_index = voter.status.raft_index;
+            view.raft_applied_index = voter.status.raft_applied_index;
+            view.revision = voter.status.revision;
         }
     }
 }

@@ -137,6 +137,8 @@ fn mixed_versions_are_a_next_step() {
 
 #[test]
 fn members_that_follow_one_leader_are_not_said_to_disagree() {
-    let sentence = diagnosed(&three().no_read()).sentence;
-    assert!(sentence.contains("follow one leader, but it has not confirmed quorum"), "{sentence}");
+    for lab in [three().no_read(), three().at("node1", 5, 9000, 8000)] {
+        let sentence = diagnosed(&lab).sentence;
+        assert!(sentence.contains("one leader, but it has not confirmed quorum"), "{sentence}");
+    }
 }
