@@ -1,7 +1,7 @@
 # Two commands matter: `make demo` shows the main job on real hosts, `make test` runs the tests.
 # Both install what they need on a Debian machine with root and Rust.
 
-.PHONY: demo test test-all test-kube test-peers bench reliability build lint setup ci advisories fuzz
+.PHONY: demo test test-all test-kube test-peers snapshots recordings bench reliability build lint setup ci advisories fuzz
 
 demo: setup
 	cargo build --release --locked
@@ -19,6 +19,16 @@ test-all: setup
 # The same for the tests on a real Kubernetes. The first time they build it, which takes a quarter of an hour.
 test-kube: setup
 	./tools/test.py --all --test=kube_lab --test=kube_modules --test=kubernetes $(MINUTES:%=--minutes=%) $(ONLY)
+
+# Accepts changed decisions and plans as the new snapshots; review them with `git diff`.
+snapshots:
+	INSTA_UPDATE=always cargo test --locked --test decisions --test playbooks
+
+# Records their input again in real labs, or some of it: `ONLY='okd3 rke1'`.
+recordings: setup
+	cargo build --locked
+	./tools/record.py $${CARGO_TARGET_DIR:-target}/debug/rrecover $(ONLY)
+	$(MAKE) snapshots
 
 # Asks ansible-core about every case and renews the record in tests/answers; `ASK=new` only where there is none.
 test-peers: ASK = all
@@ -50,6 +60,7 @@ lint: setup
 	shellcheck .ci/run
 	./tools/python-lint.sh
 	./tools/deny.sh bans licenses sources
+	./tools/semver.py
 
 setup:
 	./tools/setup.sh

@@ -1,0 +1,157 @@
+//! Snapshots of the decision and the plan for every distribution and every goal, from recorded probe output.
+//!
+//! `make snapshots` updates them after an intended change, and `make recordings` records the input again in real labs.
+#![expect(clippy::unwrap_used, reason = "a test says what failed by failing")]
+
+mod input;
+mod kubernetes;
+mod summary;
+
+use clap::Parser;
+use input::Input;
+use rrecover::cli::options::{OutputForm, TargetOptions};
+use rrecover::cli::screen::Screen;
+use rrecover::cli::session::{Opening, Session};
+use rrecover::cluster::decide;
+use rrecover::cluster::goal::{Goal, NAMES};
+use rrecover::error::Failure;
+use rrecover::playbook::load;
+use rrecover::recovery::{Run, RunOptions, Selection};
+use std::sync::Arc;
+use summary::Summary;
+
+/// The recorded state, the playbook, and its variables. `$last` stands for the last etcd host of the healthy cluster.
+const CASES: [(&str, &str, &str); 32] = [
+    ("healthy", "recover-control-plane", ""),
+    ("new-host", "recover-control-plane", ""),
+    ("stopped", "recover-control-plane", ""),
+    ("host-off", "recover-control-plane", ""),
+    ("member-lost", "recover-control-plane", ""),
+    ("quorum-lost", "recover-control-plane", ""),
+    ("quorum-lost", "recover-control-plane", SNAPSHOT),
+    ("all-lost", "recover-control-plane", ""),
+    ("all-lost", "bootstrap-from-backup", "backup=/backup"),
+    ("certificates", "bootstrap-from-backup", "backup=/backup"),
+    ("healthy", "restore-cluster-state", SNAPSHOT),
+    ("healthy", "remove-etcd", "node=$last"),
+    ("healthy", "remove-node", "node=$last"),
+    ("host-off", "remove-node", "node=$last"),
+    ("host-off", "remove-node", "node=node1"),
+    ("new-host", "add-control-plane", ""),
+    ("new-host", "grow-etcd", ""),
+    ("new-host", "scale", ""),
+    ("new-host", "replace-control-plane", "node=$last"),
+    ("new-host", "replace-etcd", "node=$last"),
+    ("certificates", "recover-certificates", ""),
+    (input::EXPIRING, "recover-certificates", ""),
+    ("healthy", "replace-ca", ""),
+    ("healthy", "retire-ca", ""),
+    ("healthy", "approve-csrs", ""),
+    ("healthy", "change-addresses", ""),
+    ("healthy", "check-upgrade", ""),
+    ("healthy", "promote-first-control-plane", "node=$last"),
+    ("healthy", "repair-peer-urls", ""),
+    ("healthy", "restart-api-proxy", ""),
+    ("healthy", "sync-etcd-endpoints", ""),
+    ("healthy", "tidy-after-restore", ""),
+];
+
+const SNAPSHOT: &str = "etcd_snapshot=/backup/etcd.db";
+
+/// Makes a test of each distribution.
+macro_rules! snapshots {
+    ($($name:ident: $input:expr;)+) => {
+        $(#[test]
+        fn $name() {
+            let text = summary(&$input);
+            insta::with_settings!({ omit_expression => true, prepend_module_to_snapshot => false }, {
+                insta::assert_snapshot!(stringify!($name), text);
+            });
+        })+
+    };
+}
+
+snapshots! {
+    etcd: Input::recorded("etcd");
+    okd3: Input::recorded("okd3");
+    openshift4: Input::recorded("openshift4");
+    rke1: Input::recorded("rke1");
+    microshift: Input::recorded("microshift");
+    stand_in_for_k0s: Input::stand_in("k0s");
+    stand_in_for_k3s: Input::stand_in("k3s");
+    stand_in_for_kubeadm: Input::stand_in("kubeadm");
+    stand_in_for_kubespray: Input::stand_in("kubespray");
+    stand_in_for_rke2: Input::stand_in("rke2");
+}
+
+#[test]
+fn every_goal_has_a_case() {
+    for goal in NAMES {
+        assert!(CASES.iter().any(|(_, playbook, _)| *playbook == goal), "{goal}");
+    }
+}
+
+/// The decisions and plans of all cases.
+fn summary(input: &Input) -> String {
+    let mut summary = Summary::default();
+    for (state, playbook, variables) in CASES {
+        let (state, last) = input.state_and_last_host(state);
+        let variables = variables.replace("$last", last);
+        if summary.case(format!("{state}: {playbook} {variables}").trim_end())
+            && let Err(failure) = plan(input, (state, playbook, &variables), &mut summary)
+        {
+            summary.line("error", &failure.message);
+        }
+    }
+    summary.into_text()
+}
+
+#[derive(Parser)]
+struct Arguments {
+    #[command(flatten)]
+    target: TargetOptions,
+}
+
+/// Does what `rrecover plan` does, with the recorded status in place of a probe.
+fn plan(
+    input: &Input,
+    (state, name, variables): (&str, &str, &str),
+    summary: &mut Summary,
+) -> Result<(), Failure> {
+    let session = |variables: &str| {
+        let inventories = input.inventories(state).into_iter();
+        let mut words = vec!["plan".to_owned()];
+        words.extend(inventories.map(|path| format!("--inventory={}", path.display())));
+        words.extend(variables.split_whitespace().map(|variable| format!("-e{variable}")));
+        let target = Arguments::parse_from(words).target;
+        let mut session = Session::load(Opening::of(&target)?, &target, Vec::new())?;
+        "01RUN".clone_into(&mut session.run_id);
+        Ok::<_, Failure>(session)
+    };
+    // The snapshot and the backup are stand-ins, which must not be opened.
+    let mut wanted = match (name, variables) {
+        ("bootstrap-from-backup", _) => {
+            let mut wanted = session("")?.wanted("recover-control-plane", None)?;
+            (wanted.goal, wanted.backup) = (Goal::Bootstrap, Some(input::backup(&wanted)));
+            wanted
+        }
+        (_, SNAPSHOT) => session("")?.wanted(name, None)?,
+        _ => session(variables)?.wanted(name, None)?,
+    };
+    wanted.snapshot = (variables == SNAPSHOT || wanted.backup.is_some()).then(input::snapshot);
+
+    match decide(&wanted, &input.status(state)) {
+        Err(refusal) => summary.refusal(&refusal),
+        Ok(decision) => {
+            if summary.decision(&decision) {
+                let playbooks = vec![load(name, &rrecover::cli::catalog::Modules)?];
+                let selection = Selection { playbooks: vec![name.into()], ..Selection::default() };
+                let screen = Arc::new(Screen::new(OutputForm::Json, 0));
+                let options = RunOptions::default();
+                let run = Run::through(session(variables)?, playbooks, selection, options, screen)?;
+                summary.plan(&run.compile(Some(&decision))?);
+            }
+        }
+    }
+    Ok(())
+}
