@@ -74,6 +74,12 @@
       changed_when: false
       loop: "{{ units }}"
 
+    - name: Remove settings that would break up the cluster
+      etcd_service:
+        state: restartable
+        unit: "{{ item }}"
+      loop: "{{ units }}"
+
     - name: Restart etcd
       service:
         name: "{{ item.item }}"

@@ -133,6 +133,7 @@ fn restore(snapshot: Option<SnapshotFile>) -> EtcdDecision {
             needs_free_bytes: 4_294_967_296,
             at_once,
             initial_cluster: initial_cluster.join(","),
+            in_place: Vec::new(),
             expected_loss: "nothing that the survivor had".to_owned(),
         }),
         joining: vec![member(1, true), member(2, true)],

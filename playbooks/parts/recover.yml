@@ -16,6 +16,19 @@
 # Data is never deleted: it is moved to <data directory>.rrecover-<run>, or if the data directory is a mount
 # point, to <data directory>/rrecover-<run>. Both are on the same disk.
 
+# With `force-new-cluster`, a member removes all others at its next start. A static pod restarts when its manifest changes.
+- name: Remove unsafe settings
+  hosts: "{{ cluster.etcd.unsafe_settings | list }}"
+  serial: 1
+  gather_facts: false
+  become: true
+  any_errors_fatal: true
+  tasks:
+    - name: Remove them from etcd's configuration
+      etcd_service:
+        state: restartable
+        unit: "{{ etcd_unit | default('etcd') }}"
+
 # 1. A stopped member has everything it needs. Starting it loses nothing.
 - name: Start stopped etcd members
   hosts: "{{ cluster.etcd.start }}"

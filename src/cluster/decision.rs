@@ -2,6 +2,7 @@
 //! as `cluster.etcd`.
 
 use super::kube::decision::KubeDecision;
+use super::status::{DataCopy, RunMark, UnsafeSetting};
 use indexmap::IndexMap;
 use serde::{Deserialize, Serialize};
 use std::fmt;
@@ -147,6 +148,12 @@ pub struct Diagnosis {
     /// Every way on, the one that loses the least first. Empty when all is well.
     #[serde(default)]
     pub ways: Vec<Remedy>,
+    /// The last run that changed the cluster, if it has not finished.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub unfinished_run: Option<RunMark>,
+    /// Every known copy of the data, the newest first; only listed if no member has data.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub copies: Vec<DataCopy>,
 }
 
 /// One way out of a state that is not as it should be.
@@ -223,6 +230,12 @@ pub struct Decision {
     pub warnings: Vec<String>,
     /// What the operator has to say yes to, one sentence each.
     pub confirm: Vec<String>,
+    /// What it may lose beyond `expected_loss` of a restore, one phrase each. A run fills this in; `decide` does not.
+    #[serde(default)]
+    pub losses: Vec<String>,
+    /// What a later round of the run may lose, one sentence each. A run fills this in, too.
+    #[serde(default)]
+    pub may_follow: Vec<String>,
 }
 
 impl Decision {
@@ -310,6 +323,9 @@ pub struct EtcdDecision {
     pub survivor: Option<String>,
     /// Hosts whose stopped etcd is started.
     pub start: Vec<String>,
+    /// Hosts from whose configuration the settings are removed first that would break up the cluster, with these.
+    #[serde(default)]
+    pub unsafe_settings: IndexMap<String, Vec<UnsafeSetting>>,
     /// Hosts on which etcd is stopped and disabled, and its data moved aside: dead members whose
     /// host answers, and stragglers of another cluster. In a restore: every reachable etcd host
     /// but the seed.
@@ -354,6 +370,9 @@ pub struct EtcdDecision {
     /// Where etcd's files are on the hosts whose data is moved, so that the plan says where it goes.
     #[serde(default)]
     pub places: IndexMap<String, EtcdPlaces>,
+    /// By host, the highest revision that its data may have when `etcd_restore` moves it.
+    #[serde(default)]
+    pub revision_limits: IndexMap<String, i64>,
 }
 
 /// A restore by the installer's own script.

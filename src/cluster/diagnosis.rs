@@ -6,7 +6,7 @@ use self::troubles::troubles;
 use super::decision::{Diagnosis, Finding, MemberVerdict, Remedy, Severity, Verdict};
 use super::etcd_view::{EtcdNode, EtcdView, not_checked};
 use super::kube::judge;
-use super::quorum_options::{QuorumOptions, survivors};
+use super::quorum_options::{QuorumOptions, has_no_data, with_data};
 use super::words::{are, names};
 
 /// Judges what was seen; `ways` are the ways on from it.
@@ -26,6 +26,14 @@ pub(super) fn diagnosis(view: &EtcdView<'_>, ways: Vec<Remedy>) -> Diagnosis {
         version: view.version().map(|version| version.to_string()),
         next: next(view, severity, &ways),
         ways,
+        unfinished_run: view.status.unfinished_run().cloned(),
+        copies: view
+            .status
+            .all_copies()
+            .into_iter()
+            .filter(|_| has_no_data(view))
+            .cloned()
+            .collect(),
     }
 }
 
@@ -102,7 +110,7 @@ fn verdict(view: &EtcdView<'_>, options: &QuorumOptions<'_, '_>) -> Verdict {
     if !seen || denied || !options.unknown(view).is_empty() {
         return Verdict::Unknown;
     }
-    if survivors(view).is_empty() { Verdict::QuorumLostNoData } else { Verdict::QuorumLostSurvivor }
+    if with_data(view).is_empty() { Verdict::QuorumLostNoData } else { Verdict::QuorumLostSurvivor }
 }
 
 /// Whether etcd is what the inventory asks for: each of its hosts has a healthy member.
@@ -179,6 +187,9 @@ fn sentence(view: &EtcdView<'_>, options: &QuorumOptions<'_, '_>, verdict: Verdi
             troubles(view, &options.fixable)
         ),
         Verdict::QuorumLostSurvivor => lost(view, options),
+        Verdict::QuorumLostNoData if !view.status.all_copies().is_empty() => {
+            "quorum is lost for good, and no member has data; there are only copies".to_owned()
+        }
         Verdict::QuorumLostNoData => {
             "quorum is lost for good, and there is no data on any host".to_owned()
         }
@@ -219,7 +230,7 @@ fn lost(view: &EtcdView<'_>, options: &QuorumOptions<'_, '_>) -> String {
             "quorum is lost, but no data is: it is only that {idle} {were} added and never started"
         );
     }
-    let data = names(&survivors(view));
+    let data = names(&with_data(view));
     match options.comeback(view) {
         Some(back) => {
             let come = if back.is_one() { "comes" } else { "come" };

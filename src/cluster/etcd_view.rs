@@ -16,6 +16,7 @@ use super::decision::{MemberVerdict, Quorum, SnapshotFile, WantedCluster, Wanted
 use super::distribution;
 use super::goal::Goal;
 use super::paths::Deployment;
+use super::replica::stragglers;
 use super::status::{
     Alarm, ClusterStatus, DataContent, EtcdHost, HostStatus, LeftoverKind, Member, MemberView,
     PeerList, Reach, Unit,
@@ -441,7 +442,10 @@ pub(super) fn is_stacked(status: &ClusterStatus) -> bool {
 
 /// The longest member list that a member tells its peers, for when none answers clients.
 fn peer_list(status: &ClusterStatus) -> Option<&PeerList> {
-    let etcd = status.hosts.values().filter_map(|host| host.etcd.as_ref());
+    let stragglers = stragglers(status);
+    let hosts =
+        status.hosts.iter().filter(|(name, _)| stragglers.iter().all(|one| one.host != *name));
+    let etcd = hosts.filter_map(|(_, host)| host.etcd.as_ref());
     let lists = etcd.filter_map(|etcd| etcd.peer_list.as_ref());
     lists.filter(|list| !list.members.is_empty()).max_by_key(|list| list.members.len())
 }

@@ -1,6 +1,6 @@
 //! What a cluster is, what was seen of it, and what is to be done about it.
 //!
-//! `status`, `quorum`, `assess`, `decide` and `verify` are pure and import nothing that talks to a
+//! `status`, `quorum`, `assess`, `decide`, `guard` and `verify` are pure and import nothing that talks to a
 //! host; `probe` fills the status. `docs/reference/rules.md` explains the safety rules.
 
 pub mod assess;
@@ -15,6 +15,7 @@ pub mod etcd_json;
 mod etcd_view;
 pub mod goal;
 pub mod groups;
+pub(crate) mod guard;
 pub mod kube;
 pub mod paths;
 pub mod probe;
@@ -25,9 +26,11 @@ pub mod profile {
 }
 pub mod quorum;
 mod quorum_options;
+mod replica;
 pub mod snapshot_file;
 pub mod status;
 mod unit;
+pub(crate) mod unsafe_settings;
 pub mod url;
 pub mod verify;
 pub mod version;

@@ -277,3 +277,20 @@ fn has_readable_database(node: &EtcdNode<'_>) -> bool {
             etcd.log_signs.contains(&LogSign::DiskBroken) && etcd.data_revision().is_some()
         })
 }
+
+/// The survivors whose data is in place, or was when a restore there was interrupted. Directories that other runs have set
+/// aside are copies, not a member's data.
+pub(super) fn with_data<'p, 'a>(view: &'p EtcdView<'a>) -> Vec<&'p EtcdNode<'a>> {
+    let mut nodes = survivors(view);
+    nodes.retain(|node| {
+        node.etcd().is_some_and(|etcd| etcd.has_data() || etcd.has_left(LeftoverKind::Restored))
+    });
+    nodes
+}
+
+/// Whether hosts were probed, and no member has data or answers.
+pub(super) fn has_no_data(view: &EtcdView<'_>) -> bool {
+    view.nodes.iter().any(EtcdNode::reached)
+        && view.nodes.iter().all(|node| node.view.is_none() && node.denied().is_none())
+        && with_data(view).is_empty()
+}

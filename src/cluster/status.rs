@@ -4,10 +4,12 @@
 
 use super::kube::status::{Certificate, KubeHost};
 use super::paths::Deployment;
+mod history;
 mod member;
 mod sample;
 
 pub use super::unit::Unit;
+pub use history::{DataCopy, Progress, RunMark, RunState, UnsafeSetting};
 use indexmap::IndexMap;
 pub use member::{Alarm, Directory, Member, MemberView, PeerAnswer, PeerList};
 pub use sample::{DataSample, HashSample, RevisionSample};
@@ -23,6 +25,9 @@ pub struct ClusterStatus {
     /// The newest backup, or why none can be read; `None` when nobody asked for it, or no store is named.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub backup: Option<Result<SeenBackup, String>>,
+    /// Copies of etcd's data on this machine and in the backup store; only looked for if no host has data.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub copies: Vec<DataCopy>,
 }
 
 /// A backup in its store.
@@ -161,13 +166,25 @@ pub struct EtcdHost {
     #[serde(default)]
     pub moved: IndexMap<String, String>,
     /// The members that its database has. Up to 3.5 etcd goes by another list, which is in its log, and from
-    /// 3.6 on by this one: `None` where that makes no difference, or it could not be read.
+    /// 3.6 on by this one: `None` if its member answers and that makes no difference, or it could not be read.
     #[serde(default)]
     pub stored_members: Option<Vec<StoredMember>>,
     /// The certificates that its settings name, without their keys: its own, and the authorities
     /// that it trusts. Of a file with several the first.
     #[serde(default)]
     pub certificates: Vec<Certificate>,
+    /// How far its database goes; `None` if its member answers, or the database could not be read.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub progress: Option<Progress>,
+    /// Directories set aside and snapshots that runs have left here; only listed if no data is in place.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub copies: Vec<DataCopy>,
+    /// Settings that would break up the cluster when etcd starts here.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub unsafe_settings: Vec<UnsafeSetting>,
+    /// The last run that changed this host.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub last_run: Option<RunMark>,
 }
 
 /// Nothing of etcd was found.
@@ -199,6 +216,10 @@ impl Default for EtcdHost {
             moved: IndexMap::new(),
             stored_members: None,
             certificates: Vec::new(),
+            progress: None,
+            copies: Vec::new(),
+            unsafe_settings: Vec::new(),
+            last_run: None,
         }
     }
 }
@@ -289,7 +310,7 @@ pub enum DataContent {
     Present {
         /// Size of `member/snap/db`.
         db_bytes: u64,
-        /// The key-value store's revision in it. `None` while etcd runs on it, and where it could
+        /// The key-value store's revision in it. `None` while its member answers, and where it could
         /// not be read in time.
         #[serde(default)]
         revision: Option<i64>,
@@ -368,7 +389,7 @@ pub struct Leftover {
 }
 
 /// What a restore leaves on record on its host.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RestoreRecord {
     /// The new cluster's token, which names the run.
     pub token: String,
@@ -379,6 +400,12 @@ pub struct RestoreRecord {
     /// Whether the member began alone. Else it has no quorum without others.
     #[serde(default = "yes")]
     pub alone: bool,
+    /// The members that the restored cluster starts with, as (name, peer URL); empty if they are not recorded.
+    #[serde(default)]
+    pub members: Vec<(String, String)>,
+    /// By how much the revision was raised; `None` if that is not recorded, or the snapshot is no longer on the host.
+    #[serde(default)]
+    pub bump_revision: Option<u64>,
 }
 
 fn yes() -> bool {

@@ -34,6 +34,9 @@ const BUMP_REVISION: u64 = 1_000_000_000;
 /// Accepts a copied database as the snapshot to restore, where nobody is asked.
 const WITHOUT_DIGEST: &str = "etcd_snapshot_without_digest";
 
+/// Names the host whose data is restored, whatever the others have.
+pub(crate) const RESTORE_FROM: &str = "rr_restore_from";
+
 /// openshift-ansible writes them into etcd's settings, at each of its runs.
 pub(super) const INITIAL_CLUSTER: [&str; 2] =
     ["etcd_initial_cluster_state", "etcd_initial_cluster_token"];
@@ -155,6 +158,7 @@ pub fn wanted(
         snapshot: None,
         backup: None,
         fenced: names(option("rr_fence_confirmed")?.as_ref()),
+        restore_from: option(RESTORE_FROM)?.as_ref().and_then(text_of),
         unattended: false,
         trust_declared: truth("trust_declared", option("trust_declared")?.as_ref())?,
         without_digest: truth(WITHOUT_DIGEST, option(WITHOUT_DIGEST)?.as_ref())?,
@@ -165,6 +169,7 @@ pub fn wanted(
         started: Vec::new(),
         rebuilt: Vec::new(),
         resumes: false,
+        interrupted_run: None,
         goal: Goal::default(),
         nodes: {
             let [planes, broken] =

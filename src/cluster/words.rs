@@ -34,3 +34,13 @@ pub(super) fn are(count: usize, one: &'static str, more: &'static str) -> &'stat
 pub(super) fn seen(nodes: &[&EtcdNode<'_>]) -> Vec<String> {
     nodes.iter().map(|node| format!("{}: {}", node.label(), node.reasons.join("; "))).collect()
 }
+
+/// A path as one word of a command.
+pub(super) fn shell_word(text: &str) -> String {
+    let plain = |c: char| c.is_ascii_alphanumeric() || "/._-".contains(c);
+    if text.chars().all(plain) {
+        text.to_owned()
+    } else {
+        format!("'{}'", text.replace('\'', r"'\''"))
+    }
+}

@@ -3,6 +3,7 @@
 use super::claim::Claim;
 use super::fence::Fence;
 use super::journal::{end, unwritable};
+use super::last_run::Marker;
 use super::operator::Operator;
 use super::routes::Routes;
 use super::run::{Run, cluster};
@@ -36,6 +37,8 @@ pub(super) struct Begin<'b> {
 pub(super) struct ActiveRun {
     runner: Runner,
     claim: Claim,
+    /// `None` unless the run rests on a decision and holds the lock.
+    marker: Option<Marker>,
     events: Arc<dyn EventSink>,
     variables: Arc<Current>,
     outcome: RunOutcome,
@@ -83,7 +86,10 @@ impl ActiveRun {
             playbooks: run.selection.playbooks.clone(),
             check,
         });
+        let marker =
+            lock.as_ref().zip(run.goal.as_ref()).map(|(lock, goal)| Marker::new(pool, lock, goal));
         Ok(Self {
+            marker,
             runner: Runner::new(services, options),
             claim,
             events: Arc::clone(&run.operator) as Arc<dyn EventSink>,
@@ -109,6 +115,9 @@ impl ActiveRun {
     pub(super) async fn run(&mut self, plan: &Plan) -> Result<RunOutcome, Failure> {
         if let Some(journal) = &self.claim.journal {
             journal.plan(&view(plan)).map_err(unwritable)?;
+        }
+        if let Some(marker) = &mut self.marker {
+            marker.start().await;
         }
         self.outcome = self.runner.run(plan).await;
         Ok(self.outcome.clone())
@@ -136,7 +145,7 @@ impl ActiveRun {
     pub(super) async fn finish(mut self, outcome: &RunOutcome, code: u8) -> Result<u8, Failure> {
         let written = self.write_end(outcome, code).await;
         if outcome.unknown.is_empty() {
-            self.unlock(written.is_ok()).await;
+            self.unlock(written.is_ok(), code).await;
         } else if self.claim.lock.is_some() {
             let message = "the lock stays: a step may still be running on a host".to_owned();
             self.events.send(Event::Notice { message });
@@ -171,13 +180,16 @@ impl ActiveRun {
         if let Some(journal) = &self.claim.journal {
             end(journal, failure, self.outcome.stats.clone()).await;
         }
-        self.unlock(true).await;
+        self.unlock(true, exit_code).await;
         self.claim.revoke().await;
         self.events.send(Event::RunFinished { stats: self.outcome.stats.clone(), exit_code });
     }
 
     /// Gives the hosts back. They keep how the journal ended, if it has: here, whoever changed it could change that as well.
-    async fn unlock(&mut self, ended: bool) {
+    async fn unlock(&mut self, ended: bool, exit_code: u8) {
+        if let Some(marker) = self.marker.as_mut().filter(|_| ended) {
+            marker.end(exit_code).await;
+        }
         let Some(lock) = self.claim.lock.take() else { return };
         let end = self.claim.journal.as_ref().filter(|_| ended).map(|journal| journal.checkpoint());
         for left in lock.release_with(end.as_ref()).await {

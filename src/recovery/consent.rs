@@ -3,7 +3,7 @@
 use super::operator::{Answer, Operator};
 use super::run::Run;
 use crate::cluster::decide;
-use crate::cluster::decision::{Action, Decision, WantedCluster};
+use crate::cluster::decision::{Action, Decision, Refusal, WantedCluster};
 use crate::cluster::status::ClusterStatus;
 use crate::error::{Failure, Kind};
 use crate::report;
@@ -43,6 +43,14 @@ pub(super) fn ended(changed: bool, message: impl Into<String>) -> Failure {
         (Kind::Refused, "nothing was changed")
     };
     Failure::new(kind, message).hint(so_far)
+}
+
+/// A refusal ends the run; what it changed before is said.
+pub(super) fn refused(refusal: &Refusal, changed: bool) -> Failure {
+    let mut failure = ended(changed, format!("refused ({}): {}", refusal.rule, refusal.reason));
+    failure.causes.clone_from(&refusal.evidence);
+    failure.hints.extend(refusal.way_out.iter().cloned());
+    failure
 }
 
 /// The operator pressed Ctrl-C while nothing ran on any host.

@@ -154,6 +154,7 @@ fn near(name: &str, known: &BTreeSet<String>, strict: bool) -> Vec<String> {
 /// The variables that the program itself reads.
 fn variables() -> BTreeSet<&'static str> {
     let cluster = wanted::VARIABLES.into_iter().chain(super::wanted::VARIABLES);
+    let cluster = cluster.chain([wanted::RESTORE_FROM]);
     let paths = EtcdPaths::VARIABLES.into_iter().chain(KubePaths::VARIABLES);
     let events = wanted::events::VARIABLES;
     cluster.chain(paths).chain(events).chain(Target::variables()).collect()

@@ -6,12 +6,16 @@
 mod active_run;
 mod claim;
 mod consent;
+mod copies;
 mod cost;
 mod events;
 mod extra_vars;
 mod fence;
 mod goals;
+mod guarded;
 pub mod journal;
+mod last_run;
+mod live;
 mod magic;
 mod newest_backup;
 mod observe;

@@ -1,5 +1,6 @@
 //! What is looked at: every host that etcd or Kubernetes is wanted on.
 
+use super::last_run::note_resumable;
 use super::newest_backup::newest_backup;
 use super::session::Session;
 use crate::cluster::decision::WantedCluster;
@@ -155,7 +156,13 @@ impl Session {
             if !in_time || (!again && (looks > 1 || !slow)) {
                 let asks = wanted.goal == Goal::CheckUpgrade;
                 let backup = if asks { newest_backup().await } else { None };
-                return Ok(ClusterStatus { backup, ..status });
+                let mut status = ClusterStatus {
+                    backup,
+                    copies: Box::pin(self.copies(&status)).await,
+                    ..status
+                };
+                note_resumable(&mut status);
+                return Ok(status);
             }
             if slow && (waited.load(Ordering::Relaxed) || !limits.busy_host.is_zero()) {
                 limits.host = ProbeLimits::default().host * MORE_TIME;

@@ -1,9 +1,11 @@
 //! Plans and plays the playbooks of a run.
 
 use super::active_run::{ActiveRun, Begin};
-use super::consent::{Question, interrupted, left_before};
+use super::consent::{Question, interrupted, left_before, refused};
+use super::guarded::guarded;
 use super::run::Run;
 use crate::cluster::decision::WantedCluster;
+use crate::cluster::guard::Guard;
 use crate::error::Failure;
 use crate::transport::Pool;
 use std::sync::Arc;
@@ -37,8 +39,11 @@ impl Run {
         pool: &Pool,
     ) -> Result<(), Failure> {
         let status = self.first_look(pool, &wanted).await?;
-        self.continue_cut_off(&status, &mut wanted);
-        let decision = self.decide(&wanted, &status, false)?;
+        self.succeed_unfinished(&status, &mut wanted);
+        let decided =
+            guarded(Some(&mut Guard::default()), &wanted, &status).map(|plan| plan.decision);
+        self.report(&status, decided.as_ref().map_err(AsRef::as_ref));
+        let decision = decided.map_err(|refusal| refused(&refusal, false))?;
         let plan = self.compile(Some(&decision))?;
         self.operator.plan(&plan);
         self.operator.decision(&decision, true);

@@ -1,326 +1,288 @@
-//! The rounds of a recovery: observe, decide, plan, act, verify.
+//! The rounds of a recovery: observe, decide, guard, ask, act, verify.
 //!
-//! A round that starts stopped members is followed by another look; so is a run that was cut off,
-//! because nothing is remembered that the hosts do not show (`docs/decisions/0003-rounds.md`).
+//! A round that starts stopped members is followed by another; so is a run that was interrupted, because nothing is
+//! remembered between runs that the hosts do not show (`docs/decisions/0003-rounds.md`). Everything that touches a host
+//! or a person is behind [`Environment`], so the simulation runs this same loop.
 
-use super::active_run::{ActiveRun, Begin};
-use super::consent::{ended, needs_a_yes, same_way};
-use super::run::Run;
-use super::wanted::agreed;
-use crate::cluster::decide::RESTART_CONTROL_PLANE;
-use crate::cluster::decision::{Action, Decision, Refusal, Verdict, WantedCluster};
-use crate::cluster::kube::judge::judge;
-use crate::cluster::status::{ClusterStatus, EtcdHost};
-use crate::cluster::{decide, verify};
+use super::consent::{ended, needs_a_yes, refused, same_way};
+use super::guarded::{Guarded, guarded};
+use super::observe::hashes_postponed;
+use super::run::RunOptions;
+use crate::cluster::decide::run_of_restore;
+use crate::cluster::decision::{Action, Decision, Refusal, Verification, WantedCluster};
+use crate::cluster::guard::Guard;
+use crate::cluster::status::{ClusterStatus, EtcdHost, RunState};
+use crate::cluster::verify;
 use crate::error::{Failure, Kind};
-use crate::event::Event;
-use crate::exec::RunOutcome;
-use crate::transport::Pool;
-use serde_json::json;
-use std::sync::Arc;
 
-/// One look and start, one more for members that hold older data, and the recovery itself.
+/// One that starts members, one more for members that hold older data, and the recovery itself with its second attempt.
 const MOST_ROUNDS: usize = 4;
 
-impl Run {
-    /// Rounds until the cluster is what was promised, or nothing more may be done.
-    pub(super) async fn rounds(
+/// The hosts and the operator of a run.
+pub(super) trait Environment {
+    /// Whether the run holds the lock, and may have changed something.
+    fn has_begun(&self) -> bool;
+    /// Tells the operator.
+    fn notice(&self, message: &str);
+    /// Probes all hosts.
+    async fn observe(&mut self, wanted: &WantedCluster) -> Result<ClusterStatus, Failure>;
+    /// Probes them until `holds`, for as long as a cluster may take to settle.
+    async fn observe_result(
         &mut self,
-        mut wanted: WantedCluster,
-        pool: &Arc<Pool>,
-    ) -> Result<u8, Failure> {
-        self.options.yes |= self.session.skips_confirmation(&wanted)?;
-        wanted.unattended = self.options.yes;
-        agreed(&wanted)?;
-        let mut status = self.first_look(pool, &wanted).await?;
-        if let Some(state) = &self.state {
-            state.must_be_outside(&status)?;
-        }
-        self.continue_cut_off(&status, &mut wanted);
-        let mut active: Option<ActiveRun> = None;
+        wanted: &WantedCluster,
+        holds: impl Fn(&ClusterStatus) -> bool,
+    ) -> Result<ClusterStatus, Failure>;
+    /// Waits for an API server that the decision needs, and that may only need time.
+    async fn wait_for_api(
+        &mut self,
+        wanted: &WantedCluster,
+        status: &mut ClusterStatus,
+    ) -> Result<(), Failure>;
+    /// Reports what a round has seen and decided.
+    fn decided(&mut self, status: &ClusterStatus, decided: Result<&Decision, &Refusal>);
+    /// Shows the decision, in the first round with its plan.
+    async fn show(&mut self, status: &ClusterStatus, decision: &Decision) -> Result<(), Failure>;
+    /// Fails unless the operator or `--yes` agrees; says whether somebody was asked.
+    async fn agree(
+        &mut self,
+        wanted: &WantedCluster,
+        status: &ClusterStatus,
+        decision: &Decision,
+    ) -> Result<bool, Failure>;
+    /// Takes the lock and starts the journal.
+    async fn begin(&mut self, status: &ClusterStatus, decision: &Decision) -> Result<(), Failure>;
+    /// Carries out the plan for a decision.
+    async fn act(&mut self, decision: &Decision) -> Result<Acted, Failure>;
+    /// Forgets the steps that failed, as another round follows.
+    fn forget_failure(&mut self);
+    /// Reports the verification.
+    fn verified(
+        &mut self,
+        wanted: &WantedCluster,
+        status: &ClusterStatus,
+        decision: &Decision,
+        verification: Verification,
+    );
+}
+
+/// What came of a plan.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Acted {
+    /// Every step succeeded.
+    Done,
+    /// A step failed, and none still runs. Holds the exit code.
+    Failed(u8),
+    /// The run was interrupted, or a step may still be running. Holds the exit code.
+    Stopped(u8),
+}
+
+/// A run between its first observation and its exit code.
+pub(super) struct Rounds<'e, E> {
+    environment: &'e mut E,
+    options: RunOptions,
+    wanted: WantedCluster,
+    /// The latest observation.
+    status: ClusterStatus,
+    /// `None` only in the simulation, which shows what happens without it.
+    pub(super) guard: Option<Guard>,
+}
+
+impl<'e, E: Environment> Rounds<'e, E> {
+    /// A run that has observed the cluster once.
+    pub(super) fn new(
+        environment: &'e mut E,
+        options: RunOptions,
+        wanted: WantedCluster,
+        status: ClusterStatus,
+    ) -> Self {
+        Self { environment, options, wanted, status, guard: Some(Guard::default()) }
+    }
+
+    /// Rounds until the cluster is what was promised, or nothing more may be done. Returns the exit code.
+    pub(super) async fn run(mut self) -> Result<u8, Failure> {
         for _ in 0..MOST_ROUNDS {
-            let round = self.round(pool, &wanted, &mut status, &mut active).await;
-            match round {
-                Ok(Next::Look(done)) => {
-                    wanted.started.extend(done.started);
-                    wanted.rebuilt.extend(done.rebuilt);
-                }
-                Ok(Next::End(outcome, code)) => {
-                    return match active {
-                        Some(active) => active.finish(&outcome, code).await,
-                        None => Ok(self.finish_unchanged(&outcome, code)),
-                    };
-                }
-                Err(failure) => {
-                    if let Some(active) = active {
-                        active.abandon(&failure).await;
-                    }
-                    return Err(failure);
-                }
+            if let Some(code) = self.round().await? {
+                return Ok(code);
             }
         }
-        let failure = Failure::new(
+        Err(Failure::new(
             Kind::Unverified,
             "the cluster keeps changing while it is being recovered",
         )
-        .hint("find out what changes it, then run again; nothing was restored");
-        if let Some(active) = active {
-            active.abandon(&failure).await;
-        }
-        Err(failure)
+        .hint("find out what changes it, then run again; nothing was restored"))
     }
 
-    async fn round(
-        &mut self,
-        pool: &Arc<Pool>,
-        wanted: &WantedCluster,
-        status: &mut ClusterStatus,
-        active: &mut Option<ActiveRun>,
-    ) -> Result<Next, Failure> {
-        self.wait_for_api(pool, wanted, status).await?;
-        let mut decision = self.decide(wanted, status, active.is_some())?;
-        if decision.action == Action::Nothing {
-            return self.end_as_it_is(pool, wanted, &decision, status, active).await;
+    /// The exit code; `None` if another round follows.
+    async fn round(&mut self) -> Result<Option<u8>, Failure> {
+        self.environment.wait_for_api(&self.wanted, &mut self.status).await?;
+        let begun = self.environment.has_begun();
+        let decided = guarded(self.guard.as_mut(), &self.wanted, &self.status);
+        let reported = decided.as_ref().map(|plan| &plan.decision).map_err(AsRef::as_ref);
+        self.environment.decided(&self.status, reported);
+        let mut plan = decided.map_err(|refusal| refused(&refusal, begun))?;
+        self.environment.show(&self.status, &plan.decision).await?;
+        if plan.decision.action == Action::Nothing {
+            return self.end_as_it_is(&plan.decision).await.map(Some);
         }
-        let mut plan = self.compile(Some(&decision))?;
-        let begins = active.is_none();
-        let asks = needs_a_yes(&decision);
-        if begins {
-            if asks {
-                self.not_locked(pool, &reached(status)).await?;
-            }
-            self.operator.plan(&plan);
+        let asked = needs_a_yes(&plan.decision)
+            && self.environment.agree(&self.wanted, &self.status, &plan.decision).await?;
+        // `--yes` was typed for the first plan and for what that says may follow.
+        if let Some(guard) = self.guard.as_mut().filter(|_| asked || !begun) {
+            guard.agree(plan.losses.iter().chain(&plan.may_follow).cloned());
         }
-        self.operator.decision(&decision, begins);
-        let asked = asks && self.agree(pool, wanted, status, &decision, !begins).await?;
-        if begins {
-            let lock_hosts = reached(status);
-            let known = Some(&decision);
-            *active = Some(ActiveRun::begin(Begin { run: self, pool, lock_hosts, known }).await?);
+        if !begun {
+            self.environment.begin(&self.status, &plan.decision).await?;
         }
-        if (begins || asked) && !self.options.check {
-            let Some(now) = self.look_again(pool, wanted, status, &decision, !begins).await? else {
-                return Ok(Next::Look(Done::default()));
+        if (asked || !begun) && !self.options.check {
+            let Some(now) = self.decide_again(&plan.decision, begun).await? else {
+                return Ok(None);
             };
-            decision = now;
-            plan = self.compile(Some(&decision))?;
+            plan = now;
         }
-        let Some(act) = active.as_mut() else {
-            return Err(Failure::new(Kind::Usage, "the run did not begin"));
-        };
-        act.decided(&decision)?;
-        let outcome = act.run(&plan).await?;
-        if outcome.failure().is_some() {
-            if decision.is_at_once() && self.takes_back(pool, wanted, status, act).await? {
-                return Ok(Next::Look(Done::default()));
+        self.must_be_agreed(&plan, begun)?;
+        self.act(&plan.decision).await
+    }
+
+    /// Decides again under the lock: while the operator read and while another run ended, the cluster may have changed, and
+    /// only what was shown may be done. `None` if the next round decides: nothing is left to do, members were only to be
+    /// started, or `--yes` was given.
+    async fn decide_again(
+        &mut self,
+        shown: &Decision,
+        changed: bool,
+    ) -> Result<Option<Guarded>, Failure> {
+        self.status = self.environment.observe(&self.wanted).await?;
+        let now = guarded(self.guard.as_mut(), &self.wanted, &self.status);
+        let now = now.map_err(|refusal| refused(&refusal, changed))?;
+        let action = now.decision.action;
+        if same_way(shown, &now.decision) {
+            Ok(Some(now))
+        } else if action == Action::Nothing || shown.action == Action::Start {
+            Ok(None)
+        } else if self.options.yes && (action == shown.action || action == Action::Start) {
+            self.environment
+                .notice("the cluster has changed since it was probed, so the run decides again");
+            Ok(None)
+        } else {
+            Err(ended(changed, "the cluster changed since the plan was shown")
+                .hint("run the same command again to see the new plan"))
+        }
+    }
+
+    /// A yes covers the loss that was shown, and no other.
+    fn must_be_agreed(&self, plan: &Guarded, changed: bool) -> Result<(), Failure> {
+        let more = self.guard.iter().flat_map(|guard| guard.not_agreed(&plan.losses));
+        let causes: Vec<String> = more.map(|loss| format!("it loses {loss}")).collect();
+        if causes.is_empty() {
+            return Ok(());
+        }
+        let failure = ended(changed, "refused (I-30): the plan now loses more than was agreed to");
+        Err(Failure { causes, ..failure }.hint("run the same command again to see the new plan"))
+    }
+
+    async fn act(&mut self, decision: &Decision) -> Result<Option<u8>, Failure> {
+        match self.environment.act(decision).await? {
+            Acted::Failed(_) if decision.is_at_once() && self.was_taken_back().await? => {
+                return Ok(None);
             }
-            return Ok(Next::End(outcome.clone(), outcome.exit_code()));
+            Acted::Failed(code) | Acted::Stopped(code) => return Ok(Some(code)),
+            Acted::Done => {}
         }
         if self.options.check {
             if decision.action.looks_again() {
-                self.notice(
-                    "the run would then look at the cluster again, and decide what is left to do",
-                );
+                let message =
+                    "the run would then look at the cluster again, and decide what is left to do";
+                self.environment.notice(message);
             }
-            return Ok(Next::End(outcome, 0));
+            return Ok(Some(0));
         }
         if decision.action.looks_again() {
-            *status = self.session.observe(pool, wanted).await?;
-            let rebuilt = decision.rebuild.into_iter().map(|one| one.host).collect();
-            return Ok(Next::Look(Done { started: decision.etcd.start, rebuilt }));
+            self.status = self.environment.observe(&self.wanted).await?;
+            let etcd = &decision.etcd;
+            // A round that only removes settings is not repeated either.
+            let edited = etcd.unsafe_settings.keys().filter(|_| etcd.start.is_empty());
+            self.wanted.started.extend(etcd.start.iter().chain(edited).cloned());
+            self.wanted.rebuilt.extend(decision.rebuild.iter().map(|one| one.host.clone()));
+            return Ok(None);
         }
-        let holds = |status: &ClusterStatus| verify(&decision, status, wanted).holds;
-        *status = self.session.observe_result(pool, wanted, holds).await?;
-        let code = self.verify(&decision, status, wanted, active.as_ref());
-        Ok(Next::End(outcome, code))
-    }
-
-    /// The round in which nothing is left to do.
-    async fn end_as_it_is(
-        &self,
-        pool: &Arc<Pool>,
-        wanted: &WantedCluster,
-        decision: &Decision,
-        status: &mut ClusterStatus,
-        active: &mut Option<ActiveRun>,
-    ) -> Result<Next, Failure> {
-        self.operator.decision(decision, false);
-        self.settle(pool, wanted, decision, status).await?;
-        if active.is_none() && wanted.resumes {
-            // Its end takes the dead run's lock away, and leaves nothing to resume.
-            let begin =
-                Begin { run: self, pool, lock_hosts: reached(status), known: Some(decision) };
-            match ActiveRun::begin(begin).await {
-                Ok(begun) => *active = Some(begun),
-                // The restore that was asked for is another run's, which may not be over.
-                Err(failure) if wanted.snapshot.is_some() && wanted.backup.is_none() => {
-                    return Err(failure);
-                }
-                Err(failure) => self.notice(&failure.message),
-            }
-        }
-        let outcome = active.as_ref().map(ActiveRun::outcome).unwrap_or_default();
-        Ok(Next::End(outcome, self.verify(decision, status, wanted, active.as_ref())))
+        self.settle(decision).await?;
+        Ok(Some(self.verify(decision)))
     }
 
     /// Whether members that were restored together did not start together, and have their old data again.
-    async fn takes_back(
-        &self,
-        pool: &Arc<Pool>,
-        wanted: &WantedCluster,
-        status: &mut ClusterStatus,
-        act: &mut ActiveRun,
-    ) -> Result<bool, Failure> {
-        let outcome = act.outcome();
-        if outcome.interrupted || !outcome.unknown.is_empty() {
-            return Ok(false);
-        }
-        *status = self.session.observe(pool, wanted).await?;
-        let mut hosts = status.hosts.values().filter_map(|host| host.etcd.as_ref());
-        let undone = hosts.any(|etcd| etcd.undone_by.as_ref() == Some(&wanted.run_id));
+    async fn was_taken_back(&mut self) -> Result<bool, Failure> {
+        self.status = self.environment.observe(&self.wanted).await?;
+        let mut hosts = self.status.hosts.values().filter_map(|host| host.etcd.as_ref());
+        let undone = hosts.any(|etcd| etcd.undone_by.as_ref() == Some(&self.wanted.run_id));
         if undone {
-            act.again();
-            self.notice("not all members started together, so the run looks at the cluster again");
+            self.environment.forget_failure();
+            self.environment
+                .notice("not all members started together, so the run looks at the cluster again");
         }
         Ok(undone)
     }
 
-    /// Decides anew under the lock: while the operator read and while another run ended, the cluster
-    /// may have changed, and only what was shown may be done. `None` when what was to be done came by itself, members were
-    /// to be started, after which everything is decided anew anyway, or `--yes` was given.
-    async fn look_again(
-        &self,
-        pool: &Arc<Pool>,
-        wanted: &WantedCluster,
-        status: &mut ClusterStatus,
-        shown: &Decision,
-        changed: bool,
-    ) -> Result<Option<Decision>, Failure> {
-        *status = self.session.observe(pool, wanted).await?;
-        match decide(wanted, status) {
-            Ok(decision) if same_way(shown, &decision) => Ok(Some(decision)),
-            Ok(now) if now.action == Action::Nothing || shown.action == Action::Start => Ok(None),
-            // Nobody has read the plan, but `--yes` was meant for nothing worse.
-            Ok(now)
-                if self.options.yes
-                    && (now.action == shown.action || now.action == Action::Start) =>
-            {
-                self.notice(
-                    "the cluster has changed since the first look, so the run decides anew",
-                );
-                Ok(None)
+    /// The round in which nothing is left to do, although something may still be on its way.
+    async fn end_as_it_is(&mut self, decision: &Decision) -> Result<u8, Failure> {
+        let verification = verify(decision, &self.status, &self.wanted);
+        if !verification.holds {
+            let findings = verification.findings.join("; ");
+            self.environment
+                .notice(&format!("{findings}: waiting up to 2 minutes for that to settle"));
+        }
+        if !verification.holds || hashes_postponed(&self.status) {
+            self.settle(decision).await?;
+        }
+        // Its end takes the dead run's lock and mark away, and leaves nothing to resume.
+        if !self.environment.has_begun()
+            && self.wanted.resumes
+            && let Err(failure) = self.environment.begin(&self.status, decision).await
+        {
+            // The restore that was asked for is another run's, which may not be over.
+            if self.wanted.snapshot.is_some() && self.wanted.backup.is_none() {
+                return Err(failure);
             }
-            Ok(_) => Err(ended(changed, "the cluster changed since the plan was shown")
-                .hint("run the same command again to see the new plan")),
-            Err(refusal) => Err(Self::refused(&refusal, changed)),
+            self.environment.notice(&failure.message);
         }
+        Ok(self.verify(decision))
     }
 
-    /// Judges. A refusal ends the run; what it changed before is said.
-    pub(super) fn decide(
-        &self,
-        wanted: &WantedCluster,
-        status: &ClusterStatus,
-        changed: bool,
-    ) -> Result<Decision, Failure> {
-        self.operator.send(Event::Observed { status: json!(status) });
-        match decide(wanted, status) {
-            Ok(decision) => {
-                self.operator.send(Event::Decided { decision: json!(decision) });
-                Ok(decision)
-            }
-            Err(refusal) => {
-                self.operator.diagnosis(&refusal.diagnosis);
-                Err(Self::refused(&refusal, changed))
-            }
-        }
+    async fn settle(&mut self, decision: &Decision) -> Result<(), Failure> {
+        let holds = |status: &ClusterStatus| verify(decision, status, &self.wanted).holds;
+        self.status = self.environment.observe_result(&self.wanted, holds).await?;
+        Ok(())
     }
 
-    fn refused(refusal: &Refusal, changed: bool) -> Failure {
-        let mut failure = ended(changed, format!("refused ({}): {}", refusal.rule, refusal.reason));
-        failure.causes.clone_from(&refusal.evidence);
-        failure.hints.extend(refusal.way_out.iter().cloned());
-        failure
-    }
-
-    /// Compares what is seen now with what was promised; success comes only from here.
-    fn verify(
-        &self,
-        decision: &Decision,
-        after: &ClusterStatus,
-        wanted: &WantedCluster,
-        active: Option<&ActiveRun>,
-    ) -> u8 {
-        let verification = verify(decision, after, wanted);
-        let mut findings = verification.findings.clone();
-        if verification.holds {
-            let diagnosis = &verification.diagnosis;
-            findings.push(diagnosis.sentence.clone());
-            findings.extend(judge(wanted, after).map(|kubernetes| kubernetes.sentence));
-            // The plan may leave something that only the operator can do.
-            if diagnosis.verdict != Verdict::Ok || !diagnosis.ways.is_empty() {
-                findings.push(format!("next: {}", diagnosis.next));
-            }
-            if decision.warnings.iter().any(|warning| warning.ends_with(RESTART_CONTROL_PLANE)) {
-                findings.push(format!("next: {RESTART_CONTROL_PLANE}"));
-            }
-        }
-        let event = Event::Verified { holds: verification.holds, findings };
-        if let Some(active) = active {
-            active.note(&event);
-        }
-        self.operator.send(event);
-        if verification.holds {
-            return 0;
-        }
-        self.notice("`rrecover diagnose` says what is wrong, and what to do next");
-        Kind::Unverified.exit_code()
-    }
-
-    /// A run that was killed while it put restored data in place is continued under its own id:
-    /// the names of what lies on the host, and the new cluster's token, hold that id.
-    pub(super) fn continue_cut_off(&mut self, status: &ClusterStatus, wanted: &mut WantedCluster) {
-        let hosts = status.hosts.values().filter_map(|host| host.etcd.as_ref());
-        // With two etcds, the part about the first takes the lock away.
-        self.resumes |= hosts.clone().any(|etcd| etcd.locked);
-        wanted.resumes = self.resumes;
-        let runs = hosts.filter_map(EtcdHost::cut_off_run);
-        let newest = runs.filter(|run| ulid::Ulid::from_string(run).is_ok()).max();
-        if let Some(run) = newest {
-            self.notice(&format!("run {run} was interrupted; this run continues it"));
-            run.clone_into(&mut self.session.run_id);
-            run.clone_into(&mut wanted.run_id);
-        }
-    }
-
-    pub(super) fn notice(&self, message: &str) {
-        self.operator.send(Event::Notice { message: message.to_owned() });
-    }
-
-    fn finish_unchanged(&self, outcome: &RunOutcome, code: u8) -> u8 {
-        self.operator.send(Event::RunFinished { stats: outcome.stats.clone(), exit_code: code });
+    /// Compares what is seen now with what was promised and with the writes that were seen; success comes only from here.
+    fn verify(&mut self, decision: &Decision) -> u8 {
+        let mut verification = verify(decision, &self.status, &self.wanted);
+        let missing = |guard: &Guard| guard.missing_writes(&decision.etcd, &self.status);
+        verification.findings.extend(self.guard.as_ref().and_then(missing));
+        verification.holds = verification.findings.is_empty();
+        let code = if verification.holds { 0 } else { Kind::Unverified.exit_code() };
+        self.environment.verified(&self.wanted, &self.status, decision, verification);
         code
     }
 }
 
-/// What follows a round.
-enum Next {
-    /// Members were started, hosts were made from a backup, or members could not be restored together: look and decide
-    /// again.
-    Look(Done),
-    /// The run is over.
-    End(RunOutcome, u8),
-}
-
-/// Hosts that a round has done something to which is not to be done again.
-#[derive(Default)]
-struct Done {
-    started: Vec<String>,
-    rebuilt: Vec<String>,
-}
-
-/// The hosts that can hold the lock.
-fn reached(status: &ClusterStatus) -> Vec<String> {
-    let seen = status.hosts.iter().filter(|(_, host)| host.etcd.is_some());
-    seen.map(|(name, _)| name.clone()).collect()
+/// Makes a run the successor of one that did not finish, and returns what the operator is told first.
+///
+/// An interrupted restore is continued under its own ID: the names of what lies on the hosts, and the new cluster's token,
+/// hold that ID.
+pub(super) fn succeed_unfinished(
+    status: &ClusterStatus,
+    wanted: &mut WantedCluster,
+) -> Option<String> {
+    let hosts = status.hosts.values().filter_map(|host| host.etcd.as_ref());
+    let unfinished = status.unfinished_run();
+    wanted.resumes |= unfinished.is_some() || hosts.clone().any(|etcd| etcd.locked);
+    wanted.interrupted_run =
+        unfinished.filter(|mark| mark.state != RunState::Failed).map(|mark| mark.run.clone());
+    let swapping = hosts.filter_map(EtcdHost::cut_off_run).map(str::to_owned);
+    let runs = swapping.chain(run_of_restore(wanted, status));
+    let Some(run) = runs.filter(|run| ulid::Ulid::from_string(run).is_ok()).max() else {
+        return unfinished.map(ToString::to_string);
+    };
+    wanted.run_id = run;
+    Some(format!("run {} was interrupted; this run continues it", wanted.run_id))
 }

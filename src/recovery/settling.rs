@@ -1,12 +1,12 @@
 //! What a run waits for, so that nothing is judged while it is still on its way.
 
-use super::observe::{MISSED, SETTLING, hashes_postponed};
+use super::observe::MISSED;
 use super::run::Run;
-use crate::cluster::decision::{Decision, WantedCluster};
+use crate::cluster::decide;
+use crate::cluster::decision::WantedCluster;
 use crate::cluster::kube::judge::{LONGEST_PAUSE, apis_to_come, maybe_off};
 use crate::cluster::kube::status::KubeHost;
 use crate::cluster::status::ClusterStatus;
-use crate::cluster::{decide, verify};
 use crate::error::Failure;
 use crate::transport::Pool;
 
@@ -59,29 +59,6 @@ impl Run {
         self.session.observe_until(pool, wanted, JOINING, ended).await?;
         // The other hosts may have been seen a moment before its end.
         self.session.observe(pool, wanted).await
-    }
-
-    /// Where nothing is to be done, something may still be on its way.
-    pub(super) async fn settle(
-        &self,
-        pool: &Pool,
-        wanted: &WantedCluster,
-        decision: &Decision,
-        status: &mut ClusterStatus,
-    ) -> Result<(), Failure> {
-        let verification = verify(decision, status, wanted);
-        if !verification.holds {
-            let findings = verification.findings.join("; ");
-            self.notice(&format!(
-                "{findings}: waiting up to {} for that to settle",
-                minutes(SETTLING)
-            ));
-        }
-        if !verification.holds || hashes_postponed(status) {
-            let holds = |status: &ClusterStatus| verify(decision, status, wanted).holds;
-            *status = self.session.observe_result(pool, wanted, holds).await?;
-        }
-        Ok(())
     }
 
     /// Where nothing can be decided without an API server, one that may only need time is waited for.

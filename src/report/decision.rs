@@ -30,9 +30,8 @@ pub fn decision(decision: &Decision, style: Style) -> String {
         text.push_str(&format!("; afterwards {after} {voters}, {} needed", after / 2 + 1));
     }
     text.push('\n');
-    if let Some(loss) = loss(decision) {
-        text.push_str(&format!("{} {}\n", style.bold("data loss:"), harmless(loss)));
-    }
+    list(&mut text, &style.bold("data loss:"), &losses(decision));
+    list(&mut text, &style.bold("may follow:"), &decision.may_follow);
     if let Some(interrupted) = interrupted(decision) {
         text.push_str(&format!("{} {interrupted}\n", style.bold("outage:")));
     }
@@ -43,7 +42,16 @@ pub fn decision(decision: &Decision, style: Style) -> String {
 
 /// What was seen, with a newline at its end; a refusal begins with it, too.
 pub fn seen(diagnosis: &Diagnosis, style: Style) -> String {
-    format!("{} {}\n", style.bold("seen:"), harmless(&diagnosis.sentence))
+    let mut text = format!("{} {}\n", style.bold("seen:"), harmless(&diagnosis.sentence));
+    text.push_str(&copies(diagnosis));
+    text
+}
+
+/// A line for each copy of the data that is listed.
+pub(super) fn copies(diagnosis: &Diagnosis) -> String {
+    let lines =
+        diagnosis.copies.iter().map(|copy| format!("copy: {}\n", harmless(&copy.to_string())));
+    lines.collect::<Vec<_>>().concat()
 }
 
 /// What is agreed to, in a few words: who is restored, who leaves and who joins, by name.
@@ -57,7 +65,11 @@ pub fn in_short(decision: &Decision) -> String {
     let aside = etcd.retire.iter().filter(|host| !leaves(host));
     parts.extend(aside.map(|host| format!("stop etcd on {host} and move its data aside")));
     parts.extend(etcd.restore.iter().map(|restore| {
-        format!("restore etcd on {} from {}", restore.host, source(decision, restore))
+        if restore.in_place.is_empty() {
+            format!("restore etcd on {} from {}", restore.host, source(decision, restore))
+        } else {
+            format!("complete the restore on {}", restore.host)
+        }
     }));
     parts.extend(etcd.by_installer.iter().map(|one| format!("restore etcd on {}", one.host)));
     if let Some(embedded) = &etcd.embedded {
@@ -113,9 +125,12 @@ fn action(decision: &Decision) -> String {
             "quorum is intact: only if {list} can't come back online, remove what is lost{replacements}"
         );
     }
-    let at_once = decision.is_at_once();
+    let (at_once, restore) = (decision.is_at_once(), decision.etcd.restore.as_ref());
     let text = match decision.action {
         Action::Nothing => "no changes needed",
+        Action::Start if decision.etcd.start.is_empty() => {
+            "remove unsafe settings, then look again"
+        }
         Action::Start => "start stopped members, then look again",
         Action::Rebuild => {
             "no host is left to recover from: rebuild one from the backup, then look again"
@@ -126,6 +141,15 @@ fn action(decision: &Decision) -> String {
             (true, false) => "quorum is intact: add members",
             (true, true) => "quorum is intact: bring the members in line with the inventory",
         },
+        Action::Restore if restore.is_some_and(|restore| !restore.in_place.is_empty()) => {
+            "complete the interrupted restore: start all members together"
+        }
+        Action::Restore
+            if decision.etcd.quorum.present
+                && restore.is_some_and(|restore| restore.snapshot.is_none()) =>
+        {
+            "give up the cluster that has quorum: restore from the host that was named"
+        }
         Action::Restore if decision.etcd.quorum.present && at_once => {
             "go back to the snapshot: restore all members together"
         }
@@ -151,19 +175,14 @@ fn action(decision: &Decision) -> String {
 }
 
 /// What may be lost. Removing a dead member while there is quorum loses nothing.
-fn loss(decision: &Decision) -> Option<&str> {
-    let etcd = &decision.etcd;
-    let leaves =
-        |host: &Option<String>| host.as_ref().is_some_and(|host| etcd.retire.contains(host));
-    let mut others = decision.diagnosis.findings.iter().filter(|one| one.has_other_data());
-    match (&etcd.restore, decision.action) {
-        (Some(restore), _) if !restore.expected_loss.is_empty() => Some(&restore.expected_loss),
-        (None, Action::Repair) if others.any(|one| leaves(&one.host)) => {
-            Some("writes that only the old data on these hosts has, if any; it is kept there")
-        }
-        (None, Action::Repair) if decision.diagnosis.quorum.present => Some("none expected"),
-        _ => None,
+fn losses(decision: &Decision) -> Vec<String> {
+    let expected = decision.etcd.restore.iter().map(|restore| &restore.expected_loss);
+    let losses: Vec<String> =
+        expected.chain(&decision.losses).filter(|loss| !loss.is_empty()).cloned().collect();
+    if losses.is_empty() && decision.action == Action::Repair && decision.diagnosis.quorum.present {
+        return vec!["none expected".to_owned()];
     }
+    losses
 }
 
 /// What stops working meanwhile.
@@ -211,23 +230,20 @@ fn steps(decision: &Decision) -> Vec<String> {
     }));
     let rebuild = decision.rebuild.iter();
     steps.extend(rebuild.map(|one| format!("restore files, programs and images on {}", one.host)));
+    for (host, settings) in &etcd.unsafe_settings {
+        steps.extend(
+            settings
+                .iter()
+                .map(|one| format!("remove `{}` from {} on {host}", one.name, one.source)),
+        );
+    }
     steps.extend(etcd.start.iter().map(|host| format!("start etcd on {host}")));
     steps.extend(
         etcd.retire
             .iter()
             .map(|host| format!("stop etcd on {host} and move its data aside (kept)")),
     );
-    if let Some(restore) = &etcd.restore {
-        let bump = match restore.bump_revision {
-            0 => String::new(),
-            bump => format!(", revision raised by {bump}"),
-        };
-        steps.push(format!(
-            "restore etcd on {} from {}{bump}",
-            restore.host,
-            source(decision, restore)
-        ));
-    }
+    steps.extend(etcd.restore.iter().map(|restore| restores(decision, restore)));
     steps.extend(etcd.by_installer.iter().map(|restore| {
         let script = if restore.snapshot.is_some() { "cluster" } else { "quorum" };
         let host = &restore.host;
@@ -256,6 +272,17 @@ fn steps(decision: &Decision) -> Vec<String> {
         steps.push(format!("update the etcd config on {}", etcd.converge.join(", ")));
     }
     steps
+}
+
+fn restores(decision: &Decision, restore: &Restore) -> String {
+    if !restore.in_place.is_empty() {
+        return format!("keep the restored data on {}", restore.in_place.join(", "));
+    }
+    let bump = match restore.bump_revision {
+        0 => String::new(),
+        bump => format!(", revision raised by {bump}"),
+    };
+    format!("restore etcd on {} from {}{bump}", restore.host, source(decision, restore))
 }
 
 fn becomes_member(decision: &Decision, member: &JoiningMember) -> String {

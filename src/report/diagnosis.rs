@@ -32,10 +32,14 @@ pub fn diagnosis(diagnosis: &Diagnosis, status: &ClusterStatus, style: Style) ->
         rows.push(row(&place, None, Some(finding)));
         remarks.push_str(&reasons(&place, Some(finding)));
     }
-    let mut text = table(&telling(only_mixed_versions(rows)));
+    let unfinished = diagnosis.unfinished_run.iter();
+    let mut text: String =
+        unfinished.map(|run| style.bold(&harmless(&run.to_string())) + "\n\n").collect();
+    text.push_str(&table(&telling(only_mixed_versions(rows))));
     text.push_str(&format!("\n{remarks}\n"));
     text.push_str(&quorum(diagnosis, style));
     text.push_str(&format!("verdict: {}\n", style.bold(&harmless(&diagnosis.sentence))));
+    text.push_str(&super::decision::copies(diagnosis));
     text.push_str(&next(diagnosis));
     text
 }

@@ -185,6 +185,8 @@ pub(super) fn example_diagnosis() -> Diagnosis {
         version: None,
         next: "rrecover play recover-control-plane".into(),
         ways: Vec::new(),
+        unfinished_run: None,
+        copies: Vec::new(),
     }
 }
 
@@ -230,6 +232,8 @@ pub(crate) fn example_decision() -> Decision {
         rebuild: Vec::new(),
         warnings: vec!["etcd3's clock was not seen".into()],
         confirm: vec!["remove the member etcd3".into()],
+        losses: Vec::new(),
+        may_follow: Vec::new(),
     }
 }
 

@@ -5,11 +5,12 @@
 use super::super::decision::{Action, MemberVerdict, Remedy, WantedCluster};
 use super::super::etcd_view::{EtcdNode, EtcdView};
 use super::super::goal::Goal;
-use super::super::quorum_options::{QuorumOptions, only_unstarted};
+use super::super::guard::{Change, Guard};
+use super::super::quorum_options::{QuorumOptions, has_no_data, only_unstarted};
 use super::super::words::names;
 use super::{
-    DecisionBuilder, PLAY, RefusalBuilder, join, loose_ends, possible, quorum_kept, quorum_lost,
-    refuse,
+    DecisionBuilder, PLAY, RefusalBuilder, etcd_recovery, join, loose_ends, no_data, possible,
+    refuse, unfinished, unsafe_settings,
 };
 
 /// Every way on from what was seen; none when all is well with etcd.
@@ -22,11 +23,12 @@ pub(super) fn ways_out(view: &EtcdView<'_>) -> Vec<Remedy> {
         snapshot: None,
         backup: None,
         limit: None,
+        restore_from: None,
         unattended: false,
         ..view.wanted.clone()
     };
     let view = EtcdView::new(&wanted, view.status);
-    let ways = match etcd(&view) {
+    let mut ways = match etcd(&view) {
         Err(refusal) => refusal.way_out,
         Ok(draft) if draft.action == Action::Nothing => {
             let ways = loose_ends::of(&view);
@@ -36,6 +38,10 @@ pub(super) fn ways_out(view: &EtcdView<'_>) -> Vec<Remedy> {
         }
         Ok(draft) => acting(&view, draft),
     };
+    if has_no_data(&view) {
+        no_data::advise(&view, &mut ways);
+    }
+    unfinished::advise(&view, &mut ways);
     ways.into_iter().map(whole).collect()
 }
 
@@ -87,17 +93,25 @@ fn etcd(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuilder> {
     if view.split_brain() {
         return Err(refuse::split_brain(view));
     }
-    let way = if view.quorum.present { quorum_kept::decide } else { quorum_lost::decide };
-    possible(view, way(view))
+    possible(view, etcd_recovery(view))
 }
 
 /// A recovery has something to do. Where a host is only unreachable, it may come back by itself.
 fn acting(view: &EtcdView<'_>, draft: DecisionBuilder) -> Vec<Remedy> {
     let etcd = draft.etcd.clone();
+    if let Err(veto) = Guard::default().check(view.wanted, view.status, &Change::from(&etcd)) {
+        return veto.ways;
+    }
+    if let Some(way) = unsafe_settings::advice(view).filter(|_| draft.action == Action::Start) {
+        return vec![way];
+    }
     if let Err(refusal) = join::control_planes(view, draft) {
         return refusal.way_out;
     }
     if let Some(restore) = etcd.restore {
+        if !restore.in_place.is_empty() {
+            return vec![Remedy::from("complete the restore that is in place").by(PLAY)];
+        }
         return restoring(view, restore.expected_loss);
     }
     if let Some(node) = view.nodes.iter().find(|node| view.crash(node).is_some()) {

@@ -9,7 +9,8 @@
 //! `remove` takes them out, `moved` gives them other addresses; `rebuild` makes the first one from a backup when all
 //! are gone; `endpoints` updates whatever depends on them; `renew` is about certificates, `authority` about who signs
 //! them; `tidy` is about what a restore leaves behind; `upgrade` only checks; `refuse` holds the safety rules.
-//! `advice` says what to do next when a run only looks.
+//! `advice` says what to do next when a run only looks, `no_data` when only copies are left; `unfinished` continues an
+//! interrupted restore, and `forecast` names a restore that a later round may need.
 
 mod advice;
 mod approve;
@@ -18,11 +19,13 @@ mod divergence;
 mod early_warnings;
 mod embedded;
 mod endpoints;
+mod forecast;
 mod grow;
 mod join;
 mod loose_ends;
 mod moved;
 mod names;
+mod no_data;
 mod openshift4;
 mod promote;
 mod quorum_kept;
@@ -39,13 +42,17 @@ mod seed;
 mod space;
 mod start;
 mod tidy;
+mod unfinished;
+mod unsafe_settings;
 mod upgrade;
 
 #[cfg(test)]
 mod tests;
 
 pub(super) use authority::strangers;
+pub(crate) use forecast::restore_after;
 pub use restore::RESTART_CONTROL_PLANE;
+pub(crate) use unfinished::run_of_restore;
 
 use super::decision::{
     Action, Decision, Diagnosis, EtcdDecision, EtcdPlaces, JoiningMember, Rebuilt, Refusal, Remedy,
@@ -59,7 +66,7 @@ use super::status::ClusterStatus;
 use indexmap::IndexMap;
 
 /// What brings a cluster back, whatever broke it.
-const PLAY: &str = "rrecover play recover-control-plane";
+pub(super) const PLAY: &str = "rrecover play recover-control-plane";
 
 /// Decides from what was seen and what is wanted. Pure: no clock, no chance, no host is asked.
 ///
@@ -79,6 +86,7 @@ pub fn decide(wanted: &WantedCluster, status: &ClusterStatus) -> Result<Decision
     let way = if view.split_brain() {
         Err(refuse::split_brain(&view))
     } else if let Err(refusal) = refuse::etcd_alone(&view)
+        .and_then(|()| unsafe_settings::refuse_restarts(&view))
         .and_then(|()| embedded::refuse_others(&view))
         .and_then(|()| openshift4::refuse_others(&view))
     {
@@ -179,10 +187,16 @@ fn possible(
 
 /// Brings etcd back, then the control planes.
 fn recovery(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuilder> {
-    let way = if view.quorum.present { quorum_kept::decide } else { quorum_lost::decide };
-    let draft = way(view)?;
+    let draft = etcd_recovery(view)?;
     refuse::removed_unseen(view, &draft)?;
     join::control_planes(view, draft)
+}
+
+/// What a recovery does about etcd.
+fn etcd_recovery(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuilder> {
+    let by_quorum = if view.quorum.present { quorum_kept::decide } else { quorum_lost::decide };
+    let way = unfinished::restore(view).or_else(|| restore::as_named(view));
+    unsafe_settings::remove_first(view, way.unwrap_or_else(|| by_quorum(view)))
 }
 
 /// What a recovery would decide if the operator wished otherwise.
@@ -237,6 +251,8 @@ impl DecisionBuilder {
             rebuild: self.rebuild,
             warnings: self.warnings,
             confirm: self.confirm,
+            losses: Vec::new(),
+            may_follow: Vec::new(),
         }
     }
 }

@@ -4,6 +4,7 @@ use super::super::decision::Action;
 use super::super::etcd_view::EtcdView;
 use super::super::goal::Goal;
 use super::super::quorum_options::QuorumOptions;
+use super::super::replica::newest_restore;
 use super::super::status::{Leftover, LeftoverKind};
 use super::{DecisionBuilder, RefusalBuilder, refuse, repair, restore, start};
 
@@ -48,9 +49,13 @@ pub(super) fn decide(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuil
 }
 
 /// Whether a restore that is found is that of the run which died. Who goes back to a snapshot may have done so before,
-/// so there it is restored again.
+/// so there the marks have to name the same run.
 pub(super) fn finishes(view: &EtcdView<'_>) -> bool {
-    view.wanted.resumes && view.wanted.goal != Goal::RollBack
+    let restored_by = newest_restore(view.status).map(|run| run.trim_end_matches("-alone"));
+    let interrupted = view.wanted.interrupted_run.as_deref();
+    view.wanted.resumes
+        && (view.wanted.goal != Goal::RollBack
+            || (interrupted.is_some() && interrupted == restored_by))
 }
 
 /// Goes back to the snapshot, where that is what the run is for. Every member is looked at first: one

@@ -15,14 +15,15 @@ use super::super::status::{EtcdHost, HostStatus, Reach, Unit};
 use super::super::url;
 use super::super::words::{are, listed, names};
 use super::restore::highest;
-use super::{DecisionBuilder, RefusalBuilder, refuse, seed};
+use super::{DecisionBuilder, RefusalBuilder, refuse, seed, unfinished};
 use indexmap::{IndexMap, IndexSet};
 
 /// Why the snapshot is not restored: it was already, or what the hosts have is at least as new. One that the
 /// operator has named is restored whatever they have.
 pub(super) fn superseded(view: &EtcdView<'_>) -> Option<String> {
     let bootstraps = view.wanted.goal == Goal::Bootstrap;
-    let snapshot = view.wanted.snapshot.as_ref().filter(|_| bootstraps)?;
+    let snapshot =
+        view.wanted.snapshot.as_ref().filter(|_| bootstraps && !unfinished::is_in_place(view))?;
     let restored = |node: &&EtcdNode<'_>| {
         node.etcd().is_some_and(|etcd| etcd.has_data() && etcd.restored_from(snapshot))
     };

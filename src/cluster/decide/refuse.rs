@@ -202,7 +202,12 @@ pub(super) fn nothing_seen(view: &EtcdView<'_>) -> Result<(), RefusalBuilder> {
     }
     Err(RefusalBuilder::new("I-02", "no etcd host can be looked at, so nothing is known")
         .seen(seen(&all))
-        .remedy("bring the etcd hosts back online, or restore SSH access to them, then try again"))
+        .remedy("bring the etcd hosts back online, or restore SSH access to them, then try again")
+        .remedy(
+            Remedy::from("only if all are gone for good, put new hosts into the inventory, then rebuild from a backup")
+                .by("rrecover play bootstrap-from-backup -e backup=DIRECTORY")
+                .losing("everything written after that backup"),
+        ))
 }
 
 /// Quorum may be there, it was only not proved: never the time for a restore.

@@ -3,6 +3,7 @@
 use super::super::decision::{MemberVerdict, Remedy};
 use super::super::etcd_view::{EtcdNode, EtcdView};
 use super::super::paths::Deployment;
+use super::super::quorum_options::QuorumOptions;
 use super::super::words::{are, names};
 use super::{PLAY, space, wished};
 
@@ -12,6 +13,10 @@ pub(super) fn remedies(view: &EtcdView<'_>, unwell: &[&EtcdNode<'_>]) -> Vec<Rem
     let mut ways: Vec<Remedy> = full.then(|| space::make_room(view)).into_iter().collect();
     let others = unwell.iter().filter(|node| !space::is_used_up(node));
     ways.extend(others.clone().map(|node| remedy(node)));
+    // A member that waits for quorum can't tell whether the others are off or cut off.
+    if !view.quorum.present && unwell.iter().any(|node| node.verdict == MemberVerdict::Unknown) {
+        ways.push("restore the network between the etcd hosts (port 2380), if they can't reach each other".into());
+    }
     let unclear: Vec<&EtcdNode<'_>> = others.copied().filter(|node| is_unclear(node)).collect();
     ways.extend(last_resort(view, &unclear));
     ways.dedup();
@@ -33,7 +38,10 @@ fn last_resort(view: &EtcdView<'_>, unwell: &[&EtcdNode<'_>]) -> Option<Remedy> 
     if hosts.is_empty() || hosts.len() < unwell.len() {
         return None;
     }
+    let unseen = QuorumOptions::of(view).unknown(view);
     let draft = wished(view, |wanted| {
+        // That command asks for these by itself.
+        wanted.fenced.extend(unseen.iter().map(|node| node.label()));
         for host in &mut wanted.hosts {
             host.declared_broken |= hosts.contains(&host.host.as_str());
         }

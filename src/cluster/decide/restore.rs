@@ -1,15 +1,20 @@
 //! Quorum is lost for good: all members are restored at once, or one, and the others join it.
 
-use super::super::decision::{Action, JoiningMember, Restore, SnapshotFile, ToolSource};
+use super::super::decision::{
+    Action, JoiningMember, MemberVerdict, Restore, SnapshotFile, ToolSource,
+};
 use super::super::etcd_view::{EtcdNode, EtcdView, rank};
 use super::super::paths::Deployment;
 use super::super::quorum_options::{QuorumOptions, fenced, only_unstarted, survivors};
+use super::super::replica::Replica;
 use super::super::status::EtcdHost;
 use super::super::version::Version;
 use super::super::words::names;
 use super::grow::{self, Base};
 use super::seed::{self, Source, db_bytes, source, tool};
-use super::{DecisionBuilder, RefusalBuilder, embedded, names as identities, openshift4, repair};
+use super::{
+    DecisionBuilder, RefusalBuilder, embedded, names as identities, openshift4, refuse, repair,
+};
 
 /// What is left to do after a restore where the inventory has no Kubernetes.
 pub const RESTART_CONTROL_PLANE: &str = "if a Kubernetes uses this etcd, restart kube-apiserver, \
@@ -17,6 +22,22 @@ pub const RESTART_CONTROL_PLANE: &str = "if a Kubernetes uses this etcd, restart
 
 /// Kubespray's token, for when no host's configuration names one.
 const DEFAULT_TOKEN: &str = "k8s_etcd";
+
+/// Restores from the host that the operator has named. `None` if none is named, or if its member is healthy in a quorum: then
+/// its data is the cluster's already.
+pub(super) fn as_named(view: &EtcdView<'_>) -> Option<Result<DecisionBuilder, RefusalBuilder>> {
+    let host = view.wanted.restore_from.as_deref()?;
+    if view.quorum.present && view.voters().any(|node| node.host == Some(host) && node.healthy()) {
+        return None;
+    }
+    // The member list that is seen may be that of the side which is given up.
+    let unseen = view.nodes.iter().filter(|node| node.verdict == MemberVerdict::HostDown).collect();
+    let options = QuorumOptions { unseen, ..QuorumOptions::of(view) };
+    let safe = refuse::denied(view)
+        .and_then(|()| refuse::unseen(view, &options))
+        .and_then(|()| refuse::alive_without_ssh(view));
+    Some(safe.and_then(|()| refuse::another_installer(view, restore(view))))
+}
 
 pub(super) fn restore(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuilder> {
     if let Some(way) = openshift4::restore(view).or_else(|| embedded::restore(view)) {
@@ -55,6 +76,7 @@ pub(super) fn restore(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBui
         at_once: false,
         initial_cluster: format!("{}={}", identity.name, identity.peer_url),
         expected_loss: expected_loss(view, node),
+        in_place: Vec::new(),
     });
     draft.etcd.coordinator = Some(identity.host.clone());
     // Beside a snapshot of the operator's, what is in place is saved first.
@@ -63,11 +85,7 @@ pub(super) fn restore(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBui
     draft.etcd.retire = repair::retire(view, std::slice::from_ref(&identity));
     confirm(view, node, &others, &mut draft);
     confirm_unseen(view, &mut draft);
-    // RKE's control planes are restarted by the run, and MicroShift's with its etcd.
-    let restarted = matches!(etcd.deployment, Some(Deployment::Container | Deployment::Server));
-    if view.wanted.nodes.is_empty() && !restarted {
-        draft.warn(format!("afterwards, {RESTART_CONTROL_PLANE}"));
-    }
+    warn_of_caches(view, etcd, &mut draft);
     if view.snapshot.is_none() && view.wanted.snapshot.is_some() {
         draft.warn(
             "this snapshot was restored before; what has become of it since is restored, not the snapshot again",
@@ -78,6 +96,15 @@ pub(super) fn restore(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBui
     let base = Base { kept: vec![identity], version: server, db_bytes };
     grow::grow(view, &base, &mut draft)?;
     Ok(draft)
+}
+
+/// Says what is left to restart where the run does not.
+pub(super) fn warn_of_caches(view: &EtcdView<'_>, etcd: &EtcdHost, draft: &mut DecisionBuilder) {
+    // RKE's control planes are restarted by the run, and MicroShift's with its etcd.
+    let restarted = matches!(etcd.deployment, Some(Deployment::Container | Deployment::Server));
+    if view.wanted.nodes.is_empty() && !restarted {
+        draft.warn(format!("afterwards, {RESTART_CONTROL_PLANE}"));
+    }
 }
 
 /// Whether all members can begin together from the snapshot: then nothing else stands between the restore and
@@ -98,7 +125,7 @@ pub(super) fn begins_with_it(view: &EtcdView<'_>, restore: &Restore, host: &str)
 fn is_second_attempt(view: &EtcdView<'_>) -> bool {
     let run = Some(view.wanted.run_id.as_str());
     let mut hosts = view.status.hosts.values().filter_map(|host| host.etcd.as_ref());
-    hosts.any(|etcd| etcd.undone_by.as_deref() == run || etcd.cut_off_run() == run)
+    hosts.any(|etcd| [etcd.undone_by.as_deref(), etcd.cut_off_run(), etcd.lineage()].contains(&run))
 }
 
 fn usable_tool(
@@ -209,6 +236,12 @@ fn bump(
     draft: &mut DecisionBuilder,
 ) -> u64 {
     let behind = behind(view, node);
+    let replica = node.host.zip(node.etcd()).map(|(host, etcd)| Replica { host, etcd });
+    // An interrupted run has raised it already.
+    if view.snapshot.is_none() && behind == 0 && replica.and_then(Replica::unused_restore).is_some()
+    {
+        return 0;
+    }
     if tool.bumps_revision() {
         return view.wanted.bump_revision.saturating_add(behind);
     }
@@ -368,7 +401,7 @@ fn compare(
                 if other.declared() {
                     format!("; to restore from it, take it out of `{}`", view.broken_group())
                 } else {
-                    "; but its raft log is older".to_owned()
+                    String::new()
                 }
             )),
             (Some(chosen), Some(revision)) if revision < chosen => {

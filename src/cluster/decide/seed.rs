@@ -9,7 +9,7 @@ use super::super::status::{DataContent, EtcdHost, LeftoverKind, Unit};
 use super::super::version::Version;
 use super::super::words::seen;
 use super::start::is_outdated;
-use super::{RefusalBuilder, openshift4};
+use super::{RefusalBuilder, no_data, openshift4};
 
 /// Where the data of a seed is, best source first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -47,6 +47,9 @@ pub(super) fn source(node: &EtcdNode<'_>) -> Source {
 pub(super) fn choose<'p, 'a>(
     view: &'p EtcdView<'a>,
 ) -> Result<(&'p EtcdNode<'a>, Vec<&'p EtcdNode<'a>>), RefusalBuilder> {
+    if let Some(host) = view.wanted.restore_from.as_deref().filter(|_| view.snapshot.is_none()) {
+        return named(view, host).map(|seed| (seed, Vec::new()));
+    }
     let mut survivors = survivors(view);
     if view.snapshot.is_some() {
         // Any host can take a snapshot: one with the tool for it, and one that is wanted.
@@ -65,6 +68,19 @@ pub(super) fn choose<'p, 'a>(
         Some(seed) => Ok((seed, survivors.collect())),
         None => Err(nothing_left(view)),
     }
+}
+
+/// The host that `rr_restore_from` names.
+fn named<'p, 'a>(view: &'p EtcdView<'a>, host: &str) -> Result<&'p EtcdNode<'a>, RefusalBuilder> {
+    let has_data = |node: &&EtcdNode<'a>| {
+        node.etcd().is_some_and(|etcd| etcd.has_data() || etcd.cut_off_run().is_some())
+    };
+    view.nodes.iter().filter(has_data).find(|node| node.host == Some(host)).ok_or_else(|| {
+        let reason =
+            format!("`rr_restore_from` names {host}, which is not a reachable etcd host with data");
+        RefusalBuilder::new("P10", reason)
+            .remedy(Remedy::from("see which hosts have data").by("rrecover diagnose"))
+    })
 }
 
 /// A host that can take a snapshot where its installer restores it: rather one that is a member, and no new machine.
@@ -91,8 +107,7 @@ fn nothing_left(view: &EtcdView<'_>) -> RefusalBuilder {
         node.in_etcd() && node.etcd().is_some_and(|etcd| etcd.tools.etcd.is_some())
     };
     let next = if view.nodes.iter().any(able) {
-        let snapshot = Remedy::default().by("-e etcd_snapshot=FILE");
-        snapshot.losing("everything written after that snapshot")
+        no_data::snapshot(view)
     } else if let Some((node, etcd)) =
         view.nodes.iter().find(versioned).and_then(|node| Some((node, node.etcd()?)))
     {
@@ -101,7 +116,8 @@ fn nothing_left(view: &EtcdView<'_>) -> RefusalBuilder {
     } else {
         "install etcd and etcdutl on a host of `etcd`, to restore a snapshot there".into()
     };
-    RefusalBuilder::new("P10", reason).seen(seen(&nodes)).ways(back).remedy(next)
+    let refusal = RefusalBuilder::new("P10", reason).seen(seen(&nodes)).ways(back).remedy(next);
+    refusal.ways(view.snapshot.is_none().then(|| no_data::backup(view)))
 }
 
 /// A stopped survivor with a higher revision goes before the best one that answers. They share only
@@ -125,14 +141,15 @@ type Order = (
     bool,
     Source,
     Reverse<String>,
-    Reverse<(u64, u64, i64)>,
     Reverse<Option<i64>>,
+    Reverse<(u64, u64, i64)>,
     Reverse<u64>,
     String,
 );
 
 /// Not declared broken before declared; then where the data is; among interrupted runs the newest;
-/// then how advanced it is, then how large. The name decides only between equals.
+/// then by revision, raft log and size. The name decides only between equals. A revision counts committed writes, while a
+/// member that is cut off may raise its term alone.
 fn order(node: &EtcdNode<'_>) -> Order {
     let source = source(node);
     let run = node.etcd().and_then(EtcdHost::cut_off_run).unwrap_or_default().to_owned();
@@ -141,8 +158,8 @@ fn order(node: &EtcdNode<'_>) -> Order {
         node.declared(),
         source,
         Reverse(run),
-        Reverse(advanced),
         Reverse(node.revision()),
+        Reverse(advanced),
         Reverse(db_bytes(node)),
         node.label(),
     )

@@ -3,6 +3,7 @@
 use super::super::decision::{Action, MemberVerdict};
 use super::super::etcd_view::{EtcdNode, EtcdView};
 use super::super::quorum_options::{QuorumOptions, can_start, survivors};
+use super::super::replica::{Replica, newest_restore};
 use super::super::status::{EtcdHost, LeftoverKind};
 use super::super::words::names;
 use super::DecisionBuilder;
@@ -97,30 +98,19 @@ fn of_one_cluster<'p, 'a>(
     if !unrecorded.is_empty() {
         return unrecorded;
     }
-    let newest = newest_restore(view);
-    let certain = of(&|node| node.etcd().and_then(restored_by) == newest);
+    let newest = newest_restore(view.status);
+    // Data whose members could be read is outdated or not for certain.
+    let is_certain = |etcd: &EtcdHost| etcd.lineage() == newest || etcd.progress.is_some();
+    let certain = of(&|node| node.etcd().is_some_and(is_certain));
     if certain.is_empty() { nodes } else { certain }
 }
 
-/// The run whose restore made the cluster that a host's data belongs to, by its token; empty where none
-/// did, and `None` where nothing names a token.
-fn restored_by(etcd: &EtcdHost) -> Option<&str> {
-    let written = etcd.config.as_ref().map(|config| config.token.as_str());
-    let recorded = etcd.restored.as_ref().map(|record| record.token.as_str());
-    let tokens = written.into_iter().chain(recorded).filter(|token| !token.is_empty());
-    // The ids of runs sort by time. The record comes before the settings.
-    tokens.map(|token| token.rsplit_once("-rr-").map_or("", |(_, run)| run)).max()
-}
-
-/// The newest run of which any host shows that it restored the cluster.
-fn newest_restore<'a>(view: &EtcdView<'a>) -> Option<&'a str> {
-    let hosts = view.status.hosts.values().filter_map(|host| host.etcd.as_ref());
-    hosts.filter_map(restored_by).max()
-}
-
-/// Whether a host's data belongs to a cluster that a restore has replaced since.
+/// Whether a host's data belongs to a cluster that a restore has replaced since. A member of a quorum never does.
 pub(super) fn is_outdated(view: &EtcdView<'_>, node: &EtcdNode<'_>) -> bool {
-    node.etcd().and_then(restored_by).is_some_and(|run| Some(run) < newest_restore(view))
+    let Some((host, etcd)) = node.host.zip(node.etcd()) else { return false };
+    let replica = Replica { host, etcd };
+    let listed = node.member.as_ref().is_some_and(|member| replica.ids().contains(&member.id));
+    !(view.quorum.present && listed) && replica.is_superseded(view.status)
 }
 
 fn start(view: &EtcdView<'_>, nodes: &[&EtcdNode<'_>]) -> Option<DecisionBuilder> {

@@ -48,6 +48,9 @@ pub struct Restore {
     /// What may be lost, `writes after revision 7 of node1, if any`; empty where
     /// nothing can be.
     pub expected_loss: String,
+    /// Hosts on which an interrupted run has put this restore in place. It is not made again there.
+    #[serde(default)]
+    pub in_place: Vec<String>,
 }
 
 /// A program on another host.

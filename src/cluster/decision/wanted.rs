@@ -16,6 +16,9 @@ pub struct WantedCluster {
     pub backup: Option<OpenedBackup>,
     /// `rr_fence_confirmed`: hosts that the operator certifies as powered off.
     pub fenced: Vec<String>,
+    /// `rr_restore_from`: the host whose data the operator has chosen to go on with.
+    #[serde(default)]
+    pub restore_from: Option<String>,
     /// `--yes`: nobody reads the questions, so only what is named may be given up unseen.
     #[serde(default)]
     pub unattended: bool,
@@ -45,6 +48,9 @@ pub struct WantedCluster {
     /// Whether an earlier run has not come to its end: its last steps may be left to do.
     #[serde(default)]
     pub resumes: bool,
+    /// That run's ID, if it was interrupted and the hosts name it.
+    #[serde(default)]
+    pub interrupted_run: Option<String>,
     /// What the run is for.
     #[serde(default)]
     pub goal: Goal,

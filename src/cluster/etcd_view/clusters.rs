@@ -1,6 +1,7 @@
 //! Which clusters there are, by what their members say, and which of them has the say.
 
 use super::super::quorum::{Count, count};
+use super::super::replica::stragglers;
 use super::super::status::{ClusterStatus, LeftoverKind, Member, MemberView};
 use std::collections::BTreeMap;
 
@@ -25,6 +26,11 @@ pub(super) fn clusters(status: &ClusterStatus) -> Vec<Cluster<'_>> {
     }
     let mut clusters: Vec<Cluster<'_>> =
         seen.into_iter().map(|(id, views)| cluster(id, &views)).collect();
+    let stragglers = stragglers(status);
+    let others_answer = clusters.len() > 1;
+    let is_replaced =
+        |id| stragglers.iter().filter_map(|one| one.view()).any(|view| view.cluster_id == id);
+    clusters.retain(|cluster| cluster.count.led || !is_replaced(cluster.id) || others_answer);
     clusters.sort_by_key(|cluster| std::cmp::Reverse(say(cluster, status)));
     clusters
 }

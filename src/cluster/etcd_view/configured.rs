@@ -3,6 +3,7 @@
 use super::super::decision::{WantedCluster, WantedHost};
 use super::super::goal::Goal;
 use super::super::paths::Deployment;
+use super::super::replica::{Replica, stragglers};
 use super::super::status::{ClusterStatus, HostStatus, Member};
 use super::super::url::same_url;
 use super::is_stacked;
@@ -12,19 +13,27 @@ use std::collections::BTreeMap;
 /// most hosts with data have; it may be outdated.
 pub(super) fn configured_members(wanted: &WantedCluster, status: &ClusterStatus) -> Vec<Member> {
     let mut found: BTreeMap<Vec<(String, String)>, usize> = BTreeMap::new();
-    for host in status.hosts.values() {
+    let stragglers = stragglers(status);
+    for (name, host) in &status.hosts {
         let (Some(etcd), Some(config)) = (&host.etcd, host.config()) else { continue };
-        if config.initial_cluster.is_empty() {
+        if config.initial_cluster.is_empty() || stragglers.iter().any(|one| one.host == name) {
             continue;
         }
-        let mut list = config.initial_cluster.clone();
+        // A restore writes the configuration last.
+        let restored = Replica { host: name, etcd }.unused_restore();
+        let mut list = restored.map_or(&config.initial_cluster, |record| &record.members).clone();
         list.sort();
         let kept = etcd.has_data() || !etcd.leftovers.is_empty();
         // Settings out of a backup name members whose hosts are gone.
         if !kept && wanted.goal == Goal::Bootstrap {
             continue;
         }
-        *found.entry(list).or_default() += if kept { 100 } else { 1 };
+        *found.entry(list).or_default() += match (restored, etcd.has_data(), kept) {
+            (Some(_), ..) => 1_000_000,
+            (_, true, _) => 10_000,
+            (_, _, true) => 100,
+            _ => 1,
+        };
     }
     let most = found.into_iter().max_by_key(|(list, times)| (*times, list.len()));
     let mut members: Vec<Member> = Vec::new();

@@ -3,8 +3,9 @@
 use super::super::decision::{MemberVerdict, REMOVED};
 use super::super::quorum::{applied, has_alarm};
 use super::super::status::{
-    Alarm, DataContent, EtcdHost, HostStatus, LogSign, Member, MemberView, Unit,
+    Alarm, DataContent, EtcdHost, HostStatus, LogSign, Member, MemberView, Unit, UnsafeSetting,
 };
+use super::super::unsafe_settings::FORCE;
 use super::{EtcdNode, EtcdView};
 
 type Judgement = (MemberVerdict, Vec<String>);
@@ -37,7 +38,19 @@ pub(super) fn judge(view: &EtcdView<'_>, node: &EtcdNode<'_>) -> Judgement {
             format!("etcd has raised the alarm {} for it, and takes no writes", alarm.word())
         }));
     }
+    reasons
+        .extend(node.etcd().into_iter().flat_map(|etcd| &etcd.unsafe_settings).map(unsafe_setting));
     (verdict, reasons)
+}
+
+/// What a setting would do.
+fn unsafe_setting(UnsafeSetting { name, source }: &UnsafeSetting) -> String {
+    let effect = if name == FORCE {
+        "at its next start, this member removes all others and goes on alone"
+    } else {
+        "started without data, this member may begin an empty cluster"
+    };
+    format!("`{name}` is set in {source}: {effect}")
 }
 
 /// A member that answers, itself or through a peer's host.
@@ -196,7 +209,10 @@ fn stopped(view: &EtcdView<'_>, host: &HostStatus, etcd: &EtcdHost) -> Judgement
             return match etcd.leftovers.last() {
                 Some(left) if !view.quorum.present => because(
                     MemberVerdict::EtcdDown,
-                    format!("an earlier run left its data at `{}`", left.path),
+                    format!(
+                        "no data in `{}`; an earlier run left data at `{}`",
+                        data.path, left.path
+                    ),
                 ),
                 _ => because(MemberVerdict::StorageLost, format!("no data in `{}`", data.path)),
             };

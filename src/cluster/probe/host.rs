@@ -3,14 +3,14 @@
 use super::certificates::{self, CERTIFICATES};
 use super::credentials::Credentials;
 use super::sections::{FrameError, Sections};
-use super::{ProbeHost, ProbeLimits, log, script};
+use super::{ProbeHost, ProbeLimits, history, log, script};
 use crate::cluster::env_file::EnvFile;
 use crate::cluster::etcd_json::snapshot_status;
 use crate::cluster::paths::Deployment;
 use crate::cluster::status::{
-    DataContent, DataDir, EtcdConfig, EtcdHost, Leftover, LeftoverKind, RestoreRecord, Tools, Unit,
-    beside_data,
+    DataContent, DataDir, EtcdConfig, EtcdHost, Leftover, LeftoverKind, Tools, Unit, beside_data,
 };
+use crate::cluster::unsafe_settings::CANDIDATES;
 use crate::redact::Secret;
 use crate::transport::{Connection, RunAs, TransportError, quote};
 use indexmap::IndexMap;
@@ -66,7 +66,7 @@ pub(super) async fn look(
     let script = if target.etcd {
         let data = format!("data={}\n{}", quote(&paths.data_dir), left_places());
         let prelude = script::prelude(limits);
-        format!("{prelude}{}{data}{CERTIFICATES}{SCRIPT}", paths.script(&target.name))
+        format!("{prelude}{}{data}{CERTIFICATES}{CANDIDATES}{SCRIPT}", paths.script(&target.name))
     } else {
         WITHOUT_ETCD.to_owned()
     };
@@ -116,7 +116,7 @@ pub(super) fn read(text: &str, data_dir: &str, our_ms: i64) -> Result<Look, Look
         peer_list: None,
         log_signs: log::signs(sections.lines("log")),
         leftovers: leftovers(sections.lines("leftovers")),
-        restored: restored(sections.lines("restored")),
+        restored: history::restored(sections.lines("restored")),
         undone_by: sections.lines("undone").first().map(|run| (*run).to_owned()),
         recovered_by: recovered_by(sections.lines("joined")),
         locked: sections.get("locked").is_some(),
@@ -127,6 +127,10 @@ pub(super) fn read(text: &str, data_dir: &str, our_ms: i64) -> Result<Look, Look
         },
         stored_members: None,
         certificates: certificates::read(sections.lines("certificates")).0,
+        progress: None,
+        copies: history::copies(sections.lines("copies")),
+        unsafe_settings: history::unsafe_settings(&sections),
+        last_run: history::last_run(&sections),
     };
     // Both times stand equally far from that middle, however long the script took.
     let times = [sections.lines("begin"), sections.lines("end")].map(clock_ms);
@@ -216,15 +220,6 @@ fn tools(lines: &[&str]) -> Tools {
 /// The revision of data that no etcd runs on; `None` when the tool could not say.
 fn revision(sections: &Sections<'_>) -> Option<i64> {
     snapshot_status(&sections.text("database")?).ok().map(|status| status.revision)
-}
-
-/// The token, the time, `given SHA-256` or `own`, then `NAME=PEER_URL,…`. Runs that restored one member alone
-/// did not always write the last.
-fn restored(lines: &[&str]) -> Option<RestoreRecord> {
-    let [token, at, from, began @ ..] = lines else { return None };
-    let snapshot = from.strip_prefix("given ").map(str::to_owned);
-    let alone = began.first().is_none_or(|members| !members.contains(','));
-    Some(RestoreRecord { token: (*token).to_owned(), at: at.parse().ok()?, snapshot, alone })
 }
 
 /// The mark is `RUN PEER_URL`.

@@ -1,7 +1,7 @@
 # shellcheck shell=sh disable=SC2154
 # Looks at etcd on this host and writes nothing, not even a temporary file. Stands behind
-# script.sh, on_host.sh and certificates.sh; `data` is set, and left_rrecover and left_new print where runs may
-# have left data.
+# script.sh, on_host.sh, certificates.sh and candidates.sh; `data` is set, and left_rrecover and left_new print
+# where runs may have left data.
 #
 # Prints sections: a line "== NAME", then lines that begin with "|". The last section is "end":
 # without it the output is not whole.
@@ -162,7 +162,19 @@ fi
 section moved
 file /var/lib/rrecover/moved
 
-[ ! -e /var/lib/rrecover/lock ] || section locked
+if [ -e /var/lib/rrecover/lock ]; then
+	section locked
+	file /var/lib/rrecover/lock
+fi
+
+section last_run
+file /var/lib/rrecover/last-run
+
+# With data in place, etcd ignores initial-cluster-state.
+section unsafe
+pattern=force.new.cluster
+[ -s "$db" ] || pattern="$pattern|initial.cluster.state"
+(print_unsafe_candidates "$pattern") | lines
 
 section undone
 if [ "$unit" = etcd ]; then
@@ -174,12 +186,17 @@ fi
 # It is gone once it has done its work.
 if [ -e /run/systemd/transient/rrecover-override.timer ]; then section told; fi
 
-# The newest restore here: its token, when it was put in place, what it was made from, and who began with it.
+# The newest restore here: its token, when it was put in place, what it was made from, who began with it, and by how
+# much the revision was raised. The last is of use only with the snapshot that was restored.
 section restored
 records=/var/lib/rrecover/restored
 # shellcheck disable=SC2012 # their names are tokens: no blanks, no line breaks
 record=$(ls -t "$records" 2>/dev/null | head -n 1)
-[ -z "$record" ] || { echo "$record" && stat -c %Y "$records/$record" && sed -n 2,3p "$records/$record"; } | lines
+last=3
+for kept in /var/lib/rrecover/"${record##*-rr-}"/etcd-snapshot*.db; do
+	[ ! -s "$kept" ] || last=4
+done
+[ -z "$record" ] || { echo "$record" && stat -c %Y "$records/$record" && sed -n "2,${last}p" "$records/$record"; } | lines
 
 section leftovers
 left_rrecover | while IFS= read -r kept; do
@@ -188,6 +205,16 @@ done
 left_new | while IFS= read -r kept; do
 	[ -e "$kept/.complete" ] && stat -c '|restored %Y %n' "$kept"
 done
+
+if [ ! -s "$db" ]; then
+	section copies
+	{
+		left_rrecover | sed 's|$|/member/snap/db|'
+		printf '%s\n' /var/lib/rrecover/*/etcd-snapshot*.db
+	} | while IFS= read -r kept; do
+		[ -s "$kept" ] && stat -c '|%Y %n' "$kept"
+	done
+fi
 
 # A key of another CA signs what nobody accepts. Without openssl it cannot be told, and nobody signs here.
 is_ca_key() {

@@ -13,6 +13,7 @@ mod credentials;
 mod error;
 mod etcdctl;
 mod fullest;
+mod history;
 mod host;
 mod kube;
 mod log;
@@ -35,6 +36,7 @@ pub use certificates::{CERTIFICATES, read_certificates};
 pub use error::AccessError;
 pub(crate) use sample::TOO_LARGE;
 pub use sections::FrameError;
+pub(crate) use stored::progress_of;
 pub(crate) use tunnel::etcd_said;
 
 use super::kube::paths::KubePaths;
@@ -141,7 +143,7 @@ pub(crate) async fn observe_telling(
     }
     ask_the_unasked(&mut hosts, &ways, targets).await;
     Box::pin(sample::add(&mut hosts, &ways, targets, limits.hash_bytes)).await;
-    ClusterStatus { observed_at, hosts, backup: None }
+    ClusterStatus { observed_at, hosts, ..ClusterStatus::default() }
 }
 
 /// The inventory may know fewer members than there are, or other addresses of them. Nobody is dead
@@ -281,6 +283,7 @@ async fn ask_from(access: &EtcdAccess, look: host::Look, target: &ProbeHost) -> 
         stored::members(access, database, access.deadline),
     );
     asked.stored_members = stored;
+    Box::pin(stored::read_idle_data(&mut asked, access, &target.name, access.deadline)).await;
     asked.peer_answers.extend(answers);
     // Those that joined after the settings were written.
     let more = unasked_peers(&asked);

@@ -134,6 +134,8 @@ fn the_mark_of_the_run_that_made_a_member_is_read() {
 fn the_record_of_a_restore_says_what_it_was_made_from() {
     let record = |from: &str| seen("restored", &format!("|mine-rr-01ABC\n|17\n|{from}\n")).restored;
     let restored = |snapshot| RestoreRecord {
+        members: Vec::new(),
+        bump_revision: None,
         token: "mine-rr-01ABC".to_owned(),
         at: 17,
         snapshot,
@@ -141,9 +143,14 @@ fn the_record_of_a_restore_says_what_it_was_made_from() {
     };
     assert_eq!(record("given 00ff"), Some(restored(Some("00ff".to_owned()))));
     assert_eq!(record("own"), Some(restored(None)));
-    assert_eq!(record("own\n|etcd1=https://10.0.0.1:2380"), Some(restored(None)));
-    let together = record("own\n|etcd1=https://10.0.0.1:2380,etcd2=https://10.0.0.2:2380");
-    assert_eq!(together, Some(RestoreRecord { alone: false, ..restored(None) }));
+    let member = |n: u8| (format!("etcd{n}"), format!("https://10.0.0.{n}:2380"));
+    let one = RestoreRecord { members: vec![member(1)], ..restored(None) };
+    assert_eq!(record("own\n|etcd1=https://10.0.0.1:2380"), Some(one));
+    let together = "own\n|etcd1=https://10.0.0.1:2380,etcd2=https://10.0.0.2:2380";
+    let two = RestoreRecord { alone: false, members: vec![member(1), member(2)], ..restored(None) };
+    assert_eq!(record(together), Some(two.clone()));
+    let raised = RestoreRecord { bump_revision: Some(9), ..two };
+    assert_eq!(record(&format!("{together}\n|9")), Some(raised));
     assert_eq!(seen("restored", "").restored, None);
 }
 

@@ -6,6 +6,8 @@
 //! Whatever is read may be wrong or hostile: every offset is checked against the file, a walk
 //! visits no more pages than there are, and nothing is kept but one window of bytes.
 
+mod progress;
+
 use crate::cluster::status::StoredMember;
 use serde::Deserialize;
 use std::fs::File;

@@ -175,3 +175,10 @@ pub(crate) fn digests(mut file: &File) -> std::io::Result<Digests> {
 pub(crate) fn has_digest(bytes: u64) -> bool {
     bytes % ALIGNMENT == DIGEST_BYTES
 }
+
+/// The revision of a snapshot, read from a few pages and without checking its digest; `None` if it cannot be read.
+pub(crate) fn revision_of(path: &Path) -> Option<i64> {
+    let file = File::open(path).ok()?;
+    let mut database = bolt::Database::open(&file, file.metadata().ok()?.len()).ok()?;
+    Some(database.progress().ok()?.revision)
+}

@@ -235,7 +235,7 @@ async fn from_peer(
 }
 
 /// Keeps the old file, then replaces it.
-async fn write(
+pub(super) async fn write(
     context: &Context,
     args: &Args,
     path: &str,

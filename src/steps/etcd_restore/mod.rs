@@ -6,6 +6,7 @@
 //! a retired or joining host's old data aside. `state: undone` takes a restore of the same run back. The
 //! scripts beside this file say how.
 
+mod decided;
 pub(super) mod place;
 #[cfg(test)]
 mod tests;
@@ -18,6 +19,7 @@ use super::{Args, Context, Module, ModuleError, Outcome, Parameter};
 use crate::transport::files::SHA256;
 use crate::transport::quote;
 use async_trait::async_trait;
+pub(super) use decided::is_in_place;
 use place::Planned;
 
 /// The module.
@@ -101,6 +103,10 @@ fn data_script(context: &Context, args: &Args) -> Result<HostScript, ModuleError
 }
 
 async fn move_aside(context: &Context, args: &Args) -> Result<Outcome, ModuleError> {
+    if is_in_place(context) {
+        return Ok(Outcome::ok("the data here is the restored one, and stays"));
+    }
+    decided::must_not_be_newer(context, args).await?;
     let output = data_script(context, args)?
         .set("check", if context.check { "yes" } else { "no" })
         .then(ASIDE)
@@ -239,6 +245,9 @@ impl Restore {
 
     /// The trial. It leaves nothing behind, so it changes nothing.
     async fn try_out(&self, context: &Context, args: &Args) -> Result<Outcome, ModuleError> {
+        if is_in_place(context) {
+            return Ok(Outcome::ok("the snapshot is restored here already"));
+        }
         if context.check {
             return Ok(Outcome::ok("would test the restore in a temporary directory"));
         }
@@ -256,6 +265,7 @@ impl Restore {
         if context.check {
             return Ok(Outcome::changed(format!("would restore {}", self.snapshot)));
         }
+        decided::must_not_be_newer(context, args).await?;
         let output = self
             .script(context, args)?
             .set("remote_dir", &remote_directory(args)?)

@@ -136,7 +136,7 @@ fi
 #@ placed
 label_for_selinux "$data_dir"
 mkdir -p "$remote_dir/restored"
-printf '%s\n' "$data_dir" "$from" "$initial_cluster" >"$record.part"
+printf '%s\n' "$data_dir" "$from" "$initial_cluster" "$bump" >"$record.part"
 mv "$record.part" "$record"
 sync_disks "$parent" "$record"
 #@ recorded

@@ -4,13 +4,17 @@
 //! OpenShift 4, and of OpenShift 3.10's masters: it runs, now and at boot, while its manifest is in the kubelet's
 //! directory. RKE's is a container, which Docker starts
 //! at boot as long as it may.
+//!
+//! etcd is never started with a setting that would break up the cluster. `state: restartable` only removes these.
 
 #[cfg(test)]
 mod tests;
+mod unsafe_settings;
 
 use super::service::Service;
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter, SYNC_DISKS, etcdctl};
 use crate::cluster::paths::Deployment;
+use crate::cluster::unsafe_settings::FORCE;
 use crate::transport::quote;
 use async_trait::async_trait;
 use serde_json::{Map, json};
@@ -25,7 +29,7 @@ pub(super) const SERVICE: &str = include_str!("service.sh");
 const STOPPED: &str = "/var/lib/rrecover/stopped/";
 
 const PARAMETERS: &[Parameter] = &[
-    Parameter::required("state").one_of(&["started", "stopped"]),
+    Parameter::required("state").one_of(&["restartable", "started", "stopped"]),
     Parameter::optional("stacked"),
     etcdctl::UNIT,
     etcdctl::MANIFEST_DIR,
@@ -42,6 +46,9 @@ impl Module for EtcdService {
     }
 
     fn preview(&self, args: &Args) -> Vec<String> {
+        if state(args) == "restartable" {
+            return vec![format!("remove {FORCE} from etcd's configuration, if it is set")];
+        }
         if !args.boolean("stacked", false).unwrap_or(false) {
             let unit = args.text("unit").ok().flatten();
             return Service("service").preview(&of_unit(args, unit.as_deref().unwrap_or("etcd")));
@@ -57,54 +64,72 @@ impl Module for EtcdService {
     }
 
     async fn run(&self, context: &Context, args: &Args) -> Result<Outcome, ModuleError> {
-        let paths = etcdctl::paths(context, args)?;
-        if is_started(args) && !context.check {
-            // systemd doesn't start what ended several times within seconds.
-            let forget = format!("systemctl reset-failed {} 2>/dev/null || :", quote(&paths.unit));
-            context.must("forgetting failures", forget).await?;
-        }
-        let of_unit = of_unit(args, &paths.unit);
-        let unit = || Service("service").run(context, &of_unit);
-        if paths.deployment == Some(Deployment::Host) && !paths.may_be_a_pod() {
-            return unit().await;
-        }
-        let script = etcdctl::on_host(context, args)?
-            .then("by=${pod:-$deployment}; echo \"$by\"; [ \"$by\" = host ] || service_state")
-            .run(context, "looking how etcd is run", "systemctl show etcd")
-            .await?;
-        let seen = script.stdout_text();
-        let Some(what @ ("pod" | "container")) = seen.lines().next() else {
-            return unit().await;
+        let edited = match state(args).as_str() {
+            "stopped" => Vec::new(),
+            _ => unsafe_settings::remove(context, args).await?,
         };
-        let says = |line: &str| seen.lines().any(|one| one == line);
-        // One that the kubelet is about to start may wait for minutes.
-        let (on, runs) = (says("UnitFileState=enabled"), says("ActiveState=active"));
-        let started = is_started(args);
-        if (on, runs) == (started, started) {
-            return Ok(Outcome::ok("is as it should be"));
-        }
-        let (verb, done, step) = if started {
-            ("start", "started", "start_etcd")
-        } else {
-            ("stop", "stopped", "stop_etcd")
+        let outcome = match state(args).as_str() {
+            "restartable" => Outcome::ok("etcd can be restarted safely"),
+            _ => start_or_stop(context, args).await?,
         };
-        if context.check {
-            return Ok(Outcome::changed(format!("would {verb} etcd's {what}")));
+        if edited.is_empty() {
+            return Ok(outcome);
         }
-        let did = format!("{done} etcd's {what}");
-        etcdctl::on_host(context, args)?
-            .then("set -eu")
-            .then(SYNC_DISKS)
-            .then(SERVICE)
-            .then(step)
-            .run(context, &did, step)
-            .await?;
-        Ok(Outcome::changed(did))
+        let verb = if context.check { "would remove" } else { "removed" };
+        let msg = format!("{verb} an unsafe setting from {}; {}", edited.join(", "), outcome.msg);
+        Ok(Outcome { changed: true, msg, ..outcome })
     }
 }
 
+async fn start_or_stop(context: &Context, args: &Args) -> Result<Outcome, ModuleError> {
+    let paths = etcdctl::paths(context, args)?;
+    if is_started(args) && !context.check {
+        // systemd doesn't start what ended several times within seconds.
+        let forget = format!("systemctl reset-failed {} 2>/dev/null || :", quote(&paths.unit));
+        context.must("forgetting failures", forget).await?;
+    }
+    let of_unit = of_unit(args, &paths.unit);
+    let unit = || Service("service").run(context, &of_unit);
+    if paths.deployment == Some(Deployment::Host) && !paths.may_be_a_pod() {
+        return unit().await;
+    }
+    let script = etcdctl::on_host(context, args)?
+        .then("by=${pod:-$deployment}; echo \"$by\"; [ \"$by\" = host ] || service_state")
+        .run(context, "looking how etcd is run", "systemctl show etcd")
+        .await?;
+    let seen = script.stdout_text();
+    let Some(what @ ("pod" | "container")) = seen.lines().next() else {
+        return unit().await;
+    };
+    let says = |line: &str| seen.lines().any(|one| one == line);
+    // One that the kubelet is about to start may wait for minutes.
+    let (on, runs) = (says("UnitFileState=enabled"), says("ActiveState=active"));
+    let started = is_started(args);
+    if (on, runs) == (started, started) {
+        return Ok(Outcome::ok("is as it should be"));
+    }
+    let (verb, done, step) =
+        if started { ("start", "started", "start_etcd") } else { ("stop", "stopped", "stop_etcd") };
+    if context.check {
+        return Ok(Outcome::changed(format!("would {verb} etcd's {what}")));
+    }
+    let did = format!("{done} etcd's {what}");
+    etcdctl::on_host(context, args)?
+        .then("set -eu")
+        .then(SYNC_DISKS)
+        .then(SERVICE)
+        .then(step)
+        .run(context, &did, step)
+        .await?;
+    Ok(Outcome::changed(did))
+}
+
+fn state(args: &Args) -> String {
+    args.text("state").ok().flatten().unwrap_or_default()
+}
+
 fn is_started(args: &Args) -> bool {
-    args.text("state").ok().flatten().as_deref() == Some("started")
+    state(args) == "started"
 }
 
 /// What `service` is asked for. The unit starts at boot when it runs now; its start is not waited for:

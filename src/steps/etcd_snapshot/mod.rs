@@ -14,7 +14,7 @@ mod verify;
 #[cfg(test)]
 mod tests;
 
-use super::etcd_restore::place;
+use super::etcd_restore::{is_in_place, place};
 use super::etcd_service::SERVICE;
 use super::etcdctl::{self, Etcdctl, LISTENER};
 use super::host_script::{given, path_or, run_directory, text_or};
@@ -114,16 +114,19 @@ impl<'a> Task<'a> {
     /// Takes the snapshot from the host's own member and fetches it.
     async fn take(&self) -> Result<Outcome, ModuleError> {
         let context = self.context;
-        let taken = self.take_there().await?;
+        // The other members need the snapshot that the data here was restored from, and no new one.
+        let kept = Taken { how: "kept".to_owned(), ..Taken::default() };
+        let taken = if is_in_place(context) { kept } else { self.take_there().await? };
         if context.check {
             return Ok(self.promise(&taken.would(), &self.local_copy()));
         }
         let (fetched, status) = tokio::try_join!(fetch::fetch(context, &self.file), self.status())?;
         let verified = Verified::read(&self.file, &status, &fetched.digests)?;
-        verified.digest_holds(taken.how == "copied")?;
+        verified.digest_holds(matches!(taken.how.as_str(), "copied" | "kept"))?;
         let local = self.local_copy();
         fetched.keep(&local, verified.bytes)?;
-        let msg = format!("took a snapshot{}{}", verified.at_revision(), taken.remarks());
+        let took = if taken.how == "kept" { "reused the" } else { "took a" };
+        let msg = format!("{took} snapshot{}{}", verified.at_revision(), taken.remarks());
         let outcome = verified.describe(self.promise(&msg, &local));
         let outcome = outcome.with("source", taken.source());
         Ok(outcome.with("may_lack_writes", taken.lacks().is_some()).with("reason", taken.lacks()))
@@ -251,7 +254,7 @@ impl<'a> Task<'a> {
 /// How the host says that it took the snapshot.
 #[derive(Debug, Default)]
 struct Taken {
-    /// `live`, `started` (etcd on a copy of the data) or `copied` (the database alone).
+    /// `live`, `started` (etcd on a copy of the data), `copied` (the database alone) or `kept` (by an interrupted run).
     how: String,
     /// Why it was only copied.
     reason: Option<String>,
@@ -299,7 +302,7 @@ impl Taken {
 
     fn remarks(&self) -> String {
         let mut text = match (self.how.as_str(), &self.reason) {
-            ("live", _) => String::new(),
+            ("live" | "kept", _) => String::new(),
             (_, None) => ", by etcd on a copy of the member's data".to_owned(),
             (_, Some(reason)) => format!(
                 "; it is a plain copy of the database, without what only the write-ahead log \

@@ -95,6 +95,7 @@ fn given(lab: Lab, option: &str) -> Lab {
         ("rr_fence_confirmed", hosts) => lab.fenced(&hosts.split(',').collect::<Vec<_>>()),
         ("etcd_snapshot", _) => lab.snapshot(400),
         ("trust_declared", _) => lab.trust(),
+        ("rr_restore_from", host) => lab.restore_from(host),
         (other, _) => panic!("`{other}` is advised, and nobody follows it here"),
     }
 }

@@ -361,8 +361,13 @@ impl Lab {
         self.aside(seed, "OLD").etcd(seed, |etcd| {
             let token = "k8s_etcd-rr-OLD".to_owned();
             etcd.config.as_mut().unwrap().token.clone_from(&token);
-            etcd.restored =
-                Some(RestoreRecord { token, at: 0, snapshot: Some("00".into()), alone: true });
+            etcd.restored = Some(RestoreRecord {
+                token,
+                at: 0,
+                snapshot: Some("00".into()),
+                alone: true,
+                ..RestoreRecord::default()
+            });
         })
     }
 

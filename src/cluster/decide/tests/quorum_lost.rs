@@ -209,14 +209,14 @@ cases! {
         five().each(&["node1", "node2", "node3"], |lab, host| lab.dead(host).declared(host))
             .at("node5", 5, 2001, 1001) =>
         "QuorumLostSurvivor: restore retire node4 on node5() +node4~ = node5,node4 ?2";
-    the_term_goes_before_the_index:
+    the_revision_goes_before_the_term:
         five().each(&["node1", "node2", "node3"], |lab, host| lab.dead(host).declared(host))
             .at("node4", 6, 1990, 990).at("node5", 5, 2001, 1001) =>
-        "QuorumLostSurvivor: restore retire node5 on node4() +node5~ = node4,node5 ?3";
-    the_index_goes_before_the_revision:
+        "QuorumLostSurvivor: restore retire node4 on node5() +node4~ = node5,node4 ?2";
+    the_revision_goes_before_the_index:
         five().each(&["node1", "node2", "node3"], |lab, host| lab.dead(host).declared(host))
             .at("node4", 5, 2000, 1002).at("node5", 5, 2001, 1001) =>
-        "QuorumLostSurvivor: restore retire node4 on node5() +node4~ = node5,node4 ?3";
+        "QuorumLostSurvivor: restore retire node5 on node4() +node5~ = node4,node5 ?2";
     the_revision_decides_between_equals:
         five().each(&["node1", "node2", "node3"], |lab, host| lab.dead(host).declared(host))
             .at("node5", 5, 2000, 1001) =>

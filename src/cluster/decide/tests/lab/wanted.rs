@@ -20,6 +20,12 @@ impl Lab {
         self
     }
 
+    /// `-e rr_restore_from=NAME`.
+    pub(in crate::cluster::decide::tests) fn restore_from(mut self, name: &str) -> Self {
+        self.wanted.restore_from = Some(name.into());
+        self
+    }
+
     /// `--yes`.
     pub(in crate::cluster::decide::tests) fn unattended(mut self) -> Self {
         self.wanted.unattended = true;

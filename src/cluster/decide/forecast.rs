@@ -1,0 +1,28 @@
+//! The restore that may follow on a round that only starts members or rebuilds a host.
+
+use super::super::decision::WantedCluster;
+use super::super::etcd_view::EtcdView;
+use super::super::guard::Change;
+use super::super::quorum_options::QuorumOptions;
+use super::super::status::ClusterStatus;
+use super::{rebuild, seed};
+
+/// The restore that the next round would decide on if there is still no quorum, and its source in words. `None` if there
+/// is quorum, or that round would be refused.
+pub(crate) fn restore_after(
+    wanted: &WantedCluster,
+    status: &ClusterStatus,
+) -> Option<(Change, String)> {
+    let view = EtcdView::new(wanted, status);
+    if view.quorum.present {
+        return None;
+    }
+    if let Some(snapshot) = view.snapshot.filter(|_| rebuild::superseded(&view).is_none()) {
+        let host = wanted.hosts.first()?.host.clone();
+        let change = Change { restores_on: Some(host), from_snapshot: true, ..Change::default() };
+        return Some((change, format!("`{}`", snapshot.path)));
+    }
+    let host = seed::choose(&view).ok()?.0.label();
+    let change = Change { restores_on: Some(host.clone()), ..Change::default() };
+    QuorumOptions::of(&view).unknown(&view).is_empty().then_some((change, host))
+}

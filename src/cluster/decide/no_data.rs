@@ -1,0 +1,49 @@
+//! No member has data: the ways back from the copies that are known.
+
+use super::super::decision::Remedy;
+use super::super::etcd_view::{EtcdNode, EtcdView};
+use super::super::status::DataCopy;
+use super::super::words::shell_word;
+
+/// Restores the newest snapshot on this machine, if there is one.
+pub(super) fn snapshot(view: &EtcdView<'_>) -> Remedy {
+    let is_here = |copy: &&DataCopy| copy.kind == "snapshot" && copy.host.is_none();
+    let newest = view.status.all_copies().into_iter().find(is_here);
+    let file = newest.map_or("FILE".to_owned(), |copy| shell_word(&copy.path));
+    let way = Remedy::default().by(format!("-e etcd_snapshot={file}"));
+    way.losing("everything written after that snapshot")
+}
+
+/// Rebuilds the cluster from a backup, which needs nothing on the hosts.
+pub(super) fn backup(view: &EtcdView<'_>) -> Remedy {
+    let newest = view.status.all_copies().into_iter().find(|copy| copy.kind == "backup");
+    let which = newest
+        .map_or("a backup, if you have one,".to_owned(), |copy| format!("backup {}", copy.path));
+    Remedy::from(format!(
+        "open {which} with `rrecover backup fetch`, then rebuild the cluster from it"
+    ))
+    .by("rrecover play bootstrap-from-backup -e backup=DIRECTORY")
+    .losing("everything written after that backup")
+}
+
+/// Adds the ways back from copies to what a recovery would do. Those whose copy is the newest come first.
+pub(super) fn advise(view: &EtcdView<'_>, ways: &mut Vec<Remedy>) {
+    let copies = view.status.all_copies();
+    let newest = copies.iter().find(|copy| copy.kind == "directory" || copy.host.is_none());
+    let newest = newest.map_or("", |copy| copy.kind.as_str());
+    let is_here = copies.iter().any(|copy| copy.kind == "snapshot" && copy.host.is_none());
+    let restores = ways.iter().position(|way| !way.loses.is_empty());
+    // What loses nothing stays in front, unless it only installs tools that a backup brings along.
+    let mut add = |way: Remedy, first: bool| {
+        if ways.iter().all(|known| known.command != way.command) {
+            ways.insert(if first { restores.unwrap_or(0) } else { ways.len() }, way);
+        }
+    };
+    if is_here {
+        add(snapshot(view), newest == "snapshot" && restores.is_some());
+    }
+    add(
+        backup(view),
+        newest == "backup" || (restores.is_none() && view.nodes.iter().all(EtcdNode::reached)),
+    );
+}

@@ -1,0 +1,68 @@
+//! Settings that would break up the cluster: a recovery removes them first, and nothing else restarts etcd with them.
+
+use super::super::decision::{Action, Remedy};
+use super::super::etcd_view::{EtcdNode, EtcdView};
+use super::super::goal::Goal;
+use super::super::status::{EtcdHost, UnsafeSetting};
+use super::super::unsafe_settings::FORCE;
+use super::super::words::{names, seen};
+use super::{DecisionBuilder, PLAY, RefusalBuilder};
+
+/// The settings on a host that have to go. `initial-cluster-state=new` is how a cluster is first started, so it counts only
+/// next to a live one.
+fn of<'a>(view: &EtcdView<'a>, node: &EtcdNode<'a>) -> Vec<UnsafeSetting> {
+    let lives = view.nodes.iter().any(|other| other.etcd().is_some_and(EtcdHost::has_data));
+    let settings = node.etcd().into_iter().flat_map(|etcd| &etcd.unsafe_settings);
+    settings.filter(|setting| setting.name == FORCE || lives).cloned().collect()
+}
+
+/// The hosts on which `force-new-cluster` is set.
+fn forced<'p, 'a>(view: &'p EtcdView<'a>) -> Vec<&'p EtcdNode<'a>> {
+    view.nodes.iter().filter(|node| of(view, node).iter().any(|one| one.name == FORCE)).collect()
+}
+
+/// Adds the removal to a recovery. If that has nothing else to do or is refused, `force-new-cluster` is removed in a round
+/// of its own: any restart of that member would split the cluster.
+pub(super) fn remove_first(
+    view: &EtcdView<'_>,
+    way: Result<DecisionBuilder, RefusalBuilder>,
+) -> Result<DecisionBuilder, RefusalBuilder> {
+    let is_due = forced(view).iter().any(|node| !view.wanted.started.contains(&node.label()));
+    let mut draft = match way {
+        Ok(draft) if draft.action != Action::Nothing => draft,
+        _ if is_due => DecisionBuilder::new(Action::Start),
+        way => return way,
+    };
+    let settings = view.nodes.iter().map(|node| (node.label(), of(view, node)));
+    let in_limit =
+        |host: &String| view.wanted.limit.as_ref().is_none_or(|limit| limit.contains(host));
+    draft.etcd.unsafe_settings =
+        settings.filter(|(host, all)| !all.is_empty() && in_limit(host)).collect();
+    Ok(draft)
+}
+
+/// The advice for a cluster that has such a setting, and nothing else wrong.
+pub(super) fn advice(view: &EtcdView<'_>) -> Option<Remedy> {
+    let forced = forced(view);
+    let what = format!("remove `{FORCE}` on {} before etcd restarts there", names(&forced));
+    (!forced.is_empty()).then(|| Remedy::from(what).by(PLAY))
+}
+
+/// Refuses what may restart a member with `force-new-cluster`, or copy its configuration to a new one.
+pub(super) fn refuse_restarts(view: &EtcdView<'_>) -> Result<(), RefusalBuilder> {
+    let restarts = matches!(
+        view.wanted.goal,
+        Goal::Renew { .. }
+            | Goal::ReplaceAuthority
+            | Goal::RetireAuthority
+            | Goal::Move
+            | Goal::RepairPeerUrls
+            | Goal::AddControlPlane
+            | Goal::Replace(_)
+            | Goal::CheckUpgrade
+    );
+    let Some(way) = advice(view).filter(|_| restarts) else { return Ok(()) };
+    let forced = forced(view);
+    let reason = format!("a restart of etcd on {} would break up the cluster", names(&forced));
+    Err(RefusalBuilder::new("I-31", reason).seen(seen(&forced)).remedy(way))
+}

@@ -1,0 +1,172 @@
+//! Whether the cluster that remains has every write of a host's data.
+
+use super::Change;
+use crate::cluster::decision::WantedCluster;
+use crate::cluster::quorum::needed;
+use crate::cluster::replica::Replica;
+use crate::cluster::status::{ClusterStatus, MemberView};
+use crate::cluster::unsafe_settings::FORCE;
+use crate::cluster::url::share_url;
+
+/// How a host's data relates to what remains.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Relation {
+    /// What remains has all of it.
+    Contained,
+    /// It cannot be compared, so it may be newer.
+    Unknown,
+    /// It has, or has acknowledged without the others, writes that the remaining data lacks.
+    Newer,
+}
+
+/// The data that the cluster goes on with.
+pub(super) struct Remaining<'a> {
+    status: &'a ClusterStatus,
+    /// The best host that has it in place; `None` for a snapshot or a directory that was set aside.
+    pub(super) replica: Option<Replica<'a>>,
+    /// What its member answers, if it has quorum and is not restored from.
+    pub(super) serving: Option<&'a MemberView>,
+    /// Its revision, if that is known.
+    pub(super) revision: Option<i64>,
+}
+
+impl<'a> Remaining<'a> {
+    /// What is left after a change: the source of a restore, else the best data that is not given up.
+    pub(super) fn of(wanted: &WantedCluster, status: &'a ClusterStatus, change: &Change) -> Self {
+        let replicas = Replica::all(status);
+        if change.from_snapshot {
+            let revision = wanted.snapshot.as_ref().map(|snapshot| snapshot.revision);
+            return Self { status, replica: None, serving: None, revision };
+        }
+        if let Some(host) = &change.restores_on {
+            let replica = replicas.clone().find(|one| one.host == host);
+            let mut aside = status.all_copies().into_iter();
+            let aside =
+                aside.find(|copy| copy.host.as_ref() == Some(host) && copy.kind == "directory");
+            let revision = replica.map_or(aside.and_then(|copy| copy.revision), Replica::revision);
+            return Self { status, replica, serving: None, revision };
+        }
+        let kept = replicas.filter(|one| !change.gives_up.iter().any(|host| host == one.host));
+        let replica = kept.max_by_key(|one| {
+            let index = one.etcd.progress.as_ref().map(|progress| progress.index);
+            (one.serving().is_some(), !one.is_superseded(status), one.revision(), index)
+        });
+        let serving = replica.and_then(Replica::serving);
+        Self { status, replica, serving, revision: replica.and_then(Replica::revision) }
+    }
+
+    /// Compares by cluster ID and member IDs, lineage, and term, index and revision.
+    pub(super) fn relation(&self, other: Replica<'_>) -> Relation {
+        let Some(own) = self.replica else {
+            let newer = self.is_behind(other) && !other.is_superseded(self.status);
+            return if newer { Relation::Newer } else { Relation::Unknown };
+        };
+        if own.host == other.host {
+            return Relation::Contained;
+        }
+        let listed = self.lists(own, other);
+        if let Some(quorum) = self.serving.filter(|_| listed) {
+            return beside_quorum(quorum, other);
+        }
+        if other.unused_restore().is_some() {
+            let same = own.etcd.lineage() == other.etcd.lineage();
+            return if same { Relation::Contained } else { Relation::Unknown };
+        }
+        let newer = match (own.is_superseded(self.status), other.is_superseded(self.status)) {
+            // The restore has announced this loss. While it has never served, it is not too late to keep the writes.
+            (false, true) => source_of_unused(own).is_some_and(|at| other.revision() > Some(at)),
+            (true, false) => true,
+            _ if self.is_behind(other) => true,
+            _ if listed && other.revision().and(self.revision).is_some() => {
+                return Relation::Contained;
+            }
+            _ => !listed && self.may_have_served(own, other),
+        };
+        if newer { Relation::Newer } else { Relation::Unknown }
+    }
+
+    /// The last revision of `other` that is kept, if its revisions can be counted from there.
+    pub(super) fn kept_of(&self, other: Replica<'_>) -> Option<i64> {
+        let kept = self.replica.and_then(source_of_unused).or(self.revision);
+        kept.filter(|kept| other.revision() > Some(*kept))
+    }
+
+    /// Whether members that have started may have had a quorum without those whose data was seen.
+    pub(super) fn may_lack_writes(&self) -> bool {
+        let members = self.replica.and_then(Replica::view).and_then(|view| view.members.as_ref());
+        let Some(members) = members else { return true };
+        let started = members.iter().filter(|member| member.started() && !member.learner);
+        let answers =
+            |id| Replica::all(self.status).filter_map(Replica::view).any(|one| one.member_id == id);
+        started.clone().filter(|member| answers(member.id)).count() < needed(started.count())
+    }
+
+    fn is_behind(&self, other: Replica<'_>) -> bool {
+        self.revision.zip(other.revision()).is_some_and(|(own, other)| other > own)
+    }
+
+    /// Whether the other is a member here, and has not left to go on alone.
+    fn lists(&self, own: Replica<'_>, other: Replica<'_>) -> bool {
+        if own
+            .view()
+            .zip(other.view())
+            .is_some_and(|(own, other)| own.cluster_id != other.cluster_id)
+        {
+            return false;
+        }
+        let (members, ids, theirs) = (own.members(true), other.ids(), other.members(true));
+        if ids.is_empty() || members.is_empty() {
+            // Only its address is known.
+            let urls = other.etcd.config.as_ref().map_or(&[][..], |config| &config.peer_urls);
+            let listed = own.view().and_then(|view| view.members.as_ref());
+            return listed.is_none_or(|all| all.iter().any(|one| share_url(&one.peer_urls, urls)));
+        }
+        let removed = other.etcd.progress.as_ref().map_or(&[][..], |progress| &progress.removed);
+        // Without quorum, the other members in the list may have been removed since.
+        let current = if self.serving.is_some() { members.clone() } else { own.ids() };
+        let has_left = if other.serving().is_some() {
+            !theirs.is_empty() && !own.ids().iter().any(|id| theirs.contains(id))
+        } else {
+            current.iter().any(|id| removed.contains(id) && !theirs.contains(id))
+        };
+        ids.iter().any(|id| members.contains(id)) && !has_left
+    }
+
+    /// Whether data that is no member's here may have been a cluster of its own: it is one now, its hosts are a quorum of
+    /// their own member list, or what remains has removed them by force.
+    fn may_have_served(&self, own: Replica<'_>, other: Replica<'_>) -> bool {
+        let voters = other.members(false);
+        let alike = Replica::all(self.status).filter(|one| {
+            one.members(false) == voters && one.ids().iter().any(|id| voters.contains(id))
+        });
+        let forced = own.etcd.unsafe_settings.iter().any(|setting| setting.name == FORCE);
+        other.serving().is_some()
+            || alike.count() >= needed(voters.len())
+            || (forced && own.members(false).len() == 1)
+    }
+}
+
+/// A quorum has every write of its members, unless their data differs or it has lost its disks since.
+fn beside_quorum(quorum: &MemberView, member: Replica<'_>) -> Relation {
+    let samples = quorum.sample.as_ref().zip(member.view().and_then(|view| view.sample.as_ref()));
+    if samples.is_some_and(|(own, other)| own.differs(other)) {
+        return Relation::Unknown;
+    }
+    let ahead = match (member.view(), &member.etcd.progress) {
+        // Members are asked one after the other, while writes go on.
+        (Some(view), _) => view.leader.is_none() && view.revision > quorum.revision,
+        (None, Some(stored)) if member.etcd.running_for.is_none() => {
+            stored.term > quorum.raft_term
+                || stored.index > quorum.raft_index
+                || stored.revision > quorum.revision
+        }
+        (None, _) => false,
+    };
+    if ahead { Relation::Newer } else { Relation::Contained }
+}
+
+/// The revision of the host's own data that an unused restore was made from.
+fn source_of_unused(replica: Replica<'_>) -> Option<i64> {
+    let record = replica.unused_restore().filter(|record| record.snapshot.is_none())?;
+    replica.revision()?.checked_sub_unsigned(record.bump_revision?)
+}

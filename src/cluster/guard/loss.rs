@@ -1,0 +1,38 @@
+//! Acknowledged writes that a plan may give up.
+
+use std::fmt;
+
+/// Writes that the remaining cluster lacks, or may lack.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct Loss {
+    /// The host that has them; `None` for whatever was written after a restore's source.
+    pub(crate) host: Option<String>,
+    /// The last revision that is kept; `None` if the data cannot be compared with what remains.
+    pub(crate) after: Option<i64>,
+    /// The revision of the host's data, if it is known.
+    pub(crate) up_to: Option<i64>,
+}
+
+impl Loss {
+    /// Whether a yes to this loss is also one to `other`.
+    pub(super) fn covers(&self, other: &Self) -> bool {
+        let no_further = self.up_to.zip(other.up_to).is_none_or(|(agreed, now)| now <= agreed);
+        self.host == other.host && self.after <= other.after && no_further
+    }
+}
+
+impl fmt::Display for Loss {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match (&self.host, self.after, self.up_to) {
+            (None, Some(after), _) => write!(f, "writes after revision {after}, if any"),
+            (None, None, _) => f.write_str("writes that the restored data lacks, if any"),
+            (Some(host), Some(after), Some(up_to)) => {
+                write!(f, "the writes on {host} after revision {after}, up to revision {up_to}")
+            }
+            (Some(host), _, Some(up_to)) => {
+                write!(f, "writes that only the data on {host} has, up to revision {up_to}, if any")
+            }
+            (Some(host), _, None) => write!(f, "writes that only the data on {host} has, if any"),
+        }
+    }
+}

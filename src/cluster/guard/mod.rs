@@ -1,0 +1,279 @@
+//! Stands between every plan and the data, and does not trust the decision.
+//!
+//! It takes from a decision only which hosts are started, restored and given up, and works out by itself what that
+//! loses. Data that is known to be newer than what remains is given up only if the operator has named it; any other
+//! loss has to be shown and agreed to. A [`Guard`] also remembers what earlier rounds of its run saw and were agreed.
+
+mod compare;
+mod loss;
+
+pub(crate) use self::loss::Loss;
+
+use self::compare::{Relation, Remaining};
+use super::decide::PLAY;
+use super::decision::{EtcdDecision, Remedy, WantedCluster};
+use super::goal::Goal;
+use super::quorum::needed;
+use super::replica::Replica;
+use super::status::ClusterStatus;
+use super::words::listed;
+use indexmap::IndexMap;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// What a plan does to etcd's data.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Change {
+    /// Hosts whose etcd is started with the data that it has.
+    pub(super) starts: Vec<String>,
+    /// Hosts whose data is set aside. A restore gives up all data but its source, whatever this says.
+    pub(super) gives_up: Vec<String>,
+    /// The host that a new cluster is restored on.
+    pub(super) restores_on: Option<String>,
+    /// Whether that is restored from the operator's snapshot, and not from the host's data.
+    pub(super) from_snapshot: bool,
+}
+
+impl From<&EtcdDecision> for Change {
+    fn from(etcd: &EtcdDecision) -> Self {
+        let (restore, installer, embedded) = (&etcd.restore, &etcd.by_installer, &etcd.embedded);
+        // A restore that is in place only has to be started.
+        let restore = restore
+            .iter()
+            .map(|one| (&one.host, one.snapshot.is_some() && one.in_place.is_empty()));
+        let installer = installer.iter().map(|one| (&one.host, one.snapshot.is_some()));
+        let reset =
+            embedded.iter().filter_map(|one| Some((one.reset.as_ref()?, one.snapshot.is_some())));
+        let restore = restore.chain(installer).chain(reset).next();
+        let joining = etcd.joining.iter().map(|member| &member.host);
+        let joining = joining.chain(embedded.iter().flat_map(|one| &one.join));
+        Self {
+            starts: etcd.start.clone(),
+            gives_up: etcd.retire.iter().chain(joining).cloned().collect(),
+            restores_on: restore.map(|(host, _)| host.clone()),
+            from_snapshot: restore.is_some_and(|(_, snapshot)| snapshot),
+        }
+    }
+}
+
+impl Change {
+    fn gives_up(&self, host: &str) -> bool {
+        match &self.restores_on {
+            Some(source) => self.from_snapshot || source != host,
+            None => self.gives_up.iter().any(|one| one == host),
+        }
+    }
+}
+
+/// A change that may go ahead once its losses are agreed to.
+#[derive(Debug, Default)]
+pub(crate) struct Allowed {
+    /// What it may lose.
+    pub(crate) losses: Vec<Loss>,
+    /// By host, the revision that this rests on: data that has got further by the time it is moved stays in place.
+    pub(crate) revision_limits: IndexMap<String, i64>,
+}
+
+/// Why a change must not be made, whoever says yes.
+#[derive(Debug)]
+pub(crate) struct Veto {
+    /// One sentence.
+    pub(crate) reason: String,
+    /// What was seen.
+    pub(crate) evidence: Vec<String>,
+    /// What the operator can choose from.
+    pub(crate) ways: Vec<Remedy>,
+}
+
+/// What a run has seen and was allowed so far.
+#[derive(Debug, Default)]
+pub(crate) struct Guard {
+    /// The cluster ID and the voters of each quorum that served.
+    quorums: BTreeSet<(u64, Vec<u64>)>,
+    /// By host, the highest revision of its data, and whether it ever served.
+    revisions: BTreeMap<String, (i64, bool)>,
+    agreed: Vec<Loss>,
+}
+
+impl Guard {
+    /// Remembers an observation.
+    pub(crate) fn observe(&mut self, status: &ClusterStatus) {
+        for replica in Replica::all(status) {
+            if let Some(view) = replica.serving().filter(|view| view.members.is_some()) {
+                self.quorums.insert((view.cluster_id, replica.members(false)));
+            }
+            // A restore that has never served may still be taken back.
+            if let Some(revision) =
+                replica.revision().filter(|_| replica.unused_restore().is_none())
+            {
+                let known = self.revisions.entry(replica.host.to_owned()).or_default();
+                *known = (known.0.max(revision), known.1 || replica.serving().is_some());
+            }
+        }
+    }
+
+    /// What a change loses. Pure.
+    ///
+    /// # Errors
+    /// If it gives up or starts newer data that the operator has not named, or gives up a quorum that this run saw.
+    pub(crate) fn check(
+        &self,
+        wanted: &WantedCluster,
+        status: &ClusterStatus,
+        change: &Change,
+    ) -> Result<Allowed, Veto> {
+        let remaining = Remaining::of(wanted, status, change);
+        let restores = change.restores_on.is_some();
+        let of_backup = wanted.backup.as_ref().is_some_and(|backup| backup.snapshot.is_some());
+        let named_snapshot = change.from_snapshot && !of_backup;
+        let named_source =
+            named_snapshot || (restores && wanted.restore_from == change.restores_on);
+        let mut allowed = Allowed::default();
+        if restores && remaining.may_lack_writes() {
+            allowed.losses.push(Loss { host: None, after: remaining.revision, up_to: None });
+        }
+        let mut newer = Vec::new();
+        // A named snapshot gives up everything after it, also what is written until etcd stops.
+        for replica in Replica::all(status).filter(|_| !named_snapshot) {
+            let host = replica.host.to_owned();
+            let (gives_up, starts) = (change.gives_up(&host), change.starts.contains(&host));
+            if !(restores || gives_up || starts) {
+                continue;
+            }
+            let relation = remaining.relation(replica);
+            let named = named_source || (gives_up && is_named(wanted, &host));
+            if relation == Relation::Newer && !named {
+                newer.push(replica);
+            }
+            if gives_up && relation != Relation::Contained {
+                allowed.losses.push(loss(&remaining, replica));
+            }
+            let may_advance = replica.view().is_some_and(|view| view.leader.is_some())
+                || (relation == Relation::Contained && !restores);
+            if let Some(revision) = replica.revision().filter(|_| !may_advance && !starts) {
+                let kept = remaining.revision.filter(|_| relation == Relation::Contained);
+                allowed.revision_limits.insert(host, revision.max(kept.unwrap_or(revision)));
+            }
+        }
+        if !newer.is_empty() {
+            return Err(newer_data(&remaining, &newer));
+        }
+        let gives_up = restores || !change.gives_up.is_empty();
+        if gives_up && wanted.goal != Goal::RollBack && !named_source {
+            self.keeps_quorums(status)?;
+        }
+        Ok(allowed)
+    }
+
+    /// What may be lost if the members that stay are those that belong to the best data, and all other data is set aside.
+    pub(crate) fn outsiders(wanted: &WantedCluster, status: &ClusterStatus) -> Vec<Loss> {
+        let remaining = Remaining::of(wanted, status, &Change::default());
+        let outside =
+            Replica::all(status).filter(|one| remaining.relation(*one) != Relation::Contained);
+        outside.map(|one| loss(&remaining, one)).collect()
+    }
+
+    /// Every quorum that served earlier in this run still does, with most of its voters.
+    fn keeps_quorums(&self, status: &ClusterStatus) -> Result<(), Veto> {
+        for (cluster, voters) in &self.quorums {
+            let goes_on = |replica: Replica<'_>| {
+                let kept = replica.members(false).into_iter().filter(|id| voters.contains(id));
+                replica.serving().is_some_and(|view| view.cluster_id == *cluster)
+                    && kept.count() >= needed(voters.len())
+            };
+            if !Replica::all(status).any(goes_on) {
+                return Err(Veto {
+                    reason: "the plan would give up a quorum that served earlier in this run"
+                        .to_owned(),
+                    evidence: vec![format!(
+                        "cluster {cluster:x} had quorum with {} voters",
+                        voters.len()
+                    )],
+                    ways: vec![Remedy::from("find out what became of it").by("rrecover diagnose")],
+                });
+            }
+        }
+        Ok(())
+    }
+
+    /// Notes losses that were shown, and that the operator has said yes to.
+    pub(crate) fn agree(&mut self, losses: impl IntoIterator<Item = Loss>) {
+        self.agreed.extend(losses);
+    }
+
+    /// Those of the losses that nobody has agreed to.
+    pub(crate) fn not_agreed<'l>(&self, losses: &'l [Loss]) -> Vec<&'l Loss> {
+        losses.iter().filter(|loss| !self.agreed.iter().any(|agreed| agreed.covers(loss))).collect()
+    }
+
+    /// Says so if the cluster is behind a revision that this run saw acknowledged, on a host that `etcd` has not given up.
+    pub(crate) fn missing_writes(
+        &self,
+        etcd: &EtcdDecision,
+        after: &ClusterStatus,
+    ) -> Option<String> {
+        let change = Change::from(etcd);
+        let after =
+            Replica::all(after).filter_map(Replica::serving).map(|view| view.revision).max()?;
+        let counts = |(host, (_, served)): &(&String, &(i64, bool))| {
+            !change.gives_up(host)
+                && (*served || etcd.promised.iter().any(|one| one.host == **host))
+        };
+        let (host, (seen, _)) =
+            self.revisions.iter().filter(counts).max_by_key(|(_, seen)| seen.0)?;
+        (after < *seen).then(|| {
+            format!("acknowledged writes are missing: etcd is at revision {after}, and {host} was at {seen}")
+        })
+    }
+}
+
+/// Whether the operator has given up this host by name: it is marked broken, or is to be removed.
+fn is_named(wanted: &WantedCluster, host: &str) -> bool {
+    let removed = match &wanted.goal {
+        Goal::Remove(removal) | Goal::Replace(removal) => {
+            removal.hosts.iter().any(|one| one == host)
+        }
+        _ => false,
+    };
+    removed || wanted.hosts.iter().any(|one| one.host == host && one.declared_broken)
+}
+
+fn loss(remaining: &Remaining<'_>, replica: Replica<'_>) -> Loss {
+    let newer = remaining.relation(replica) == Relation::Newer;
+    Loss {
+        host: Some(replica.host.to_owned()),
+        after: remaining.kept_of(replica).filter(|_| newer),
+        // One that follows a leader goes on.
+        up_to: replica.revision().filter(|_| replica.serving().is_none()),
+    }
+}
+
+/// Two sides have writes of their own, and only the operator can choose. The side with the higher revision is named first.
+fn newer_data(remaining: &Remaining<'_>, newer: &[Replica<'_>]) -> Veto {
+    let hosts: Vec<String> = newer.iter().map(|one| one.host.to_owned()).collect();
+    let list = listed(&hosts, "and");
+    let at = |revision: Option<i64>| revision.map_or("unknown".to_owned(), |at| at.to_string());
+    let kept = remaining.replica.map_or("the data to restore", |one| one.host);
+    let seen = newer.iter().map(|one| format!("{}: revision {}", one.host, at(one.revision())));
+    let restore = |host: &str, loses: &str| {
+        let way = Remedy::from(format!("to go on with the data of {host}"));
+        let way = way.by(format!("{PLAY} -e rr_restore_from={host}"));
+        way.losing(format!("writes that only {loses} has, if any"))
+    };
+    let best = newer.iter().max_by_key(|one| one.revision());
+    let mut ways: Vec<Remedy> = best.iter().map(|one| restore(one.host, kept)).collect();
+    let marks = hosts.iter().map(|host| format!("`rrecover inventory mark-broken {host}`"));
+    let marks = marks.collect::<Vec<_>>().join(", ");
+    ways.push(match remaining.replica.filter(|_| remaining.serving.is_none()) {
+        Some(own) => restore(own.host, &format!("the data on {list}")),
+        None => Remedy::from(format!("to go on with {kept}: {marks}, then `{PLAY}`"))
+            .losing(format!("writes that only the data on {list} has")),
+    });
+    if best.is_some_and(|one| remaining.kept_of(*one).is_none()) {
+        ways.reverse();
+    }
+    Veto {
+        reason: format!("the data on {list} may have acknowledged writes that {kept} lacks"),
+        evidence: seen.chain([format!("{kept}: revision {}", at(remaining.revision))]).collect(),
+        ways,
+    }
+}

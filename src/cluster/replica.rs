@@ -1,0 +1,124 @@
+//! The etcd data on one host, and how it relates to that on the others.
+//!
+//! Marks on a host can be wrong: an installer rewrites the token, a disk is put back by hand. The member IDs in the
+//! data cannot, so they overrule the marks wherever they can be read.
+
+use super::status::{ClusterStatus, DataContent, EtcdHost, MemberView, RestoreRecord};
+
+/// A host that has etcd data in place, whole or damaged.
+#[derive(Clone, Copy)]
+pub(super) struct Replica<'a> {
+    pub(super) host: &'a str,
+    pub(super) etcd: &'a EtcdHost,
+}
+
+impl<'a> Replica<'a> {
+    /// All of them, in the inventory's order.
+    pub(super) fn all(status: &'a ClusterStatus) -> impl Iterator<Item = Self> + Clone {
+        let hosts = status.hosts.iter();
+        let hosts = hosts.filter_map(|(host, seen)| Some(Self { host, etcd: seen.etcd.as_ref()? }));
+        hosts.filter(|one| {
+            one.view().is_some()
+                || !matches!(one.etcd.data.content, DataContent::Missing | DataContent::Empty)
+        })
+    }
+
+    /// What its member answers.
+    pub(super) fn view(self) -> Option<&'a MemberView> {
+        self.etcd.own_view.as_ref().ok()
+    }
+
+    /// What its member answers, if it has quorum.
+    pub(super) fn serving(self) -> Option<&'a MemberView> {
+        self.view().filter(|view| view.linearizable_read)
+    }
+
+    /// The revision that its member answers with, else that of its database.
+    pub(super) fn revision(self) -> Option<i64> {
+        self.view().map(|view| view.revision).or_else(|| self.etcd.data_revision())
+    }
+
+    /// The IDs in its member list, sorted, with or without learners; empty if that is not known.
+    pub(super) fn members(self, learners: bool) -> Vec<u64> {
+        let listed = self.view().and_then(|view| view.members.as_ref());
+        let mut members: Vec<(u64, bool)> = match listed {
+            Some(listed) => listed.iter().map(|one| (one.id, one.learner)).collect(),
+            None => {
+                self.etcd.stored_members.iter().flatten().map(|one| (one.id, one.learner)).collect()
+            }
+        };
+        members.sort_unstable();
+        members.into_iter().filter(|(_, learner)| learners || !learner).map(|(id, _)| id).collect()
+    }
+
+    /// The ID of its own member; none if that is not known. A restore by etcd 3.4 leaves the old members in the
+    /// database, so there may be several.
+    pub(super) fn ids(self) -> Vec<u64> {
+        if let Some(view) = self.view() {
+            return vec![view.member_id];
+        }
+        let name = self.etcd.config.as_ref().map(|config| &config.name);
+        let stored = self.etcd.stored_members.iter().flatten();
+        stored.filter(|one| Some(&one.name) == name).map(|one| one.id).collect()
+    }
+
+    /// The record of the restore that made this data, if no member has ever had a leader with it. A restore writes one
+    /// raft entry for each member, and a leader adds more at once.
+    pub(super) fn unused_restore(self) -> Option<&'a RestoreRecord> {
+        let (record, progress) = (self.etcd.restored.as_ref()?, self.etcd.progress.as_ref()?);
+        (1..=record.members.len() as u64).contains(&progress.index).then_some(record)
+    }
+
+    /// Whether its data belongs to a cluster that a restore has replaced since.
+    pub(super) fn is_superseded(self, status: &ClusterStatus) -> bool {
+        let Some(newest) = newest_restore(status).filter(|run| !run.is_empty()) else {
+            return false;
+        };
+        if self.etcd.lineage() == Some(newest) {
+            return false;
+        }
+        let restored = Replica::all(status).filter(|one| one.etcd.lineage() == Some(newest));
+        let related = restored.filter_map(|one| self.is_related_to(one)).max();
+        related.map_or(self.etcd.lineage().is_some(), |related| !related)
+    }
+
+    /// Whether it is of the same cluster as data that was restored; `None` if that is not known.
+    fn is_related_to(self, restored: Replica<'_>) -> Option<bool> {
+        if let (Some(own), Some(other)) = (self.view(), restored.view()) {
+            return Some(own.cluster_id == other.cluster_id);
+        }
+        if restored.unused_restore().is_some() {
+            return Some(false);
+        }
+        let (own, other) = (self.ids(), restored.ids());
+        let lists =
+            |one: Replica<'_>, ids: &[u64]| ids.iter().all(|id| one.members(true).contains(id));
+        let known = !own.is_empty() && !other.is_empty();
+        known.then(|| lists(self, &other) || (other.len() == 1 && lists(restored, &own)))
+    }
+}
+
+impl EtcdHost {
+    /// The run whose restore made the cluster that this host belongs to, by its token; empty if none did, and `None` if
+    /// nothing names a token.
+    pub(super) fn lineage(&self) -> Option<&str> {
+        let written = self.config.as_ref().map(|config| config.token.as_str());
+        let recorded = self.restored.as_ref().map(|record| record.token.as_str());
+        let tokens = written.into_iter().chain(recorded).filter(|token| !token.is_empty());
+        // The IDs of runs sort by time. The record is written before the configuration.
+        tokens.map(|token| token.rsplit_once("-rr-").map_or("", |(_, run)| run)).max()
+    }
+}
+
+/// The newest run of which any host shows that it restored the cluster.
+pub(super) fn newest_restore(status: &ClusterStatus) -> Option<&str> {
+    status.hosts.values().filter_map(|host| host.etcd.as_ref()?.lineage()).max()
+}
+
+/// The hosts whose data a restore has replaced, as long as any host has the data that replaced it. Without quorum, what
+/// their members say is not about the cluster.
+pub(super) fn stragglers(status: &ClusterStatus) -> Vec<Replica<'_>> {
+    let (old, new): (Vec<_>, Vec<_>) =
+        Replica::all(status).partition(|one| one.is_superseded(status));
+    if new.is_empty() { new } else { old }
+}

@@ -1,0 +1,137 @@
+//! What a host shows of its past: how far its data goes, which copies it keeps, and what was left behind there.
+
+use super::ClusterStatus;
+use jiff::Timestamp;
+use serde::{Deserialize, Serialize};
+use std::fmt;
+
+/// How far a database goes. Its write-ahead log may have a few more writes.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Progress {
+    /// The revision of the key-value store.
+    pub revision: i64,
+    /// The index of the last raft entry that was applied.
+    pub index: u64,
+    /// The term of that entry; 0 before etcd 3.5, which does not store it.
+    pub term: u64,
+    /// The IDs of the members that it has removed.
+    pub removed: Vec<u64>,
+}
+
+/// A copy of etcd's data that no member runs on.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct DataCopy {
+    /// `directory` (a data directory that was set aside), `snapshot` or `backup`.
+    pub kind: String,
+    /// The host that has it; `None` on this machine and in the backup store.
+    pub host: Option<String>,
+    /// Its path, or the ID of a backup.
+    pub path: String,
+    /// When it was last written, in seconds since 1970.
+    pub at: i64,
+    /// Its revision; `None` if it could not be read.
+    pub revision: Option<i64>,
+}
+
+/// A setting that would break up the cluster when etcd starts with it.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct UnsafeSetting {
+    /// `force-new-cluster` or `initial-cluster-state=new`.
+    pub name: String,
+    /// The path of the file that has it, or `systemd` or `docker` if only these have it.
+    pub source: String,
+}
+
+/// What a run writes on its hosts when it starts to change them, and again when it has finished.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RunMark {
+    /// The run's ID.
+    pub run: String,
+    /// The decision that its playbook names, such as `remove-node`; empty if that is not recorded.
+    #[serde(default)]
+    pub goal: String,
+    /// The operator's login name.
+    pub owner: String,
+    /// The machine that it was started on.
+    pub machine: String,
+    /// When it started, RFC 3339, UTC.
+    pub since: String,
+    /// How it stands.
+    #[serde(default)]
+    pub state: RunState,
+    /// Whether `rrecover resume` on this machine continues it. Hosts do not store this.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub resumable: bool,
+}
+
+/// How a run stands.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+#[non_exhaustive]
+pub enum RunState {
+    /// It reached its goal.
+    Finished,
+    /// It was stopped or killed.
+    Interrupted,
+    /// A step or the verification failed, or a later round was refused.
+    Failed,
+    /// It holds the lock: it still runs, or it was killed on another machine.
+    #[default]
+    Locked,
+}
+
+impl ClusterStatus {
+    /// The newest run that any host knows, unless it has finished. A host that was off has an older mark.
+    pub(crate) fn unfinished_run(&self) -> Option<&RunMark> {
+        let marks = self.hosts.values().filter_map(|host| host.etcd.as_ref()?.last_run.as_ref());
+        let order = |mark: &&RunMark| {
+            (mark.since.parse::<Timestamp>().ok(), mark.state == RunState::Finished)
+        };
+        marks.max_by_key(order).filter(|mark| mark.state != RunState::Finished)
+    }
+
+    /// Every known copy of the data, the newest first.
+    pub(crate) fn all_copies(&self) -> Vec<&DataCopy> {
+        let on_hosts =
+            self.hosts.values().flat_map(|host| &host.etcd).flat_map(|etcd| &etcd.copies);
+        let mut copies: Vec<&DataCopy> = on_hosts.chain(&self.copies).collect();
+        copies.sort_by_key(|copy| std::cmp::Reverse(copy.at));
+        copies
+    }
+}
+
+/// `run 01J… (remove-node, started by ann on bastion at 2026-01-01 03:00:00 UTC) was interrupted`
+impl fmt::Display for RunMark {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self { run, goal, owner, machine, since, state, .. } = self;
+        let goal = if goal.is_empty() { String::new() } else { format!("{goal}, ") };
+        let machine = machine.split(" (boot ").next().unwrap_or(machine);
+        let since = since.parse().map_or_else(|_| since.clone(), utc);
+        let state = match state {
+            RunState::Finished => "has finished",
+            RunState::Interrupted => "was interrupted",
+            RunState::Failed => "did not finish",
+            RunState::Locked => "has not finished and holds the lock",
+        };
+        write!(f, "run {run} ({goal}started by {owner} on {machine} at {since}) {state}")
+    }
+}
+
+/// ``snapshot `/var/lib/rrecover/01J…/etcd-snapshot.db` on node1, from 2026-01-01 03:00:00 UTC, at revision 7``
+impl fmt::Display for DataCopy {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let place = match (&self.host, self.kind.as_str()) {
+            (Some(host), _) => format!("on {host}"),
+            (None, "backup") => "in the backup store".to_owned(),
+            (None, _) => "on this machine".to_owned(),
+        };
+        let at = utc(Timestamp::from_second(self.at).unwrap_or_default());
+        let revision =
+            self.revision.map_or("an unknown revision".to_owned(), |at| format!("revision {at}"));
+        write!(f, "{} `{}` {place}, from {at}, at {revision}", self.kind, self.path)
+    }
+}
+
+fn utc(time: Timestamp) -> String {
+    time.strftime("%Y-%m-%d %H:%M:%S UTC").to_string()
+}

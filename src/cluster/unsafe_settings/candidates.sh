@@ -1,0 +1,53 @@
+# shellcheck shell=sh disable=SC2154
+# Finds where etcd gets its settings from. Stands behind on_host.sh, and writes nothing.
+
+# The files that a text names as etcd's configuration file.
+config_files() {
+	sed -n -e 's/.*-config-file[= ]["'\'']*\(\/[^ "'\'';\\]*\).*/\1/p' \
+		-e 's/.*ETCD_CONFIG_FILE *= *["'\'']*\(\/[^ "'\'';\\]*\).*/\1/p'
+}
+
+# The unit, its drop-ins, its environment files and the script that it starts, from `systemctl show` in $loaded.
+unit_files() {
+	printf '%s\n' "$loaded" | sed -n -e 's/^FragmentPath=//p' -e 's/^DropInPaths=//p' \
+		-e 's/^EnvironmentFiles\{0,1\}=\([^ ]*\).*/\1/p' | tr ' ' '\n'
+	# What was added since systemd last read its files counts from the next reload.
+	printf '%s\n' "/etc/systemd/system/$unit.service.d"/*.conf
+	for found in $(printf '%s\n' "$loaded" | sed -n 's/^ExecStart=.*argv\[\]=\([^;]*\).*/\1/p'); do
+		case $found in /*) [ "$(head -c 2 "$found" 2>/dev/null)" != '#!' ] || echo "$found" ;; esac
+	done
+}
+
+# print_unsafe_candidates PATTERN: every source that has the pattern, as ">NAME" and its lines behind a space.
+print_unsafe_candidates() {
+	loaded='' files=''
+	case $profile:$deployment:$pod in
+	# OpenShift's own scripts restore with force-new-cluster, and its operator takes it out again.
+	ocp4:* | *:process:*) return 0 ;;
+	*:container:*) loaded=$(docker inspect --format '{{.Args}} {{.Config.Env}}' etcd 2>/dev/null) ;;
+	*:pod) files="$(find_manifest) $env_file" ;;
+	*)
+		loaded=$(
+			timeout 2 systemctl show "$unit" \
+				--property=FragmentPath,DropInPaths,EnvironmentFiles,ExecStart,Environment 2>/dev/null
+			timeout 2 systemctl show-environment 2>/dev/null | grep '^ETCD_'
+		)
+		files=$(unit_files)
+		case $deployment in
+		# The server writes etcd's own file at each start, from these.
+		embedded) files="$files /etc/rancher/${unit%-server}/config.yaml /etc/rancher/${unit%-server}/config.yaml.d/*" ;;
+		server) files="$files /etc/k0s/k0s.yaml" ;;
+		*) files="$files $env_file" ;;
+		esac
+		;;
+	esac
+	# shellcheck disable=SC2086 # paths and patterns
+	files="$files $({ printf '%s\n' "$loaded" && cat /dev/null $files; } 2>/dev/null | config_files)"
+	# shellcheck disable=SC2086
+	grep -Eils "$1" /dev/null $files | sort -u | while IFS= read -r found; do
+		printf '>%s\n' "$found"
+		awk '{ print " " $0 }' "$found"
+	done
+	if [ "$deployment" = container ]; then echo '>docker'; else echo '>systemd'; fi
+	printf '%s\n' "$loaded" | grep -Ei "$1" | sed 's/^/ /'
+}

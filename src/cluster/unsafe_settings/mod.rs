@@ -1,0 +1,109 @@
+//! Settings that break up a cluster when a member starts with them: finding them in any kind of file, and removing
+//! them.
+//!
+//! `force-new-cluster` makes a member remove all others and go on alone. `initial-cluster-state=new` makes a member
+//! without data start an empty cluster.
+
+#[cfg(test)]
+mod tests;
+
+use regex::Regex;
+use std::sync::LazyLock;
+
+/// Shell that defines `print_unsafe_candidates`. It stands behind the script of `EtcdPaths`.
+pub(crate) const CANDIDATES: &str = include_str!("candidates.sh");
+
+/// The name of the setting that removes all other members.
+pub(crate) const FORCE: &str = "force-new-cluster";
+/// The name of the setting that starts an empty cluster.
+pub(crate) const NEW: &str = "initial-cluster-state=new";
+
+/// Every spelling that etcd reads as true.
+const TRUE: &str = r"(?:1|t|T|true|True|TRUE|yes|on)";
+
+/// The setting as a variable (also as an option of `docker run`), as a flag, and as a key in YAML or JSON, with the
+/// quotes around it and a comma behind it.
+static FORCED: LazyLock<Option<Regex>> = LazyLock::new(|| {
+    let value = format!(r#"(?:{TRUE}|"{TRUE}"|'{TRUE}')"#);
+    let forms = format!(
+        r"ETCD_FORCE_NEW_CLUSTER[ \t]*=[ \t]*{value}|--?{FORCE}(?:={value})?|{FORCE}={value}"
+    );
+    let key = format!(r#""?{FORCE}"?[ \t]*:[ \t]*{value}"#);
+    let setting = format!(r#"(?:(?:-e|--env)[ =])?(?:"(?:{forms})"|'(?:{forms})'|{forms})|{key}"#);
+    Regex::new(&format!(r#"(?:^|[ \t="'\[{{,])((?:{setting}),?)(?:[ \t\r\n"'\]}};\\]|$)"#)).ok()
+});
+
+/// The variable in the `env` of a pod, which takes two lines.
+static POD_VARIABLE: LazyLock<Option<Regex>> = LazyLock::new(|| {
+    let name = r#"["']?ETCD_FORCE_NEW_CLUSTER["']?"#;
+    Regex::new(&format!(r#"(?m)^ *- name: *{name}\s+value: *["']?{TRUE}["']?[ \r]*\n"#)).ok()
+});
+
+static STATE_NEW: LazyLock<Option<Regex>> = LazyLock::new(|| {
+    Regex::new(r#"(?im)^([^#;\n]*initial.cluster.state["']?[ \t]*[=: ][ \t]*["']?)new\b"#).ok()
+});
+
+/// What is left of a line that had only the setting. systemd would take `Environment=` for a reset of all variables.
+const NOTHING: [&str; 4] = ["", "-", "export", "Environment="];
+
+/// A file that may have such a setting, or what systemd or Docker has loaded.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct Source {
+    /// Its path, or `systemd` or `docker`.
+    pub(crate) name: String,
+    /// Its content.
+    pub(crate) text: String,
+}
+
+impl Source {
+    /// Reads what `print_unsafe_candidates` prints: `>NAME`, then each line of the source behind a space.
+    pub(crate) fn all<'a>(lines: impl Iterator<Item = &'a str>) -> Vec<Self> {
+        let mut sources: Vec<Self> = Vec::new();
+        for line in lines {
+            if let Some(name) = line.strip_prefix('>') {
+                sources.push(Self { name: name.to_owned(), text: String::new() });
+            } else if let (Some(line), Some(source)) = (line.strip_prefix(' '), sources.last_mut())
+            {
+                source.text.extend([line, "\n"]);
+            }
+        }
+        sources
+    }
+
+    /// Whether it is a file, which can be edited.
+    pub(crate) fn is_file(&self) -> bool {
+        self.name.starts_with('/')
+    }
+}
+
+/// The text without `force-new-cluster`; `None` if it does not set it. Everything else stays as it is.
+pub(crate) fn without_force(text: &str) -> Option<String> {
+    let (forced, variable) = (FORCED.as_ref()?, POD_VARIABLE.as_ref()?);
+    let mut kept = String::new();
+    for line in variable.replace_all(text, "").split_inclusive('\n') {
+        let mut rest = line.to_owned();
+        while let Some(found) = forced.captures(&rest).and_then(|found| found.get(1)) {
+            let before = &rest[..found.start()];
+            if before.trim_start().starts_with(['#', ';']) || before.contains(" #") {
+                break;
+            }
+            let after = &rest[found.end()..];
+            let trimmed = before.strip_suffix(' ').filter(|_| after.starts_with([' ', '\r', '\n']));
+            rest = format!("{}{after}", trimmed.unwrap_or(before));
+        }
+        let continues = rest.trim_end().ends_with('\\');
+        if rest == line || !NOTHING.contains(&rest.trim().trim_end_matches('\\').trim_end()) {
+            kept.push_str(&rest);
+        } else if let Some(command) = kept.trim_end().strip_suffix('\\').filter(|_| !continues) {
+            // It was the last line of a command: the next line must not become a part of that.
+            kept = format!("{}\n", command.trim_end());
+        }
+    }
+    (kept != text).then_some(kept)
+}
+
+/// The text with `initial-cluster-state` set to `existing`; `None` if it does not set it to `new`.
+pub(crate) fn without_new(text: &str) -> Option<String> {
+    let changed = STATE_NEW.as_ref()?.replace_all(text, "${1}existing");
+    (changed != text).then(|| changed.into_owned())
+}

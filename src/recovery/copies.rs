@@ -1,0 +1,73 @@
+//! Copies of etcd's data that are not on the hosts: snapshots that runs have saved here, and backups.
+
+use super::journal::directory;
+use super::session::Session;
+use crate::backup::{Backup, Store};
+use crate::cluster::snapshot_file::revision_of;
+use crate::cluster::status::{ClusterStatus, DataContent, DataCopy};
+use crate::journal::{Run, list};
+use jiff::Timestamp;
+use std::env;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+/// How long the backup store may take to name its newest backup.
+const STORE_DEADLINE: Duration = Duration::from_secs(10);
+
+impl Session {
+    /// The copies of this cluster's data, if a host was probed and none has any in place.
+    pub(super) async fn copies(&self, status: &ClusterStatus) -> Vec<DataCopy> {
+        let mut hosts = status.hosts.values().flat_map(|host| &host.etcd).peekable();
+        let probed = hosts.peek().is_some();
+        if !probed
+            || hosts.any(|etcd| {
+                etcd.own_view.is_ok() || matches!(etcd.data.content, DataContent::Present { .. })
+            })
+        {
+            return Vec::new();
+        }
+        let runs = directory().ok().and_then(|root| list(&root).ok()).unwrap_or_default();
+        let files = runs.iter().filter(|run| self.has_inventory_of(run)).flat_map(|run| {
+            status.hosts.keys().map(|host| run.directory.join(format!("etcd-snapshot-{host}.db")))
+        });
+        let mut copies: Vec<DataCopy> = files.filter_map(|file| snapshot(&file)).collect();
+        copies.extend(tokio::time::timeout(STORE_DEADLINE, newest_backup()).await.ok().flatten());
+        copies
+    }
+
+    /// Whether a past run used one of this session's inventories. Other clusters have hosts of the same names.
+    fn has_inventory_of(&self, run: &Run) -> bool {
+        let own: Vec<PathBuf> =
+            self.inventory.sources().iter().flat_map(|path| path.canonicalize()).collect();
+        run.invocation.iter().any(|call| {
+            let paths = call.inventories.iter().map(|path| Path::new(&call.directory).join(path));
+            paths.flat_map(|path| path.canonicalize()).any(|path| own.contains(&path))
+        })
+    }
+}
+
+fn snapshot(file: &Path) -> Option<DataCopy> {
+    let written = Timestamp::try_from(file.metadata().ok()?.modified().ok()?).ok()?;
+    Some(DataCopy {
+        kind: "snapshot".to_owned(),
+        host: None,
+        path: file.display().to_string(),
+        at: written.as_second(),
+        revision: revision_of(file),
+    })
+}
+
+/// The newest backup in the store that the environment names, as it does for `rrecover backup`.
+async fn newest_backup() -> Option<DataCopy> {
+    let (place, cluster) =
+        (env::var("RRECOVER_BACKUP_STORE").ok()?, env::var("RRECOVER_BACKUP_CLUSTER").ok()?);
+    let store = Store::open(&place, &cluster).ok()?;
+    let manifest = Backup::newest(&store, None, |_, _| ()).await.ok()?.manifest;
+    Some(DataCopy {
+        kind: "backup".to_owned(),
+        host: None,
+        at: manifest.taken_at.parse().map_or(0, Timestamp::as_second),
+        revision: manifest.etcd.map(|etcd| etcd.revision),
+        path: manifest.id,
+    })
+}

@@ -1,0 +1,63 @@
+//! A decision that has passed the guard, with what it and later rounds may lose.
+
+use crate::cluster::decide;
+use crate::cluster::decide::restore_after;
+use crate::cluster::decision::{Decision, Refusal, WantedCluster};
+use crate::cluster::guard::{Change, Guard, Loss};
+use crate::cluster::status::ClusterStatus;
+
+/// What a round may do once the operator agrees.
+pub(super) struct Guarded {
+    /// It names the losses in words, for the operator.
+    pub(super) decision: Decision,
+    /// What this round may lose.
+    pub(super) losses: Vec<Loss>,
+    /// What the next one may lose.
+    pub(super) may_follow: Vec<Loss>,
+}
+
+/// Decides, and has the guard check the decision against this observation and the earlier ones.
+///
+/// # Errors
+/// The refusal of the decision, or that of the guard.
+pub(super) fn guarded(
+    guard: Option<&mut Guard>,
+    wanted: &WantedCluster,
+    status: &ClusterStatus,
+) -> Result<Guarded, Box<Refusal>> {
+    let mut plan =
+        Guarded { decision: decide(wanted, status)?, losses: Vec::new(), may_follow: Vec::new() };
+    let Some(guard) = guard else { return Ok(plan) };
+    guard.observe(status);
+    let decision = &mut plan.decision;
+    let allowed =
+        guard.check(wanted, status, &Change::from(&decision.etcd)).map_err(|veto| Refusal {
+            diagnosis: decision.diagnosis.clone(),
+            rule: "I-30".to_owned(),
+            reason: veto.reason,
+            evidence: veto.evidence,
+            way_out: veto.ways.iter().map(ToString::to_string).collect(),
+        })?;
+    // A restore says in its own words what was written after its source.
+    let said =
+        decision.etcd.restore.as_ref().is_some_and(|restore| !restore.expected_loss.is_empty());
+    let unsaid = allowed.losses.iter().filter(|loss| loss.host.is_some() || !said);
+    decision.losses = unsaid.map(ToString::to_string).collect();
+    decision.etcd.revision_limits = allowed.revision_limits;
+    plan.losses = allowed.losses;
+    if decision.action.looks_again() {
+        let restore = restore_after(wanted, status).and_then(|(change, source)| {
+            let losses = guard.check(wanted, status, &change).ok()?.losses;
+            Some((format!("if that brings no quorum: restore from {source}"), losses))
+        });
+        let outsiders = Guard::outsiders(wanted, status);
+        let repair = ("with quorum: set aside data that is not a member's".to_owned(), outsiders);
+        for (what, losses) in restore.into_iter().chain([repair]).filter(|(_, all)| !all.is_empty())
+        {
+            let list: Vec<String> = losses.iter().map(ToString::to_string).collect();
+            decision.may_follow.push(format!("{what}, which loses {}", list.join("; ")));
+            plan.may_follow.extend(losses);
+        }
+    }
+    Ok(plan)
+}

@@ -1,0 +1,104 @@
+//! The mark that tells any bastion whether the last run has finished.
+
+use super::journal::directory;
+use crate::cluster::status::{ClusterStatus, RunMark, RunState};
+use crate::error::Kind;
+use crate::exec::lock::Lock;
+use crate::journal::Run;
+use crate::transport::{Command, Pool, RunAs, quote};
+use futures_util::future::join_all;
+use serde_json::json;
+use std::sync::Arc;
+use std::time::Duration;
+
+/// Where each host has the mark.
+const PATH: &str = "/var/lib/rrecover/last-run";
+/// The version of its format.
+const VERSION: u32 = 1;
+/// Writing it is two file operations.
+const DEADLINE: Duration = Duration::from_secs(20);
+
+/// Writes the mark on the hosts that a run has locked.
+pub(super) struct Marker {
+    pool: Arc<Pool>,
+    hosts: Vec<String>,
+    mark: RunMark,
+    /// Shell that holds while the run has the lock.
+    is_holder: String,
+    started: bool,
+}
+
+impl Marker {
+    /// For the run that holds `lock` and has this goal. Nothing is written yet.
+    pub(super) fn new(pool: &Arc<Pool>, lock: &Lock, goal: &str) -> Self {
+        let holder = lock.holder().clone();
+        let is_holder =
+            format!("grep -qF {} {}", quote(&json!(holder).to_string()), crate::exec::lock::PATH);
+        let (run, owner, machine, since) = (holder.run, holder.owner, holder.machine, holder.since);
+        let mark =
+            RunMark { run, goal: goal.to_owned(), owner, machine, since, ..RunMark::default() };
+        Self {
+            pool: Arc::clone(pool),
+            hosts: lock.hosts().to_vec(),
+            mark,
+            is_holder,
+            started: false,
+        }
+    }
+
+    /// Before the first step: unless the run says otherwise later, it was interrupted.
+    pub(super) async fn start(&mut self) {
+        if !std::mem::replace(&mut self.started, true) {
+            self.write(RunState::Interrupted).await;
+        }
+    }
+
+    /// At the end of the run. One that has run no step and has not succeeded leaves the mark of the run before it.
+    pub(super) async fn end(&mut self, exit_code: u8) {
+        if exit_code == 0 {
+            self.write(RunState::Finished).await;
+        } else if self.started && exit_code != Kind::Interrupted.exit_code() {
+            self.write(RunState::Failed).await;
+        }
+    }
+
+    /// A host that cannot take the mark, as its disk is full, does not keep a recovery from going on.
+    async fn write(&mut self, state: RunState) {
+        self.mark.state = state;
+        let mut mark = json!(self.mark);
+        mark["version"] = json!(VERSION);
+        let (is_holder, mark) = (&self.is_holder, quote(&mark.to_string()));
+        let script = format!(
+            "umask 077; {is_holder} && printf '%s\\n' {mark} >{PATH}.new && mv {PATH}.new {PATH}"
+        );
+        let send = async |host: &String| {
+            let run_as = self.pool.run_as(host).or_else(|| Some(RunAs::default()));
+            let command = Command::new(script.clone()).run_as(run_as).deadline(DEADLINE);
+            self.pool.connect(host).await?.run(command).await
+        };
+        join_all(self.hosts.iter().map(send)).await;
+    }
+}
+
+/// Notes in the marks whether their run was interrupted on this machine, where `rrecover resume` finds its journal.
+pub(super) fn note_resumable(status: &mut ClusterStatus) {
+    let (Some(id), Ok(journals)) =
+        (status.unfinished_run().map(|mark| mark.run.clone()), directory())
+    else {
+        return;
+    };
+    let run = Run::read(&journals.join(&id));
+    let Ok(state) = &run.state else { return };
+    let interrupted = match &state.finished {
+        Some((_, exit_code)) => *exit_code == Kind::Interrupted.exit_code(),
+        None => !run.is_running(),
+    };
+    let marks = status
+        .hosts
+        .values_mut()
+        .flat_map(|host| &mut host.etcd)
+        .flat_map(|etcd| &mut etcd.last_run);
+    for mark in marks.filter(|mark| interrupted && mark.run == id) {
+        (mark.state, mark.resumable) = (RunState::Interrupted, true);
+    }
+}

@@ -1,0 +1,220 @@
+//! The rounds of a run on real hosts, with the operator's terminal.
+
+use super::active_run::{ActiveRun, Begin};
+use super::consent::needs_a_yes;
+use super::rounds::{Acted, Environment, Rounds, succeed_unfinished};
+use super::run::Run;
+use super::wanted::agreed;
+use crate::cluster::assess;
+use crate::cluster::decide::RESTART_CONTROL_PLANE;
+use crate::cluster::decision::{Action, Decision, Refusal, Verdict, Verification, WantedCluster};
+use crate::cluster::kube::judge::judge;
+use crate::cluster::status::ClusterStatus;
+use crate::error::{Failure, Kind};
+use crate::event::Event;
+use crate::transport::Pool;
+use indexmap::IndexMap;
+use serde_json::json;
+use std::sync::Arc;
+
+impl Run {
+    /// Recovers one etcd, and returns the exit code.
+    pub(super) async fn rounds(
+        &mut self,
+        mut wanted: WantedCluster,
+        pool: &Arc<Pool>,
+    ) -> Result<u8, Failure> {
+        self.options.yes |= self.session.skips_confirmation(&wanted)?;
+        wanted.unattended = self.options.yes;
+        agreed(&wanted)?;
+        let status = self.first_look(pool, &wanted).await?;
+        if let Some(state) = &self.state {
+            state.must_be_outside(&status)?;
+        }
+        self.succeed_unfinished(&status, &mut wanted);
+        let mut live = Live { run: self, pool, active: None };
+        let result = Rounds::new(&mut live, self.options, wanted, status).run().await;
+        match (result, live.active) {
+            (Ok(code), Some(active)) => {
+                let outcome = active.outcome();
+                active.finish(&outcome, code).await
+            }
+            (Ok(code), None) => {
+                self.operator.send(Event::RunFinished { stats: IndexMap::new(), exit_code: code });
+                Ok(code)
+            }
+            (Err(failure), Some(active)) => {
+                active.abandon(&failure).await;
+                Err(failure)
+            }
+            (Err(failure), None) => Err(failure),
+        }
+    }
+
+    /// Says first that the last run did not finish, and continues it.
+    pub(super) fn succeed_unfinished(
+        &mut self,
+        status: &ClusterStatus,
+        wanted: &mut WantedCluster,
+    ) {
+        // With two etcds, the part about the first takes the lock and the mark away.
+        wanted.resumes = self.resumes;
+        if let Some(message) = succeed_unfinished(status, wanted) {
+            self.notice(&message);
+        }
+        self.resumes = wanted.resumes;
+        self.session.run_id.clone_from(&wanted.run_id);
+    }
+
+    /// Reports what was seen, and what was decided or what a refusal rests on.
+    pub(super) fn report(&self, status: &ClusterStatus, decided: Result<&Decision, &Refusal>) {
+        self.operator.send(Event::Observed { status: json!(status) });
+        match decided {
+            Ok(decision) => self.operator.send(Event::Decided { decision: json!(decision) }),
+            Err(refusal) => self.operator.diagnosis(&refusal.diagnosis),
+        }
+    }
+
+    pub(super) fn notice(&self, message: &str) {
+        self.operator.send(Event::Notice { message: message.to_owned() });
+    }
+}
+
+/// A run with its connections.
+struct Live<'r> {
+    run: &'r Run,
+    pool: &'r Arc<Pool>,
+    /// `None` until it has taken the lock.
+    active: Option<ActiveRun>,
+}
+
+impl Environment for Live<'_> {
+    fn has_begun(&self) -> bool {
+        self.active.is_some()
+    }
+
+    fn notice(&self, message: &str) {
+        self.run.notice(message);
+    }
+
+    async fn observe(&mut self, wanted: &WantedCluster) -> Result<ClusterStatus, Failure> {
+        self.run.session.observe(self.pool, wanted).await
+    }
+
+    async fn observe_result(
+        &mut self,
+        wanted: &WantedCluster,
+        holds: impl Fn(&ClusterStatus) -> bool,
+    ) -> Result<ClusterStatus, Failure> {
+        self.run.session.observe_result(self.pool, wanted, holds).await
+    }
+
+    async fn wait_for_api(
+        &mut self,
+        wanted: &WantedCluster,
+        status: &mut ClusterStatus,
+    ) -> Result<(), Failure> {
+        self.run.wait_for_api(self.pool, wanted, status).await
+    }
+
+    fn decided(&mut self, status: &ClusterStatus, decided: Result<&Decision, &Refusal>) {
+        self.run.report(status, decided);
+    }
+
+    async fn show(&mut self, status: &ClusterStatus, decision: &Decision) -> Result<(), Failure> {
+        let planned = decision.action != Action::Nothing && !self.has_begun();
+        if planned {
+            let plan = self.run.compile(Some(decision))?;
+            if needs_a_yes(decision) {
+                self.run.not_locked(self.pool, &reached(status)).await?;
+            }
+            self.run.operator.plan(&plan);
+        }
+        self.run.operator.decision(decision, planned);
+        Ok(())
+    }
+
+    async fn agree(
+        &mut self,
+        wanted: &WantedCluster,
+        status: &ClusterStatus,
+        decision: &Decision,
+    ) -> Result<bool, Failure> {
+        self.run.agree(self.pool, wanted, status, decision, self.has_begun()).await
+    }
+
+    async fn begin(&mut self, status: &ClusterStatus, decision: &Decision) -> Result<(), Failure> {
+        let begin = Begin {
+            run: self.run,
+            pool: self.pool,
+            lock_hosts: reached(status),
+            known: Some(decision),
+        };
+        self.active = Some(ActiveRun::begin(begin).await?);
+        Ok(())
+    }
+
+    async fn act(&mut self, decision: &Decision) -> Result<Acted, Failure> {
+        let plan = self.run.compile(Some(decision))?;
+        let Some(active) = &mut self.active else {
+            return Err(Failure::new(Kind::Usage, "the run did not begin"));
+        };
+        active.decided(decision)?;
+        let outcome = active.run(&plan).await?;
+        Ok(match outcome.failure() {
+            None => Acted::Done,
+            Some(_) if outcome.interrupted || !outcome.unknown.is_empty() => {
+                Acted::Stopped(outcome.exit_code())
+            }
+            Some(_) => Acted::Failed(outcome.exit_code()),
+        })
+    }
+
+    fn forget_failure(&mut self) {
+        if let Some(active) = &mut self.active {
+            active.again();
+        }
+    }
+
+    fn verified(
+        &mut self,
+        wanted: &WantedCluster,
+        status: &ClusterStatus,
+        decision: &Decision,
+        Verification { holds, mut findings, .. }: Verification,
+    ) {
+        if holds {
+            // This run finishes the one before it.
+            let mut status = status.clone();
+            status
+                .hosts
+                .values_mut()
+                .flat_map(|host| &mut host.etcd)
+                .for_each(|etcd| etcd.last_run = None);
+            let diagnosis = assess(wanted, &status);
+            findings.push(diagnosis.sentence.clone());
+            findings.extend(judge(wanted, &status).map(|kubernetes| kubernetes.sentence));
+            // The plan may leave something that only the operator can do.
+            if diagnosis.verdict != Verdict::Ok || !diagnosis.ways.is_empty() {
+                findings.push(format!("next: {}", diagnosis.next));
+            }
+            if decision.warnings.iter().any(|warning| warning.ends_with(RESTART_CONTROL_PLANE)) {
+                findings.push(format!("next: {RESTART_CONTROL_PLANE}"));
+            }
+        }
+        let event = Event::Verified { holds, findings };
+        if let Some(active) = &self.active {
+            active.note(&event);
+        }
+        self.run.operator.send(event);
+        if !holds {
+            self.notice("`rrecover diagnose` says what is wrong, and what to do next");
+        }
+    }
+}
+
+/// The hosts that can hold the lock.
+fn reached(status: &ClusterStatus) -> Vec<String> {
+    let seen = status.hosts.iter().filter(|(_, host)| host.etcd.is_some());
+    seen.map(|(name, _)| name.clone()).collect()
+}

@@ -1,0 +1,30 @@
+//! What the run has decided about the data on this host. It is read from `cluster`, not from the task's arguments, so it
+//! holds for playbooks that were exported earlier, too.
+
+use crate::cluster::probe::progress_of;
+use crate::steps::{Args, Context, ModuleError};
+
+/// Whether an interrupted run has put the restore in place here that this run completes.
+pub(in crate::steps) fn is_in_place(context: &Context) -> bool {
+    let in_place = "inventory_hostname in cluster.etcd.restore.in_place";
+    context.templates.condition(in_place).unwrap_or(false)
+}
+
+/// Refuses to move data that has got further than the plan was made for: a quorum has come back meanwhile.
+pub(super) async fn must_not_be_newer(context: &Context, args: &Args) -> Result<(), ModuleError> {
+    let limit = context.templates.expression("cluster.etcd.revision_limits[inventory_hostname]");
+    let Some(limit) = limit.ok().and_then(|limit| limit.as_i64()) else { return Ok(()) };
+    let data_dir = args.required_text("data_dir")?;
+    let database = format!("{data_dir}/member/snap/db");
+    match progress_of(&*context.connection, context.run_as.clone(), &database).await {
+        Some(progress) if progress.revision > limit => Err(ModuleError::Refused {
+            reason: format!(
+                "the data in `{data_dir}` is at revision {}, but the plan was made for revision {limit} (I-30); it was \
+                 not moved, and etcd is stopped here",
+                progress.revision
+            ),
+            hint: "run the same command again to see a new plan".to_owned(),
+        }),
+        _ => Ok(()),
+    }
+}

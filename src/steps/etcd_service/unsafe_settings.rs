@@ -1,0 +1,60 @@
+//! Removes the settings that would break up the cluster when etcd starts on this host.
+
+use crate::cluster::unsafe_settings::{CANDIDATES, FORCE, Source, without_force, without_new};
+use crate::steps::etcd_config::write;
+use crate::steps::host_script::path_or;
+use crate::steps::{Args, Context, ModuleError, etcdctl};
+
+/// Whether the run has a cluster that a member without data is to join. A host that is rebuilt from a backup, and a
+/// playbook without a decision, may start a new one.
+const JOINS: &str = "cluster.etcd.action | default('rebuild') != 'rebuild'";
+
+/// Edits the files that have such a setting, and returns their names. The old files are kept in the run's directory.
+///
+/// # Errors
+/// Refuses if `force-new-cluster` is set where it cannot be removed.
+pub(super) async fn remove(context: &Context, args: &Args) -> Result<Vec<String>, ModuleError> {
+    let found = find(context, args).await?;
+    if !context.check && !found.is_empty() {
+        for source in found.iter().filter(|source| source.is_file()) {
+            write(context, args, &source.name, &source.text, true).await?;
+        }
+        let reload = "systemctl unset-environment ETCD_FORCE_NEW_CLUSTER ETCD_INITIAL_CLUSTER_STATE && \
+                      systemctl daemon-reload";
+        context.sh(reload).await?;
+        if let Some(left) = find(context, args).await?.first() {
+            return Err(ModuleError::Refused {
+                reason: format!(
+                    "etcd was not started (I-31): {} still sets `{FORCE}` or `initial-cluster-state=new`, which \
+                     would break up the cluster",
+                    left.name
+                ),
+                hint: "remove that setting by hand (create a container again without it), then run the same command \
+                       again"
+                    .to_owned(),
+            });
+        }
+    }
+    Ok(found.into_iter().map(|source| source.name).collect())
+}
+
+/// The sources that have such a setting, each with the text that it has without.
+async fn find(context: &Context, args: &Args) -> Result<Vec<Source>, ModuleError> {
+    let data_dir = path_or(context, args, "data_dir", "etcd_data_dir", "/var/lib/etcd")?;
+    let output = etcdctl::on_host(context, args)?
+        .set("data_dir", &data_dir)
+        .then(CANDIDATES)
+        .then(include_str!("unsafe_settings.sh"))
+        .run(context, "searching etcd's configuration", "grep")
+        .await?;
+    let text = String::from_utf8(output.stdout).map_err(|_| {
+        ModuleError::Failed(format!("a file that may set `{FORCE}` is not UTF-8: check it by hand"))
+    })?;
+    let joins = text.starts_with("empty") && context.templates.condition(JOINS).unwrap_or(false);
+    let safe = |source: Source| {
+        let forced = without_force(&source.text);
+        let new = without_new(forced.as_ref().unwrap_or(&source.text)).filter(|_| joins);
+        Some(Source { text: new.or(forced)?, ..source })
+    };
+    Ok(Source::all(text.split('\n')).into_iter().filter_map(safe).collect())
+}
