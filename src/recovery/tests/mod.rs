@@ -5,6 +5,7 @@
 mod case;
 mod cluster;
 mod operator;
+mod simulation;
 
 use super::Answer;
 use crate::cluster::decision::WantedHost;

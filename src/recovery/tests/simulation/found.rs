@@ -1,0 +1,107 @@
+//! Short histories with what has to come of them: those that the simulation found, and one for each rule of the guard.
+
+use super::history::{Event, History};
+use super::run::{During, recover};
+use super::world::Fault::{self, *};
+use super::world::{Protections, World};
+use super::{ALL, story};
+
+/// Three hosts after these faults.
+fn after(faults: &[Fault], protections: Protections) -> World {
+    let mut world = World::new(3, protections);
+    world.trace = Some(Vec::new());
+    faults.iter().for_each(|fault| world.inflict(*fault));
+    world
+}
+
+/// Runs a recovery with `--yes`, and returns how it ended and all that it showed.
+fn unattended(world: &mut World, options: &str, during: Option<During>) -> (String, String) {
+    let ended = recover(world, options, true, during).result;
+    let ended = ended.map_or_else(|failure| failure.message, |code| code.to_string());
+    (ended, world.trace.iter().flatten().cloned().collect())
+}
+
+fn is_untouched(world: &World) -> bool {
+    world.etcd.hosts.iter().all(|host| host.aside.is_empty())
+}
+
+#[test]
+fn the_guard_alone_keeps_the_writes_that_a_forced_member_lacks() {
+    let blind = Protections { unsafe_settings: false, guard: true };
+    let mut world = after(&[Force(0), Stop(0), Write], blind);
+    let (ended, _) = unattended(&mut world, "", None);
+    assert!(ended.starts_with("refused (I-30): the data on node2 and node3"), "{ended}");
+    assert!(is_untouched(&world));
+    world.protections = ALL;
+    assert_eq!(unattended(&mut world, "rr_restore_from=node2", None).0, "0");
+    assert_eq!(world.etcd.hosts[0].writes(), 0b11);
+}
+
+#[test]
+fn an_empty_cluster_with_the_same_ids_does_not_replace_the_survivor() {
+    let mut world = after(&[Write, Stop(0), Wipe(1), Wipe(2), Restart(1), Restart(2)], ALL);
+    let (ended, _) = unattended(&mut world, "", None);
+    assert!(ended.starts_with("refused (I-30): the data on node1"), "{ended}");
+}
+
+#[test]
+fn newer_data_that_is_marked_broken_is_given_up_with_its_revisions() {
+    let mut world =
+        after(&[Force(0), Stop(0), Write, Restart(0), MarkBroken(1), MarkBroken(2)], ALL);
+    let (ended, shown) = unattended(&mut world, "", None);
+    assert_eq!(ended, "0");
+    assert!(
+        shown.contains("data loss: the writes on node2 after revision 2, up to revision 3"),
+        "{shown}"
+    );
+}
+
+#[test]
+fn a_quorum_that_served_in_an_earlier_round_is_not_given_up() {
+    let mut world = after(&[Destroy(1), MarkBroken(1)], ALL);
+    let (ended, _) = unattended(&mut world, "", Some(During::Fault(1, Wipe(2))));
+    assert!(ended.contains("a quorum that served earlier in this run"), "{ended}");
+    assert!(is_untouched(&world));
+}
+
+#[test]
+fn the_first_plan_names_the_restore_that_may_follow_and_yes_covers_no_more() {
+    let stopped = [Write, Stop(0), Stop(1), Destroy(2), MarkBroken(2)];
+    let mut world = after(&stopped, ALL);
+    let (ended, shown) = unattended(&mut world, "", Some(During::Fault(2, Wipe(1))));
+    let named = "may follow: if that brings no quorum: restore from node1, which loses writes after revision 3";
+    assert!(shown.contains(named), "{shown}");
+    assert_eq!(ended, "0", "{shown}");
+
+    // The host that is left has less than the one that was named.
+    let mut world = after(&[&[Stop(1)], &stopped[..]].concat(), ALL);
+    let (ended, shown) = unattended(&mut world, "", Some(During::Fault(2, Wipe(0))));
+    assert!(ended.contains("loses more than was agreed to"), "{shown}");
+    assert!(is_untouched(&world));
+}
+
+#[test]
+fn a_cluster_that_is_behind_what_the_run_saw_is_not_verified() {
+    let mut world = World::new(1, ALL);
+    [Image(0), Write, Stop(0)].into_iter().for_each(|fault| world.inflict(fault));
+    world.trace = Some(Vec::new());
+    let (ended, shown) = unattended(&mut world, "", Some(During::Fault(2, StaleDisk(0))));
+    assert!(ended == "6" && shown.contains("acknowledged writes are missing"), "{shown}");
+}
+
+#[test]
+fn histories_that_broke_an_invariant_no_longer_do() {
+    let faults = |size, faults: &[Fault]| History {
+        size,
+        events: faults.iter().copied().map(Event::Fault).collect(),
+        yes: true,
+    };
+    for history in [
+        // Nothing was advised for hosts that are all gone.
+        faults(1, &[Destroy(0)]),
+        // The only advice was to read the log of a member that is cut off.
+        faults(3, &[Partition(0), Stop(0), PowerOff(1)]),
+    ] {
+        assert_eq!(history.violation(ALL), None, "{}", story(&history, ALL));
+    }
+}
