@@ -24,8 +24,9 @@ from results import Result, Results, Row
 LOGS = Path("target/test-logs")
 # Seconds after which a job is killed and has failed.
 DEADLINE = 7200
-# Binaries whose tests each start a lab, and their lanes. Such a test is a job and a row of the table by itself.
-LABS = {"recovery": "hosts", "system_modules": "hosts", "kube_lab": "kubernetes", "kubernetes": "kubernetes"}
+# Binaries whose tests each start a lab or an API server, and their lanes. Each such test is a job and a table row.
+LABS = dict.fromkeys(["recovery", "system_modules"], "hosts")
+LABS |= dict.fromkeys(["kube_lab", "kube_modules", "kubernetes"], "kubernetes")
 # The lanes of a stage run in parallel, each with this many jobs at a time. Two cores are too slow for the deadlines of
 # a Kubernetes next to other tests, and speed is measured alone.
 STAGES = [{"hosts": 4, "other": 1}, {"kubernetes": 1, "lint": 1}, {"speed": 1}]
