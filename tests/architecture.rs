@@ -29,6 +29,7 @@ const RECOVERY: &Table = &[
             "playbook",
             "redact",
             "report",
+            "steps",
             "template",
             "transport",
             "vault",

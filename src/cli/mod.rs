@@ -27,6 +27,7 @@ pub mod session;
 pub mod sources;
 pub mod state;
 pub mod typed;
+mod undo;
 
 use crate::error::{Failure, Kind};
 use clap::{CommandFactory, Parser, Subcommand};
@@ -64,7 +65,9 @@ enum Command {
     Exec(exec::ExecArgs),
     /// Continue an interrupted run.
     Resume(resume::ResumeArgs),
-    /// Show past runs.
+    /// Bring back the etcd data or the files that a run replaced.
+    Undo(undo::UndoArgs),
+    /// Show past runs, or remove what they keep on hosts.
     Runs(runs::RunsArgs),
     /// Show or change the inventory.
     Inventory(inventory::Args),
@@ -145,6 +148,7 @@ async fn run(command: Command, screen: &Screen) -> Result<ExitCode, Failure> {
         Command::Backup(args) => return Box::pin(backup::run(args)).await,
         Command::Exec(args) => return exec::run(args).await,
         Command::Resume(args) => return Err(resume::run_shared(&args, screen).await),
+        Command::Undo(args) => return Box::pin(undo::run(args)).await,
         Command::Runs(args) => {
             screen.page(&runs::run(&args).await?);
             return Ok(ExitCode::SUCCESS);

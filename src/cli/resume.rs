@@ -48,7 +48,7 @@ fn resume(args: &ResumeArgs, runs: Result<Runs, Failure>, screen: &Screen) -> Fa
         Ok(call) => call,
         Err(failure) => return failure,
     };
-    if call.arguments.get(1).is_some_and(|command| command == "play") {
+    if call.arguments.get(1).is_some_and(|command| command == "play" || command == "undo") {
         if args.yes && !call.arguments.iter().any(|word| word == "--yes") {
             call.arguments.push("--yes".to_owned());
         }
@@ -149,15 +149,22 @@ fn again(call: &Invocation, screen: &Screen) -> Failure {
         .hint(format!("type them again in place of `{STRUCK_OUT}`: `{command}`"));
     }
     screen.send(Event::Notice { message: format!("resuming run {}: {command}", call.run) });
-    let error = match std::env::current_exe() {
-        Ok(program) => Command::new(program)
-            .args(arguments)
-            .env(RESUMES, &call.run)
-            .current_dir(&call.directory)
-            .exec(),
-        Err(error) => error,
-    };
+    let error = replace_process(arguments, &call.directory, (RESUMES, &call.run));
     Failure::new(Kind::Usage, format!("cannot start `{command}`")).cause(error)
+}
+
+/// Replaces this process by rrecover with these arguments and one more environment variable. Returns only on failure.
+pub(super) fn replace_process(
+    arguments: &[String],
+    directory: &str,
+    (name, value): (&str, &str),
+) -> std::io::Error {
+    match std::env::current_exe() {
+        Ok(program) => {
+            Command::new(program).args(arguments).env(name, value).current_dir(directory).exec()
+        }
+        Err(error) => error,
+    }
 }
 
 #[cfg(test)]

@@ -209,6 +209,10 @@ impl Operator for Screen {
         }
     }
 
+    fn last_line(&self, text: &str) {
+        self.talk_to_people(text);
+    }
+
     async fn watch(&self) {
         loop {
             tokio::time::sleep(Duration::from_secs(1)).await;

@@ -7,6 +7,7 @@ mod line;
 
 use crate::error::{Failure, Kind};
 use crate::event::{Event, Status};
+use crate::journal::Invocation;
 use clap::Command;
 use line::Line;
 use serde_json::Value;
@@ -47,6 +48,17 @@ pub(super) fn leave_out(variables: Vec<String>) {
 pub(super) fn inventories(grammar: &Command, arguments: &[String]) -> Vec<String> {
     let line = Line::read(grammar, arguments.to_vec()).unwrap_or_default();
     line.given.get("inventory").cloned().unwrap_or_default().concat()
+}
+
+/// The arguments of this process for the undo of `run`, with the inventory, variables and connection options of that
+/// run's own command line. Typed options win.
+pub(super) fn undoing(run: &str, earlier: &Invocation) -> Option<Vec<String>> {
+    let Typed { grammar, line, .. } = TYPED.get()?;
+    let old = Line::read(grammar, earlier.arguments.clone())?;
+    let mut whole = old.inherited_by(grammar, line, |name| earlier.variables.contains_key(name))?;
+    whole.given.insert("run".to_owned(), vec![vec![run.to_owned()]]);
+    whole.given.remove("directory");
+    crate::modules::split_words(&whole.text(grammar)?).ok()?.get(1..).map(<[String]>::to_vec)
 }
 
 /// The text with its commands completed.
@@ -140,6 +152,10 @@ impl Typed {
     /// A bare command with what was typed; `None` when there is nothing to add.
     fn command(&self, bare: &str) -> Option<String> {
         let bare = Line::read(&self.grammar, crate::modules::split_words(bare).ok()?)?;
+        // An undo takes its options from the run, and then works from any directory.
+        if bare.path == ["undo"] {
+            return None;
+        }
         let unread = self.unread.get().map_or(&[][..], Vec::as_slice);
         let whole = self.line.without_variables(unread).reach(&self.grammar, &bare)?;
         (whole != bare).then(|| whole.text(&self.grammar))?

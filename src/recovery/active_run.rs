@@ -11,7 +11,7 @@ use super::variables::Current;
 use crate::cluster::decision::Decision;
 use crate::error::{Failure, Kind};
 use crate::event::{Event, VERSION};
-use crate::exec::{Cancel, EventSink, Level, Options, RunOutcome, Runner, Services};
+use crate::exec::{Cancel, Level, Options, RunOutcome, Runner, Services};
 use crate::journal::{Checkpoint, JournalError, Record};
 use crate::plan::{Plan, view};
 use crate::transport::{Pool, RunAs};
@@ -39,7 +39,7 @@ pub(super) struct ActiveRun {
     claim: Claim,
     /// `None` unless the run rests on a decision and holds the lock.
     marker: Option<Marker>,
-    events: Arc<dyn EventSink>,
+    events: Arc<dyn Operator>,
     variables: Arc<Current>,
     outcome: RunOutcome,
     run_id: String,
@@ -92,7 +92,7 @@ impl ActiveRun {
             marker,
             runner: Runner::new(services, options),
             claim,
-            events: Arc::clone(&run.operator) as Arc<dyn EventSink>,
+            events: Arc::clone(&run.operator),
             variables,
             outcome: RunOutcome::default(),
             run_id,
@@ -161,6 +161,12 @@ impl ActiveRun {
             };
             let message = format!("{again}; `rrecover runs show {}` lists every step", self.run_id);
             self.events.send(Event::Notice { message });
+        }
+        // An interrupted run ends with the command that resumes it.
+        if let Some(journal) = self.claim.journal.as_ref().filter(|_| !outcome.interrupted)
+            && let Some(line) = super::undo::last_line(journal.directory())
+        {
+            self.events.last_line(&line);
         }
         Ok(code)
     }

@@ -24,6 +24,7 @@ impl Run {
         if !self.options.yes {
             self.tell_cost(pool, status, decision).await;
         }
+        self.remarks.iter().for_each(|remark| self.notice(remark));
         self.confirm(question(decision, wanted, status, changed)).await
     }
 

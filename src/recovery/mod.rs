@@ -33,6 +33,7 @@ pub(crate) mod shared;
 mod targets;
 #[cfg(test)]
 mod tests;
+pub(crate) mod undo;
 mod variables;
 mod wanted;
 

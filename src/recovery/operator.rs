@@ -29,6 +29,9 @@ pub trait Operator: EventSink {
     /// Comes back when Ctrl-C is pressed.
     async fn interrupts(&self);
 
+    /// Shows people the last line of a run. Programs do not get it: for them, `run_finished` is last.
+    fn last_line(&self, _text: &str) {}
+
     /// Says now and then what takes long, for as long as the run goes on.
     async fn watch(&self) {}
 }

@@ -93,6 +93,7 @@ impl Run {
         if !destructive.is_empty() {
             self.not_locked(pool, &lock_hosts).await?;
             self.operator.plan(&plan);
+            self.remarks.iter().for_each(|remark| self.notice(remark));
             let mut about = vec!["Run these destructive tasks?".to_owned()];
             about.extend(destructive.iter().map(|task| format!("  - {task}")));
             self.confirm(Question { about, changed: false, unattended: None }).await?;

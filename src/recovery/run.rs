@@ -51,6 +51,8 @@ pub struct Run {
     pub(super) begun: Arc<AtomicBool>,
     /// Variables of `-e` that nothing reads.
     pub(crate) unread: Vec<String>,
+    /// What an undo brings back and what it loses, shown right above the question.
+    pub(super) remarks: Vec<String>,
 }
 
 impl Run {
@@ -81,6 +83,7 @@ impl Run {
             state: None,
             begun,
             unread,
+            remarks: Vec::new(),
         })
     }
 

@@ -37,6 +37,9 @@ use rrecover_playbook::modules::{
     source,
 };
 
+pub(crate) use etcd_snapshot::snapshot_of_aside;
+pub(crate) use restore_files::kept_files_that_differ;
+
 #[cfg(test)]
 use crate::modules::find;
 
@@ -59,6 +62,7 @@ pub(crate) static STEPS: &[&dyn Module] = &[
     &etcd_space::EtcdSpace,
     &etcd_v2::EtcdV2,
     &restore_files::HostAddresses,
+    &restore_files::KeptFiles,
     &kube_certificates::KubeCertificates,
     &kube_csr::KubeCsr,
     &kube_install::KubeInstall,

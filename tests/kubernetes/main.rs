@@ -39,3 +39,4 @@ mod scheduled;
 mod stacked;
 mod tidied;
 mod twin;
+mod undone;

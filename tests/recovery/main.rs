@@ -30,6 +30,7 @@ mod crash_matrix;
 mod witness;
 
 mod backup;
+mod cleaned;
 mod crashed;
 mod declared_wrongly;
 mod disturbed;
@@ -62,6 +63,7 @@ mod servers;
 mod shared;
 mod snapshot;
 mod stopped;
+mod undone;
 mod unreadable_log;
 mod updated;
 

@@ -190,7 +190,7 @@ impl From<BackupError> for Failure {
 }
 
 #[expect(clippy::cast_precision_loss, reason = "for people")]
-fn mebibytes(bytes: u64) -> String {
+pub(super) fn mebibytes(bytes: u64) -> String {
     // A small cluster's snapshot is not nothing.
     if bytes < 1 << 19 {
         return format!("{} KiB", bytes.div_ceil(1024));

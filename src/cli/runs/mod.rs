@@ -1,5 +1,6 @@
 //! `rrecover runs`: past runs, from their journals.
 
+mod clean;
 mod page;
 mod standing;
 mod timeline;
@@ -11,6 +12,7 @@ use super::{Cli, typed};
 use crate::error::{Failure, Kind};
 use crate::event::Status;
 use crate::journal::{Invocation, JournalError, Run, Step, StepState, TaskNames};
+use crate::recovery::undo::History;
 use crate::report::table;
 use clap::{Args, CommandFactory as _, Subcommand};
 use std::path::{Path, PathBuf};
@@ -41,6 +43,8 @@ enum RunsCommand {
     },
     /// Check that a run's journal is the one that was written: nothing in it was changed, cut off or moved.
     Verify(Box<verify::VerifyArgs>),
+    /// Show what runs keep on hosts (data set aside, snapshots, replaced files), ask, and remove it.
+    Clean(Box<clean::CleanArgs>),
     /// Write a report of a run: what was seen, decided and done, and when.
     Report {
         /// The run's ID, or its first characters [default: the latest run].
@@ -66,9 +70,11 @@ pub async fn run(args: &RunsArgs) -> Result<String, Failure> {
             let run = known.latest(run.as_deref())?;
             let show = if *timeline { timeline::timeline } else { steps };
             let steps = show(&run).map_err(|error| unknown(&error))?;
-            Ok(format!("{}\n{steps}", listed(&[run])))
+            let undo = History::of(known.list()?).advice(&run.id).unwrap_or_default();
+            Ok(format!("{}\n{steps}\n{undo}", listed(&[run])).trim_end().to_owned())
         }
         Some(RunsCommand::Verify(args)) => verify::run(args, &known).await,
+        Some(RunsCommand::Clean(args)) => Box::pin(clean::run(args, &known)).await,
         Some(RunsCommand::Report { run, html }) => {
             let run = known.latest(run.as_deref())?;
             std::fs::write(html, page::page(&run)?).map_err(|error| {

@@ -14,6 +14,13 @@ pub(in crate::cli) fn whole(at: &str) -> String {
     local(at).map_or_else(|| at.to_owned(), |at| at.strftime("%Y-%m-%d %H:%M:%S %Z").to_string())
 }
 
+/// When the run with this ID started; its ID holds the time.
+pub(super) fn of_run(id: &str) -> String {
+    let at =
+        ulid::Ulid::from_string(id).ok().and_then(|id| Timestamp::try_from(id.datetime()).ok());
+    at.map(|at| whole(&at.to_string())).unwrap_or_default()
+}
+
 /// `04:09:12`, for a table whose heading says the rest.
 pub(super) fn clock(at: &str) -> String {
     local(at).map_or_else(|| at.to_owned(), |at| at.strftime("%H:%M:%S").to_string())

@@ -41,6 +41,18 @@ const OF_ONE_PLAYBOOK: [&str; 6] =
 const OF_THIS_MOMENT: [&str; 4] =
     ["rr_fence_confirmed", "rr_may_lack_writes", "skip_confirmation", "trust_declared"];
 
+/// What a run was told about its own restore, each with the value that says nothing. An undo must not inherit these.
+const NOT_INHERITED: [(&str, &str); 8] = [
+    ("etcd_snapshot", "null"),
+    ("etcd_events_snapshot", "null"),
+    ("etcd_snapshot_without_digest", "false"),
+    ("rr_fence_confirmed", "null"),
+    ("rr_may_lack_writes", "false"),
+    ("rr_restore_from", "null"),
+    ("skip_confirmation", "false"),
+    ("trust_declared", "false"),
+];
+
 /// Passwords among the variables, and the options that ask for them.
 const ASKED: [(&str, &str); 6] = [
     ("ansible_password", "ask_pass"),
@@ -101,6 +113,30 @@ impl Line {
         let variables = variables.filter(|one| !OF_THIS_MOMENT.contains(&name(one)));
         whole.add_variables(variables.collect(), &takes);
         Some(whole)
+    }
+
+    /// `undo` with what this line says about the cluster. `was_set` says whether this line set a variable, which may
+    /// have been in a file or in JSON: those are kept for their other variables, and the one is overridden.
+    pub(super) fn inherited_by(
+        &self,
+        grammar: &Command,
+        undo: &Self,
+        was_set: impl Fn(&str) -> bool,
+    ) -> Option<Self> {
+        let names = NOT_INHERITED.map(|(name, _)| name.to_owned());
+        let mut old = self.without_variables(&names);
+        // As another command: the undo of an undo inherits no more than that of a playbook.
+        old.path.clear();
+        let opaque = old.variables().iter().any(|one| one.contains(['@', '{', ' ']));
+        let set = NOT_INHERITED.iter().filter(|(name, _)| opaque && was_set(name));
+        let overrides: Vec<String> =
+            set.map(|(name, value)| format!("\"{name}\":{value}")).collect();
+        let mut undo = undo.clone();
+        if !overrides.is_empty() {
+            let first = vec![format!("{{{}}}", overrides.join(","))];
+            undo.given.entry(EXTRA_VARS.to_owned()).or_default().insert(0, first);
+        }
+        old.reach(grammar, &undo)
     }
 
     /// This line with an option of `more`, which wins over one that was typed.

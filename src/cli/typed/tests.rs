@@ -100,3 +100,33 @@ fn whole_commands_parse() {
         assert!(crate::cli::Cli::command().try_get_matches_from(words).is_ok(), "{shown}");
     }
 }
+
+/// The command line of `undo` for a run that was started as `old`, and had set these variables.
+fn inherited(old: &str, undo: &str, set: &[&str]) -> String {
+    let Typed { grammar, line, .. } = typed(old);
+    let whole = line.inherited_by(&grammar, &typed(undo).line, |name| set.contains(&name));
+    whole.unwrap().text(&grammar).unwrap()
+}
+
+#[test]
+fn an_undo_inherits_the_way_to_the_cluster_and_no_consent() {
+    let old = "rrecover play restore-cluster-state -i inv -u ann --yes --take-over -l etcd -e etcd_snapshot=old.db \
+               -e 'a=b rr_fence_confirmed=node3' -e etcd_snapshot_without_digest=true";
+    let set = ["etcd_snapshot", "a", "rr_fence_confirmed"];
+    assert_eq!(inherited(old, "rrecover undo", &set), "rrecover undo -i inv -e a=b -u ann");
+    assert_eq!(
+        inherited(old, "rrecover undo -u bob -e rr_fence_confirmed=node2", &set),
+        "rrecover undo -i inv -e a=b -e rr_fence_confirmed=node2 -u bob"
+    );
+    let undo = "rrecover undo 01M --yes -i inv -e rr_fence_confirmed=node2";
+    assert_eq!(inherited(undo, "rrecover undo", &set), "rrecover undo -i inv");
+}
+
+#[test]
+fn an_undo_overrides_consent_that_was_given_in_a_file() {
+    let old = "rrecover play recover-control-plane -i inv -e @night.yml";
+    assert_eq!(
+        inherited(old, "rrecover undo", &["rr_fence_confirmed", "skip_confirmation"]),
+        r#"rrecover undo -i inv -e @night.yml -e '{"rr_fence_confirmed":null,"skip_confirmation":false}'"#
+    );
+}

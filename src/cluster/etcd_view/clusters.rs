@@ -57,12 +57,15 @@ fn cluster<'a>(id: u64, seen: &[(bool, &'a MemberView)]) -> Cluster<'a> {
 }
 
 /// How much say a cluster has: quorum; then being the one that a recovery put in place of
-/// another, which can be seen by the old data beside it; then the number of voters that answer;
+/// another, which can be seen by the record of the restore or the old data beside it; then the number of voters that answer;
 /// then the most advanced data.
 fn say(cluster: &Cluster<'_>, status: &ClusterStatus) -> (bool, bool, usize, (u64, u64, i64)) {
     let replaced = status.hosts.values().any(|host| {
         host.own().is_some_and(|own| own.cluster_id == cluster.id)
-            && host.etcd.as_ref().is_some_and(|etcd| etcd.has_left(LeftoverKind::Aside))
+            && host
+                .etcd
+                .as_ref()
+                .is_some_and(|etcd| etcd.restored.is_some() || etcd.has_left(LeftoverKind::Aside))
     });
     let answering =
         cluster.members.iter().filter(|member| cluster.views.contains_key(&member.id)).count();

@@ -8,11 +8,14 @@
 //! alone, reachable only for root of that host: the database by itself lacks what only the
 //! write-ahead log holds. Where etcd does not start with it, the database is copied.
 
+mod aside;
 mod fetch;
 mod verify;
 
 #[cfg(test)]
 mod tests;
+
+pub(crate) use aside::snapshot_of_aside;
 
 use super::etcd_restore::{is_in_place, place};
 use super::etcd_service::SERVICE;

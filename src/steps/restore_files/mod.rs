@@ -1,7 +1,10 @@
 //! `restore_files`: files of a backup go back to where they were.
 
+mod kept;
 mod own;
 
+pub(super) use kept::KeptFiles;
+pub(crate) use kept::kept_files_that_differ;
 pub(super) use own::HostAddresses;
 
 use super::host_script::{HostScript, run_directory};

@@ -1,0 +1,203 @@
+//! Removing what runs keep on hosts.
+//!
+//! Only [`Item`]s are removed. The lock and the marks in `/var/lib/rrecover`, which say which restore made the cluster,
+//! are not among them.
+
+use super::super::consent::Question;
+use super::super::operator::Operator;
+use super::super::session::Session;
+use super::files::api_server_is_ready;
+use super::history::{History, Operation};
+use super::kept::{COPYING, Item, ItemKind, Kept, as_root};
+use super::refused;
+use crate::cluster::decision::Verdict;
+use crate::cluster::status::RunState;
+use crate::cluster::{assess, wanted};
+use crate::error::{Failure, Kind};
+use crate::exec::lock::{Holder, Lock};
+use crate::transport::{Command, Pool, RunAs, quote};
+use futures_util::future::join_all;
+use std::sync::Arc;
+
+/// What runs keep on the hosts of one cluster, and what of it may be removed.
+pub(crate) struct Cleaning {
+    /// Every item, oldest run first, with the reason why it has to stay; `None` if it may be removed.
+    pub items: Vec<(Item, Option<&'static str>)>,
+    /// Why hosts could not be listed.
+    pub unseen: Vec<String>,
+    /// Why nothing may be removed, or nothing but temporary copies.
+    pub obstacle: Option<Failure>,
+}
+
+impl Cleaning {
+    /// Lists the hosts and probes the cluster; changes nothing. `only` is the start of a run's ID.
+    ///
+    /// # Errors
+    /// If the inventory cannot be used, or no host answers.
+    pub(crate) async fn survey(
+        session: &Session,
+        pool: &Arc<Pool>,
+        history: &History,
+        only: Option<&str>,
+    ) -> Result<Self, Failure> {
+        let hosts = wanted::hosts(&session.inventory);
+        let mut kept = Kept::on(&hosts, session, pool).await?;
+        if let Some(events) = session.for_events()? {
+            let mut more = Kept::on(&hosts, &events, pool).await?.items;
+            more.retain(|item| !kept.items.contains(item));
+            kept.items.append(&mut more);
+        }
+        let unseen: Vec<String> = kept.unseen.values().cloned().collect();
+        if unseen.len() == hosts.len() {
+            let message = "no host of etcd or Kubernetes could be listed";
+            return Err(Failure { causes: unseen, ..Failure::new(Kind::Unreachable, message) });
+        }
+        let locked = locked(session, pool, history, &kept).await;
+        let unhealthy = unhealthy(session, pool).await?;
+        let unfinished = history.unfinished();
+        let stays = |item: &Item| match () {
+            () if locked.is_some() => Some("the cluster is locked"),
+            () if unfinished.contains(&item.run.as_str()) => Some("its run is unfinished"),
+            () if unhealthy.is_some() && item.kind != ItemKind::Temporary => {
+                Some("the cluster is not healthy")
+            }
+            () => None,
+        };
+        let only = only.unwrap_or_default().to_ascii_uppercase();
+        let chosen = kept.items.iter().filter(|item| item.run.starts_with(&only));
+        let mut items: Vec<_> = chosen.map(|item| (item.clone(), stays(item))).collect();
+        items.sort_by(|(one, _), (other, _)| one.run.cmp(&other.run));
+        let waiting = items.iter().find(|(item, _)| unfinished.contains(&item.run.as_str()));
+        let waiting = waiting.map(|(Item { run, .. }, _)| {
+            refused(format!("run {run} is unfinished, and may need what it keeps"))
+                .hint("to finish it: `rrecover resume`")
+        });
+        Ok(Self { items, unseen, obstacle: locked.or(waiting).or(unhealthy) })
+    }
+
+    /// The items that may be removed.
+    pub(crate) fn removable(&self) -> impl Iterator<Item = &Item> {
+        self.items.iter().filter(|(_, stays)| stays.is_none()).map(|(item, _)| item)
+    }
+
+    /// Asks for a yes to these lines.
+    ///
+    /// # Errors
+    /// Unless the answer is yes.
+    pub(crate) async fn confirm(
+        operator: &dyn Operator,
+        about: Vec<String>,
+    ) -> Result<(), Failure> {
+        let answer = operator.ask_yes(&about).await;
+        Question { about, changed: false, unattended: None }.answered(answer)
+    }
+
+    /// Removes the removable items under the cluster's lock.
+    ///
+    /// # Errors
+    /// If another run holds the lock, if the cluster stopped being healthy meanwhile, or if an item cannot be removed.
+    pub(crate) async fn remove(&self, session: &Session, pool: &Arc<Pool>) -> Result<(), Failure> {
+        let (hosts, holder) = (session.control_plane(), Holder::this_process(&session.run_id));
+        let lock =
+            Lock::acquire(Arc::clone(pool) as Arc<_>, &hosts, holder, RunAs::default(), false);
+        let lock = lock.await.map_err(|error| refused(error.to_string()))?;
+        let removed = self.remove_locked(session, pool).await;
+        let mut problems = lock.release().await;
+        problems.extend(removed?);
+        if problems.is_empty() {
+            return Ok(());
+        }
+        let failure = Failure::new(Kind::HostFailed, "not everything was removed")
+            .hint("`rrecover runs clean` shows what is left");
+        Err(Failure { causes: problems, ..failure })
+    }
+
+    /// Returns what could not be removed.
+    async fn remove_locked(&self, session: &Session, pool: &Pool) -> Result<Vec<String>, Failure> {
+        // The operator may have taken a long time to answer.
+        if self.removable().any(|item| item.kind != ItemKind::Temporary)
+            && let Some(failure) = unhealthy(session, pool).await?
+        {
+            return Err(failure);
+        }
+        let hosts = wanted::hosts(&session.inventory);
+        let removals = hosts.iter().map(async |host| {
+            let own: String =
+                self.removable().filter(|item| item.host == *host).map(removal).collect();
+            if own.is_empty() {
+                return None;
+            }
+            let command = Command::new(format!("set -e\n{own}")).deadline(COPYING);
+            as_root(pool, host, command).await.err().map(|reason| format!("{host}: {reason}"))
+        });
+        Ok(join_all(removals).await.into_iter().flatten().collect())
+    }
+}
+
+/// Shell that removes an item.
+fn removal(item: &Item) -> String {
+    let path = quote(&item.path);
+    match item.kind {
+        // A recovery would take a half-removed directory for data, so it becomes a temporary copy first.
+        ItemKind::Aside | ItemKind::Unused => {
+            let named = item.path.trim_end_matches(&item.run).trim_end_matches('-');
+            let beside = named.trim_end_matches(|letter: char| letter.is_ascii_lowercase());
+            let temporary = quote(&format!("{beside}scratch-{}", item.run));
+            format!(
+                "rm -rf {temporary}\n[ ! -e {path} ] || mv {path} {temporary}\nrm -rf {temporary}\n"
+            )
+        }
+        ItemKind::Snapshot => {
+            format!("rm -f {path}\nrmdir \"$(dirname {path})\" 2>/dev/null || :\n")
+        }
+        ItemKind::Temporary | ItemKind::Files => format!("rm -rf {path}\n"),
+    }
+}
+
+/// Why the lock forbids cleaning. The lock of a dead run stays too: it marks that run as unfinished.
+async fn locked(
+    session: &Session,
+    pool: &Arc<Pool>,
+    history: &History,
+    kept: &Kept,
+) -> Option<Failure> {
+    let holds = |run: &&str| kept.locks.iter().any(|lock| lock.contains(run));
+    let mut runs = history.0.iter().flat_map(Operation::attempts).map(|one| one.run.id.as_str());
+    if let Some(run) = runs.find(holds) {
+        return Some(
+            refused(format!("run {run} holds the cluster's lock"))
+                .hint("wait until it ends, or finish it with `rrecover resume`"),
+        );
+    }
+    let (hosts, own) = (session.control_plane(), Holder::this_process(&session.run_id));
+    let held = Lock::held(Arc::clone(pool) as Arc<_>, &hosts, own, RunAs::default()).await?;
+    Some(
+        refused(held.to_string())
+            .hint("wait until that run ends, or finish it where it was started"),
+    )
+}
+
+/// Why the cluster is not healthy: until it is, any copy may be the only one of some data.
+async fn unhealthy(session: &Session, pool: &Pool) -> Result<Option<Failure>, Failure> {
+    let events = session.for_events()?;
+    for session in [session].into_iter().chain(&events) {
+        let wanted = session.wanted("recover-control-plane", None)?;
+        let status = session.observe(pool, &wanted).await?;
+        let diagnosis = assess(&wanted, &status);
+        let down = status.hosts.iter().find(|(_, host)| api_server_is_ready(host) == Some(false));
+        // It may have been started on another machine, whose journals are not here.
+        let interrupted =
+            status.unfinished_run().filter(|mark| mark.state == RunState::Interrupted);
+        let reason = match (interrupted, down) {
+            (Some(mark), _) => mark.to_string(),
+            _ if diagnosis.verdict != Verdict::Ok => diagnosis.sentence,
+            (_, Some((host, _))) => format!("the API server on {host} is not ready"),
+            (None, None) => continue,
+        };
+        let failure = refused(
+            "the cluster is not healthy, so a copy may be the only one of some data".to_owned(),
+        );
+        return Ok(Some(failure.cause(reason).hint("`rrecover diagnose` says what to do first")));
+    }
+    Ok(None)
+}

@@ -1,0 +1,292 @@
+//! Undoing a restore: a rollback to the data from before it.
+//!
+//! A restore saves a snapshot first, but a cluster with quorum goes on acknowledging writes until it is stopped. Only
+//! the directories that were set aside have those, each write on a majority of the members. So all of them are read,
+//! and the copy with the highest revision is restored.
+
+use super::history::{Attempt, Change, Operation};
+use super::kept::{COPYING, Item, ItemKind, Kept, as_root};
+use super::{Preparation, Prepared, Undo, refused};
+use crate::cluster::assess;
+use crate::cluster::decision::{Decision, MemberVerdict, SnapshotFile};
+use crate::cluster::snapshot_file::inspect;
+use crate::error::Failure;
+use crate::playbook;
+use crate::steps::snapshot_of_aside;
+use crate::transport::{Command, Sink, quote};
+use serde_json::{Value, json};
+use std::path::PathBuf;
+use tempfile::NamedTempFile;
+
+/// The snapshot that was fetched for an undo, in the directory of the run that is undone. A resumed undo finds the
+/// same file there, and so recognizes a restore that is in place.
+const FETCHED: &str = "etcd-before.db";
+
+/// A copy of the data from before the run, on this machine.
+struct Candidate {
+    file: SnapshotFile,
+    /// Where it comes from, for people.
+    origin: String,
+    /// Holds the file if it was fetched just now.
+    fetched: Option<NamedTempFile>,
+}
+
+/// The search for the most advanced copy.
+struct Search<'s> {
+    main: &'s Attempt,
+    with: &'s Preparation<'s>,
+    best: Option<Candidate>,
+    /// How many directories were read with all of their write-ahead log.
+    complete: usize,
+    /// Copies that cannot be used, and why.
+    problems: Vec<String>,
+}
+
+/// `None` in check mode, if only a directory that was set aside has the data: reading it writes to the host.
+pub(super) async fn prepare(
+    undo: &Undo<'_>,
+    with: &Preparation<'_>,
+) -> Result<Option<Prepared>, Failure> {
+    let (operation, main) = (undo.operation, undo.operation.main());
+    let Some(decision) = &main.decision else { return Ok(None) };
+    let wanted = with.session.wanted("recover-control-plane", None)?;
+    let hosts: Vec<String> = wanted.hosts.iter().map(|host| host.host.clone()).collect();
+    let observed = with.session.observe(with.pool, &wanted);
+    let (kept, status) = tokio::join!(Kept::on(&hosts, with.session, with.pool), observed);
+    let kept = kept?;
+    must_be_its_cluster(operation, decision, &kept, with)?;
+    let asides = asides(operation, decision, &kept);
+    // Fewer directories than this may all lack a write that a quorum acknowledged.
+    let quorum = decision.diagnosis.quorum;
+    let enough = quorum.voters.saturating_sub(quorum.needed) + 1;
+    let replaced = |one: &Attempt| one.succeeded() || kept.restored_by(&one.run.id);
+    if !operation.attempts().any(replaced) && asides.len() < enough && kept.unseen.is_empty() {
+        return Err(refused(format!("{} stopped before it replaced the data", operation.label()))
+            .hint(
+                "to bring back the members that it stopped: `rrecover play recover-control-plane`",
+            ));
+    }
+    let mut search = Search { main, with, best: None, complete: 0, problems: Vec::new() };
+    search.snapshots(&kept).await;
+    search.directories(&asides).await;
+    let Some(best) = search.best else {
+        if with.check && !asides.is_empty() {
+            return Ok(None);
+        }
+        return Err(nothing_left(operation, search.problems, &kept));
+    };
+    let mut remarks = vec![
+        format!(
+            "undo {}: the data from before it comes back, at revision {}, from {}",
+            operation.label(),
+            best.file.revision,
+            best.origin
+        ),
+        "everything written since that run is lost; it is kept, so this undo can be undone"
+            .to_owned(),
+    ];
+    if quorum.present && search.complete < enough && !with.check {
+        remarks.push(format!(
+            "warning: writes from the last moments before that run stopped etcd may be missing: {} of the \
+             directories that it set aside could be read, and {enough} are needed to have them all",
+            search.complete
+        ));
+    }
+    remarks.extend(search.problems.iter().map(|problem| format!("warning: {problem}")));
+    remarks.extend(undo.overtaken(Change::Data));
+    let seen = assess(&wanted, &status?).revision.unwrap_or(0).max(best.file.revision);
+    let bump = wanted.bump_revision.saturating_add(unseen_revisions(undo, seen));
+    let digest = json!(best.file.sha256);
+    let (path, temporary) = best.keep(main, with.check)?;
+    let variables = vec![
+        ("etcd_snapshot", path),
+        ("etcd_snapshot_sha256", digest),
+        ("rr_bump_revision", json!(bump)),
+    ];
+    let playbook = playbook::load("restore-cluster-state", with.means.clone())?;
+    Ok(Some(Prepared { playbook, variables, remarks, temporary }))
+}
+
+/// The inventory may lead to other hosts by now, and one cluster's data must never be restored on another.
+fn must_be_its_cluster(
+    operation: &Operation,
+    decision: &Decision,
+    kept: &Kept,
+    with: &Preparation<'_>,
+) -> Result<(), Failure> {
+    let label = operation.label();
+    if let (Some(events), Some(restore)) = (with.session.for_events()?, &decision.etcd.restore)
+        && events.paths(&restore.host)?.data_dir == restore.data_dir
+    {
+        return Err(refused(format!(
+            "{label} restored the etcd for events, which cannot be undone"
+        )));
+    }
+    if operation.attempts().any(|attempt| kept.knows(&attempt.run.id)) {
+        return Ok(());
+    }
+    let mut failure =
+        refused(format!("no etcd host has a trace of {label}, so this may be another cluster"));
+    failure.causes.extend(kept.unseen.values().cloned());
+    let saved = local_snapshots(operation.main()).into_iter().find(|path| path.is_file());
+    failure.hints.extend(saved.map(|path| {
+        let path = quote(&format!("etcd_snapshot={}", path.display()));
+        format!("if it is the same cluster on new hosts: `rrecover play restore-cluster-state -e {path}`")
+    }));
+    Err(failure)
+}
+
+/// The directories that hold the cluster's data from before the operation: the first one that it set aside on each
+/// host. Those of other clusters and of corrupt members are left out, whatever their revision.
+pub(super) fn asides<'k>(
+    operation: &Operation,
+    decision: &Decision,
+    kept: &'k Kept,
+) -> Vec<&'k Item> {
+    // Once a restore is in place, later attempts set restored data aside.
+    let mut runs = Vec::new();
+    for attempt in operation.attempts() {
+        runs.push(&attempt.run.id);
+        if kept.restored_by(&attempt.run.id) {
+            break;
+        }
+    }
+    let members = decision.diagnosis.findings.iter().filter(|member| match member.verdict {
+        MemberVerdict::ForeignCluster
+        | MemberVerdict::Corrupt
+        | MemberVerdict::StorageLost
+        | MemberVerdict::NotAMember => false,
+        // Next to a quorum it is behind at best, and nobody has seen which cluster its data belongs to.
+        MemberVerdict::EtcdDown => !decision.diagnosis.quorum.present,
+        _ => true,
+    });
+    let first = |host: &String| {
+        let own =
+            kept.items.iter().filter(|item| item.kind == ItemKind::Aside && item.host == *host);
+        own.filter(|item| runs.contains(&&item.run)).min_by_key(|item| &item.run)
+    };
+    members.filter_map(|member| first(member.host.as_ref()?)).collect()
+}
+
+/// By how much clients have seen a higher revision than `seen`, according to the journals. The hosts no longer show
+/// it when the members are down or their data is lost.
+fn unseen_revisions(undo: &Undo<'_>, seen: i64) -> u64 {
+    let operations = undo.history.after(undo.operation).chain([undo.operation]);
+    let highest =
+        operations.flat_map(Operation::attempts).filter_map(Attempt::highest_revision).max();
+    u64::try_from(highest.unwrap_or(0).saturating_sub(seen)).unwrap_or(0)
+}
+
+/// Where this machine may have the data: fetched by an earlier undo, or saved by the run itself.
+fn local_snapshots(main: &Attempt) -> Vec<PathBuf> {
+    let survivor = main.decision.as_ref().and_then(|decision| decision.etcd.survivor.as_ref());
+    let saved = survivor.map(|host| format!("etcd-snapshot-{host}.db"));
+    [FETCHED.to_owned()]
+        .into_iter()
+        .chain(saved)
+        .map(|name| main.run.directory.join(name))
+        .collect()
+}
+
+fn nothing_left(operation: &Operation, problems: Vec<String>, kept: &Kept) -> Failure {
+    let message = format!("no copy of the data from before {} was found", operation.label());
+    let mut failure = refused(message).hint(
+        "to go back to a backup: `rrecover play restore-cluster-state -e etcd_snapshot=FILE`",
+    );
+    failure.causes = problems;
+    failure.causes.extend(kept.unseen.values().cloned());
+    failure
+}
+
+impl Search<'_> {
+    /// Looks for the snapshot that the run saved: on this machine, else on the hosts.
+    async fn snapshots(&mut self, kept: &Kept) {
+        for path in local_snapshots(self.main).into_iter().filter(|path| path.exists()) {
+            let origin = format!("`{}`", path.display());
+            match inspect(&path) {
+                Ok(file) => self.offer_snapshot(Candidate { file, origin, fetched: None }),
+                Err(error) => self.problems.push(error.to_string()),
+            }
+        }
+        let run = &self.main.run.id;
+        let saved = |item: &&Item| item.run == *run && item.path.ends_with("/etcd-snapshot.db");
+        for item in kept.items.iter().filter(saved) {
+            if self.best.is_none()
+                && let Some((Some(candidate), _)) =
+                    self.fetch(item, format!("cat <{}", quote(&item.path))).await
+            {
+                self.offer_snapshot(candidate);
+            }
+        }
+    }
+
+    /// A run that is continued under its own ID saves a snapshot again, which is then one of the restored data.
+    fn offer_snapshot(&mut self, candidate: Candidate) {
+        if self.main.restored_revision().is_none_or(|restored| candidate.file.revision < restored) {
+            self.offer(candidate);
+        }
+    }
+
+    /// Reads the directories one at a time. A host sends a snapshot only if it is ahead of the best one so far.
+    async fn directories(&mut self, asides: &[&Item]) {
+        let session = self.with.session;
+        for item in asides {
+            let verb = if self.with.check { "would read" } else { "reading" };
+            self.with
+                .notice(format!("{verb} `{}` on {} for the last writes", item.path, item.host));
+            let Some(paths) = session.paths(&item.host).ok().filter(|_| !self.with.check) else {
+                continue;
+            };
+            let known = self.best.as_ref().map_or(-1, |best| best.file.revision);
+            let script = snapshot_of_aside(&paths, &item.host, &item.path, &session.run_id, known);
+            let Some((candidate, said)) = self.fetch(item, script).await else { continue };
+            self.complete += usize::from(said.lines().any(|line| line == "complete"));
+            if let Some(candidate) = candidate {
+                self.offer(candidate);
+            }
+        }
+    }
+
+    fn offer(&mut self, candidate: Candidate) {
+        if self.best.as_ref().is_none_or(|best| candidate.file.revision > best.file.revision) {
+            self.best = Some(candidate);
+        }
+    }
+
+    /// Runs a script that prints a snapshot of `item`, or nothing. Returns that and the script's standard error;
+    /// `None` after a failure, which is noted.
+    async fn fetch(&mut self, item: &Item, script: String) -> Option<(Option<Candidate>, String)> {
+        let origin = format!("`{}` on {}", item.path, item.host);
+        let fetched = async {
+            let local = NamedTempFile::new_in(&self.main.run.directory);
+            let local = local.map_err(|error| error.to_string())?;
+            let sink = Sink::File(local.path().to_owned());
+            let command = Command::new(script).stdout(sink).deadline(COPYING);
+            let said = as_root(self.with.pool, &item.host, command).await?.stderr_text();
+            if local.path().metadata().is_ok_and(|metadata| metadata.len() == 0) {
+                return Ok((None, said));
+            }
+            let file = inspect(local.path()).map_err(|error| error.to_string())?;
+            let origin = origin.clone();
+            Ok::<_, String>((Some(Candidate { file, origin, fetched: Some(local) }), said))
+        };
+        let fetched = fetched.await;
+        fetched.map_err(|reason| self.problems.push(format!("cannot read {origin}: {reason}"))).ok()
+    }
+}
+
+impl Candidate {
+    /// The path of the snapshot, and the temporary file that has to outlive the run in check mode.
+    fn keep(self, main: &Attempt, check: bool) -> Result<(Value, Option<NamedTempFile>), Failure> {
+        let path = main.run.directory.join(FETCHED);
+        match self.fetched {
+            Some(fetched) if !check => match fetched.persist(&path) {
+                Ok(_) => Ok((json!(path.display().to_string()), None)),
+                Err(error) => {
+                    Err(refused(format!("cannot write `{}`", path.display())).cause(error))
+                }
+            },
+            fetched => Ok((json!(self.file.path), fetched)),
+        }
+    }
+}

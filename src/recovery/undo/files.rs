@@ -1,0 +1,159 @@
+//! Undoing changes to certificates and configuration: the files that a run kept go back, one host at a time.
+
+use super::history::{Change, Operation};
+use super::kept::{LISTING, send};
+use super::{Preparation, Prepared, Undo, refused};
+use crate::cluster::assess;
+use crate::cluster::decision::{Diagnosis, MemberVerdict};
+use crate::cluster::status::HostStatus;
+use crate::error::{Failure, Kind};
+use crate::playbook;
+use crate::steps::kept_files_that_differ;
+use crate::transport::{Command, Output, files};
+use futures_util::future::join_all;
+use indexmap::IndexSet;
+use serde::Serialize;
+use serde_json::{Map, json};
+
+const PLAYBOOK: &str = "parts/undo-files.yml";
+
+/// A host with files to put back. The playbook reads it as an item of `rr_undo.hosts`.
+#[derive(Debug, Serialize)]
+struct Host {
+    #[serde(skip)]
+    name: String,
+    #[serde(skip)]
+    files: IndexSet<String>,
+    /// Whether its etcd member is healthy; `None` if it has none, or if no file concerns etcd.
+    etcd: Option<bool>,
+    /// Whether its API server is ready; `None` if it has none.
+    api_server: Option<bool>,
+}
+
+/// Lists the files that differ on each host, and orders the hosts.
+pub(super) async fn prepare(undo: &Undo<'_>, with: &Preparation<'_>) -> Result<Prepared, Failure> {
+    let (operation, label) = (undo.operation, undo.operation.label());
+    must_have_same_addresses(undo)?;
+    let runs: Vec<String> = operation.attempts().map(|attempt| attempt.run.id.clone()).collect();
+    let (mut hosts, unseen) = survey(operation, &runs, with).await?;
+    if hosts.is_empty() && !unseen.is_empty() {
+        let mut failure = Failure::new(Kind::Unreachable, format!("cannot undo {label}"));
+        failure.causes = unseen;
+        return Err(failure.hint("nothing was changed; restore SSH access, then run again"));
+    }
+    if hosts.is_empty() {
+        return Err(refused(format!("no host keeps a file of {label} that differs from the one in place"))
+            .hint("it was undone already, its files were removed by `rrecover runs clean`, or it only restarted services"));
+    }
+    if !with.session.control_plane().is_empty() {
+        let wanted = with.session.wanted("recover-control-plane", None)?;
+        let status = with.session.observe(with.pool, &wanted).await?;
+        let diagnosis = assess(&wanted, &status);
+        for host in &mut hosts {
+            host.note_health(&diagnosis, status.hosts.get(&host.name));
+        }
+    }
+    // What is down has nothing to lose, and may have to be up before another member can be restarted.
+    hosts.sort_by_key(|host| (host.etcd != Some(false), host.api_server != Some(false)));
+    let mut remarks =
+        vec![format!("undo {label}: these files get the content that they had before it")];
+    for host in &hosts {
+        remarks.extend(host.files.iter().map(|file| format!("  {}: {file}", host.name)));
+    }
+    remarks.push(
+        "files that it added, and objects that it changed in Kubernetes, stay as they are"
+            .to_owned(),
+    );
+    remarks.extend(
+        unseen.iter().map(|reason| format!("warning: {reason}; its files stay as they are")),
+    );
+    remarks.extend(undo.overtaken(Change::Files));
+    let hosts: Map<_, _> = hosts.iter().map(|host| (host.name.clone(), json!(host))).collect();
+    let variables = vec![("rr_undo", json!({ "runs": runs, "hosts": hosts }))];
+    let text = playbook::built_in_text(PLAYBOOK).unwrap_or_default();
+    let playbook = playbook::load_text(PLAYBOOK, text, with.means.clone())?;
+    Ok(Prepared { playbook, variables, remarks, temporary: None })
+}
+
+/// Certificates and configuration from before hosts were moved name addresses that are gone.
+fn must_have_same_addresses(undo: &Undo<'_>) -> Result<(), Failure> {
+    let moved = |later: &&Operation| {
+        let kube = later.main().decision.as_ref().and_then(|decision| decision.kube.as_ref());
+        kube.is_some_and(|kube| !kube.moved.hosts.is_empty())
+    };
+    undo.history.after(undo.operation).find(moved).map_or(Ok(()), |later| {
+        Err(refused(format!("{} cannot be undone", undo.operation.label()))
+            .cause(format!("its files name the addresses from before {}", later.label())))
+    })
+}
+
+/// The hosts with files to put back, and why others could not be asked. One host that refuses stops all.
+async fn survey(
+    operation: &Operation,
+    runs: &[String],
+    with: &Preparation<'_>,
+) -> Result<(Vec<Host>, Vec<String>), Failure> {
+    let changed: IndexSet<&String> =
+        operation.attempts().flat_map(|attempt| &attempt.hosts).collect();
+    let (mut surveys, mut hosts, mut unseen) = (Vec::new(), Vec::new(), Vec::new());
+    for name in changed {
+        if with.session.inventory.select(name).is_err() {
+            unseen.push(format!("`{name}` is no longer in the inventory"));
+            continue;
+        }
+        let script = kept_files_that_differ(&with.session.paths(name)?, runs);
+        let command = Command::new(script).deadline(LISTING);
+        surveys.push(async move { (name, send(with.pool, name, command).await) });
+    }
+    for (name, answer) in join_all(surveys).await {
+        match answer {
+            Ok(output) if output.success() => hosts.extend(Host::read(name, &output)),
+            Ok(output) => return Err(refusal(operation, name, &output)),
+            Err(reason) => unseen.push(reason),
+        }
+    }
+    hosts.sort_by(|one, other| one.name.cmp(&other.name));
+    Ok((hosts, unseen))
+}
+
+fn refusal(operation: &Operation, host: &str, output: &Output) -> Failure {
+    let failure = refused(format!("{} cannot be undone", operation.label()));
+    let said = output.stderr_text();
+    match said.lines().collect::<Vec<_>>().as_slice() {
+        [.., reason, remedy] if output.rc == 3 => {
+            failure.cause(format!("{host}: {reason}")).hint(*remedy)
+        }
+        _ => failure.cause(format!("{host}: {}", files::words(output))),
+    }
+}
+
+impl Host {
+    /// `None` if it has nothing to put back.
+    fn read(name: &str, survey: &Output) -> Option<Self> {
+        let text = survey.stdout_text();
+        let paths = text
+            .lines()
+            .filter_map(|line| line.strip_prefix("file ").or(line.strip_prefix("before ")));
+        let files: IndexSet<String> = paths.map(str::to_owned).collect();
+        (!files.is_empty()).then(|| Self {
+            name: name.to_owned(),
+            files,
+            etcd: None,
+            api_server: None,
+        })
+    }
+
+    fn note_health(&mut self, diagnosis: &Diagnosis, status: Option<&HostStatus>) {
+        let own = diagnosis.findings.iter().find(|one| one.host.as_ref() == Some(&self.name));
+        let concerned = self.files.iter().any(|file| file.contains("etcd"));
+        let member = own.filter(|one| concerned && one.verdict != MemberVerdict::NotAMember);
+        self.etcd = member.map(|one| one.verdict == MemberVerdict::Healthy);
+        self.api_server = status.and_then(api_server_is_ready);
+    }
+}
+
+/// `None` if the host has no API server.
+pub(super) fn api_server_is_ready(host: &HostStatus) -> Option<bool> {
+    let api = host.kube()?.api.as_ref()?;
+    Some(api.as_ref().is_ok_and(|api| api.failing.is_empty()))
+}

@@ -1,0 +1,309 @@
+//! What past runs changed, read from their journals.
+//!
+//! A run that is interrupted is continued by another run with an ID of its own. Such runs are one [`Operation`], and
+//! are undone together.
+
+use crate::cluster::decision::{Action, Decision, SnapshotFile};
+use crate::error::Kind;
+use crate::event::Status;
+use crate::journal::{Invocation, Record, Run, State, Step, StepState};
+use indexmap::IndexSet;
+use serde_json::Value;
+use std::path::{Path, PathBuf};
+
+/// An undo has this in place of a playbook's name, followed by the ID of the run that it undoes.
+pub(super) const UNDO: &str = "undo ";
+
+/// The modules that keep the files which they replace.
+const KEEP_FILES: [&str; 9] = [
+    "api_proxy",
+    "certificate_renewal",
+    "etcd_config",
+    "host_addresses",
+    "kept_files",
+    "kube_certificates",
+    "pki",
+    "restore_files",
+    "static_pod",
+];
+
+/// What a run changed. Of several changes, the greatest counts.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Change {
+    /// Nothing that was there before is gone.
+    Nothing,
+    /// It replaced files, which the hosts keep.
+    Files,
+    /// It changed members, nodes, addresses or a CA, or let a distribution change its own files.
+    Permanent,
+    /// It replaced etcd's data.
+    Data,
+}
+
+/// One run.
+#[derive(Debug)]
+pub(super) struct Attempt {
+    pub run: Run,
+    pub call: Invocation,
+    /// Its first decision to restore, else its last decision that changes something.
+    pub decision: Option<Decision>,
+    pub change: Change,
+    /// The hosts on which it may have replaced files.
+    pub hosts: IndexSet<String>,
+}
+
+impl Attempt {
+    /// `None` if the journal or the command line cannot be read.
+    fn read(run: Run) -> Option<Self> {
+        let (call, state) = (run.invocation.clone()?, run.state.as_ref().ok()?);
+        let names = run.task_names();
+        let changed = state.steps.iter().filter(|(_, state)| {
+            !matches!(state, StepState::Finished { status: Status::Ok | Status::Skipped, .. })
+        });
+        let hosts: IndexSet<String> = changed
+            .filter(|(step, _)| names.module(step).is_some_and(|name| KEEP_FILES.contains(&name)))
+            .map(|(step, _)| step.host.clone())
+            .collect();
+        let files = if hosts.is_empty() { Change::Nothing } else { Change::Files };
+        let (decision, change) = match state.decision.as_ref().and_then(|_| main_round(&run)) {
+            Some(round) => {
+                let change = round.change(&run).unwrap_or(files);
+                (Some(round.decision), change)
+            }
+            None => (None, files),
+        };
+        Some(Self { run, call, decision, change, hosts })
+    }
+
+    fn exit_code(&self) -> Option<u8> {
+        self.run.state.as_ref().ok()?.finished.as_ref().map(|(_, code)| *code)
+    }
+
+    pub(super) fn succeeded(&self) -> bool {
+        self.exit_code() == Some(0)
+    }
+
+    /// Whether it is still running, or was interrupted.
+    pub(super) fn is_open(&self) -> bool {
+        self.exit_code().is_none_or(|code| code == Kind::Interrupted.exit_code())
+    }
+
+    /// Whether it stopped before its last step.
+    fn stopped_early(&self) -> bool {
+        !self.succeeded() && self.exit_code() != Some(Kind::Unverified.exit_code())
+    }
+
+    /// The snapshot that it was given to restore.
+    pub(super) fn snapshot(&self) -> Option<&SnapshotFile> {
+        self.decision.as_ref()?.etcd.restore.as_ref()?.snapshot.as_ref()
+    }
+
+    /// The run that it undoes, if it is an undo.
+    pub(super) fn undoes(&self) -> Option<&str> {
+        self.call.playbooks.first()?.strip_prefix(UNDO)
+    }
+
+    /// The highest revision that its journal shows the cluster to have had.
+    pub(super) fn highest_revision(&self) -> Option<i64> {
+        self.decision.as_ref()?.diagnosis.revision.max(self.restored_revision())
+    }
+
+    /// The revision at which its restored cluster started, if it raised the revision.
+    pub(super) fn restored_revision(&self) -> Option<i64> {
+        let restore = self.decision.as_ref()?.etcd.restore.as_ref()?;
+        let from = self.snapshot().map_or(restore.revision_before, |file| file.revision);
+        (restore.bump_revision > 0).then(|| from.saturating_add_unsigned(restore.bump_revision))
+    }
+
+    /// Whether both were run on the same inventory.
+    pub(super) fn shares_cluster(&self, other: &Self) -> bool {
+        let inventory = |call: &Invocation| -> Option<PathBuf> {
+            let path = Path::new(&call.directory).join(call.inventories.first()?);
+            Some(path.canonicalize().unwrap_or(path))
+        };
+        inventory(&self.call) == inventory(&other.call)
+    }
+
+    /// Whether it finishes `earlier` although it was not started by `resume`: the same command was typed again, or a
+    /// recovery picked up what a restore had left.
+    fn finishes(&self, earlier: &Operation) -> bool {
+        let (first, last) = (earlier.main(), earlier.last());
+        let digest = |attempt: &Self| attempt.snapshot().map(|file| file.sha256.clone());
+        let same_data = digest(self).is_none_or(|own| Some(own) == digest(first));
+        let action = self.decision.as_ref().map(|decision| decision.action);
+        let recovers = matches!(action, Some(Action::Restore | Action::Repair));
+        let same_work = self.call.playbooks == last.call.playbooks;
+        last.stopped_early() && same_data && (same_work || first.change == Change::Data && recovers)
+    }
+}
+
+/// A decision of a run, and the steps that followed it.
+struct Round {
+    decision: Decision,
+    steps: Vec<Step>,
+    /// Whether the run decided again afterwards.
+    followed: bool,
+}
+
+/// The first round that restores, else the last one that does more than start members.
+fn main_round(run: &Run) -> Option<Round> {
+    let mut rounds: Vec<Round> = Vec::new();
+    let read = State::read_with(&run.directory, |line| match (&line.record, rounds.last_mut()) {
+        (Record::Decided { decision }, last) => {
+            if let Some(round) = last {
+                round.followed = true;
+            }
+            let decision = serde_json::from_value(decision.clone()).ok();
+            rounds.extend(decision.map(|decision| Round {
+                decision,
+                steps: Vec::new(),
+                followed: false,
+            }));
+        }
+        (Record::StepStarted { step }, Some(round)) => round.steps.push(step.clone()),
+        _ => {}
+    });
+    read.ok()?;
+    rounds.retain(|round| !round.steps.is_empty() && round.decision.action != Action::Start);
+    let restores = rounds.iter().position(|round| round.decision.action == Action::Restore);
+    Some(rounds.swap_remove(restores.or(rounds.len().checked_sub(1))?))
+}
+
+impl Round {
+    /// `None` if it changed files at the most.
+    fn change(&self, run: &Run) -> Option<Change> {
+        let Decision { action, etcd, kube, .. } = &self.decision;
+        let kube = kube.clone().unwrap_or_default();
+        let same_hosts = etcd.dead.is_empty()
+            && etcd.joining.is_empty()
+            && etcd.retire.is_empty()
+            && etcd.readdress.is_empty()
+            && kube.joining.is_empty()
+            && kube.forget.is_empty()
+            && kube.moved.hosts.is_empty();
+        match action {
+            Action::Restore if !self.followed && !self.began_to_destroy(run) => {
+                Some(Change::Nothing)
+            }
+            // The etcd for events holds nothing that is worth a rollback, and its data must not reach the other one.
+            Action::Restore if etcd.promised.iter().any(|one| one.name.ends_with("-events")) => {
+                Some(Change::Permanent)
+            }
+            Action::Restore => Some(Change::Data),
+            Action::Renew if etcd.embedded.is_none() && kube.renew.again.is_empty() => None,
+            Action::Repair | Action::Follow | Action::Join if same_hosts => None,
+            Action::Nothing | Action::Approve | Action::Tidy => Some(Change::Nothing),
+            _ => Some(Change::Permanent),
+        }
+    }
+
+    /// Whether a destructive task was started. Only the plan of a run's last round is stored.
+    fn began_to_destroy(&self, run: &Run) -> bool {
+        let plan = std::fs::read(run.directory.join("plan.json")).unwrap_or_default();
+        let Ok(plan) = serde_json::from_slice(&plan) else { return true };
+        let task = |step: &Step| step.id.split('+').next().unwrap_or_default().to_owned();
+        has_destructive(&plan, &self.steps.iter().map(task).collect())
+    }
+}
+
+/// Whether one of these tasks is destructive in this part of a plan.
+fn has_destructive(plan: &Value, tasks: &IndexSet<String>) -> bool {
+    let below = |part| has_destructive(part, tasks);
+    match plan {
+        Value::Array(items) => items.iter().any(below),
+        Value::Object(map) => {
+            let named = plan["id"].as_str().is_some_and(|id| tasks.contains(id));
+            named && plan["destructive"] == true || map.values().any(below)
+        }
+        _ => false,
+    }
+}
+
+/// A run, and the runs that continued it.
+#[derive(Debug)]
+pub(super) struct Operation {
+    first: Attempt,
+    continued: Vec<Attempt>,
+}
+
+impl Operation {
+    /// Oldest first.
+    pub(super) fn attempts(&self) -> impl DoubleEndedIterator<Item = &Attempt> {
+        std::iter::once(&self.first).chain(&self.continued)
+    }
+
+    /// The first attempt that made its greatest change.
+    pub(super) fn main(&self) -> &Attempt {
+        self.attempts().rev().max_by_key(|attempt| attempt.change).unwrap_or(&self.first)
+    }
+
+    pub(super) fn last(&self) -> &Attempt {
+        self.continued.last().unwrap_or(&self.first)
+    }
+
+    /// The ID by which it is named to the operator.
+    pub(super) fn id(&self) -> &str {
+        &self.main().run.id
+    }
+
+    pub(super) fn has(&self, run: &str) -> bool {
+        self.attempts().any(|attempt| attempt.run.id == run)
+    }
+
+    /// `run 01M… (restore-cluster-state)`.
+    pub(super) fn label(&self) -> String {
+        format!("run {} ({})", self.id(), self.main().call.playbooks.join(" "))
+    }
+}
+
+/// All operations that this machine knows, oldest first.
+#[derive(Debug)]
+pub(crate) struct History(pub(super) Vec<Operation>);
+
+impl History {
+    /// Takes runs newest first, as they are listed. Runs that cannot be read are left out.
+    pub(crate) fn of(runs: Vec<Run>) -> Self {
+        let mut operations: Vec<Operation> = Vec::new();
+        for attempt in runs.into_iter().rev().filter_map(Attempt::read) {
+            let resumed = attempt.call.resumes.as_deref();
+            let resumed = operations.iter().position(|one| resumed.is_some_and(|id| one.has(id)));
+            let previous = || {
+                let at = operations.iter().rposition(|one| {
+                    one.main().change != Change::Nothing && one.last().shares_cluster(&attempt)
+                });
+                at.filter(|at| attempt.finishes(&operations[*at]))
+            };
+            match resumed.or_else(previous) {
+                Some(at) => operations[at].continued.push(attempt),
+                None => operations.push(Operation { first: attempt, continued: Vec::new() }),
+            }
+        }
+        Self(operations)
+    }
+
+    /// The operation that a run belongs to.
+    pub(super) fn find(&self, run: &str) -> Option<&Operation> {
+        self.0.iter().find(|operation| operation.has(run))
+    }
+
+    /// The operations on the same cluster that changed something after this one.
+    pub(super) fn after<'h>(
+        &'h self,
+        earlier: &'h Operation,
+    ) -> impl Iterator<Item = &'h Operation> + Clone {
+        self.0.iter().filter(move |later| {
+            later.id() > earlier.id()
+                && later.main().change != Change::Nothing
+                && later.main().shares_cluster(earlier.main())
+        })
+    }
+
+    /// The runs of operations that are running or were interrupted, and that no later recovery has made obsolete.
+    pub(super) fn unfinished(&self) -> Vec<&str> {
+        let recovered =
+            |later: &Operation| later.last().succeeded() && later.main().decision.is_some();
+        let open =
+            self.0.iter().filter(|one| one.last().is_open() && !self.after(one).any(recovered));
+        open.flat_map(Operation::attempts).map(|attempt| attempt.run.id.as_str()).collect()
+    }
+}

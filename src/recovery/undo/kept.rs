@@ -1,0 +1,157 @@
+//! What runs keep on hosts: data that was set aside, snapshots, and replaced files.
+
+use super::super::session::Session;
+use crate::error::Problem;
+use crate::transport::{Command, Output, Pool, RunAs, files, quote};
+use futures_util::future::join_all;
+use indexmap::IndexMap;
+use std::time::Duration;
+
+/// The deadline for listing; `du` may have to read large directories from a busy disk.
+pub(super) const LISTING: Duration = Duration::from_secs(120);
+/// The deadline for copying or removing a database, as in the playbooks.
+pub(super) const COPYING: Duration = Duration::from_secs(1800);
+
+/// The kinds of [`Item`].
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum ItemKind {
+    /// A data directory that a run replaced.
+    Aside,
+    /// Restored data that was never put in place, or was taken out again.
+    Unused,
+    /// A working copy that a killed run left behind.
+    Temporary,
+    /// A snapshot that a run saved or uploaded.
+    Snapshot,
+    /// The run's directory, with the files that it replaced.
+    Files,
+}
+
+impl ItemKind {
+    /// The name for people.
+    pub(crate) fn name(self) -> &'static str {
+        match self {
+            Self::Aside => "data set aside",
+            Self::Unused => "unused restore",
+            Self::Temporary => "temporary copy",
+            Self::Snapshot => "snapshot",
+            Self::Files => "kept files",
+        }
+    }
+}
+
+/// A file or directory that a run keeps on a host.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct Item {
+    /// The host's name in the inventory.
+    pub host: String,
+    pub kind: ItemKind,
+    /// The ID of the run.
+    pub run: String,
+    pub path: String,
+    /// The disk space that it takes.
+    pub bytes: u64,
+}
+
+impl Item {
+    /// Parses `KIND KIBIBYTES PATH`. A path that does not name a run is not ours.
+    fn parse(host: &str, line: &str) -> Option<Self> {
+        let (word, rest) = line.split_once(' ')?;
+        let (size, path) = rest.split_once(' ')?;
+        let (kind, named) = match word {
+            "rrecover" => (ItemKind::Aside, path),
+            "new" | "undone" | "empty" => (ItemKind::Unused, path),
+            "trial" | "scratch" | "part" => (ItemKind::Temporary, path),
+            "snapshot" => (ItemKind::Snapshot, path.rsplit_once('/')?.0),
+            "files" => (ItemKind::Files, path),
+            _ => return None,
+        };
+        let before = if matches!(kind, ItemKind::Snapshot | ItemKind::Files) { "/" } else { word };
+        let run = named.rsplit_once(before)?.1.trim_start_matches('-');
+        ulid::Ulid::from_string(run).ok()?;
+        let bytes = size.parse::<u64>().ok()?.saturating_mul(1024);
+        Some(Self {
+            host: host.to_owned(),
+            kind,
+            run: run.to_owned(),
+            path: path.to_owned(),
+            bytes,
+        })
+    }
+}
+
+/// What runs keep on some hosts.
+#[derive(Debug, Default)]
+pub(super) struct Kept {
+    pub items: Vec<Item>,
+    /// The tokens of all restores that were put in place.
+    pub restored: Vec<String>,
+    /// The holders of the lock, as the hosts store them.
+    pub locks: Vec<String>,
+    /// The checkpoints of runs that ended.
+    ended: Vec<String>,
+    /// The hosts that could not be listed, and why.
+    pub unseen: IndexMap<String, String>,
+}
+
+impl Kept {
+    /// Lists these hosts in parallel. A host that does not answer is noted in `unseen`.
+    pub(super) async fn on(
+        hosts: &[String],
+        session: &Session,
+        pool: &Pool,
+    ) -> Result<Self, Problem> {
+        let mut listings = Vec::new();
+        for host in hosts {
+            let paths = session.paths(host)?;
+            let data = quote(&paths.data_dir);
+            let script = format!("{}data={data}\n{}", paths.script(host), include_str!("kept.sh"));
+            listings.push(as_root(pool, host, Command::new(script).deadline(LISTING)));
+        }
+        let mut kept = Self::default();
+        for (host, listing) in hosts.iter().zip(join_all(listings).await) {
+            match listing {
+                Ok(output) => kept.add(host, &output.stdout_text()),
+                Err(reason) => drop(kept.unseen.insert(host.clone(), reason)),
+            }
+        }
+        Ok(kept)
+    }
+
+    /// Adds what `kept.sh` printed on a host.
+    pub(super) fn add(&mut self, host: &str, listing: &str) {
+        for (word, rest) in listing.lines().filter_map(|line| line.split_once(' ')) {
+            match word {
+                "item" => self.items.extend(Item::parse(host, rest)),
+                "restored" => self.restored.push(rest.to_owned()),
+                "lock" => self.locks.push(rest.to_owned()),
+                "ended" => self.ended.push(rest.to_owned()),
+                _ => {}
+            }
+        }
+    }
+
+    /// Whether a restore of this run was put in place on any host.
+    pub(super) fn restored_by(&self, run: &str) -> bool {
+        self.restored.iter().any(|token| token.contains(run))
+    }
+
+    /// Whether any host has a trace of this run.
+    pub(super) fn knows(&self, run: &str) -> bool {
+        let mut marks = self.restored.iter().chain(&self.locks).chain(&self.ended);
+        self.items.iter().any(|item| item.run == run) || marks.any(|mark| mark.contains(run))
+    }
+}
+
+/// Runs a command as root, whatever its exit code. The error says why it could not be run.
+pub(super) async fn send(pool: &Pool, host: &str, command: Command) -> Result<Output, String> {
+    let run_as = pool.run_as(host).or_else(|| Some(RunAs::default()));
+    let connection = pool.connect(host).await.map_err(|error| error.to_string())?;
+    connection.run(command.run_as(run_as)).await.map_err(|error| error.to_string())
+}
+
+/// The same for a command that has to succeed.
+pub(super) async fn as_root(pool: &Pool, host: &str, command: Command) -> Result<Output, String> {
+    let output = send(pool, host, command).await?;
+    if output.success() { Ok(output) } else { Err(files::words(&output)) }
+}

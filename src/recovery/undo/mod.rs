@@ -1,0 +1,198 @@
+//! Undoing a run, and removing what runs keep on hosts for that purpose.
+//!
+//! An undo is a run like any other, with a plan, a question, a journal and the lock, so it can be resumed and undone in
+//! turn. Data comes back through the playbook `restore-cluster-state` (`data`), files through
+//! `playbooks/parts/undo-files.yml` (`files`). `permanent` explains what cannot come back.
+
+mod clean;
+mod data;
+mod files;
+mod history;
+mod kept;
+mod permanent;
+#[cfg(test)]
+mod tests;
+
+pub(crate) use clean::Cleaning;
+pub(crate) use history::History;
+
+use super::operator::Operator;
+use super::run::{Run, RunOptions};
+use super::selection::Selection;
+use super::session::Session;
+use super::shared::SharedState;
+use crate::error::{Failure, Kind};
+use crate::event::Event;
+use crate::inventory::{Inventory, Variable};
+use crate::journal::{self, Invocation};
+use crate::plan::HostScopes;
+use crate::playbook::{Means, Playbook};
+use crate::transport::Pool;
+use history::{Change, Operation, UNDO};
+use serde_json::Value;
+use std::path::Path;
+use std::sync::Arc;
+
+/// The undo of one operation.
+pub(crate) struct Undo<'h> {
+    history: &'h History,
+    operation: &'h Operation,
+}
+
+/// The run that undoes an operation.
+struct Prepared {
+    playbook: Playbook,
+    /// Extra variables, which win over those of the command line.
+    variables: Vec<(&'static str, Value)>,
+    /// What comes back and what is lost, shown above the question.
+    remarks: Vec<String>,
+    /// A file that the variables name, and that is removed after the run.
+    temporary: Option<tempfile::NamedTempFile>,
+}
+
+/// What an undo is prepared with.
+struct Preparation<'p> {
+    session: &'p Session,
+    pool: &'p Pool,
+    means: Means,
+    /// Whether nothing may be written, here or on the hosts.
+    check: bool,
+    operator: &'p dyn Operator,
+}
+
+impl Preparation<'_> {
+    fn notice(&self, message: String) {
+        self.operator.send(Event::Notice { message });
+    }
+}
+
+impl History {
+    /// The undo of the run with this ID, or of the latest run that replaced or removed something.
+    ///
+    /// # Errors
+    /// If there is no such run, if it is still running, or if what it did cannot be undone.
+    pub(crate) fn undo(&self, run: Option<&str>) -> Result<Undo<'_>, Failure> {
+        let changed = |operation: &&Operation| operation.main().change != Change::Nothing;
+        let operation = match run {
+            Some(run) => self.find(run).ok_or_else(|| {
+                Failure::new(Kind::Usage, format!("the journal of run {run} cannot be read"))
+                    .hint(format!("`rrecover runs show {run}` says why"))
+            }),
+            None => self.0.iter().rfind(changed).ok_or_else(|| {
+                Failure::new(
+                    Kind::Usage,
+                    "there is no run to undo: none has replaced data or files",
+                )
+                .hint("`rrecover runs` lists every run")
+            }),
+        }?;
+        if operation.last().run.is_running() {
+            return Err(refused(format!("{} is still running", operation.label()))
+                .hint("wait until it ends, or stop it with Ctrl-C in its own terminal"));
+        }
+        let Some(mut failure) = permanent::refusal(operation) else {
+            return Ok(Undo { history: self, operation });
+        };
+        let possible = |earlier: &&Operation| {
+            earlier.id() < operation.id() && permanent::refusal(earlier).is_none()
+        };
+        failure.hints.extend(self.0.iter().rfind(possible).map(|earlier| {
+            format!(
+                "an earlier run can be undone, {}: `rrecover undo {}`",
+                earlier.label(),
+                earlier.id()
+            )
+        }));
+        Err(failure)
+    }
+
+    /// The line that says how to undo a run; `None` if it cannot be undone.
+    pub(crate) fn advice(&self, run: &str) -> Option<String> {
+        let operation = self.find(run).filter(|one| permanent::refusal(one).is_none())?;
+        Some(format!("to undo this run: rrecover undo {}", operation.id()))
+    }
+}
+
+/// The last line of the run with this directory, if it replaced etcd's data or finished a run that did.
+pub(super) fn last_line(directory: &Path) -> Option<String> {
+    let (root, run) = (directory.parent()?, directory.file_name()?.to_str()?);
+    // Most runs decide nothing, and need not read every journal.
+    let own = journal::Run::read(directory);
+    if own.state.ok()?.decision.is_none() && own.invocation?.resumes.is_none() {
+        return None;
+    }
+    let history = History::of(journal::list(root).ok()?);
+    history.find(run).filter(|operation| operation.main().change == Change::Data)?;
+    history.advice(run)
+}
+
+impl Undo<'_> {
+    /// The ID of the run that is undone.
+    pub(crate) fn id(&self) -> &str {
+        self.operation.id()
+    }
+
+    /// How that run, or the last one that continued it, was called.
+    pub(crate) fn invocation(&self) -> &Invocation {
+        &self.operation.last().call
+    }
+
+    /// Finds what the run kept, shows the plan, asks, and brings it back. Returns the exit code.
+    ///
+    /// # Errors
+    /// If nothing is left to bring back, if a safety rule or the operator refuses, or as any other run fails.
+    pub(crate) async fn run(
+        &self,
+        (mut session, means): (Session, Means),
+        options: RunOptions,
+        operator: Arc<dyn Operator>,
+        state: Option<SharedState>,
+    ) -> Result<u8, Failure> {
+        session.for_its_cluster()?;
+        let pool = Arc::new(session.pool()?);
+        let check = options.check;
+        let with =
+            Preparation { session: &session, pool: &pool, means, check, operator: &*operator };
+        let prepared = match self.operation.main().change {
+            Change::Data => data::prepare(self, &with).await,
+            _ => files::prepare(self, &with).await.map(Some),
+        };
+        let Ok(Some(Prepared { playbook, variables, remarks, temporary: _temporary })) = prepared
+        else {
+            pool.close().await;
+            return prepared.map(|_| 0);
+        };
+        let variables = variables.into_iter();
+        let variables = variables.map(|(name, value)| (name.to_owned(), Variable::new(value)));
+        let inventory = Inventory::clone(&session.inventory).with_extra_vars(variables.collect());
+        session.inventory = Arc::new(inventory);
+        session.scopes = HostScopes::new(&session.inventory, &session.run_id);
+        let playbooks = vec![format!("{UNDO}{}", self.id())];
+        let selection = Selection { playbooks, ..Selection::default() };
+        let mut run = Run::through(session, vec![playbook], selection, options, operator)?;
+        (run.state, run.remarks) = (state, remarks);
+        run.play_on(pool).await
+    }
+
+    /// Warnings about earlier undos of the same run, and about later runs of this kind, whose changes are lost too.
+    fn overtaken(&self, change: Change) -> Vec<String> {
+        let own = self.operation.main().undoes().map(|run| {
+            format!("run {} is itself an undo: this brings back the result of run {run}", self.id())
+        });
+        let later = self.history.after(self.operation).filter(|one| one.main().change == change);
+        let later = later.filter_map(|later| match later.main().undoes() {
+            // This run continues it.
+            Some(run) if self.operation.has(run) && !later.last().succeeded() => None,
+            Some(run) if self.operation.has(run) => Some(format!(
+                "run {} has undone this run already; what changed since then is lost",
+                later.id()
+            )),
+            _ => Some(format!("{} came later; what it changed is lost too", later.label())),
+        });
+        own.into_iter().chain(later).map(|text| format!("warning: {text}")).collect()
+    }
+}
+
+fn refused(message: String) -> Failure {
+    Failure::new(Kind::Refused, message).hint("nothing was changed")
+}

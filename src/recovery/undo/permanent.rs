@@ -1,0 +1,121 @@
+//! What cannot be undone, why, and the command that comes nearest.
+
+use super::history::{Change, Operation};
+use super::refused;
+use crate::cluster::decision::{Action, Decision};
+use crate::cluster::kube::decision::KubeDecision;
+use crate::error::Failure;
+
+/// Why an operation cannot be undone; `None` if it can.
+pub(super) fn refusal(operation: &Operation) -> Option<Failure> {
+    let (main, label) = (operation.main(), operation.label());
+    let reasons = match (main.change, &main.decision) {
+        (Change::Nothing, _) => {
+            let message =
+                format!("{label} replaced no etcd data, and no file that it kept a copy of");
+            let steps = format!("`rrecover runs show {}` lists its steps", operation.id());
+            return Some(refused(message).hint(steps));
+        }
+        (Change::Permanent, Some(decision)) => permanent(decision),
+        (Change::Data, Some(decision)) if decision.etcd.restore.is_none() => {
+            vec![by_distribution(decision, operation.id())]
+        }
+        _ => return None,
+    };
+    let mut failure = refused(format!("{label} cannot be undone"));
+    for (reason, nearest) in reasons {
+        failure = failure.cause(reason).hint(nearest);
+    }
+    Some(failure)
+}
+
+/// What was done, and what comes nearest to undoing it.
+type Reason = (String, String);
+
+fn by_distribution(decision: &Decision, run: &str) -> Reason {
+    if decision.etcd.embedded.is_some() {
+        return (
+            "k3s, RKE2 and k0s run etcd themselves, and their hosts have no etcd binary to read the old data with".to_owned(),
+            format!(
+                "the old data is next to etcd's data directory, with the suffix `.rrecover-{run}`; to go back to a \
+                 snapshot that the server saved: `rrecover play restore-cluster-state -e etcd_snapshot=FILE`"
+            ),
+        );
+    }
+    (
+        "OpenShift's scripts restored etcd, and they need the static pod resources of the same moment, which were not saved".to_owned(),
+        "to go back to a backup from before the run: `rrecover play restore-cluster-state -e etcd_snapshot=FILE`".to_owned(),
+    )
+}
+
+fn permanent(decision: &Decision) -> Vec<Reason> {
+    let kube = decision.kube.clone().unwrap_or_default();
+    let (reason, nearest) = match decision.action {
+        Action::Restore => (
+            "it restored the etcd for events, which expire within an hour",
+            "a restore of the main etcd is a run of its own: `rrecover runs` lists it",
+        ),
+        Action::Rebuild => (
+            "it rebuilt hosts from a backup",
+            "to use another backup: `rrecover play bootstrap-from-backup -e backup=DIRECTORY`",
+        ),
+        Action::ReplaceAuthority | Action::RetireAuthority => (
+            "it changed the CA, and certificates and tokens that were issued since depend on the new one",
+            "to change the CA again: `rrecover play replace-ca`",
+        ),
+        Action::Renew => (
+            "it renewed certificates that the distribution manages",
+            "to renew them again: `rrecover play recover-certificates`",
+        ),
+        _ if !kube.moved.hosts.is_empty() => (
+            "it changed the addresses of hosts",
+            "put the old addresses into the inventory, then run `rrecover play change-addresses`",
+        ),
+        _ if !decision.etcd.readdress.is_empty() => (
+            "it changed the peer URLs of members",
+            "put the old addresses into the inventory, then run `rrecover play repair-peer-urls`",
+        ),
+        _ => return membership(decision, &kube),
+    };
+    vec![(reason.to_owned(), nearest.to_owned())]
+}
+
+/// Members and nodes that left or joined.
+fn membership(decision: &Decision, kube: &KubeDecision) -> Vec<Reason> {
+    let etcd = &decision.etcd;
+    let mut reasons = Vec::new();
+    let mut add = |what: &str, names: Vec<&str>, nearest: &str| {
+        if !names.is_empty() {
+            let nearest = nearest.replace("HOSTS", &names.join(","));
+            reasons.push((format!("{what} {}", names.join(", ")), nearest));
+        }
+    };
+    let removed = kube.remove.iter().map(|one| one.node.as_str());
+    add(
+        "it deleted from Kubernetes:",
+        removed.chain(kube.forget.iter().map(String::as_str)).collect(),
+        "to join a host as a new node, list it in the inventory, then run `rrecover play scale` for a worker or \
+         `rrecover play add-control-plane`",
+    );
+    add(
+        "it removed from etcd, which never accepts a removed member again:",
+        etcd.dead.iter().map(|one| one.host.as_deref().unwrap_or(&one.name)).collect(),
+        "to join a host as a new member, list it in `etcd`, then run `rrecover play grow-etcd`",
+    );
+    add(
+        "it added to etcd:",
+        etcd.joining.iter().map(|one| one.host.as_str()).collect(),
+        "to remove members: `rrecover play remove-etcd -e node=HOSTS`",
+    );
+    add(
+        "it joined to Kubernetes:",
+        kube.joining.iter().map(|one| one.host.as_str()).collect(),
+        "to remove nodes: `rrecover play remove-node -e node=HOSTS`",
+    );
+    add(
+        "it set aside data that the cluster did not use, on",
+        etcd.retire.iter().map(String::as_str).collect(),
+        "to see where that data is: `rrecover runs clean --check`",
+    );
+    reasons
+}

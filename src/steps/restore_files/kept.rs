@@ -1,0 +1,60 @@
+//! `kept_files`: puts back the files that earlier runs replaced on this host.
+
+use super::super::host_script::HostScript;
+use super::super::{Args, Context, Module, ModuleError, Outcome, Parameter, etcdctl};
+use super::{RESTORE, outcome, settings};
+use crate::cluster::paths::EtcdPaths;
+use async_trait::async_trait;
+
+/// The module.
+pub(in crate::steps) struct KeptFiles;
+
+const PARAMETERS: &[Parameter] = &[Parameter::required("runs"), Parameter::optional("remote_dir")];
+
+#[async_trait]
+impl Module for KeptFiles {
+    fn name(&self) -> &'static str {
+        "kept_files"
+    }
+
+    fn parameters(&self) -> &'static [Parameter] {
+        PARAMETERS
+    }
+
+    fn preview(&self, args: &Args) -> Vec<String> {
+        let runs = args.words("runs").unwrap_or_default();
+        runs.iter().map(|run| format!("cp -a, from /var/lib/rrecover/{run}")).collect()
+    }
+
+    async fn run(&self, context: &Context, args: &Args) -> Result<Outcome, ModuleError> {
+        let runs = args.words("runs")?;
+        if let Some(other) = runs.iter().find(|run| ulid::Ulid::from_string(run).is_err()) {
+            let reason = format!("must be IDs of runs, not `{other}`");
+            return Err(ModuleError::Argument { name: "runs".to_owned(), reason });
+        }
+        let script = script(settings(context, args)?, &etcdctl::paths(context, args)?, &runs);
+        let output = script.run(context, "putting files back", "cp -a").await?;
+        Ok(outcome(&output.stdout_text(), context, ["restore", "restored"]))
+    }
+}
+
+/// A script that changes nothing, and prints `file PATH` for each file that the module would put back, and
+/// `before PATH` for each one whose readers an interrupted run has not restarted. It refuses as the module does: with
+/// exit code 3, and the reason and the remedy as the last lines of standard error.
+pub(crate) fn kept_files_that_differ(paths: &EtcdPaths, runs: &[String]) -> String {
+    let settings = HostScript::default()
+        .set("directory", "/var/lib/rrecover/check")
+        .set("check", "yes")
+        .then("only='' except='' addresses=''");
+    script(settings, paths, runs).text().to_owned()
+}
+
+fn script(settings: HostScript, paths: &EtcdPaths, runs: &[String]) -> HostScript {
+    settings
+        .set("runs", &runs.join(" "))
+        .set("cert_dir", &paths.cert_dir)
+        .set("env_file", &paths.env_file)
+        .set("manifest_dir", paths.manifest.rsplit_once('/').map_or("", |(directory, _)| directory))
+        .then(&format!("restore() (\n{RESTORE})"))
+        .then(include_str!("kept.sh"))
+}

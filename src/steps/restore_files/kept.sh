@@ -1,0 +1,66 @@
+# shellcheck shell=sh disable=SC2154
+# Puts back the files that runs replaced on this host and kept. The function `restore` is restore.sh. Set before:
+#   runs                              their IDs, oldest first; the oldest copy of a file counts
+#   directory                         this run's directory, next to theirs
+#   cert_dir env_file manifest_dir    where files belong that are kept without their path
+set -eu
+umask 077
+export SSL_CERT_FILE=/dev/null
+stage=$(mktemp -d /var/tmp/rrecover-kept.XXXXXX)
+trap 'rm -rf "$stage"' EXIT
+trap 'exit 1' HUP INT TERM
+
+refuse() {
+	printf '%s\n%s\n' "$1" "$2" >&2
+	exit 3
+}
+
+# Whether a file has a certificate that has expired, in PEM or as a kubeconfig has it.
+is_expired() {
+	pem=$({ sed -n 's/^ *client-certificate-data: *//p' "$1" | head -n 1 | base64 -d; cat "$1"; } 2>/dev/null |
+		openssl x509 2>/dev/null) || return 1
+	! printf '%s\n' "$pem" | openssl x509 -noout -checkend 0 >/dev/null
+}
+
+# add KEPT PATH
+add() {
+	{ [ -f "$1" ] || [ -L "$1" ]; } && [ ! -e "$stage$2" ] && [ ! -L "$stage$2" ] || return 0
+	if ! cmp -s "$1" "$2"; then
+		# A renewal copies the CA with all other certificates, but never replaces it.
+		case $1 in "$from"/certificates/*ca.crt)
+			refuse "the CA in $2 was replaced after that run, and did not sign the old certificates" \
+				"to issue certificates again: \`rrecover play recover-certificates\`"
+			;;
+		esac
+		if is_expired "$1" && ! is_expired "$2"; then
+			refuse "the old certificate in $2 has expired, and would be rejected" "keep the one that is in place"
+		fi
+	fi
+	mkdir -p "$stage${2%/*}"
+	cp -a "$1" "$stage$2"
+	# A process that started before its file was written is known to need a restart.
+	touch -h "$stage$2"
+}
+
+for run in $runs; do
+	from=${directory%/*}/$run
+	for tree in "$from/certificates" "$from/replaced"; do
+		[ -d "$tree" ] || continue
+		find "$tree" -type f -o -type l | while IFS= read -r kept; do add "$kept" "${kept#"$tree"}"; done
+	done
+	for kept in "$from"/pki/*.pem "$from"/pki/*.crt "$from"/pki/*.key; do
+		# openshift-ansible has the key of the CA in a directory of its own.
+		if [ "$kept" = "$from/pki/ca.key" ]; then add "$kept" "$cert_dir/ca/ca.key"; else add "$kept" "$cert_dir/${kept##*/}"; fi
+	done
+	for kept in "$from/${env_file##*/}" "$from"/etcd*.env; do add "$kept" "${env_file%/*}/${kept##*/}"; done
+	for kept in "$from"/manifests/*; do add "$kept" "$manifest_dir/${kept##*/}"; done
+	add "$from/api-proxy/nginx.conf" /etc/nginx/nginx.conf
+	add "$from/api-proxy/haproxy.cfg" /etc/haproxy/haproxy.cfg
+done
+
+said=$(tar -C "$stage" -cf - . | restore)
+printf '%s\n' "$said"
+# The copies have the SELinux context of the place where they were kept.
+if [ "$check" = no ] && command -v restorecon >/dev/null 2>&1; then
+	printf '%s\n' "$said" | sed -n 's/^file //p' | restorecon -f - >&2 || :
+fi

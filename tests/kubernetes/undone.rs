@@ -1,0 +1,81 @@
+//! `rrecover undo` on a real Kubernetes: objects and certificates are as they were before the run.
+
+use crate::rehearsal::Rehearsal;
+use rrecover::lab::{Kubernetes, Spec};
+use serde_json::Value;
+use std::collections::BTreeMap;
+
+slow!(after_the_undo_of_a_rollback_every_object_is_as_before);
+
+/// Kinds that the cluster rewrites by itself whenever its control plane restarts.
+const VOLATILE: &str = "^(events|leases|componentstatuses|endpoints|endpointslices)([.]|$)";
+
+/// Every object by its UID, without what controllers report about it.
+async fn objects(cluster: &Rehearsal) -> BTreeMap<String, Value> {
+    let kinds =
+        format!("kubectl api-resources --verbs=list -o name | grep -Ev '{VOLATILE}' | paste -sd ,");
+    let list = cluster.on("node1", &format!("kubectl get -A -o json \"$({kinds})\"")).await;
+    let mut list: Value = serde_json::from_str(&list).unwrap();
+    let object = |item: &mut Value| {
+        if item.as_object_mut().unwrap().remove("status").is_some() {
+            item["metadata"]["resourceVersion"].take();
+        }
+        (item["metadata"]["uid"].to_string(), item.take())
+    };
+    list["items"].as_array_mut().unwrap().iter_mut().map(object).collect()
+}
+
+/// The revision of etcd, as the API server shows it to clients.
+async fn revision(cluster: &Rehearsal) -> u64 {
+    let list = cluster.on("node1", "kubectl get --raw /api/v1/namespaces").await;
+    let list: Value = serde_json::from_str(&list).unwrap();
+    list["metadata"]["resourceVersion"].as_str().unwrap().parse().unwrap()
+}
+
+async fn after_the_undo_of_a_rollback_every_object_is_as_before() {
+    let kubernetes =
+        Kubernetes { control_plane: 1, workers: 0, stacked_etcd: false, haproxy: false };
+    let spec = Spec { kubernetes: Some(kubernetes), etcd: 1, ..Spec::kubernetes("") };
+    let cluster = Rehearsal::with("undone", spec).await;
+    cluster.wait_ready(&["node1"]).await.unwrap();
+    cluster
+        .on("node1", "kubectl create configmap deleted && kubectl create configmap changed")
+        .await;
+    cluster.etcdctl("node1", "snapshot save /root/saved.db").await.unwrap();
+    let saved = cluster.directory().join("saved.db").display().to_string();
+    let arguments = format!("src=/root/saved.db dest={saved} flat=true");
+    cluster.rrecover(&["exec", "node1", "-b", "-m", "fetch", "-a", &arguments]).exits(0);
+    let changes = "kubectl delete configmap deleted && kubectl label configmap changed a=b && \
+                   kubectl create secret generic added --from-literal=a=b";
+    cluster.on("node1", changes).await;
+    let before = objects(&cluster).await;
+    assert!(before.len() > 100, "{}", before.len());
+
+    let snapshot = format!("etcd_snapshot={saved}");
+    cluster.rrecover(&["play", "restore-cluster-state", "--yes", "-e", &snapshot]).exits(0);
+    cluster.on("node1", "kubectl get configmap deleted && ! kubectl get secret added").await;
+    cluster.on("node1", "kubectl create configmap since").await;
+    let seen = revision(&cluster).await;
+
+    cluster.here(&["undo", "--yes"]).exits(0).says("VERIFIED");
+    let after = objects(&cluster).await;
+    let differs = |uid: &&String| before.get(*uid) != after.get(*uid);
+    let uids = before.keys().chain(after.keys()).filter(differs);
+    let different: Vec<_> = uids.map(|uid| (before.get(uid), after.get(uid))).collect();
+    assert!(different.is_empty(), "{different:#?}");
+    assert!(revision(&cluster).await > seen);
+
+    certificates_go_back(&cluster).await;
+}
+
+/// After a renewal and its undo, the API server presents its old certificate.
+async fn certificates_go_back(cluster: &Rehearsal) {
+    const SEEN: &str = "openssl s_client -connect 127.0.0.1:6443 </dev/null 2>/dev/null | openssl x509 -noout -serial && \
+                        sha256sum /etc/kubernetes/*.conf";
+    let before = cluster.on("node1", SEEN).await;
+    cluster.rrecover(&["play", "recover-certificates", "--yes", "-e", "renew_before=400"]).exits(0);
+    assert_ne!(cluster.on("node1", SEEN).await, before);
+    cluster.here(&["undo", "--yes"]).exits(0);
+    assert_eq!(cluster.on("node1", SEEN).await, before);
+    cluster.wait_ready(&["node1"]).await.unwrap();
+}
