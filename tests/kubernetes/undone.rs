@@ -68,14 +68,24 @@ async fn after_the_undo_of_a_rollback_every_object_is_as_before() {
     certificates_go_back(&cluster).await;
 }
 
-/// After a renewal and its undo, the API server presents its old certificate.
+/// After a renewal and its undo, the control plane runs with its old certificates.
 async fn certificates_go_back(cluster: &Rehearsal) {
-    const SEEN: &str = "openssl s_client -connect 127.0.0.1:6443 </dev/null 2>/dev/null | openssl x509 -noout -serial && \
-                        sha256sum /etc/kubernetes/*.conf";
-    let before = cluster.on("node1", SEEN).await;
-    cluster.rrecover(&["play", "recover-certificates", "--yes", "-e", "renew_before=400"]).exits(0);
-    assert_ne!(cluster.on("node1", SEEN).await, before);
+    const FILES: &str = "cd /etc/kubernetes && sha256sum *.conf ssl/*.*";
+    const PROCESSES: &str = "pgrep -x 'kube-(apiserver|controller|scheduler)'";
+    let age = include_str!("../support/age.sh");
+    let age = format!(
+        "{age}cd /etc/kubernetes/ssl && age apiserver.crt apiserver.key ca.crt ca.key '5 days'"
+    );
+    cluster.on("node1", &age).await;
+    let before = cluster.on("node1", FILES).await;
+    cluster.rrecover(&["play", "recover-certificates", "--yes"]).exits(0);
+    assert_ne!(cluster.on("node1", FILES).await, before);
+    let renewed = cluster.on("node1", PROCESSES).await;
+
     cluster.here(&["undo", "--yes"]).exits(0);
-    assert_eq!(cluster.on("node1", SEEN).await, before);
+    assert_eq!(cluster.on("node1", FILES).await, before);
+    let running = cluster.on("node1", PROCESSES).await;
+    let restarted = running.lines().filter(|pid| renewed.lines().all(|old| old != *pid));
+    assert_eq!(restarted.count(), 3, "{renewed}\n{running}");
     cluster.wait_ready(&["node1"]).await.unwrap();
 }

@@ -162,19 +162,15 @@ async fn files_go_back_unless_a_member_does_not_start_with_them() {
 
 async fn renewed_certificates_go_back_unless_they_have_expired() {
     const FILES: &str = "cd /etc/ssl/etcd/ssl && sha256sum *.pem && stat -c '%a %U %n' *.pem";
-    /// Signs the member's certificate again, for this many days.
-    fn valid_for(days: i32) -> String {
+    let expires = |end: &str| {
+        let age = include_str!("../support/age.sh");
         format!(
-            "cd /etc/ssl/etcd/ssl && file=member-$(hostname).pem && \
-             openssl x509 -x509toreq -copy_extensions copyall -in $file -signkey ${{file%.pem}}-key.pem | \
-             openssl x509 -req -copy_extensions copyall -CA ca.pem -CAkey ca-key.pem -set_serial 7 -days {days} \
-             -out /root/short.pem && \
-             cat /root/short.pem >$file"
+            "{age}cd /etc/ssl/etcd/ssl && age member-node1.pem member-node1-key.pem ca.pem ca-key.pem '{end}'"
         )
-    }
+    };
     let lab = Rehearsal::with("undone-certs", Spec::new("")).await;
     let renew = ["play", "recover-certificates", "--yes"];
-    lab.exec("node1", &valid_for(5)).await.unwrap();
+    lab.exec("node1", &expires("5 days")).await.unwrap();
     let before = on_all(&lab, FILES).await;
     lab.rrecover(&renew).exits(0);
     assert_ne!(on_all(&lab, FILES).await, before);
@@ -182,7 +178,7 @@ async fn renewed_certificates_go_back_unless_they_have_expired() {
     assert_eq!(lab.exec("node1", FILES).await.unwrap(), before[0]);
     lab.assert_members(&ALL).await;
 
-    lab.exec("node1", &valid_for(-1)).await.unwrap();
+    lab.exec("node1", &expires("1 day ago")).await.unwrap();
     lab.rrecover(&renew).exits(0);
     let renewed = on_all(&lab, FILES).await;
     lab.here(&["undo", "--yes"]).exits(3).says("has expired");
