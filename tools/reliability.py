@@ -27,10 +27,10 @@ writing = threading.Lock()
 
 
 def target(file: Path) -> list[str]:
-    """How Cargo builds the tests of a source file. Hundreds of runs are killed, so the program is optimized."""
+    """How Cargo builds the tests of a source file. What runs very often is optimized."""
     if file.parts[0] == "tests":
         return ["--release", "--test", Path(file.parts[1]).stem]
-    return ["--lib"]
+    return ["--lib", *(["--config=profile.test.package.rrecover.opt-level=2"] if "simulation" in file.parts else [])]
 
 
 def run(name: str, file: Path) -> bool:
@@ -55,6 +55,7 @@ def main(words: list[str]) -> bool:
     """Returns whether a test has failed, or none has run."""
     os.chdir(Path(__file__).resolve().parent.parent)
     os.environ.setdefault("RRECOVER_TEST_HOSTS", "10000")
+    os.environ.setdefault("RRECOVER_HISTORIES", "1000000")
     LOGS.mkdir(parents=True, exist_ok=True)
     sources = [file for top in ["crates", "src", "tests"] for file in Path(top).rglob("*.rs")]
     files = {name: file for file in sources for name in re.findall(r"fn (\w+)\(", file.read_text())}

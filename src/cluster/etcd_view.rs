@@ -16,10 +16,10 @@ use super::decision::{MemberVerdict, Quorum, SnapshotFile, WantedCluster, Wanted
 use super::distribution;
 use super::goal::Goal;
 use super::paths::Deployment;
-use super::replica::stragglers;
+use super::replica::{Replica, stragglers};
 use super::status::{
-    Alarm, ClusterStatus, DataContent, EtcdHost, HostStatus, LeftoverKind, Member, MemberView,
-    PeerList, Reach, Unit,
+    Alarm, ClusterStatus, DataContent, EtcdHost, HostStatus, LeftoverKind, LogSign, Member,
+    MemberView, PeerList, Reach, Unit,
 };
 use super::url::{same_url, share_url};
 use std::collections::BTreeSet;
@@ -140,6 +140,18 @@ impl<'a> EtcdView<'a> {
         node.etcd().filter(|_| self.quorum.voters == 1)?.crash.as_deref()
     }
 
+    /// What the log on a host says of its member. Members of two clusters both log a mismatch, and a removal may be that of
+    /// earlier data. Without quorum, neither counts against data that belongs to the cluster.
+    pub(super) fn log_signs(&self, node: &EtcdNode<'_>) -> Vec<LogSign> {
+        let Some((host, etcd)) = node.host.zip(node.etcd()) else { return Vec::new() };
+        let is_outdated = |sign: &LogSign| {
+            matches!(sign, LogSign::ClusterIdMismatch | LogSign::PermanentlyRemoved)
+                && !self.quorum.present
+                && Replica { host, etcd }.belongs(self.status)
+        };
+        etcd.log_signs.iter().copied().filter(|sign| !is_outdated(sign)).collect()
+    }
+
     /// The group in which the operator declares members broken.
     pub(super) fn broken_group(&self) -> &'static str {
         if self.stacked() { "broken_kube_control_plane" } else { "broken_etcd" }
@@ -155,6 +167,18 @@ impl<'a> EtcdView<'a> {
     pub(super) fn hosts_in(&self, cluster: &Cluster<'_>) -> Vec<&'a String> {
         let runs = |host: &HostStatus| host.own().is_some_and(|own| own.cluster_id == cluster.id);
         self.status.hosts.iter().filter(|(_, host)| runs(host)).map(|(name, _)| name).collect()
+    }
+
+    /// The hosts whose members lead a quorum, if there are several in one cluster: one was started with `force-new-cluster`
+    /// and is cut off from the others. The highest revision comes first.
+    pub(super) fn rival_leaders(&self) -> Vec<&'a str> {
+        let leads =
+            |one: &Replica<'_>| one.serving().is_some_and(|own| own.leader == Some(own.member_id));
+        let mut leaders: Vec<Replica<'a>> = Replica::all(self.status).filter(leads).collect();
+        leaders.sort_by_key(|one| std::cmp::Reverse(one.revision()));
+        // Members are asked one after the other, so an election can show two leaders of the same members.
+        let differ = leaders.windows(2).any(|two| two[0].members(false) != two[1].members(false));
+        leaders.iter().filter(|_| differ).map(|one| one.host).collect()
     }
 
     /// Whether two clusters have quorum side by side.

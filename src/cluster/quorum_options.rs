@@ -47,7 +47,7 @@ impl<'p, 'a> QuorumOptions<'p, 'a> {
             .filter(|node| node.member.is_some() || !view.membership_seen)
             .collect();
         let answering = view.voters().filter(|node| node.view.is_some()).count();
-        let waits = |node: &&EtcdNode<'_>| !can_start(view, node) && waits_for_quorum(node);
+        let waits = |node: &&EtcdNode<'_>| !can_start(view, node) && waits_for_quorum(view, node);
         let waiting = view.voters().filter(waits).count();
         Self { answering, waiting, startable, fixable, unseen }
     }
@@ -76,7 +76,7 @@ impl<'p, 'a> QuorumOptions<'p, 'a> {
         let label = |node: &&EtcdNode<'_>| node.label();
         let startable: Vec<String> = self.startable.iter().map(label).collect();
         let here = view.voters().filter(|node| {
-            node.view.is_some() || waits_for_quorum(node) || startable.contains(&node.label())
+            node.view.is_some() || waits_for_quorum(view, node) || startable.contains(&node.label())
         });
         let here: Vec<String> = here.map(EtcdNode::label).collect();
         let missing = view.quorum.needed.saturating_sub(here.len());
@@ -123,7 +123,8 @@ impl Comeback {
     /// What to do, and what comes of it.
     pub(super) fn advice(&self) -> String {
         let with = match self.here.as_slice() {
-            [] => String::new(),
+            // Whoever knows the member list of today is among those that were not seen.
+            [] => "if the member list has not changed, ".to_owned(),
             here => format!("with {}, ", listed(here, "and")),
         };
         let who = self.who();
@@ -167,9 +168,9 @@ pub(super) fn can_start(view: &EtcdView<'_>, node: &EtcdNode<'_>) -> bool {
     let (Some(host), Some(etcd)) = (node.host, node.etcd()) else { return false };
     let down = match etcd.unit {
         Unit::Inactive => true,
-        Unit::Failed => nothing_in_the_way(etcd),
+        Unit::Failed => nothing_in_the_way(view, node),
         // Between two attempts systemd has no process and starts the next one by itself.
-        Unit::Activating if etcd.running_for.is_none() => nothing_in_the_way(etcd),
+        Unit::Activating if etcd.running_for.is_none() => nothing_in_the_way(view, node),
         Unit::Active | Unit::Activating => {
             node.view.is_none()
                 && !node.is_refused()
@@ -186,19 +187,19 @@ pub(super) fn can_start(view: &EtcdView<'_>, node: &EtcdNode<'_>) -> bool {
 }
 
 /// Whether its log names no reason why it ended, or only a full disk that has room again.
-fn nothing_in_the_way(etcd: &EtcdHost) -> bool {
-    let has_room = etcd.data.free_bytes >= START_BYTES;
-    etcd.log_signs.iter().all(|sign| *sign == LogSign::NoSpace && has_room)
+fn nothing_in_the_way(view: &EtcdView<'_>, node: &EtcdNode<'_>) -> bool {
+    let has_room = node.etcd().is_some_and(|etcd| etcd.data.free_bytes >= START_BYTES);
+    view.log_signs(node).iter().all(|sign| *sign == LogSign::NoSpace && has_room)
 }
 
 /// Whether a member runs, and nothing speaks against it but that it serves no client. That is so of any
 /// that was started without a quorum: it will answer when enough others run.
-fn waits_for_quorum(node: &EtcdNode<'_>) -> bool {
+fn waits_for_quorum(view: &EtcdView<'_>, node: &EtcdNode<'_>) -> bool {
     node.view.is_none()
         && node.verdict == MemberVerdict::Unknown
         && node.etcd().is_some_and(|etcd| {
             let runs = matches!(etcd.unit, Unit::Active | Unit::Activating);
-            runs && etcd.has_data() && etcd.log_signs.is_empty()
+            runs && etcd.has_data() && view.log_signs(node).is_empty()
         })
 }
 

@@ -82,6 +82,15 @@ impl<'a> Replica<'a> {
         related.map_or(self.etcd.lineage().is_some(), |related| !related)
     }
 
+    /// Whether the member lists show that it belongs to the cluster: it is not superseded, and all other data that is not
+    /// lists its member.
+    pub(super) fn belongs(self, status: &ClusterStatus) -> bool {
+        let ids = self.ids();
+        let lists = |one: Replica<'_>| one.members(true).iter().any(|id| ids.contains(id));
+        let mut current = Replica::all(status).filter(|one| !one.is_superseded(status));
+        !ids.is_empty() && !self.is_superseded(status) && current.all(lists)
+    }
+
     /// Whether it is of the same cluster as data that was restored; `None` if that is not known.
     fn is_related_to(self, restored: Replica<'_>) -> Option<bool> {
         if let (Some(own), Some(other)) = (self.view(), restored.view()) {

@@ -86,7 +86,7 @@ async fn a_member_that_went_on_alone_is_not_the_cluster(version: EtcdVersion) {
 
     lab.recover(&["-e", "rr_restore_from=node2"])
         .exits(0)
-        .says("data loss: the writes on node1 after revision");
+        .says("data loss: writes that only the data on node1 has: at least those after revision");
     lab.assert_cluster(&ALL).await;
     assert_every_write(&lab).await;
 }

@@ -151,7 +151,12 @@ fn toward_goal(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuilder> {
 
 /// Judges what was seen, with every way on from it.
 pub(super) fn diagnose(view: &EtcdView<'_>) -> Diagnosis {
-    diagnosis(view, advice::ways_out(view))
+    let mut diagnosis = diagnosis(view, advice::ways_out(view));
+    if unfinished::is_in_place(view) {
+        "etcd has no quorum: a restore is in place, and was not completed"
+            .clone_into(&mut diagnosis.sentence);
+    }
+    diagnosis
 }
 
 /// Where etcd's files are on the hosts that leave, are restored or join, and on the one that these are like.
@@ -194,6 +199,7 @@ fn recovery(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuilder> {
 
 /// What a recovery does about etcd.
 fn etcd_recovery(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuilder> {
+    refuse::rival_leaders(view)?;
     let by_quorum = if view.quorum.present { quorum_kept::decide } else { quorum_lost::decide };
     let way = unfinished::restore(view).or_else(|| restore::as_named(view));
     unsafe_settings::remove_first(view, way.unwrap_or_else(|| by_quorum(view)))

@@ -23,6 +23,24 @@ pub(super) fn split_brain(view: &EtcdView<'_>) -> RefusalBuilder {
     })
 }
 
+/// Two quorums with one cluster ID, unless the operator has named the data to go on with.
+pub(super) fn rival_leaders(view: &EtcdView<'_>) -> Result<(), RefusalBuilder> {
+    let leaders: Vec<String> = view.rival_leaders().into_iter().map(Into::into).collect();
+    if leaders.is_empty() || view.wanted.restore_from.is_some() {
+        return Ok(());
+    }
+    let way = |host: &String| {
+        Remedy::from(format!("to go on with the data of {host}"))
+            .by(format!("{} -e rr_restore_from={host}", super::PLAY))
+            .losing("writes that only the other side has, if any")
+    };
+    let reason = format!(
+        "{} each lead a quorum of their own, and only you can say which is right",
+        listed(&leaders, "and")
+    );
+    Err(RefusalBuilder::new("I-03", reason).ways(leaders.iter().map(way)))
+}
+
 /// What is known of one of two clusters, and how it is stopped. Members on hosts that SSH doesn't reach go by
 /// their own names, and nobody can stop them from here.
 fn one_of_two(view: &EtcdView<'_>, cluster: &Cluster<'_>) -> (String, Remedy) {

@@ -27,7 +27,8 @@ const DEFAULT_TOKEN: &str = "k8s_etcd";
 /// its data is the cluster's already.
 pub(super) fn as_named(view: &EtcdView<'_>) -> Option<Result<DecisionBuilder, RefusalBuilder>> {
     let host = view.wanted.restore_from.as_deref()?;
-    if view.quorum.present && view.voters().any(|node| node.host == Some(host) && node.healthy()) {
+    let serves = view.voters().any(|node| node.host == Some(host) && node.healthy());
+    if view.quorum.present && serves && view.rival_leaders().is_empty() {
         return None;
     }
     // The member list that is seen may be that of the side which is given up.

@@ -4,7 +4,7 @@ use super::super::decision::{Action, JoiningMember, Remedy, Restore, WantedClust
 use super::super::etcd_view::{EtcdNode, EtcdView};
 use super::super::goal::Goal;
 use super::super::replica::{Replica, newest_restore};
-use super::super::status::{ClusterStatus, RestoreRecord, RunState};
+use super::super::status::{ClusterStatus, Leftover, LeftoverKind, RestoreRecord, RunState};
 use super::super::url::same_url;
 use super::grow::{self, Base};
 use super::{DecisionBuilder, PLAY, RefusalBuilder, repair, seed};
@@ -32,7 +32,10 @@ impl<'a> InPlace<'a> {
         let is_untouched = |node: &EtcdNode<'_>| {
             let Some(etcd) = node.etcd() else { return true };
             let restored = etcd.restored.as_ref().is_some_and(|own| own.token == record.token);
-            etcd.undone_by.as_deref() != Some(run) && (etcd.has_data() || !restored)
+            // The run sets a host's data aside only once, and etcd has made new data since.
+            let aside = |left: &Leftover| left.kind == LeftoverKind::Aside && left.run == run;
+            let renewed = etcd.has_data() && !restored && etcd.leftovers.iter().any(aside);
+            etcd.undone_by.as_deref() != Some(run) && (etcd.has_data() || !restored) && !renewed
         };
         let member = |(name, url): &(String, String)| {
             let host =

@@ -22,6 +22,13 @@ pub(super) fn configured_members(wanted: &WantedCluster, status: &ClusterStatus)
         // A restore writes the configuration last.
         let restored = Replica { host: name, etcd }.unused_restore();
         let mut list = restored.map_or(&config.initial_cluster, |record| &record.members).clone();
+        // The database knows who has been removed since the configuration was written.
+        if let Some(stored) = etcd.stored_members.as_ref().filter(|_| restored.is_none()) {
+            let is_stored = |name: &String| stored.iter().any(|one| one.name == *name);
+            if is_stored(&config.name) && stored.iter().all(|one| !one.name.is_empty()) {
+                list.retain(|(name, _)| is_stored(name));
+            }
+        }
         list.sort();
         let kept = etcd.has_data() || !etcd.leftovers.is_empty();
         // Settings out of a backup name members whose hosts are gone.
@@ -36,12 +43,14 @@ pub(super) fn configured_members(wanted: &WantedCluster, status: &ClusterStatus)
         };
     }
     let most = found.into_iter().max_by_key(|(list, times)| (*times, list.len()));
+    let learners = learners(status);
     let mut members: Vec<Member> = Vec::new();
     for (name, url) in most.map(|(list, _)| list).unwrap_or_default() {
         match members.iter_mut().find(|member| member.name == name) {
             Some(member) => member.peer_urls.push(url),
             None => {
-                members.push(Member { name, peer_urls: vec![url], ..Member::default() });
+                let learner = learners.contains(&&name);
+                members.push(Member { name, peer_urls: vec![url], learner, ..Member::default() });
             }
         }
     }
@@ -53,6 +62,14 @@ pub(super) fn configured_members(wanted: &WantedCluster, status: &ClusterStatus)
         members.extend(joined_later(wanted, status, &members));
     }
     members
+}
+
+/// The names of the learners in the most advanced database. A configuration does not say who votes.
+fn learners(status: &ClusterStatus) -> Vec<&String> {
+    let current = Replica::all(status).filter(|one| !one.is_superseded(status));
+    let newest = current.max_by_key(|one| one.etcd.progress.as_ref().map(|at| (at.term, at.index)));
+    let stored = newest.into_iter().flat_map(|one| one.etcd.stored_members.iter().flatten());
+    stored.filter(|one| one.learner).map(|one| &one.name).collect()
 }
 
 /// A static pod's settings name who was there when it joined. Whoever came later is known by the

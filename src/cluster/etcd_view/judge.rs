@@ -145,7 +145,7 @@ fn silent(view: &EtcdView<'_>, node: &EtcdNode<'_>) -> Judgement {
         let text = format!("runs a member of another cluster, {:x}", own.cluster_id);
         return because(MemberVerdict::ForeignCluster, text);
     }
-    stopped(view, host, etcd)
+    stopped(view, host, etcd, &view.log_signs(node))
 }
 
 /// A wanted host that is no member.
@@ -168,7 +168,7 @@ fn outsider(view: &EtcdView<'_>, node: &EtcdNode<'_>) -> Judgement {
         };
         return because(MemberVerdict::ForeignCluster, text);
     }
-    let says = |sign| etcd.has_data() && etcd.log_signs.contains(&sign);
+    let says = |sign| etcd.has_data() && view.log_signs(node).contains(&sign);
     if says(LogSign::ClusterIdMismatch) {
         let text = "its etcd data is from another cluster, or from before a restore";
         return because(MemberVerdict::ForeignCluster, text);
@@ -197,7 +197,12 @@ fn not_reached(host: &HostStatus) -> Option<Judgement> {
 }
 
 /// A member that does not answer on a host that does.
-fn stopped(view: &EtcdView<'_>, host: &HostStatus, etcd: &EtcdHost) -> Judgement {
+fn stopped(
+    view: &EtcdView<'_>,
+    host: &HostStatus,
+    etcd: &EtcdHost,
+    logged: &[LogSign],
+) -> Judgement {
     let data = &etcd.data;
     match &data.content {
         DataContent::Damaged { reason } => {
@@ -225,7 +230,7 @@ fn stopped(view: &EtcdView<'_>, host: &HostStatus, etcd: &EtcdHost) -> Judgement
     }
     // A stopped member's log is history; the start will tell.
     if etcd.unit != Unit::Inactive
-        && let Some(judgement) = signs(etcd)
+        && let Some(judgement) = signs(logged)
     {
         return judgement;
     }
@@ -233,7 +238,7 @@ fn stopped(view: &EtcdView<'_>, host: &HostStatus, etcd: &EtcdHost) -> Judgement
     if let Some(line) = etcd.crash.as_ref().filter(|_| view.quorum.voters == 1) {
         reasons = vec![format!("it ends whenever it is started; its last log line: {line}")];
     }
-    if let Some((MemberVerdict::Corrupt | MemberVerdict::StorageLost, history)) = signs(etcd) {
+    if let Some((MemberVerdict::Corrupt | MemberVerdict::StorageLost, history)) = signs(logged) {
         reasons.extend(history.iter().map(|sign| format!("it may not start: {sign}")));
     }
     (verdict, reasons)
@@ -272,7 +277,7 @@ fn running_or_not(view: &EtcdView<'_>, host: &HostStatus, etcd: &EtcdHost) -> Ju
 }
 
 /// What the log of a member that does not stay up says, worst first.
-fn signs(etcd: &EtcdHost) -> Option<Judgement> {
+fn signs(logged: &[LogSign]) -> Option<Judgement> {
     use LogSign as Sign;
     use MemberVerdict as Verdict;
     [
@@ -294,6 +299,6 @@ fn signs(etcd: &EtcdHost) -> Option<Judgement> {
         (Sign::CertificateRefused, Verdict::CertMismatch, "its log reports a refused certificate"),
     ]
     .into_iter()
-    .find(|(sign, ..)| etcd.log_signs.contains(sign))
+    .find(|(sign, ..)| logged.contains(sign))
     .map(|(_, verdict, text)| because(verdict, text))
 }

@@ -70,7 +70,13 @@ impl<'a> Remaining<'a> {
         }
         if other.unused_restore().is_some() {
             let same = own.etcd.lineage() == other.etcd.lineage();
-            return if same { Relation::Contained } else { Relation::Unknown };
+            return if same && listed && !self.is_behind(other) {
+                Relation::Contained
+            } else if source_of_unused(other) > source_of_unused(own).or(self.revision) {
+                Relation::Newer
+            } else {
+                Relation::Unknown
+            };
         }
         let newer = match (own.is_superseded(self.status), other.is_superseded(self.status)) {
             // The restore has announced this loss. While it has never served, it is not too late to keep the writes.

@@ -26,13 +26,15 @@ impl fmt::Display for Loss {
         match (&self.host, self.after, self.up_to) {
             (None, Some(after), _) => write!(f, "writes after revision {after}, if any"),
             (None, None, _) => f.write_str("writes that the restored data lacks, if any"),
-            (Some(host), Some(after), Some(up_to)) => {
-                write!(f, "the writes on {host} after revision {after}, up to revision {up_to}")
+            // Two sides that went on alone may each have writes of their own at the same revision.
+            (Some(host), after, up_to) => {
+                let up_to = up_to.map_or_else(String::new, |at| format!(", up to revision {at}"));
+                let known = after.map_or_else(
+                    || ", if any".to_owned(),
+                    |at| format!(": at least those after revision {at}"),
+                );
+                write!(f, "writes that only the data on {host} has{up_to}{known}")
             }
-            (Some(host), _, Some(up_to)) => {
-                write!(f, "writes that only the data on {host} has, up to revision {up_to}, if any")
-            }
-            (Some(host), _, None) => write!(f, "writes that only the data on {host} has, if any"),
         }
     }
 }

@@ -149,6 +149,11 @@ impl Host {
         }
     }
 
+    /// Whether `force-new-cluster` is in its configuration.
+    pub(super) fn is_forced(&self) -> bool {
+        self.config.as_ref().is_some_and(|config| config.force)
+    }
+
     fn runs(&self) -> bool {
         !matches!(self.process, Process::Stopped | Process::Crashing)
     }
@@ -204,6 +209,14 @@ impl Etcd {
 
     /// Lets time pass: members start, are rejected, elect leaders and catch up.
     pub(super) fn settle(&mut self) {
+        self.pass();
+        // systemd starts a member again that has just exited, this time with the setting.
+        if self.hosts.iter().any(|host| host.process == Process::Crashing && host.is_forced()) {
+            self.pass();
+        }
+    }
+
+    fn pass(&mut self) {
         let before: Vec<usize> = self.leaders().collect();
         for at in 0..self.hosts.len() {
             match self.hosts[at].process {

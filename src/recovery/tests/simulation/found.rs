@@ -1,6 +1,7 @@
 //! Short histories with what has to come of them: those that the simulation found, and one for each rule of the guard.
 
 use super::history::{Event, History};
+use super::operator::Turn;
 use super::run::{During, recover};
 use super::world::Fault::{self, *};
 use super::world::{Protections, World};
@@ -51,7 +52,7 @@ fn newer_data_that_is_marked_broken_is_given_up_with_its_revisions() {
     let (ended, shown) = unattended(&mut world, "", None);
     assert_eq!(ended, "0");
     assert!(
-        shown.contains("data loss: the writes on node2 after revision 2, up to revision 3"),
+        shown.contains("data on node2 has, up to revision 3: at least those after revision 2"),
         "{shown}"
     );
 }
@@ -96,11 +97,33 @@ fn histories_that_broke_an_invariant_no_longer_do() {
         events: faults.iter().copied().map(Event::Fault).collect(),
         yes: true,
     };
+    let with_turn = |before: &[Fault], during, after: &[Fault]| {
+        let mut history = faults(3, before);
+        history.events.push(Event::Turn(Turn { yes: true, impatient: true, during }));
+        history.events.extend(faults(3, after).events);
+        history
+    };
     for history in [
         // Nothing was advised for hosts that are all gone.
         faults(1, &[Destroy(0)]),
         // The only advice was to read the log of a member that is cut off.
         faults(3, &[Partition(0), Stop(0), PowerOff(1)]),
+        // Two quorums with one cluster ID: the advice was to wait for an election.
+        faults(3, &[Force(0), Partition(0), Restart(0)]),
+        // A member that was removed long ago counted for "nothing is lost".
+        with_turn(&[PowerOff(2)], None, &[Reinstall(0), MarkBroken(1), PowerOff(1)]),
+        // So did a learner that was stopped.
+        with_turn(
+            &[Reinstall(1)],
+            Some(During::Interrupt(11)),
+            &[PowerOff(2), Reinstall(0), Stop(1)],
+        ),
+        // An interrupted restore could not be completed on a host whose etcd had made new data, and was advised again.
+        with_turn(
+            &[Wipe(2), Partition(0), Stop(0), MarkBroken(0)],
+            Some(During::Interrupt(17)),
+            &[Restart(0)],
+        ),
     ] {
         assert_eq!(history.violation(ALL), None, "{}", story(&history, ALL));
     }

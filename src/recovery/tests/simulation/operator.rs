@@ -1,6 +1,6 @@
 //! An operator who does whatever the output says: the first way of `next:`, or of a refusal, that can be done.
 
-use super::etcd::Power;
+use super::etcd::{Host, Power};
 use super::probe::{self, named};
 use super::run::{During, recover};
 use super::world::{Did, Fault, World};
@@ -95,15 +95,18 @@ impl Operator {
             let count = if way.contains("one at a time") { 1 } else { back.len() };
             back.iter().take(count).copied().map(Fault::PowerOn).collect()
         };
-        // Nobody can know what became of a disk that is off.
+        // Nobody can know what became of a disk that is off, or which changes of the member list only it has.
         let intact = world.etcd.hosts.iter().all(|host| {
-            let forced = host.config.as_ref().is_some_and(|config| config.force);
-            let unchanged =
-                host.data.is_some() && host.image.is_none() && !host.given_up && !forced;
-            !host.partitioned && (host.power == Power::On || unchanged)
+            let is_here = |other: &&Host| other.power == Power::On;
+            let mut here = world.etcd.hosts.iter().filter(is_here).flat_map(|other| &other.data);
+            let unchanged = host.data.as_ref().is_some_and(|own| {
+                here.all(|data| own.members == data.members || own.index < data.index)
+            });
+            let unchanged = unchanged && host.image.is_none() && !host.is_forced();
+            !host.partitioned && !host.given_up && (host.power == Power::On || unchanged)
         });
-        self.promised_no_loss =
-            way.contains("nothing is lost") && intact && back.len() == hosts.len();
+        let promises = way.contains("nothing is lost") && !way.contains("if the member list");
+        self.promised_no_loss = promises && intact && back.len() == hosts.len();
         for fault in &faults {
             world.inflict(*fault);
         }

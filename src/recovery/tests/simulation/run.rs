@@ -22,6 +22,7 @@ pub(super) enum During {
 }
 
 /// A run on the model.
+#[expect(clippy::struct_excessive_bools, reason = "each is a fact of its own")]
 pub(super) struct ModelRun<'w> {
     pub(super) world: &'w mut World,
     pub(super) id: String,
@@ -33,6 +34,8 @@ pub(super) struct ModelRun<'w> {
     shown: Writes,
     /// Those of them that the operator has agreed to.
     agreed: Writes,
+    /// Whether the plan gives up a cluster with all that is written to it until it stops.
+    open_ended: bool,
     /// Whether a restore has lost, or may have lost, anything.
     lossy: bool,
 }
@@ -65,6 +68,7 @@ pub(super) fn recover(
         steps: 0,
         shown: 0,
         agreed: 0,
+        open_ended: false,
         lossy: false,
     };
     let mut rounds =
@@ -112,8 +116,12 @@ impl ModelRun<'_> {
         match self.during {
             Some(During::Interrupt(step)) if self.steps >= step => return Err(Acted::Stopped(5)),
             Some(During::Fault(step, fault)) if self.steps == step => {
+                let owed = self.world.owed;
                 self.world.inflict(fault);
                 self.world.inflict(Fault::Write);
+                if self.open_ended {
+                    self.world.owed &= owed;
+                }
             }
             _ => {}
         }
@@ -134,11 +142,7 @@ impl ModelRun<'_> {
     /// after revision" are those that no reachable host has.
     fn announced(&self, text: &str) -> Writes {
         let loss = text.split_once("which loses").map_or(text, |(_, loss)| loss);
-        let hosts = loss.split("; ").filter(|part| {
-            part.contains("only the data on")
-                || part.starts_with("the writes on")
-                || part.starts_with(" the writes on")
-        });
+        let hosts = loss.split("; ").filter(|part| part.contains("only the data on"));
         let of_hosts =
             hosts.flat_map(named).fold(0, |all, host| all | self.world.etcd.hosts[host].writes());
         if text.contains("`FILE`") {
@@ -224,6 +228,11 @@ impl Environment for ModelRun<'_> {
             self.world.owed &= !self.agreed | kept;
         }
         if let Some(restore) = &etcd.restore {
+            self.open_ended = restore.snapshot.is_some()
+                || decision
+                    .losses
+                    .iter()
+                    .any(|loss| named(loss).count() > 0 && !loss.contains("up to"));
             self.lossy |= !restore.expected_loss.is_empty() && restore.in_place.is_empty();
             self.world
                 .etcd

@@ -211,7 +211,7 @@ impl World {
         let back =
             self.etcd.hosts.iter().filter(|other| other.given_up && other.power == Power::On);
         let ids = back.flat_map(|other| &other.data).map(|data| data.id).chain([own.id]);
-        host.power == Power::Off && !own.is_quorum(ids)
+        host.power == Power::Off && !own.is_quorum(ids) && !host.is_forced()
     }
 
     fn write(&mut self) {
