@@ -33,7 +33,7 @@ impl Run {
         }
         self.succeed_unfinished(&status, &mut wanted);
         let mut live = Live { run: self, pool, active: None };
-        let result = Rounds::new(&mut live, self.options, wanted, status).run().await;
+        let result = Box::pin(Rounds::new(&mut live, self.options, wanted, status).run()).await;
         match (result, live.active) {
             (Ok(code), Some(active)) => {
                 let outcome = active.outcome();

@@ -27,7 +27,7 @@ impl Run {
             self.operator.plan(&plan);
             return Ok(());
         };
-        let planned = self.plan_parts(&goal, &pool).await;
+        let planned = Box::pin(self.plan_parts(&goal, &pool)).await;
         pool.close().await;
         planned
     }

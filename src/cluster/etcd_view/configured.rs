@@ -46,10 +46,10 @@ pub(super) fn configured_members(wanted: &WantedCluster, status: &ClusterStatus)
     let learners = learners(status);
     let mut members: Vec<Member> = Vec::new();
     for (name, url) in most.map(|(list, _)| list).unwrap_or_default() {
+        let learner = learners.contains(&&name);
         match members.iter_mut().find(|member| member.name == name) {
             Some(member) => member.peer_urls.push(url),
             None => {
-                let learner = learners.contains(&&name);
                 members.push(Member { name, peer_urls: vec![url], learner, ..Member::default() });
             }
         }

@@ -121,10 +121,7 @@ pub(super) fn read(text: &str, data_dir: &str, our_ms: i64) -> Result<Look, Look
         recovered_by: recovered_by(sections.lines("joined")),
         locked: sections.get("locked").is_some(),
         told_operator: sections.get("told").is_some(),
-        moved: {
-            let pairs = sections.lines("moved").iter().filter_map(|line| line.split_once(' '));
-            pairs.map(|(old, new)| (old.to_owned(), new.to_owned())).collect()
-        },
+        moved: moved(sections.lines("moved")),
         stored_members: None,
         certificates: certificates::read(sections.lines("certificates")).0,
         progress: None,
@@ -149,6 +146,12 @@ pub(super) fn read(text: &str, data_dir: &str, our_ms: i64) -> Result<Look, Look
         unanswered: Vec::new(),
         data_seen: sections.get("data").is_some(),
     })
+}
+
+/// Old and new addresses, from lines that have one of each.
+fn moved(lines: &[&str]) -> IndexMap<String, String> {
+    let pairs = lines.iter().filter_map(|line| line.split_once(' '));
+    pairs.map(|(old, new)| (old.to_owned(), new.to_owned())).collect()
 }
 
 /// The configuration, with the directory of the write-ahead log from wherever that is set.

@@ -11,7 +11,9 @@ use super::{ALL, story};
 fn after(faults: &[Fault], protections: Protections) -> World {
     let mut world = World::new(3, protections);
     world.trace = Some(Vec::new());
-    faults.iter().for_each(|fault| world.inflict(*fault));
+    for fault in faults {
+        world.inflict(*fault);
+    }
     world
 }
 
@@ -84,7 +86,9 @@ fn the_first_plan_names_the_restore_that_may_follow_and_yes_covers_no_more() {
 #[test]
 fn a_cluster_that_is_behind_what_the_run_saw_is_not_verified() {
     let mut world = World::new(1, ALL);
-    [Image(0), Write, Stop(0)].into_iter().for_each(|fault| world.inflict(fault));
+    for fault in [Image(0), Write, Stop(0)] {
+        world.inflict(fault);
+    }
     world.trace = Some(Vec::new());
     let (ended, shown) = unattended(&mut world, "", Some(During::Fault(2, StaleDisk(0))));
     assert!(ended == "6" && shown.contains("acknowledged writes are missing"), "{shown}");

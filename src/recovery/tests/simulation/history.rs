@@ -89,7 +89,7 @@ impl History {
         {
             None => world.violate("the advice leads in a circle".to_owned()),
             Some(Err(ways)) => {
-                world.violate(format!("the advice is a dead end: {}", ways.join(" | ")))
+                world.violate(format!("the advice is a dead end: {}", ways.join(" | ")));
             }
             Some(Ok(_)) => must_be_whole(&mut world),
         }

@@ -1,6 +1,6 @@
 //! What the inventory says of the model's hosts, and what a probe sees of them.
 
-use super::etcd::{Data, Etcd, Host, Peer, Power, Process};
+use super::etcd::{Config, Data, Etcd, Host, Peer, Power, Process};
 use crate::cluster::decision::{WantedCluster, WantedHost};
 use crate::cluster::paths::Deployment;
 use crate::cluster::status::{
@@ -129,10 +129,8 @@ fn files(host: &Host, at: usize) -> EtcdHost {
         Process::Waiting => (Unit::Activating, Some(90)),
         Process::Leaderless | Process::Follows(_) => (Unit::Active, Some(90)),
     };
-    let content = match host.data {
-        Some(_) => DataContent::Present { db_bytes: 1 << 20, revision: None },
-        None => DataContent::Empty,
-    };
+    let present = DataContent::Present { db_bytes: 1 << 20, revision: None };
+    let content = if host.data.is_some() { present } else { DataContent::Empty };
     let aside = |run: &str| format!("{DIRECTORY}.rrecover-{run}");
     let left = |(run, _): &(String, Data)| Leftover {
         path: aside(run),
@@ -146,10 +144,6 @@ fn files(host: &Host, at: usize) -> EtcdHost {
         at: time,
         revision: Some(data.revision),
     };
-    let set = |config: &super::etcd::Config| {
-        [(FORCE, config.force), (NEW, config.state_new && host.data.is_none())]
-    };
-    let settings = host.config.iter().flat_map(set).filter(|(_, set)| *set);
     let version = || Some(VERSION.to_owned());
     EtcdHost {
         deployment: Some(Deployment::Host),
@@ -184,9 +178,16 @@ fn files(host: &Host, at: usize) -> EtcdHost {
         recovered_by: host.joined_by.clone(),
         undone_by: host.undone_by.clone(),
         last_run: host.last_run.clone(),
-        unsafe_settings: settings
-            .map(|(name, _)| UnsafeSetting { name: name.into(), source: "/etc/etcd.env".into() })
-            .collect(),
+        unsafe_settings: unsafe_settings(host),
         ..EtcdHost::default()
     }
+}
+
+fn unsafe_settings(host: &Host) -> Vec<UnsafeSetting> {
+    let set =
+        |config: &Config| [(FORCE, config.force), (NEW, config.state_new && host.data.is_none())];
+    let names = host.config.iter().flat_map(set).filter(|(_, set)| *set);
+    names
+        .map(|(name, _)| UnsafeSetting { name: name.into(), source: "/etc/etcd.env".into() })
+        .collect()
 }

@@ -42,7 +42,7 @@ impl ModelRun<'_> {
         etcd.retire.iter().try_for_each(|host| self.set_aside(etcd, host))?;
         match etcd.restore.as_ref().zip(snapshot.as_ref()) {
             Some((restore, snapshot)) if restore.at_once => {
-                self.restore_together(etcd, restore, snapshot)?
+                self.restore_together(etcd, restore, snapshot)?;
             }
             Some((restore, snapshot)) => self.restore_alone(etcd, restore, snapshot)?,
             None => self.change_members(etcd)?,
@@ -202,7 +202,7 @@ impl ModelRun<'_> {
             self.set_aside(etcd, &member.host)?;
             let like = self.world.etcd.hosts[coordinator].config.clone();
             self.on(host, |host| {
-                host.config = host.config.take().or(like).or(Some(Config::default()))
+                host.config = host.config.take().or(like).or(Some(Config::default()));
             })?;
         }
         Ok(())
@@ -244,13 +244,13 @@ impl ModelRun<'_> {
             self.on(host, |host| host.joined_by = Some(run))?;
             if self.listed(coordinator, host).is_none() {
                 self.commit(etcd, |data| {
-                    data.members.push(Peer { id, host, learner: true, started: false })
+                    data.members.push(Peer { id, host, learner: true, started: false });
                 })?;
             }
             let all = self.world.etcd.hosts[coordinator].data.iter().flat_map(|data| &data.members);
             let all: Vec<usize> = all.map(|peer| peer.host).collect();
             self.configure(host, |config| {
-                (config.initial_cluster, config.state_new) = (all, false)
+                (config.initial_cluster, config.state_new) = (all, false);
             })?;
             self.start(host)?;
             if self.world.etcd.leader_of(host).is_none() {
@@ -258,7 +258,7 @@ impl ModelRun<'_> {
                 return self.stop(host).and(Err(FAILED));
             }
             self.commit(etcd, |data| {
-                data.members.iter_mut().for_each(|peer| peer.learner &= peer.id != id)
+                data.members.iter_mut().for_each(|peer| peer.learner &= peer.id != id);
             })?;
         }
         Ok(())

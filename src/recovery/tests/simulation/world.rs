@@ -223,7 +223,7 @@ impl World {
             self.owed &= !self.weakened | self.etcd.hosts[leader].writes();
             self.owed |= write;
             self.etcd.commit(leader, |data| {
-                (data.revision, data.writes) = (data.revision + 1, data.writes | write)
+                (data.revision, data.writes) = (data.revision + 1, data.writes | write);
             });
         }
     }
