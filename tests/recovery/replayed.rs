@@ -93,7 +93,7 @@ fn script(fault: &str) -> &'static str {
         "StaleDisk" => {
             "systemctl stop etcd; rm -rf /var/lib/etcd/member; cp -a /root/image /var/lib/etcd/member"
         }
-        other => panic!("`{other}` cannot be replayed"),
+        other => unreachable!("`{other}` cannot be replayed"),
     }
 }
 
