@@ -3,6 +3,7 @@
 use super::decision::MemberVerdict;
 use super::etcd_view::{EtcdNode, EtcdView};
 use super::quorum::needed;
+use super::replica::Replica;
 use super::status::{EtcdHost, LeftoverKind, LogSign, Member, Unit};
 use super::url::same_urls;
 use super::words::listed;
@@ -87,7 +88,20 @@ impl<'p, 'a> QuorumOptions<'p, 'a> {
         let hoped: Vec<String> = silent.iter().filter(|node| !given_up(node)).map(label).collect();
         let silent: Vec<String> = silent.iter().map(label).collect();
         let silent = if hoped.len() >= missing { hoped } else { silent };
-        (missing > 0 && silent.len() >= missing).then_some(Comeback { silent, missing, here })
+        let replicas = Replica::all(view.status);
+        let removed: Vec<u64> = replicas
+            .clone()
+            .flat_map(|one| &one.etcd.progress)
+            .flat_map(|at| at.removed.clone())
+            .collect();
+        let mut counted = replicas.filter(|one| here.iter().any(|host| host == one.host));
+        let divided = counted.any(|one| one.ids().iter().any(|id| removed.contains(id)));
+        (missing > 0 && silent.len() >= missing).then_some(Comeback {
+            silent,
+            missing,
+            here,
+            divided,
+        })
     }
 
     /// The unseen that nobody declared broken or certified as off: they may still have data.
@@ -103,6 +117,8 @@ pub(super) struct Comeback {
     missing: usize,
     /// The voters that are there already.
     here: Vec<String>,
+    /// Whether another member has removed one of those, and may have writes of its own.
+    divided: bool,
 }
 
 impl Comeback {
@@ -128,9 +144,8 @@ impl Comeback {
             here => format!("with {}, ", listed(here, "and")),
         };
         let who = self.who();
-        format!(
-            "bring {who} back online: {with}there are enough members for quorum, and nothing is lost"
-        )
+        let loss = if self.divided { "" } else { ", and nothing is lost" };
+        format!("bring {who} back online: {with}there are enough members for quorum{loss}")
     }
 }
 

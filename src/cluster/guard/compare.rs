@@ -107,6 +107,11 @@ impl<'a> Remaining<'a> {
         started.clone().filter(|member| answers(member.id)).count() < needed(started.count())
     }
 
+    /// Whether a member that runs without answering clients may be following the quorum, so that its revision rises.
+    pub(super) fn may_be_followed_by(&self, other: Replica<'_>) -> bool {
+        self.serving.is_some() && other.view().is_none() && other.etcd.running_for.is_some()
+    }
+
     fn is_behind(&self, other: Replica<'_>) -> bool {
         self.revision.zip(other.revision()).is_some_and(|(own, other)| other > own)
     }
@@ -166,6 +171,8 @@ fn beside_quorum(quorum: &MemberView, member: Replica<'_>) -> Relation {
                 || stored.index > quorum.raft_index
                 || stored.revision > quorum.revision
         }
+        // It is ahead because it was read later, or because the quorum has lost writes.
+        (None, Some(stored)) if stored.revision > quorum.revision => return Relation::Unknown,
         (None, _) => false,
     };
     if ahead { Relation::Newer } else { Relation::Contained }

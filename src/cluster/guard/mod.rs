@@ -148,7 +148,8 @@ impl Guard {
                 allowed.losses.push(loss(&remaining, replica));
             }
             let may_advance = replica.view().is_some_and(|view| view.leader.is_some())
-                || (relation == Relation::Contained && !restores);
+                || (relation == Relation::Contained && !restores)
+                || (relation == Relation::Unknown && remaining.may_be_followed_by(replica));
             if let Some(revision) = replica.revision().filter(|_| !may_advance && !starts) {
                 let kept = remaining.revision.filter(|_| relation == Relation::Contained);
                 allowed.revision_limits.insert(host, revision.max(kept.unwrap_or(revision)));
@@ -243,7 +244,9 @@ fn loss(remaining: &Remaining<'_>, replica: Replica<'_>) -> Loss {
         host: Some(replica.host.to_owned()),
         after: remaining.kept_of(replica).filter(|_| newer),
         // One that follows a leader goes on.
-        up_to: replica.revision().filter(|_| replica.serving().is_none()),
+        up_to: replica.revision().filter(|_| {
+            replica.serving().is_none() && (newer || !remaining.may_be_followed_by(replica))
+        }),
     }
 }
 

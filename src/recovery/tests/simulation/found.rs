@@ -122,6 +122,11 @@ fn histories_that_broke_an_invariant_no_longer_do() {
             Some(During::Interrupt(11)),
             &[PowerOff(2), Reinstall(0), Stop(1)],
         ),
+        // "Nothing is lost" was said next to a member that had gone on alone.
+        faults(3, &[Stop(2), Force(1), PowerOff(0), Restart(1), Stop(1)]),
+        // A silent member had a write that the quorum had lost with a disk, and was replaced with "none expected".
+        faults(3, &[PowerOff(2), Write, Partition(1), Wipe(0), PowerOff(1), PowerOff(0)]),
+        faults(3, &[PowerOff(1), MarkBroken(2), Write, Partition(2), Stop(2), Wipe(0), Restart(0)]),
         // An interrupted restore could not be completed on a host whose etcd had made new data, and was advised again.
         with_turn(
             &[Wipe(2), Partition(0), Stop(0), MarkBroken(0)],

@@ -194,6 +194,10 @@ impl Environment for ModelRun<'_> {
         let expected = decision.etcd.restore.iter().map(|restore| &restore.expected_loss);
         let texts = expected.chain(&decision.losses).chain(&decision.may_follow);
         self.shown = texts.fold(0, |all, text| all | self.announced(text));
+        let goes_on = |loss: &String| named(loss).count() > 0 && !loss.contains("up to");
+        self.open_ended = decision.etcd.restore.as_ref().is_some_and(|restore| {
+            restore.snapshot.is_some() || decision.losses.iter().any(goes_on)
+        });
         if !self.begun {
             self.agreed = self.shown;
         }
@@ -228,11 +232,6 @@ impl Environment for ModelRun<'_> {
             self.world.owed &= !self.agreed | kept;
         }
         if let Some(restore) = &etcd.restore {
-            self.open_ended = restore.snapshot.is_some()
-                || decision
-                    .losses
-                    .iter()
-                    .any(|loss| named(loss).count() > 0 && !loss.contains("up to"));
             self.lossy |= !restore.expected_loss.is_empty() && restore.in_place.is_empty();
             self.world
                 .etcd
