@@ -20,7 +20,7 @@ pub(super) fn backup(view: &EtcdView<'_>) -> Remedy {
     let which = newest
         .map_or("a backup, if you have one,".to_owned(), |copy| format!("backup {}", copy.path));
     Remedy::from(format!(
-        "open {which} with `rrecover backup fetch`, then rebuild the cluster from it"
+        "fetch {which} as `rrecover backup fetch --help` describes, then rebuild the cluster from it"
     ))
     .by("rrecover play bootstrap-from-backup -e backup=DIRECTORY")
     .losing("everything written after that backup")
