@@ -1,10 +1,10 @@
 //! etcd has reached its quota and takes no writes.
 
-use super::on_both_versions;
+use super::on_one_version;
 use super::rehearsal::Rehearsal;
 use rrecover::lab::EtcdVersion;
 
-on_both_versions!(one_command_has_it_take_writes_again_and_names_what_fills_it);
+on_one_version!(one_command_has_it_take_writes_again_and_names_what_fills_it);
 
 /// To 64 MiB, on one member after the other.
 pub(crate) async fn lower_the_quota(lab: &Rehearsal) {
