@@ -139,7 +139,7 @@ impl Comeback {
     /// What to do, and what comes of it.
     pub(super) fn advice(&self) -> String {
         let with = match self.here.as_slice() {
-            // Whoever knows the member list of today is among those that were not seen.
+            // Only the unreachable hosts have the current member list.
             [] => "if the member list has not changed, ".to_owned(),
             here => format!("with {}, ", listed(here, "and")),
         };

@@ -10,7 +10,7 @@ use super::super::quorum_options::{QuorumOptions, has_no_data, only_unstarted};
 use super::super::words::names;
 use super::{
     DecisionBuilder, PLAY, RefusalBuilder, etcd_recovery, join, loose_ends, no_data, possible,
-    refuse, unfinished, unsafe_settings,
+    refuse, two_quorums, unfinished, unsafe_settings,
 };
 
 /// Every way on from what was seen; none when all is well with etcd.
@@ -91,7 +91,7 @@ fn left_to_rke(view: &EtcdView<'_>) -> Option<Remedy> {
 /// What a recovery decides on etcd.
 fn etcd(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuilder> {
     if view.split_brain() {
-        return Err(refuse::split_brain(view));
+        return Err(two_quorums::split_brain(view));
     }
     possible(view, etcd_recovery(view))
 }

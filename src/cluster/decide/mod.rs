@@ -8,7 +8,7 @@
 //! quorum; `start`, `repair`, `restore` and `grow` answer them; `join` brings hosts into Kubernetes,
 //! `remove` takes them out, `moved` gives them other addresses; `rebuild` makes the first one from a backup when all
 //! are gone; `endpoints` updates whatever depends on them; `renew` is about certificates, `authority` about who signs
-//! them; `tidy` is about what a restore leaves behind; `upgrade` only checks; `refuse` holds the safety rules.
+//! them; `tidy` is about what a restore leaves behind; `upgrade` only checks; `refuse` and `two_quorums` hold the safety rules.
 //! `advice` says what to do next when a run only looks, `no_data` when only copies are left; `unfinished` continues an
 //! interrupted restore, and `forecast` names a restore that a later round may need.
 
@@ -42,6 +42,7 @@ mod seed;
 mod space;
 mod start;
 mod tidy;
+mod two_quorums;
 mod unfinished;
 mod unsafe_settings;
 mod upgrade;
@@ -84,7 +85,7 @@ pub fn decide(wanted: &WantedCluster, status: &ClusterStatus) -> Result<Decision
     }
     let diagnosis = diagnose(&view);
     let way = if view.split_brain() {
-        Err(refuse::split_brain(&view))
+        Err(two_quorums::split_brain(&view))
     } else if let Err(refusal) = refuse::etcd_alone(&view)
         .and_then(|()| unsafe_settings::refuse_restarts(&view))
         .and_then(|()| embedded::refuse_others(&view))
@@ -199,7 +200,7 @@ fn recovery(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuilder> {
 
 /// What a recovery does about etcd.
 fn etcd_recovery(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuilder> {
-    refuse::rival_leaders(view)?;
+    two_quorums::rival_leaders(view)?;
     let by_quorum = if view.quorum.present { quorum_kept::decide } else { quorum_lost::decide };
     let way = unfinished::restore(view).or_else(|| restore::as_named(view));
     unsafe_settings::remove_first(view, way.unwrap_or_else(|| by_quorum(view)))

@@ -2,7 +2,7 @@
 
 use super::super::decision::{Action, DeadMember, MemberVerdict, Remedy};
 use super::super::distribution;
-use super::super::etcd_view::{Cluster, EtcdNode, EtcdView};
+use super::super::etcd_view::{EtcdNode, EtcdView};
 use super::super::goal::Goal;
 use super::super::paths::Deployment;
 use super::super::quorum_options::{QuorumOptions, fenced};
@@ -10,56 +10,6 @@ use super::super::status::LeftoverKind;
 use super::super::words::{are, listed, names, option, seen};
 use super::remedy::remedies;
 use super::{DecisionBuilder, RefusalBuilder, loose_ends, wished};
-
-pub(super) fn split_brain(view: &EtcdView<'_>) -> RefusalBuilder {
-    let refusal = RefusalBuilder::new(
-        "I-03",
-        "two etcd clusters have quorum side by side, and only you can say which is right",
-    );
-    let clusters = view.clusters.iter().filter(|cluster| cluster.count.quorum.present);
-    clusters.fold(refusal, |refusal, cluster| {
-        let (seen, stop) = one_of_two(view, cluster);
-        refusal.seen([seen]).remedy(stop)
-    })
-}
-
-/// Two quorums with one cluster ID, unless the operator has named the data to go on with.
-pub(super) fn rival_leaders(view: &EtcdView<'_>) -> Result<(), RefusalBuilder> {
-    let leaders: Vec<String> = view.rival_leaders().into_iter().map(Into::into).collect();
-    if leaders.is_empty() || view.wanted.restore_from.is_some() {
-        return Ok(());
-    }
-    let way = |host: &String| {
-        Remedy::from(format!("to go on with the data of {host}"))
-            .by(format!("{} -e rr_restore_from={host}", super::PLAY))
-            .losing("writes that only the other side has, if any")
-    };
-    let reason = format!(
-        "{} each lead a quorum of their own, and only you can say which is right",
-        listed(&leaders, "and")
-    );
-    Err(RefusalBuilder::new("I-03", reason).ways(leaders.iter().map(way)))
-}
-
-/// What is known of one of two clusters, and how it is stopped. Members on hosts that SSH doesn't reach go by
-/// their own names, and nobody can stop them from here.
-fn one_of_two(view: &EtcdView<'_>, cluster: &Cluster<'_>) -> (String, Remedy) {
-    let (id, hosts) = (cluster.id, view.hosts_in(cluster));
-    let answers = cluster.members.iter().filter(|member| cluster.views.contains_key(&member.id));
-    let members: Vec<String> = answers.map(|member| member.name.clone()).collect();
-    let all_reached = hosts.len() == cluster.views.len();
-    let names = if all_reached { hosts.into_iter().cloned().collect() } else { members };
-    let on = listed(&names, "and");
-    let revision = cluster.views.values().map(|view| view.revision).max().unwrap_or(0);
-    let stop = if all_reached && !view.stacked() {
-        Remedy::from(format!("if {id:x} is the wrong one, stop it, then try again"))
-            .by(format!("rrecover exec -b {} -- systemctl disable --now etcd", names.join(",")))
-    } else {
-        format!("if {id:x} is the wrong one, stop and disable etcd on {on}, then try again").into()
-    };
-    let seen = format!("cluster {id:x} has quorum, at revision {revision}: {on}");
-    (seen, stop.losing("what was written to that one"))
-}
 
 /// Members of kubeadm's own etcd, and of OpenShift 4's, come and go with their control planes, never alone.
 pub(super) fn etcd_alone(view: &EtcdView<'_>) -> Result<(), RefusalBuilder> {
