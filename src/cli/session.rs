@@ -78,15 +78,16 @@ impl Session {
         let Opening { mut configuration, redactor, vault, only_looks, .. } = opening;
         let sources = options.sources.sources(playbook_dirs, &configuration, vault)?;
         let mut not_read = configuration.refused();
-        let inventory = if only_looks {
-            let (inventory, problems) = Inventory::load_what_can_be_read(&sources);
-            if inventory.hosts().next().is_none() {
-                problems.clone().or(())?;
+        let inventory = match distribution::kubespray::load(&sources) {
+            Err(_) if only_looks => {
+                let (inventory, problems) = Inventory::load_what_can_be_read(&sources);
+                if inventory.hosts().next().is_none() {
+                    problems.clone().or(())?;
+                }
+                not_read.0.extend(problems.0);
+                inventory
             }
-            not_read.0.extend(problems.0);
-            inventory
-        } else {
-            Inventory::load(&sources)?
+            loaded => loaded?,
         };
         super::inventory::explain_gaps(&inventory);
         let inventory = distribution::understood(inventory);

@@ -250,7 +250,8 @@ fn has_ipv4(host: &str, lookup: &Lookup<'_>) -> Result<bool, Problem> {
 }
 
 fn of_groups(inventory: &Inventory, names: [&str; 2]) -> Vec<String> {
-    names.map(|name| inventory.group_hosts(name)).concat()
+    let hosts = names.into_iter().flat_map(|name| inventory.group_hosts(name));
+    hosts.collect::<IndexSet<_>>().into_iter().collect()
 }
 
 /// The name of a host's node in Kubernetes.

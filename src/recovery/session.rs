@@ -1,6 +1,7 @@
 //! What a run goes through: the inventory, its variables, and the way to the hosts.
 
 use super::overruled::Given;
+use crate::cluster::distribution::kubespray;
 use crate::cluster::groups::{CONTROL_PLANE, ETCD};
 use crate::error::{Problem, Problems};
 use crate::inventory::Inventory;
@@ -60,10 +61,22 @@ impl Session {
         self.defaults.patience = SILENT_HOST;
     }
 
-    /// The same, once the inventory is seen to be the cluster's own, with its variables.
+    /// The same, with the groups that Kubespray creates at run time.
+    ///
+    /// # Errors
+    /// The inventory was named by a directory above it, and so lacks its variables.
     pub(crate) fn for_its_cluster(&mut self) -> Result<(), Problem> {
         self.for_recovery();
-        self.inventory.without_its_variables().map_or(Ok(()), Err)
+        self.inventory.without_its_variables().map_or(Ok(()), Err)?;
+        kubespray::fill_dynamic_groups(Arc::make_mut(&mut self.inventory));
+        self.scopes = HostScopes::new(&self.inventory, &self.run_id);
+        for path in kubespray::unread_group_vars(&self.inventory, &self.sources) {
+            let path = path.display();
+            tracing::warn!(
+                "warning: `{path}` is not read: the inventory has no group of that name"
+            );
+        }
+        Ok(())
     }
 
     /// Whether this command goes on without what cannot be read.

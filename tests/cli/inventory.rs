@@ -46,3 +46,41 @@ fn a_broken_host_is_replaced_by_another() {
     inventory(&["--graph", "etcd"]).stdout("@etcd:\n  |--node2\n");
     inventory(&["--graph", "broken_etcd"]).stdout("@broken_etcd:\n  |--node1\n");
 }
+
+/// A directory as Kubespray's sample is after a run: without a group `k8s_cluster`, with keys, a binary and a patch.
+fn kubesprays_inventory(home: &tempfile::TempDir) {
+    let hosts = "[kube_control_plane]\nnode1 ansible_host=127.0.0.1 ansible_port=1\n[etcd:children]\nkube_control_plane\n";
+    for (path, text) in [
+        ("inventory.ini", hosts),
+        ("group_vars/k8s_cluster/k8s-cluster.yml", "kube_cert_dir: relative\n"),
+        ("group_vars/workers.yml", "a: 1\n"),
+        ("credentials/kubeadm_certificate_key.creds", "0123abcd\n"),
+        ("artifacts/kubectl.sh", "kubectl\n"),
+        ("patches/kube-scheduler+merge.yaml", "kind: Pod\n"),
+    ] {
+        let path = home.path().join("sample").join(path);
+        std::fs::create_dir_all(path.parent().expect("a parent")).expect("a directory");
+        std::fs::write(path, text).expect("a file");
+    }
+}
+
+#[test]
+fn kubesprays_directories_are_not_inventories_and_the_listing_stays_ansibles() {
+    let home = home();
+    kubesprays_inventory(&home);
+    let graph =
+        "@all:\n  |--@ungrouped:\n  |--@etcd:\n  |  |--@kube_control_plane:\n  |  |  |--node1\n";
+    rrecover(&home, &["inventory", "--graph", "-i", "sample"]).assert().success().stdout(graph);
+}
+
+#[test]
+fn the_variables_of_kubesprays_dynamic_groups_count_and_unread_ones_are_named() {
+    let home = home();
+    kubesprays_inventory(&home);
+    let unread = contains("`sample/group_vars/workers.yml` is not read");
+    let read = contains("`kube_cert_dir` must be an absolute path");
+    for command in [&["diagnose"][..], &["plan", "recover-control-plane"]] {
+        let arguments = [command, &["-i", "sample"]].concat();
+        rrecover(&home, &arguments).assert().failure().stderr(unread.clone().and(read.clone()));
+    }
+}

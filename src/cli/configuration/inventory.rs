@@ -3,6 +3,7 @@
 use super::Configuration;
 use crate::cli::secret::ask_secret;
 use crate::cli::sources::{SourceArgs, VaultArgs};
+use crate::cluster::distribution::kubespray::NOT_INVENTORIES;
 use crate::error::{Failure, Problem};
 use crate::inventory::{Ignored, Sources};
 use crate::redact::Redactor;
@@ -74,7 +75,8 @@ impl Configuration {
     pub fn ignored(&self) -> Result<Ignored, Problem> {
         let ends = self.words("defaults", "inventory_ignore_extensions");
         let patterns = self.words("defaults", "inventory_ignore_patterns").unwrap_or_default();
-        let compiled = patterns.iter().map(|pattern| {
+        let patterns = patterns.iter().map(String::as_str).chain([NOT_INVENTORIES]);
+        let compiled = patterns.map(|pattern| {
             Regex::new(pattern).map_err(|_| {
                 let message =
                     format!("`ignore_patterns`: `{pattern}` is not a valid regular expression");

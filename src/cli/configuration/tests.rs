@@ -101,7 +101,7 @@ fn kubespray_s_own_configuration_works() {
     assert_eq!(roles, [set.directory.path().join("roles"), "/usr/share/kubespray/roles".into()]);
     let ignored = configuration.ignored().unwrap();
     assert_eq!(ignored.ends.unwrap(), ["~", ".orig", ".ini", ".gpg"]);
-    assert_eq!(ignored.patterns.len(), 2);
+    assert_eq!(ignored.patterns.len(), 3, "the two, and Kubespray's own directories");
 }
 
 #[test]

@@ -6,6 +6,7 @@
 
 mod k0s;
 mod k3s;
+pub(crate) mod kubespray;
 mod microshift;
 mod openshift3;
 mod openshift4;
