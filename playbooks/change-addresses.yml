@@ -227,7 +227,7 @@
     addresses: "{{ cluster.kube.moved.addresses }}"
     old: "(?<![0-9A-Fa-f.])({{ addresses | map('regex_escape') | join('|') }})(?![0-9A-Fa-f])"
     kubectl: >-
-      {{ bin_dir | default('/usr/local/bin') }}/kubectl --kubeconfig {{ kube_config_dir | default('/etc/kubernetes') }}/admin.conf
+      {{ cluster.layout[inventory_hostname].binaries.kubectl }} --kubeconfig {{ kube_config_dir | default('/etc/kubernetes') }}/admin.conf
       --server https://127.0.0.1:{{ kube_apiserver_port | default(6443) }} --tls-server-name kubernetes
       --request-timeout 10s
     mark:

@@ -64,7 +64,6 @@
 
         - name: Set the new quota
           etcd_config:
-            env_file: "{{ etcd_env_file | default('/etc/' ~ etcd_unit | default('etcd') ~ '.env') }}"
             set:
               ETCD_QUOTA_BACKEND_BYTES: "{{ space.raise_quota }}"
       always:

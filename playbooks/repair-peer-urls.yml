@@ -27,7 +27,7 @@
   tasks:
     - name: Set the peer URL
       etcd_config:
-        env_file: "{{ etcd_env_file | default('/etc/' ~ etcd_unit | default('etcd') ~ '.env') }}"
+        shown_as: "{{ cluster.layout[inventory_hostname].members_file }}"
         set:
           ETCD_INITIAL_ADVERTISE_PEER_URLS: >-
             {{ (cluster.etcd.readdress | selectattr('host', 'equalto', inventory_hostname) | first).peer_url }}

@@ -12,7 +12,7 @@
   become: true
   vars:
     kubectl: >-
-      {{ bin_dir | default('/usr/local/bin') }}/kubectl --kubeconfig {{ kube_config_dir | default('/etc/kubernetes') }}/admin.conf
+      {{ cluster.layout[inventory_hostname].binaries.kubectl }} --kubeconfig {{ kube_config_dir | default('/etc/kubernetes') }}/admin.conf
       --server https://127.0.0.1:{{ kube_apiserver_port | default(6443) }} --tls-server-name kubernetes
   tasks:
     # A token begins with the name of its key, which is the key's digest. `sa.pub` has the old one behind the new one.

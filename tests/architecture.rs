@@ -11,7 +11,7 @@ type Table = [(&'static str, &'static [&'static str])];
 const RECOVERY: &Table = &[
     ("backup", &["cluster", "redact", "transport"]),
     ("cli", &["*"]),
-    ("cluster", &["error", "inventory", "redact", "transport"]),
+    ("cluster", &["error", "inventory", "redact", "transport", "yaml"]),
     ("lab", &["error", "redact", "template", "transport"]),
     ("modules", &["steps"]),
     ("playbook", &["modules", "template"]),
@@ -36,7 +36,7 @@ const RECOVERY: &Table = &[
         ],
     ),
     ("report", &["cluster", "error", "event", "plan", "redact"]),
-    ("steps", &["cluster", "error", "modules", "redact", "template", "transport", "yaml"]),
+    ("steps", &["cluster", "error", "modules", "redact", "template", "text", "transport", "yaml"]),
     ("testing", &[]),
 ];
 
@@ -84,6 +84,7 @@ const PURE: &[&str] = &[
     "goal",
     "guard",
     "kube",
+    "layout",
     "quorum",
     "quorum_options",
     "replica",

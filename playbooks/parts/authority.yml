@@ -152,7 +152,7 @@
   become: true
   vars:
     kubectl: >-
-      {{ bin_dir | default('/usr/local/bin') }}/kubectl --kubeconfig {{ kube_config_dir | default('/etc/kubernetes') }}/admin.conf
+      {{ cluster.layout[inventory_hostname].binaries.kubectl }} --kubeconfig {{ kube_config_dir | default('/etc/kubernetes') }}/admin.conf
       --server https://127.0.0.1:{{ kube_apiserver_port | default(6443) }} --tls-server-name kubernetes
       --namespace kube-public
     directory: "{{ cluster.kube.authority.nodes[inventory_hostname].directory }}"

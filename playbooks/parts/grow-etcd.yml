@@ -84,12 +84,13 @@
   become: true
   vars: &member
     me: "{{ cluster.etcd.joining | selectattr('host', 'equalto', inventory_hostname) | first }}"
-    programs: "{{ bin_dir | default('/usr/local/bin') }}"
-    unit: "{{ etcd_unit | default('etcd') }}"
-    unit_file: "{{ etcd_unit_file | default('/etc/systemd/system/' ~ unit ~ '.service') }}"
-    record: "/var/lib/rrecover/joined{{ '' if unit == 'etcd' else '-' ~ unit }}"
+    layout: "{{ cluster.layout[inventory_hostname] }}"
+    peer: "{{ cluster.layout[cluster.etcd.programs_from or inventory_hostname] }}"
+    unit: "{{ layout.unit }}"
+    owner: "{{ etcd_owner | default(peer.user or 'etcd') }}"
+    record: "/var/lib/rrecover/joined{{ '' if etcd_unit | default('etcd') == 'etcd' else '-' ~ etcd_unit }}"
     place: "{{ cluster.etcd.places[inventory_hostname] | default({}) }}"
-    data_dir: "{{ place.data_dir | default(etcd_data_dir | default('/var/lib/etcd')) }}"
+    data_dir: "{{ place.data_dir | default(layout.data_dir) }}"
     at_once: "{{ cluster.etcd.restore is not none and cluster.etcd.restore.at_once }}"
     started: "{{ member.started | default(false) }}"
     pods: "{{ (cluster.etcd.places[cluster.etcd.programs_from] | default({})).manifest_dir | default('', true) }}"
@@ -114,88 +115,36 @@
           destructive: true
           undo: systemctl enable --now etcd, or put the manifest back from /var/lib/rrecover/stopped
 
-        - name: Move old data aside
-          etcd_restore:
-            state: aside
-            data_dir: "{{ data_dir }}"
-            mount_point: "{{ place.mount_point | default(omit) }}"
-          when: not started
-          destructive: true
-          undo: reverse the mv above
-
         # RKE's container and certificates are there.
         - name: Install it
           when: etcd_deployment_type | default('') != 'container'
           block:
+            # A host of another architecture has its own.
             - name: Copy etcd from an existing member
               peer_copy:
                 from: "{{ cluster.etcd.programs_from }}"
-                path:
-                  - "{{ programs }}/{{ unit if cluster.etcd.image | default(none) else 'etcd' }}"
-                  - "{{ programs }}/etcdctl"
-                  - "{{ programs }}/etcdutl"
-                  - "{{ unit_file }}"
-                optional: ["{{ programs }}/etcdutl"]
-              when: not started and not pods and inventory_hostname != cluster.etcd.programs_from
+                path: "{{ ([] if peer.in_container else [peer.binaries.etcd]) + [peer.binaries.etcdctl, peer.binaries.etcdutl] }}"
+                optional: ["{{ peer.binaries.etcdutl }}"]
+              when:
+                - not started and not pods and inventory_hostname != cluster.etcd.programs_from
+                - layout.architecture == peer.architecture
               timeout: 600
 
-            # Script and unit call it by its member's name.
-            - name: Name its container
-              replace:
-                path: "{{ item }}"
-                regexp: '(--name=|docker rm -f |docker stop )\S+'
-                replace: '\g<1>{{ me.name }}'
-              loop: ["{{ programs }}/{{ unit }}", "{{ unit_file }}"]
-              when: cluster.etcd.image | default('', true) != '' and not started and not ansible_check_mode | default(false)
-
-            - name: Reload systemd
-              systemd:
-                name: "{{ unit }}"
-                daemon_reload: true
-              when: not started and not pods
-
             - name: Check for the etcd user
-              command: id {{ etcd_owner | default('etcd') }}
+              command: id {{ owner | quote }}
               register: user
               failed_when: false
               changed_when: false
 
             - name: Create the etcd user
               command: >-
-                useradd --system --no-create-home --home-dir {{ etcd_data_dir | default('/var/lib/etcd') | quote }}
-                --shell /usr/sbin/nologin {{ etcd_owner | default('etcd') }}
+                useradd --system --no-create-home --home-dir {{ layout.data_dir | quote }}
+                --shell /usr/sbin/nologin {{ owner | quote }}
               when: user.rc != 0
 
-            # Its unit may run it as that user, who can't create it.
-            - name: Create its data directory
-              file:
-                path: "{{ data_dir }}"
-                state: directory
-                owner: "{{ etcd_owner | default('etcd') }}"
-                mode: "0700"
-              when: not started and not ansible_check_mode | default(false)
-
-            - name: Issue its certificates
-              pki:
-                action: issue
-                ca_host: "{{ cluster.etcd.ca_host }}"
-                addresses: ["{{ me.peer_url }}", "{{ me.client_url }}"]
-                kinds: "{{ etcd_certificates | default(omit) }}"
-                cert_dir: "{{ etcd_cert_dir | default('/etc/ssl/etcd/ssl') }}"
-                days: "{{ certificates_duration | default(36500) }}"
-                owner: "{{ etcd_owner | default('etcd') }}"
-
-            # Every member has it, as in Kubespray: whichever host is lost, its replacement can get certificates.
-            - name: Copy the CA key
-              peer_copy:
-                from: "{{ cluster.etcd.ca_host }}"
-                path: "{{ etcd_cert_dir | default('/etc/ssl/etcd/ssl') }}/ca-key.pem"
-              when: inventory_hostname != cluster.etcd.ca_host and etcd_ca_files is not defined
-              no_log: true
-
-            - name: Write its settings
+            - name: Write its unit and configuration
               etcd_config:
-                env_file: "{{ etcd_env_file | default('/etc/' ~ unit ~ '.env') }}"
+                shown_as: "{{ (layout if layout.files else peer).members_file }}"
                 like: "{{ cluster.etcd.coordinator }}"
                 name: "{{ me.name }}"
                 peer_url: "{{ me.peer_url }}"
@@ -206,6 +155,55 @@
                   ETCD_INITIAL_ADVERTISE_PEER_URLS: "{{ me.peer_url }}"
                   ETCD_ADVERTISE_CLIENT_URLS: "{{ me.client_url }}"
               when: not started
+
+            - name: Issue its certificates
+              pki:
+                action: issue
+                ca_host: "{{ cluster.etcd.ca_host or omit }}"
+                like: "{{ cluster.etcd.coordinator }}"
+                signing_dir: "{{ etcd_signing_dir | default(omit) }}"
+                addresses: ["{{ me.peer_url }}", "{{ me.client_url }}"]
+                kinds: "{{ etcd_certificates | default(omit) }}"
+                cert_dir: "{{ layout.cert_dir }}"
+                days: "{{ certificates_duration | default(36500) }}"
+                owner: "{{ owner }}"
+
+            # Every member has it, as in Kubespray: whichever host is lost, its replacement can get certificates.
+            - name: Copy the CA key
+              peer_copy:
+                from: "{{ cluster.etcd.ca_host }}"
+                path: "{{ cluster.layout[cluster.etcd.ca_host].ca_key }}"
+              when: cluster.etcd.ca_host not in [none, inventory_hostname] and etcd_ca_files is not defined
+              no_log: true
+
+            # Its unit may run it as a user who cannot create them.
+            - name: Create its directories
+              shell: |
+                for directory in {{ ([data_dir] + ([peer.wal_dir | dirname] if peer.wal_dir else [])) | map('quote') | join(' ') }}; do
+                  [ ! -d "$directory" ] || continue
+                  (umask 022 && mkdir -p "${directory%/*}") && install -d -o {{ owner | quote }} -m 0700 "$directory" || exit
+                done
+              when: not started
+
+        # After its configuration, which says where its write-ahead log is.
+        - name: Move old data aside
+          etcd_restore:
+            state: aside
+            data_dir: "{{ data_dir }}"
+            mount_point: "{{ place.mount_point | default(omit) }}"
+          when: not started
+          destructive: true
+          undo: reverse the mv above
+
+        - name: Give its data directory to the etcd user
+          file:
+            path: "{{ data_dir }}"
+            state: directory
+            owner: "{{ owner }}"
+            mode: "0700"
+          when:
+            - etcd_deployment_type | default('') != 'container'
+            - not started and not ansible_check_mode | default(false)
 
       # Others can join all the same, so it is told when its turn comes.
       rescue:
@@ -322,7 +320,7 @@
 
     - name: Name the new cluster in its settings
       etcd_config:
-        env_file: "{{ etcd_env_file | default('/etc/' ~ unit ~ '.env') }}"
+        shown_as: "{{ (layout if layout.files else peer).members_file }}"
         set:
           ETCD_INITIAL_CLUSTER_TOKEN: "{{ restore.token }}"
 
@@ -393,7 +391,7 @@
         # It must match the member list exactly, or etcd refuses to start.
         - name: Configure the initial cluster
           etcd_config:
-            env_file: "{{ etcd_env_file | default('/etc/' ~ unit ~ '.env') }}"
+            shown_as: "{{ (layout if layout.files else peer).members_file }}"
             set:
               ETCD_INITIAL_CLUSTER: "{{ added.initial_cluster }}"
               ETCD_INITIAL_CLUSTER_STATE: existing

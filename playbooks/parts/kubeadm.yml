@@ -7,7 +7,7 @@
   vars:
     config: "{{ kube_config_dir | default('/etc/kubernetes') }}"
     kubectl: >-
-      {{ bin_dir | default('/usr/local/bin') }}/kubectl --kubeconfig {{ config }}/admin.conf
+      {{ cluster.layout[inventory_hostname].binaries.kubectl }} --kubeconfig {{ config }}/admin.conf
       --server https://127.0.0.1:{{ kube_apiserver_port | default(6443) }} --tls-server-name kubernetes
       --request-timeout 10s
     successor: >-

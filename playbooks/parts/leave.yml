@@ -133,7 +133,7 @@
       pki:
         action: forget
         hosts: "{{ cluster.etcd.forget_certificates_of }}"
-        cert_dir: "{{ etcd_cert_dir | default('/etc/ssl/etcd/ssl') }}"
+        cert_dir: "{{ cluster.layout[inventory_hostname].cert_dir }}"
       when: cluster.etcd.forget_certificates_of | length > 0
       destructive: true
       undo: copy them back from /var/lib/rrecover/<run>/pki

@@ -27,7 +27,7 @@
     - name: Remove them from etcd's configuration
       etcd_service:
         state: restartable
-        unit: "{{ etcd_unit | default('etcd') }}"
+        unit: "{{ cluster.layout[inventory_hostname].unit }}"
 
 # 1. A stopped member has everything it needs. Starting it loses nothing.
 - name: Start stopped etcd members
@@ -39,7 +39,7 @@
     - name: Start etcd
       etcd_service:
         state: started
-        unit: "{{ etcd_unit | default('etcd') }}"
+        unit: "{{ cluster.layout[inventory_hostname].unit }}"
         stacked: "{{ omit if cluster.etcd.operator else cluster.etcd.stacked }}"
 
     # If there is no quorum by then, the next round finds out why and decides again.
@@ -93,7 +93,7 @@
     - name: Save a snapshot
       etcd_snapshot:
         source: live
-        data_dir: "{{ etcd_data_dir | default('/var/lib/etcd') }}"
+        data_dir: "{{ cluster.layout[inventory_hostname].data_dir }}"
       timeout: 1800
 
 # 3. Nothing is stopped until the snapshot is verified and a test restore has worked, on the same disk as
@@ -259,7 +259,7 @@
     - name: Stop and disable etcd
       etcd_service:
         state: stopped
-        unit: "{{ etcd_unit | default('etcd') }}"
+        unit: "{{ cluster.layout[inventory_hostname].unit }}"
         stacked: "{{ omit if cluster.etcd.operator else cluster.etcd.stacked }}"
         manifest_dir: "{{ place.manifest_dir | default(omit, true) }}"
       destructive: true
@@ -268,7 +268,7 @@
     - name: Move the old data aside
       etcd_restore:
         state: aside
-        data_dir: "{{ place.data_dir | default(etcd_data_dir | default('/var/lib/etcd')) }}"
+        data_dir: "{{ place.data_dir | default(cluster.layout[inventory_hostname].data_dir) }}"
         mount_point: "{{ place.mount_point | default(omit) }}"
       when: inventory_hostname in cluster.etcd.retire
       destructive: true
@@ -316,7 +316,7 @@
 
     - name: Configure it as a single-member cluster
       etcd_config:
-        env_file: "{{ etcd_env_file | default('/etc/' ~ etcd_unit | default('etcd') ~ '.env') }}"
+        shown_as: "{{ cluster.layout[inventory_hostname].members_file }}"
         set:
           ETCD_NAME: "{{ restore.name }}"
           ETCD_INITIAL_CLUSTER: "{{ restore.initial_cluster }}"
@@ -327,7 +327,7 @@
     - name: Start etcd
       etcd_service:
         state: started
-        unit: "{{ etcd_unit | default('etcd') }}"
+        unit: "{{ cluster.layout[inventory_hostname].unit }}"
         stacked: "{{ omit if cluster.etcd.operator else cluster.etcd.stacked }}"
         manifest_dir: "{{ place.manifest_dir | default(omit, true) }}"
       when: not restore.at_once
@@ -372,7 +372,7 @@
       pki:
         action: forget
         hosts: "{{ cluster.etcd.forget_certificates_of }}"
-        cert_dir: "{{ etcd_cert_dir | default('/etc/ssl/etcd/ssl') }}"
+        cert_dir: "{{ cluster.layout[inventory_hostname].cert_dir }}"
       destructive: true
       undo: copy them back from /var/lib/rrecover/<run>/pki
 

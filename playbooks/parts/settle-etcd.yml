@@ -7,7 +7,7 @@
   tasks:
     - name: List all members in etcd's settings
       etcd_config:
-        env_file: "{{ etcd_env_file | default('/etc/' ~ etcd_unit | default('etcd') ~ '.env') }}"
+        shown_as: "{{ cluster.layout[inventory_hostname].members_file }}"
         set:
           ETCD_INITIAL_CLUSTER: >-
             {% for m in cluster.etcd.promised %}{{ m.name }}={{ m.peer_url }}{{ '' if loop.last else ',' }}{% endfor %}
@@ -35,7 +35,7 @@
     - name: Enable etcd at boot
       etcd_service:
         state: started
-        unit: "{{ etcd_unit | default('etcd') }}"
+        unit: "{{ cluster.layout[inventory_hostname].unit }}"
         stacked: "{{ cluster.etcd.stacked }}"
       register: service
 

@@ -2,7 +2,9 @@
 
 use crate::cluster::kube::paths::KubePaths;
 use crate::cluster::kube::{IMAGES, NODE_PARTS};
+use crate::cluster::layout::{ETCD_BINARIES, Layout};
 use crate::cluster::paths::EtcdPaths;
+use crate::cluster::probe;
 use crate::transport::files::words;
 use crate::transport::{Command, Connection, RunAs, Sink, quote};
 use bytes::Bytes;
@@ -30,19 +32,26 @@ impl Host {
         kube: &KubePaths,
         into: Sender<Bytes>,
     ) -> Result<(), String> {
+        let layout = self.layout(etcd).await?;
+        let named = layout.settings.iter().filter(|(key, _)| key.ends_with("_FILE"));
+        let named = named.map(|(_, setting)| setting.value.as_str());
+        let etcd_files: Vec<&str> = layout.files.iter().map(String::as_str).chain(named).collect();
         let settings = settings(&[
             ("config_dir", &kube.config_dir),
             ("kube_cert_dir", &kube.cert_dir),
             ("cert_dir", &etcd.cert_dir),
+            ("etcd_cert_dir", &layout.cert_dir),
             ("env_file", &etcd.env_file),
+            ("etcd_files", &etcd_files.join(" ")),
         ]);
         self.send(settings + include_str!("host_files.sh"), into).await
     }
 
     /// Sends what etcd holds for its old API, where that is on.
     pub async fn etcd_v2(&self, etcd: &EtcdPaths, into: Sender<Bytes>) -> Result<(), String> {
-        let data = settings(&[("data", &etcd.data_dir)]);
-        let paths = etcd.script(self.connection.host());
+        let layout = self.layout(etcd).await?;
+        let data = settings(&[("data", &layout.data_dir)]);
+        let paths = layout.script(etcd, self.connection.host());
         self.send(data + &paths + include_str!("host_v2.sh"), into).await
     }
 
@@ -63,10 +72,13 @@ impl Host {
         kube: &KubePaths,
         into: Sender<Bytes>,
     ) -> Result<(), String> {
+        let layout = self.layout(etcd).await?;
+        let binaries = ETCD_BINARIES.iter().filter_map(|name| layout.binaries.get(*name));
         let settings = settings(&[
             ("config_dir", &kube.config_dir),
             ("manifest_dir", &kube.manifest_dir),
             ("bin_dir", &etcd.bin_dir),
+            ("etcd_binaries", &binaries.cloned().collect::<Vec<_>>().join("\n")),
             ("proxy", "no"),
         ]);
         // It ends where no kubelet runs.
@@ -93,6 +105,12 @@ impl Host {
     /// Sends the list of the host's packages.
     pub async fn packages(&self, into: Sender<Bytes>) -> Result<(), String> {
         self.send(include_str!("host_packages.sh").to_owned(), into).await
+    }
+
+    /// The layout of the etcd that `declared` means.
+    pub(super) async fn layout(&self, declared: &EtcdPaths) -> Result<Layout, String> {
+        let layout = probe::layout(&*self.connection, self.run_as.clone(), declared).await;
+        layout.map_err(|error| error.to_string())
     }
 
     async fn send(&self, script: String, into: Sender<Bytes>) -> Result<(), String> {

@@ -2,6 +2,7 @@
 # Sends what makes this host a member and a node as one tar on standard output. Owner, mode, access lists
 # and SELinux contexts go with it. What is not there is left out. Set before:
 #   config_dir kube_cert_dir cert_dir env_file
+#   etcd_cert_dir etcd_files    as etcd's configuration has them
 # What services read beside it; it may name this host.
 environment() {
 	systemctl show kubelet containerd crio docker --property=EnvironmentFiles 2>/dev/null |
@@ -11,7 +12,7 @@ environment() {
 server=${cert_dir%/tls/etcd}
 [ "$server" != "$cert_dir" ] || server=/var/lib/rancher/k3s/server
 list() {
-	for path in "$config_dir" "$kube_cert_dir" "$cert_dir" "$env_file" \
+	for path in "$config_dir" "$kube_cert_dir" "$cert_dir" "$etcd_cert_dir" "$env_file" \
 		/etc/ssl/etcd /etc/etcd /etc/etcd*.env \
 		/var/lib/kubelet/*.yaml /var/lib/kubelet/kubeadm-flags.env /var/lib/kubelet/pki \
 		/etc/systemd/system/kubelet* /etc/systemd/system/etcd* /etc/systemd/system/containerd* \
@@ -28,7 +29,7 @@ list() {
 		/usr/local/share/ca-certificates /etc/pki/ca-trust/source/anchors \
 		/usr/local/bin/cluster-*.sh /usr/local/bin/*-restore.sh /usr/local/bin/disable-etcd.sh \
 		/etc/crio /etc/containers /etc/mco /etc/machine-config-daemon \
-		/var/lib/rrecover/openshift $(environment); do
+		/var/lib/rrecover/openshift $(environment) $etcd_files; do
 		[ ! -e "$path" ] && [ ! -L "$path" ] || printf '%s\n' "${path#/}"
 		# A link is saved as one: the directory that it leads to comes, too.
 		[ ! -L "$path" ] || [ ! -d "$path" ] || readlink -f "$path" | sed 's,^/,,'

@@ -17,6 +17,7 @@ openshift() {
 paths() {
 	node_parts 2>/dev/null | awk -F '\t' '$1 ~ /^(program|file)$/ { print $2 }'
 	for one in etcd etcdctl etcdutl k0s k3s rke2; do command -v "$one"; done
+	printf '%s\n' "${etcd_binaries?}"
 	openshift
 }
 # Links lead elsewhere on another system, so what they lead to is saved.

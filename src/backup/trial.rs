@@ -17,7 +17,8 @@ impl Host {
     pub async fn try_restore(&self, paths: &EtcdPaths, snapshot: &Path) -> Result<u64, String> {
         let size = std::fs::metadata(snapshot).map_err(|error| error.to_string())?.len();
         let size = format!("kilobytes={}\n", size.div_ceil(1024));
-        let script = size + &paths.script(self.connection.host()) + include_str!("trial.sh");
+        let on_host = self.layout(paths).await?.script(paths, self.connection.host());
+        let script = size + &on_host + include_str!("trial.sh");
         let command = Command::new(script)
             .run_as(self.run_as.clone())
             .stdin(Input::File(snapshot.to_owned()))

@@ -48,13 +48,26 @@ fi
 }
 rm snapshot.db
 
-env -i PATH="$PATH" etcd --name trial --data-dir data \
-	--listen-client-urls unix://client:1 --advertise-client-urls http://localhost:1 \
-	--listen-peer-urls unix://peer:1 >log 2>&1 </dev/null &
-process=$!
+# shellcheck disable=SC2086 # several flags
+start_etcd() {
+	env -i PATH="$PATH" etcd --name trial --data-dir data \
+		--listen-client-urls "$url" --advertise-client-urls http://localhost:1 \
+		--listen-peer-urls unix://peer:1 $root_flags >log 2>&1 </dev/null &
+	process=$!
+}
+url=unix://client:1 root_flags='' root_variables=''
+start_etcd
 end=$(($(date +%s) + 120))
-until answer=$(env -i PATH="$PATH" ETCDCTL_API=3 timeout 15 etcdctl --endpoints unix://client:1 \
-	get '' --prefix --keys-only --limit=1 -w json 2>/dev/null); do
+# shellcheck disable=SC2086 # several variables
+until answer=$(env -i PATH="$PATH" ETCDCTL_API=3 $root_variables timeout 15 etcdctl --endpoints "$url" \
+	get '' --prefix --keys-only --limit=1 -w json 2>errors); do
+	# Its authentication is on.
+	if [ -z "$root_flags" ] && grep -q 'user name is empty' errors && trust_new_root .; then
+		kill "$process"
+		wait "$process" || :
+		url=unixs://client:1
+		start_etcd
+	fi
 	if ! kill -0 "$process" 2>/dev/null || [ "$(date +%s)" -ge "$end" ]; then
 		tail -n 3 log >&2
 		exit 1

@@ -10,7 +10,7 @@ use crate::cluster::kube::judge::judge;
 use crate::cluster::status::ClusterStatus;
 use crate::error::{Failure, Kind};
 use crate::recovery::EVENTS;
-use crate::report::Findings;
+use crate::report::{Findings, disagreements, layouts};
 use crate::transport::Pool;
 use clap::Args;
 use futures_util::future::try_join;
@@ -22,6 +22,9 @@ use std::process::ExitCode;
 pub struct DiagnoseArgs {
     #[command(flatten)]
     target: TargetOptions,
+    /// First show how each host is set up, and which file sets each value of etcd's configuration.
+    #[arg(long)]
+    layout: bool,
     /// Output format.
     #[arg(long, short, value_enum, default_value = "human")]
     output: OutputForm,
@@ -57,7 +60,11 @@ pub async fn run(args: DiagnoseArgs) -> Result<ExitCode, Failure> {
             for problem in &not_read {
                 screen.talk(&format!("not checked: {problem}"));
             }
-            findings.text(screen.result_style())
+            for note in disagreements(&status) {
+                screen.talk(&note);
+            }
+            let layouts = if args.layout { layouts(&status) } else { String::new() };
+            layouts + &findings.text(screen.result_style())
         }
         OutputForm::Json => {
             let mut said = json!({

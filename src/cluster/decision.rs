@@ -2,6 +2,7 @@
 //! as `cluster.etcd`.
 
 use super::kube::decision::KubeDecision;
+use super::layout::Layout;
 use super::status::{DataCopy, RunMark, UnsafeSetting};
 use indexmap::IndexMap;
 use serde::{Deserialize, Serialize};
@@ -226,6 +227,9 @@ pub struct Decision {
     /// New hosts that are made from a backup, which playbooks read as `cluster.rebuild`.
     #[serde(default)]
     pub rebuild: Vec<Rebuilt>,
+    /// The layout of each etcd host and control plane that was probed, which playbooks read as `cluster.layout`.
+    #[serde(default, skip_serializing_if = "IndexMap::is_empty")]
+    pub layout: IndexMap<String, Layout>,
     /// What the operator should know and need not confirm.
     pub warnings: Vec<String>,
     /// What the operator has to say yes to, one sentence each.

@@ -342,7 +342,7 @@ impl HostStatus {
 
 impl EtcdHost {
     /// Whether member data is in its place.
-    pub(super) fn has_data(&self) -> bool {
+    pub(crate) fn has_data(&self) -> bool {
         matches!(self.data.content, DataContent::Present { .. })
     }
 

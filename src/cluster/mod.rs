@@ -17,6 +17,7 @@ pub mod goal;
 pub mod groups;
 pub(crate) mod guard;
 pub mod kube;
+pub mod layout;
 pub mod paths;
 pub mod probe;
 /// The name that [`distribution`] had in version 0.1.

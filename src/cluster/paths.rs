@@ -15,6 +15,9 @@ use serde_json::Value;
 /// that [`EtcdPaths::script`] sets before it. It writes nothing.
 const ON_HOST: &str = include_str!("paths/on_host.sh");
 
+/// Shell that defines `ca_key_of` and `certificate_of`.
+pub(crate) const CA: &str = include_str!("paths/ca.sh");
+
 /// How etcd is run on a host.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
@@ -155,6 +158,11 @@ impl EtcdPaths {
 
     /// Lines of shell behind which a script finds etcd on the host of that inventory name.
     pub fn script(&self, host: &str) -> String {
+        super::layout::Layout::declared(self).script(self, host)
+    }
+
+    /// The same with the variables that a layout adds.
+    pub(super) fn script_with(&self, host: &str, found: [(&str, &str); 5]) -> String {
         let profiles = distribution::lines();
         let variables = [
             ("profiles", profiles.as_str()),
@@ -167,7 +175,11 @@ impl EtcdPaths {
             ("bin_dir", &self.bin_dir),
             ("host", host),
         ];
-        let lines = variables.map(|(name, value)| format!("{name}={}\n", quote(value)));
-        lines.concat() + &distribution::server_settings() + ON_HOST
+        let line = |(name, value)| format!("{name}={}\n", quote(value));
+        variables.map(line).concat()
+            + &found.map(line).concat()
+            + &distribution::server_settings()
+            + CA
+            + ON_HOST
     }
 }

@@ -3,6 +3,7 @@
 //! Unreachable is a value here, not an error. Nothing is derived: that is `decide`'s work.
 
 use super::kube::status::{Certificate, KubeHost};
+use super::layout::Layout;
 use super::paths::Deployment;
 mod history;
 mod member;
@@ -28,6 +29,20 @@ pub struct ClusterStatus {
     /// Copies of etcd's data on this machine and in the backup store; only looked for if no host has data.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub copies: Vec<DataCopy>,
+}
+
+impl ClusterStatus {
+    /// The layouts of the etcd hosts and control planes that were probed.
+    pub(crate) fn layouts(&self) -> IndexMap<String, Layout> {
+        let of = |(name, host): (&String, &HostStatus)| {
+            let etcd = host.etcd.as_ref().and_then(|etcd| etcd.layout.as_deref()).cloned();
+            let kube = host.kube().filter(|kube| kube.manifests.contains_key("kube-apiserver"));
+            let mut layout = etcd.or_else(|| kube.map(|_| Layout::default()))?;
+            layout.binaries.extend(kube.into_iter().flat_map(|kube| kube.binaries.clone()));
+            Some((name.clone(), layout))
+        };
+        self.hosts.iter().filter_map(of).collect()
+    }
 }
 
 /// A backup in its store.
@@ -123,7 +138,7 @@ pub struct EtcdHost {
     /// The last line of its log, where the service ends and is started again and again.
     #[serde(default)]
     pub crash: Option<String>,
-    /// What `/etc/etcd.env` says, or the arguments in the static pod's manifest.
+    /// Its effective configuration.
     pub config: Option<EtcdConfig>,
     /// The data directory.
     pub data: DataDir,
@@ -185,6 +200,9 @@ pub struct EtcdHost {
     /// The last run that changed this host.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub last_run: Option<RunMark>,
+    /// How etcd is set up here.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub layout: Option<Box<Layout>>,
 }
 
 /// Nothing of etcd was found.
@@ -220,6 +238,7 @@ impl Default for EtcdHost {
             copies: Vec::new(),
             unsafe_settings: Vec::new(),
             last_run: None,
+            layout: None,
         }
     }
 }
@@ -239,7 +258,7 @@ impl EtcdHost {
     }
 }
 
-/// The settings of `/etc/etcd.env` that recovery needs.
+/// The values of etcd's configuration that a recovery needs.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct EtcdConfig {
     /// `ETCD_NAME`.

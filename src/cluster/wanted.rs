@@ -23,9 +23,9 @@ use serde_json::Value;
 use std::net::IpAddr;
 
 /// etcd's client port.
-const CLIENT_PORT: u16 = 2379;
+pub(super) const CLIENT_PORT: u16 = 2379;
 /// etcd's peer port.
-const PEER_PORT: u16 = 2380;
+pub(super) const PEER_PORT: u16 = 2380;
 /// The API servers' port by default.
 const API_PORT: u16 = 6443;
 /// By how much a restore raises the revision by default: about 11 days at 1000 writes a second.
@@ -159,6 +159,7 @@ pub fn wanted(
         backup: None,
         fenced: names(option("rr_fence_confirmed")?.as_ref()),
         restore_from: option(RESTORE_FROM)?.as_ref().and_then(text_of),
+        signs_elsewhere: false,
         unattended: false,
         trust_declared: truth("trust_declared", option("trust_declared")?.as_ref())?,
         without_digest: truth(WITHOUT_DIGEST, option(WITHOUT_DIGEST)?.as_ref())?,
@@ -367,7 +368,8 @@ fn address_of(
     Ok(Some(host.to_owned()).filter(|name| name.parse::<IpAddr>().is_ok()))
 }
 
-fn url_at(address: &str, port: u16) -> String {
+/// The URL of an etcd at that address.
+pub(super) fn url_at(address: &str, port: u16) -> String {
     format!("https://{}:{port}", bracketed(address))
 }
 

@@ -7,6 +7,7 @@ use super::last_run::Marker;
 use super::operator::Operator;
 use super::routes::Routes;
 use super::run::{Run, cluster};
+use super::session::Session;
 use super::variables::Current;
 use crate::cluster::decision::Decision;
 use crate::error::{Failure, Kind};
@@ -101,8 +102,8 @@ impl ActiveRun {
     }
 
     /// Writes down what was decided; what follows reads it as `cluster`.
-    pub(super) fn decided(&self, decision: &Decision) -> Result<(), Failure> {
-        self.variables.decided(cluster(decision));
+    pub(super) fn decided(&self, decision: &Decision, session: &Session) -> Result<(), Failure> {
+        self.variables.decided(cluster(decision, session));
         match &self.claim.journal {
             Some(journal) => {
                 journal.append(Record::Decided { decision: json!(decision) }).map_err(unwritable)

@@ -159,7 +159,7 @@ impl Environment for Live<'_> {
         let Some(active) = &mut self.active else {
             return Err(Failure::new(Kind::Usage, "the run did not begin"));
         };
-        active.decided(decision)?;
+        active.decided(decision, &self.run.session)?;
         let outcome = active.run(&plan).await?;
         Ok(match outcome.failure() {
             None => Acted::Done,

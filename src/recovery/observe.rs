@@ -162,12 +162,24 @@ impl Session {
                     ..status
                 };
                 note_resumable(&mut status);
+                self.compare_layouts(&mut status);
                 return Ok(status);
             }
             if slow && (waited.load(Ordering::Relaxed) || !limits.busy_host.is_zero()) {
                 limits.host = ProbeLimits::default().host * MORE_TIME;
             }
             tokio::time::sleep(self.second * BETWEEN_LOOKS).await;
+        }
+    }
+
+    /// Notes where the inventory disagrees with a host.
+    fn compare_layouts(&self, status: &mut ClusterStatus) {
+        for (name, host) in &mut status.hosts {
+            let Some(layout) = host.etcd.as_mut().and_then(|etcd| etcd.layout.as_mut()) else {
+                continue;
+            };
+            layout
+                .compare(|variable| Some(self.lookup(name, variable).ok()??.as_str()?.to_owned()));
         }
     }
 

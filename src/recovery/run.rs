@@ -8,10 +8,11 @@ use super::selection::Selection;
 use super::session::Session;
 use super::shared::SharedState;
 use crate::cluster::decision::Decision;
+use crate::cluster::groups::BROKEN_ETCD;
 use crate::error::Failure;
 use crate::plan::{self, Known, Plan, PlanInput};
 use crate::playbook::{Modules, Playbook};
-use serde_json::{Value, json};
+use serde_json::{Map, Value, json};
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
@@ -94,7 +95,7 @@ impl Run {
             playbooks: &self.playbooks,
             catalog: &Modules,
             inventory: Arc::clone(&self.session.inventory),
-            cluster: decision.map(cluster),
+            cluster: decision.map(|decision| cluster(decision, &self.session)),
             limit,
             tags: self.selection.tags.clone(),
             skip_tags: self.selection.skip_tags.clone(),
@@ -115,7 +116,7 @@ impl Run {
     pub(super) fn known(&self, decision: Option<&Decision>) -> Result<Known, Failure> {
         Ok(Known {
             inventory: Arc::clone(&self.session.inventory),
-            cluster: decision.map(cluster),
+            cluster: decision.map(|decision| cluster(decision, &self.session)),
             decides: self.goal.is_some(),
             run_id: self.session.run_id.clone(),
             said: self.magic(),
@@ -126,11 +127,20 @@ impl Run {
     }
 }
 
-/// What playbooks read as `cluster`.
-pub(super) fn cluster(decision: &Decision) -> Value {
+/// What playbooks read as `cluster`. Every etcd host and control plane has a whole layout: what was not found there is as
+/// the inventory has it.
+pub(super) fn cluster(decision: &Decision, session: &Session) -> Value {
+    let hosts =
+        session.control_plane().into_iter().chain(session.inventory.group_hosts(BROKEN_ETCD));
+    let layout = |host: String| {
+        let declared = session.paths(&host).unwrap_or_default();
+        let found = decision.layout.get(&host).cloned().unwrap_or_default();
+        (host, json!(found.or_declared(&declared)))
+    };
     json!({
         "etcd": decision.etcd,
         "kube": decision.kube.clone().unwrap_or_default(),
         "rebuild": decision.rebuild,
+        "layout": hosts.chain(decision.layout.keys().cloned()).map(layout).collect::<Map<_, _>>(),
     })
 }

@@ -50,6 +50,7 @@ impl Session {
         let Some(first) = wanted.hosts.first().map(|host| host.host.clone()) else {
             return Ok(wanted);
         };
+        wanted.signs_elsewhere = self.lookup(&first, "etcd_signing_dir")?.is_some();
         if wanted.goal == Goal::Bootstrap {
             wanted.backup = Some(self.backup(&first)?);
         }
@@ -124,8 +125,8 @@ pub(super) fn groups_as_variables(inventory: &Inventory) -> Vec<Problem> {
 }
 
 /// The variables that this file reads.
-pub(super) const VARIABLES: [&str; 4] =
-    ["backup", "etcd_snapshot", "etcd_snapshot_sha256", "skip_confirmation"];
+pub(super) const VARIABLES: [&str; 5] =
+    ["backup", "etcd_signing_dir", "etcd_snapshot", "etcd_snapshot_sha256", "skip_confirmation"];
 
 /// Checks the operator's snapshot here, before any host is asked for anything.
 fn snapshot(path: &Path, digest: Option<&Value>) -> Result<SnapshotFile, Failure> {

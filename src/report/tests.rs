@@ -229,6 +229,7 @@ pub(crate) fn example_decision() -> Decision {
         action: Action::Repair,
         etcd,
         kube: None,
+        layout: indexmap::IndexMap::new(),
         rebuild: Vec::new(),
         warnings: vec!["etcd3's clock was not seen".into()],
         confirm: vec!["remove the member etcd3".into()],

@@ -30,6 +30,7 @@ mod lone_control_plane;
 mod lone_worker;
 mod moved;
 mod openshift;
+mod packaged;
 mod recovered;
 mod rehearsal;
 mod removed;

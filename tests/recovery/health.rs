@@ -110,7 +110,11 @@ async fn a_write_ahead_log_named_by_a_flag_is_found(version: EtcdVersion) {
         lab.exec(host, "systemctl stop etcd; rm -r /var/lib/etcd/member").await.unwrap();
     }
     lab.rrecover(&["diagnose"]).says("there is data on node1");
-    lab.recover(&[]).exits(3).says("write-ahead log");
+    lab.recover(&[]).exits(0);
+    lab.assert_keys("node2").await;
+    lab.exec("node1", "ls /var/lib/etcd-log/*.wal /var/lib/etcd.rrecover-*/member/wal/*.wal")
+        .await
+        .unwrap();
 }
 
 /// A stand-in for load: `program` sleeps before it runs.

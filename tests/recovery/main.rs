@@ -44,6 +44,7 @@ mod joining;
 mod k0s;
 mod k3s;
 mod killed;
+mod layouts;
 mod microshift;
 mod newer_data;
 mod openshift3;

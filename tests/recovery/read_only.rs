@@ -29,6 +29,6 @@ async fn looking_changes_nothing(version: EtcdVersion) {
 
     // An etcd that nobody could ask may live.
     let elsewhere = ["-e", "etcd_env_file=/etc/none.env", "-e", "etcd_cert_dir=/etc/none"];
-    lab.recover(&elsewhere).exits(3).says("its settings are not in `/etc/none.env`");
+    lab.recover(&elsewhere).exits(3).says("nor `/etc/none.env` configures a member");
     assert_eq!(lab.listing(&all).await, before);
 }

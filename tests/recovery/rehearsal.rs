@@ -115,7 +115,11 @@ impl Rehearsal {
 
     /// Takes a backup with these tags, and gives the directory that it was opened into.
     pub(crate) fn back_up(&self, tags: &str, store: &Path) -> PathBuf {
-        let keys = Keys::new();
+        self.back_up_with(&Keys::new(), tags, store)
+    }
+
+    /// The same with these keys.
+    pub(crate) fn back_up_with(&self, keys: &Keys, tags: &str, store: &Path) -> PathBuf {
         let place = ["--store", store.to_str().unwrap(), "--cluster", "lab"];
         let file = |name: &str| keys.file(name).display().to_string();
         let (recipient, sign) = (keys.recipient("ours"), file("ours.ssh"));

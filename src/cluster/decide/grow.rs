@@ -1,6 +1,6 @@
 //! Growing to the membership that the inventory wants.
 
-use super::super::decision::{EtcdOperator, JoiningMember, MemberVerdict, WantedHost};
+use super::super::decision::{EtcdOperator, JoiningMember, MemberVerdict, Remedy, WantedHost};
 use super::super::etcd_view::{EtcdNode, EtcdView};
 use super::super::paths::Deployment;
 use super::super::status::{DataContent, EtcdHost, HostStatus, Reach, Unit};
@@ -99,7 +99,8 @@ pub(super) fn grow(
     if joiners.iter().all(|node| node.is_run(Deployment::Container)) {
         return Ok(());
     }
-    ready(&joiners, draft)?;
+    ready(view, &joiners, draft)?;
+    same_architecture(view, &joiners, draft)?;
     let joining = draft.etcd.joining.iter().map(|member| &member.host);
     let issuers = draft.etcd.ca_host.iter().chain(&draft.etcd.coordinator);
     clocks(view, joining.chain(issuers).map(String::as_str))
@@ -280,9 +281,19 @@ fn image_of(view: &EtcdView<'_>, host: Option<&str>) -> Option<String> {
 }
 
 /// A joiner has all that it needs before it is added: one that can't start counts against quorum.
-fn ready(joiners: &[&EtcdNode<'_>], draft: &DecisionBuilder) -> Result<(), RefusalBuilder> {
-    if draft.etcd.ca_host.is_none() {
-        let key = if draft.with_planes.is_empty() { "ca-key.pem" } else { "etcd/ca.key" };
+fn ready(
+    view: &EtcdView<'_>,
+    joiners: &[&EtcdNode<'_>],
+    draft: &DecisionBuilder,
+) -> Result<(), RefusalBuilder> {
+    // A host that has lost only its data still has its own certificate and the CA's.
+    let has_own =
+        |node: &&EtcdNode<'_>| node.etcd().is_some_and(|etcd| etcd.certificates.len() > 1);
+    let is_external = draft.with_planes.is_empty();
+    let needs_no_key = is_external && (view.wanted.signs_elsewhere || joiners.iter().all(has_own));
+    if draft.etcd.ca_host.is_none() && !needs_no_key {
+        let key = if is_external { "ca-key.pem" } else { "etcd/ca.key" };
+        let elsewhere = Remedy::from("or have requests written, and sign them where the key is");
         let reason = format!(
             "{} needs certificates, but no reachable host has the etcd CA's key `{key}`",
             names(joiners)
@@ -291,6 +302,7 @@ fn ready(joiners: &[&EtcdNode<'_>], draft: &DecisionBuilder) -> Result<(), Refus
             .remedy(
                 "put the CA key back on an etcd host, from a backup or a host that is powered off",
             )
+            .ways(is_external.then(|| elsewhere.by("-e etcd_signing_dir=DIRECTORY")))
             .remedy("a new CA is never created while members trust the old one"));
     }
     let bare: Vec<&EtcdNode<'_>> = joiners
@@ -306,6 +318,33 @@ fn ready(joiners: &[&EtcdNode<'_>], draft: &DecisionBuilder) -> Result<(), Refus
         format!("{} has no etcd, and no host to copy it from", names(&bare)),
     )
     .remedy("install etcd and etcdctl of the cluster's version there, then run again"))
+}
+
+/// Binaries are copied only between hosts of one architecture. A host of another one has to have its own.
+fn same_architecture(
+    view: &EtcdView<'_>,
+    joiners: &[&EtcdNode<'_>],
+    draft: &DecisionBuilder,
+) -> Result<(), RefusalBuilder> {
+    let architecture = |etcd: &EtcdHost| {
+        etcd.layout.as_ref().map(|layout| layout.architecture.clone()).filter(|it| !it.is_empty())
+    };
+    let Some(source) = &draft.etcd.programs_from else { return Ok(()) };
+    let etcd = view.status.hosts.get(source).and_then(|host| host.etcd.as_ref());
+    let Some(theirs) = etcd.and_then(architecture) else { return Ok(()) };
+    for node in joiners {
+        let bare = node.etcd().filter(|it| it.tools.etcd.is_none() || it.tools.etcdctl.is_none());
+        if let Some(own) = bare.and_then(architecture).filter(|own| *own != theirs) {
+            let host = node.label();
+            let reason =
+                format!("{host} is {own}, and cannot run the binaries of {source} ({theirs})");
+            let remedy = format!(
+                "install etcd and etcdctl of the cluster's version on {host}, then run again"
+            );
+            return Err(RefusalBuilder::new("I-20", reason).remedy(remedy));
+        }
+    }
+    Ok(())
 }
 
 /// Where clocks differ, a new certificate may not be valid yet, so none is issued.

@@ -104,7 +104,15 @@ pub fn decide(wanted: &WantedCluster, status: &ClusterStatus) -> Result<Decision
             if view.operated() {
                 openshift4::leave_to_operators(&mut draft);
             }
-            Ok(draft.decision(diagnosis))
+            let mut layout = status.layouts();
+            for (host, layout) in &mut layout {
+                // Earlier tasks of a run change them.
+                layout.settings.clear();
+                draft
+                    .warnings
+                    .extend(layout.disagreements.iter().map(|it| format!("{host}: {it}")));
+            }
+            Ok(Decision { layout, ..draft.decision(diagnosis) })
         }
         Err(refusal) => Err(Box::new(refusal.refusal(diagnosis))),
     }
@@ -256,6 +264,7 @@ impl DecisionBuilder {
             etcd: self.etcd,
             kube: self.kube,
             rebuild: self.rebuild,
+            layout: IndexMap::new(),
             warnings: self.warnings,
             confirm: self.confirm,
             losses: Vec::new(),

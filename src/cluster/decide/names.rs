@@ -2,6 +2,7 @@
 
 use super::super::decision::JoiningMember;
 use super::super::etcd_view::{EtcdNode, EtcdView};
+use super::super::wanted::{CLIENT_PORT, PEER_PORT, url_at};
 use super::RefusalBuilder;
 
 /// What a member on this host is called and where it is reached. The name that the member list or
@@ -23,18 +24,22 @@ pub(super) fn identity(
         .find(|name| !name.is_empty() && !taken(name))
         .unwrap_or_else(|| free_name(others));
     let first = |urls: &[String]| urls.first().cloned();
+    // As Kubespray does where the inventory has no address.
+    let address = node.etcd().and_then(|etcd| etcd.layout.as_ref()?.address.as_deref());
     let peer_url = node
         .wanted
         .map(|wanted| wanted.peer_url.clone())
         .filter(|url| !url.is_empty())
         .or_else(|| config.and_then(|config| first(&config.peer_urls)))
-        .or_else(|| node.member.as_ref().and_then(|member| first(&member.peer_urls)));
+        .or_else(|| node.member.as_ref().and_then(|member| first(&member.peer_urls)))
+        .or_else(|| Some(url_at(address?, PEER_PORT)));
     let client_url = node
         .wanted
         .map(|wanted| wanted.client_url.clone())
         .filter(|url| !url.is_empty())
         .or_else(|| config.and_then(|config| first(&config.client_urls)))
-        .or_else(|| node.member.as_ref().and_then(|member| first(&member.client_urls)));
+        .or_else(|| node.member.as_ref().and_then(|member| first(&member.client_urls)))
+        .or_else(|| Some(url_at(address?, CLIENT_PORT)));
     let (Some(peer_url), Some(client_url)) = (peer_url, client_url) else {
         let host = node.label();
         return Err(RefusalBuilder::new(

@@ -392,8 +392,9 @@ pub(super) fn data_elsewhere(
                     "set `etcd_data_dir: {data}` for {host} in the inventory, then try again"
                 )));
         }
-        // A restore makes its log in `member/wal`; etcd would go on with an old one elsewhere.
-        let elsewhere = !wal.is_empty() && wal != format!("{looked}/member/wal");
+        // A pod or a container may see that directory under another path than the host.
+        let is_known = etcd.layout.as_ref().is_some_and(|layout| layout.wal_dir.is_some());
+        let elsewhere = !wal.is_empty() && wal != format!("{looked}/member/wal") && !is_known;
         if elsewhere && draft.action != Action::Start {
             let reason = format!(
                 "{host} keeps etcd's write-ahead log in `{wal}` (ETCD_WAL_DIR), and would go on with the \

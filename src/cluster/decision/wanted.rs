@@ -19,6 +19,9 @@ pub struct WantedCluster {
     /// `rr_restore_from`: the host whose data the operator has chosen to go on with.
     #[serde(default)]
     pub restore_from: Option<String>,
+    /// Whether requests for etcd's certificates are signed elsewhere: `etcd_signing_dir`.
+    #[serde(default)]
+    pub signs_elsewhere: bool,
     /// `--yes`: nobody reads the questions, so only what is named may be given up unseen.
     #[serde(default)]
     pub unattended: bool,

@@ -25,7 +25,6 @@ pub(super) const OPENSHIFT3: Distribution = Distribution {
         "kube_apiserver_port": "{{ openshift_master_api_port | default(8443) }}",
         "etcd_deployment_type": "host",
         "etcd_env_file": "/etc/etcd/etcd.conf",
-        "etcd_unit_file": "/usr/lib/systemd/system/etcd.service",
         "etcd_cert_dir": "/etc/etcd",
         "etcd_certificates": ["server", "peer"],
         "etcd_ca_files": ["ca/ca.key", "ca/ca.crt", "ca/openssl.cnf", "ca/serial", "ca/index.txt"],

@@ -140,7 +140,7 @@ impl Line {
 
 /// The value without its quotes. Inside double quotes a backslash keeps the next character as it
 /// is, inside single quotes nothing is special; a quote that is never closed is part of the value.
-fn unquoted(value: &str) -> String {
+pub(super) fn unquoted(value: &str) -> String {
     let inside = |quote| value.strip_prefix(quote).and_then(|rest| rest.strip_suffix(quote));
     if let Some(text) = inside('\'') {
         return text.to_owned();
@@ -158,7 +158,7 @@ fn unquoted(value: &str) -> String {
 }
 
 /// The value as it is written: bare where that reads back the same, else in double quotes.
-fn spelled(value: &str) -> String {
+pub(super) fn spelled(value: &str) -> String {
     let bare = |c: char| c.is_ascii_graphic() && !"\"'\\`$#;".contains(c);
     if value.chars().all(bare) {
         return value.to_owned();

@@ -47,6 +47,9 @@ pub struct KubeHost {
     pub kubeconfigs: IndexMap<String, String>,
     /// Versions of the programs that are there: `kubelet`, `kubeadm`, `kubectl`.
     pub tools: IndexMap<String, String>,
+    /// The paths of those binaries.
+    #[serde(default, skip_serializing_if = "IndexMap::is_empty")]
+    pub binaries: IndexMap<String, String>,
     /// The version of its API server, by the manifest; empty where that doesn't say it.
     #[serde(default)]
     pub api_server_version: String,

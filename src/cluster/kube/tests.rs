@@ -83,6 +83,7 @@ pub(in crate::cluster) fn kube(name: &str, control_plane: bool) -> KubeHost {
         kubelet_server: None,
         kubeconfigs: IndexMap::new(),
         tools: IndexMap::new(),
+        binaries: IndexMap::new(),
         api_server_version: String::new(),
         runtime_clients: vec!["ctr".to_owned()],
     }

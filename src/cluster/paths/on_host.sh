@@ -12,8 +12,11 @@
 #   bin_dir                        where programs are looked for before PATH
 #   profiles                       where other installers put it, a line `NAME MARK ENVIRONMENT-FILE UNIT DEPLOYMENT`
 #                                  each; the last two are there where a unit runs etcd itself
+#   configured configured_by       of a member that systemd runs: its settings as an environment file, and their files
+#   wal_dir etcd_bin_dir           its own directory for the write-ahead log, and that of its binaries
+#   instance                       the unit as the inventory has it, which marks are named after
 # and the function server_settings, which prints what such a unit tells etcd where no file has it.
-PATH=$bin_dir:$PATH:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
+PATH=${etcd_bin_dir:+$etcd_bin_dir:}$bin_dir:$PATH:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin:/opt/bin
 export PATH ETCDCTL_API=3
 
 # Where manifests are put to stop a pod: the kubelet runs whatever is in its own directory.
@@ -55,7 +58,7 @@ if [ -z "$deployment" ]; then
 		deployment=kubeadm
 	elif [ -e "$env_file" ]; then
 		deployment=host
-	elif [ -s "$pod_cert_dir/ca.crt" ] || find_manifest >/dev/null; then
+	elif [ -z "$configured" ] && { [ -s "$pod_cert_dir/ca.crt" ] || find_manifest >/dev/null; }; then
 		deployment=kubeadm
 	fi
 fi
@@ -64,16 +67,17 @@ fi
 profile=
 if [ -z "$deployment" ]; then
 	while read -r name mark file server how; do
-		if [ -z "$profile" ] && [ -e "$mark" ]; then
+		if [ -z "$profile" ] && [ -e "$mark" ] && { [ -z "$configured" ] || [ -e "$file" ]; }; then
 			profile=$name
 			env_file=${file:-$env_file}
 			deployment=${file:+host}
 			deployment=${deployment:-process}
-			[ -z "$server" ] || deployment=$how unit=$server
+			[ -z "$server" ] || deployment=$how unit=$server instance=$server
 		fi
 	done <<-END
 		$profiles
 	END
+	deployment=${deployment:-${configured:+host}}
 fi
 
 # Whether the kubelet runs it.
@@ -109,7 +113,7 @@ settings() {
 		tr '\0' '\n' <"$found/environ" | grep '^ETCD_'
 		tr '\0' '\n' <"$found/cmdline" | arguments
 		;;
-	*) cat -- "$env_file" ;;
+	*) if [ -n "$configured" ]; then printf %s "$configured"; else cat -- "$env_file"; fi ;;
 	esac
 }
 
@@ -176,6 +180,11 @@ find_client_certificate() {
 		"$cert_dir"/admin-*.pem "$cert_dir"/member-*.pem "$cert_dir"/node-*.pem; do
 		usable "$cert_dir/ca.pem" "$found" "${found%.pem}-key.pem" && return
 	done
+	# A server's certificate may not be one for clients; that for peers always is.
+	if [ -n "$configured" ] &&
+		openssl x509 -in "$(setting ETCD_CERT_FILE)" -noout -purpose 2>/dev/null | grep -q '^SSL client : No'; then
+		usable "$(setting ETCD_TRUSTED_CA_FILE)" "$(setting ETCD_PEER_CERT_FILE)" "$(setting ETCD_PEER_KEY_FILE)" && return
+	fi
 	# A container sees its files elsewhere.
 	root=
 	if [ "$deployment" = process ]; then root=/proc/$(etcd_process)/root; fi
@@ -188,11 +197,12 @@ find_client_certificate() {
 	return 1
 }
 
-# The processes that are called so.
+# The processes that are called so, without proxies.
 etcd_processes() {
 	for found in /proc/[0-9]*; do
 		{ read -r name <"$found/comm"; } 2>/dev/null || continue
-		if [ "$name" = etcd ]; then echo "${found#/proc/}"; fi
+		[ "$name" = etcd ] || continue
+		tr '\0' '\n' <"$found/cmdline" 2>/dev/null | grep -qx -e grpc-proxy -e gateway || echo "${found#/proc/}"
 	done
 }
 

@@ -16,7 +16,7 @@ version() {
 		address=${1#https://}
 		printf 'GET /version HTTP/1.0\r\n\r\n' |
 			timeout "$seconds" openssl s_client -quiet -verify_return_error \
-				-connect "${address%/}" -CAfile "$ca" -cert "$certificate" -key "$key"
+				-connect "${address%/}" -partial_chain -CAfile "$ca" -cert "$certificate" -key "$key"
 	else
 		echo 'neither curl nor openssl is on this host'
 	fi

@@ -5,13 +5,15 @@ use super::error::AccessError;
 use super::peer_port::PeerError;
 use super::tunnel::{self, Questions};
 use super::{ProbeLimits, acceptance, etcdctl, host, peer};
-use crate::cluster::paths::EtcdPaths;
+use crate::cluster::paths::{CA, EtcdPaths};
 use crate::cluster::status::{Member, MemberView, PeerAnswer, PeerList};
-use crate::transport::{Connection, RunAs, TransportError};
+use crate::redact::Secret;
+use crate::transport::{Command, Connection, RunAs, TransportError, quote};
 use futures_util::future::join_all;
 use indexmap::IndexMap;
 use std::sync::Arc;
 use std::time::Duration;
+use tokio::sync::OnceCell;
 
 /// etcd members as they answer on one host. Every question has a deadline of its own.
 #[derive(Debug, Clone)]
@@ -23,7 +25,19 @@ pub struct EtcdAccess {
     pub(super) credentials: Option<Credentials>,
     /// Those of the host's own member.
     peer_credentials: Option<Credentials>,
+    /// Those of the user `root`, once etcd's authentication has denied the others.
+    root: Arc<OnceCell<Option<Credentials>>>,
     pub(super) deadline: Duration,
+}
+
+/// What etcd answers if authentication is enabled, and the client is not its user `root`.
+const NOT_AUTHORIZED: [&str; 3] = ["permission denied", "user name", "user not found"];
+/// How long issuing a certificate may take.
+const ISSUING: Duration = Duration::from_secs(20);
+
+/// Whether an error is etcd's answer to a user who lacks the role `root`.
+pub(super) fn is_denied(reason: &str) -> bool {
+    NOT_AUTHORIZED.iter().any(|text| reason.contains(text))
 }
 
 impl EtcdAccess {
@@ -70,6 +84,7 @@ impl EtcdAccess {
             programs: look.programs.clone().unwrap_or_else(|| paths.bin_dir.clone()),
             credentials: look.credentials.clone(),
             peer_credentials: look.peer_credentials.clone(),
+            root: Arc::default(),
             deadline: Duration::from_secs(3),
         }
     }
@@ -79,6 +94,27 @@ impl EtcdAccess {
     pub fn deadline(mut self, deadline: Duration) -> Self {
         self.deadline = deadline;
         self
+    }
+
+    /// The same access as etcd's user `root`, with a certificate that is issued for it on the host and kept only in memory.
+    /// `None` if the host does not have the CA's key.
+    pub(super) async fn as_root(&self) -> Option<Self> {
+        let own = self.credentials.as_ref()?;
+        let issue = async {
+            let script = format!("{CA}root_identity {}", quote(&own.ca_path));
+            let command = Command::new(script).run_as(self.run_as.clone());
+            let output = self.connection.run(command.deadline(ISSUING)).await.ok()?;
+            let identity = Secret::new(output.stdout_text());
+            let at = identity.expose().find("-----BEGIN CERTIFICATE")?;
+            let (key, certificate) = identity.expose().split_at(at);
+            Some(Credentials {
+                certificate: certificate.to_owned(),
+                key: Secret::new(key),
+                ..own.clone()
+            })
+        };
+        let root = self.root.get_or_init(|| issue).await.clone()?;
+        Some(Self { credentials: Some(root), ..self.clone() })
     }
 
     /// What each of these members says of itself, all asked at once; `Err` is why it does not.
@@ -156,9 +192,23 @@ impl EtcdAccess {
         urls: &[String],
         questions: Questions,
     ) -> Vec<Result<MemberView, AccessError>> {
-        let asked = urls.iter().map(|url| {
-            let credentials = self.credentials.as_ref();
-            tunnel::ask(&*self.connection, url, credentials, questions, self.deadline)
+        let asked = urls.iter().map(|url| async move {
+            let (connection, own) = (&*self.connection, self.credentials.as_ref());
+            let answer =
+                Box::pin(tunnel::ask(connection, url, own, questions, self.deadline)).await;
+            if answer.as_ref().is_err_and(|error| is_denied(&error.to_string()))
+                && let Some(Self { credentials: root, .. }) = self.as_root().await
+            {
+                return Box::pin(tunnel::ask(
+                    connection,
+                    url,
+                    root.as_ref(),
+                    questions,
+                    self.deadline,
+                ))
+                .await;
+            }
+            answer
         });
         let mut answers = join_all(asked).await;
         let again: Vec<usize> = (0..urls.len())

@@ -47,7 +47,7 @@ with_openssl() {
 	address=${1#https://}
 	printf 'POST %s HTTP/1.0\r\nHost: %s\r\nContent-Length: 2\r\n\r\n{}' "$gateway" "$address" |
 		timeout "$seconds" openssl s_client -quiet -verify_return_error -connect "$address" \
-			-CAfile "$ca" -cert "$certificate" -key "$key"
+			-partial_chain -CAfile "$ca" -cert "$certificate" -key "$key"
 }
 
 answer() {

@@ -1,11 +1,13 @@
-//! What one host shows of itself: one script, one round trip.
+//! What one host shows of etcd: its layout, then one script that probes what the layout names.
 
 use super::certificates::{self, CERTIFICATES};
 use super::credentials::Credentials;
+use super::layout::configuration;
 use super::sections::{FrameError, Sections};
 use super::{ProbeHost, ProbeLimits, history, log, script};
 use crate::cluster::env_file::EnvFile;
 use crate::cluster::etcd_json::snapshot_status;
+use crate::cluster::layout::Layout;
 use crate::cluster::paths::Deployment;
 use crate::cluster::status::{
     DataContent, DataDir, EtcdConfig, EtcdHost, Leftover, LeftoverKind, Tools, Unit, beside_data,
@@ -31,6 +33,8 @@ pub(super) struct Look {
     pub(super) peer_credentials: Option<Credentials>,
     /// Where etcd's programs are.
     pub(super) programs: Option<String>,
+    /// Where the key of etcd's CA is.
+    ca_key: Option<String>,
     /// The space quota by the settings, in bytes; 0 where it is not known.
     pub(super) quota: i64,
     /// The sections that were not answered in time.
@@ -44,7 +48,7 @@ const DEFAULT_QUOTA: i64 = 2 << 30;
 
 /// Why a host showed nothing.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub(super) enum LookError {
+pub(crate) enum LookError {
     #[error(transparent)]
     Transport(#[from] TransportError),
     #[error(transparent)]
@@ -53,6 +57,9 @@ pub(super) enum LookError {
     NotRoot(String),
     #[error("the probe script exited with status {rc}: {stderr}")]
     Script { rc: i32, stderr: String },
+    /// Holds the sections that timed out.
+    #[error("{}", super::too_slow(.0))]
+    Unanswered(Vec<String>),
 }
 
 /// Looks at a host.
@@ -62,17 +69,31 @@ pub(super) async fn look(
     target: &ProbeHost,
     limits: &ProbeLimits,
 ) -> Result<Look, LookError> {
-    let paths = &target.paths;
-    let script = if target.etcd {
-        let data = format!("data={}\n{}", quote(&paths.data_dir), left_places());
-        let prelude = script::prelude(limits);
-        format!("{prelude}{}{data}{CERTIFICATES}{CANDIDATES}{SCRIPT}", paths.script(&target.name))
-    } else {
-        WITHOUT_ETCD.to_owned()
+    let declared = &target.paths;
+    if !target.etcd {
+        let answer = script::run(connection, run_as, WITHOUT_ETCD.to_owned(), limits).await?;
+        let look = read(&answer.text, &declared.data_dir, answer.our_ms)?;
+        return Ok(Look { unanswered: answer.unanswered, ..look });
+    }
+    // Without the layout, the member can still be asked where the inventory has it.
+    let (layout, late) = match configuration(connection, run_as.clone(), declared, limits).await {
+        Ok(configuration) => (Layout::of(&configuration, declared), Vec::new()),
+        Err(LookError::Unanswered(late)) => (Layout::declared(declared), late),
+        Err(error) => return Err(error),
     };
-    let answer = script::run(connection, run_as, script, limits).await?;
-    let look = read(&answer.text, &paths.data_dir, answer.our_ms)?;
-    Ok(Look { unanswered: answer.unanswered, ..look })
+    let script = [
+        &script::prelude(limits),
+        &layout.script(declared, &target.name),
+        &format!("data={}\n", quote(&layout.data_dir)),
+        &left_places(),
+        CERTIFICATES,
+        CANDIDATES,
+        SCRIPT,
+    ];
+    let answer = script::run(connection, run_as, script.concat(), limits).await?;
+    let mut look = read(&answer.text, &layout.data_dir, answer.our_ms)?;
+    look.etcd.layout = Some(Box::new(Layout { ca_key: look.ca_key.take(), ..layout }));
+    Ok(Look { unanswered: [late, answer.unanswered].concat(), ..look })
 }
 
 /// Shell that prints where runs may have left data. It looks beside the data directory and inside it:
@@ -128,6 +149,7 @@ pub(super) fn read(text: &str, data_dir: &str, our_ms: i64) -> Result<Look, Look
         copies: history::copies(sections.lines("copies")),
         unsafe_settings: history::unsafe_settings(&sections),
         last_run: history::last_run(&sections),
+        layout: None,
     };
     // Both times stand equally far from that middle, however long the script took.
     let times = [sections.lines("begin"), sections.lines("end")].map(clock_ms);
@@ -142,6 +164,7 @@ pub(super) fn read(text: &str, data_dir: &str, our_ms: i64) -> Result<Look, Look
         credentials: credentials(&sections, "client", clock_offset_ms),
         peer_credentials: credentials(&sections, "peer", clock_offset_ms),
         programs: programs.map(str::to_owned),
+        ca_key: sections.lines("ca_key").first().map(ToString::to_string),
         quota: settings.as_ref().map_or(0, quota),
         unanswered: Vec::new(),
         data_seen: sections.get("data").is_some(),

@@ -62,7 +62,7 @@ esac
 
 case $deployment in
 kubeadm | container | process | server) has_settings=yes ;;
-*) has_settings=$([ ! -e "$env_file" ] || echo yes) ;;
+*) has_settings=${configured:-$([ ! -e "$env_file" ] || echo yes)} ;;
 esac
 if [ -n "$has_settings" ]; then
 	section config
@@ -70,7 +70,7 @@ if [ -n "$has_settings" ]; then
 fi
 
 section tools
-printf '|in %s\n' "${programs:-$bin_dir}"
+printf '|in %s\n' "${programs:-${etcd_bin_dir:-$bin_dir}}"
 case $deployment in
 kubeadm | container) ;;
 *) [ -z "$image" ] || printf '|image %s\n' "$image" ;;
@@ -81,21 +81,12 @@ timeout 2 etcdctl version 2>/dev/null | sed -n 's/^etcdctl version: */|etcdctl /
 timeout 2 etcdutl version 2>/dev/null | sed -n 's/^etcdutl version: */|etcdutl /p'
 command -v etcdutl | sed 's/^/|at /'
 
-# Every place that can name the directory of the write-ahead log, as settings. The last one counts: a flag overrides
-# the environment, and a running process shows what it really uses.
+# The settings, and what a pod's or a process's arguments say about the write-ahead log. The last one counts.
 wal_settings() {
-	service=
-	if [ "$deployment" = host ] && [ -z "$pod" ]; then
-		service=$(timeout 2 systemctl show "$unit" --property=Environment,EnvironmentFiles,ExecStart)
-	fi
-	printf '%s\n' "$service" | sed -n 's/^Environment=//p' | tr ' ' '\n'
 	settings && echo
-	printf '%s\n' "$service" | sed -n 's/^EnvironmentFiles=\(.*\) (.*/\1/p' | while IFS= read -r found; do
-		cat -- "$found" && echo
-	done
+	[ -z "$configured" ] || return 0
 	[ "${pid:-0}" -eq 0 ] || tr '\0' '\n' <"/proc/$pid/environ"
 	{
-		printf '%s\n' "$service" | sed -n '/^ExecStart=/p'
 		[ -z "$pod" ] || sed '/^[[:space:]]*#/d; s/^[[:space:]]*- //' "$(find_manifest)"
 		[ "${pid:-0}" -eq 0 ] || cat "/proc/$pid/cmdline"
 	} | tr -s '\0[:space:],=' '\n' | tr -d "\"'" | sed -n '/^--\{0,1\}wal-dir$/{n; /\$/d; s/^/ETCD_WAL_DIR=/p;}'
@@ -152,12 +143,12 @@ if [ -s "$db" ] && ! grep -qs ":$(stat -c %i "$db") " /proc/locks; then
 	timeout 3 "$tool" snapshot status "$db" -w json 2>/dev/null | lines
 fi
 
+# A host may have a second etcd.
+suffix=-$instance
+[ "$instance" != etcd ] || suffix=
+
 section joined
-if [ "$unit" = etcd ]; then
-	file /var/lib/rrecover/joined
-else
-	file "/var/lib/rrecover/joined-$unit"
-fi
+file "/var/lib/rrecover/joined$suffix"
 
 section moved
 file /var/lib/rrecover/moved
@@ -177,11 +168,7 @@ pattern=force.new.cluster
 (print_unsafe_candidates "$pattern") | lines
 
 section undone
-if [ "$unit" = etcd ]; then
-	file /var/lib/rrecover/undone
-else
-	file "/var/lib/rrecover/undone-$unit"
-fi
+file "/var/lib/rrecover/undone$suffix"
 
 # It is gone once it has done its work.
 if [ -e /run/systemd/transient/rrecover-override.timer ]; then section told; fi
@@ -216,16 +203,6 @@ if [ ! -s "$db" ]; then
 	done
 fi
 
-# A key of another CA signs what nobody accepts. Without openssl it cannot be told, and nobody signs here.
-is_ca_key() {
-	command -v openssl >/dev/null 2>&1 || return 0
-	public=$(openssl pkey -in "$ca_key" -passin pass: -pubout 2>/dev/null </dev/null)
-	[ -n "$public" ] &&
-		[ "$public" = "$(SSL_CERT_FILE=/dev/null openssl x509 -in "$ca_certificate" -noout -pubkey 2>/dev/null)" ]
-}
-
-if [ -s "$ca_key" ] && is_ca_key; then section ca_key; fi
-
 section log
 if [ -n "$pod" ]; then
 	last=$(pod_log)
@@ -250,6 +227,19 @@ for found in $(settings 2>/dev/null | tr -d "\"'\r " | sed -n 's/^ETCD_\([A-Z_]*
 	PEER_TRUSTED_CA=*) peer_ca=$path ;;
 	esac
 done
+
+if [ -n "$configured" ] && [ -s "${peer_ca:-$ca}" ]; then
+	ca_certificate=${peer_ca:-$ca}
+	ca_key=$(ca_key_of "$ca_certificate")
+fi
+# A key of another CA signs what nobody accepts. Without openssl it cannot be told, and nobody signs here. An intermediate
+# CA may be only in the chain of the host's own certificate.
+if [ -s "$ca_key" ] && { ! command -v openssl ||
+	cat -- "$ca_certificate" "${peer_certificate:-/dev/null}" 2>/dev/null | certificate_of "$ca_key"; } >/dev/null; then
+	section ca_key
+	printf '|%s\n' "$ca_key"
+fi
+
 section certificates
 set -- "$own"
 [ "$peer_certificate" = "$own" ] || set -- "$@" "$peer_certificate"

@@ -127,6 +127,10 @@ pub(super) fn read(text: &str) -> Result<KubeHost, FrameError> {
             .filter(|(name, _)| !CLIENTS.contains(name))
             .map(|(name, version)| ((*name).to_owned(), (*version).to_owned()))
             .collect(),
+        binaries: pairs("binaries")
+            .into_iter()
+            .map(|(name, path)| (name.into(), path.into()))
+            .collect(),
         api_server_version: sections.lines("version").concat(),
         runtime_clients: tools
             .iter()

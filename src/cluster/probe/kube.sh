@@ -6,7 +6,7 @@
 # Stands behind script.sh, and prints sections as host.sh does. Of files that hold keys only certificates are printed.
 # shellcheck disable=SC2034 # certificates.sh, which stands in front, reads the others
 config=$1 manifests=$2 certs=$3 port=$5 etcd_certs=$6 data=$7 patience=$8 kubelet=/var/lib/kubelet
-PATH=$4:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin:$PATH
+PATH=$4:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin:$PATH:/opt/bin
 LC_ALL=C
 export PATH LC_ALL
 unset http_proxy https_proxy all_proxy HTTP_PROXY HTTPS_PROXY ALL_PROXY
@@ -46,6 +46,11 @@ for one in kubelet kubeadm kubectl crictl nerdctl ctr docker; do
 	*) version= ;;
 	esac
 	printf '|%s %s\n' "$one" "$version"
+done
+
+section binaries
+for one in kubelet kubeadm kubectl; do
+	! command -v "$one" >/dev/null || { printf '|%s ' "$one" && command -v "$one"; }
 done
 
 section disks

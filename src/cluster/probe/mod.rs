@@ -16,6 +16,7 @@ mod fullest;
 mod history;
 mod host;
 mod kube;
+mod layout;
 mod log;
 mod peer;
 mod peer_port;
@@ -34,6 +35,8 @@ mod tests;
 pub use access::EtcdAccess;
 pub use certificates::{CERTIFICATES, read_certificates};
 pub use error::AccessError;
+pub(crate) use host::LookError;
+pub(crate) use layout::{configuration, layout};
 pub(crate) use sample::TOO_LARGE;
 pub use sections::FrameError;
 pub(crate) use stored::progress_of;
@@ -41,6 +44,7 @@ pub(crate) use tunnel::etcd_said;
 
 use super::kube::paths::KubePaths;
 use super::kube::status::KubeHost;
+use super::layout::Layout;
 use super::paths::EtcdPaths;
 use super::status::{
     ClusterStatus, DataContent, EtcdConfig, EtcdHost, HostStatus, Member, MemberView, Reach, Unit,
@@ -106,6 +110,14 @@ impl Default for ProbeLimits {
     }
 }
 
+impl ProbeLimits {
+    /// For a step, which has nothing else to do than to wait for a busy host.
+    pub(crate) fn patient() -> Self {
+        let usual = Self::default();
+        Self { busy_host: usual.total, ..usual }
+    }
+}
+
 /// What helps where a host let us in, and did not answer in time.
 pub const BUSY: &str =
     "wait until the load is lower, or allow more time with `--probe-timeout SECONDS`";
@@ -135,7 +147,9 @@ pub(crate) async fn observe_telling(
     let look = async |(at, target)| (at, Box::pin(observe_host(pool, target, limits, slow)).await);
     // In any order: else all would wait behind each host that is off.
     let looks = stream::iter(targets.iter().enumerate().map(look)).buffer_unordered(MOST_AT_ONCE);
-    let seen: BTreeMap<usize, _> = looks.collect().await;
+    let mut seen: BTreeMap<usize, _> = looks.collect().await;
+    let again = like_their_peers(targets, seen.values().map(|(host, _)| host));
+    seen.extend(join_all(again.iter().map(|(at, target)| look((*at, target)))).await);
     let (mut hosts, mut ways) = (IndexMap::new(), Vec::new());
     for (target, (host, access)) in targets.iter().zip(seen.into_values()) {
         ways.extend(access.map(|access| (target.name.clone(), access)));
@@ -144,6 +158,24 @@ pub(crate) async fn observe_telling(
     ask_the_unasked(&mut hosts, &ways, targets).await;
     Box::pin(sample::add(&mut hosts, &ways, targets, limits.hash_bytes)).await;
     ClusterStatus { observed_at, hosts, ..ClusterStatus::default() }
+}
+
+/// The hosts without a member that would get another data directory than the one that was probed, each with its index.
+/// A new host is set up like its peers, and its disk may have survived.
+fn like_their_peers<'a>(
+    targets: &[ProbeHost],
+    seen: impl Iterator<Item = &'a HostStatus>,
+) -> Vec<(usize, ProbeHost)> {
+    let layouts: Vec<_> = seen.map(|host| host.etcd.as_ref()?.layout.as_deref()).collect();
+    let Some(peer) = layouts.iter().flatten().find(|layout| layout.has_member()) else {
+        return Vec::new();
+    };
+    let again = |(at, (target, layout)): (usize, (&ProbeHost, Option<&Layout>))| {
+        layout.filter(|layout| !layout.has_member() && layout.data_dir != peer.data_dir)?;
+        let paths = EtcdPaths { data_dir: peer.data_dir.clone(), ..target.paths.clone() };
+        Some((at, ProbeHost { paths, ..target.clone() }))
+    };
+    targets.iter().zip(layouts.iter().copied()).enumerate().filter_map(again).collect()
 }
 
 /// The inventory may know fewer members than there are, or other addresses of them. Nobody is dead
@@ -227,10 +259,14 @@ async fn observe_host(
     let mut etcd = ask_from(&access, look, target).await;
     // Without them nobody can ask it: a cluster that lives would be taken for a lost one.
     if whole && etcd.config.is_none() && etcd.own_view.is_err() && etcd.unit == Unit::Active {
-        let file = &target.paths.env_file;
-        let reason = format!("etcd runs, but its settings are not in `{file}`");
-        let remedy =
-            Some("set `etcd_env_file` in the inventory to the file that they are in".into());
+        let EtcdPaths { unit, env_file, .. } = &target.paths;
+        let reason = format!(
+            "etcd runs, but neither the unit `{unit}` nor `{env_file}` configures a member"
+        );
+        let remedy = Some(format!(
+            "set `etcd_unit` or `etcd_env_file` in the inventory; if it is only the default instance of a package, \
+             stop it: `systemctl disable --now {unit}`"
+        ));
         return (HostStatus { remedy, ..HostStatus::unseen(Reach::Denied { reason }) }, None);
     }
     // A data directory that was not inspected is not a missing one. A member that answers knows its size.

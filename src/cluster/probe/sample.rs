@@ -1,6 +1,6 @@
 //! Samples revisions and hashes of all voters together, so that their data can be compared.
 
-use super::access::EtcdAccess;
+use super::access::{EtcdAccess, is_denied};
 use super::tunnel::{self, etcd_said};
 use super::{ProbeHost, own_urls};
 use crate::cluster::status::{DataSample, HashSample, HostStatus, MemberView, RevisionSample};
@@ -19,8 +19,6 @@ const REVISION_ROUNDS: usize = 8;
 const HASH_ROUNDS: usize = 3;
 /// How many bytes of its database a member on a slow disk hashes in a second.
 const HASHED_PER_SECOND: u64 = 32 << 20;
-/// What etcd answers if authentication is enabled, and the client is not its user `root`.
-const NOT_AUTHORIZED: [&str; 2] = ["permission denied", "user name"];
 
 /// One member while it is sampled.
 struct Sampler<'a> {
@@ -138,7 +136,10 @@ impl Sampler<'_> {
     }
 
     async fn connect(&mut self) {
-        let access = self.access;
+        self.connect_with(self.access).await;
+    }
+
+    async fn connect_with(&mut self, access: &EtcdAccess) {
         let client = tunnel::connect(&*access.connection, &self.url, access.credentials.as_ref());
         self.client = timeout(access.deadline, client).await.ok().and_then(Result::ok);
     }
@@ -169,14 +170,19 @@ impl Sampler<'_> {
     /// Requests the hash up to `revision`, where 0 is the current one. Returns whether any answer came in time.
     async fn read_hash(&mut self, revision: i64) -> bool {
         let deadline = self.access.deadline + Duration::from_secs(self.bytes() / HASHED_PER_SECOND);
-        let Ok(answer) = timeout(deadline, self.hash(revision, deadline)).await else {
-            return false;
-        };
+        let mut answer = timeout(deadline, self.hash(revision, deadline)).await;
+        if matches!(&answer, Ok(Err(reason)) if is_denied(reason))
+            && let Some(root) = self.access.as_root().await
+        {
+            self.connect_with(&root).await;
+            answer = timeout(deadline, self.hash(revision, deadline)).await;
+        }
+        let Ok(answer) = answer else { return false };
         match answer {
             // The answer names the current revision, whichever was hashed.
             Ok(hash) if revision > 0 => self.sample.hashes.push(HashSample { revision, ..hash }),
             Ok(hash) => self.sample.hashes.push(hash),
-            Err(reason) if NOT_AUTHORIZED.iter().any(|text| reason.contains(text)) => {
+            Err(reason) if is_denied(&reason) => {
                 self.sample.hash_skipped = Some("etcd gives hashes only to its user `root`".into());
             }
             Err(_) => {}

@@ -39,6 +39,11 @@ impl<'a> Sections<'a> {
         Ok(Self(sections))
     }
 
+    /// Every section with its lines.
+    pub(super) fn all(&self) -> impl Iterator<Item = (&'a str, &[&'a str])> {
+        self.0.iter().map(|(name, lines)| (*name, lines.as_slice()))
+    }
+
     /// The lines of a section; `None` when it was not printed.
     pub(super) fn get(&self, name: &str) -> Option<&[&'a str]> {
         self.0.iter().find(|(found, _)| *found == name).map(|(_, lines)| lines.as_slice())

@@ -1,7 +1,7 @@
 //! A member's whole database as it is now, streamed through the SSH connection: nothing is written
 //! on the host.
 
-use super::access::EtcdAccess;
+use super::access::{EtcdAccess, is_denied};
 use super::error::AccessError;
 use super::tunnel;
 use crate::cluster::snapshot_file::PassingDigest;
@@ -17,6 +17,22 @@ impl EtcdAccess {
         &self,
         url: &str,
         into: Sender<Bytes>,
+        silence: Duration,
+    ) -> Result<(), AccessError> {
+        let result = self.stream(url, &into, silence).await;
+        // etcd denies before it sends anything.
+        if result.as_ref().is_err_and(|error| is_denied(&error.to_string()))
+            && let Some(root) = self.as_root().await
+        {
+            return Box::pin(root.stream(url, &into, silence)).await;
+        }
+        result
+    }
+
+    async fn stream(
+        &self,
+        url: &str,
+        into: &Sender<Bytes>,
         silence: Duration,
     ) -> Result<(), AccessError> {
         let late = |_| AccessError::Deadline { url: url.to_owned(), deadline: silence };

@@ -37,7 +37,7 @@ print_unsafe_candidates() {
 		# The server writes etcd's own file at each start, from these.
 		embedded) files="$files /etc/rancher/${unit%-server}/config.yaml /etc/rancher/${unit%-server}/config.yaml.d/*" ;;
 		server) files="$files /etc/k0s/k0s.yaml" ;;
-		*) files="$files $env_file" ;;
+		*) files="$files $env_file $configured_by" ;;
 		esac
 		;;
 	esac

@@ -179,6 +179,9 @@ impl Cluster {
                 reason,
             });
         }
+        if script.contains("section units") {
+            return Ok(FakeConnection::says("== end\n"));
+        }
         if script.contains("section leftovers") {
             return Ok(FakeConnection::says(look(&state, host)));
         }

@@ -143,8 +143,12 @@ fn removal(item: &Item) -> String {
             let named = item.path.trim_end_matches(&item.run).trim_end_matches('-');
             let beside = named.trim_end_matches(|letter: char| letter.is_ascii_lowercase());
             let temporary = quote(&format!("{beside}scratch-{}", item.run));
+            // Its write-ahead log may be on another disk, under the same ending.
+            let ending = quote(&item.path[beside.len()..]);
             format!(
-                "rm -rf {temporary}\n[ ! -e {path} ] || mv {path} {temporary}\nrm -rf {temporary}\n"
+                "rm -rf {temporary}\n[ ! -e {path} ] || mv {path} {temporary}\n\
+                 log=$(readlink {temporary}/member/wal) || :\n\
+                 case $log in /*.{ending}) rm -rf \"$log\" ;; esac\nrm -rf {temporary}\n"
             )
         }
         ItemKind::Snapshot => {

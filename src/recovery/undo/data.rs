@@ -9,6 +9,7 @@ use super::kept::{COPYING, Item, ItemKind, Kept, as_root};
 use super::{Preparation, Prepared, Undo, refused};
 use crate::cluster::assess;
 use crate::cluster::decision::{Decision, MemberVerdict, SnapshotFile};
+use crate::cluster::layout::Layout;
 use crate::cluster::snapshot_file::inspect;
 use crate::error::Failure;
 use crate::playbook;
@@ -238,7 +239,10 @@ impl Search<'_> {
                 continue;
             };
             let known = self.best.as_ref().map_or(-1, |best| best.file.revision);
-            let script = snapshot_of_aside(&paths, &item.host, &item.path, &session.run_id, known);
+            let layout = super::kept::layout(self.with.pool, &item.host, &paths).await;
+            let layout = layout.unwrap_or_else(|_| Layout::declared(&paths));
+            let run = &session.run_id;
+            let script = snapshot_of_aside((&layout, &paths), &item.host, &item.path, run, known);
             let Some((candidate, said)) = self.fetch(item, script).await else { continue };
             self.complete += usize::from(said.lines().any(|line| line == "complete"));
             if let Some(candidate) = candidate {

@@ -1,6 +1,9 @@
 //! What runs keep on hosts: data that was set aside, snapshots, and replaced files.
 
 use super::super::session::Session;
+use crate::cluster::layout::Layout;
+use crate::cluster::paths::EtcdPaths;
+use crate::cluster::probe;
 use crate::error::Problem;
 use crate::transport::{Command, Output, Pool, RunAs, files, quote};
 use futures_util::future::join_all;
@@ -104,9 +107,12 @@ impl Kept {
         let mut listings = Vec::new();
         for host in hosts {
             let paths = session.paths(host)?;
-            let data = quote(&paths.data_dir);
-            let script = format!("{}data={data}\n{}", paths.script(host), include_str!("kept.sh"));
-            listings.push(as_root(pool, host, Command::new(script).deadline(LISTING)));
+            listings.push(async move {
+                let layout = layout(pool, host, &paths).await?;
+                let (on_host, data) = (layout.script(&paths, host), quote(&layout.data_dir));
+                let script = format!("{on_host}data={data}\n{}", include_str!("kept.sh"));
+                as_root(pool, host, Command::new(script).deadline(LISTING)).await
+            });
         }
         let mut kept = Self::default();
         for (host, listing) in hosts.iter().zip(join_all(listings).await) {
@@ -141,6 +147,17 @@ impl Kept {
         let mut marks = self.restored.iter().chain(&self.locks).chain(&self.ended);
         self.items.iter().any(|item| item.run == run) || marks.any(|mark| mark.contains(run))
     }
+}
+
+/// Reads a host's layout as root. The error says why it could not be read.
+pub(super) async fn layout(
+    pool: &Pool,
+    host: &str,
+    declared: &EtcdPaths,
+) -> Result<Layout, String> {
+    let run_as = pool.run_as(host).or_else(|| Some(RunAs::default()));
+    let connection = pool.connect(host).await.map_err(|error| error.to_string())?;
+    probe::layout(&*connection, run_as, declared).await.map_err(|error| error.to_string())
 }
 
 /// Runs a command as root, whatever its exit code. The error says why it could not be run.

@@ -14,8 +14,8 @@ openssl genrsa -out scratch.key 2048 2>/dev/null
 
 # Whether the authority $1 has signed $2, which may have ended. Old versions of openssl know the second way alone.
 has_signed() {
-	openssl verify -no_check_time -CAfile "$1" "$2" >/dev/null 2>&1 ||
-		openssl verify -attime $(($(seconds "$2" startdate) + 1)) -CAfile "$1" "$2" >/dev/null 2>&1
+	openssl verify -partial_chain -no_check_time -CAfile "$1" "$2" >/dev/null 2>&1 ||
+		openssl verify -partial_chain -attime $(($(seconds "$2" startdate) + 1)) -CAfile "$1" "$2" >/dev/null 2>&1
 }
 
 seconds() { date -d "$(openssl x509 -in "$1" -noout "-$2" | sed 's/^[^=]*=//')" +%s; }

@@ -127,7 +127,7 @@ impl<'a> Proof<'a> {
 
     /// Looks where the member is to listen, and whether the host has that address.
     async fn look(&self) -> Result<Own, ModuleError> {
-        let script = etcdctl::on_host(self.context, self.args)?.then(include_str!("look.sh"));
+        let script = etcdctl::on_host(self.context, self.args).await?.then(include_str!("look.sh"));
         let output = script.run(self.context, "looking at the host's addresses", "cat").await?;
         let own = Own::read(&output.stdout_text(), &self.url, given(self.args, "listen_address")?);
         let Some(strange) = own.strange() else { return Ok(own) };
@@ -146,7 +146,7 @@ impl<'a> Proof<'a> {
     /// The members that have started, as the coordinator lists them.
     async fn members(&self) -> Result<Vec<Member>, ModuleError> {
         let coordinator = self.context.on(&self.args.required_text("coordinator")?).await?;
-        let list = Etcdctl::new(&coordinator, self.args)?.must_members().await?;
+        let list = Etcdctl::new(&coordinator, self.args).await?.must_members().await?;
         let started: Vec<Member> = list.members.into_iter().filter(Member::started).collect();
         let Some(other) = started.iter().find(|member| has_peer(member, &self.url)) else {
             return Ok(started);
@@ -179,9 +179,10 @@ impl<'a> Proof<'a> {
         }
     }
 
-    fn listener(&self) -> Result<HostScript, ModuleError> {
+    async fn listener(&self) -> Result<HostScript, ModuleError> {
         let directory = remote_directory(self.args)?;
-        let script = etcdctl::on_host(self.context, self.args)?
+        let script = etcdctl::on_host(self.context, self.args)
+            .await?
             .set("scratch", &format!("{directory}/listener"))
             .set("seconds", &LISTENS.to_string())
             .then(ASK)
@@ -194,7 +195,8 @@ impl<'a> Proof<'a> {
         let listen = own.listen.join(",");
         let token = format!("rrecover-{}", self.context.run_id);
         let output = self
-            .listener()?
+            .listener()
+            .await?
             .set("listen", &listen)
             .set("url", &self.url)
             .set("token", &token)
@@ -220,7 +222,7 @@ impl<'a> Proof<'a> {
     }
 
     async fn stop(&self) -> Result<(), ModuleError> {
-        let script = self.listener()?.then("stop_listener");
+        let script = self.listener().await?.then("stop_listener");
         script.run(self.context, "stopping the temporary etcd", "kill").await.map(drop)
     }
 
@@ -258,7 +260,7 @@ impl<'a> Proof<'a> {
     /// Lets the member on `host` ask the new one.
     async fn asked_by(&self, host: &str, itself: &Listener) -> Result<(), Unproved> {
         let member = self.context.on(host).await.map_err(|_| Unproved::NotAsked)?;
-        let script = etcdctl::on_host(&member, self.args).map_err(|_| Unproved::NotAsked)?;
+        let script = etcdctl::on_host(&member, self.args).await.map_err(|_| Unproved::NotAsked)?;
         let script = script.then(ASK);
         let id = match itself {
             Listener::Etcd(id) => *id,
@@ -300,7 +302,7 @@ impl<'a> Proof<'a> {
             // kubeadm asks there for the new member to be added.
             urls.extend(members.iter().filter_map(first(|it| &it.client_urls)));
         }
-        let silent = silent(self.context, self.listener()?, &urls, "").await?;
+        let silent = silent(self.context, self.listener().await?, &urls, "").await?;
         let Some((url, reason)) = silent else { return Ok(()) };
         let host = self.host();
         Err(ModuleError::Refused {

@@ -32,7 +32,7 @@ request() {
 		answer=$(mktemp)
 		{ printf 'GET /version HTTP/1.0\r\nHost: %s\r\n\r\n' "$place" && wait_for_answer; } | {
 			timeout 8 openssl s_client -quiet -no_ign_eof -connect "$place" -verify_return_error "$@" \
-				-CAfile "$client_ca" -cert "$client_certificate" -key "$client_key"
+				-partial_chain -CAfile "$client_ca" -cert "$client_certificate" -key "$client_key"
 			echo "$ended"
 		} >"$answer" 2>&1
 		cat "$answer"

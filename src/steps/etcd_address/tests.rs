@@ -96,7 +96,8 @@ async fn an_address_where_nobody_is_reached_is_refused() {
 async fn an_address_that_the_host_does_not_have_is_refused_before_anybody_listens() {
     let directory = tempfile::tempdir().unwrap();
     let seen = FakeConnection::says("listen http://10.0.0.9:2380\nown 10.0.0.2\n");
-    let host = Arc::new(FakeConnection::new("node2").on("fib_trie", seen));
+    let host = FakeConnection::new("node2").on("section units", FakeConnection::says("== end\n"));
+    let host = Arc::new(host.on("fib_trie", seen));
     let context =
         Context { connection: Arc::clone(&host) as Arc<_>, ..context("node2", directory.path()) };
     let member = json!({"host": "node1", "peer_url": "http://127.0.0.1:1"});
@@ -106,7 +107,7 @@ async fn an_address_that_the_host_does_not_have_is_refused_before_anybody_listen
     let refused = task(&context, "etcd_address", args).await.unwrap_err().to_string();
     let reason = "node2 does not have the address 10.0.0.9; it has 10.0.0.2. No member was added";
     assert!(refused.starts_with(reason), "{refused}");
-    assert_eq!(host.sent().len(), 1, "it is only looked at");
+    assert_eq!(host.sent().len(), 2, "only its layout and its addresses are read");
 }
 
 #[tokio::test]

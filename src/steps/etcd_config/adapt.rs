@@ -1,13 +1,11 @@
-//! A peer's settings made those of another host.
+//! Turns a peer's configuration into that of another host.
 
-use crate::cluster::env_file::EnvFile;
+use crate::cluster::layout::Configuration;
 
 /// Whose the settings become.
 pub(super) struct Identity {
-    /// The inventory's name of the host.
-    pub(super) host: String,
-    /// The inventory's name of the peer that the settings come from.
-    pub(super) peer_host: String,
+    /// Each name of the peer's host, with that of this host.
+    pub(super) hosts: Vec<(String, String)>,
     /// The member's name.
     pub(super) name: String,
     pub(super) peer_url: String,
@@ -21,38 +19,43 @@ const LISTEN: &[&str] =
     &["ETCD_LISTEN_CLIENT_URLS", "ETCD_LISTEN_METRICS_URLS", "ETCD_LISTEN_PEER_URLS"];
 
 /// Makes the settings those of `identity`.
-pub(super) fn adapt(file: &mut EnvFile, identity: &Identity) -> Result<(), String> {
+pub(super) fn adapt(file: &mut Configuration, identity: &Identity) -> Result<(), String> {
     let listen = match &identity.listen_address {
         Some(address) => bracketed(address),
         None => split(&identity.peer_url)?.1.to_owned(),
     };
-    for key in LISTEN {
-        if let Some(urls) = file.get(key) {
-            file.set(key, &rebound(&urls, &listen)?);
+    let peer_name = file.get("ETCD_NAME").unwrap_or_default().to_owned();
+    if file.in_container() {
+        // Kubespray names the container after the member.
+        let commands = ["--name=", "docker rm -f ", "docker stop "];
+        let names =
+            commands.map(|it| (format!("{it}{peer_name}"), format!("{it}{}", identity.name)));
+        file.rewrite(|text| names.iter().fold(text.to_owned(), |text, it| replaced(&text, it)));
+    }
+    let names = [&identity.hosts[..], &[(peer_name, identity.name.clone())]].concat();
+    for key in file.keys() {
+        let Some(value) = file.get(&key) else { continue };
+        if LISTEN.contains(&key.as_str()) {
+            file.set(&key, &rebound(value, &listen)?)?;
+        } else if is_own_certificate(&key) {
+            let (directory, name) = value.split_at(value.rfind('/').unwrap_or(0));
+            file.set(&key, &format!("{directory}{}", renamed(name, &names)))?;
         }
     }
-    file.set("ETCD_NAME", &identity.name);
-    file.set("ETCD_INITIAL_ADVERTISE_PEER_URLS", &identity.peer_url);
-    file.set("ETCD_ADVERTISE_CLIENT_URLS", &identity.client_url);
-    let keys: Vec<String> = file.keys().into_iter().map(str::to_owned).collect();
-    for key in keys {
-        let value = file.get(&key).unwrap_or_default();
-        if let Some(own) = own_certificate(&value, identity) {
-            file.set(&key, &own);
-        }
-    }
-    Ok(())
+    file.set("ETCD_NAME", &identity.name)?;
+    file.set("ETCD_INITIAL_ADVERTISE_PEER_URLS", &identity.peer_url)?;
+    file.set("ETCD_ADVERTISE_CLIENT_URLS", &identity.client_url)
 }
 
 /// Lets a host's own settings listen at `address`; without one, where they listened at the address that
 /// peers were told, at that of the new `peer_url`. Settings with several addresses are the operator's own.
 pub(super) fn relocate(
-    file: &mut EnvFile,
+    file: &mut Configuration,
     peer_url: &str,
     address: Option<&str>,
 ) -> Result<(), String> {
     let told = file.get("ETCD_INITIAL_ADVERTISE_PEER_URLS").unwrap_or_default();
-    let told = split(&told).map(|(_, host, _)| host.to_owned()).unwrap_or_default();
+    let told = split(told).map(|(_, host, _)| host.to_owned()).unwrap_or_default();
     let new = match address {
         Some(address) => bracketed(address),
         None => split(peer_url)?.1.to_owned(),
@@ -66,7 +69,7 @@ pub(super) fn relocate(
         hosts.retain(|host| !is_everywhere(host));
         hosts.dedup();
         if matches!(hosts[..], [host] if host != new && (address.is_some() || host == told)) {
-            file.set(key, &rebound(&urls, &new)?);
+            file.set(key, &rebound(urls, &new)?)?;
         }
     }
     Ok(())
@@ -106,15 +109,30 @@ fn bracketed(address: &str) -> String {
     address.to_owned()
 }
 
-/// `…/member-node1.pem` as `…/member-node2.pem`: exactly Kubespray's names, never a part of one.
-fn own_certificate(path: &str, identity: &Identity) -> Option<String> {
-    let (directory, file) = path.rsplit_once('/')?;
-    for kind in ["member", "admin", "node"] {
-        for end in [".pem", "-key.pem"] {
-            if file == format!("{kind}-{}{end}", identity.peer_host) {
-                return Some(format!("{directory}/{kind}-{}{end}", identity.host));
-            }
+/// Whether a variable of etcd or of etcdctl names a host's own certificate or key.
+fn is_own_certificate(key: &str) -> bool {
+    let key = key.trim_end_matches("_FILE");
+    key.starts_with("ETCD") && (key.ends_with("_CERT") || key.ends_with("_KEY"))
+}
+
+/// The text with the first of these old names that it has, whole or without its domain, replaced by the new one.
+pub(in crate::steps) fn renamed(text: &str, names: &[(String, String)]) -> String {
+    let short = |name: &str| name.split('.').next().unwrap_or(name).to_owned();
+    let short = names.iter().map(|(old, new)| (short(old), short(new)));
+    let mut results = names.iter().cloned().chain(short).map(|names| replaced(text, &names));
+    results.find(|result| result != text).unwrap_or_else(|| text.to_owned())
+}
+
+/// Replaces a name where it is not part of a longer one: `node1` is not in `node10`.
+fn replaced(text: &str, (old, new): &(String, String)) -> String {
+    let (mut result, mut end) = (String::new(), 0);
+    for (at, _) in text.match_indices(old.as_str()).filter(|_| !old.is_empty()) {
+        let rest = &text[at + old.len()..];
+        if !text[..at].ends_with(char::is_alphanumeric) && !rest.starts_with(char::is_alphanumeric)
+        {
+            result.extend([&text[end..at], new]);
+            end = at + old.len();
         }
     }
-    None
+    result + &text[end..]
 }

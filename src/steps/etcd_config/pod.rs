@@ -1,16 +1,76 @@
-//! The settings of kubeadm's etcd: arguments in a static pod's manifest.
+//! The configuration of kubeadm's etcd: arguments in a static pod's manifest.
+//!
+//! The manifest is changed only while it is out of the kubelet's directory: there, each change would restart etcd.
 
-use super::NEVER;
-use crate::steps::ModuleError;
+use super::{Change, Kept, NEVER, missing, outcome, write};
+use crate::cluster::layout::File;
+use crate::steps::host_script::{HostScript, absolute};
 use crate::steps::static_pod::set_arguments;
+use crate::steps::{Args, Context, ModuleError, Outcome};
 
-/// The manifest with these settings, each under the name of etcd's own variable for it.
-pub(super) fn set(text: &str, settings: &[(String, String)]) -> Result<String, ModuleError> {
-    let wanted = settings.iter().map(|(key, value)| (argument(key), Some(value.clone())));
-    let never = NEVER.iter().map(|key| (argument(key), None));
-    let arguments: Vec<(String, Option<String>)> = wanted.chain(never).collect();
-    set_arguments(text, &arguments)
-        .map_err(|error| ModuleError::Failed(format!("etcd's manifest cannot be changed: {error}")))
+/// Prints whether the manifest is in use, its path, and its text; nothing unless kubeadm runs etcd.
+const READ: &str = r#"[ "$deployment" = kubeadm ] || exit 0
+found=$(find_manifest) || found=$manifest
+if [ -f "$manifest" ]; then echo in-use; else echo stopped; fi
+echo "$found"
+[ ! -e "$found" ] || cat "$found""#;
+
+/// etcd's manifest on a host.
+pub(super) struct Manifest {
+    path: String,
+    /// Empty if there is no such file.
+    file: File,
+    in_use: bool,
+}
+
+impl Manifest {
+    /// Reads it; `None` unless kubeadm runs etcd on the task's host.
+    pub(super) async fn find(
+        context: &Context,
+        on_host: HostScript,
+    ) -> Result<Option<Self>, ModuleError> {
+        let output = on_host.then(READ).run(context, "reading etcd's manifest", "cat").await?;
+        let mut parts = output.stdout.splitn(3, |byte| *byte == b'\n');
+        let (Some(state), Some(path), Some(text)) = (parts.next(), parts.next(), parts.next())
+        else {
+            return Ok(None);
+        };
+        let path = absolute("manifest_dir", &String::from_utf8_lossy(path))?;
+        Ok(Some(Self { path, file: File::new(text.to_vec(), None), in_use: state == b"in-use" }))
+    }
+
+    /// Writes these settings, each under the name of etcd's variable for it.
+    pub(super) async fn change(
+        &self,
+        context: &Context,
+        args: &Args,
+        settings: &[(String, String)],
+    ) -> Result<Outcome, ModuleError> {
+        let Self { path, file, in_use } = self;
+        if file.text.is_empty() {
+            return missing(context, path);
+        }
+        let desired = settings.iter().map(|(key, value)| (argument(key), Some(value.clone())));
+        let arguments: Vec<_> =
+            desired.chain(NEVER.iter().map(|key| (argument(key), None))).collect();
+        let mut after = file.clone();
+        after.text = set_arguments(&file.text, &arguments).map_err(|error| {
+            ModuleError::Failed(format!("etcd's manifest cannot be changed: {error}"))
+        })?;
+        if after == *file {
+            return Ok(outcome(context, &[]));
+        }
+        if *in_use && !context.check {
+            return Err(ModuleError::Refused {
+                reason: format!("{path} is in use: a change would restart etcd"),
+                hint: "stop it first, with `etcd_service`".to_owned(),
+            });
+        }
+        if !context.check {
+            write(context, args, path, &after, Kept::ByName).await?;
+        }
+        Ok(outcome(context, &[Change { path, before: Some(file), after: &after }]))
+    }
 }
 
 /// `ETCD_INITIAL_CLUSTER` is the argument `--initial-cluster`.

@@ -1,6 +1,6 @@
 use super::super::etcdctl::testing::{context, task};
 use super::adapt::{Identity, adapt, relocate, split};
-use crate::cluster::env_file::EnvFile;
+use crate::cluster::layout::testing::{of, text};
 use crate::steps::ModuleError;
 use serde_json::json;
 
@@ -30,14 +30,13 @@ ETCDCTL_KEY=/etc/ssl/etcd/ssl/admin-node1-key.pem
 #[test]
 fn a_joining_host_takes_its_peers_settings_and_makes_them_its_own() {
     let mut identity = Identity {
-        host: "node2".into(),
-        peer_host: "node1".into(),
+        hosts: vec![("node1".into(), "node2".into())],
         name: "etcd2".into(),
         peer_url: "https://10.0.0.2:2380".into(),
         client_url: "https://10.0.0.2:2379".into(),
         listen_address: None,
     };
-    let mut file = EnvFile::parse(PEER);
+    let mut file = of(&[("/etc/etcd.env", PEER)]);
     adapt(&mut file, &identity).unwrap();
     let expected = PEER
         .replace("10.0.0.1:2379", "10.0.0.2:2379")
@@ -46,10 +45,10 @@ fn a_joining_host_takes_its_peers_settings_and_makes_them_its_own() {
         .replace("ETCD_NAME=etcd1", "ETCD_NAME=etcd2")
         .replace("member-node1.pem", "member-node2.pem")
         .replace("-node1-key.pem", "-node2-key.pem");
-    assert_eq!(file.render(), expected, "node10's certificate is not node1's");
+    assert_eq!(text(&file, "/etc/etcd.env"), expected, "node10's certificate is not node1's");
 
     identity.listen_address = Some("fd00::2".into());
-    let mut file = EnvFile::parse(PEER);
+    let mut file = of(&[("/etc/etcd.env", PEER)]);
     adapt(&mut file, &identity).unwrap();
     assert_eq!(file.get("ETCD_LISTEN_PEER_URLS").unwrap(), "https://[fd00::2]:2380");
 }
@@ -57,11 +56,11 @@ fn a_joining_host_takes_its_peers_settings_and_makes_them_its_own() {
 #[test]
 fn a_host_that_joins_again_listens_where_the_inventory_has_it_now() {
     let listens = |text: &str, peer_url: &str, address: Option<&str>| {
-        let mut file = EnvFile::parse(text);
+        let mut file = of(&[("/etc/etcd.env", text)]);
         relocate(&mut file, peer_url, address).unwrap();
-        file.get("ETCD_LISTEN_PEER_URLS").unwrap()
-            + " "
-            + &file.get("ETCD_LISTEN_CLIENT_URLS").unwrap()
+        ["ETCD_LISTEN_PEER_URLS", "ETCD_LISTEN_CLIENT_URLS"]
+            .map(|key| file.get(key).unwrap())
+            .join(" ")
     };
     let new = "https://10.0.0.7:2380";
     let moved = "https://10.0.0.7:2380 https://10.0.0.7:2379,https://127.0.0.1:2379";

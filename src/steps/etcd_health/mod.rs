@@ -63,7 +63,7 @@ impl Module for EtcdHealth {
     }
 
     async fn run(&self, context: &Context, args: &Args) -> Result<Outcome, ModuleError> {
-        let etcdctl = Etcdctl::new(context, args)?;
+        let etcdctl = Etcdctl::new(context, args).await?;
         let wanted = WantedHealth::read(args)?;
         let state = given(args, "state")?.unwrap_or_else(|| "healthy".to_owned());
         if state == "no_quorum" {
@@ -168,7 +168,8 @@ async fn no_quorum(
     args: &Args,
     etcdctl: &Etcdctl<'_>,
 ) -> Result<Outcome, ModuleError> {
-    let listener = etcdctl::on_host(context, args)?
+    let listener = etcdctl::on_host(context, args)
+        .await?
         .set("endpoint", &given(args, "endpoint")?.unwrap_or_default())
         .then(LISTENER)
         .then("! nobody_listens || echo none\n")

@@ -12,8 +12,7 @@ use std::time::Duration;
 const SETTLE: Duration = Duration::from_secs(60);
 
 /// Every key is read for a hash, which takes a while on a large database.
-const HASHES: &str =
-    "timeout 300 etcdctl --dial-timeout=3s --command-timeout=290s endpoint hashkv -w json\n";
+const HASHES: &str = "client_for 300 --command-timeout=290s endpoint hashkv -w json\n";
 
 impl Change<'_> {
     /// Takes alarms back whose members are not in the list any more. Nobody else would, and etcd takes

@@ -7,6 +7,7 @@ use super::{Change, add_words, describe, worth_another_try};
 use crate::cluster::etcd_json;
 use crate::cluster::status::Member;
 use crate::steps::{ModuleError, Outcome};
+use crate::transport::quote;
 use std::time::Duration;
 use tokio::time::Instant;
 
@@ -106,7 +107,7 @@ impl Change<'_> {
         let mut end = begun + self.sync_time(0);
         let mut newcomer = match given(self.args, "host")? {
             Some(host) if !self.context.check => {
-                Some(Newcomer::on(self.context, &host, STILL).await?)
+                Some(Newcomer::on(self.context, self.args, &host, STILL).await?)
             }
             _ => None,
         };
@@ -114,7 +115,7 @@ impl Change<'_> {
         loop {
             let (mut progress, mut unheard) = (String::new(), false);
             if let Some(newcomer) = &newcomer {
-                serves = newcomer.serves(self.args, begun + UNHEARD).await;
+                serves = newcomer.serves(begun + UNHEARD).await;
             }
             let asked = |member: &Member| serves || !matches!(self.is_it(member), Ok(true));
             // A voter that was added beside a single other one takes the quorum away until it has
@@ -140,11 +141,11 @@ impl Change<'_> {
                 Err(answer) => answer.to_string(),
             };
             if let Some(newcomer) = &mut newcomer {
-                if let Some(still) = newcomer.stands_still(self.args, &progress).await {
+                if let Some(still) = newcomer.stands_still(&progress).await {
                     return Err(ModuleError::Failed(format!("{reason}; {still}")));
                 }
                 if unheard {
-                    newcomer.wake(self.args).await;
+                    newcomer.wake().await;
                 }
             }
             if Instant::now() + POLL > end {
@@ -192,12 +193,22 @@ impl Change<'_> {
         }
         match behind(view, member) {
             Some(reason) => Ok(Err(reason)),
-            None => Ok(self.promote_now(member).await?.map_err(|answer| answer.to_string())),
+            None => Ok(self.promote_now(view, member).await?.map_err(|answer| answer.to_string())),
         }
     }
 
-    async fn promote_now(&self, member: &Member) -> Result<Result<Outcome, Answer>, ModuleError> {
-        let output = self.etcdctl.call(&["member", "promote", &member.hex_id()]).await?;
+    /// Asks the leader: a follower would pass the request on without the client's identity, which authentication needs.
+    async fn promote_now(
+        &self,
+        view: &View,
+        member: &Member,
+    ) -> Result<Result<Outcome, Answer>, ModuleError> {
+        let leader = view.members.iter().find(|one| Some(one.id) == view.leader());
+        let url =
+            leader.filter(|_| view.leader_answer().is_some()).and_then(|it| it.client_urls.first());
+        let at = url.map(|url| format!("ETCDCTL_ENDPOINTS={}\n", quote(url))).unwrap_or_default();
+        let promote = format!("{at}client member promote {}", member.hex_id());
+        let output = self.etcdctl.script(&promote).output(self.context).await?;
         if !output.success() {
             let answer = Answer::of(&output);
             let later = matches!(answer, Answer::NotInSync) || worth_another_try(&answer);

@@ -97,7 +97,7 @@ impl Module for EtcdMember {
     }
 
     async fn run(&self, context: &Context, args: &Args) -> Result<Outcome, ModuleError> {
-        let change = Change::new(context, args)?;
+        let change = Change::new(context, args).await?;
         match args.required_text("state")?.as_str() {
             "absent" => change.remove().await,
             "disarmed" => change.disarm().await,
@@ -137,11 +137,11 @@ struct Change<'a> {
 }
 
 impl<'a> Change<'a> {
-    fn new(context: &'a Context, args: &'a Args) -> Result<Self, ModuleError> {
+    async fn new(context: &'a Context, args: &'a Args) -> Result<Self, ModuleError> {
         Ok(Self {
             context,
             args,
-            etcdctl: Etcdctl::new(context, args)?,
+            etcdctl: Etcdctl::new(context, args).await?,
             retries: whole_number(args, "retries")?.unwrap_or(4),
             deadline: whole_number(args, "deadline")?.map(Duration::from_secs),
         })

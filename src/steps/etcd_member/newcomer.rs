@@ -2,6 +2,7 @@
 
 use super::super::etcd_log;
 use super::super::etcdctl::{self, pause};
+use crate::steps::host_script::HostScript;
 use crate::steps::{Args, Context, ModuleError};
 use crate::transport::Output;
 use std::time::Duration;
@@ -22,6 +23,8 @@ const SNAPSHOTS: &str = "ls \"$(setting ETCD_DATA_DIR)/member/snap\" 2>/dev/null
 /// The new member, as seen on its own host.
 pub(super) struct Newcomer {
     host: Context,
+    /// The script that finds etcd there.
+    on_host: HostScript,
     /// How long it may stand still.
     patience: Duration,
     /// How much longer for the size of its database.
@@ -37,11 +40,14 @@ pub(super) struct Newcomer {
 impl Newcomer {
     pub(super) async fn on(
         context: &Context,
+        args: &Args,
         host: &str,
         patience: Duration,
     ) -> Result<Self, ModuleError> {
+        let host = context.on(host).await?;
         Ok(Self {
-            host: context.on(host).await?,
+            on_host: etcdctl::on_host(&host, args).await?,
+            host,
             patience,
             reading: Duration::ZERO,
             seen: None,
@@ -56,8 +62,8 @@ impl Newcomer {
     }
 
     /// Looks at it. `progress` is what its peers see of it. Says why it is not waited for any more.
-    pub(super) async fn stands_still(&mut self, args: &Args, progress: &str) -> Option<String> {
-        let script = etcdctl::on_host(&self.host, args).ok()?.then(include_str!("newcomer.sh"));
+    pub(super) async fn stands_still(&mut self, progress: &str) -> Option<String> {
+        let script = self.on_host.clone().then(include_str!("newcomer.sh"));
         // A look that fails says nothing about etcd.
         let output = script.output(&self.host).await.ok()?.stdout_text();
         let value =
@@ -77,9 +83,8 @@ impl Newcomer {
 
     /// Whether its unit says that it has started, which etcd does when it serves clients. Waits for that until `end`,
     /// or until a moment after it has taken the leader's snapshot.
-    pub(super) async fn serves(&self, args: &Args, end: Instant) -> bool {
-        let Ok(script) = etcdctl::on_host(&self.host, args) else { return true };
-        let starts = script.then(STARTING).then(SNAPSHOTS);
+    pub(super) async fn serves(&self, end: Instant) -> bool {
+        let starts = self.on_host.clone().then(STARTING).then(SNAPSHOTS);
         let (begun, mut has_data) = (Instant::now(), false);
         while let Some(output) = starts.output(&self.host).await.ok().filter(Output::success) {
             if has_data || Instant::now() >= end {
@@ -94,14 +99,13 @@ impl Newcomer {
 
     /// Restarts etcd once when it waits for its own word. A learner tells the others its name, and serves clients when it
     /// hears that back. Where it came with the first data instead, etcd waits 15 s and tells it again.
-    pub(super) async fn wake(&mut self, args: &Args) {
+    pub(super) async fn wake(&mut self) {
         if std::mem::replace(&mut self.woken, true) {
             return;
         }
-        let Ok(script) = etcdctl::on_host(&self.host, args) else { return };
         let restart = "[ \"$deployment$pod\" != host ] || systemctl --no-block restart \"$unit\"";
         // Where that fails, the wait is as long as etcd's own.
-        drop(script.then(STARTING).then(restart).output(&self.host).await);
+        drop(self.on_host.clone().then(STARTING).then(restart).output(&self.host).await);
     }
 
     fn reason(&self, state: &str) -> String {
@@ -117,7 +121,7 @@ impl Newcomer {
 
 /// What kubeadm's own etcd on the task's host complains of in its log.
 pub(in crate::steps) async fn complaint_of_pod(context: &Context, args: &Args) -> Option<String> {
-    let script = etcdctl::on_host(context, args).ok()?;
+    let script = etcdctl::on_host(context, args).await.ok()?;
     let script = script.then("[ \"$deployment\" = kubeadm ] || exit 0");
     let output = script.then(include_str!("newcomer.sh")).output(context).await.ok()?;
     complaint_in(&output.stdout_text())

@@ -166,14 +166,14 @@ async fn a_member_that_stands_still_is_not_waited_for() {
     };
     let args = Args(args);
     let context = context("node1", directory.path());
-    let mut newcomer = Newcomer::on(&context, "node2", Duration::ZERO).await.unwrap();
-    assert_eq!(newcomer.stands_still(&args, "false").await, None, "the first look");
+    let mut newcomer = Newcomer::on(&context, &args, "node2", Duration::ZERO).await.unwrap();
+    assert_eq!(newcomer.stands_still("false").await, None, "the first look");
     std::fs::write(data.join("snapshot"), vec![7; 1 << 20]).unwrap();
-    assert_eq!(newcomer.stands_still(&args, "false").await, None, "data comes in");
-    assert_eq!(newcomer.stands_still(&args, "true").await, None, "it has started");
-    let still = newcomer.stands_still(&args, "true").await.unwrap();
+    assert_eq!(newcomer.stands_still("false").await, None, "data comes in");
+    assert_eq!(newcomer.stands_still("true").await, None, "it has started");
+    let still = newcomer.stands_still("true").await.unwrap();
     newcomer.reads(8 << 30);
-    assert_eq!(newcomer.stands_still(&args, "true").await, None, "it has much to read");
+    assert_eq!(newcomer.stands_still("true").await, None, "it has much to read");
     assert!(still.starts_with("no progress for 0 s; etcd"), "{still}");
 }
 
@@ -190,10 +190,10 @@ async fn a_learner_that_waits_for_its_own_word_is_restarted_once() {
     };
     let args = Args(args);
     let context = context("node1", directory.path());
-    let mut newcomer = Newcomer::on(&context, "node2", Duration::ZERO).await.unwrap();
-    assert!(!newcomer.serves(&args, Instant::now()).await);
+    let mut newcomer = Newcomer::on(&context, &args, "node2", Duration::ZERO).await.unwrap();
+    assert!(!newcomer.serves(Instant::now()).await);
     for _ in 0..2 {
-        newcomer.wake(&args).await;
+        newcomer.wake().await;
     }
     let called = std::fs::read_to_string(log).unwrap();
     assert_eq!(called.matches("--no-block restart etcd").count(), 1, "{called}");

@@ -1,7 +1,7 @@
 # shellcheck shell=sh disable=SC2154
 # Moves a data directory's content aside. Appended to place.sh.
 # check=yes only says whether there is something to move.
-if [ ! -d "$data_dir" ] || [ -z "$(old_entries)" ]; then
+if [ -z "$(old_entries)" ] && ! has_outer_log; then
 	echo empty
 	exit 0
 fi
@@ -11,6 +11,7 @@ fi
 	exit 0
 }
 must_be_stopped
+[ -d "$data_dir" ] || mkdir "$data_dir"
 owner=$(stat -c %u:%g "$data_dir") mode=$(stat -c %a "$data_dir")
 move_to "$aside"
 # etcd creates a missing directory, but not one that a link leads to.

@@ -96,9 +96,9 @@ fn state(args: &Args) -> Option<String> {
 }
 
 /// The variables that `place.sh` reads, and it.
-fn data_script(context: &Context, args: &Args) -> Result<HostScript, ModuleError> {
+async fn data_script(context: &Context, args: &Args) -> Result<HostScript, ModuleError> {
     let data_dir = absolute("data_dir", &args.required_text("data_dir")?)?;
-    let on_host = etcdctl::on_host(context, args)?;
+    let on_host = etcdctl::on_host(context, args).await?;
     Ok(on_host.set("data_dir", &data_dir).set("run", &context.run_id).then(&place::script()))
 }
 
@@ -107,7 +107,8 @@ async fn move_aside(context: &Context, args: &Args) -> Result<Outcome, ModuleErr
         return Ok(Outcome::ok("the data here is the restored one, and stays"));
     }
     decided::must_not_be_newer(context, args).await?;
-    let output = data_script(context, args)?
+    let output = data_script(context, args)
+        .await?
         .set("check", if context.check { "yes" } else { "no" })
         .then(ASIDE)
         .run(context, "moving the old data aside", "mv")
@@ -124,14 +125,15 @@ async fn undo(context: &Context, args: &Args) -> Result<Outcome, ModuleError> {
     if context.check {
         return Ok(Outcome::changed("would put the old data back"));
     }
-    let script = undo_script(context, args)?;
+    let script = undo_script(context, args).await?;
     let output = script.run(context, "putting the old data back", "mv").await?;
     let undone = output.stdout_text().trim().to_owned();
     Ok(Outcome::changed("put the old data back").with("undone", undone))
 }
 
-fn undo_script(context: &Context, args: &Args) -> Result<HostScript, ModuleError> {
-    let script = data_script(context, args)?
+async fn undo_script(context: &Context, args: &Args) -> Result<HostScript, ModuleError> {
+    let script = data_script(context, args)
+        .await?
         .set("remote_dir", &remote_directory(args)?)
         .set("token", &token(args)?);
     Ok(script.then(UNDO))
@@ -215,8 +217,8 @@ impl Restore {
         command
     }
 
-    fn script(&self, context: &Context, args: &Args) -> Result<HostScript, ModuleError> {
-        let mut script = data_script(context, args)?;
+    async fn script(&self, context: &Context, args: &Args) -> Result<HostScript, ModuleError> {
+        let mut script = data_script(context, args).await?;
         if self.tool == "k0s" {
             script = script
                 .then(COMMIT)
@@ -252,7 +254,8 @@ impl Restore {
             return Ok(Outcome::ok("would test the restore in a temporary directory"));
         }
         let needs_free = whole_number(args, "needs_free_bytes")?.unwrap_or(0);
-        self.script(context, args)?
+        self.script(context, args)
+            .await?
             .set("needs_free", &needs_free.to_string())
             .then(TRIAL)
             .run(context, "trying the restore", &self.command("(scratch)"))
@@ -267,7 +270,8 @@ impl Restore {
         }
         decided::must_not_be_newer(context, args).await?;
         let output = self
-            .script(context, args)?
+            .script(context, args)
+            .await?
             .set("remote_dir", &remote_directory(args)?)
             .set("follows", if args.boolean("follows", false)? { "yes" } else { "no" })
             .then(SHA256)

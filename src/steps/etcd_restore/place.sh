@@ -27,6 +27,17 @@ has_mount_inside() {
 	return 1
 }
 
+# The write-ahead log may have a directory of its own. Inside the data directory it moves with that; `inner_log` is then its
+# path there. Elsewhere it is renamed on its own disk. In data that is set aside, member/wal is a link to its log.
+inner_log='' configured_data=''
+if [ -n "$wal_dir" ]; then
+	configured_data=$(setting ETCD_DATA_DIR)
+	case $wal_dir in
+	"$configured_data"/*) inner_log=${wal_dir#"$configured_data"/} ;;
+	*) [ ! -L "$wal_dir" ] || wal_dir=$(readlink -f "$wal_dir") ;;
+	esac
+fi
+
 # A link to another disk: what it points to is what is moved, the link stays.
 [ ! -L "$data_dir" ] || data_dir=$(readlink -f "$data_dir")
 case $data_dir in
@@ -98,8 +109,42 @@ must_be_stopped() {
 	fi
 }
 
-# move_to DIRECTORY: data is moved, never deleted, and never mixed with what was kept before.
+# Whether there is a log that does not move with the data directory.
+has_outer_log() {
+	[ -n "$wal_dir" ] && [ -z "$inner_log" ] && [ -n "$(ls -A "$wal_dir" 2>/dev/null)" ]
+}
+
+# etcd removes the directory of its log when it creates one, so nothing can be kept inside.
+log_must_be_movable() {
+	[ -z "$wal_dir" ] || ! is_mount_point "$wal_dir" ||
+		refuse "$wal_dir (ETCD_WAL_DIR) is a mount point, which etcd cannot create a log in" \
+			"move the log into a directory on that disk, and name that directory in etcd's configuration"
+}
+
+# move_log_to DIRECTORY
+move_log_to() {
+	has_outer_log || return 0
+	[ ! -e "$1" ] || refuse "$1 is there already" "move it to another name"
+	mv "$wal_dir" "$1"
+	sync_disks "$1"
+}
+
+# move_to DIRECTORY: moves the data, then its log, under the same ending.
 move_to() {
+	log_must_be_movable
+	kept_log=$wal_dir.${1##*[./]}
+	if [ -n "$wal_dir" ] && [ -d "$data_dir/member" ]; then
+		link=$data_dir/member/wal
+		[ -L "$link" ] || [ ! -e "$link" ] || mv "$link" "$link.unused-$run"
+		if [ -n "$inner_log" ]; then ln -sfn "../$inner_log" "$link"; else ln -sfn "$kept_log" "$link"; fi
+	fi
+	move_data_to "$1"
+	#@ data_moved
+	move_log_to "$kept_log"
+}
+
+# move_data_to DIRECTORY: data is moved, never deleted, and never mixed with what was kept before.
+move_data_to() {
 	[ -n "$(old_entries)" ] || return 0
 	if [ "$mounted" = no ]; then
 		if [ -e "$1" ] && ! rmdir "$1" 2>/dev/null; then

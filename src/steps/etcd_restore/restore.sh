@@ -67,7 +67,33 @@ in_place() {
 	esac
 }
 
+# Where the restored log goes before the data is put in place; empty if it stays in member/wal.
+new_log=$wal_dir
+[ -z "$inner_log" ] || [ "$mounted" = yes ] || new_log=$new/$inner_log
+
+# Copies the restored log there. Until the restore is on record, its .complete tells it from an old one.
+place_log() {
+	[ -n "$new_log" ] || return 0
+	part=$new_log.new-$run
+	[ -z "$inner_log" ] || part=$new/wal.part
+	rm -rf "$part"
+	(umask 022 && mkdir -p "${new_log%/*}")
+	cp -a "$new/member/wal" "$part"
+	echo "$token" >"$part/.complete"
+	sync_disks "$part"
+	#@ log_copied
+	[ ! -d "$new_log" ] || rmdir "$new_log"
+	mv "$part" "$new_log"
+	sync_disks "$new_log"
+	#@ log_placed
+}
+
 remove_marker() {
+	if [ -n "$wal_dir" ] && holds_token "$wal_dir"; then
+		rm -rf "$data_dir/member/wal"
+		label_for_selinux "$wal_dir"
+		rm "$wal_dir/.complete"
+	fi
 	if [ "$mounted" = no ]; then
 		! holds_token "$data_dir" || rm "$data_dir/.complete"
 	elif in_place; then
@@ -103,6 +129,7 @@ must_be_stopped
 if in_place; then
 	if [ "$mounted" = no ]; then must_be_from "$data_dir/.complete"; else must_be_from "$new/.complete"; fi
 else
+	[ -z "$new_log" ] || ! holds_token "$new_log" || rm -rf "$new_log"
 	if must_restore; then
 		# First, because without member it would say that what was there is in place.
 		rm -f "$new/.complete"
@@ -125,6 +152,7 @@ else
 	move_to "$aside"
 	#@ aside
 	must_be_stopped
+	place_log
 	if [ "$mounted" = no ]; then
 		[ ! -d "$data_dir" ] || rmdir "$data_dir"
 		mv "$new" "$data_dir"

@@ -1,4 +1,5 @@
 mod k0s;
+mod log;
 mod plan;
 mod undo;
 
@@ -96,11 +97,12 @@ impl Bench {
     }
 
     /// Runs the script with something of the test's at the mark.
-    fn run_until(&self, mark: &str, what: &str, more: &Value) -> std::process::Output {
+    async fn run_until(&self, mark: &str, what: &str, more: &Value) -> std::process::Output {
         let args = crate::steps::Args(self.args(more).as_object().unwrap().clone());
         let script = super::Restore::read(&args)
             .unwrap()
             .script(&self.cluster.context(), &args)
+            .await
             .unwrap()
             .set("remote_dir", self.path("state").to_str().unwrap())
             .set("follows", "no")
@@ -214,14 +216,14 @@ async fn cut_off_at_every_mark(mounted: bool) {
         .into_iter()
         .flat_map(str::lines)
         .filter_map(|line| line.trim().strip_prefix("#@ "))
-        .filter(|mark| mounted || *mark != "aside_made")
+        .filter(|mark| (mounted || *mark != "aside_made") && !mark.starts_with("log_"))
         .collect();
     assert!(marks.len() >= 6, "{marks:?}");
     let bench = Bench::new("3.7", mounted);
     let kept = bench.path("kept");
     copy(&bench.data_dir, &kept);
     for mark in marks {
-        let killed = bench.run_until(mark, "kill -9 $$", &json!({}));
+        let killed = bench.run_until(mark, "kill -9 $$", &json!({})).await;
         assert!(!killed.status.success(), "{mark} was not reached");
         let outcome = bench.restore(json!({})).await;
         let outcome = outcome.unwrap_or_else(|error| panic!("after {mark}: {error}"));
@@ -259,10 +261,10 @@ async fn nothing_is_moved_when_etcd_was_started_during_the_restore() {
     let started = "unit=etcd\nsystemctl() { echo active; }";
     for mounted in [false, true] {
         let bench = Bench::new("3.7", mounted);
-        let output = bench.run_until("restored", started, &json!({}));
+        let output = bench.run_until("restored", started, &json!({})).await;
         assert_eq!(output.status.code(), Some(3), "{output:?}");
         assert!(bench.data_dir.join("member/old").exists(), "the old data is where it was");
-        let output = bench.run_until("aside", started, &json!({}));
+        let output = bench.run_until("aside", started, &json!({})).await;
         assert_eq!(output.status.code(), Some(3), "{output:?}");
         assert!(!bench.data_dir.join("member").exists(), "nothing was put in place");
         bench.restore(json!({})).await.unwrap();
@@ -305,7 +307,7 @@ async fn a_file_that_was_exchanged_is_what_is_restored_or_refused() {
         bench.cluster.etcdctl(0, &["snapshot", "save", second.to_str().unwrap()]).unwrap();
         bench.cluster.stop(0);
         let args = json!({"snapshot": given});
-        let killed = bench.run_until(mark, "kill -9 $$", &args);
+        let killed = bench.run_until(mark, "kill -9 $$", &args).await;
         assert!(!killed.status.success(), "{mark} was not reached");
         std::fs::copy(&second, &given).unwrap();
         let wanted = if mark == "placed" {

@@ -2,6 +2,12 @@
 # Restores the snapshot into a scratch directory on the data's own file system and removes that
 # again: the proof, before anything is stopped, that the restore will work.
 # Appended to place.sh and tool.sh. The module also sets: needs_free.
+log_must_be_movable
+if [ -n "$wal_dir" ] && [ -z "$inner_log" ] && [ -d "${wal_dir%/*}/" ]; then
+	free=$(free_bytes "${wal_dir%/*}/")
+	[ "$free" -ge $((2 * 67108864)) ] ||
+		refuse "$free bytes are free next to $wal_dir, and a new write-ahead log needs 128 MiB" "free some space"
+fi
 bytes=$(stat -L -c %s "$snapshot")
 # The new database, the write-ahead log that etcd allocates ahead, and as much again to live with.
 [ "$needs_free" != 0 ] || needs_free=$((2 * bytes + 2 * 67108864))

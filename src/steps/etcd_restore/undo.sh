@@ -5,11 +5,17 @@ must_be_stopped
 record=$remote_dir/restored/$token
 
 # What is on record, or stands in the place of old data, is what was restored.
-if [ -e "$record" ] || [ -d "$aside" ]; then
+if { [ -e "$record" ] || [ -d "$aside" ]; } && [ -n "$(old_entries)" ]; then
 	move_to "$undone"
 fi
 rm -f "$record"
 #@ taken_out
+if [ -n "$wal_dir" ] && [ -d "$wal_dir.rrecover-$run" ]; then
+	move_log_to "$wal_dir.undone-$run"
+	[ ! -d "$wal_dir" ] || rmdir "$wal_dir"
+	mv "$wal_dir.rrecover-$run" "$wal_dir"
+	sync_disks "$wal_dir"
+fi
 if [ -d "$aside" ] && [ "$mounted" = no ]; then
 	[ ! -d "$data_dir" ] || rmdir "$data_dir"
 	mv "$aside" "$data_dir"
@@ -20,10 +26,11 @@ elif [ -d "$aside" ]; then
 	rmdir "$aside"
 fi
 #@ put_back
+[ -z "$wal_dir" ] || [ ! -L "$data_dir/member/wal" ] || rm "$data_dir/member/wal"
 
 # The next look sees that this was tried in vain.
 mark=$remote_dir/undone
-[ "$unit" = etcd ] || mark=$mark-$unit
+[ "$instance" = etcd ] || mark=$mark-$instance
 printf '%s\n' "$run" >"$mark"
 sync_disks "$parent" "$mark"
 echo "$undone"

@@ -11,6 +11,7 @@
 mod tests;
 mod unsafe_settings;
 
+use super::host_script::HostScript;
 use super::service::Service;
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter, SYNC_DISKS, etcdctl};
 use crate::cluster::paths::Deployment;
@@ -27,6 +28,10 @@ pub(super) const SERVICE: &str = include_str!("service.sh");
 
 /// Where `service.sh` keeps the manifest while etcd is stopped.
 const STOPPED: &str = "/var/lib/rrecover/stopped/";
+
+/// systemd does not start a unit that failed several times within seconds, and starts it as it last read it.
+const PREPARE: &str = r#"systemctl reset-failed "$unit" 2>/dev/null
+[ "$(systemctl show -p NeedDaemonReload "$unit" 2>/dev/null)" != NeedDaemonReload=yes ] || systemctl daemon-reload"#;
 
 const PARAMETERS: &[Parameter] = &[
     Parameter::required("state").one_of(&["restartable", "started", "stopped"]),
@@ -64,13 +69,15 @@ impl Module for EtcdService {
     }
 
     async fn run(&self, context: &Context, args: &Args) -> Result<Outcome, ModuleError> {
+        let layout = etcdctl::layout(context, args).await?;
+        let on_host = etcdctl::script_of(&layout, context, args)?;
         let edited = match state(args).as_str() {
             "stopped" => Vec::new(),
-            _ => unsafe_settings::remove(context, args).await?,
+            _ => unsafe_settings::remove(context, args, &on_host).await?,
         };
         let outcome = match state(args).as_str() {
             "restartable" => Outcome::ok("etcd can be restarted safely"),
-            _ => start_or_stop(context, args).await?,
+            _ => start_or_stop(context, args, &layout.unit, on_host).await?,
         };
         if edited.is_empty() {
             return Ok(outcome);
@@ -81,19 +88,23 @@ impl Module for EtcdService {
     }
 }
 
-async fn start_or_stop(context: &Context, args: &Args) -> Result<Outcome, ModuleError> {
+async fn start_or_stop(
+    context: &Context,
+    args: &Args,
+    unit: &str,
+    on_host: HostScript,
+) -> Result<Outcome, ModuleError> {
     let paths = etcdctl::paths(context, args)?;
     if is_started(args) && !context.check {
-        // systemd doesn't start what ended several times within seconds.
-        let forget = format!("systemctl reset-failed {} 2>/dev/null || :", quote(&paths.unit));
-        context.must("forgetting failures", forget).await?;
+        context.must("preparing the unit", format!("unit={}\n{PREPARE}", quote(unit))).await?;
     }
-    let of_unit = of_unit(args, &paths.unit);
+    let of_unit = of_unit(args, unit);
     let unit = || Service("service").run(context, &of_unit);
     if paths.deployment == Some(Deployment::Host) && !paths.may_be_a_pod() {
         return unit().await;
     }
-    let script = etcdctl::on_host(context, args)?
+    let script = on_host
+        .clone()
         .then("by=${pod:-$deployment}; echo \"$by\"; [ \"$by\" = host ] || service_state")
         .run(context, "looking how etcd is run", "systemctl show etcd")
         .await?;
@@ -114,7 +125,7 @@ async fn start_or_stop(context: &Context, args: &Args) -> Result<Outcome, Module
         return Ok(Outcome::changed(format!("would {verb} etcd's {what}")));
     }
     let did = format!("{done} etcd's {what}");
-    etcdctl::on_host(context, args)?
+    on_host
         .then("set -eu")
         .then(SYNC_DISKS)
         .then(SERVICE)

@@ -1,9 +1,10 @@
 //! Removes the settings that would break up the cluster when etcd starts on this host.
 
+use crate::cluster::layout::File;
 use crate::cluster::unsafe_settings::{CANDIDATES, FORCE, Source, without_force, without_new};
-use crate::steps::etcd_config::write;
-use crate::steps::host_script::path_or;
-use crate::steps::{Args, Context, ModuleError, etcdctl};
+use crate::steps::etcd_config::{Kept, write};
+use crate::steps::host_script::{HostScript, path_or};
+use crate::steps::{Args, Context, ModuleError};
 
 /// Whether the run has a cluster that a member without data is to join. A host that is rebuilt from a backup, and a
 /// playbook without a decision, may start a new one.
@@ -13,16 +14,21 @@ const JOINS: &str = "cluster.etcd.action | default('rebuild') != 'rebuild'";
 ///
 /// # Errors
 /// Refuses if `force-new-cluster` is set where it cannot be removed.
-pub(super) async fn remove(context: &Context, args: &Args) -> Result<Vec<String>, ModuleError> {
-    let found = find(context, args).await?;
+pub(super) async fn remove(
+    context: &Context,
+    args: &Args,
+    on_host: &HostScript,
+) -> Result<Vec<String>, ModuleError> {
+    let found = find(context, args, on_host).await?;
     if !context.check && !found.is_empty() {
         for source in found.iter().filter(|source| source.is_file()) {
-            write(context, args, &source.name, &source.text, true).await?;
+            let file = File::new(source.text.clone().into_bytes(), None);
+            write(context, args, &source.name, &file, Kept::ByName).await?;
         }
         let reload = "systemctl unset-environment ETCD_FORCE_NEW_CLUSTER ETCD_INITIAL_CLUSTER_STATE && \
                       systemctl daemon-reload";
         context.sh(reload).await?;
-        if let Some(left) = find(context, args).await?.first() {
+        if let Some(left) = find(context, args, on_host).await?.first() {
             return Err(ModuleError::Refused {
                 reason: format!(
                     "etcd was not started (I-31): {} still sets `{FORCE}` or `initial-cluster-state=new`, which \
@@ -39,9 +45,14 @@ pub(super) async fn remove(context: &Context, args: &Args) -> Result<Vec<String>
 }
 
 /// The sources that have such a setting, each with the text that it has without.
-async fn find(context: &Context, args: &Args) -> Result<Vec<Source>, ModuleError> {
+async fn find(
+    context: &Context,
+    args: &Args,
+    on_host: &HostScript,
+) -> Result<Vec<Source>, ModuleError> {
     let data_dir = path_or(context, args, "data_dir", "etcd_data_dir", "/var/lib/etcd")?;
-    let output = etcdctl::on_host(context, args)?
+    let output = on_host
+        .clone()
         .set("data_dir", &data_dir)
         .then(CANDIDATES)
         .then(include_str!("unsafe_settings.sh"))

@@ -2,6 +2,7 @@
 
 use super::super::host_script::HostScript;
 use super::{COMMIT, SCRATCH, SERVICE, TAKE, place};
+use crate::cluster::layout::Layout;
 use crate::cluster::paths::EtcdPaths;
 
 /// How many seconds etcd may run on the copy, as in the playbooks.
@@ -12,15 +13,15 @@ const SECONDS: &str = "1800";
 /// etcd is started on a copy, so the directory stays as it is and nothing is left on the host. The line `complete` on
 /// standard error says that all of the write-ahead log was read.
 pub(crate) fn snapshot_of_aside(
-    paths: &EtcdPaths,
+    (layout, paths): (&Layout, &EtcdPaths),
     host: &str,
     aside: &str,
     run: &str,
     known: i64,
 ) -> String {
     let script = HostScript::default()
-        .then(&paths.script(host))
-        .set("data_dir", &paths.data_dir)
+        .then(&layout.script(paths, host))
+        .set("data_dir", &layout.data_dir)
         .set("run", run)
         .then(&place::script())
         .then(SERVICE)

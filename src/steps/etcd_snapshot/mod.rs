@@ -139,7 +139,8 @@ impl<'a> Task<'a> {
     async fn take_there(&self) -> Result<Taken, ModuleError> {
         let context = self.context;
         let data_dir = path_or(context, self.args, "data_dir", "etcd_data_dir", "/var/lib/etcd")?;
-        let output = Etcdctl::new(context, self.args)?
+        let output = Etcdctl::new(context, self.args)
+            .await?
             .script("")
             .then(LISTENER)
             .set("data_dir", &data_dir)
@@ -225,7 +226,7 @@ impl<'a> Task<'a> {
 
     /// What etcd's tool says of the file on the host.
     async fn status(&self) -> Result<Output, ModuleError> {
-        let script = etcdctl::on_host(self.context, self.args)?.set("file", &self.file);
+        let script = etcdctl::on_host(self.context, self.args).await?.set("file", &self.file);
         script.then(include_str!("verify.sh")).output(self.context).await
     }
 

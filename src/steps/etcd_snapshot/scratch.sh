@@ -37,8 +37,19 @@ unit_uses_data() {
 	[ -n "$service_data" ] && [ "$(readlink -f "$service_data")" = "$(readlink -f "$data_dir")" ]
 }
 
+# The directory of the write-ahead log that belongs to $data_dir. If a run was interrupted between moving data and log, the
+# link in the data leads nowhere yet.
+log_directory() {
+	if [ -n "$wal_dir" ] &&
+		{ [ ! -d "$data_dir/member/wal" ] || [ "$(readlink -f "$configured_data")" = "$(readlink -f "$data_dir")" ]; }; then
+		echo "$wal_dir"
+	else
+		echo "$data_dir/member/wal"
+	fi
+}
+
 needs_space() {
-	member=$(($(du -sk "$data_dir/member" | cut -f 1) * 1024))
+	member=$(du -skc "$data_dir/member/snap/" "$(log_directory)/" 2>/dev/null | awk 'END { printf "%.0f", $1 * 1024 }')
 	snapshot=$(stat -L -c %s "$data_dir/member/snap/db")
 	# etcd allocates its write-ahead log ahead, two files of 64 MiB.
 	copy=$((member + 2 * 67108864))
@@ -55,15 +66,18 @@ enough() {
 }
 
 copy_data() {
+	scratch_url=unix://client:1 root_flags='' root_variables=''
 	rm -rf "$scratch"
-	mkdir "$scratch"
-	cp -a "$data_dir/member" "$scratch/member"
+	mkdir -p "$scratch/member"
+	# Never a link: etcd on the copy would write to the original.
+	cp -RLp "$data_dir/member/snap" "$scratch/member/snap"
+	[ ! -d "$(log_directory)" ] || cp -RLp "$(log_directory)" "$scratch/member/wal"
 }
 
 # The whole database is served, so nobody but root may come in: over a socket in a directory of root's
 # own. That needs none of the cluster's certificates, which may have expired or been exchanged. The
 # name has to look like an address; it is a file in the working directory.
-scratch_url=unix://client:1
+scratch_url=unix://client:1 root_flags='' root_variables=''
 
 start_scratch_etcd() {
 	name=$(setting ETCD_NAME)
@@ -72,11 +86,12 @@ start_scratch_etcd() {
 	# proxy, where nobody listens, keeps it from talking to the old peers.
 	(
 		cd "$scratch" || exit
+		# shellcheck disable=SC2086 # several flags
 		exec env -i PATH="$PATH" HTTPS_PROXY=http://127.0.0.1:1 HTTP_PROXY=http://127.0.0.1:1 \
 			timeout -k 10 "$seconds" etcd --force-new-cluster --name "$name" --data-dir "$scratch" \
 			--listen-client-urls "$scratch_url" --advertise-client-urls "$scratch_url" \
 			--listen-peer-urls unix://peer:1 --initial-advertise-peer-urls unix://peer:1 \
-			--initial-cluster "$name=unix://peer:1"
+			--initial-cluster "$name=unix://peer:1" $root_flags
 	) >"$scratch/log" 2>&1 </dev/null &
 	etcd_pid=$!
 }
@@ -86,7 +101,8 @@ ask_scratch_etcd() {
 	(
 		cd "$scratch" || exit
 		unset ETCDCTL_CACERT ETCDCTL_CERT ETCDCTL_KEY
-		export ETCDCTL_ENDPOINTS="$scratch_url"
+		# shellcheck disable=SC2086,SC2163 # several variables
+		export ETCDCTL_ENDPOINTS="$scratch_url" $root_variables
 		"$@"
 	)
 }
@@ -94,7 +110,15 @@ ask_scratch_etcd() {
 # A linearizable read proves that it leads and has applied what its log holds.
 wait_for_scratch_etcd() {
 	end=$(($(date +%s) + seconds / 3))
-	until ask_scratch_etcd client get rrecover/quorum >/dev/null 2>&1; do
+	until said=$(ask_scratch_etcd client get rrecover/quorum 2>&1); do
+		# Its authentication is on.
+		case $root_flags$said in --*) ;; *'user name is empty'*)
+			stop_scratch_etcd
+			trust_new_root "$scratch" || return 1
+			scratch_url=unixs://client:1
+			start_scratch_etcd
+			;;
+		esac
 		kill -0 "$etcd_pid" 2>/dev/null || return 1
 		[ "$(date +%s)" -lt "$end" ] || return 1
 		sleep 0.2 2>/dev/null || sleep 1

@@ -21,6 +21,13 @@ why_silent() {
 	printf '%s\n' "${why:-$(printf '%s\n' "$said" | grep -v '^{' | tail -n 1 | cut -c 1-300)}"
 }
 
+# end_tree PROCESS: ends it and its descendants.
+end_tree() {
+	children=$(cat "/proc/$1/task/$1/children" 2>/dev/null) || :
+	kill "$1" 2>/dev/null || :
+	for child in $children; do end_tree "$child"; done
+}
+
 # Fails within a minute when there is nothing to be had; a member that sends may take its time.
 take_live() {
 	[ "$check" = no ] || return 0
@@ -28,14 +35,14 @@ take_live() {
 		"put them in order, then run again; \`rrecover diagnose\` shows which member is at fault"
 	make_directory
 	rm -f "$file.new" "$file.new.part"
-	timeout "$seconds" etcdctl --dial-timeout=3s snapshot save "$file.new" >&2 &
+	client_for "$seconds" snapshot save "$file.new" >&2 &
 	saving=$!
 	silence=$((seconds / 2))
 	[ "$silence" -le 30 ] || silence=30
 	end=$(($(date +%s) + silence))
 	until [ -s "$file.new.part" ] || [ -s "$file.new" ] || ! kill -0 "$saving" 2>/dev/null; do
 		[ "$(date +%s)" -lt "$end" ] || {
-			kill "$saving"
+			end_tree "$saving"
 			refuse "etcd answers, but sent nothing of a snapshot within $silence s" \
 				"look at its log and its disk, then run again"
 		}

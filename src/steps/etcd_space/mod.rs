@@ -49,7 +49,7 @@ impl Module for EtcdSpace {
     }
 
     async fn run(&self, context: &Context, args: &Args) -> Result<Outcome, ModuleError> {
-        let space = Space { context, etcdctl: Etcdctl::new(context, args)? };
+        let space = Space { context, etcdctl: Etcdctl::new(context, args).await? };
         let view = space.look().await?;
         let full = is_full(&view);
         // While etcd is full it takes no writes: there, one more member that pauses costs nothing.
@@ -207,8 +207,7 @@ impl Space<'_> {
     ) -> Result<Result<(), Answer>, ModuleError> {
         let at =
             url.map(|url| format!("export ETCDCTL_ENDPOINTS={}\n", quote(url))).unwrap_or_default();
-        let script =
-            format!("{at}timeout 890 etcdctl --dial-timeout=3s --command-timeout=880s {words}\n");
+        let script = format!("{at}client_for 890 --command-timeout=880s {words}\n");
         let output =
             self.etcdctl.script(&script).output_with(self.context, Input::Empty, LONG).await?;
         Ok(if output.success() { Ok(()) } else { Err(Answer::of(&output)) })

@@ -39,7 +39,8 @@ impl Module for EtcdV2 {
 
     async fn run(&self, context: &Context, args: &Args) -> Result<Outcome, ModuleError> {
         let from = absolute("from", &args.required_text("from")?)?;
-        let output = etcdctl::on_host(context, args)?
+        let output = etcdctl::on_host(context, args)
+            .await?
             .set("from", &from)
             .set("scratch", &format!("{}/etcd-v2", run_directory(context, args)?))
             .set("check", if context.check { "yes" } else { "no" })

@@ -26,6 +26,36 @@ https:*)
 	;;
 esac
 
-client() {
-	timeout 15 etcdctl --dial-timeout=3s --command-timeout=5s "$@"
+# From here on the client is etcd's user `root`. The identity is in a file without a name, which ends with this shell.
+become_root() {
+	identity=$(root_identity "${client_ca:-/dev/null}") && file_of_root=$(mktemp -p /dev/shm) || return
+	exec 7<>"$file_of_root"
+	rm "$file_of_root"
+	printf '%s\n' "$identity" >&7
+	export ETCDCTL_CERT=/dev/fd/7 ETCDCTL_KEY=/dev/fd/7
 }
+
+# client_for SECONDS ARGUMENT...: etcdctl; again as `root` if etcd's authentication denies the host's own certificate.
+client_for() (
+	limit=$1
+	shift
+	answer=$({
+		errors=$(timeout "$limit" etcdctl --dial-timeout=3s "$@" 2>&1 >&3 3>&-) && status=0 || status=$?
+		printf '<end>%s<end>%s' "$errors" "$status"
+	} 3>&1)
+	status=${answer##*<end>} answer=${answer%<end>*}
+	errors=${answer##*<end>}
+	case $status:$errors in
+	[1-9]*'etcdserver: permission denied'* | [1-9]*'auth: permission denied'* | [1-9]*'user name not found'* | [1-9]*'user not found'*)
+		if become_root; then
+			exec timeout "$limit" etcdctl --dial-timeout=3s "$@"
+		fi
+		errors="etcd denies $ETCDCTL_CERT, and the CA's key is not here: give that certificate's user the role root"
+		;;
+	esac
+	printf %s "${answer%<end>*}"
+	[ -z "$errors" ] || printf '%s\n' "$errors" >&2
+	exit "$status"
+)
+
+client() { client_for 15 --command-timeout=5s "$@"; }

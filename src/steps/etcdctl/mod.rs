@@ -10,7 +10,9 @@ pub(super) use view::{View, has_peer, label};
 use super::host_script::{HostScript, given, path_or};
 use super::{Args, Context, ModuleError, Parameter};
 use crate::cluster::etcd_json::{self, JsonError, MemberList};
+use crate::cluster::layout::Layout;
 use crate::cluster::paths::{Deployment, EtcdPaths, env_file};
+use crate::cluster::probe::{self, LookError};
 use crate::cluster::status::Member;
 use crate::transport::{Output, quote};
 use serde_json::Value;
@@ -88,9 +90,33 @@ fn unit(context: &Context) -> String {
 }
 
 /// A script that finds etcd on the task's host, whichever way it is run there.
-pub(super) fn on_host(context: &Context, args: &Args) -> Result<HostScript, ModuleError> {
-    let paths = paths(context, args)?;
-    Ok(HostScript::default().then(&paths.script(context.connection.host())))
+pub(super) async fn on_host(context: &Context, args: &Args) -> Result<HostScript, ModuleError> {
+    script_of(&layout(context, args).await?, context, args)
+}
+
+/// The same for a layout that is known.
+pub(super) fn script_of(
+    layout: &Layout,
+    context: &Context,
+    args: &Args,
+) -> Result<HostScript, ModuleError> {
+    let script = layout.script(&paths(context, args)?, context.connection.host());
+    Ok(HostScript::default().then(&script))
+}
+
+/// The layout of the task's host as it is now: earlier tasks may have changed what the run has probed.
+pub(super) async fn layout(context: &Context, args: &Args) -> Result<Layout, ModuleError> {
+    let declared = paths(context, args)?;
+    Ok(probe::layout(&*context.connection, context.run_as.clone(), &declared).await?)
+}
+
+impl From<LookError> for ModuleError {
+    fn from(error: LookError) -> Self {
+        match error {
+            LookError::Transport(error) => error.into(),
+            other => Self::Failed(format!("cannot read etcd's configuration: {other}")),
+        }
+    }
 }
 
 /// The directory of the host's certificates.
@@ -111,8 +137,9 @@ pub(super) struct Etcdctl<'a> {
 
 impl<'a> Etcdctl<'a> {
     /// The client as the task's arguments want it.
-    pub(super) fn new(context: &'a Context, args: &Args) -> Result<Self, ModuleError> {
-        let client = on_host(context, args)?
+    pub(super) async fn new(context: &'a Context, args: &Args) -> Result<Self, ModuleError> {
+        let client = on_host(context, args)
+            .await?
             .set("endpoint", &given(args, "endpoint")?.unwrap_or_default())
             .then(CLIENT);
         Ok(Self { context, client })

@@ -8,6 +8,7 @@ mod tests;
 use super::etcd_snapshot::file_error;
 use super::host_script::{absolute, given};
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter};
+use crate::cluster::layout::parent;
 use crate::transport::files::{self, Place, SHA256};
 use crate::transport::quote;
 use async_trait::async_trait;
@@ -84,6 +85,7 @@ async fn copy(context: &Context, args: &Args, path: &str) -> Result<Outcome, Mod
         }
         return Err(ModuleError::Failed(format!("`{from}` has no file {src}")));
     };
+    let ours_is_missing = matches!(ours, Ok(None));
     if ours?.is_some_and(|ours| ours.digest == theirs.digest) {
         return Ok(Outcome::ok(format!("{path} is the same on `{from}`")));
     }
@@ -91,6 +93,10 @@ async fn copy(context: &Context, args: &Args, path: &str) -> Result<Outcome, Mod
         .with("sha256", theirs.digest.clone());
     if context.check {
         return Ok(Outcome { msg: format!("would copy {path} from `{from}`"), ..outcome });
+    }
+    if ours_is_missing {
+        let directory = quote(parent(&path));
+        context.must("creating its directory", format!("umask 022; mkdir -p {directory}")).await?;
     }
     carry((&source, &src), context, &path, &theirs).await?;
     Ok(outcome)

@@ -48,15 +48,11 @@ pub(super) fn alternative_names(host: &str, addresses: &[String], more: &[String
     entries.join(",")
 }
 
-/// Whether a certificate's names, as openssl prints them, hold every address.
-pub(super) fn covers(printed: &str, addresses: &[String]) -> bool {
-    let printed: Vec<&str> = printed
-        .split(',')
-        .filter_map(|entry| entry.trim().split_once(':').map(|(_, name)| name.trim()))
-        .collect();
+/// Whether a certificate's names hold every address.
+pub(super) fn covers(names: &[String], addresses: &[String]) -> bool {
     addresses.iter().all(|address| match address.parse::<IpAddr>() {
-        // openssl spells IPv6 addresses in its own way.
-        Ok(wanted) => printed.iter().any(|name| name.parse() == Ok(wanted)),
-        Err(_) => printed.iter().any(|name| name.eq_ignore_ascii_case(address)),
+        // An IPv6 address has several spellings.
+        Ok(address) => names.iter().any(|name| name.parse() == Ok(address)),
+        Err(_) => names.iter().any(|name| name.eq_ignore_ascii_case(address)),
     })
 }

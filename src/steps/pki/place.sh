@@ -1,8 +1,10 @@
-# shellcheck shell=sh disable=SC2154
+# shellcheck shell=sh
 # Puts a signed certificate (standard input) and its key in place, after they were proved to fit
-# each other and the CA. The module sets: directory cert_dir kind host ca owner, and the places of own_certificate
-# own_key own_ca own_ca_key.
+# each other and the CA. Follows ca.sh.
 set -eu
+: "${directory?}" "${kind?}" "${host?}" "${ca?}" "${owner?}" "${own_certificate?}" "${own_key?}" "${own_ca?}"
+# A directory that belongs to the owner even if it exists; may be empty.
+: "${owned?}"
 umask 077
 # Else each `openssl x509` first reads all CAs of the system, which takes six times as long as its work.
 export SSL_CERT_FILE=/dev/null
@@ -10,18 +12,24 @@ key=$directory/pki/$kind-$host-key.pem.new
 certificate=$directory/pki/$kind-$host.pem.new
 cat >"$certificate"
 printf '%s' "$ca" >"$directory/pki/ca.pem.new"
-openssl verify -CAfile "$directory/pki/ca.pem.new" "$certificate" >&2
+openssl verify -partial_chain -CAfile "$directory/pki/ca.pem.new" -untrusted "$certificate" "$certificate" >&2 || {
+	echo "the new certificate of $kind-$host is not valid here: check the clocks, and whether the CA has expired" >&2
+	exit 1
+}
+openssl x509 -in "$certificate" -noout -checkend "${check_seconds?}" >&2
 [ "$(openssl x509 -in "$certificate" -noout -pubkey)" = "$(openssl pkey -in "$key" -pubout)" ] || {
 	echo "the certificate of $kind-$host does not fit its key" >&2
 	exit 1
 }
 
 id "$owner" >/dev/null 2>&1 || owner=root
-if [ ! -d "$cert_dir" ]; then
-	(umask 022 && mkdir -p "${cert_dir%/*}")
-	mkdir -m 0700 "$cert_dir"
-fi
-chown "$owner" "$cert_dir"
+for parent in "${own_ca%/*}" "${own_certificate%/*}" "${own_key%/*}"; do
+	[ ! -d "$parent" ] || continue
+	(umask 022 && mkdir -p "${parent%/*}")
+	mkdir -m 0700 "$parent"
+	chown "$owner" "$parent"
+done
+[ -z "$owned" ] || chown "$owner" "$owned"
 
 # put NEW TARGET: beside the target first, so that the target is whole at every moment
 put() {
@@ -37,9 +45,8 @@ put() {
 if ! cmp -s "$directory/pki/ca.pem.new" "$own_ca"; then
 	put "$directory/pki/ca.pem.new" "$own_ca"
 	# With the key of the CA that was there before, this host would sign what nobody accepts.
-	if [ -e "$own_ca_key" ] &&
-		[ "$(openssl x509 -in "$own_ca" -noout -pubkey)" != \
-			"$(openssl pkey -in "$own_ca_key" -passin pass: -pubout 2>/dev/null)" ]; then
+	own_ca_key=$(ca_key_of "$own_ca")
+	if [ -e "$own_ca_key" ] && ! cat "$own_ca" "$certificate" | certificate_of "$own_ca_key" >/dev/null; then
 		mv "$own_ca_key" "$directory/pki/"
 	fi
 fi
@@ -47,3 +54,4 @@ put "$key" "$own_key"
 put "$certificate" "$own_certificate"
 rm "$key" "$certificate" "$directory/pki/ca.pem.new"
 sync_disks "$directory" "$own_ca" "$own_key" "$own_certificate"
+[ -z "${pending?}" ] || rm "$pending"

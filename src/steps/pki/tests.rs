@@ -179,6 +179,45 @@ async fn what_is_left_of_another_ca_is_moved_aside() {
     );
 }
 
+/// The signer's own certificate is issued by an intermediate CA, which is trusted alone or comes in the chain.
+#[tokio::test]
+async fn a_certificate_is_modelled_on_the_signers_under_an_intermediate_ca() {
+    let stage = "set -e; cd \"$1\"; mv ca.pem root.pem; mv ca-key.pem root.key
+        issue() {
+            openssl ecparam -genkey -noout -name secp384r1 -out $1-key.pem; printf \"$5\" >extensions
+            openssl req -new -key $1-key.pem -subj \"$2\" |
+                openssl x509 -req -CA $3 -CAkey $4 -set_serial 2 -days 200 -extfile extensions -out $1.pem
+        }
+        issue ca /CN=etcd-ca root.pem root.key 'basicConstraints=CA:TRUE'
+        issue member-elsewhere '/O=A\\/B/CN=peer elsewhere' ca.pem ca-key.pem \\
+            'extendedKeyUsage=clientAuth\\nsubjectAltName=DNS:elsewhere.corp,DNS:elsewhere2,DNS:etcd.corp'
+        [ $2 = alone ] || { cat ca.pem >>member-elsewhere.pem; cp root.pem ca.pem; }";
+    for (trusted, certificates) in [("alone", 1), ("root", 2)] {
+        let bench = Bench::new();
+        let staged =
+            Command::new("sh").args(["-c", stage, "sh", &bench.text("ca"), trusted]).output();
+        assert!(staged.as_ref().unwrap().status.success(), "{staged:?}");
+        let peers = Elsewhere::new(&bench.path("ssl"), &bench.path("ca"));
+        let context =
+            Context { peers: Arc::new(peers), ..context("node2", bench.directory.path()) };
+        let args = bench.args(&json!({"kinds": ["member"]}));
+        assert!(task(&context, "pki", args.clone()).await.unwrap().changed);
+        assert!(!task(&context, "pki", args).await.unwrap().changed, "{trusted}");
+
+        let path = bench.text("ssl/member-node2.pem");
+        assert_eq!(std::fs::read_to_string(&path).unwrap().matches("BEGIN").count(), certificates);
+        let shown = openssl(&["x509", "-noout", "-text", "-nameopt", "RFC2253", "-in", &path]);
+        let names = "DNS:node2.corp, DNS:elsewhere2, DNS:etcd.corp";
+        for part in ["Subject: CN=peer node2,O=A/B", "Issuer: CN=etcd-ca", "secp384r1", names] {
+            assert!(shown.contains(part), "{part}: {shown}");
+        }
+        assert!(
+            shown.contains("Client Authentication") && !shown.contains("Server Auth"),
+            "{shown}"
+        );
+    }
+}
+
 #[tokio::test]
 async fn check_mode_makes_no_key() {
     let bench = Bench::new();
@@ -414,7 +453,7 @@ fn names_are_read_from_urls_and_compared_as_what_they_are() {
         names,
         "DNS:localhost,DNS:node1,IP:fd00::1,DNS:etcd.example,DNS:etcd,IP:127.0.0.1,IP:::1"
     );
-    let printed = "DNS:localhost, IP Address:10.0.0.1, IP Address:FD00:0:0:0:0:0:0:1";
+    let printed = &["localhost", "10.0.0.1", "FD00:0:0:0:0:0:0:1"].map(str::to_owned);
     assert!(covers(printed, &["fd00::1".into(), "10.0.0.1".into()]));
     assert!(!covers(printed, &["10.0.0.10".into()]));
 }

@@ -35,7 +35,8 @@ const RESTORE: &str = concat!(
 );
 
 /// Which service has to be started anew to read what lies there. Those of OpenShift 3 have a name in each edition.
-const READ_BY: [(&str, &str); 19] = [
+const READ_BY: [(&str, &str); 20] = [
+    ("/etc/default/etcd", "etcd"),
     ("/etc/etcd", "etcd"),
     ("/etc/etcd.env", "etcd"),
     ("/etc/ssl/etcd", "etcd"),

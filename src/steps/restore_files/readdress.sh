@@ -70,7 +70,7 @@ authority() {
 	for found in "$near/ca.pem:$near/ca-key.pem" "$near/ca.crt:$near/ca.key" \
 		"$near/../ca.crt:$near/../ca.key" "$near/etcd/ca.crt:$near/etcd/ca.key"; do
 		if [ ! -s "${found%:*}" ] || [ ! -s "${found#*:}" ]; then continue; fi
-		openssl verify -no_check_time -CAfile "${found%:*}" "$1" >/dev/null 2>&1 || continue
+		openssl verify -partial_chain -no_check_time -CAfile "${found%:*}" "$1" >/dev/null 2>&1 || continue
 		printf '%s\n' "$found"
 		return
 	done

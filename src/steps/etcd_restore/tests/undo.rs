@@ -46,7 +46,7 @@ async fn taking_it_back_is_finished_after_it_was_killed_anywhere() {
             bench.restore(json!({})).await.unwrap();
             let args = bench.args(&json!({"state": "undone", "unit": "etcd"}));
             let args = Args(args.as_object().unwrap().clone());
-            let script = undo_script(&bench.cluster.context(), &args).unwrap();
+            let script = undo_script(&bench.cluster.context(), &args).await.unwrap();
             let cut = script.text().replace(&format!("#@ {mark}\n"), "kill -9 $$\n");
             assert_ne!(cut, script.text());
             assert!(!Command::new("sh").arg("-c").arg(&cut).status().unwrap().success());

@@ -1,0 +1,334 @@
+//! etcd's effective configuration under systemd: each value, where it comes from, and how it is changed there.
+//!
+//! Values have the names of etcd's variables, whether a variable, a flag or a configuration file sets them.
+
+mod command;
+mod read;
+mod syntax;
+#[cfg(test)]
+pub(crate) mod tests;
+
+use super::facts::{Facts, File};
+use crate::cluster::env_file::spelled;
+use crate::cluster::paths::{EtcdPaths, env_file};
+use read::{Reader, Reading};
+use syntax::Span;
+
+/// The unit that is looked for under other names, too.
+const USUAL_UNIT: &str = "etcd";
+
+/// One of these is set for every member of a cluster. A new value is written next to the first that is.
+const IDENTITY: [&str; 3] =
+    ["ETCD_INITIAL_CLUSTER", "ETCD_INITIAL_ADVERTISE_PEER_URLS", "ETCD_ADVERTISE_CLIENT_URLS"];
+
+/// Where packages put their units. An upgrade would undo a change there.
+const PACKAGED: [&str; 2] = ["/lib/", "/usr/lib/"];
+
+/// The configuration of one etcd on one host. It may hold passwords, so it has no `Debug`.
+#[derive(Clone)]
+pub(crate) struct Configuration {
+    /// With the changes made so far.
+    facts: Facts,
+    /// The unit that starts it; `None` if only an environment file is known.
+    unit: Option<String>,
+    /// An environment file that counts although the unit is not seen to read it.
+    env_file: Option<String>,
+    reading: Reading,
+}
+
+/// A value and its place in a file.
+#[derive(Debug, Clone)]
+struct Assignment {
+    /// `None` if only a shell could tell.
+    value: Option<String>,
+    file: String,
+    syntax: Syntax,
+    /// What a new value replaces.
+    span: Span,
+    /// What has to go to remove it.
+    whole: Span,
+    /// Where another assignment of the same syntax can be inserted.
+    insert_at: usize,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Syntax {
+    EnvironmentFile,
+    /// `Environment=` in a unit or a drop-in.
+    Unit,
+    Shell,
+    Flag,
+    Yaml,
+}
+
+impl Configuration {
+    /// Finds the etcd that `declared` means: its unit, else the only other unit that serves on etcd's usual port, else
+    /// its environment file. An environment file with a name of its own counts alone unless the unit reads it.
+    pub(crate) fn find(facts: &Facts, declared: &EtcdPaths) -> Self {
+        let read = |unit: Option<&String>, env_file: Option<&String>| {
+            Self::read(facts.clone(), unit.cloned(), env_file.cloned())
+        };
+        let (unit, file) = (&declared.unit, &declared.env_file);
+        let own = read(Some(unit).filter(|unit| facts.units.contains_key(*unit)), None);
+        let reads_file = own.reading.files.contains(file) || own.reading.missing.contains(file);
+        if !reads_file && ![env_file(unit), env_file(USUAL_UNIT)].contains(file) {
+            return read(None, Some(file));
+        }
+        if own.is_member() {
+            return own;
+        }
+        let others = facts.units.keys().filter(|other| unit == USUAL_UNIT && *other != unit);
+        let mut others: Vec<Self> = others.map(|other| read(Some(other), None)).collect();
+        let missing: Vec<String> = others.iter().flat_map(|it| it.missing().cloned()).collect();
+        others.retain(|other| other.is_member() && other.serves_usual_port());
+        let mut found = match <[Self; 1]>::try_from(others) {
+            Ok([other]) => other,
+            Err(_) if own.reading.is_proxy => read(None, Some(file)),
+            Err(_) => read(own.unit.as_ref(), Some(file)),
+        };
+        found.reading.missing.extend(missing);
+        found
+    }
+
+    fn read(facts: Facts, unit: Option<String>, env_file: Option<String>) -> Self {
+        let mut configuration = Self { facts, unit, env_file, reading: Reading::default() };
+        configuration.read_again();
+        configuration
+    }
+
+    fn read_again(&mut self) {
+        let mut reader = Reader::new(&self.facts, self.unit.as_deref().unwrap_or_default());
+        reader.read_unit();
+        if let Some(path) = &self.env_file {
+            reader.read_environment_files(path);
+        }
+        reader.read_process();
+        reader.read_configuration_file();
+        self.reading = reader.found;
+    }
+
+    /// The configuration that this host would have with a copy of the peer's files.
+    pub(crate) fn like(&self, peer: &Self) -> Self {
+        let mut facts = self.facts.clone();
+        facts.files.extend(peer.files().map(|(path, file)| (path.clone(), file.clone())));
+        for (name, unit) in peer.facts.units.iter().filter(|it| Some(it.0) == peer.unit.as_ref()) {
+            facts.units.entry(name.clone()).or_default().files.clone_from(&unit.files);
+        }
+        Self::read(facts, peer.unit.clone(), peer.env_file.clone())
+    }
+
+    /// The facts that it was read from.
+    pub(crate) fn facts(&self) -> &Facts {
+        &self.facts
+    }
+
+    /// The unit that starts etcd, if one is loaded.
+    pub(crate) fn unit(&self) -> Option<&str> {
+        self.unit.as_deref()
+    }
+
+    /// The user that the unit names.
+    pub(crate) fn user(&self) -> Option<&str> {
+        self.reading.user.as_deref()
+    }
+
+    /// etcd's binary on the host, if the command has its path.
+    pub(crate) fn binary(&self) -> Option<&str> {
+        self.reading.binary.as_deref().filter(|path| path.starts_with('/') && !self.in_container())
+    }
+
+    /// Whether etcd runs in a container, and may see other paths than the host.
+    pub(crate) fn in_container(&self) -> bool {
+        self.reading.in_container
+    }
+
+    /// Whether it configures a member of a cluster: not a proxy, and not a package's default.
+    pub(crate) fn is_member(&self) -> bool {
+        let is_proxy =
+            self.reading.is_proxy || self.get("ETCD_PROXY").is_some_and(|it| it != "off");
+        let is_set = |key: &&str| {
+            let assignment = self.reading.assignments.get(*key);
+            assignment.is_some_and(|one| one.value.as_deref() != Some(""))
+        };
+        !is_proxy && IDENTITY.iter().any(is_set)
+    }
+
+    fn serves_usual_port(&self) -> bool {
+        self.get("ETCD_ADVERTISE_CLIENT_URLS").is_some_and(|urls| urls.contains(":2379"))
+    }
+
+    /// The files that it is made of.
+    pub(crate) fn files(&self) -> impl Iterator<Item = (&String, &File)> {
+        self.reading.files.iter().filter_map(|path| self.facts.files.get_key_value(path))
+    }
+
+    /// Files that it refers to, and that were not read.
+    pub(crate) fn missing(&self) -> impl Iterator<Item = &String> {
+        self.reading.missing.iter()
+    }
+
+    /// The names of everything that is set, also of variables that are not etcd's.
+    pub(crate) fn keys(&self) -> Vec<String> {
+        self.reading.assignments.keys().cloned().collect()
+    }
+
+    /// A value; `None` if it is not set, empty, or not known.
+    pub(crate) fn get(&self, key: &str) -> Option<&str> {
+        self.reading.assignments.get(key)?.value.as_deref().filter(|value| !value.is_empty())
+    }
+
+    /// The same for a path, which is made absolute.
+    pub(crate) fn path(&self, key: &str) -> Option<String> {
+        Some(self.reading.absolute(self.get(key)?.trim_end_matches('/')))
+    }
+
+    /// The data directory, also where it is etcd's default.
+    pub(crate) fn data_dir(&self) -> Option<String> {
+        const KEY: &str = "ETCD_DATA_DIR";
+        let is_default = !self.reading.assignments.contains_key(KEY) && self.binary().is_some();
+        let name = self.get("ETCD_NAME").unwrap_or("default");
+        self.path(KEY)
+            .or_else(|| is_default.then(|| self.reading.absolute(&format!("{name}.etcd"))))
+    }
+
+    /// The file that has the member's identity.
+    pub(crate) fn members_file(&self) -> Option<&str> {
+        IDENTITY.iter().find_map(|key| Some(self.reading.assignments.get(*key)?.file.as_str()))
+    }
+
+    /// The file and line that set a value, as `FILE:LINE`.
+    pub(crate) fn source(&self, key: &str) -> Option<String> {
+        let Assignment { file, span, .. } = self.reading.assignments.get(key)?;
+        let line = self.facts.files.get(file)?.text[..span.start].matches('\n').count() + 1;
+        Some(format!("{file}:{line}"))
+    }
+
+    /// Sets a value where it comes from, or next to the member's identity if it is not set.
+    ///
+    /// # Errors
+    /// etcd would not get that value afterwards. The configuration is then of no further use.
+    pub(crate) fn set(&mut self, key: &str, value: &str) -> Result<(), String> {
+        let value = value.replace(['\r', '\n'], " ");
+        let is_set = |this: &Self| {
+            this.reading.assignments.get(key).is_some_and(|it| it.value.as_ref() == Some(&value))
+        };
+        if is_set(self) {
+            return Ok(());
+        }
+        let editable = |key: &str| {
+            let assignment = self.reading.assignments.get(key);
+            assignment.filter(|it| !PACKAGED.iter().any(|place| it.file.starts_with(place)))
+        };
+        let anchor = IDENTITY.iter().find_map(|key| editable(key)).cloned();
+        let current = editable(key).or(self
+            .reading
+            .assignments
+            .get(key)
+            .filter(|it| anchor.is_none() || it.syntax == Syntax::Flag));
+        let (file, span, text) = match (current, anchor.or_else(|| self.end_of_last_file())) {
+            (Some(current), _) => {
+                (current.file.clone(), current.span.clone(), self.spell(current, &value))
+            }
+            (None, Some(anchor)) => (
+                anchor.file.clone(),
+                anchor.insert_at..anchor.insert_at,
+                self.add(&anchor, key, &value),
+            ),
+            (None, None) => return Err(format!("there is no file that could set {key}")),
+        };
+        if let Some(text) = text {
+            self.replace(&file, span, &text);
+        }
+        if is_set(self) {
+            Ok(())
+        } else {
+            Err(format!("{key}={value} cannot be written to {file}"))
+        }
+    }
+
+    /// Removes a setting wherever it is set to anything but `false`.
+    pub(crate) fn remove(&mut self, key: &str) {
+        while let Some(one) = self.reading.assignments.get(key).cloned() {
+            if matches!(one.value.as_deref(), Some("" | "false")) {
+                break;
+            }
+            self.replace(&one.file, one.whole, "");
+        }
+    }
+
+    /// Changes the text of every file.
+    pub(crate) fn rewrite(&mut self, change: impl Fn(&str) -> String) {
+        for path in &self.reading.files {
+            if let Some(file) = self.facts.files.get_mut(path) {
+                file.text = change(&file.text);
+            }
+        }
+        self.read_again();
+    }
+
+    fn replace(&mut self, path: &str, span: Span, text: &str) {
+        if let Some(file) = self.facts.files.get_mut(path) {
+            file.text.replace_range(span, text);
+        }
+        self.read_again();
+    }
+
+    /// Where a value goes in an environment file that has no member's identity.
+    fn end_of_last_file(&self) -> Option<Assignment> {
+        let file = self.env_file.clone()?;
+        let end = self.facts.files.get(&file)?.text.len();
+        let (syntax, span) = (Syntax::EnvironmentFile, end..end);
+        Some(Assignment { value: None, file, syntax, whole: span.clone(), span, insert_at: end })
+    }
+
+    /// The text that replaces a value; `None` if it would need quotes there.
+    fn spell(&self, current: &Assignment, value: &str) -> Option<String> {
+        let before = &self.facts.files.get(&current.file)?.text[..current.span.start];
+        match current.syntax {
+            Syntax::EnvironmentFile => Some(spelled(value)),
+            Syntax::Yaml => Some(format!(" {}", yaml_scalar(value))),
+            Syntax::Flag if current.span.is_empty() && !before.ends_with(['=', '"', '\'']) => {
+                bare(value).map(|value| format!("={value}"))
+            }
+            Syntax::Unit | Syntax::Shell | Syntax::Flag => bare(value).map(str::to_owned),
+        }
+    }
+
+    /// The text that sets a value next to `anchor`; `None` if it would need quotes there.
+    fn add(&self, anchor: &Assignment, key: &str, value: &str) -> Option<String> {
+        let text = &self.facts.files.get(&anchor.file)?.text;
+        let newline = if text.contains("\r\n") { "\r\n" } else { "\n" };
+        let flag =
+            key.strip_prefix("ETCD_").map(|name| name.to_ascii_lowercase().replace('_', "-"));
+        Some(match anchor.syntax {
+            Syntax::EnvironmentFile => {
+                let end = if text.is_empty() || text.ends_with('\n') { "" } else { newline };
+                format!("{end}{key}={}{newline}", spelled(value))
+            }
+            Syntax::Unit => format!("Environment={key}={}{newline}", bare(value)?),
+            Syntax::Shell => format!("export {key}={}{newline}", bare(value)?),
+            Syntax::Flag => format!("--{}={} ", flag?, bare(value)?),
+            Syntax::Yaml => {
+                let column = anchor.insert_at - syntax::line_start(text, anchor.insert_at);
+                let next = format!("{newline}{:column$}", "");
+                if text.trim_start().starts_with('{') {
+                    format!("\"{}\": {},{next}", flag?, yaml_scalar(value))
+                } else {
+                    format!("{}: {}{next}", flag?, yaml_scalar(value))
+                }
+            }
+        })
+    }
+}
+
+/// The value, if it means the same to systemd and to a shell, with quotes and without.
+fn bare(value: &str) -> Option<&str> {
+    let plain = |c: char| c.is_ascii_alphanumeric() || "_.,:=/@+-[]".contains(c);
+    (!value.is_empty() && value.chars().all(plain)).then_some(value)
+}
+
+/// The value as YAML and as JSON.
+fn yaml_scalar(value: &str) -> String {
+    let is_typed = value.parse::<i64>().is_ok() || value.parse::<bool>().is_ok();
+    if is_typed { value.to_owned() } else { serde_json::Value::from(value).to_string() }
+}

@@ -1,0 +1,80 @@
+//! What a host reports about its units and files, before anything is concluded.
+
+use indexmap::IndexMap;
+
+/// The facts of one host.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Facts {
+    /// As `uname -n` prints it.
+    pub(crate) hostname: String,
+    /// As `uname -m` prints it.
+    pub(crate) architecture: String,
+    /// The content of `/etc/machine-id`.
+    pub(crate) machine_id: String,
+    /// The source address of the default route.
+    pub(crate) address: Option<String>,
+    /// The binaries in `PATH`, by name.
+    pub(crate) binaries: IndexMap<String, String>,
+    /// The loaded units that may run etcd, by name without `.service`.
+    pub(crate) units: IndexMap<String, UnitFacts>,
+    /// The files that were read, by path.
+    pub(crate) files: IndexMap<String, File>,
+}
+
+/// A unit of systemd.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct UnitFacts {
+    /// Its unit file, then its drop-ins in the order in which systemd applies them.
+    pub(crate) files: Vec<String>,
+    /// Its main process; `None` if it is stopped.
+    pub(crate) pid: Option<u32>,
+}
+
+/// A file on a host. It may hold secrets, so `Debug` leaves out its content.
+#[derive(Clone, Default, PartialEq, Eq)]
+pub(crate) struct File {
+    /// Its content; empty for a binary.
+    pub(crate) text: String,
+    /// Whether it is not UTF-8. Each character of `text` is then one byte, so that it can be written back.
+    is_latin1: bool,
+    /// Its permissions in octal, its owner and its group; `None` for a file that is yet to be created.
+    pub(crate) permissions: Option<[String; 3]>,
+}
+
+impl std::fmt::Debug for File {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "File({} bytes)", self.text.len())
+    }
+}
+
+impl File {
+    /// A file with this content, in any encoding that has ASCII.
+    pub(crate) fn new(bytes: Vec<u8>, permissions: Option<[String; 3]>) -> Self {
+        let (text, is_latin1) = match String::from_utf8(bytes) {
+            Ok(text) => (text, false),
+            Err(error) => (error.as_bytes().iter().copied().map(char::from).collect(), true),
+        };
+        Self { text, is_latin1, permissions }
+    }
+
+    /// Its content, in the encoding that it had.
+    pub(crate) fn bytes(&self) -> Vec<u8> {
+        if self.is_latin1 {
+            return self.text.chars().map(|c| u8::try_from(c).unwrap_or(b'?')).collect();
+        }
+        self.text.clone().into_bytes()
+    }
+}
+
+impl Facts {
+    /// The paths of the files that match a path with at most one `*`, sorted.
+    pub(super) fn matching(&self, pattern: &str) -> Vec<String> {
+        let matches = |path: &&String| match pattern.split_once('*') {
+            Some((start, end)) => path.starts_with(start) && path.ends_with(end),
+            None => *path == pattern,
+        };
+        let mut paths: Vec<String> = self.files.keys().filter(matches).cloned().collect();
+        paths.sort();
+        paths
+    }
+}

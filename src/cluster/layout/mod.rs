@@ -1,0 +1,230 @@
+//! How etcd and Kubernetes are set up on one host.
+//!
+//! `probe::layout` reports facts, and [`Layout::of`] concludes from them and from the inventory. Where the two disagree,
+//! the host counts.
+
+mod configuration;
+mod facts;
+
+pub(crate) use configuration::Configuration;
+#[cfg(test)]
+pub(crate) use configuration::tests as testing;
+pub(crate) use facts::{Facts, File, UnitFacts};
+
+use super::directory::checked;
+use super::env_file::EnvFile;
+use super::paths::EtcdPaths;
+use indexmap::IndexMap;
+use serde::{Deserialize, Serialize};
+
+/// The binaries of etcd.
+pub(crate) const ETCD_BINARIES: [&str; 3] = ["etcd", "etcdctl", "etcdutl"];
+/// The binaries that a layout locates.
+pub(crate) const BINARIES: [&str; 6] =
+    ["etcd", "etcdctl", "etcdutl", "kubectl", "kubeadm", "kubelet"];
+
+/// One host's layout. Playbooks read it as `cluster.layout[HOST]`.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+#[non_exhaustive]
+pub struct Layout {
+    /// The processor's architecture, as `uname -m` prints it; empty if the host was not probed.
+    pub architecture: String,
+    /// The source address of the host's default route.
+    pub address: Option<String>,
+    /// The paths of the binaries that are there, by name.
+    pub binaries: IndexMap<String, String>,
+    /// The systemd unit that runs etcd, or that would.
+    pub unit: String,
+    /// The user that the unit runs etcd as; `None` is root.
+    pub user: Option<String>,
+    /// Whether the unit starts a container.
+    pub in_container: bool,
+    /// etcd's data directory.
+    pub data_dir: String,
+    /// The directory of its write-ahead log; `None` if that is in its usual place, in the data directory.
+    pub wal_dir: Option<String>,
+    /// The directory of its certificates.
+    pub cert_dir: String,
+    /// The private key of etcd's CA.
+    pub ca_key: Option<String>,
+    /// The files that configure a member under systemd: unit, drop-ins, environment files, wrapper script and
+    /// configuration file.
+    pub files: Vec<String>,
+    /// The one of them that lists the members.
+    pub members_file: String,
+    /// What these files set, by the name of etcd's variable. Passwords are left out.
+    pub settings: IndexMap<String, Setting>,
+    /// Where the inventory says something else than the host, a sentence each.
+    pub disagreements: Vec<String>,
+}
+
+/// One value of etcd's configuration.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Setting {
+    /// The value that etcd gets at its next start.
+    pub value: String,
+    /// Where it is set, as `FILE:LINE`.
+    pub source: String,
+}
+
+impl Layout {
+    /// The layout of a host that was not probed: what the inventory says.
+    pub(crate) fn declared(paths: &EtcdPaths) -> Self {
+        Self {
+            unit: paths.unit.clone(),
+            data_dir: paths.data_dir.clone(),
+            cert_dir: paths.cert_dir.clone(),
+            members_file: paths.env_file.clone(),
+            ..Self::default()
+        }
+    }
+
+    /// The layout of a host with this configuration. What it does not say is as `declared` by the inventory.
+    pub(crate) fn of(configuration: &Configuration, declared: &EtcdPaths) -> Self {
+        let facts = configuration.facts();
+        let mut layout = Self {
+            architecture: facts.architecture.clone(),
+            address: facts.address.clone(),
+            binaries: facts.binaries.clone(),
+            ..Self::declared(declared)
+        };
+        if !configuration.is_member() {
+            return layout;
+        }
+        for (name, path) in siblings(configuration) {
+            if facts.files.contains_key(&path) {
+                layout.binaries.insert(name.to_owned(), path);
+            }
+        }
+        configuration.unit().unwrap_or(&declared.unit).clone_into(&mut layout.unit);
+        layout.user = configuration.user().filter(|user| *user != "root").map(str::to_owned);
+        layout.in_container = configuration.in_container();
+        layout.files = configuration.files().map(|(path, _)| path.clone()).collect();
+        configuration
+            .members_file()
+            .unwrap_or(&declared.env_file)
+            .clone_into(&mut layout.members_file);
+        layout.settings = settings(configuration);
+        if !layout.in_container {
+            layout.take_directories(configuration);
+        }
+        layout
+    }
+
+    fn take_directories(&mut self, configuration: &Configuration) {
+        let usable = |path: Option<String>| checked("", &path?).ok();
+        if let Some(found) = usable(configuration.data_dir()) {
+            self.data_dir = found;
+        }
+        let usual = format!("{}/member/wal", self.data_dir);
+        self.wal_dir = usable(configuration.path("ETCD_WAL_DIR")).filter(|path| *path != usual);
+        let certificate = configuration.path("ETCD_PEER_CERT_FILE");
+        let certificate = certificate.or_else(|| configuration.path("ETCD_CERT_FILE"));
+        let elsewhere =
+            certificate.filter(|path| !path.starts_with(&format!("{}/", self.cert_dir)));
+        if let Some(found) = usable(elsewhere.map(|path| parent(&path).to_owned())) {
+            self.cert_dir = found;
+        }
+    }
+
+    /// Notes where the inventory says something else. `variable` gives the value that the inventory has for this host.
+    pub(crate) fn compare(&mut self, variable: impl Fn(&str) -> Option<String>) {
+        let source = |key: &str| self.settings.get(key).map(|setting| &setting.source);
+        let found = [
+            ("etcd_unit", &self.unit, self.files.first()),
+            ("etcd_data_dir", &self.data_dir, source("ETCD_DATA_DIR")),
+            ("etcd_cert_dir", &self.cert_dir, source("ETCD_PEER_CERT_FILE")),
+        ];
+        let differs = |(name, found, source): (&str, &String, Option<&String>)| {
+            let declared = variable(name).filter(|it| it.trim_end_matches('/') != found)?;
+            let source = source.map(|source| format!(" ({source})")).unwrap_or_default();
+            Some(format!(
+                "the inventory has `{name}: {declared}`, but etcd has `{found}`{source}, which counts"
+            ))
+        };
+        let found = found.into_iter().filter(|_| self.has_member());
+        self.disagreements = found.filter_map(differs).collect();
+    }
+
+    /// The layout with the paths that the inventory has for what was not found.
+    pub(crate) fn or_declared(mut self, declared: &EtcdPaths) -> Self {
+        if self.unit.is_empty() {
+            self = Self { binaries: self.binaries, ..Self::declared(declared) };
+        }
+        for name in BINARIES {
+            let usual = || format!("{}/{name}", declared.bin_dir);
+            self.binaries.entry(name.to_owned()).or_insert_with(usual);
+        }
+        self.ca_key.get_or_insert_with(|| format!("{}/ca-key.pem", self.cert_dir));
+        self
+    }
+
+    /// Whether etcd is configured here as a member that systemd runs.
+    pub(crate) fn has_member(&self) -> bool {
+        !self.settings.is_empty()
+    }
+
+    /// A value of etcd's configuration.
+    pub(crate) fn setting(&self, key: &str) -> Option<&str> {
+        self.settings.get(key).map(|setting| setting.value.as_str())
+    }
+
+    /// `declared`, with the unit and the directories that etcd really has.
+    pub(crate) fn paths(&self, declared: &EtcdPaths) -> EtcdPaths {
+        let Self { unit, data_dir, cert_dir, .. } = self.clone();
+        EtcdPaths { data_dir, cert_dir, unit, ..declared.clone() }
+    }
+
+    /// Shell that finds etcd on the host with that inventory name. A script behind it may use `setting NAME`, and
+    /// `$unit`, `$cert_dir` and `$wal_dir`.
+    pub(crate) fn script(&self, declared: &EtcdPaths, host: &str) -> String {
+        let mut settings = EnvFile::default();
+        for (key, setting) in &self.settings {
+            settings.set(key, &setting.value);
+        }
+        let etcd = self.binaries.get("etcd").filter(|_| self.has_member() && !self.in_container);
+        let found = [
+            ("instance", declared.unit.as_str()),
+            ("configured", &settings.render()),
+            ("configured_by", &self.files.join(" ")),
+            ("wal_dir", self.wal_dir.as_deref().unwrap_or_default()),
+            ("etcd_bin_dir", etcd.map_or("", |path| parent(path))),
+        ];
+        self.paths(declared).script_with(host, found)
+    }
+}
+
+/// The files that have to be read before [`Layout::of`] knows everything.
+pub(crate) fn files_needed(configuration: &Configuration) -> Vec<String> {
+    let siblings = siblings(configuration).into_iter().map(|(_, path)| path);
+    configuration.missing().cloned().chain(siblings).collect()
+}
+
+/// etcd's binaries in the directory of the one that the unit starts, unless `PATH` leads there.
+fn siblings(configuration: &Configuration) -> Vec<(&'static str, String)> {
+    let in_path = configuration.facts().binaries.get("etcd").map(String::as_str);
+    let Some(etcd) = configuration.binary().filter(|etcd| Some(*etcd) != in_path) else {
+        return Vec::new();
+    };
+    ETCD_BINARIES.iter().map(|name| (*name, format!("{}/{name}", parent(etcd)))).collect()
+}
+
+fn settings(configuration: &Configuration) -> IndexMap<String, Setting> {
+    let keys = configuration.keys().into_iter();
+    let setting = |key: String| {
+        let is_path = key.ends_with("_FILE") || key.ends_with("_DIR");
+        let value =
+            if is_path { configuration.path(&key)? } else { configuration.get(&key)?.to_owned() };
+        let source = configuration.source(&key)?;
+        Some((key, Setting { value, source }))
+    };
+    let shown = keys.filter(|key| key.starts_with("ETCD_") && !key.contains("PASSWORD"));
+    shown.filter_map(setting).collect()
+}
+
+/// The directory of a file.
+pub(crate) fn parent(path: &str) -> &str {
+    path.rsplit_once('/').map_or("", |(directory, _)| directory)
+}

@@ -1,0 +1,117 @@
+//! Reads a host's units and configuration files, and follows what they refer to.
+
+use super::host::LookError;
+use super::sections::Sections;
+use super::{ProbeLimits, script};
+use crate::cluster::layout::{
+    BINARIES, Configuration, Facts, File, Layout, UnitFacts, files_needed,
+};
+use crate::cluster::paths::{Deployment, EtcdPaths};
+use crate::transport::{Connection, RunAs, quote};
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
+use indexmap::IndexSet;
+
+/// A unit leads to a script, that to a file of variables, that to a configuration file, and that to a process.
+const MOST_ROUND_TRIPS: usize = 6;
+
+/// Reads the configuration of the etcd that `declared` means. Changes nothing.
+///
+/// # Errors
+/// The host did not answer, or systemd did not answer in time.
+pub(crate) async fn configuration(
+    connection: &dyn Connection,
+    run_as: Option<RunAs>,
+    declared: &EtcdPaths,
+    limits: &ProbeLimits,
+) -> Result<Configuration, LookError> {
+    let mut files = IndexSet::new();
+    let mut round_trips = 0;
+    loop {
+        let list = files.iter().map(String::as_str).collect::<Vec<_>>().join("\n");
+        let variables = [
+            ("unit", &declared.unit),
+            ("env_file", &declared.env_file),
+            ("bin_dir", &declared.bin_dir),
+            ("binaries", &BINARIES.join(" ")),
+            ("files", &list),
+        ];
+        let variables = variables.map(|(name, value)| format!("{name}={}\n", quote(value)));
+        let text = script::prelude(limits) + &variables.concat() + include_str!("layout.sh");
+        let answer = script::run(connection, run_as.clone(), text, limits).await?;
+        if !answer.unanswered.is_empty() {
+            return Err(LookError::Unanswered(answer.unanswered));
+        }
+        let mut facts = facts(&Sections::parse(&answer.text)?);
+        if declared.deployment.is_some_and(|how| how != Deployment::Host) {
+            // Its unit, if it has one, is a server of Kubernetes.
+            (facts.units, facts.files) = Default::default();
+        }
+        let configuration = Configuration::find(&facts, declared);
+        let mut needed = files_needed(&configuration);
+        needed.retain(|path| *path != declared.env_file && !files.contains(path));
+        round_trips += 1;
+        if needed.is_empty() || round_trips == MOST_ROUND_TRIPS {
+            return Ok(configuration);
+        }
+        files.extend(needed);
+    }
+}
+
+/// The layout of the etcd that `declared` means. A host is only asked if systemd may run its etcd.
+///
+/// # Errors
+/// As [`configuration`].
+pub(crate) async fn layout(
+    connection: &dyn Connection,
+    run_as: Option<RunAs>,
+    declared: &EtcdPaths,
+) -> Result<Layout, LookError> {
+    if declared.deployment.is_some_and(|how| how != Deployment::Host) {
+        return Ok(Layout::declared(declared));
+    }
+    let limits = ProbeLimits::patient();
+    let found = Box::pin(configuration(connection, run_as, declared, &limits)).await?;
+    Ok(Layout::of(&found, declared))
+}
+
+fn facts(sections: &Sections<'_>) -> Facts {
+    let machine = |line: usize| sections.lines("machine").get(line).copied().unwrap_or_default();
+    let (hostname, architecture) = machine(0).split_once(' ').unwrap_or_default();
+    let mut route = machine(2).split_whitespace().skip_while(|word| *word != "src");
+    let binary = |path: &&str| Some((path.rsplit_once('/')?.1.to_owned(), (*path).to_owned()));
+    let file = |(name, lines): (&str, &[&str])| {
+        let (permissions, content) = lines.split_first()?;
+        let permissions: Vec<String> = permissions.split(' ').map(str::to_owned).collect();
+        let file = File::new(STANDARD.decode(content.concat()).ok()?, permissions.try_into().ok());
+        Some((name.strip_prefix("file ")?.to_owned(), file))
+    };
+    let mut facts = Facts {
+        hostname: hostname.to_owned(),
+        architecture: architecture.to_owned(),
+        machine_id: machine(1).to_owned(),
+        address: route.nth(1).map(str::to_owned),
+        binaries: sections.lines("binaries").iter().filter_map(binary).collect(),
+        files: sections.all().filter_map(file).collect(),
+        ..Facts::default()
+    };
+    let units = sections.lines("units").split(|line| line.is_empty());
+    facts.units = units.filter_map(|properties| unit(properties, &facts)).collect();
+    facts
+}
+
+/// A unit by what `systemctl show` prints of it; `None` unless it is loaded.
+fn unit(properties: &[&str], facts: &Facts) -> Option<(String, UnitFacts)> {
+    let property = |name: &str| properties.iter().find_map(|line| line.strip_prefix(name));
+    let id = property("Id=").filter(|_| property("LoadState=") == Some("loaded"))?;
+    // One that was added since systemd last read its files counts from the next start.
+    let directory = format!("/etc/systemd/system/{id}.d/");
+    let added = facts.files.keys().map(String::as_str).filter(|path| path.starts_with(&directory));
+    let loaded = property("DropInPaths=").unwrap_or_default().split_whitespace();
+    let mut drop_ins: Vec<&str> = added.chain(loaded).collect();
+    drop_ins.sort_by_key(|path| path.rsplit('/').next());
+    drop_ins.dedup_by_key(|path| path.rsplit('/').next());
+    let files = property("FragmentPath=").into_iter().chain(drop_ins).map(str::to_owned).collect();
+    let pid = property("MainPID=").and_then(|pid| pid.parse().ok()).filter(|pid| *pid != 0);
+    Some((id.strip_suffix(".service")?.to_owned(), UnitFacts { files, pid }))
+}

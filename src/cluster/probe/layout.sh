@@ -1,0 +1,69 @@
+# shellcheck shell=sh
+# Reports the facts that a host's layout is concluded from, and writes nothing. Follows script.sh.
+: "${unit?}" "${env_file?}" "${bin_dir?}" "${binaries?}"
+# More files to print, a path or a pattern per line.
+: "${files?}"
+PATH=$bin_dir:$PATH:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin:/opt/bin
+
+# A file in base64, unless it is a binary.
+print_file() {
+	case $printed in *"<$1>"*) return ;; esac
+	[ -f "$1" ] || return
+	printed="$printed<$1>"
+	section "file $1"
+	stat -L -c '|%a %U %G' -- "$1"
+	if [ -x "$1" ]; then
+		case $(head -c 4 -- "$1" | tr -d '\0') in ?ELF) return ;; esac
+	fi
+	head -c 1048576 -- "$1" | base64 | lines
+}
+printed=
+
+section machine
+{ read -r id </etc/machine-id; } 2>/dev/null
+# No packet is sent: these addresses are reserved for documentation, so they take the default route.
+route=$(ip -o route get 192.0.2.1 2>/dev/null || ip -o route get 2001:db8::1 2>/dev/null)
+printf '|%s\n' "$(uname -nm)" "${id:-}" "$route"
+
+section binaries
+for name in $binaries; do
+	! command -v "$name" >/dev/null || { printf '|' && command -v "$name"; }
+done
+
+# The unit may have any name. The etcd for events has its own.
+set -- "$unit"
+if [ "$unit" = etcd ]; then
+	# shellcheck disable=SC2013 # names of units have no spaces
+	for path in /etc/systemd/system/*etcd*.service /usr/lib/systemd/system/*etcd*.service /lib/systemd/system/*etcd*.service \
+		$(grep -lsE '^ExecStart=.*([/ ]etcd( |$)|etcd[^ /]*\.sh)' /etc/systemd/system/*.service); do
+		case ${path##*/} in
+		*[*@]* | etcd.service | etcd-events.service) ;;
+		*) set -- "$@" "${path##*/}" ;;
+		esac
+	done
+fi
+
+section units
+shown=$(timeout 2 systemctl show --property=Id,LoadState,MainPID,FragmentPath,DropInPaths,EnvironmentFiles,ExecStart \
+	-- "$@" 2>/dev/null)
+# The command may have a password.
+printf '%s\n' "$shown" | sed '/^ExecStart=/d; s/^/|/'
+
+# What is likely to be needed saves a second round trip.
+while IFS='=' read -r name value; do
+	case $name in
+	Id) value="/etc/systemd/system/$value.d/*.conf" ;;
+	FragmentPath | DropInPaths) ;;
+	EnvironmentFile*) value=${value% (*} ;;
+	ExecStart) value=${value#*path=} value=${value%% *} ;;
+	*) continue ;;
+	esac
+	for path in $value; do print_file "$path"; done
+done <<END
+$shown
+END
+print_file "$env_file"
+IFS='
+'
+for path in $files; do print_file "$path"; done
+section end

@@ -1,0 +1,69 @@
+//! Replaces a file of etcd's configuration, and keeps the old one in the run's directory.
+
+use crate::cluster::layout::File;
+use crate::steps::etcd_snapshot::file_error;
+use crate::steps::host_script::{HostScript, run_directory};
+use crate::steps::peer_copy::{self, Seen};
+use crate::steps::{Args, Context, ModuleError};
+use crate::transport::Input;
+use crate::transport::files::{self, Place};
+
+/// Where in the run's directory the old file is kept.
+#[derive(Debug, Clone, Copy)]
+pub(in crate::steps) enum Kept {
+    /// Under its name, where `undo` looks for the usual environment file.
+    ByName,
+    /// Under its whole path, below `replaced`.
+    ByPath,
+}
+
+/// Prints the path of the file behind any link, and `exists` if it does.
+const KEEP: &str = r#"set -eu
+umask 022
+mkdir -p "${file%/*}"
+umask 077
+mkdir -p "$directory"
+chmod 0700 "${directory%/*}" "$directory"
+[ ! -e "$file" ] || file=$(readlink -f "$file")
+echo "$file"
+[ -e "$file" ] || exit 0
+echo exists
+kept=$directory/${kept:-replaced$file}
+mkdir -p "${kept%/*}"
+# The first copy is the one from before the run.
+[ -e "$kept" ] || cp -p "$file" "$kept"
+"#;
+
+/// Writes a file. One that exists keeps its owner and mode, and a link stays a link.
+///
+/// # Errors
+/// The old file cannot be kept, or the new one cannot be written; the file is then as it was.
+pub(in crate::steps) async fn write(
+    context: &Context,
+    args: &Args,
+    path: &str,
+    file: &File,
+    kept: Kept,
+) -> Result<(), ModuleError> {
+    let name = path.rsplit('/').next().filter(|_| matches!(kept, Kept::ByName));
+    let output = HostScript::default()
+        .set("directory", &run_directory(context, args)?)
+        .set("file", path)
+        .set("kept", name.unwrap_or_default())
+        .then(KEEP)
+        .run(context, "keeping the old configuration", "cp -p")
+        .await?
+        .stdout_text();
+    let path = output.lines().next().unwrap_or(path);
+    let model = file.permissions.as_ref().filter(|_| output.lines().nth(1).is_none());
+    let place = match model.and_then(|model| Seen::read(&format!("{} -", model.join(" ")))) {
+        Some(model) => peer_copy::place(context, path, &model).await?,
+        None => Place { path: path.to_owned(), mode: None, owner: None, group: None },
+    };
+    let (connection, run_as) = (context.connection.as_ref(), context.run_as.clone());
+    let content = Input::Bytes(file.bytes().into());
+    files::upload(connection, run_as, content, &place, context.deadline)
+        .await
+        .map_err(file_error)?;
+    Ok(())
+}

@@ -1,0 +1,45 @@
+//! A directory on this machine in which requests wait for a CA whose key is on no host.
+
+use crate::steps::ModuleError;
+use std::io::ErrorKind;
+use std::path::PathBuf;
+
+/// `NAME.csr` is written to it, and `NAME.crt` is read from it.
+pub(super) struct Exchange(PathBuf);
+
+impl Exchange {
+    pub(super) fn new(directory: String) -> Self {
+        Self(directory.into())
+    }
+
+    /// The certificate that was signed for a request, as PEM.
+    ///
+    /// # Errors
+    /// There is none yet; the request is then in the directory.
+    pub(super) async fn signed(&self, name: &str, request: &str) -> Result<String, ModuleError> {
+        let [csr, crt] = ["csr", "crt"].map(|end| self.0.join(format!("{name}.{end}")));
+        let failed =
+            |error| ModuleError::Failed(format!("cannot use `{}`: {error}", self.0.display()));
+        match tokio::fs::read(&crt).await {
+            Ok(bytes) => {
+                let text = crate::text::decode(bytes)
+                    .ok()
+                    .filter(|text| text.contains("-BEGIN CERTIFICATE-"));
+                let text = text.ok_or_else(|| {
+                    ModuleError::Failed(format!("`{}` is not a certificate in PEM", crt.display()))
+                })?;
+                return Ok(text.trim().replace('\r', "") + "\n");
+            }
+            Err(error) if error.kind() == ErrorKind::NotFound => {}
+            Err(error) => return Err(failed(error)),
+        }
+        tokio::fs::create_dir_all(&self.0).await.map_err(failed)?;
+        tokio::fs::write(&csr, request).await.map_err(failed)?;
+        Err(ModuleError::Refused {
+            reason: format!("the requests in `{}` have to be signed by etcd's CA", self.0.display()),
+            hint: "sign each NAME.csr with the extensions that it asks for, save the certificate next to it as NAME.crt, \
+                   then run the same command again"
+                .to_owned(),
+        })
+    }
+}

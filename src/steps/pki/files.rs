@@ -1,0 +1,68 @@
+//! Which certificates an etcd host has, and where.
+
+use crate::cluster::layout::Layout;
+
+/// The kinds of certificates that a host of Kubespray has.
+pub(super) const KINDS: [&str; 3] = ["member", "admin", "node"];
+/// Those of openshift-ansible, which does not name files after their host.
+pub(super) const OPENSHIFT_KINDS: [&str; 2] = ["server", "peer"];
+
+/// The files of one certificate.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(super) struct Files {
+    pub(super) kind: &'static str,
+    pub(super) certificate: String,
+    pub(super) key: String,
+    /// The CA that is trusted for it.
+    pub(super) ca: String,
+}
+
+impl Files {
+    /// The certificates of a host: these `kinds` under their usual names, or those that etcd's configuration names
+    /// otherwise.
+    pub(super) fn of(layout: &Layout, host: &str, kinds: &[&'static str]) -> Vec<Self> {
+        let directory = &layout.cert_dir;
+        let usual = |kind: &&'static str| {
+            let (certificate, key, ca) = if OPENSHIFT_KINDS.contains(kind) {
+                (format!("{kind}.crt"), format!("{kind}.key"), "ca.crt")
+            } else {
+                (format!("{kind}-{host}.pem"), format!("{kind}-{host}-key.pem"), "ca.pem")
+            };
+            let path = |name: &str| format!("{directory}/{name}");
+            Self { kind, certificate: path(&certificate), key: path(&key), ca: path(ca) }
+        };
+        let configured = Self::configured(layout);
+        let is_kubespray = |files: &Self| {
+            files.certificate.starts_with(&format!("{directory}/member-"))
+                && files.ca == format!("{directory}/ca.pem")
+        };
+        if layout.in_container || configured.iter().all(is_kubespray) {
+            return kinds.iter().map(usual).collect();
+        }
+        configured
+    }
+
+    /// The certificates for peers and for clients; one file may be both.
+    fn configured(layout: &Layout) -> Vec<Self> {
+        let files = |(kind, prefix)| {
+            let path =
+                |name: &str| Some(layout.setting(&format!("{prefix}{name}_FILE"))?.to_owned());
+            Some(Self {
+                kind,
+                certificate: path("CERT")?,
+                key: path("KEY")?,
+                ca: path("TRUSTED_CA")?,
+            })
+        };
+        let kinds = [("peer", "ETCD_PEER_"), ("server", "ETCD_")];
+        let mut all: Vec<Self> = kinds.into_iter().filter_map(files).collect();
+        all.dedup_by(|one, other| one.certificate == other.certificate);
+        all.reverse();
+        all
+    }
+
+    /// Whether the member presents it to its peers.
+    pub(super) fn is_for_peers(&self) -> bool {
+        ["member", "peer"].contains(&self.kind)
+    }
+}

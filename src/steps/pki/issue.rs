@@ -1,0 +1,289 @@
+//! `action: issue`: creates keys on the host, where they stay, and has the host with the CA's key sign their certificates.
+
+use super::exchange::Exchange;
+use super::files::{Files, KINDS, OPENSHIFT_KINDS};
+use super::model::Model;
+use super::names::{self, alternative_names, covers};
+use crate::cluster::layout::{Layout, parent};
+use crate::cluster::paths::CA;
+use crate::steps::args::whole_number;
+use crate::steps::host_script::{HostScript, given, run_directory, text_or};
+use crate::steps::{Args, Context, ModuleError, Outcome, SYNC_DISKS, etcdctl};
+use crate::transport::{Input, quote};
+use futures_util::future::{join_all, try_join_all};
+
+/// A certificate that expires within this many seconds is issued again.
+const EXPIRES_SOON: u64 = 30 * 24 * 3600;
+
+/// Kubespray's `etcd_cert_alt_names`.
+const ALT_NAMES: [&str; 4] =
+    ["etcd.kube-system.svc.cluster.local", "etcd.kube-system.svc", "etcd.kube-system", "etcd"];
+
+/// Issues those of the host's certificates that are missing or not valid.
+pub(super) async fn issue(context: &Context, args: &Args) -> Result<Outcome, ModuleError> {
+    let (kinds, addresses) = (kinds(args)?, names::hosts_of(&args.list("addresses")?)?);
+    let ca_host = given(args, "ca_host")?;
+    let peer = ca_host.clone().or(given(args, "like")?).ok_or_else(no_key)?;
+    let signer = context.on(&peer).await?;
+    let (own, signer) =
+        tokio::try_join!(Host::read(context, args, &kinds), Host::read(&signer, args, &kinds))?;
+    let directory = run_directory(context, args)?;
+    let exchange = given(args, "signing_dir")?.filter(|_| ca_host.is_none()).map(Exchange::new);
+    let issue = Issue { args, own, signer, directory, addresses, exchange };
+    let found = try_join_all(issue.own.files.iter().map(|files| issue.inspect(files))).await?;
+    let due: Vec<&Found<'_>> = found.iter().filter(|found| !found.is_valid).collect();
+    if due.is_empty() {
+        return Ok(Outcome::ok("the certificates are valid"));
+    }
+    if ca_host.is_none() && issue.exchange.is_none() {
+        return Err(no_key());
+    }
+    let other_ca = due.iter().any(|found| found.has_other_ca);
+    let mut list = due.iter().map(|found| found.files.kind).collect::<Vec<_>>().join(", ");
+    list.push_str(if other_ca { ", and replaced the certificate of another CA" } else { "" });
+    if context.check {
+        return Ok(Outcome::changed(format!("would issue {list}")));
+    }
+    // Creating a key is slow, so all are created at once. They are put in place one at a time, each with its CA.
+    // Every request is written, even if the first has no certificate yet.
+    let signed = join_all(due.iter().map(|found| issue.signed(found))).await;
+    let signed = signed.into_iter().collect::<Result<Vec<_>, _>>()?;
+    for (found, certificate) in due.iter().zip(signed) {
+        issue.place(found, &certificate).await?;
+    }
+    Ok(Outcome::changed(format!("issued {list}")).with("other_ca", other_ca))
+}
+
+fn no_key() -> ModuleError {
+    ModuleError::Refused {
+        reason: "no reachable host has the etcd CA key (I-19)".to_owned(),
+        hint:
+            "put it back on one etcd host, or have requests signed: `-e etcd_signing_dir=DIRECTORY`"
+                .to_owned(),
+    }
+}
+
+/// The `kinds` argument, in the usual order; all of Kubespray's by default.
+fn kinds(args: &Args) -> Result<Vec<&'static str>, ModuleError> {
+    let kinds = args.words("kinds")?;
+    let openshift = kinds.first().is_some_and(|kind| OPENSHIFT_KINDS.contains(&kind.as_str()));
+    let known: &[&'static str] = if openshift { &OPENSHIFT_KINDS } else { &KINDS };
+    if let Some(strange) = kinds.iter().find(|kind| !known.contains(&kind.as_str())) {
+        return Err(ModuleError::Argument {
+            name: "kinds".to_owned(),
+            reason: format!("has `{strange}`, and there are {}", known.join(", ")),
+        });
+    }
+    let needed = |kind: &&str| kinds.is_empty() || kinds.iter().any(|one| one == kind);
+    Ok(known.iter().copied().filter(needed).collect())
+}
+
+/// A host that gets certificates, or signs them.
+struct Host<'a> {
+    context: &'a Context,
+    layout: Layout,
+    files: Vec<Files>,
+}
+
+impl<'a> Host<'a> {
+    async fn read(
+        context: &'a Context,
+        args: &Args,
+        kinds: &[&'static str],
+    ) -> Result<Self, ModuleError> {
+        let layout = etcdctl::layout(context, args).await?;
+        let files = Files::of(&layout, context.connection.host(), kinds);
+        Ok(Self { context, layout, files })
+    }
+
+    fn name(&self) -> &str {
+        self.context.connection.host()
+    }
+
+    /// Its names: in the inventory, and as a member.
+    fn names(&self) -> [String; 2] {
+        [self.name(), self.layout.setting("ETCD_NAME").unwrap_or_default()].map(str::to_owned)
+    }
+
+    /// The addresses that its member advertises.
+    fn addresses(&self) -> Vec<String> {
+        let keys = ["ETCD_INITIAL_ADVERTISE_PEER_URLS", "ETCD_ADVERTISE_CLIENT_URLS"];
+        let urls = keys.iter().filter_map(|key| self.layout.setting(key));
+        let urls: Vec<String> = urls.flat_map(|urls| urls.split(',')).map(str::to_owned).collect();
+        names::hosts_of(&urls).unwrap_or_default()
+    }
+}
+
+/// One of the host's certificates as it is now.
+struct Found<'a> {
+    files: &'a Files,
+    /// The same kind on the signer.
+    theirs: &'a Files,
+    /// The CA's file on the signer, as PEM.
+    ca: String,
+    model: Model,
+    is_valid: bool,
+    has_other_ca: bool,
+}
+
+struct Issue<'a> {
+    args: &'a Args,
+    own: Host<'a>,
+    signer: Host<'a>,
+    /// The run's directory on the host.
+    directory: String,
+    /// What the certificates have to name.
+    addresses: Vec<String>,
+    /// Where requests are left for a CA whose key is elsewhere. `signer` is then only the model.
+    exchange: Option<Exchange>,
+}
+
+impl Issue<'_> {
+    /// Checks a certificate against the signer's CA. The model for a new one is the old one, else the signer's own.
+    async fn inspect<'f>(&'f self, files: &'f Files) -> Result<Found<'f>, ModuleError> {
+        let same = self.signer.files.iter().find(|theirs| theirs.kind == files.kind);
+        let theirs = same.or(self.signer.files.first()).unwrap_or(files);
+        let (ca, peer) = (quote(&theirs.ca), quote(&theirs.certificate));
+        let read =
+            format!("cat {ca} && printf '\\0' && {{ sed -n '{PEM}' {peer} 2>/dev/null || :; }}");
+        let read =
+            self.signer.context.must("reading etcd's CA certificate", read).await?.stdout_text();
+        let (ca, peer) = read.split_once('\0').unwrap_or((&read, ""));
+        let output = HostScript::default()
+            .set("certificate", &files.certificate)
+            .set("key", &files.key)
+            .set("own_ca", &files.ca)
+            .set("check_seconds", &EXPIRES_SOON.to_string())
+            .then(include_str!("inspect.sh"))
+            .run_with(self.own.context, "checking a certificate", "openssl verify", bytes(ca))
+            .await?
+            .stdout_text();
+        let says = |line: &str| output.lines().any(|one| one == line);
+        let old = Model::read(&output);
+        let covered = old.as_ref().is_some_and(|old| covers(&old.names, &self.addresses));
+        let names: Vec<_> = self.signer.names().into_iter().zip(self.own.names()).collect();
+        let peer = || Some(Model::read(peer)?.for_other_host(&names, &self.signer.addresses()));
+        let short = self.own.name().split('.').next().unwrap_or_default();
+        let usual = || Model::usual(format!("etcd-{}-{short}", files.kind));
+        Ok(Found {
+            files,
+            theirs,
+            ca: ca.to_owned(),
+            model: old.filter(|_| says("ca=same")).or_else(peer).unwrap_or_else(usual),
+            is_valid: says("valid") && says("ca=same") && covered,
+            has_other_ca: says("ca=other"),
+        })
+    }
+
+    /// A new certificate with its chain, which a running etcd accepts.
+    async fn signed(&self, found: &Found<'_>) -> Result<String, ModuleError> {
+        let Host { context, layout, .. } = &self.own;
+        let for_peers = found.files.is_for_peers();
+        let allowed = |key: &str| self.signer.layout.setting(key).filter(|_| for_peers);
+        let mut model = found.model.clone();
+        if let Some(names) = allowed("ETCD_PEER_CERT_ALLOWED_CN") {
+            model = model.with_common_name_of(names);
+        }
+        let hostnames =
+            allowed("ETCD_PEER_CERT_ALLOWED_HOSTNAME").and_then(|it| it.split(',').next());
+        model.names.extend(hostnames.map(str::to_owned));
+        model.names.extend(self.alt_names()?);
+        let key_size = whole_number(self.args, "key_size")?.map(|bits| bits.to_string());
+        let names = alternative_names(self.own.name(), &self.addresses, &model.names);
+        let extensions = format!("{}\nsubjectAltName = {names}", model.usages());
+        let request = self
+            .script(found)
+            .set("subject", &model.subject())
+            .set("key_type", key_size.as_ref().unwrap_or(&model.key))
+            .set("extensions", &extensions)
+            .then(include_str!("request.sh"))
+            .run(context, "creating a key", "openssl req -new")
+            .await?
+            .stdout_text();
+        let certificate = match &self.exchange {
+            Some(exchange) => exchange.signed(&self.file_name(found), &request).await?,
+            None => self.sign(found, &request, &extensions).await?,
+        } + &model.chain;
+        if for_peers {
+            etcdctl::script_of(layout, context, self.args)?
+                .then(self.script(found).text())
+                .set("signer", self.signer.name())
+                .then(include_str!("accepted.sh"))
+                .run_with(context, "trying the certificate", "openssl", bytes(&certificate))
+                .await?;
+        }
+        Ok(certificate)
+    }
+
+    /// Has the signer sign a request.
+    async fn sign(
+        &self,
+        found: &Found<'_>,
+        request: &str,
+        extensions: &str,
+    ) -> Result<String, ModuleError> {
+        let output = HostScript::default()
+            .set("ca", &found.theirs.ca)
+            .set("chain", &found.model.chain)
+            .set("extensions", extensions)
+            .set("days", &whole_number(self.args, "days")?.unwrap_or(36500).to_string())
+            .then(CA)
+            .then(include_str!("sign.sh"))
+            .run_with(
+                self.signer.context,
+                "signing a certificate",
+                "openssl x509 -req",
+                bytes(request),
+            )
+            .await?;
+        Ok(output.stdout_text())
+    }
+
+    fn file_name(&self, found: &Found<'_>) -> String {
+        format!("{}-{}", found.files.kind, self.own.name())
+    }
+
+    /// Puts a certificate in place of the old one.
+    async fn place(&self, found: &Found<'_>, certificate: &str) -> Result<(), ModuleError> {
+        let Files { certificate: path, key, ca, kind } = found.files;
+        // Kubespray's directory has nothing else in it.
+        let owned = if KINDS.contains(kind) { parent(path) } else { "" };
+        self.script(found)
+            .set("ca", &found.ca)
+            .set("own_certificate", path)
+            .set("own_key", key)
+            .set("own_ca", ca)
+            .set("owned", owned)
+            .set("check_seconds", &EXPIRES_SOON.to_string())
+            .set("owner", &text_or(self.args, "owner", "etcd")?)
+            .then(SYNC_DISKS)
+            .then(CA)
+            .then(include_str!("place.sh"))
+            .run_with(self.own.context, "putting a certificate in place", "mv", bytes(certificate))
+            .await?;
+        Ok(())
+    }
+
+    /// The variables that name the files of a certificate in the making.
+    fn script(&self, found: &Found<'_>) -> HostScript {
+        // A key whose request is signed elsewhere has to outlast the run.
+        let pending =
+            format!("{}/requests/{}-key.pem", parent(&self.directory), self.file_name(found));
+        let pending = if self.exchange.is_some() { &pending } else { "" };
+        let script =
+            HostScript::default().set("directory", &self.directory).set("pending", pending);
+        script.set("kind", found.files.kind).set("host", self.own.name())
+    }
+
+    fn alt_names(&self) -> Result<Vec<String>, ModuleError> {
+        let names = self.args.list("alt_names")?;
+        Ok(if names.is_empty() { ALT_NAMES.map(String::from).to_vec() } else { names })
+    }
+}
+
+/// A command of sed that prints the certificates of a file, and not a key that may be in it.
+const PEM: &str = "/-BEGIN CERTIFICATE-/,/-END CERTIFICATE-/p";
+
+fn bytes(text: &str) -> Input {
+    Input::Bytes(text.to_owned().into())
+}
