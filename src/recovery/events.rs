@@ -116,7 +116,7 @@ impl Run {
                 self.notice(title);
             }
             self.exchange(&mut session);
-            let result = self.plan_one(wanted, pool).await;
+            let result = Box::pin(self.plan_one(wanted, pool)).await;
             self.exchange(&mut session);
             result?;
         }

@@ -2,6 +2,7 @@
 
 use super::active_run::{ActiveRun, Begin};
 use super::consent::needs_a_yes;
+use super::preflight::Planned;
 use super::rounds::{Acted, Environment, Rounds, succeed_unfinished};
 use super::run::Run;
 use super::wanted::agreed;
@@ -33,7 +34,17 @@ impl Run {
         }
         self.succeed_unfinished(&status, &mut wanted);
         let mut live = Live { run: self, pool, active: None };
-        let result = Box::pin(Rounds::new(&mut live, self.options, wanted, status).run()).await;
+        let rounds = Rounds::new(&mut live, self.options, wanted.clone(), status.clone());
+        let result = Box::pin(rounds.run()).await;
+        let failed = live.active.as_ref().is_some_and(|active| {
+            let outcome = active.outcome();
+            outcome.failure().is_some() && !outcome.interrupted && !self.options.check
+        });
+        if failed && let Ok(after) = Box::pin(self.session.observe_promptly(pool, &wanted)).await {
+            for line in left_stopped(&status, &after) {
+                self.notice(&line);
+            }
+        }
         match (result, live.active) {
             (Ok(code), Some(active)) => {
                 let outcome = active.outcome();
@@ -123,12 +134,15 @@ impl Environment for Live<'_> {
 
     async fn show(&mut self, status: &ClusterStatus, decision: &Decision) -> Result<(), Failure> {
         let planned = decision.action != Action::Nothing && !self.has_begun();
-        if planned {
-            let plan = self.run.compile(Some(decision))?;
-            if needs_a_yes(decision) {
+        if decision.action != Action::Nothing {
+            let plan = &self.run.compile(Some(decision))?;
+            if planned && needs_a_yes(decision) {
                 self.run.not_locked(self.pool, &reached(status)).await?;
             }
-            self.run.operator.plan(&plan);
+            self.run.preflight(self.pool, Planned { plan, decision, status }, !planned).await?;
+            if planned {
+                self.run.operator.plan(plan);
+            }
         }
         self.run.operator.decision(decision, planned);
         Ok(())
@@ -217,4 +231,31 @@ impl Environment for Live<'_> {
 fn reached(status: &ClusterStatus) -> Vec<String> {
     let seen = status.hosts.iter().filter(|(_, host)| host.etcd.is_some());
     seen.map(|(name, _)| name.clone()).collect()
+}
+
+/// A line for each member that ran `before` a run that failed, and does not run `after` it.
+fn left_stopped(before: &ClusterStatus, after: &ClusterStatus) -> Vec<String> {
+    let etcd = |status: &ClusterStatus, host: &str| {
+        status.hosts.get(host).and_then(|host| host.etcd.clone())
+    };
+    let restores = |status: &ClusterStatus| -> Vec<_> {
+        status.hosts.values().filter_map(|host| host.etcd.as_ref()?.restored.clone()).collect()
+    };
+    // Next to a restored member, an old one would be a second cluster.
+    let is_as_before = restores(before) == restores(after);
+    let line = |host: &String| {
+        etcd(before, host)?.running_for?;
+        let now = etcd(after, host).filter(|now| now.running_for.is_none())?;
+        let layout =
+            now.layout.as_ref().filter(|layout| layout.has_member() && now.manifest.is_none());
+        let start = match layout.filter(|_| is_as_before && now.has_data()) {
+            Some(layout) => format!(
+                "`systemctl enable --now {}` there starts it with its old data",
+                layout.unit
+            ),
+            None => "`rrecover play recover-control-plane` starts it".to_owned(),
+        };
+        Some(format!("etcd ran on {host} before this run, and is down now: {start}"))
+    };
+    before.hosts.keys().filter_map(line).collect()
 }

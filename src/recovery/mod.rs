@@ -22,6 +22,7 @@ mod observe;
 mod operator;
 mod overruled;
 mod play;
+mod preflight;
 mod prompts;
 mod rounds;
 mod routes;

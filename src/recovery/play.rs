@@ -3,6 +3,7 @@
 use super::active_run::{ActiveRun, Begin};
 use super::consent::{Question, interrupted, left_before, refused};
 use super::guarded::guarded;
+use super::preflight::Planned;
 use super::run::Run;
 use crate::cluster::decision::WantedCluster;
 use crate::cluster::guard::Guard;
@@ -45,6 +46,8 @@ impl Run {
         self.report(&status, decided.as_ref().map_err(AsRef::as_ref));
         let decision = decided.map_err(|refusal| refused(&refusal, false))?;
         let plan = self.compile(Some(&decision))?;
+        self.preflight(pool, Planned { plan: &plan, decision: &decision, status: &status }, false)
+            .await?;
         self.operator.plan(&plan);
         self.operator.decision(&decision, true);
         self.tell_cost(pool, &status, &decision).await;

@@ -25,6 +25,7 @@ mod kube_strays;
 mod kubeadm;
 mod kubeadm_config;
 mod kubectl;
+pub(crate) mod needs;
 mod peer_copy;
 mod pki;
 mod restore_files;

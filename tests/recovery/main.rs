@@ -51,6 +51,7 @@ mod openshift3;
 mod openshift4;
 mod other_installers;
 mod planted;
+mod preflight;
 mod quorum_kept;
 mod quorum_lost;
 mod read_only;

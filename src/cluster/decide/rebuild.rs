@@ -10,6 +10,7 @@ use super::super::etcd_view::{EtcdNode, EtcdView};
 use super::super::goal::Goal;
 use super::super::kube::judge::KubeView;
 use super::super::kube::status::KubeHost;
+use super::super::paths::Deployment;
 use super::super::quorum_options::survivors;
 use super::super::status::{EtcdHost, HostStatus, Reach, Unit};
 use super::super::url;
@@ -133,6 +134,9 @@ pub(super) fn decide(view: &EtcdView<'_>) -> Result<Option<DecisionBuilder>, Ref
              restore-cluster-state -e etcd_snapshot=FILE`",
         ));
     }
+    if backup.programs.is_empty() && !view.embedded() {
+        has_binaries(view, &hosts)?;
+    }
     let has_data = |node: &EtcdNode<'_>| node.etcd().is_some_and(EtcdHost::has_data);
     if view.snapshot.is_none() && !view.quorum.present && !view.nodes.iter().any(has_data) {
         return Err(RefusalBuilder::new(
@@ -155,6 +159,30 @@ pub(super) fn decide(view: &EtcdView<'_>) -> Result<Option<DecisionBuilder>, Ref
         draft.rebuild.extend(saved(view, backup, host).map(|old| rebuilt(view, backup, host, old)));
     }
     Ok(Some(draft))
+}
+
+/// Without binaries in the backup, the hosts need their own. Containers bring theirs.
+fn has_binaries(view: &EtcdView<'_>, hosts: &[&str]) -> Result<(), RefusalBuilder> {
+    let lacks = |host: &&str| {
+        let etcd = view.status.hosts.get(*host)?.etcd.as_ref();
+        let what = if view.stacked() {
+            kube(view, host).filter(|kube| !kube.tools.contains_key("kubelet"))?;
+            "there is no `kubelet` binary".to_owned()
+        } else {
+            let is_native =
+                |etcd: &&EtcdHost| etcd.deployment.is_none_or(|how| how == Deployment::Host);
+            seed::tool(etcd.filter(is_native).filter(|_| !view.operated())?).err()?
+        };
+        Some(format!("{host}: {what}"))
+    };
+    let missing: Vec<String> = hosts.iter().filter_map(lacks).collect();
+    if missing.is_empty() {
+        return Ok(());
+    }
+    Err(RefusalBuilder::new("P12", "the backup has no binaries, and the new hosts lack them")
+        .seen(missing)
+        .remedy("fetch a backup that was taken with the tag `programs`, then run the same command with it")
+        .remedy("or install what the old hosts had: etcd with its tools, and the kubelet on a node"))
 }
 
 /// The backup was too small for a host that had nothing.

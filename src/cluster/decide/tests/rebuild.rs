@@ -93,12 +93,18 @@ fn a_host_that_was_not_finished_is_made_again() {
 #[test]
 fn a_host_that_has_all_of_a_backup_and_lacks_programs_is_not_made_again() {
     let mut case = lost();
-    case.wanted.backup.as_mut().unwrap().programs.clear();
     assert_eq!(case.decided().rebuild[0].host, "node1");
     case.wanted.rebuilt.push("node1".to_owned());
     let refusal = case.refused();
-    assert!(refusal.reason.contains("node1 now has") && refusal.reason.contains("no programs"));
+    assert!(refusal.reason.contains("node1 now has"), "{refusal:?}");
     assert!(refusal.evidence.contains(&"there is no `etcd` program".to_owned()), "{refusal:?}");
+}
+
+#[test]
+fn a_backup_without_binaries_is_refused_before_a_host_is_changed() {
+    let mut case = lost();
+    case.wanted.backup.as_mut().unwrap().programs.clear();
+    assert_eq!(case.refused().evidence, ["node1: there is no `etcd` program"]);
 }
 
 #[test]

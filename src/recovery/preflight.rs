@@ -1,0 +1,113 @@
+//! Checks everything that a plan needs on all hosts, before it changes any.
+
+use super::consent::ended;
+use super::run::Run;
+use crate::cluster::decision::Decision;
+use crate::cluster::layout::{Layout, parent};
+use crate::cluster::status::{ClusterStatus, Reach};
+use crate::error::Failure;
+use crate::plan::{Plan, PlannedPlay, Settled};
+use crate::steps::needs::{CHECKS, Need, needs};
+use crate::transport::{Command, Pool, quote};
+use futures_util::stream::{self, StreamExt as _};
+use indexmap::IndexSet;
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+/// How long the checks on one host may take.
+const DEADLINE: Duration = Duration::from_secs(60);
+/// How many hosts are checked at a time.
+const MOST_AT_ONCE: usize = 100;
+
+/// The decision and the observation that a plan is for.
+#[derive(Clone, Copy)]
+pub(super) struct Planned<'a> {
+    pub(super) plan: &'a Plan,
+    pub(super) decision: &'a Decision,
+    pub(super) status: &'a ClusterStatus,
+}
+
+impl Run {
+    /// Checks the needs of every step that may run. `changed` says whether an earlier round has changed hosts.
+    ///
+    /// # Errors
+    /// A refusal with everything that is missing.
+    pub(super) async fn preflight(
+        &self,
+        pool: &Pool,
+        planned: Planned<'_>,
+        changed: bool,
+    ) -> Result<(), Failure> {
+        let reached = |host: &String| {
+            planned.status.hosts.get(host).is_some_and(|it| it.reach == Reach::Reached)
+        };
+        let mut checks = Vec::new();
+        for (host, needs) in needs_of(planned.plan).into_iter().filter(|(host, _)| reached(host)) {
+            let script = self.script(&host, planned)?
+                + &needs.iter().map(Need::check).collect::<Vec<_>>().join("\n");
+            checks.push(missing(pool, host, script));
+        }
+        let missing: Vec<_> = stream::iter(checks).buffered(MOST_AT_ONCE).collect().await;
+        let causes = missing.concat();
+        if causes.is_empty() {
+            return Ok(());
+        }
+        let failure =
+            ended(changed, "refused (I-32): the plan needs something that hosts do not have");
+        let hint = "fix that, or take a host that only joins out of the inventory; then run the same command again";
+        Err(Failure { causes, ..failure }.hint(hint))
+    }
+
+    /// What the checks on a host start with.
+    fn script(
+        &self,
+        host: &str,
+        Planned { decision, status, .. }: Planned<'_>,
+    ) -> Result<String, Failure> {
+        let declared = self.session.paths(host)?;
+        let etcd = status.hosts.get(host).and_then(|host| host.etcd.as_ref());
+        let layout = etcd.and_then(|etcd| etcd.layout.as_deref().cloned());
+        let layout = layout.unwrap_or_else(|| Layout::declared(&declared));
+        let is_rebuilt = decision.rebuild.iter().any(|one| one.host == host);
+        let joins = is_rebuilt || decision.etcd.joining.iter().any(|member| member.host == host);
+        let is_restored =
+            decision.etcd.restore.as_ref().is_some_and(|restore| restore.host == host);
+        let moved =
+            etcd.filter(|etcd| etcd.has_data() || joins || is_restored).map(|etcd| &etcd.data);
+        let data_parent = moved.map_or("", |data| {
+            if data.mount_point { data.directory() } else { parent(data.directory()) }
+        });
+        let variables = format!(
+            "data_parent={} joins={}\n",
+            quote(data_parent),
+            if joins { "yes" } else { "no" }
+        );
+        Ok(layout.script(&declared, host) + &variables + CHECKS)
+    }
+}
+
+/// The needs of the tasks that may run, by host.
+fn needs_of(plan: &Plan) -> BTreeMap<String, BTreeSet<Need>> {
+    let mut all: BTreeMap<String, BTreeSet<Need>> = BTreeMap::new();
+    for task in plan.plays.iter().flat_map(PlannedPlay::tasks) {
+        for on in task.hosts.iter().filter(|on| on.condition != Settled::Now(false)) {
+            let own = on.delegate.as_ref().unwrap_or(&on.host);
+            for (other, need) in needs(&task.module, &on.args.clone().unwrap_or_default()) {
+                all.entry(other.unwrap_or_else(|| own.clone())).or_default().insert(need);
+            }
+        }
+    }
+    all
+}
+
+/// What a host lacks, a line each. A host that does not answer is left to the steps, which say so.
+async fn missing(pool: &Pool, host: String, script: String) -> Vec<String> {
+    let command = Command::new(script).run_as(pool.run_as(&host)).deadline(DEADLINE);
+    let Ok(connection) = pool.connect(&host).await else { return Vec::new() };
+    let said = connection.run(command).await.map(|output| output.stdout_text()).unwrap_or_default();
+    said.lines()
+        .collect::<IndexSet<_>>()
+        .into_iter()
+        .map(|line| format!("{host}: {line}"))
+        .collect()
+}

@@ -1,0 +1,46 @@
+# shellcheck shell=sh
+# Prints a line for each need of a plan that this host does not meet, and writes nothing. Follows on_host.sh.
+: "${deployment?}" "${pod?}" "${unit?}" "${env_file?}" "${configured_by?}" "${wal_dir?}"
+# The directory that the data is renamed in; empty if there is no data to move.
+: "${data_parent?}"
+# "yes" on a host that gets its configuration from a peer.
+: "${joins?}"
+
+need_binary() { command -v "$1" >/dev/null || echo "\`$1\` is not installed"; }
+
+need_file() { [ -f "$1" ] || echo "$1 is missing"; }
+
+# Of a path that is not there, the nearest directory that is.
+need_writable() {
+	path=$1
+	while [ -n "$path" ] && [ ! -e "$path" ]; do path=${path%/*}; done
+	[ -w "${path:-/}" ] || echo "${path:-/} is read-only or immutable"
+}
+
+need_movable_data() {
+	[ -z "$data_parent" ] || need_writable "$data_parent"
+	[ -n "$wal_dir" ] || return 0
+	need_writable "${wal_dir%/*}"
+	! awk -v "path=$(readlink -f "$wal_dir")" '$5 == path { found = 1 } END { exit !found }' /proc/self/mountinfo ||
+		echo "$wal_dir (ETCD_WAL_DIR) is a mount point, which etcd cannot create a log in: use a directory inside it"
+}
+
+need_configuration() {
+	case $deployment in host | '') ;; *) return 0 ;; esac
+	[ "$joins" = yes ] || [ -n "$(settings 2>/dev/null)" ] || echo "etcd has no configuration, in its unit or in $env_file"
+	for file in ${configured_by:-$env_file}; do
+		# A package's unit is never changed, and neither is a file without a member's identity.
+		case $file in /lib/* | /usr/lib/*) continue ;; esac
+		[ ! -e "$file" ] || grep -qi initial.cluster "$file" || continue
+		need_writable "$file"
+		need_writable "$(dirname "$(readlink -f "$file" || echo "$file")")"
+	done
+}
+
+need_unit() {
+	[ "$deployment$pod$joins" = hostno ] || return 0
+	case $(service_state) in
+	*LoadState=masked*) echo "the unit \`$unit\` is masked" ;;
+	*LoadState=not-found*) echo "there is no unit \`$unit\`" ;;
+	esac
+}
