@@ -2,6 +2,9 @@
 
 #![expect(clippy::unwrap_used, clippy::panic, reason = "a test that fails says where")]
 
+#[path = "support/layout.rs"]
+mod layout;
+
 use rrecover::cli::catalog::Modules;
 use rrecover::cluster::decision::{
     Action, DeadMember, EtcdDecision, EtcdPlaces, JoiningMember, Quorum, Restore, SnapshotFile,
@@ -48,15 +51,8 @@ fn plan(playbook: &Playbook, cluster: Option<Value>) -> Plan {
 }
 
 fn plan_for(hosts: &str, playbook: &Playbook, mut cluster: Option<Value>) -> Plan {
-    let binaries = json!({"etcd": "/usr/local/bin/etcd", "etcdctl": "/usr/local/bin/etcdctl", "etcdutl": "/usr/local/bin/etcdutl", "kubectl": "/usr/local/bin/kubectl"});
-    let mut layout = json!(rrecover::cluster::layout::Layout::default());
-    (layout["unit"], layout["data_dir"], layout["binaries"]) =
-        (json!("etcd"), json!("/var/lib/etcd"), binaries);
-    (layout["cert_dir"], layout["ca_key"]) =
-        (json!("/etc/ssl/etcd/ssl"), json!("/etc/ssl/etcd/ssl/ca-key.pem"));
-    layout["members_file"] = json!("/etc/etcd.env");
     if let Some(cluster) = &mut cluster {
-        cluster["layout"] = inventory(hosts).hosts().map(|host| (host, layout.clone())).collect();
+        cluster["layout"] = layout::usual(inventory(hosts).hosts());
     }
     let input = PlanInput {
         playbooks: std::slice::from_ref(playbook),

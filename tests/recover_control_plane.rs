@@ -2,6 +2,9 @@
 
 #![expect(clippy::unwrap_used, clippy::panic, reason = "a test says what failed by failing")]
 
+#[path = "support/layout.rs"]
+mod layout;
+
 use rrecover::cli::catalog::Modules;
 use rrecover::cluster::decision::{
     Action, DeadMember, EtcdDecision, JoiningMember, Restore, SnapshotFile,
@@ -13,6 +16,8 @@ use rrecover::template::Scope;
 use serde_json::{Map, Value, json};
 use std::collections::BTreeMap;
 use std::sync::Arc;
+
+const HOSTS: [&str; 4] = ["node1", "node2", "node3", "node4"];
 
 fn playbook() -> Playbook {
     load("recover-control-plane", &Modules).unwrap_or_else(|problems| panic!("{problems}"))
@@ -94,7 +99,10 @@ fn scope(etcd: &EtcdDecision, host: &str) -> Scope {
     });
     let etcd = serde_json::to_value(etcd).unwrap();
     Scope::default()
-        .with("cluster", json!({"etcd": etcd, "kube": KubeDecision::default()}))
+        .with(
+            "cluster",
+            json!({"etcd": etcd, "kube": KubeDecision::default(), "layout": layout::usual(HOSTS)}),
+        )
         .with("inventory_hostname", host)
         .with("run_id", "01RUN")
         .extend_data(results.as_object().unwrap().clone())
@@ -269,7 +277,8 @@ fn joins_with_its_member() -> Scope {
         api_servers: vec![server],
         ..KubeDecision::default()
     };
-    scope(&etcd, "node3").with("cluster", json!({"etcd": etcd, "kube": kube}))
+    scope(&etcd, "node3")
+        .with("cluster", json!({"etcd": etcd, "kube": kube, "layout": layout::usual(HOSTS)}))
 }
 
 #[test]

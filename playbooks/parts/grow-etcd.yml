@@ -126,8 +126,9 @@
                 path: "{{ ([] if peer.in_container else [peer.binaries.etcd]) + [peer.binaries.etcdctl, peer.binaries.etcdutl] }}"
                 optional: ["{{ peer.binaries.etcdutl }}"]
               when:
-                - not started and not pods and inventory_hostname != cluster.etcd.programs_from
+                - not pods and inventory_hostname != cluster.etcd.programs_from
                 - layout.architecture == peer.architecture
+                - not started
               timeout: 600
 
             - name: Check for the etcd user

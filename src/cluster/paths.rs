@@ -162,7 +162,7 @@ impl EtcdPaths {
     }
 
     /// The same with the variables that a layout adds.
-    pub(super) fn script_with(&self, host: &str, found: [(&str, &str); 5]) -> String {
+    pub(super) fn script_with(&self, host: &str, found: [(&str, &str); 6]) -> String {
         let profiles = distribution::lines();
         let variables = [
             ("profiles", profiles.as_str()),

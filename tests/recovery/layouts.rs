@@ -17,6 +17,7 @@ slow!(
     debians_package,
     an_allowed_common_name,
     a_ca_whose_key_is_elsewhere,
+    an_exported_playbook_moves_the_data_that_the_host_has,
 );
 crate::on_one_version!(slow: authentication);
 
@@ -281,4 +282,17 @@ async fn a_ca_whose_key_is_elsewhere() {
     assert_whole(&lab).await;
     on(&lab, "node3", "rmdir /var/lib/rrecover/requests && test ! -e /etc/ssl/etcd/ssl/ca-key.pem")
         .await;
+}
+
+async fn an_exported_playbook_moves_the_data_that_the_host_has() {
+    let script = r"mv /var/lib/etcd /srv/data; sed s,/var/lib/etcd,/srv/data, /run/etcd.env >/etc/etcd.env
+        sed -i '/^ExecStart/i EnvironmentFile=/etc/etcd.env' $unit";
+    let mut lab = staged("exported", NEWEST, script).await;
+    on(&lab, "node3", "systemctl stop etcd; rm /srv/data/member/snap/db").await;
+    lab.groups(&ALL, &["node3"]);
+    let playbook =
+        std::path::absolute("tests/released/1b431c5/playbooks/recover-control-plane.yml").unwrap();
+    lab.rrecover(&["play", playbook.to_str().unwrap(), "--yes"]).exits(0);
+    assert_whole(&lab).await;
+    on(&lab, "node3", "ls /srv/data.rrecover-*/member/wal").await;
 }

@@ -53,7 +53,7 @@ pub struct Layout {
     pub files: Vec<String>,
     /// The one of them that lists the members.
     pub members_file: String,
-    /// What these files set, by the name of etcd's variable. Passwords are left out.
+    /// What these files set, by the name of etcd's variable. Passwords and discovery, whose URLs may have one, are left out.
     pub settings: IndexMap<String, Setting>,
     /// Where the inventory says something else than the host, a sentence each.
     pub disagreements: Vec<String>,
@@ -189,6 +189,7 @@ impl Layout {
             ("instance", declared.unit.as_str()),
             ("configured", &settings.render()),
             ("configured_by", &self.files.join(" ")),
+            ("configured_data", &self.data_dir),
             ("wal_dir", self.wal_dir.as_deref().unwrap_or_default()),
             ("etcd_bin_dir", etcd.map_or("", |path| parent(path))),
         ];
@@ -220,7 +221,8 @@ fn settings(configuration: &Configuration) -> IndexMap<String, Setting> {
         let source = configuration.source(&key)?;
         Some((key, Setting { value, source }))
     };
-    let shown = keys.filter(|key| key.starts_with("ETCD_") && !key.contains("PASSWORD"));
+    let is_secret = |key: &str| key.contains("PASSWORD") || key.starts_with("ETCD_DISCOVERY");
+    let shown = keys.filter(|key| key.starts_with("ETCD_") && !is_secret(key));
     shown.filter_map(setting).collect()
 }
 

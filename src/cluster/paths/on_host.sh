@@ -13,7 +13,7 @@
 #   profiles                       where other installers put it, a line `NAME MARK ENVIRONMENT-FILE UNIT DEPLOYMENT`
 #                                  each; the last two are there where a unit runs etcd itself
 #   configured configured_by       of a member that systemd runs: its settings as an environment file, and their files
-#   wal_dir etcd_bin_dir           its own directory for the write-ahead log, and that of its binaries
+#   configured_data wal_dir etcd_bin_dir    its directories for data, for a separate write-ahead log, and for its binaries
 #   instance                       the unit as the inventory has it, which marks are named after
 # and the function server_settings, which prints what such a unit tells etcd where no file has it.
 PATH=${etcd_bin_dir:+$etcd_bin_dir:}$bin_dir:$PATH:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin:/opt/bin

@@ -5,12 +5,12 @@ LC_ALL=C
 runs=/var/lib/rrecover
 directory=$data
 [ ! -L "$data" ] || directory=$(readlink -f "$data")
-configured=$(setting ETCD_DATA_DIR)
+set_data=$(setting ETCD_DATA_DIR)
 
 # An operator may have pointed etcd at a directory that was set aside, or mounted something in it.
 is_in_use() {
 	real=$(readlink -f "$1")
-	for used in "$data" "${configured:-$data}"; do
+	for used in "$data" "${set_data:-$data}"; do
 		case $(readlink -f "$used")/ in "$real"/*) return 0 ;; esac
 	done
 	while read -r _ _ _ _ point _; do

@@ -34,7 +34,7 @@ pub(super) async fn change(
         new.set(key, value).map_err(unchanged)?;
     }
     for key in NEVER {
-        new.remove(key);
+        new.remove(key).map_err(unchanged)?;
     }
     let changes: Vec<Change<'_>> = new
         .files()

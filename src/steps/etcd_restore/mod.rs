@@ -14,8 +14,9 @@ mod tests;
 use super::args::whole_number;
 use super::etcd_snapshot::{COMMIT, SCRATCH};
 use super::etcdctl::{self, BIN_DIR};
-use super::host_script::{HostScript, absolute, given, remote_directory, text_or};
+use super::host_script::{HostScript, absolute, given, path_or, remote_directory, text_or};
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter};
+use crate::cluster::paths::EtcdPaths;
 use crate::transport::files::SHA256;
 use crate::transport::quote;
 use async_trait::async_trait;
@@ -97,8 +98,15 @@ fn state(args: &Args) -> Option<String> {
 
 /// The variables that `place.sh` reads, and it.
 async fn data_script(context: &Context, args: &Args) -> Result<HostScript, ModuleError> {
-    let data_dir = absolute("data_dir", &args.required_text("data_dir")?)?;
-    let on_host = etcdctl::on_host(context, args).await?;
+    let mut data_dir = absolute("data_dir", &args.required_text("data_dir")?)?;
+    let layout = etcdctl::layout(context, args).await?;
+    // Playbooks that were exported earlier pass what the inventory has, wherever the host keeps its data.
+    let usual = EtcdPaths::default().data_dir;
+    let declared = path_or(context, &Args::default(), "data_dir", "etcd_data_dir", &usual)?;
+    if layout.has_member() && !layout.in_container && data_dir == declared {
+        data_dir.clone_from(&layout.data_dir);
+    }
+    let on_host = etcdctl::script_of(&layout, context, args)?;
     Ok(on_host.set("data_dir", &data_dir).set("run", &context.run_id).then(&place::script()))
 }
 

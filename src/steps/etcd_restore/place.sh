@@ -29,14 +29,16 @@ has_mount_inside() {
 
 # The write-ahead log may have a directory of its own. Inside the data directory it moves with that; `inner_log` is then its
 # path there. Elsewhere it is renamed on its own disk. In data that is set aside, member/wal is a link to its log.
-inner_log='' configured_data=''
-if [ -n "$wal_dir" ]; then
-	configured_data=$(setting ETCD_DATA_DIR)
-	case $wal_dir in
-	"$configured_data"/*) inner_log=${wal_dir#"$configured_data"/} ;;
-	*) [ ! -L "$wal_dir" ] || wal_dir=$(readlink -f "$wal_dir") ;;
-	esac
-fi
+inner_log=
+case $wal_dir in
+'') ;;
+"$configured_data"/*) inner_log=${wal_dir#"$configured_data"/} ;;
+*)
+	wal_dir=$(readlink -m "$wal_dir" 2>/dev/null || echo "$wal_dir")
+	real=$(readlink -f "$configured_data" || echo "$configured_data")
+	case $wal_dir in "$real"/*) inner_log=${wal_dir#"$real"/} ;; esac
+	;;
+esac
 
 # A link to another disk: what it points to is what is moved, the link stays.
 [ ! -L "$data_dir" ] || data_dir=$(readlink -f "$data_dir")

@@ -2,8 +2,8 @@
 # Prints "empty" if etcd would start without data here, then the sources that may have an unsafe setting. Stands behind
 # on_host.sh and candidates.sh; data_dir is set, too.
 pattern=force.new.cluster
-configured=$(setting ETCD_DATA_DIR)
-if [ "$deployment" = host ] && [ ! -s "${configured:-$data_dir}/member/snap/db" ]; then
+set_data=$(setting ETCD_DATA_DIR)
+if [ "$deployment" = host ] && [ ! -s "${set_data:-$data_dir}/member/snap/db" ]; then
 	echo empty
 	pattern="$pattern|initial.cluster.state"
 fi

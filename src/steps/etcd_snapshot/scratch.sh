@@ -40,8 +40,11 @@ unit_uses_data() {
 # The directory of the write-ahead log that belongs to $data_dir. If a run was interrupted between moving data and log, the
 # link in the data leads nowhere yet.
 log_directory() {
-	if [ -n "$wal_dir" ] &&
-		{ [ ! -d "$data_dir/member/wal" ] || [ "$(readlink -f "$configured_data")" = "$(readlink -f "$data_dir")" ]; }; then
+	if [ -z "$wal_dir" ]; then
+		echo "$data_dir/member/wal"
+	elif [ "$(readlink -f "$configured_data")" = "$(readlink -f "$data_dir")" ]; then
+		echo "$wal_dir"
+	elif [ ! -d "$data_dir/member/wal" ] && [ ! -e "$configured_data/member/snap/db" ]; then
 		echo "$wal_dir"
 	else
 		echo "$data_dir/member/wal"

@@ -12,9 +12,12 @@ keys() {
 	done
 }
 
+# Not by `client`: values are binary, and a shell's variable drops their zeros.
+values() { timeout 15 etcdctl --dial-timeout=3s --command-timeout=5s get "$1/" --prefix --limit "$2"; }
+
 keys | sed -n 's,/[^/]*$,,p' | sort | uniq -c | sort -rn | head -n 30 | while read -r count directory; do
 	sample=50
 	[ "$count" -gt "$sample" ] || sample=$count
-	bytes=$(client get "$directory/" --prefix --limit "$sample" | wc -c)
+	bytes=$({ values "$directory" "$sample" || { become_root && values "$directory" "$sample"; }; } | wc -c)
 	echo "$count $((bytes * count / sample)) $directory"
 done

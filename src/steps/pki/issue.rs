@@ -254,7 +254,7 @@ impl Issue<'_> {
             .set("own_key", key)
             .set("own_ca", ca)
             .set("owned", owned)
-            .set("check_seconds", &EXPIRES_SOON.to_string())
+            .set("check_seconds", &self.exchange.as_ref().map_or(EXPIRES_SOON, |_| 0).to_string())
             .set("owner", &text_or(self.args, "owner", "etcd")?)
             .then(SYNC_DISKS)
             .then(CA)

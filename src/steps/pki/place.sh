@@ -16,7 +16,10 @@ openssl verify -partial_chain -CAfile "$directory/pki/ca.pem.new" -untrusted "$c
 	echo "the new certificate of $kind-$host is not valid here: check the clocks, and whether the CA has expired" >&2
 	exit 1
 }
-openssl x509 -in "$certificate" -noout -checkend "${check_seconds?}" >&2
+openssl x509 -in "$certificate" -noout -checkend "${check_seconds?}" >/dev/null || {
+	echo "the new certificate of $kind-$host would expire within 30 days: raise certificates_duration" >&2
+	exit 1
+}
 [ "$(openssl x509 -in "$certificate" -noout -pubkey)" = "$(openssl pkey -in "$key" -pubout)" ] || {
 	echo "the certificate of $kind-$host does not fit its key" >&2
 	exit 1

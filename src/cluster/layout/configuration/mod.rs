@@ -148,7 +148,10 @@ impl Configuration {
             self.reading.is_proxy || self.get("ETCD_PROXY").is_some_and(|it| it != "off");
         let is_set = |key: &&str| {
             let assignment = self.reading.assignments.get(*key);
-            assignment.is_some_and(|one| one.value.as_deref() != Some(""))
+            // Red Hat's package comes with this client URL.
+            assignment.is_some_and(|one| {
+                !matches!(one.value.as_deref(), Some("" | "http://localhost:2379"))
+            })
         };
         !is_proxy && IDENTITY.iter().any(is_set)
     }
@@ -247,13 +250,27 @@ impl Configuration {
     }
 
     /// Removes a setting wherever it is set to anything but `false`.
-    pub(crate) fn remove(&mut self, key: &str) {
+    ///
+    /// # Errors
+    /// Another setting would go with it. The configuration is then of no further use.
+    pub(crate) fn remove(&mut self, key: &str) -> Result<(), String> {
         while let Some(one) = self.reading.assignments.get(key).cloned() {
             if matches!(one.value.as_deref(), Some("" | "false")) {
                 break;
             }
+            let others = self.keys();
             self.replace(&one.file, one.whole, "");
+            if others
+                .iter()
+                .any(|other| other != key && !self.reading.assignments.contains_key(other))
+            {
+                return Err(format!(
+                    "{key} shares its line in {} with other settings: remove it by hand",
+                    one.file
+                ));
+            }
         }
+        Ok(())
     }
 
     /// Changes the text of every file.

@@ -41,7 +41,7 @@ fn assert_edited(files: &[(&str, &str)], path: &str, expected: &str) {
     assert!(configuration.source(CLUSTER).unwrap().starts_with(path));
     configuration.set(CLUSTER, "a=https://x:1,b=https://[::2]:1").unwrap();
     configuration.set(TOKEN, "new").unwrap();
-    configuration.remove("ETCD_DISCOVERY");
+    configuration.remove("ETCD_DISCOVERY").unwrap();
     for (other, before) in files {
         let expected = if *other == path { expected } else { before };
         let expected = expected.replace("NEW", "a=https://x:1,b=https://[::2]:1");
@@ -233,8 +233,7 @@ fn an_environment_file_with_a_name_of_its_own_counts_alone() {
 
 #[test]
 fn the_layout_names_both_where_the_inventory_disagrees_and_has_no_password() {
-    let variables =
-        "ETCD_INITIAL_CLUSTER=a=b\nETCD_DATA_DIR=/data/etcd/\nETCD_DISCOVERY_PASSWORD=hunter2\n";
+    let variables = "ETCD_INITIAL_CLUSTER=a=b\nETCD_DATA_DIR=/data/etcd/\nETCD_DISCOVERY_USER=u:hunter2\nETCD_ROOT_PASSWORD=hunter2\n";
     let configuration = of(&[("/etc/etcd.env", variables)]);
     let mut layout = Layout::of(&configuration, &EtcdPaths::default());
     layout.compare(|name| (name == "etcd_data_dir").then(|| "/srv/etcd".to_owned()));
@@ -253,6 +252,22 @@ fn a_value_that_would_need_quotes_in_a_command_is_refused() {
         of(&[(UNIT, "[Service]\nExecStart=/usr/bin/etcd --initial-cluster a=b\n")]);
     assert!(configuration.set(CLUSTER, "a; reboot").unwrap_err().contains(UNIT));
     assert!(!text(&configuration, UNIT).contains("reboot"));
+}
+
+#[test]
+fn a_setting_is_not_removed_together_with_others() {
+    let unit = "[Service]\nExecStart=/usr/bin/etcd --config-file /c.json\n";
+    let mut configuration =
+        of(&[(UNIT, unit), ("/c.json", r#"{"discovery": "https://d", "name": "a"}"#)]);
+    assert!(configuration.remove("ETCD_DISCOVERY").unwrap_err().contains("/c.json"));
+}
+
+#[test]
+fn the_default_of_red_hats_package_is_not_a_member() {
+    assert!(
+        !of(&[("/etc/etcd.env", "ETCD_ADVERTISE_CLIENT_URLS=\"http://localhost:2379\"\n")])
+            .is_member()
+    );
 }
 
 #[test]
@@ -284,8 +299,9 @@ fn damaged_files_cause_no_panic() {
         });
         let mut configuration = of(&damaged.each_ref().map(|(path, text)| (*path, text.as_str())));
         Layout::of(&configuration, &EtcdPaths::default());
-        configuration.remove("ETCD_DISCOVERY");
-        if configuration.set(CLUSTER, "a=b").is_ok() {
+        if configuration.remove("ETCD_DISCOVERY").is_ok()
+            && configuration.set(CLUSTER, "a=b").is_ok()
+        {
             assert_eq!(configuration.get(CLUSTER), Some("a=b"));
         }
     }

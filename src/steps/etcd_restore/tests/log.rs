@@ -77,3 +77,14 @@ async fn a_log_that_has_lost_its_data_is_set_aside() {
     run(&bench, &args, "aside").await;
     assert!(!bench.path("log").exists() && bench.path("log.rrecover-01RUN/old").exists());
 }
+
+#[tokio::test]
+async fn inside_the_target_of_a_linked_data_directory() {
+    let (bench, args) = with_log(false, "var/etcd/log");
+    std::os::unix::fs::symlink(&bench.data_dir, bench.path("link")).unwrap();
+    let variables = std::fs::read_to_string(bench.path("etcd.env")).unwrap();
+    std::fs::write(bench.path("etcd.env"), variables.replace("var/etcd\n", "link\n")).unwrap();
+    run(&bench, &args, "restored").await;
+    assert_eq!(list(&bench.path("link/log")).len(), 1);
+    assert!(bench.aside(false).join("member/wal/old").exists());
+}

@@ -1,0 +1,16 @@
+//! `cluster.layout` for tests that render playbooks without a probe.
+
+use rrecover::cluster::layout::Layout;
+use serde_json::{Value, json};
+
+/// Kubespray's layout on each of these hosts.
+pub(crate) fn usual<'a>(hosts: impl IntoIterator<Item = &'a str>) -> Value {
+    let mut layout = Layout::default();
+    for name in ["etcd", "etcdctl", "etcdutl", "kubectl"] {
+        layout.binaries.insert(name.to_owned(), format!("/usr/local/bin/{name}"));
+    }
+    [layout.unit, layout.data_dir, layout.cert_dir, layout.members_file] =
+        ["etcd", "/var/lib/etcd", "/etc/ssl/etcd/ssl", "/etc/etcd.env"].map(str::to_owned);
+    layout.ca_key = Some("/etc/ssl/etcd/ssl/ca-key.pem".to_owned());
+    hosts.into_iter().map(|host| (host, json!(layout))).collect()
+}
