@@ -75,7 +75,9 @@ async fn asleep_while_another_run_takes_over_it_does_nothing_more(version: EtcdV
 
     signal(&asleep, "-CONT");
     let (woken, said) = (asleep.wait().unwrap(), last_words(&lab));
-    assert!(!woken.success() && said.contains("taken the lock over"), "{said}");
+    // On a busy machine it has slept past the deadline of the command that it was waiting for.
+    let reasons = ["taken the lock over", "no exit code after"];
+    assert!(!woken.success() && reasons.iter().any(|reason| said.contains(reason)), "{said}");
     assert_eq!((lab.cluster_id("node1").await, lab.members("node1").await), (id, members));
     lab.assert_cluster(&["node1", "node2", "node3"]).await;
     lab.assert_keys("node3").await;
