@@ -58,7 +58,7 @@
         state: stopped
         unit: "{{ etcd_unit | default('k3s') }}"
       destructive: true
-      undo: systemctl enable --now k3s
+      undo: systemctl enable --now {{ cluster.layout[inventory_hostname].unit }}
 
     - name: Move etcd's old data aside
       etcd_restore:
@@ -80,7 +80,9 @@
         snapshot: "{{ '/var/lib/rrecover/' ~ run_id ~ '/etcd-snapshot-given.db' if cluster.etcd.embedded.snapshot else '' }}"
       timeout: 1800
       destructive: true
-      undo: systemctl stop k3s, put `db/etcd.rrecover-<run>` back as `db/etcd`, then systemctl start k3s
+      undo: >-
+        systemctl stop {{ cluster.layout[inventory_hostname].unit }}, put `db/etcd.rrecover-<run>` back as `db/etcd`, then
+        start it
 
     # It says that it has started once its API server is ready.
     - name: Start the server

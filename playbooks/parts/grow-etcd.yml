@@ -113,7 +113,7 @@
             stacked: "{{ cluster.etcd.stacked }}"
           when: not started
           destructive: true
-          undo: systemctl enable --now etcd, or put the manifest back from /var/lib/rrecover/stopped
+          undo: systemctl enable --now {{ unit }}, or put the manifest back from /var/lib/rrecover/stopped
 
         # RKE's container and certificates are there.
         - name: Install it

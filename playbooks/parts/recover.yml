@@ -263,7 +263,7 @@
         stacked: "{{ omit if cluster.etcd.operator else cluster.etcd.stacked }}"
         manifest_dir: "{{ place.manifest_dir | default(omit, true) }}"
       destructive: true
-      undo: systemctl enable --now etcd, or put the manifest back from /var/lib/rrecover/stopped
+      undo: systemctl enable --now {{ cluster.layout[inventory_hostname].unit }}, or put the manifest back from /var/lib/rrecover/stopped
 
     - name: Move the old data aside
       etcd_restore:

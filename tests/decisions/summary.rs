@@ -105,7 +105,10 @@ fn task(task: &PlannedTask, play: &PlannedPlay) -> Option<String> {
     let mut delegates: Vec<&str> = runs.iter().filter_map(|on| on.delegate.as_deref()).collect();
     delegates.dedup();
     line.extend(delegates.iter().map(|host| format!(" @{host}")));
-    Some(format!("{line} ({})\n", task.module))
+    // Only where it names a unit, which differs between distributions.
+    let undo = task.undo.iter().filter(|undo| undo.contains("systemctl"));
+    let undo = undo.map(|undo| format!("; undo: {undo}")).collect::<Vec<_>>().concat();
+    Some(format!("{line} ({}){undo}\n", task.module))
 }
 
 /// JSON without quotes and without what is null, false or empty, so that a new field that is unset changes nothing.

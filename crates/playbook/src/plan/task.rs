@@ -112,7 +112,7 @@ impl Planning {
             hosts,
             included: Vec::new(),
             destructive: task.destructive,
-            undo: task.undo.as_deref().map(|undo| self.with_run(undo)),
+            undo: task.undo.as_deref().map(|undo| rendered(self.with_run(undo), first.as_ref())),
         }
     }
 
