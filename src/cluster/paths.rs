@@ -162,7 +162,7 @@ impl EtcdPaths {
     }
 
     /// The same with the variables that a layout adds.
-    pub(super) fn script_with(&self, host: &str, found: [(&str, &str); 6]) -> String {
+    pub(super) fn script_with(&self, host: &str, found: &[(&str, &str)]) -> String {
         let profiles = distribution::lines();
         let variables = [
             ("profiles", profiles.as_str()),
@@ -177,7 +177,7 @@ impl EtcdPaths {
         ];
         let line = |(name, value)| format!("{name}={}\n", quote(value));
         variables.map(line).concat()
-            + &found.map(line).concat()
+            + &found.iter().copied().map(line).collect::<Vec<_>>().concat()
             + &distribution::server_settings()
             + CA
             + ON_HOST

@@ -187,13 +187,14 @@ impl Layout {
         let etcd = self.binaries.get("etcd").filter(|_| self.has_member() && !self.in_container);
         let found = [
             ("instance", declared.unit.as_str()),
+            ("client_cert_dir", &declared.cert_dir),
             ("configured", &settings.render()),
             ("configured_by", &self.files.join(" ")),
             ("configured_data", &self.data_dir),
             ("wal_dir", self.wal_dir.as_deref().unwrap_or_default()),
             ("etcd_bin_dir", etcd.map_or("", |path| parent(path))),
         ];
-        self.paths(declared).script_with(host, found)
+        self.paths(declared).script_with(host, &found)
     }
 }
 

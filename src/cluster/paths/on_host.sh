@@ -14,6 +14,7 @@
 #                                  each; the last two are there where a unit runs etcd itself
 #   configured configured_by       of a member that systemd runs: its settings as an environment file, and their files
 #   configured_data wal_dir etcd_bin_dir    its directories for data, for a separate write-ahead log, and for its binaries
+#   client_cert_dir                cert_dir as the inventory has it, where a client's certificate is looked for first
 #   instance                       the unit as the inventory has it, which marks are named after
 # and the function server_settings, which prints what such a unit tells etcd where no file has it.
 PATH=${etcd_bin_dir:+$etcd_bin_dir:}$bin_dir:$PATH:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin:/opt/bin
@@ -176,9 +177,11 @@ find_client_certificate() {
 		done
 		return 1
 	fi
-	for found in "$cert_dir/admin-$host.pem" "$cert_dir/member-$host.pem" "$cert_dir/node-$host.pem" \
-		"$cert_dir"/admin-*.pem "$cert_dir"/member-*.pem "$cert_dir"/node-*.pem; do
-		usable "$cert_dir/ca.pem" "$found" "${found%.pem}-key.pem" && return
+	for client_place in "$client_cert_dir" "$cert_dir"; do
+		for found in "$client_place/admin-$host.pem" "$client_place/member-$host.pem" "$client_place/node-$host.pem" \
+			"$client_place"/admin-*.pem "$client_place"/member-*.pem "$client_place"/node-*.pem; do
+			usable "$client_place/ca.pem" "$found" "${found%.pem}-key.pem" && return
+		done
 	done
 	# A server's certificate may not be one for clients; that for peers always is.
 	if [ -n "$configured" ] &&
