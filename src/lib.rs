@@ -4,16 +4,20 @@
 //! `rrecover_ssh`, what runs playbooks in `rrecover_playbook`; both are here under their own names, too.
 //!
 //! ```text
-//! cli -> everything          steps, backup -> cluster, modules, transport
-//! report -> cluster, plan    cluster -> inventory, transport          lab -> transport
+//! cli -> recovery -> steps, backup -> clients -> probe -> formats -> cluster
+//! report -> cluster, plan          lab -> transport
 //! ```
 
 pub mod backup;
 pub mod cli;
+mod clients;
 pub mod cluster;
+mod formats;
 pub mod lab;
 pub mod modules;
+mod old_paths;
 pub mod playbook;
+mod probe;
 pub mod recovery;
 pub mod report;
 mod steps;

@@ -9,12 +9,17 @@ use std::path::{Path, PathBuf};
 type Table = [(&'static str, &'static [&'static str])];
 
 const RECOVERY: &Table = &[
-    ("backup", &["cluster", "redact", "transport"]),
+    ("backup", &["clients", "cluster", "formats", "probe", "redact", "transport"]),
     ("cli", &["*"]),
-    ("cluster", &["error", "inventory", "redact", "transport", "yaml"]),
+    ("clients", &["cluster", "formats", "modules", "probe", "template", "transport"]),
+    // `transport` is for `quote` in `paths`. Of `formats` it uses `env_file`, which imports nothing.
+    ("cluster", &["error", "formats", "inventory", "redact", "transport", "yaml"]),
+    ("formats", &["cluster", "transport"]),
     ("lab", &["error", "redact", "template", "transport"]),
     ("modules", &["steps"]),
+    (OLD_PATHS, &["*"]),
     ("playbook", &["modules", "template"]),
+    ("probe", &["cluster", "formats", "redact", "transport"]),
     (
         "recovery",
         &[
@@ -23,10 +28,12 @@ const RECOVERY: &Table = &[
             "error",
             "event",
             "exec",
+            "formats",
             "inventory",
             "journal",
             "plan",
             "playbook",
+            "probe",
             "redact",
             "report",
             "steps",
@@ -35,8 +42,23 @@ const RECOVERY: &Table = &[
             "vault",
         ],
     ),
-    ("report", &["cluster", "error", "event", "plan", "redact"]),
-    ("steps", &["cluster", "error", "modules", "redact", "template", "text", "transport", "yaml"]),
+    ("report", &["cluster", "error", "event", "plan", "probe", "redact"]),
+    (
+        "steps",
+        &[
+            "clients",
+            "cluster",
+            "error",
+            "formats",
+            "modules",
+            "probe",
+            "redact",
+            "template",
+            "text",
+            "transport",
+            "yaml",
+        ],
+    ),
     ("testing", &[]),
 ];
 
@@ -72,27 +94,11 @@ const PLAYBOOK: &Table = &[
 /// The tests of every module may import this one; nothing else can.
 const TESTING: &str = "testing";
 
-/// The judgement is pure: these files of `cluster/` import nothing that talks to a host.
-const PURE: &[&str] = &[
-    "assess",
-    "backup_source",
-    "decide",
-    "decision",
-    "diagnosis",
-    "directory",
-    "etcd_view",
-    "goal",
-    "guard",
-    "kube",
-    "layout",
-    "quorum",
-    "quorum_options",
-    "replica",
-    "status",
-    "unit",
-    "verify",
-    "words",
-];
+/// Re-exports moved items under their released paths. A module may re-export its part of it, and use nothing of it.
+const OLD_PATHS: &str = "old_paths";
+
+/// The parts of `cluster/` that still build shell for hosts.
+const NOT_PURE: &[&str] = &["distribution", "paths"];
 
 #[test]
 fn imports_never_go_upward() {
@@ -128,19 +134,22 @@ fn imports_never_go_upward() {
 fn judgement_is_pure() {
     let mut wrong = Vec::new();
     for file in rust_files(Path::new("src/cluster")) {
-        let is_pure = file
-            .strip_prefix("src/cluster")
-            .ok()
-            .and_then(|path| path.components().next())
-            .map(|first| first.as_os_str().to_string_lossy().trim_end_matches(".rs").to_owned())
-            .is_some_and(|name| PURE.contains(&name.as_str()));
-        if !is_pure {
+        if NOT_PURE.contains(&module_of("src/cluster", &file).as_str())
+            || file.ends_with("tests.rs")
+        {
             continue;
         }
         let text = std::fs::read_to_string(&file).unwrap();
         for (number, line) in text.lines().enumerate() {
-            let impure =
-                ["crate::transport", "tokio::", "std::fs", "std::time", "async fn", "getrandom"];
+            let impure = [
+                "crate::transport",
+                "tokio::",
+                "std::fs",
+                "std::time",
+                "async fn",
+                "getrandom",
+                "include_str!",
+            ];
             if let Some(what) = impure.iter().find(|what| line.contains(**what)) {
                 wrong.push(format!("{}:{}: {what}", file.display(), number + 1));
             }
@@ -205,7 +214,7 @@ fn files(dir: &Path) -> Vec<PathBuf> {
     found
 }
 
-/// `src/cluster/probe/mod.rs` belongs to `cluster`, `src/modules.rs` to `modules`.
+/// `src/cluster/decide/mod.rs` belongs to `cluster`, `src/modules.rs` to `modules`.
 fn module_of(root: &str, file: &Path) -> String {
     let first = file.strip_prefix(root).unwrap().components().next().unwrap();
     first.as_os_str().to_string_lossy().trim_end_matches(".rs").to_owned()
@@ -216,6 +225,9 @@ fn imports(file: &Path) -> Vec<(usize, String)> {
     let text = std::fs::read_to_string(file).unwrap();
     let mut found = Vec::new();
     for (number, line) in text.lines().enumerate() {
+        if line.starts_with(&format!("pub use crate::{OLD_PATHS}::")) {
+            continue;
+        }
         let code = line.split("//").next().unwrap_or_default();
         for part in code.split("crate::").skip(1) {
             let name: String =

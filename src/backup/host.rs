@@ -1,10 +1,11 @@
 //! What of a host is saved beside etcd's data.
 
+use crate::clients::IMAGES;
 use crate::cluster::kube::paths::KubePaths;
-use crate::cluster::kube::{IMAGES, NODE_PARTS};
 use crate::cluster::layout::{ETCD_BINARIES, Layout};
 use crate::cluster::paths::EtcdPaths;
-use crate::cluster::probe;
+use crate::probe;
+use crate::probe::NODE_PARTS;
 use crate::transport::files::words;
 use crate::transport::{Command, Connection, RunAs, Sink, quote};
 use bytes::Bytes;

@@ -1,7 +1,7 @@
 //! What a cluster is, what was seen of it, and what is to be done about it.
 //!
-//! `status`, `quorum`, `assess`, `decide`, `guard` and `verify` are pure and import nothing that talks to a
-//! host; `probe` fills the status. `docs/reference/rules.md` explains the safety rules.
+//! Everything here is pure: `crate::probe` reads the hosts and fills the status.
+//! `docs/reference/rules.md` explains the safety rules.
 
 pub mod assess;
 pub mod backup_source;
@@ -10,8 +10,6 @@ pub mod decision;
 mod diagnosis;
 mod directory;
 pub mod distribution;
-pub mod env_file;
-pub mod etcd_json;
 mod etcd_view;
 pub mod goal;
 pub mod groups;
@@ -19,7 +17,6 @@ pub(crate) mod guard;
 pub mod kube;
 pub mod layout;
 pub mod paths;
-pub mod probe;
 /// The name that [`distribution`] had in version 0.1.
 #[deprecated(note = "it is `distribution`")]
 pub mod profile {
@@ -28,7 +25,6 @@ pub mod profile {
 pub mod quorum;
 mod quorum_options;
 mod replica;
-pub mod snapshot_file;
 pub mod status;
 mod unit;
 pub(crate) mod unsafe_settings;
@@ -38,6 +34,7 @@ pub mod version;
 pub mod wanted;
 mod words;
 
+pub use crate::old_paths::cluster::*;
 pub use assess::assess;
 pub use backup_source as spare;
 pub use decide::decide;

@@ -5,6 +5,7 @@
 use super::kube::status::{Certificate, KubeHost};
 use super::layout::Layout;
 use super::paths::Deployment;
+mod config;
 mod history;
 mod member;
 mod sample;

@@ -3,8 +3,8 @@
 use super::journal::directory;
 use super::session::Session;
 use crate::backup::{Backup, Store};
-use crate::cluster::snapshot_file::revision_of;
 use crate::cluster::status::{ClusterStatus, DataContent, DataCopy};
+use crate::formats::snapshot_file::revision_of;
 use crate::journal::{Run, list};
 use jiff::Timestamp;
 use std::env;

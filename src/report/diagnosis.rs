@@ -4,8 +4,8 @@
 use super::style::{Style, harmless};
 use super::table::table;
 use crate::cluster::decision::{Diagnosis, Finding, MemberVerdict, Quorum, Verdict};
-use crate::cluster::probe::BUSY;
 use crate::cluster::status::{ClusterStatus, DataContent, EtcdHost, HostStatus, Reach, Unit};
+use crate::probe::BUSY;
 use std::collections::BTreeSet;
 
 /// The diagnosis as text, with a newline at its end.

@@ -195,7 +195,7 @@ fn a_diagnosis_is_a_table_a_verdict_and_the_next_command() {
     let host = |reach| HostStatus { clock_offset_ms: Some(-1_250), ..HostStatus::unseen(reach) };
     let gone = Reach::Unreachable { reason: "timed out".into() };
     let busy = HostStatus {
-        remedy: Some(crate::cluster::probe::BUSY.into()),
+        remedy: Some(crate::probe::BUSY.into()),
         ..HostStatus::unseen(Reach::Denied { reason: "no exit code after 8s".into() })
     };
     let hosts = [("etcd1", host(Reach::Reached)), ("etcd2", busy), ("etcd3", host(gone))]

@@ -7,32 +7,28 @@ mod embedded_etcd;
 mod etcd_address;
 mod etcd_config;
 mod etcd_health;
-mod etcd_log;
 mod etcd_member;
 mod etcd_restore;
 mod etcd_service;
 mod etcd_snapshot;
 mod etcd_space;
 mod etcd_v2;
-mod etcdctl;
 mod kube_certificates;
 mod kube_csr;
 mod kube_install;
 mod kube_node;
-mod kube_paths;
 mod kube_reset;
 mod kube_strays;
 mod kubeadm;
 mod kubeadm_config;
-mod kubectl;
 pub(crate) mod needs;
 mod peer_copy;
 mod pki;
 mod restore_files;
 mod rke_state;
 mod static_pod;
-mod templates;
 
+use crate::clients::SYNC_DISKS;
 use rrecover_playbook::modules::{
     Args, Context, Module, ModuleError, Outcome, Parameter, args, diff, host_script, service,
     source,
@@ -43,9 +39,6 @@ pub(crate) use restore_files::kept_files_that_differ;
 
 #[cfg(test)]
 use crate::modules::find;
-
-/// The function `sync_disks`.
-const SYNC_DISKS: &str = include_str!("sync_disks.sh");
 
 /// The steps of a recovery, sorted by name.
 pub(crate) static STEPS: &[&dyn Module] = &[

@@ -13,7 +13,7 @@ pub use inventory::Inventory;
 pub use kinds::{Kind, kinds};
 
 use super::{Host, Twin, TwinError};
-use crate::cluster::kube::CLIENT;
+use crate::clients::kubectl::CLIENT;
 use crate::cluster::kube::paths::KubePaths;
 use crate::cluster::paths::EtcdPaths;
 use crate::transport::files::words;

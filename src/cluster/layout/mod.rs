@@ -12,8 +12,8 @@ pub(crate) use configuration::tests as testing;
 pub(crate) use facts::{Facts, File, UnitFacts};
 
 use super::directory::checked;
-use super::env_file::EnvFile;
 use super::paths::EtcdPaths;
+use crate::formats::env_file::EnvFile;
 use indexmap::IndexMap;
 use serde::{Deserialize, Serialize};
 

@@ -124,7 +124,7 @@ fn how_etcd_is_run_is_seen_on_the_host_unless_the_inventory_says_it() {
 fn a_static_pods_arguments_are_settings_as_in_an_environment_file() {
     let host = Host::new();
     host.write("kubernetes/manifests/etcd.yaml", MANIFEST);
-    let file = crate::cluster::env_file::EnvFile::parse(&host.says("settings"));
+    let file = crate::formats::env_file::EnvFile::parse(&host.says("settings"));
     assert_eq!(
         file.keys(),
         [

@@ -69,7 +69,7 @@ impl DataSample {
     }
 
     /// Whether both have the same hash at one revision.
-    pub(in crate::cluster) fn same_hash(&self, other: &Self) -> bool {
+    pub(crate) fn same_hash(&self, other: &Self) -> bool {
         self.comparable(other).is_some_and(|(own, theirs)| own == theirs)
     }
 

@@ -10,9 +10,6 @@ mod tests;
 use regex::Regex;
 use std::sync::LazyLock;
 
-/// Shell that defines `print_unsafe_candidates`. It stands behind the script of `EtcdPaths`.
-pub(crate) const CANDIDATES: &str = include_str!("candidates.sh");
-
 /// The name of the setting that removes all other members.
 pub(crate) const FORCE: &str = "force-new-cluster";
 /// The name of the setting that starts an empty cluster.

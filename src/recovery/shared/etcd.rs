@@ -1,7 +1,7 @@
 //! Requests to the etcd that keeps shared state: each with a deadline, to whichever member answers.
 
 use super::address::Address;
-use crate::cluster::probe::etcd_said;
+use crate::probe::etcd_said;
 use etcd_client::{
     Certificate, Client, ConnectOptions, Error, GetOptions, Identity, ResponseHeader, TlsOptions,
 };

@@ -3,8 +3,8 @@
 use super::super::session::Session;
 use crate::cluster::layout::Layout;
 use crate::cluster::paths::EtcdPaths;
-use crate::cluster::probe;
 use crate::error::Problem;
+use crate::probe;
 use crate::transport::{Command, Output, Pool, RunAs, files, quote};
 use futures_util::future::join_all;
 use indexmap::IndexMap;

@@ -1,11 +1,11 @@
 //! A proxy for a worker that could copy none: no other worker is left that has one.
 
 use super::super::host_script::{HostScript, given};
-use super::super::kube_paths::{kubernetes_paths, manifest_dir};
 use super::super::kubeadm::host::{Host, host_of};
-use super::super::templates::{API_PROXY, HAPROXY, HostFile, NGINX};
 use super::upstreams::{Proxy, Server};
 use super::{Args, Context, ModuleError, Outcome, Pod, whole_number};
+use crate::clients::kube_paths::{kubernetes_paths, manifest_dir};
+use crate::clients::templates::{API_PROXY, HAPROXY, HostFile, NGINX};
 use crate::transport::{Input, quote};
 use serde_json::{Map, Value, json};
 
@@ -164,9 +164,9 @@ async fn write(context: &Context, path: &str, text: String) -> Result<(), Module
 
 #[cfg(test)]
 mod tests {
-    use super::super::super::etcdctl::testing::context;
     use super::super::upstreams::with_servers;
     use super::*;
+    use crate::clients::etcdctl::testing::context;
 
     #[test]
     fn what_is_written_can_be_changed_later_like_any_other() {

@@ -1,4 +1,4 @@
-use super::super::etcdctl::testing::{context, task};
+use crate::clients::etcdctl::testing::{context, task};
 use crate::steps::ModuleError;
 use serde_json::json;
 use std::path::Path;

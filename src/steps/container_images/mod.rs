@@ -9,12 +9,12 @@ mod name;
 #[cfg(test)]
 mod tests;
 
-use super::etcdctl::{self, bin_dir};
 use super::host_script::{HostScript, given};
-use super::kube_paths::manifest_dir;
-use super::kubectl::{self, Kubectl, node_name};
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter};
-use crate::cluster::kube::IMAGES;
+use crate::clients::IMAGES;
+use crate::clients::etcdctl::{self, bin_dir};
+use crate::clients::kube_paths::manifest_dir;
+use crate::clients::kubectl::{self, Kubectl, node_name};
 use crate::transport::{Input, Sink, quote};
 use async_trait::async_trait;
 use name::whole;

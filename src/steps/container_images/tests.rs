@@ -1,4 +1,4 @@
-use crate::cluster::kube::IMAGES;
+use crate::clients::IMAGES;
 use std::path::Path;
 use std::process::{Command, Output};
 

@@ -4,9 +4,9 @@
 //! Both are done by the server, which then has its own records right: it is started once with more arguments than its
 //! unit has. What etcd's data was before a reset stays beside it.
 
-use super::etcdctl;
 use super::host_script::{HostScript, absolute, given, path_or};
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter};
+use crate::clients::etcdctl;
 use async_trait::async_trait;
 
 /// The module.

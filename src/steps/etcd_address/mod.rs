@@ -14,12 +14,13 @@ mod own;
 #[cfg(test)]
 mod tests;
 
-use super::etcd_log;
-use super::etcdctl::{self, Etcdctl, has_peer, label};
 use super::host_script::{HostScript, given, remote_directory};
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter};
+use crate::clients::etcdctl::{self, Etcdctl, has_peer, label};
 use crate::cluster::status::{Member, MemberView};
-use crate::cluster::{etcd_json, url};
+use crate::cluster::url;
+use crate::formats::etcd_json;
+use crate::formats::etcd_log;
 use async_trait::async_trait;
 use futures_util::future::join_all;
 use own::Own;

@@ -1,5 +1,5 @@
-use super::super::etcdctl::testing::{Cluster, Elsewhere, context, task};
 use super::Proof;
+use crate::clients::etcdctl::testing::{Cluster, Elsewhere, context, task};
 use crate::steps::{Args, Context, ModuleError, Outcome};
 use crate::testing::free_port;
 use crate::transport::fake::FakeConnection;

@@ -12,9 +12,9 @@ mod write;
 #[cfg(test)]
 mod tests;
 
-use super::etcdctl::{self, ENV_FILE, MANIFEST_DIR};
 use super::host_script::text_or;
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter};
+use crate::clients::etcdctl::{self, ENV_FILE, MANIFEST_DIR};
 use crate::cluster::layout::{File, Layout};
 use crate::cluster::paths::{Deployment, env_file};
 pub(super) use adapt::{renamed, split};

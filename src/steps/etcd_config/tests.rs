@@ -1,5 +1,5 @@
-use super::super::etcdctl::testing::{context, task};
 use super::adapt::{Identity, adapt, relocate, split};
+use crate::clients::etcdctl::testing::{context, task};
 use crate::cluster::layout::testing::{of, text};
 use crate::steps::ModuleError;
 use serde_json::json;

@@ -2,10 +2,11 @@
 
 use super::adapt::{Identity, adapt, relocate};
 use super::{Change, Kept, NEVER, missing, outcome, write};
+use crate::clients::etcdctl;
 use crate::cluster::layout::Configuration;
-use crate::cluster::probe::{self, ProbeLimits};
+use crate::probe::{self, ProbeLimits};
 use crate::steps::host_script::given;
-use crate::steps::{Args, Context, ModuleError, Outcome, etcdctl};
+use crate::steps::{Args, Context, ModuleError, Outcome};
 
 /// The configuration on the task's host.
 pub(super) async fn read(context: &Context, args: &Args) -> Result<Configuration, ModuleError> {

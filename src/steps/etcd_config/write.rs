@@ -1,7 +1,7 @@
 //! Replaces a file of etcd's configuration, and keeps the old one in the run's directory.
 
+use crate::clients::file_error;
 use crate::cluster::layout::File;
-use crate::steps::etcd_snapshot::file_error;
 use crate::steps::host_script::{HostScript, run_directory};
 use crate::steps::peer_copy::{self, Seen};
 use crate::steps::{Args, Context, ModuleError};

@@ -4,9 +4,9 @@
 mod tests;
 
 use super::args::whole_number;
-use super::etcdctl::{self, Etcdctl, GOOD_POLLS, LISTENER, View, has_peer};
 use super::host_script::given;
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter};
+use crate::clients::etcdctl::{self, Etcdctl, GOOD_POLLS, LISTENER, View, has_peer};
 use async_trait::async_trait;
 use std::time::Duration;
 

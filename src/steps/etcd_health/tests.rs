@@ -1,4 +1,4 @@
-use super::super::etcdctl::testing::{Cluster, task};
+use crate::clients::etcdctl::testing::{Cluster, task};
 use crate::steps::ModuleError;
 use serde_json::json;
 

@@ -1,9 +1,9 @@
 //! Taking back the alarms of members that are gone.
 
-use super::super::etcdctl::View;
 use super::{Answer, Change};
-use crate::cluster::etcd_json::{self, EndpointHash};
+use crate::clients::etcdctl::View;
 use crate::cluster::status::Alarm;
+use crate::formats::etcd_json::{self, EndpointHash};
 use crate::steps::{ModuleError, Outcome};
 use crate::transport::quote;
 use std::time::Duration;

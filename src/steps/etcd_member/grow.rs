@@ -1,11 +1,11 @@
 //! Adding a member and making it a voter.
 
-use super::super::etcdctl::{Answer, POLL, View, has_peer, label, pause};
 use super::super::host_script::given;
 use super::newcomer::{Newcomer, STILL};
 use super::{Change, add_words, describe, worth_another_try};
-use crate::cluster::etcd_json;
+use crate::clients::etcdctl::{Answer, POLL, View, has_peer, label, pause};
 use crate::cluster::status::Member;
+use crate::formats::etcd_json;
 use crate::steps::{ModuleError, Outcome};
 use crate::transport::quote;
 use std::time::Duration;

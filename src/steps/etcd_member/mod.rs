@@ -16,11 +16,11 @@ mod tests;
 pub(super) use newcomer::complaint_of_pod;
 
 use super::args::whole_number;
-use super::etcdctl::{self, Answer, Etcdctl, POLL, UNHEALTHY, has_peer, label};
 use super::host_script::given;
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter};
-use crate::cluster::etcd_json;
+use crate::clients::etcdctl::{self, Answer, Etcdctl, POLL, UNHEALTHY, has_peer, label};
 use crate::cluster::status::Member;
+use crate::formats::etcd_json;
 use async_trait::async_trait;
 use std::time::Duration;
 

@@ -1,7 +1,7 @@
 //! Whether a member that joins gets on, and what its host says when it does not.
 
-use super::super::etcd_log;
-use super::super::etcdctl::{self, pause};
+use crate::clients::etcdctl::{self, pause};
+use crate::formats::etcd_log;
 use crate::steps::host_script::HostScript;
 use crate::steps::{Args, Context, ModuleError};
 use crate::transport::Output;

@@ -1,7 +1,7 @@
 //! Where a member's peers look for it.
 
-use super::super::etcdctl::{Answer, GOOD_POLLS, View, has_peer, label};
 use super::{Change, missing};
+use crate::clients::etcdctl::{Answer, GOOD_POLLS, View, has_peer, label};
 use crate::cluster::status::Member;
 use crate::steps::{ModuleError, Outcome};
 use std::time::Duration;

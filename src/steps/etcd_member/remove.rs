@@ -1,7 +1,7 @@
 //! Removing a member.
 
-use super::super::etcdctl::{Answer, GOOD_POLLS, View, label};
 use super::{Change, missing, worth_another_try};
+use crate::clients::etcdctl::{Answer, GOOD_POLLS, View, label};
 use crate::steps::{ModuleError, Outcome};
 use std::time::Duration;
 

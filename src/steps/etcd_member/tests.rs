@@ -1,5 +1,5 @@
-use super::super::etcdctl::testing::{Cluster, context, task};
 use super::newcomer::Newcomer;
+use crate::clients::etcdctl::testing::{Cluster, context, task};
 use crate::steps::{Args, ModuleError};
 use crate::testing::write_script;
 use serde_json::{Value, json};

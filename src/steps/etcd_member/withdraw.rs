@@ -1,8 +1,8 @@
 //! Taking back a member that was added and did not make it.
 
-use super::super::etcdctl::{Answer, GOOD_POLLS, View, has_peer, label};
 use super::Change;
 use super::remove::{SETTLE, may_go};
+use crate::clients::etcdctl::{Answer, GOOD_POLLS, View, has_peer, label};
 use crate::cluster::status::Member;
 use crate::steps::{ModuleError, Outcome};
 

@@ -1,7 +1,7 @@
 //! What the run has decided about the data on this host. It is read from `cluster`, not from the task's arguments, so it
 //! holds for playbooks that were exported earlier, too.
 
-use crate::cluster::probe::progress_of;
+use crate::probe::progress_of;
 use crate::steps::{Args, Context, ModuleError};
 
 /// Whether an interrupted run has put the restore in place here that this run completes.

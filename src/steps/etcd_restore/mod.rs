@@ -13,9 +13,9 @@ mod tests;
 
 use super::args::whole_number;
 use super::etcd_snapshot::{COMMIT, SCRATCH};
-use super::etcdctl::{self, BIN_DIR};
 use super::host_script::{HostScript, absolute, given, path_or, remote_directory, text_or};
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter};
+use crate::clients::etcdctl::{self, BIN_DIR};
 use crate::cluster::paths::EtcdPaths;
 use crate::transport::files::SHA256;
 use crate::transport::quote;

@@ -3,10 +3,10 @@ mod log;
 mod plan;
 mod undo;
 
-use super::super::etcdctl::testing::{Cluster, context, task};
 use super::place::script;
 use super::{RESTORE, SHA256, TOOL};
-use crate::cluster::snapshot_file::bolt::Database;
+use crate::clients::etcdctl::testing::{Cluster, context, task};
+use crate::formats::snapshot_file::bolt::Database;
 use crate::steps::ModuleError;
 use crate::testing::free_port;
 use serde_json::{Value, json};

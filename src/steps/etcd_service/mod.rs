@@ -13,7 +13,8 @@ mod unsafe_settings;
 
 use super::host_script::HostScript;
 use super::service::Service;
-use super::{Args, Context, Module, ModuleError, Outcome, Parameter, SYNC_DISKS, etcdctl};
+use super::{Args, Context, Module, ModuleError, Outcome, Parameter, SYNC_DISKS};
+use crate::clients::etcdctl;
 use crate::cluster::paths::Deployment;
 use crate::cluster::unsafe_settings::FORCE;
 use crate::transport::quote;

@@ -1,4 +1,4 @@
-use super::super::etcdctl::testing::{Elsewhere, context, task};
+use crate::clients::etcdctl::testing::{Elsewhere, context, task};
 use crate::steps::{Args, Context};
 use serde_json::json;
 use std::path::Path;

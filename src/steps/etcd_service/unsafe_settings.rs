@@ -1,7 +1,8 @@
 //! Removes the settings that would break up the cluster when etcd starts on this host.
 
 use crate::cluster::layout::File;
-use crate::cluster::unsafe_settings::{CANDIDATES, FORCE, Source, without_force, without_new};
+use crate::cluster::unsafe_settings::{FORCE, Source, without_force, without_new};
+use crate::probe::CANDIDATES;
 use crate::steps::etcd_config::{Kept, write};
 use crate::steps::host_script::{HostScript, path_or};
 use crate::steps::{Args, Context, ModuleError};

@@ -1,7 +1,7 @@
 //! A snapshot on its way from a host to this machine. It may have gigabytes, so it is read and hashed once: what holds
 //! of the bytes that arrive holds of the host's file, too.
 
-use crate::cluster::snapshot_file::{Digests, PassingDigest};
+use crate::formats::snapshot_file::{Digests, PassingDigest};
 use crate::steps::{Context, ModuleError};
 use crate::transport::{Sink, files, quote};
 use bytes::Bytes;

@@ -19,9 +19,10 @@ pub(crate) use aside::snapshot_of_aside;
 
 use super::etcd_restore::{is_in_place, place};
 use super::etcd_service::SERVICE;
-use super::etcdctl::{self, Etcdctl, LISTENER};
 use super::host_script::{given, path_or, run_directory, text_or};
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter};
+use crate::clients::etcdctl::{self, Etcdctl, LISTENER};
+use crate::clients::file_error;
 use crate::transport::files::{self, Place, SHA256};
 use crate::transport::{Input, Output, quote};
 use async_trait::async_trait;
@@ -326,12 +327,5 @@ impl Taken {
             );
         }
         text
-    }
-}
-
-pub(super) fn file_error(error: files::FileError) -> ModuleError {
-    match error {
-        files::FileError::Transport(error) => error.into(),
-        other => ModuleError::Failed(other.to_string()),
     }
 }

@@ -1,7 +1,7 @@
 mod log;
 mod scratch;
 
-use super::super::etcdctl::testing::{Cluster, context, task};
+use crate::clients::etcdctl::testing::{Cluster, context, task};
 use crate::steps::{ModuleError, Outcome};
 use serde_json::{Value, json};
 use std::os::unix::fs::PermissionsExt as _;

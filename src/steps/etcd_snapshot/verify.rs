@@ -1,7 +1,7 @@
 //! What a snapshot file is worth.
 
-use crate::cluster::etcd_json::{self, SnapshotStatus};
-use crate::cluster::snapshot_file::{Digests, digests, has_digest};
+use crate::formats::etcd_json::{self, SnapshotStatus};
+use crate::formats::snapshot_file::{Digests, digests, has_digest};
 use crate::steps::{ModuleError, Outcome};
 use crate::transport::Output;
 use std::path::Path;

@@ -5,8 +5,8 @@
 #[cfg(test)]
 mod tests;
 
-use super::etcdctl::{self, Answer, Etcdctl, View, label};
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter};
+use crate::clients::etcdctl::{self, Answer, Etcdctl, View, label};
 use crate::cluster::status::{Alarm, MemberView};
 use crate::transport::{Input, quote};
 use async_trait::async_trait;

@@ -4,9 +4,9 @@
 //! etcd serves a copy of the old data for a moment, to this script alone, and each key is written to the cluster. Other
 //! keys stay.
 
-use super::etcdctl::{self, CERT_DIR, ENV_FILE, MANIFEST_DIR};
 use super::host_script::{absolute, run_directory};
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter};
+use crate::clients::etcdctl::{self, CERT_DIR, ENV_FILE, MANIFEST_DIR};
 use crate::transport::Input;
 use async_trait::async_trait;
 

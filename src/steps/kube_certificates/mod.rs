@@ -8,14 +8,14 @@
 mod tests;
 
 use super::args::whole_number;
-use super::etcdctl::{self, bin_dir, cert_dir};
 use super::host_script::{HostScript, absolute, given, path_or, run_directory, text_or};
 use super::kube_csr::Request;
-use super::kubectl::node_name;
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter, SYNC_DISKS};
+use crate::clients::etcdctl::{self, bin_dir, cert_dir};
+use crate::clients::kubectl::node_name;
 use crate::cluster::kube::certificates::{Issuer, day, due};
 use crate::cluster::kube::status::Certificate;
-use crate::cluster::probe::{CERTIFICATES, read_certificates};
+use crate::probe::{CERTIFICATES, read_certificates};
 use crate::transport::Input;
 use async_trait::async_trait;
 use serde_json::{Value, json};

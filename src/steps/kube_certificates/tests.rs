@@ -1,7 +1,7 @@
 //! A kubelet's certificate, by real scripts and a real openssl. What kubeadm renews is tested on real
 //! control planes (`tests/kubernetes/renewed.rs`).
 
-use super::super::etcdctl::testing::{Elsewhere, context, task};
+use crate::clients::etcdctl::testing::{Elsewhere, context, task};
 use crate::steps::{Context, ModuleError, Outcome};
 use crate::transport::fake::FakeConnection;
 use serde_json::{Value, json};

@@ -1,9 +1,9 @@
 //! What a task wants approved.
 
 use super::rules::{Nodes, Purpose};
+use crate::clients::kubectl::{node_name, timestamp};
 use crate::steps::args::{whole_number, wrong};
 use crate::steps::host_script::given;
-use crate::steps::kubectl::{node_name, timestamp};
 use crate::steps::{Args, ModuleError};
 use jiff::Timestamp;
 use serde_json::Value;

@@ -13,8 +13,8 @@ mod tests;
 
 pub(super) use request::Request;
 
-use super::kubectl::{self, Answer, Kubectl, POLL, Seen, items};
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter};
+use crate::clients::kubectl::{self, Answer, Kubectl, POLL, Seen, items};
 use arguments::WantedApproval;
 use async_trait::async_trait;
 use rules::{Csr, Nodes, Purpose};

@@ -1,7 +1,7 @@
 //! Which requests may be approved. Pure.
 
-use super::super::kubectl::timestamp;
 use super::request::{Name, Request};
+use crate::clients::kubectl::timestamp;
 use jiff::Timestamp;
 use serde::Deserialize;
 use serde_json::Value;

@@ -7,14 +7,14 @@
 
 mod adapt;
 
-use super::etcd_snapshot::file_error;
-use super::etcdctl;
 use super::host_script::HostScript;
-use super::kube_paths::kubernetes_paths;
-use super::kubectl::node_name;
 use super::peer_copy::{Seen, carry, place};
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter};
-use crate::cluster::kube::NODE_PARTS;
+use crate::clients::etcdctl;
+use crate::clients::file_error;
+use crate::clients::kube_paths::kubernetes_paths;
+use crate::clients::kubectl::node_name;
+use crate::probe::NODE_PARTS;
 use crate::transport::{Input, files, quote};
 use adapt::{Identity, adapted};
 use async_trait::async_trait;

@@ -1,8 +1,8 @@
 //! Moving the pods of a node elsewhere, by kubectl's own drain.
 
 use super::super::host_script::given;
-use super::super::kubectl::{Answer, Pod, labels};
 use super::{Task, WantedNode, told};
+use crate::clients::kubectl::{Answer, Pod, labels};
 use crate::steps::{ModuleError, Outcome};
 use crate::transport::{Input, Output};
 use serde_json::{Value, json};
@@ -144,7 +144,7 @@ impl Task<'_> {
                 Some(budget) => format!("the disruption budget {} keeps it", budget.label()),
                 None => reason(pod),
             };
-            blocking.extend(by.map(super::super::kubectl::Budget::label));
+            blocking.extend(by.map(crate::clients::kubectl::Budget::label));
             reasons.push(format!("{}: {reason}", pod.label()));
         }
         blocking.dedup();

@@ -1,8 +1,8 @@
 //! Letting go of a node: its pods by force, its volumes, and the node itself.
 
-use super::super::kubectl::{Answer, POLL, Pod, labels};
 use super::drain::GRACE_PERIOD;
 use super::{Task, WantedNode, told};
+use crate::clients::kubectl::{Answer, POLL, Pod, labels};
 use crate::steps::{ModuleError, Outcome};
 use crate::transport::Input;
 use serde_json::{Value, json};
@@ -237,7 +237,7 @@ fn attached_by(node: &Value) -> Vec<String> {
 
 /// The volumes of a list that are attached to a node: the persistent volume, else the attachment.
 fn attached_to(list: &Value, node: &str) -> Result<Vec<String>, String> {
-    let items: Vec<Value> = super::super::kubectl::items("volume attachments", list)?;
+    let items: Vec<Value> = crate::clients::kubectl::items("volume attachments", list)?;
     let here = items.iter().filter(|item| item["spec"]["nodeName"] == node);
     let name = |item: &Value| {
         let volume = item["spec"]["source"]["persistentVolumeName"].as_str();

@@ -10,9 +10,9 @@ mod wanted;
 
 use super::args::{whole_number, wrong};
 use super::host_script::given;
-use super::kubectl::{self, Answer, Kubectl, Node, Pod, node_name};
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter};
-use crate::cluster::etcd_json::parse_go_duration;
+use crate::clients::kubectl::{self, Answer, Kubectl, Node, Pod, node_name};
+use crate::formats::etcd_json::parse_go_duration;
 use async_trait::async_trait;
 use serde_json::{Value, json};
 use std::time::Duration;

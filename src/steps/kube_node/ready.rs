@@ -1,7 +1,7 @@
 //! Waiting until a node is ready.
 
-use super::super::kubectl::{Node, POLL};
 use super::{Task, describe};
+use crate::clients::kubectl::{Node, POLL};
 use crate::steps::{ModuleError, Outcome};
 use jiff::Timestamp;
 use std::time::Duration;

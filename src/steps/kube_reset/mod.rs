@@ -11,10 +11,10 @@
 mod identity;
 
 use super::args::whole_number;
-use super::etcdctl::{self, bin_dir};
 use super::host_script::{HostScript, path_or, run_directory};
-use super::kubectl::node_name;
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter, SYNC_DISKS};
+use crate::clients::etcdctl::{self, bin_dir};
+use crate::clients::kubectl::node_name;
 use crate::transport::Input;
 use async_trait::async_trait;
 use identity::{Claim, Identity};

@@ -4,8 +4,8 @@
 //! So nothing else is ended here by hand.
 
 use super::args::whole_number;
-use super::kubectl::{self, Answer, Kubectl, POLL, node_name};
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter};
+use crate::clients::kubectl::{self, Answer, Kubectl, POLL, node_name};
 use async_trait::async_trait;
 use serde_json::json;
 use std::time::Duration;

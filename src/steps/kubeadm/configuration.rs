@@ -65,8 +65,8 @@ pub(super) fn discovery(server: &str, authority: &str) -> Map<String, Value> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::steps::etcdctl::testing::context;
-    use crate::steps::templates::{KUBEADM_DISCOVERY, KUBEADM_JOIN};
+    use crate::clients::etcdctl::testing::context;
+    use crate::clients::templates::{KUBEADM_DISCOVERY, KUBEADM_JOIN};
 
     fn joiner() -> Joiner {
         Joiner {

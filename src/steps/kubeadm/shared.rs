@@ -2,9 +2,9 @@
 //! the operator gave them to read.
 
 use super::super::host_script::HostScript;
-use super::super::kube_paths::kubernetes_paths;
 use super::super::peer_copy::{carry, look};
 use super::host::Host;
+use crate::clients::kube_paths::kubernetes_paths;
 use crate::steps::{Args, Context, ModuleError, Outcome};
 use crate::transport::quote;
 

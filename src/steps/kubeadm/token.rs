@@ -1,6 +1,6 @@
 //! A bootstrap token: what a kubelet shows for an hour at most, until it has its certificate.
 
-use super::super::kubectl::{Answer, Kubectl, Seen};
+use crate::clients::kubectl::{Answer, Kubectl, Seen};
 use crate::steps::ModuleError;
 use crate::transport::Input;
 use jiff::SignedDuration;

@@ -11,8 +11,8 @@ mod tests;
 mod wanted;
 
 use super::host_script::{HostScript, absolute, given, run_directory};
-use super::kubectl::{self, Answer, Kubectl};
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter};
+use crate::clients::kubectl::{self, Answer, Kubectl};
 use crate::transport::{Input, quote};
 use async_trait::async_trait;
 use serde_json::Value;

@@ -1,9 +1,9 @@
 //! What a task wants of kubeadm's configuration, and what that changes.
 
 use super::{Change, Map, edit};
+use crate::clients::kubectl::node_name;
 use crate::steps::args::wrong;
 use crate::steps::host_script::given;
-use crate::steps::kubectl::node_name;
 use crate::steps::{Args, ModuleError};
 use serde_json::Value;
 

@@ -5,9 +5,9 @@
 #[cfg(test)]
 mod tests;
 
-use super::etcd_snapshot::file_error;
 use super::host_script::{absolute, given};
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter};
+use crate::clients::file_error;
 use crate::cluster::layout::parent;
 use crate::transport::files::{self, Place, SHA256};
 use crate::transport::quote;

@@ -1,4 +1,4 @@
-use super::super::etcdctl::testing::{Elsewhere, context, task};
+use crate::clients::etcdctl::testing::{Elsewhere, context, task};
 use crate::steps::Context;
 use serde_json::json;
 use std::os::unix::fs::{MetadataExt as _, PermissionsExt as _};

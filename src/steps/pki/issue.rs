@@ -4,11 +4,12 @@ use super::exchange::Exchange;
 use super::files::{Files, KINDS, OPENSHIFT_KINDS};
 use super::model::Model;
 use super::names::{self, alternative_names, covers};
+use crate::clients::etcdctl;
 use crate::cluster::layout::{Layout, parent};
 use crate::cluster::paths::CA;
 use crate::steps::args::whole_number;
 use crate::steps::host_script::{HostScript, given, run_directory, text_or};
-use crate::steps::{Args, Context, ModuleError, Outcome, SYNC_DISKS, etcdctl};
+use crate::steps::{Args, Context, ModuleError, Outcome, SYNC_DISKS};
 use crate::transport::{Input, quote};
 use futures_util::future::{join_all, try_join_all};
 

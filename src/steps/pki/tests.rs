@@ -1,5 +1,5 @@
-use super::super::etcdctl::testing::{Elsewhere, context, programs, task};
 use super::names::{alternative_names, covers, hosts_of};
+use crate::clients::etcdctl::testing::{Elsewhere, context, programs, task};
 use crate::steps::{Context, ModuleError, Outcome};
 use crate::testing::{free_port, write_script};
 use serde_json::{Value, json};

@@ -1,8 +1,9 @@
 //! `kept_files`: puts back the files that earlier runs replaced on this host.
 
 use super::super::host_script::HostScript;
-use super::super::{Args, Context, Module, ModuleError, Outcome, Parameter, etcdctl};
+use super::super::{Args, Context, Module, ModuleError, Outcome, Parameter};
 use super::{RESTORE, outcome, settings};
+use crate::clients::etcdctl;
 use crate::cluster::paths::EtcdPaths;
 use async_trait::async_trait;
 

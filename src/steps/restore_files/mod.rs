@@ -29,7 +29,7 @@ const PARAMETERS: &[Parameter] = &[
 
 /// Puts the files of a `tar` in place.
 const RESTORE: &str = concat!(
-    include_str!("../sync_disks.sh"),
+    include_str!("../../clients/sync_disks.sh"),
     include_str!("readdress.sh"),
     include_str!("restore.sh")
 );

@@ -1,9 +1,9 @@
 //! `host_addresses`: hosts have moved, and this one's own files say so.
 
-use super::super::etcdctl::{self, cert_dir};
-use super::super::kube_paths::kubernetes_paths;
 use super::super::{Args, Context, Module, ModuleError, Outcome, Parameter};
 use super::{RESTORE, outcome, settings};
+use crate::clients::etcdctl::{self, cert_dir};
+use crate::clients::kube_paths::kubernetes_paths;
 use async_trait::async_trait;
 
 /// The module.

@@ -1,5 +1,5 @@
-use super::super::etcdctl::testing::{context, task};
 use super::readers;
+use crate::clients::etcdctl::testing::{context, task};
 use serde_json::json;
 use std::fs;
 use std::os::unix::fs::{PermissionsExt as _, symlink};

@@ -14,7 +14,7 @@ use super::certificate_renewal::{Certificates, signed};
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter};
 use crate::cluster::kube::certificates::Issuer;
 use crate::cluster::kube::status::Certificate;
-use crate::cluster::probe::read_certificates;
+use crate::probe::read_certificates;
 use async_trait::async_trait;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;

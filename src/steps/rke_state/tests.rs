@@ -1,6 +1,6 @@
 use super::super::certificate_renewal::tests::{MAKE, sh};
-use super::super::etcdctl::testing::{context, task};
 use super::*;
+use crate::clients::etcdctl::testing::{context, task};
 use serde_json::json;
 
 #[tokio::test]

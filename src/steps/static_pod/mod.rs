@@ -12,9 +12,9 @@ mod tests;
 pub(super) use arguments::set as set_arguments;
 
 use super::args::whole_number;
-use super::etcdctl::bin_dir;
 use super::host_script::{HostScript, absolute, given, path_or, run_directory, text_or};
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter};
+use crate::clients::etcdctl::bin_dir;
 use crate::transport::{Input, quote};
 use async_trait::async_trait;
 use serde_json::Value;
@@ -39,7 +39,7 @@ const PARAMETERS: &[Parameter] = &[
     Parameter::optional("port"),
     Parameter::optional("deadline"),
     Parameter::optional("remote_dir"),
-    super::etcdctl::BIN_DIR,
+    crate::clients::etcdctl::BIN_DIR,
 ];
 
 #[async_trait]

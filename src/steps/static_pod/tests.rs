@@ -1,4 +1,4 @@
-use super::super::etcdctl::testing::{context, task};
+use crate::clients::etcdctl::testing::{context, task};
 use crate::steps::Context;
 use crate::transport::{
     BoxStream, Command, Connection, Input, LocalConnection, Output, TransportError,

@@ -9,8 +9,8 @@ mod syntax;
 pub(crate) mod tests;
 
 use super::facts::{Facts, File};
-use crate::cluster::env_file::spelled;
 use crate::cluster::paths::{EtcdPaths, env_file};
+use crate::formats::env_file::spelled;
 use read::{Reader, Reading};
 use syntax::Span;
 

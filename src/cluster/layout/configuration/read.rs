@@ -6,8 +6,8 @@
 use super::command::Place;
 use super::syntax::{self, inside_quotes};
 use super::{Assignment, Syntax};
-use crate::cluster::env_file::unquoted;
 use crate::cluster::layout::facts::Facts;
+use crate::formats::env_file::unquoted;
 use crate::yaml::{self, Node, NodeKind};
 use indexmap::{IndexMap, IndexSet};
 use serde_json::Value;

@@ -1,7 +1,7 @@
 //! Members that do not answer: saved by etcd on a copy of their data.
 
 use super::{mode, refusal, with_keys};
-use crate::steps::etcdctl::testing::{Cluster, task};
+use crate::clients::etcdctl::testing::{Cluster, task};
 use crate::steps::{Context, ModuleError, Outcome};
 use crate::testing::{free_port, write_script};
 use serde_json::{Value, json};

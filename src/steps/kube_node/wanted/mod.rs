@@ -3,7 +3,7 @@
 #[cfg(test)]
 mod tests;
 
-use super::super::kubectl::{Node, Taint};
+use crate::clients::kubectl::{Node, Taint};
 use crate::steps::args::wrong;
 use crate::steps::{Args, ModuleError, diff};
 use serde_json::{Map, Value, json};

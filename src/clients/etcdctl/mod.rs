@@ -1,0 +1,341 @@
+//! etcd's own client on a host: what the etcd modules ask and change with it.
+
+mod view;
+
+#[cfg(test)]
+pub(crate) mod testing;
+
+pub(crate) use view::{View, has_peer, label};
+
+use crate::cluster::layout::Layout;
+use crate::cluster::paths::{Deployment, EtcdPaths, env_file};
+use crate::cluster::status::Member;
+use crate::formats::etcd_json::{self, JsonError, MemberList};
+use crate::modules::host_script::{HostScript, given, path_or};
+use crate::modules::{Args, Context, ModuleError, Parameter};
+use crate::probe::{self, LookError};
+use crate::transport::{Output, quote};
+use serde_json::Value;
+use std::time::Duration;
+use tokio::time::Instant;
+
+/// The client's environment, behind what finds etcd on the host and in front of each command.
+const CLIENT: &str = include_str!("client.sh");
+
+/// The function `nobody_listens`.
+pub(crate) const LISTENER: &str = include_str!("listener.sh");
+
+/// etcd refuses a membership change until its peers were connected for this long, and a second. That is how long a
+/// change is tried again for each retry.
+pub(crate) const UNHEALTHY: Duration = Duration::from_secs(6);
+
+/// The longest pause between two looks while something is waited for.
+pub(crate) const POLL: Duration = Duration::from_millis(500);
+
+/// Pauses in a wait that has `begun` then. Most are over within a second; a long one must not keep the host busy.
+pub(crate) async fn pause(begun: Instant) {
+    tokio::time::sleep((begun.elapsed() / 8).clamp(POLL / 5, POLL)).await;
+}
+
+/// The client URL that is asked; the host's own by default.
+pub(crate) const ENDPOINT: Parameter = Parameter::optional("endpoint");
+/// The directory of the certificates.
+pub(crate) const CERT_DIR: Parameter = Parameter::optional("cert_dir");
+/// etcd's environment file, which says the host's own client URL.
+pub(crate) const ENV_FILE: Parameter = Parameter::optional("env_file");
+/// Where the programs are looked for first.
+pub(crate) const BIN_DIR: Parameter = Parameter::optional("bin_dir");
+
+/// The kubelet's directory, where kubeadm's own etcd has its manifest.
+pub(crate) const MANIFEST_DIR: Parameter = Parameter::optional("manifest_dir");
+
+/// Where Kubespray puts certificates.
+pub(crate) const DEFAULT_CERT_DIR: &str = "/etc/ssl/etcd/ssl";
+/// The systemd unit; the one that the run is about by default.
+pub(crate) const UNIT: Parameter = Parameter::optional("unit");
+
+/// Where Kubespray puts programs.
+const DEFAULT_BIN_DIR: &str = "/usr/local/bin";
+
+/// Where etcd is on the task's host: by its arguments, else by the host's variables.
+pub(crate) fn paths(context: &Context, args: &Args) -> Result<EtcdPaths, ModuleError> {
+    let of_kube = |name, variable, default: &str| path_or(context, args, name, variable, default);
+    let config = of_kube("kube_config_dir", "kube_config_dir", "/etc/kubernetes")?;
+    let manifests = of_kube("manifest_dir", "kube_manifest_dir", &format!("{config}/manifests"))?;
+    let certificates = of_kube("kube_cert_dir", "kube_cert_dir", &format!("{config}/ssl"))?;
+    let variable = context.templates.expression("etcd_deployment_type | default('')").ok();
+    let variable = variable.and_then(|value| value.as_str().and_then(Deployment::named));
+    let deployment = match given(args, "stacked")? {
+        Some(_) if args.boolean("stacked", false)? => Some(Deployment::Kubeadm),
+        Some(_) if variable != Some(Deployment::Container) => Some(Deployment::Host),
+        _ => variable,
+    };
+    let unit = unit(context);
+    Ok(EtcdPaths {
+        cert_dir: cert_dir(context, args)?,
+        env_file: path_or(context, args, "env_file", "etcd_env_file", &env_file(&unit))?,
+        bin_dir: bin_dir(context, args)?,
+        unit: args.text("unit")?.unwrap_or(unit),
+        manifest: format!("{manifests}/etcd.yaml"),
+        pod_cert_dir: format!("{certificates}/etcd"),
+        deployment,
+        ..EtcdPaths::default()
+    })
+}
+
+/// The unit of the etcd that the run is about: a host may have two.
+fn unit(context: &Context) -> String {
+    let named = context.templates.expression("etcd_unit | default('etcd')").ok();
+    named.as_ref().and_then(Value::as_str).unwrap_or("etcd").to_owned()
+}
+
+/// A script that finds etcd on the task's host, whichever way it is run there.
+pub(crate) async fn on_host(context: &Context, args: &Args) -> Result<HostScript, ModuleError> {
+    script_of(&layout(context, args).await?, context, args)
+}
+
+/// The same for a layout that is known.
+pub(crate) fn script_of(
+    layout: &Layout,
+    context: &Context,
+    args: &Args,
+) -> Result<HostScript, ModuleError> {
+    let script = layout.script(&paths(context, args)?, context.connection.host());
+    Ok(HostScript::default().then(&script))
+}
+
+/// The layout of the task's host as it is now: earlier tasks may have changed what the run has probed.
+pub(crate) async fn layout(context: &Context, args: &Args) -> Result<Layout, ModuleError> {
+    let declared = paths(context, args)?;
+    Ok(probe::layout(&*context.connection, context.run_as.clone(), &declared).await?)
+}
+
+impl From<LookError> for ModuleError {
+    fn from(error: LookError) -> Self {
+        match error {
+            LookError::Transport(error) => error.into(),
+            other => Self::Failed(format!("cannot read etcd's configuration: {other}")),
+        }
+    }
+}
+
+/// The directory of the host's certificates.
+pub(crate) fn cert_dir(context: &Context, args: &Args) -> Result<String, ModuleError> {
+    path_or(context, args, "cert_dir", "etcd_cert_dir", DEFAULT_CERT_DIR)
+}
+
+/// The directory of the host's programs.
+pub(crate) fn bin_dir(context: &Context, args: &Args) -> Result<String, ModuleError> {
+    path_or(context, args, "bin_dir", "bin_dir", DEFAULT_BIN_DIR)
+}
+
+/// The client of one host, pointed at one endpoint.
+pub(crate) struct Etcdctl<'a> {
+    context: &'a Context,
+    client: HostScript,
+}
+
+impl<'a> Etcdctl<'a> {
+    /// The client as the task's arguments want it.
+    pub(crate) async fn new(context: &'a Context, args: &Args) -> Result<Self, ModuleError> {
+        let client = on_host(context, args)
+            .await?
+            .set("endpoint", &given(args, "endpoint")?.unwrap_or_default())
+            .then(CLIENT);
+        Ok(Self { context, client })
+    }
+
+    /// A script that may use the client.
+    pub(crate) fn script(&self, body: &str) -> HostScript {
+        self.client.clone().then(body)
+    }
+
+    /// One `etcdctl` command, whatever its exit code.
+    pub(crate) async fn call(&self, words: &[&str]) -> Result<Output, ModuleError> {
+        let words: Vec<String> = words.iter().map(|word| quote(word)).collect();
+        self.script(&format!("client {}\n", words.join(" "))).output(self.context).await
+    }
+
+    /// The member list; `Err` holds etcd's refusal.
+    pub(crate) async fn members(&self) -> Result<Result<MemberList, Answer>, ModuleError> {
+        let output = self.call(&["member", "list", "-w", "json"]).await?;
+        if !output.success() {
+            return Ok(Err(Answer::of(&output)));
+        }
+        Ok(Ok(etcd_json::member_list(&output.stdout_text()).map_err(|error| unreadable(&error))?))
+    }
+
+    /// The member list, which has to be there.
+    pub(crate) async fn must_members(&self) -> Result<MemberList, ModuleError> {
+        self.members().await?.map_err(|answer| answer.error("cannot list the members"))
+    }
+
+    /// Looks at every member: who is in the list, who answers, who is healthy.
+    pub(crate) async fn view(&self) -> Result<Result<View, Answer>, ModuleError> {
+        self.view_of(|_| true).await
+    }
+
+    /// The same of those that are worth asking: a dead one keeps everybody waiting. The others count as silent.
+    pub(crate) async fn view_of(
+        &self,
+        asked: impl Fn(&Member) -> bool,
+    ) -> Result<Result<View, Answer>, ModuleError> {
+        let list = match self.members().await? {
+            Ok(list) => list,
+            Err(answer) => return Ok(Err(answer)),
+        };
+        let asked = list.members.iter().filter(|member| asked(member));
+        let urls: Vec<String> =
+            asked.filter_map(|member| member.client_urls.first().cloned()).collect();
+        let output = self.script(&look_script(&urls)).output(self.context).await?;
+        View::read(list, &output.stdout_text()).map(Ok).map_err(|error| unreadable(&error))
+    }
+
+    /// Looks again and again until `good` accepted so many views in a row, with the same leader in the same term, or
+    /// the deadline passes. Each member has answered a linearizable read then, so that no old leader is believed.
+    pub(crate) async fn settle(
+        &self,
+        deadline: Duration,
+        polls: u64,
+        good: impl Fn(&View) -> Result<(), String> + Send,
+    ) -> Result<View, ModuleError> {
+        let begun = Instant::now();
+        let (mut accepted, mut reign) = (0, None);
+        loop {
+            let reason = match self.view().await? {
+                Ok(view) => match good(&view) {
+                    Ok(()) => {
+                        accepted = if reign == view.reign() { accepted + 1 } else { 1 };
+                        reign = view.reign();
+                        if accepted >= polls {
+                            return Ok(view);
+                        }
+                        None
+                    }
+                    Err(reason) => Some(reason),
+                },
+                Err(answer) => Some(answer.to_string()),
+            };
+            if let Some(reason) = reason {
+                accepted = 0;
+                if begun.elapsed() + POLL > deadline {
+                    return Err(ModuleError::Failed(format!(
+                        "still not ready after {deadline:?}: {reason}"
+                    )));
+                }
+            }
+            pause(begun).await;
+        }
+    }
+}
+
+/// Two looks at the same reign: a member that has just started may still cause an election.
+pub(crate) const GOOD_POLLS: u64 = 2;
+
+/// Asks every URL for its health and its status at once; a dead one costs its timeout only once. One etcdctl asks all
+/// for their health side by side, but for their status one after the other.
+fn look_script(urls: &[String]) -> String {
+    let mut script = "ask() {\n\
+                      ETCDCTL_ENDPOINTS=$2\n\
+                      answer=$(client endpoint \"$1\" -w json 2>/dev/null) || :\n\
+                      printf '%s\\t%s\\n' \"$1\" \"$answer\"\n\
+                      }\n"
+    .to_owned();
+    if !urls.is_empty() {
+        script += &format!("ask health {} &\n", quote(&urls.join(",")));
+    }
+    for url in urls {
+        script += &format!("ask status {} &\n", quote(url));
+    }
+    script + "wait\n"
+}
+
+fn unreadable(error: &JsonError) -> ModuleError {
+    ModuleError::Failed(error.to_string())
+}
+
+/// What etcd says when it does not do what it was asked for.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum Answer {
+    /// A change came too early after a member connected.
+    UnhealthyCluster,
+    /// Another member is added but not started.
+    NotEnoughStarted,
+    /// A member with this peer URL or id is there.
+    Exists,
+    /// Another learner is there.
+    TooManyLearners,
+    /// The learner has not caught up.
+    NotInSync,
+    /// There is no such member.
+    NotFound,
+    /// No leader, or no answer in time.
+    NoQuorum,
+    /// Anything else, in etcd's words.
+    Other(String),
+}
+
+impl Answer {
+    /// What the output of a failed command means.
+    pub(crate) fn of(output: &Output) -> Self {
+        Self::classify(&output.stderr_text())
+    }
+
+    fn classify(stderr: &str) -> Self {
+        const SIGNS: &[(&str, Answer)] = &[
+            ("etcdserver: unhealthy cluster", Answer::UnhealthyCluster),
+            ("not enough started members", Answer::NotEnoughStarted),
+            ("Peer URLs already exists", Answer::Exists),
+            ("member ID already exist", Answer::Exists),
+            ("too many learner members", Answer::TooManyLearners),
+            ("can only promote a learner member which is in sync", Answer::NotInSync),
+            ("etcdserver: member not found", Answer::NotFound),
+            ("etcdserver: no leader", Answer::NoQuorum),
+            ("etcdserver: request timed out", Answer::NoQuorum),
+            ("context deadline exceeded", Answer::NoQuorum),
+        ];
+        let known = SIGNS.iter().find(|(sign, _)| stderr.contains(sign));
+        known.map_or_else(|| Self::Other(last_line(stderr)), |(_, answer)| answer.clone())
+    }
+
+    /// The answer as the reason why `what` did not work.
+    pub(crate) fn error(&self, what: &str) -> ModuleError {
+        ModuleError::Failed(format!("{what}: {self}"))
+    }
+}
+
+impl std::fmt::Display for Answer {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str(match self {
+            Self::UnhealthyCluster => "etcd calls the cluster unhealthy",
+            Self::NotEnoughStarted => "another member was added and has not started yet",
+            Self::Exists => "a member with this peer URL is there already",
+            Self::TooManyLearners => "another learner is in the cluster",
+            Self::NotInSync => "the learner has not caught up with the leader",
+            Self::NotFound => "there is no member with this id",
+            Self::NoQuorum => "no answer in time: the cluster has no quorum, or cannot be reached",
+            Self::Other(text) => text,
+        })
+    }
+}
+
+/// The last line, which is where etcdctl puts the reason; JSON log lines stand before it.
+fn last_line(text: &str) -> String {
+    let line = text.lines().rev().map(str::trim).find(|line| !line.is_empty());
+    line.unwrap_or("it gave no reason").trim_start_matches("Error: ").to_owned()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn refusals_are_recognised_behind_log_lines() {
+        let stderr =
+            "{\"level\":\"warn\",\"msg\":\"retrying\"}\nError: etcdserver: unhealthy cluster\n";
+        assert_eq!(Answer::classify(stderr), Answer::UnhealthyCluster);
+        let stderr = "Error: etcdserver: re-configuration failed due to not enough started members";
+        assert_eq!(Answer::classify(stderr), Answer::NotEnoughStarted);
+        assert_eq!(Answer::classify("Error: boom\n\n"), Answer::Other("boom".into()));
+    }
+}

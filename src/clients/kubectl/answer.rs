@@ -1,0 +1,239 @@
+//! What kubectl says when it does not do what it was asked for.
+
+use crate::modules::ModuleError;
+use crate::transport::Output;
+
+/// The refusals that are told apart.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum Answer {
+    /// There is no such object, or no such kind of object.
+    NotFound(String),
+    /// The object is not the one that was looked at any more.
+    Conflict(String),
+    /// The API server does not answer on this host.
+    NoServer(String),
+    /// The API server answers, and etcd behind it does not.
+    NoEtcd(String),
+    /// The certificate of the administrator is not accepted.
+    Unauthorized(String),
+    /// The administrator may not do this, or an admission rule forbids it.
+    Forbidden(String),
+    /// The API server's certificate has expired, or is not valid yet.
+    Expired(String),
+    /// The API server's certificate is not one to trust.
+    Untrusted(String),
+    /// kubectl or its configuration is not on the host.
+    NoClient(String),
+    /// Anything else, in kubectl's words.
+    Other(String),
+}
+
+/// The exit code of `timeout` when it had to end a command.
+const TIMED_OUT: i32 = 124;
+
+/// With a configuration that holds no proof of identity, kubectl asks for a name.
+const PROMPT: &str = "Please enter Username";
+
+type Make = fn(String) -> Answer;
+
+/// Which words mean what, first match first: a certificate's trouble comes as "unable to connect".
+const SIGNS: &[(&str, Make)] = &[
+    ("rrecover: ", Answer::NoClient),
+    ("certificate has expired or is not yet valid", Answer::Expired),
+    ("x509: ", Answer::Untrusted),
+    ("tls: ", Answer::Untrusted),
+    ("(Unauthorized)", Answer::Unauthorized),
+    ("etcdserver: ", Answer::NoEtcd),
+    ("(NotFound)", Answer::NotFound),
+    ("(Conflict)", Answer::Conflict),
+    ("(Forbidden)", Answer::Forbidden),
+    ("was refused", Answer::NoServer),
+    ("Unable to connect to the server", Answer::NoServer),
+    ("(ServiceUnavailable)", Answer::NoServer),
+    ("(Timeout)", Answer::NoEtcd),
+    ("request did not complete within", Answer::NoEtcd),
+    ("Client.Timeout exceeded", Answer::NoServer),
+    ("context deadline exceeded", Answer::NoServer),
+    ("connection reset by peer", Answer::NoServer),
+    ("i/o timeout", Answer::NoServer),
+    ("unexpected EOF", Answer::NoServer),
+];
+
+impl Answer {
+    /// What the output of a failed command means.
+    pub(crate) fn of(output: &Output) -> Self {
+        if output.rc == TIMED_OUT {
+            return Self::NoServer("kubectl got no answer in time".to_owned());
+        }
+        let prompt = output.stdout_text();
+        let stderr = output.stderr_text();
+        if prompt.contains(PROMPT) {
+            return Self::Unauthorized("the configuration names no user".to_owned());
+        }
+        Self::classify(&stderr)
+    }
+
+    fn classify(stderr: &str) -> Self {
+        let known = SIGNS.iter().find(|(sign, _)| stderr.contains(sign));
+        known.map_or_else(
+            || Self::Other(last_line(stderr)),
+            |(sign, make)| {
+                let line = stderr.lines().rev().find(|line| line.contains(sign));
+                make(plain(line.unwrap_or(stderr)))
+            },
+        )
+    }
+
+    /// Whether the same command may do better a moment later, as it is while an API server starts.
+    pub(crate) fn passes(&self) -> bool {
+        matches!(self, Self::NoServer(_) | Self::NoEtcd(_) | Self::Conflict(_))
+    }
+
+    /// The answer as the reason why `what` did not work, and what to do next.
+    pub(crate) fn error(&self, what: &str) -> ModuleError {
+        ModuleError::Failed(format!("{what}: {self}"))
+    }
+
+    fn advice(&self) -> &'static str {
+        match self {
+            Self::NotFound(_) | Self::Other(_) => "",
+            Self::Conflict(_) => "somebody changed it at the same time: run it again",
+            Self::NoServer(_) => {
+                "look at `kube-apiserver` on this host (`crictl ps -a`, `crictl logs`), or delegate \
+                 the task to a control-plane host whose API server answers"
+            }
+            Self::NoEtcd(_) => "run `rrecover diagnose`: etcd has no quorum, or is overloaded",
+            Self::Unauthorized(_) => {
+                "the client certificate in the kubeconfig may have expired: `kubeadm certs \
+                 check-expiration` on the host shows it, `kubeadm certs renew admin.conf` renews it"
+            }
+            Self::Forbidden(_) => {
+                "let `kubeconfig` name a file of a cluster administrator, or change what forbids it"
+            }
+            Self::Expired(_) => {
+                "check the host's clock, then `kubeadm certs check-expiration` on it; `kubeadm certs \
+                 renew apiserver` and a restart of `kube-apiserver` renew it"
+            }
+            Self::Untrusted(_) => {
+                "the kubeconfig is of another cluster, or the API server's certificate is not of \
+                 this cluster's CA or does not name `kubernetes`: compare them with `openssl x509 \
+                 -noout -text`"
+            }
+            Self::NoClient(_) => {
+                "delegate the task to a control-plane host, or set `bin_dir` or `kubeconfig`"
+            }
+        }
+    }
+}
+
+impl std::fmt::Display for Answer {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        let (fact, words) = match self {
+            Self::NotFound(words) | Self::Other(words) => ("", words),
+            Self::Conflict(words) => ("it is not as it was looked at any more", words),
+            Self::NoServer(words) => ("the API server of this host does not answer", words),
+            Self::NoEtcd(words) => ("the API server cannot reach etcd", words),
+            Self::Unauthorized(words) => ("the API server does not accept who asks", words),
+            Self::Forbidden(words) => ("it is forbidden", words),
+            Self::Expired(words) => ("the API server's certificate is out of its time", words),
+            Self::Untrusted(words) => ("the API server's certificate cannot be trusted", words),
+            Self::NoClient(words) => ("the host cannot ask", words),
+        };
+        let said = if fact.is_empty() { words.clone() } else { format!("{fact} ({words})") };
+        let advice = self.advice();
+        if advice.is_empty() { f.write_str(&said) } else { write!(f, "{said}; {advice}") }
+    }
+}
+
+/// The last line, which is where kubectl puts the reason.
+fn last_line(text: &str) -> String {
+    let line = text.lines().rev().map(str::trim).find(|line| !line.is_empty());
+    plain(line.unwrap_or("kubectl gave no reason"))
+}
+
+/// A line without what every line of kubectl begins with.
+fn plain(line: &str) -> String {
+    let line = line.trim();
+    ["rrecover: ", "error: ", "Error: "]
+        .iter()
+        .find_map(|start| line.strip_prefix(start))
+        .unwrap_or(line)
+        .to_owned()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// As kubectl 1.20 wrote them.
+    #[test]
+    fn answers_are_told_apart() {
+        let cases: &[(&str, Make)] = &[
+            ("Error from server (NotFound): nodes \"w9\" not found", Answer::NotFound),
+            (
+                "The connection to the server 127.0.0.1:1 was refused - did you specify the right \
+                 host or port?",
+                Answer::NoServer,
+            ),
+            (
+                "Unable to connect to the server: net/http: request canceled (Client.Timeout \
+                 exceeded while awaiting headers)",
+                Answer::NoServer,
+            ),
+            (
+                "Unable to connect to the server: x509: certificate has expired or is not yet \
+                 valid: current time 2026-11-21T02:00:00Z is after 2026-11-20T00:00:00Z",
+                Answer::Expired,
+            ),
+            (
+                "Unable to connect to the server: x509: certificate signed by unknown authority",
+                Answer::Untrusted,
+            ),
+            (
+                "Unable to connect to the server: x509: certificate is valid for node1, not \
+                 kubernetes",
+                Answer::Untrusted,
+            ),
+            ("You must be logged in to the server (Unauthorized)", Answer::Unauthorized),
+            ("Error from server: etcdserver: request timed out", Answer::NoEtcd),
+            (
+                "Error from server (Timeout): the server was unable to return a response in the \
+                 time allotted, but may still be processing the request (get nodes)",
+                Answer::NoEtcd,
+            ),
+            (
+                "Error from server (Forbidden): nodes \"w1\" is forbidden: User \"x\" cannot get",
+                Answer::Forbidden,
+            ),
+            (
+                "Error from server (Conflict): Operation cannot be fulfilled on nodes \"w1\": the \
+                 object has been modified",
+                Answer::Conflict,
+            ),
+            ("boom", Answer::Other),
+        ];
+        for (line, make) in cases {
+            for text in [format!("{line}\n"), format!("error: {line}\n\n")] {
+                assert_eq!(Answer::classify(&text), make((*line).to_owned()), "{text}");
+            }
+        }
+    }
+
+    #[test]
+    fn the_reason_may_stand_behind_other_lines_and_a_way_out_is_named() {
+        let stderr = "WARNING: ignoring DaemonSet-managed Pods: a/b\n\
+                      The connection to the server 127.0.0.1:6443 was refused - did you specify\n";
+        let answer = Answer::classify(stderr);
+        let text = answer.to_string();
+        assert!(answer.passes() && text.contains("crictl") && !text.contains("WARNING"), "{text}");
+        assert_eq!(Answer::classify("\n").to_string(), "kubectl gave no reason");
+    }
+
+    #[test]
+    fn a_client_that_waits_for_a_name_or_forever_is_understood() {
+        let output = |rc, stdout: &str| Output { rc, stdout: stdout.into(), stderr: Vec::new() };
+        let asks = Answer::of(&output(1, "Please enter Username: "));
+        assert!(matches!(asks, Answer::Unauthorized(_)));
+        assert!(matches!(Answer::of(&output(124, "")), Answer::NoServer(_)));
+    }
+}

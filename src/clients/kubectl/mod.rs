@@ -1,0 +1,240 @@
+//! Kubernetes' own client on a control-plane host: what the `kube_` modules ask and change with it
+//! (docs/decisions/0019).
+//!
+//! What is read comes from `kubectl get --raw`: one request, nothing is discovered, nothing is
+//! cached on the host. A change carries the uid or the version of what was looked at, so that
+//! another object of the same name is never meant.
+
+mod answer;
+mod budget;
+mod json;
+mod node;
+mod pod;
+
+pub(crate) use answer::Answer;
+pub(crate) use budget::Budget;
+pub(crate) use json::{items, timestamp};
+pub(crate) use node::{Node, Taint};
+pub(crate) use pod::{Pod, labels};
+
+use crate::clients::etcdctl;
+use crate::modules::args::{whole_number, wrong};
+use crate::modules::host_script::{HostScript, absolute, path_or, text_or};
+use crate::modules::{Args, Context, ModuleError, Parameter};
+use crate::transport::{Input, Output, quote};
+use jiff::Timestamp;
+use serde_json::Value;
+use std::time::Duration;
+
+/// The client's environment, in front of each command.
+pub const CLIENT: &str = include_str!("client.sh");
+
+/// The file with the administrator's certificate.
+pub(crate) const KUBECONFIG: Parameter = Parameter::optional("kubeconfig");
+/// The port of the host's API server.
+pub(crate) const PORT: Parameter = Parameter::optional("kube_apiserver_port");
+/// Where the programs are looked for first.
+pub(crate) const BIN_DIR: Parameter = etcdctl::BIN_DIR;
+
+/// kubeadm's default.
+const DEFAULT_PORT: u64 = 6443;
+
+/// What one request may take, a little longer than the client's own `--request-timeout`.
+const LIMIT: Duration = Duration::from_secs(30);
+
+/// What a command may take longer than what it was told to wait for.
+const SPARE: Duration = Duration::from_secs(30);
+
+/// Between two looks while something is waited for.
+pub(crate) const POLL: Duration = Duration::from_secs(3);
+
+/// The client of one control-plane host, pointed at that host's API server.
+pub(crate) struct Kubectl<'a> {
+    pub(crate) context: &'a Context,
+    client: HostScript,
+}
+
+/// What the API server answered, and when.
+#[derive(Debug, Clone)]
+pub(crate) struct Seen {
+    /// The host's clock, which is the one that stamps what this API server makes.
+    pub(crate) at: Timestamp,
+    /// The answer.
+    pub(crate) value: Value,
+}
+
+impl<'a> Kubectl<'a> {
+    /// The client as the task's arguments want it.
+    pub(crate) fn new(context: &'a Context, args: &Args) -> Result<Self, ModuleError> {
+        let config = "kube_config_dir";
+        let directory = path_or(context, args, config, config, "/etc/kubernetes")?;
+        let kubeconfig = text_or(args, "kubeconfig", &format!("{directory}/admin.conf"))?;
+        let kubeconfig = absolute("kubeconfig", &kubeconfig)?;
+        let port = whole_number(args, "kube_apiserver_port")?.unwrap_or(DEFAULT_PORT);
+        if !(1..=65535).contains(&port) {
+            return Err(wrong("kube_apiserver_port", format!("must be a port, not `{port}`")));
+        }
+        let client = HostScript::default()
+            .set("kubeconfig", &kubeconfig)
+            .set("port", &port.to_string())
+            .set("bin_dir", &etcdctl::bin_dir(context, args)?);
+        Ok(Self { context, client })
+    }
+
+    /// Runs a script that may use the client; each call of the client in it may take `limit`.
+    pub(crate) async fn script(
+        &self,
+        body: &str,
+        stdin: Input,
+        limit: Duration,
+    ) -> Result<Output, ModuleError> {
+        let limits = limit.as_secs().to_string();
+        let script = self.client.clone().set("limit", &limits).then(CLIENT).then(body);
+        let deadline = self.context.deadline.max(limit + SPARE);
+        script.output_with(self.context, stdin, deadline).await
+    }
+
+    /// One `kubectl` command, whatever its exit code.
+    pub(crate) async fn call(&self, words: &[&str], stdin: Input) -> Result<Output, ModuleError> {
+        self.script(&format!("client {}\n", quoted(words)), stdin, LIMIT).await
+    }
+
+    /// What stands at a path of the API; `Err` holds the refusal.
+    pub(crate) async fn get(&self, path: &str) -> Result<Result<Seen, Answer>, ModuleError> {
+        let body = format!("date -u +%s\nclient {}\n", quoted(&["get", "--raw", path]));
+        let output = self.script(&body, Input::Empty, LIMIT).await?;
+        if !output.success() {
+            return Ok(Err(Answer::of(&output)));
+        }
+        let text = output.stdout_text();
+        Seen::read(path, &text).map(Ok).map_err(ModuleError::Failed)
+    }
+
+    /// The first of these paths that the API server serves.
+    pub(crate) async fn get_either(
+        &self,
+        paths: &[&str],
+    ) -> Result<Result<Seen, Answer>, ModuleError> {
+        let mut answer = Err(Answer::NotFound(String::new()));
+        for path in paths {
+            answer = self.get(path).await?;
+            if !matches!(answer, Err(Answer::NotFound(_))) {
+                break;
+            }
+        }
+        Ok(answer)
+    }
+
+    /// Writes an object back as it is; a version or a uid in it has to be the current one.
+    pub(crate) async fn put(
+        &self,
+        path: &str,
+        object: &Value,
+    ) -> Result<Result<(), Answer>, ModuleError> {
+        let input = Input::Bytes(object.to_string().into());
+        let output = self.call(&["replace", "--raw", path, "-f", "-"], input).await?;
+        Ok(if output.success() { Ok(()) } else { Err(Answer::of(&output)) })
+    }
+
+    /// The node of that name; `None` when there is none.
+    pub(crate) async fn node(
+        &self,
+        name: &str,
+    ) -> Result<Result<Option<Node>, Answer>, ModuleError> {
+        let seen = match self.get(&format!("/api/v1/nodes/{name}")).await? {
+            Ok(seen) => seen,
+            Err(Answer::NotFound(_)) => return Ok(Ok(None)),
+            Err(answer) => return Ok(Err(answer)),
+        };
+        let lease =
+            format!("/apis/coordination.k8s.io/v1/namespaces/kube-node-lease/leases/{name}");
+        let lease = match self.get(&lease).await? {
+            Ok(lease) => lease.value,
+            Err(Answer::NotFound(_)) => Value::Null,
+            Err(answer) => return Ok(Err(answer)),
+        };
+        Node::read(&seen, &lease).map(|node| Ok(Some(node))).map_err(ModuleError::Failed)
+    }
+
+    /// The pods that are bound to a node, whether it is there or not.
+    pub(crate) async fn pods(&self, node: &str) -> Result<Result<Vec<Pod>, Answer>, ModuleError> {
+        let path = format!("/api/v1/pods?fieldSelector=spec.nodeName%3D{node}");
+        Ok(match self.get(&path).await? {
+            Ok(seen) => Ok(Pod::list(&seen.value).map_err(ModuleError::Failed)?),
+            Err(answer) => Err(answer),
+        })
+    }
+
+    /// Every disruption budget.
+    pub(crate) async fn budgets(&self) -> Result<Result<Vec<Budget>, Answer>, ModuleError> {
+        // 1.25 took the beta away, 1.21 brought what replaced it.
+        let paths =
+            ["/apis/policy/v1/poddisruptionbudgets", "/apis/policy/v1beta1/poddisruptionbudgets"];
+        Ok(match self.get_either(&paths).await? {
+            Ok(seen) => Ok(Budget::list(&seen.value).map_err(ModuleError::Failed)?),
+            Err(answer) => Err(answer),
+        })
+    }
+
+    /// The API server's version, major and minor.
+    pub(crate) async fn version(&self) -> Result<Result<(u64, u64), Answer>, ModuleError> {
+        Ok(match self.get("/version").await? {
+            Ok(seen) => Ok(json::version(&seen.value).map_err(ModuleError::Failed)?),
+            Err(answer) => Err(answer),
+        })
+    }
+}
+
+impl Seen {
+    /// The clock stands on the first line, the answer behind it.
+    fn read(path: &str, text: &str) -> Result<Self, String> {
+        let (clock, rest) = text.split_once('\n').unwrap_or((text, ""));
+        let seconds: Option<i64> = clock.trim().parse().ok();
+        let at = seconds.and_then(|seconds| Timestamp::from_second(seconds).ok());
+        let at = at.ok_or_else(|| format!("`date -u +%s` printed `{}`", clock.trim()))?;
+        let value = json::document(rest);
+        let value = value.ok_or_else(|| format!("`kubectl get --raw {path}` printed no JSON"))?;
+        Ok(Self { at, value })
+    }
+}
+
+fn quoted(words: &[&str]) -> String {
+    words.iter().map(|word| quote(word)).collect::<Vec<_>>().join(" ")
+}
+
+/// The name of a node, which is part of paths and commands.
+pub(crate) fn node_name(argument: &str, name: &str) -> Result<String, ModuleError> {
+    let label = |part: &str| {
+        let plain = |b: u8| b.is_ascii_lowercase() || b.is_ascii_digit();
+        part.bytes().next().is_some_and(plain)
+            && part.bytes().last().is_some_and(plain)
+            && part.bytes().all(|b| plain(b) || b == b'-')
+    };
+    if name.len() <= 253 && name.split('.').all(label) {
+        return Ok(name.to_owned());
+    }
+    Err(wrong(argument, format!("must be the name of a node in Kubernetes, not `{name}`")))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_node_is_named_as_kubernetes_allows() {
+        for good in ["node1", "n", "w-1.example.org", "10-0-0-1"] {
+            assert_eq!(node_name("name", good).unwrap(), good);
+        }
+        for bad in ["", "Node1", "-n", "n-", "a..b", "a/b", "a b", "*", "--all", "n\n"] {
+            assert!(node_name("name", bad).is_err(), "{bad}");
+        }
+    }
+
+    #[test]
+    fn the_clock_stands_before_the_answer_and_warnings_may_too() {
+        let seen = Seen::read("/x", "1700000000\nWarning: old\n{\"a\": 1}\n").unwrap();
+        assert_eq!((seen.at.as_second(), &seen.value["a"]), (1_700_000_000, &Value::from(1)));
+        assert!(Seen::read("/x", "1700000000\n").unwrap_err().contains("no JSON"));
+        assert!(Seen::read("/x", "{}").unwrap_err().contains("date"));
+    }
+}

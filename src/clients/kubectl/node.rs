@@ -1,0 +1,261 @@
+//! One node, as the API server knows it.
+
+use super::Seen;
+use super::json::{timestamp, typed};
+use jiff::Timestamp;
+use serde::Deserialize;
+use serde_json::{Map, Value, json};
+
+/// A heartbeat is this old at most while the kubelet is alive: it comes every 10 s, and the
+/// controllers wait 40 s before they call a node unknown.
+pub(crate) const HEARTBEAT: i64 = 40;
+
+/// A node.
+#[derive(Debug, Clone)]
+pub(crate) struct Node {
+    pub(crate) name: String,
+    pub(crate) uid: String,
+    /// Changes with every write to the object.
+    pub(crate) version: String,
+    pub(crate) unschedulable: bool,
+    pub(crate) labels: Map<String, Value>,
+    pub(crate) annotations: Map<String, Value>,
+    pub(crate) taints: Vec<Taint>,
+    /// Type and address, in the API's order.
+    pub(crate) addresses: Vec<(String, String)>,
+    pub(crate) kubelet_version: String,
+    /// The condition `Ready`: `True`, `False` or `Unknown`, and why.
+    pub(crate) condition: String,
+    pub(crate) reason: String,
+    /// When the kubelet was last heard, by its own clock.
+    pub(crate) heartbeat: Option<Timestamp>,
+    /// When this was looked at, by the clock of the API server's host.
+    pub(crate) seen: Timestamp,
+}
+
+/// What keeps pods away from a node.
+#[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
+pub(crate) struct Taint {
+    pub(crate) key: String,
+    #[serde(default)]
+    pub(crate) value: String,
+    pub(crate) effect: String,
+    /// What else stands in the entry, as the time when it was made; it is written back as it is.
+    #[serde(flatten)]
+    pub(crate) rest: Map<String, Value>,
+}
+
+impl Taint {
+    /// `key=value:Effect`, as kubectl writes it.
+    pub(crate) fn text(&self) -> String {
+        if self.value.is_empty() {
+            return format!("{}:{}", self.key, self.effect);
+        }
+        format!("{}={}:{}", self.key, self.value, self.effect)
+    }
+
+    /// As an entry of `spec.taints`.
+    pub(crate) fn entry(&self) -> Value {
+        let mut entry = self.rest.clone();
+        entry.insert("key".to_owned(), json!(self.key));
+        entry.insert("effect".to_owned(), json!(self.effect));
+        if !self.value.is_empty() {
+            entry.insert("value".to_owned(), json!(self.value));
+        }
+        Value::Object(entry)
+    }
+
+    /// Whether the two cannot stand on one node.
+    pub(crate) fn same_place(&self, other: &Self) -> bool {
+        self.key == other.key && self.effect == other.effect
+    }
+}
+
+#[derive(Deserialize)]
+struct Object {
+    metadata: Metadata,
+    #[serde(default)]
+    spec: Spec,
+    #[serde(default)]
+    status: Status,
+}
+
+#[derive(Deserialize)]
+#[serde(rename_all = "camelCase")]
+struct Metadata {
+    name: String,
+    uid: String,
+    resource_version: String,
+    #[serde(default)]
+    labels: Map<String, Value>,
+    #[serde(default)]
+    annotations: Map<String, Value>,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct Spec {
+    unschedulable: bool,
+    taints: Vec<Taint>,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+struct Status {
+    addresses: Vec<Address>,
+    conditions: Vec<Condition>,
+    node_info: NodeInfo,
+}
+
+#[derive(Deserialize)]
+struct Address {
+    #[serde(rename = "type")]
+    kind: String,
+    address: String,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+struct Condition {
+    #[serde(rename = "type")]
+    kind: String,
+    status: String,
+    reason: String,
+    message: String,
+    last_heartbeat_time: Option<String>,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+struct NodeInfo {
+    kubelet_version: String,
+}
+
+impl Node {
+    /// Puts the node and its lease together; the lease is what a kubelet renews, and old ones have
+    /// none.
+    pub(super) fn read(seen: &Seen, lease: &Value) -> Result<Self, String> {
+        let object: Object = typed("nodes", &seen.value)?;
+        let ready = object.status.conditions.into_iter().find(|one| one.kind == "Ready");
+        let ready = ready.unwrap_or_default();
+        let renewed = lease["spec"]["renewTime"].as_str().and_then(timestamp);
+        let posted = ready.last_heartbeat_time.as_deref().and_then(timestamp);
+        let addresses = object.status.addresses.into_iter();
+        Ok(Self {
+            name: object.metadata.name,
+            uid: object.metadata.uid,
+            version: object.metadata.resource_version,
+            unschedulable: object.spec.unschedulable,
+            labels: object.metadata.labels,
+            annotations: object.metadata.annotations,
+            taints: object.spec.taints,
+            addresses: addresses.map(|one| (one.kind, one.address)).collect(),
+            kubelet_version: object.status.node_info.kubelet_version,
+            reason: joined(&ready.reason, &ready.message),
+            condition: ready.status,
+            heartbeat: renewed.max(posted),
+            seen: seen.at,
+        })
+    }
+
+    /// Seconds since the kubelet was heard; negative when its clock is ahead.
+    pub(crate) fn silence(&self) -> Option<i64> {
+        self.heartbeat.map(|heartbeat| self.seen.as_second() - heartbeat.as_second())
+    }
+
+    /// Whether the kubelet calls the node ready, and does so now: with no controller alive, the
+    /// condition of a dead node stays `True`.
+    pub(crate) fn ready(&self) -> Result<(), String> {
+        self.called_ready()?;
+        match self.silence() {
+            Some(silence) if silence.abs() <= HEARTBEAT => Ok(()),
+            Some(silence) if silence < 0 => Err(format!(
+                "its last heartbeat lies {} s in the future: its clock is wrong",
+                -silence
+            )),
+            Some(silence) => Err(format!("its kubelet was last heard {silence} s ago")),
+            None => Err("its kubelet was never heard".to_owned()),
+        }
+    }
+
+    /// Whether the condition is `True`, however old.
+    pub(crate) fn called_ready(&self) -> Result<(), String> {
+        match self.condition.as_str() {
+            "True" => Ok(()),
+            "" => Err("its kubelet has not said yet whether it is ready".to_owned()),
+            other => Err(format!("its condition Ready is {other}: {}", self.reason)),
+        }
+    }
+
+    /// What is told of the taints.
+    pub(crate) fn taint_texts(&self) -> Vec<String> {
+        self.taints.iter().map(Taint::text).collect()
+    }
+}
+
+fn joined(reason: &str, message: &str) -> String {
+    match (reason, message) {
+        ("", "") => "no reason is given".to_owned(),
+        (one, "") | ("", one) => one.to_owned(),
+        (reason, message) => format!("{reason}: {message}"),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn seen(at: &str, condition: &str) -> Seen {
+        let value = json!({
+            "kind": "Node",
+            "metadata": {"name": "w1", "uid": "u", "resourceVersion": "7"},
+            "spec": {"taints": [{"key": "k", "effect": "NoSchedule"}]},
+            "status": {
+                "addresses": [{"type": "InternalIP", "address": "10.0.0.1"}],
+                "conditions": [
+                    {"type": "MemoryPressure", "status": "False"},
+                    {
+                        "type": "Ready", "status": condition, "reason": "KubeletReady",
+                        "lastHeartbeatTime": "2026-01-01T00:00:00Z",
+                    },
+                ],
+            },
+        });
+        Seen { at: timestamp(at).unwrap(), value }
+    }
+
+    fn lease(at: &str) -> Value {
+        json!({"spec": {"renewTime": at}})
+    }
+
+    #[test]
+    fn ready_is_what_is_said_now_and_not_what_was_said_once() {
+        let cases = [
+            ("True", "2026-01-01T00:10:30Z", "2026-01-01T00:10:25.000000Z", Ok(())),
+            ("True", "2026-01-01T00:11:05Z", "2026-01-01T00:10:25.000000Z", Ok(())),
+            ("True", "2026-01-01T00:11:06Z", "2026-01-01T00:10:25.000000Z", Err("41 s ago")),
+            ("True", "2026-01-01T00:00:10Z", "", Ok(())),
+            ("True", "2026-01-01T00:01:10Z", "", Err("70 s ago")),
+            ("True", "2026-01-01T00:00:00Z", "2026-01-01T00:10:00Z", Err("clock is wrong")),
+            ("Unknown", "2026-01-01T00:00:01Z", "", Err("is Unknown: KubeletReady")),
+            ("", "2026-01-01T00:00:01Z", "", Err("not said yet")),
+        ];
+        for (condition, now, renewed, want) in cases {
+            let node = Node::read(&seen(now, condition), &lease(renewed)).unwrap();
+            match (node.ready(), want) {
+                (Ok(()), Ok(())) => {}
+                (Err(reason), Err(part)) if reason.contains(part) => {}
+                (got, want) => panic!("{condition} {now} {renewed}: {got:?}, not {want:?}"),
+            }
+        }
+    }
+
+    #[test]
+    fn what_the_api_leaves_out_is_empty() {
+        let node = Node::read(&seen("2026-01-01T00:00:00Z", "True"), &Value::Null).unwrap();
+        assert_eq!(node.taint_texts(), ["k:NoSchedule"]);
+        assert!(!node.unschedulable && node.labels.is_empty() && node.kubelet_version.is_empty());
+        let broken = Seen { at: node.seen, value: json!({"kind": "Status"}) };
+        assert!(Node::read(&broken, &Value::Null).unwrap_err().contains("nodes"));
+    }
+}

@@ -1,0 +1,25 @@
+//! What steps work with on a host: etcd's and Kubernetes' clients, paths, templates and shared shell functions.
+//!
+//! Nothing here is a step, and nothing here imports one.
+
+pub(crate) mod etcdctl;
+pub(crate) mod kube_paths;
+pub(crate) mod kubectl;
+pub(crate) mod templates;
+
+use crate::modules::ModuleError;
+use crate::transport::files::FileError;
+
+/// Shell functions for the images of a host's container runtime.
+pub const IMAGES: &str = include_str!("images.sh");
+
+/// The shell function `sync_disks`.
+pub(crate) const SYNC_DISKS: &str = include_str!("sync_disks.sh");
+
+/// A failed file transfer as the error of a step. A lost connection stays a transport error.
+pub(crate) fn file_error(error: FileError) -> ModuleError {
+    match error {
+        FileError::Transport(error) => error.into(),
+        other => ModuleError::Failed(other.to_string()),
+    }
+}

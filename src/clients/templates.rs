@@ -1,0 +1,96 @@
+//! The files that recovery writes on hosts as a whole, from the templates in `templates/`.
+//!
+//! Most files have no template. etcd's settings, its unit and the load balancers' configuration come
+//! from a host that has them, and only the lines that have to differ are changed: a template would
+//! lose what the operator has set there.
+
+use crate::modules::{Context, ModuleError, source};
+use crate::template::{Scope, Whitespace};
+use serde_json::{Map, Value};
+use std::path::{Path, PathBuf};
+
+/// A template that is built in.
+pub(crate) struct HostFile {
+    name: &'static str,
+    text: &'static str,
+}
+
+/// What kubeadm reads when a host joins.
+pub(crate) const KUBEADM_JOIN: HostFile = HostFile {
+    name: "kubeadm-join.yaml.j2",
+    text: include_str!("../../templates/kubeadm-join.yaml.j2"),
+};
+
+/// Where kubeadm finds the cluster.
+pub(crate) const KUBEADM_DISCOVERY: HostFile = HostFile {
+    name: "kubeadm-discovery.conf.j2",
+    text: include_str!("../../templates/kubeadm-discovery.conf.j2"),
+};
+
+/// The settings of a worker's nginx in front of the API servers.
+pub(crate) const NGINX: HostFile =
+    HostFile { name: "nginx.conf.j2", text: include_str!("../../templates/nginx.conf.j2") };
+
+/// The same of haproxy.
+pub(crate) const HAPROXY: HostFile =
+    HostFile { name: "haproxy.cfg.j2", text: include_str!("../../templates/haproxy.cfg.j2") };
+
+/// The static pod of either.
+pub(crate) const API_PROXY: HostFile =
+    HostFile { name: "api-proxy.yaml.j2", text: include_str!("../../templates/api-proxy.yaml.j2") };
+
+impl HostFile {
+    /// The file's text. The operator's own template wins, if the playbook was exported.
+    pub(crate) fn render(
+        &self,
+        context: &Context,
+        variables: Map<String, Value>,
+    ) -> Result<String, ModuleError> {
+        let exported = self.exported(&context.search_path);
+        let text = match &exported {
+            Some(path) => {
+                std::fs::read_to_string(path).map_err(|error| source::unreadable(path, &error))?
+            }
+            None => self.text.to_owned(),
+        };
+        let path = exported.unwrap_or_else(|| PathBuf::from(self.name));
+        let scope = Scope::default().extend_data(variables);
+        scope
+            .render_file(&path, &text, Whitespace::default())
+            .map_err(|error| ModuleError::Failed(format!("`{}`: {error}", path.display())))
+    }
+
+    /// The template beside an exported playbook. Those in `parts` share it with the ones above.
+    fn exported(&self, search_path: &[PathBuf]) -> Option<PathBuf> {
+        let above = |place: &PathBuf| {
+            place.parent().filter(|_| place.ends_with("parts")).map(Path::to_owned)
+        };
+        let places = search_path.iter().flat_map(|place| [Some(place.clone()), above(place)]);
+        let files = places.flatten().map(|place| place.join("templates").join(self.name));
+        files.into_iter().find(|file| file.is_file())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::clients::etcdctl::testing::context;
+
+    #[test]
+    fn an_exported_template_wins_for_exported_playbooks() {
+        let directory = tempfile::tempdir().unwrap();
+        let templates = directory.path().join("templates");
+        std::fs::create_dir(&templates).unwrap();
+        std::fs::write(templates.join(KUBEADM_DISCOVERY.name), "{{ server }} of mine\n").unwrap();
+        let render = |place: &str| {
+            let search_path = vec![directory.path().join(place)];
+            let context = Context { search_path, ..context("node1", directory.path()) };
+            let variables = [("server", "a:1"), ("authority", "b")];
+            let variables = variables.map(|(name, value)| (name.to_owned(), Value::from(value)));
+            KUBEADM_DISCOVERY.render(&context, Map::from_iter(variables)).unwrap()
+        };
+        assert_eq!(render(""), "a:1 of mine\n");
+        assert_eq!(render("parts"), "a:1 of mine\n");
+        assert!(render("elsewhere").contains("server: https://a:1\n"), "the built-in one");
+    }
+}

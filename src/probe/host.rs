@@ -1,0 +1,364 @@
+//! What one host shows of etcd: its layout, then one script that probes what the layout names.
+
+use super::certificates::{self, CERTIFICATES};
+use super::credentials::Credentials;
+use super::layout::configuration;
+use super::sections::{FrameError, Sections};
+use super::{CANDIDATES, ProbeHost, ProbeLimits, history, log, script};
+use crate::cluster::layout::Layout;
+use crate::cluster::paths::Deployment;
+use crate::cluster::status::{
+    DataContent, DataDir, EtcdConfig, EtcdHost, Leftover, LeftoverKind, Tools, Unit, beside_data,
+};
+use crate::formats::env_file::EnvFile;
+use crate::formats::etcd_json::snapshot_status;
+use crate::redact::Secret;
+use crate::transport::{Connection, RunAs, TransportError, quote};
+use indexmap::IndexMap;
+
+const SCRIPT: &str = include_str!("host.sh");
+/// Where etcd is not looked at, the user and the clock are all that counts. Most hosts are such.
+const WITHOUT_ETCD: &str =
+    "date '+== begin%n|%s %N'; echo '== user'; echo \"|$(id -u)\"; date '+== end%n|%s %N'";
+
+/// What was seen on a host. Nobody has asked the members yet.
+#[derive(Debug)]
+pub(super) struct Look {
+    pub(super) etcd: EtcdHost,
+    pub(super) clock_offset_ms: Option<i64>,
+    /// `None` when the host has no usable client certificate.
+    pub(super) credentials: Option<Credentials>,
+    /// What its member shows its peers, and the authority that it trusts them by.
+    pub(super) peer_credentials: Option<Credentials>,
+    /// Where etcd's programs are.
+    pub(super) programs: Option<String>,
+    /// Where the key of etcd's CA is.
+    ca_key: Option<String>,
+    /// The space quota by the settings, in bytes; 0 where it is not known.
+    pub(super) quota: i64,
+    /// The sections that were not answered in time.
+    pub(super) unanswered: Vec<String>,
+    /// Whether the data directory was inspected. If not, `etcd.data` says nothing.
+    pub(super) data_seen: bool,
+}
+
+/// etcd's quota where none is set, in bytes.
+const DEFAULT_QUOTA: i64 = 2 << 30;
+
+/// Why a host showed nothing.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub(crate) enum LookError {
+    #[error(transparent)]
+    Transport(#[from] TransportError),
+    #[error(transparent)]
+    Frame(#[from] FrameError),
+    #[error("commands run there as uid {0}, not as root: set `ansible_become`")]
+    NotRoot(String),
+    #[error("the probe script exited with status {rc}: {stderr}")]
+    Script { rc: i32, stderr: String },
+    /// Holds the sections that timed out.
+    #[error("{}", super::too_slow(.0))]
+    Unanswered(Vec<String>),
+}
+
+/// Looks at a host.
+pub(super) async fn look(
+    connection: &dyn Connection,
+    run_as: Option<RunAs>,
+    target: &ProbeHost,
+    limits: &ProbeLimits,
+) -> Result<Look, LookError> {
+    let declared = &target.paths;
+    if !target.etcd {
+        let answer = script::run(connection, run_as, WITHOUT_ETCD.to_owned(), limits).await?;
+        let look = read(&answer.text, &declared.data_dir, answer.our_ms)?;
+        return Ok(Look { unanswered: answer.unanswered, ..look });
+    }
+    // Without the layout, the member can still be asked where the inventory has it.
+    let (layout, late) = match configuration(connection, run_as.clone(), declared, limits).await {
+        Ok(configuration) => (Layout::of(&configuration, declared), Vec::new()),
+        Err(LookError::Unanswered(late)) => (Layout::declared(declared), late),
+        Err(error) => return Err(error),
+    };
+    let script = [
+        &script::prelude(limits),
+        &layout.script(declared, &target.name),
+        &format!("data={}\n", quote(&layout.data_dir)),
+        &left_places(),
+        CERTIFICATES,
+        CANDIDATES,
+        SCRIPT,
+    ];
+    let answer = script::run(connection, run_as, script.concat(), limits).await?;
+    let mut look = read(&answer.text, &layout.data_dir, answer.our_ms)?;
+    look.etcd.layout = Some(Box::new(Layout { ca_key: look.ca_key.take(), ..layout }));
+    Ok(Look { unanswered: [late, answer.unanswered].concat(), ..look })
+}
+
+/// Shell that prints where runs may have left data. It looks beside the data directory and inside it:
+/// a disk may have been mounted or unmounted since.
+fn left_places() -> String {
+    let of = |kind: LeftoverKind| {
+        let place = |mount_point| beside_data("\"$directory\"", mount_point, kind.word(), "*");
+        format!("left_{}() {{ printf '%s\\n' {} {}; }}\n", kind.word(), place(false), place(true))
+    };
+    of(LeftoverKind::Aside) + &of(LeftoverKind::Restored)
+}
+
+/// Reads the script's output; `our_ms` is our clock midway between its first and its last line.
+pub(super) fn read(text: &str, data_dir: &str, our_ms: i64) -> Result<Look, LookError> {
+    let sections = Sections::parse(text)?;
+    let user = sections.lines("user").first().copied().unwrap_or("unknown");
+    if user != "0" {
+        return Err(LookError::NotRoot(user.to_owned()));
+    }
+    let (unit, enabled) = unit(sections.lines("unit"));
+    let settings = sections.text("config").map(|text| EnvFile::parse(&text));
+    let etcd = EtcdHost {
+        deployment: deployment(sections.lines("deployment")),
+        manifest: sections.lines("manifest").first().map(ToString::to_string),
+        profile: sections
+            .lines("deployment")
+            .get(1)
+            .filter(|name| !name.is_empty())
+            .map(ToString::to_string),
+        unit,
+        enabled,
+        running_for: running_for(sections.lines("unit")),
+        crash: sections.lines("crash").first().map(ToString::to_string),
+        config: settings.as_ref().map(|settings| config(settings, sections.lines("data"))),
+        data: data(sections.lines("data"), revision(&sections), data_dir),
+        tools: tools(sections.lines("tools")),
+        has_ca_key: sections.get("ca_key").is_some(),
+        own_view: Err("not asked".to_owned()),
+        peer_views: IndexMap::new(),
+        peer_answers: IndexMap::new(),
+        peer_list: None,
+        log_signs: log::signs(sections.lines("log")),
+        leftovers: leftovers(sections.lines("leftovers")),
+        restored: history::restored(sections.lines("restored")),
+        undone_by: sections.lines("undone").first().map(|run| (*run).to_owned()),
+        recovered_by: recovered_by(sections.lines("joined")),
+        locked: sections.get("locked").is_some(),
+        told_operator: sections.get("told").is_some(),
+        moved: moved(sections.lines("moved")),
+        stored_members: None,
+        certificates: certificates::read(sections.lines("certificates")).0,
+        progress: None,
+        copies: history::copies(sections.lines("copies")),
+        unsafe_settings: history::unsafe_settings(&sections),
+        last_run: history::last_run(&sections),
+        layout: None,
+    };
+    // Both times stand equally far from that middle, however long the script took.
+    let times = [sections.lines("begin"), sections.lines("end")].map(clock_ms);
+    let clock_offset_ms = match times {
+        [Some(begin), Some(end)] => Some(i64::midpoint(begin, end) - our_ms),
+        _ => None,
+    };
+    let programs = sections.lines("tools").iter().find_map(|line| line.strip_prefix("in "));
+    Ok(Look {
+        etcd,
+        clock_offset_ms,
+        credentials: credentials(&sections, "client", clock_offset_ms),
+        peer_credentials: credentials(&sections, "peer", clock_offset_ms),
+        programs: programs.map(str::to_owned),
+        ca_key: sections.lines("ca_key").first().map(ToString::to_string),
+        quota: settings.as_ref().map_or(0, quota),
+        unanswered: Vec::new(),
+        data_seen: sections.get("data").is_some(),
+    })
+}
+
+/// Old and new addresses, from lines that have one of each.
+fn moved(lines: &[&str]) -> IndexMap<String, String> {
+    let pairs = lines.iter().filter_map(|line| line.split_once(' '));
+    pairs.map(|(old, new)| (old.to_owned(), new.to_owned())).collect()
+}
+
+/// The configuration, with the directory of the write-ahead log from wherever that is set.
+fn config(settings: &EnvFile, data: &[&str]) -> EtcdConfig {
+    let config = settings.config();
+    EtcdConfig { wal_dir: wal_dir(data).map_or(config.wal_dir, str::to_owned), ..config }
+}
+
+fn wal_dir<'a>(data: &[&'a str]) -> Option<&'a str> {
+    data.iter().find_map(|line| line.strip_prefix("wal_dir "))
+}
+
+/// A negative one says that there is no limit.
+fn quota(settings: &EnvFile) -> i64 {
+    let set = settings.get("ETCD_QUOTA_BACKEND_BYTES").and_then(|text| text.parse::<i64>().ok());
+    match set {
+        None | Some(0) => DEFAULT_QUOTA,
+        Some(set) => set.max(0),
+    }
+}
+
+fn deployment(lines: &[&str]) -> Option<Deployment> {
+    let name = lines.first()?;
+    Deployment::named(name).or_else(|| (*name == "process").then_some(Deployment::Process))
+}
+
+/// `SECONDS NANOSECONDS`; busybox has no nanoseconds and is then a second off at most.
+fn clock_ms(lines: &[&str]) -> Option<i64> {
+    let (seconds, fraction) = lines.first()?.split_once(' ')?;
+    let milliseconds = fraction.get(..3).and_then(|text| text.parse::<i64>().ok()).unwrap_or(0);
+    seconds.parse::<i64>().ok()?.checked_mul(1000)?.checked_add(milliseconds)
+}
+
+fn unit(lines: &[&str]) -> (Unit, bool) {
+    let property = |name: &str| {
+        let value = lines.iter().find_map(|line| line.strip_prefix(name)?.strip_prefix('='));
+        value.unwrap_or_default()
+    };
+    let state = match (property("LoadState"), property("ActiveState")) {
+        ("not-found", "inactive") => Unit::Absent,
+        // While it stops or reloads, the process is there.
+        (_, "active" | "reloading" | "refreshing" | "deactivating") => Unit::Active,
+        (_, "activating") => Unit::Activating,
+        (_, "failed") => Unit::Failed,
+        (_, "inactive" | "maintenance") => Unit::Inactive,
+        _ => Unit::Absent,
+    };
+    (state, property("UnitFileState").starts_with("enabled"))
+}
+
+fn running_for(lines: &[&str]) -> Option<u64> {
+    lines.iter().find_map(|line| line.strip_prefix("age ")?.parse().ok())
+}
+
+fn tools(lines: &[&str]) -> Tools {
+    let version = |name: &str| {
+        let text = lines.iter().find_map(|line| line.strip_prefix(name)?.strip_prefix(' '))?;
+        text.split_whitespace().next().map(str::to_owned)
+    };
+    Tools {
+        etcd: version("etcd"),
+        etcdctl: version("etcdctl"),
+        etcdutl: version("etcdutl"),
+        etcdutl_path: version("at"),
+        image: version("image"),
+    }
+}
+
+/// The revision of data that no etcd runs on; `None` when the tool could not say.
+fn revision(sections: &Sections<'_>) -> Option<i64> {
+    snapshot_status(&sections.text("database")?).ok().map(|status| status.revision)
+}
+
+/// The mark is `RUN PEER_URL`.
+fn recovered_by(lines: &[&str]) -> Option<String> {
+    lines.first()?.split_whitespace().next().map(str::to_owned)
+}
+
+fn data(lines: &[&str], revision: Option<i64>, path: &str) -> DataDir {
+    let value = |name: &str| lines.iter().find_map(|line| line.strip_prefix(name));
+    let mount = mount(lines, value("real ").unwrap_or(path));
+    let (size_bytes, free_bytes) = value("df ").and_then(space).unwrap_or_default();
+    DataDir {
+        path: path.to_owned(),
+        target: value("link ").map(str::to_owned),
+        content: content(lines, value("db "), value("unreadable "), revision),
+        mount_point: mount.is_some_and(|mount| value("real ") == Some(mount.point)),
+        read_only: mount.is_some_and(|mount| mount.read_only),
+        free_bytes,
+        size_bytes,
+    }
+}
+
+fn content(
+    lines: &[&str],
+    db: Option<&str>,
+    unreadable: Option<&str>,
+    revision: Option<i64>,
+) -> DataContent {
+    let damaged = |reason: &str| DataContent::Damaged { reason: reason.to_owned() };
+    if let Some(reason) = unreadable {
+        return damaged(&format!("it cannot be read: {reason}"));
+    }
+    let has = |line: &str| lines.contains(&line);
+    match (has("directory"), has("member"), db.map(str::parse::<u64>), has("wal")) {
+        (false, ..) => DataContent::Missing,
+        (true, false, None, _) => DataContent::Empty,
+        (true, _, Some(Ok(0) | Err(_)), _) => damaged("`member/snap/db` is empty"),
+        (true, _, Some(Ok(db_bytes)), true) => DataContent::Present { db_bytes, revision },
+        (true, _, Some(_), false) => {
+            damaged(&format!("`{}` holds no log", wal_dir(lines).unwrap_or("member/wal")))
+        }
+        (true, true, None, _) => damaged("`member/snap/db` is missing"),
+    }
+}
+
+/// A line of `/proc/self/mountinfo`.
+#[derive(Clone, Copy)]
+struct Mount<'a> {
+    point: &'a str,
+    read_only: bool,
+}
+
+/// The mount that `path` is on: the longest mount point wins, of equal ones the last.
+fn mount<'a>(lines: &[&'a str], path: &str) -> Option<Mount<'a>> {
+    lines
+        .iter()
+        .filter_map(|line| {
+            let mut fields = line.strip_prefix("mount ")?.split(' ');
+            let (point, options) = (fields.next()?, fields.next()?);
+            let of_file_system = fields.skip_while(|field| *field != "-").nth(3);
+            let is_read_only = |options: &str| options.split(',').any(|option| option == "ro");
+            let read_only = is_read_only(options) || of_file_system.is_some_and(is_read_only);
+            Some(Mount { point, read_only })
+        })
+        .filter(|mount| path.starts_with(mount.point))
+        .max_by_key(|mount| mount.point.len())
+}
+
+/// The size and what is free of it, the second and the fourth column of `df -Pk`, in bytes. Counted
+/// from the column with `%`, because the name of a file system may hold spaces.
+fn space(line: &str) -> Option<(u64, u64)> {
+    let columns: Vec<_> = line.split_whitespace().collect();
+    let used = columns.iter().position(|column| column.ends_with('%'))?;
+    let bytes = |before: usize| {
+        columns.get(used.checked_sub(before)?)?.parse::<u64>().ok()?.checked_mul(1024)
+    };
+    Some((bytes(3)?, bytes(1)?))
+}
+
+/// Lines `KIND SECONDS PATH`, newest last. The run is what stands behind the word for the kind.
+fn leftovers(lines: &[&str]) -> Vec<Leftover> {
+    let mut found: Vec<(i64, Leftover)> = lines
+        .iter()
+        .filter_map(|line| {
+            let (kind, rest) = line.split_once(' ')?;
+            let (seconds, path) = rest.split_once(' ')?;
+            let name = path.rsplit('/').next()?;
+            let kind = match kind {
+                "aside" => LeftoverKind::Aside,
+                "restored" => LeftoverKind::Restored,
+                _ => return None,
+            };
+            let run = name.rsplit_once(&format!("{}-", kind.word()))?.1.to_owned();
+            Some((seconds.parse().ok()?, Leftover { path: path.to_owned(), kind, run }))
+        })
+        .collect();
+    found.sort_by(|(a, left), (b, right)| (a, &left.path).cmp(&(b, &right.path)));
+    found.into_iter().map(|(_, leftover)| leftover).collect()
+}
+
+fn credentials(
+    sections: &Sections<'_>,
+    name: &str,
+    clock_offset_ms: Option<i64>,
+) -> Option<Credentials> {
+    let [ca_path, certificate_path, key_path] = sections.get(name)? else { return None };
+    let text = |part: &str| sections.text(&format!("{name}_{part}"));
+    Some(Credentials {
+        ca_path: (*ca_path).to_owned(),
+        certificate_path: (*certificate_path).to_owned(),
+        key_path: (*key_path).to_owned(),
+        ca: text("ca")?,
+        certificate: text("certificate")?,
+        key: Secret::new(text("key")?),
+        clock_offset_ms: clock_offset_ms.unwrap_or(0),
+    })
+}

@@ -1,0 +1,428 @@
+//! Looks at hosts and fills a [`ClusterStatus`]: read-only, all at once, each look with a deadline.
+//!
+//! On each host one script collects what the host itself shows (`host.sh`). Then its own member
+//! and every other one are asked from there, through a tunnel in the SSH connection, or with
+//! etcdctl where the host's sshd forbids tunnels: see [`EtcdAccess`]. Members that only the member
+//! lists know are asked last. What cannot be seen is a value in the status, never an error.
+//! At the same time each member's peer certificate is shown to the others: see `acceptance`.
+
+mod acceptance;
+mod access;
+mod certificates;
+mod credentials;
+mod error;
+mod etcdctl;
+mod fullest;
+mod history;
+mod host;
+mod kube;
+mod layout;
+mod log;
+mod peer;
+mod peer_port;
+mod sample;
+mod script;
+mod sections;
+mod snapshot;
+mod stored;
+mod tunnel;
+
+#[cfg(test)]
+mod kube_tests;
+#[cfg(test)]
+mod tests;
+
+pub use access::EtcdAccess;
+pub use certificates::{CERTIFICATES, read_certificates};
+pub use error::AccessError;
+pub(crate) use host::LookError;
+pub(crate) use layout::{configuration, layout};
+pub(crate) use sample::TOO_LARGE;
+pub use sections::FrameError;
+pub(crate) use stored::progress_of;
+pub(crate) use tunnel::etcd_said;
+
+use crate::cluster::kube::paths::KubePaths;
+use crate::cluster::kube::status::KubeHost;
+use crate::cluster::layout::Layout;
+use crate::cluster::paths::EtcdPaths;
+use crate::cluster::status::{
+    ClusterStatus, DataContent, EtcdConfig, EtcdHost, HostStatus, Member, MemberView, Reach, Unit,
+};
+use crate::cluster::url::same_url;
+use crate::transport::{Connection, Pool, RunAs, TransportError};
+use futures_util::future::{join, join_all};
+use futures_util::stream::{self, StreamExt as _};
+use indexmap::IndexMap;
+use std::collections::BTreeMap;
+use std::pin::pin;
+use std::time::Duration;
+
+/// Shell that lists the files and services that make a host a node. The file describes its inputs and output.
+pub const NODE_PARTS: &str = include_str!("node_parts.sh");
+
+/// Shell that defines `print_unsafe_candidates`. It follows the script of `EtcdPaths`.
+pub(crate) const CANDIDATES: &str = include_str!("candidates.sh");
+
+/// One host to be looked at.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ProbeHost {
+    /// The inventory's name.
+    pub name: String,
+    /// Where etcd is there.
+    pub paths: EtcdPaths,
+    /// The client URL of its own member as the inventory has it; empty when no address is known.
+    pub client_url: String,
+    /// The client URLs of all members that are wanted. Its own may be among them.
+    pub peers: Vec<String>,
+    /// Whether etcd is looked at.
+    pub etcd: bool,
+    /// Where Kubernetes is there; `None` where it is not looked at.
+    pub kube: Option<KubePaths>,
+    /// The API servers as `host:port`.
+    pub api_servers: Vec<String>,
+}
+
+/// How long each look may take. A whole observation takes no longer than connecting, the script,
+/// one question, and the same question once more with etcdctl where tunnels are forbidden; then the
+/// same again for members that the inventory does not know.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct ProbeLimits {
+    /// Connecting and logging in. The pool has a deadline of its own for that and remembers who
+    /// did not answer; this one only ends what hangs in spite of it, so it has to be longer.
+    pub connect: Duration,
+    /// How long the script on a host may print nothing; twice as long once it has begun to answer.
+    pub host: Duration,
+    /// How much longer than `host` it may print nothing in any case.
+    pub busy_host: Duration,
+    /// The whole script, whatever progress it makes.
+    pub total: Duration,
+    /// Asking a member, connecting to it included.
+    pub member: Duration,
+    /// The size in bytes of the largest database that is hashed. etcd reads all of it, and delays writes meanwhile.
+    pub hash_bytes: u64,
+}
+
+impl Default for ProbeLimits {
+    fn default() -> Self {
+        Self {
+            connect: Duration::from_secs(15),
+            host: Duration::from_secs(8),
+            busy_host: Duration::ZERO,
+            total: Duration::from_secs(120),
+            member: Duration::from_secs(3),
+            hash_bytes: 512 << 20,
+        }
+    }
+}
+
+impl ProbeLimits {
+    /// For a step, which has nothing else to do than to wait for a busy host.
+    pub(crate) fn patient() -> Self {
+        let usual = Self::default();
+        Self { busy_host: usual.total, ..usual }
+    }
+}
+
+/// What helps where a host let us in, and did not answer in time.
+pub const BUSY: &str =
+    "wait until the load is lower, or allow more time with `--probe-timeout SECONDS`";
+
+/// A host whose script takes longer than this is slow. It is more than an idle host waits for its API server.
+const SLOW: Duration = Duration::from_secs(9);
+/// How many times as long members may take to answer a slow host.
+const SLOW_MEMBERS: u32 = 3;
+
+/// A cluster has few control planes, but may have thousands of workers.
+const MOST_AT_ONCE: usize = 100;
+
+/// Looks at all of `targets` at once, thousands of them by the hundred, and gives what was seen, in
+/// their order. Changes nothing.
+pub async fn observe(pool: &Pool, targets: &[ProbeHost], limits: &ProbeLimits) -> ClusterStatus {
+    observe_telling(pool, targets, limits, &|_| ()).await
+}
+
+/// The same; `slow` is called with the name of each host that keeps it waiting.
+pub(crate) async fn observe_telling(
+    pool: &Pool,
+    targets: &[ProbeHost],
+    limits: &ProbeLimits,
+    slow: &(dyn Fn(&str) + Sync),
+) -> ClusterStatus {
+    let observed_at = jiff::Timestamp::now().to_string();
+    let look = async |(at, target)| (at, Box::pin(observe_host(pool, target, limits, slow)).await);
+    // In any order: else all would wait behind each host that is off.
+    let looks = stream::iter(targets.iter().enumerate().map(look)).buffer_unordered(MOST_AT_ONCE);
+    let mut seen: BTreeMap<usize, _> = looks.collect().await;
+    let again = like_their_peers(targets, seen.values().map(|(host, _)| host));
+    seen.extend(join_all(again.iter().map(|(at, target)| look((*at, target)))).await);
+    let (mut hosts, mut ways) = (IndexMap::new(), Vec::new());
+    for (target, (host, access)) in targets.iter().zip(seen.into_values()) {
+        ways.extend(access.map(|access| (target.name.clone(), access)));
+        hosts.insert(target.name.clone(), host);
+    }
+    ask_the_unasked(&mut hosts, &ways, targets).await;
+    Box::pin(sample::add(&mut hosts, &ways, targets, limits.hash_bytes)).await;
+    ClusterStatus { observed_at, hosts, ..ClusterStatus::default() }
+}
+
+/// The hosts without a member that would get another data directory than the one that was probed, each with its index.
+/// A new host is set up like its peers, and its disk may have survived.
+fn like_their_peers<'a>(
+    targets: &[ProbeHost],
+    seen: impl Iterator<Item = &'a HostStatus>,
+) -> Vec<(usize, ProbeHost)> {
+    let layouts: Vec<_> = seen.map(|host| host.etcd.as_ref()?.layout.as_deref()).collect();
+    let Some(peer) = layouts.iter().flatten().find(|layout| layout.has_member()) else {
+        return Vec::new();
+    };
+    let again = |(at, (target, layout)): (usize, (&ProbeHost, Option<&Layout>))| {
+        layout.filter(|layout| !layout.has_member() && layout.data_dir != peer.data_dir)?;
+        let paths = EtcdPaths { data_dir: peer.data_dir.clone(), ..target.paths.clone() };
+        Some((at, ProbeHost { paths, ..target.clone() }))
+    };
+    targets.iter().zip(layouts.iter().copied()).enumerate().filter_map(again).collect()
+}
+
+/// The inventory may know fewer members than there are, or other addresses of them. Nobody is dead
+/// because nobody asked: each host asks them, too, where the member lists have them.
+async fn ask_the_unasked(
+    hosts: &mut IndexMap<String, HostStatus>,
+    ways: &[(String, EtcdAccess)],
+    targets: &[ProbeHost],
+) {
+    let urls = unasked(hosts, targets);
+    if urls.is_empty() {
+        return;
+    }
+    let views = join_all(ways.iter().map(|(_, access)| access.views(&urls))).await;
+    for ((name, _), views) in ways.iter().zip(views) {
+        if let Some(etcd) = hosts.get_mut(name).and_then(|host| host.etcd.as_mut()) {
+            etcd.peer_views.extend(urls.iter().cloned().zip(views));
+        }
+    }
+}
+
+/// The client URLs of members that did not answer, but for those that the inventory knows.
+fn unasked(hosts: &IndexMap<String, HostStatus>, targets: &[ProbeHost]) -> Vec<String> {
+    let etcds = hosts.values().filter_map(|host| host.etcd.as_ref());
+    let views: Vec<&MemberView> = etcds
+        .flat_map(|etcd| etcd.own_view.iter().chain(etcd.peer_views.values().flatten()))
+        .collect();
+    let silent = |member: &&Member| views.iter().all(|view| view.member_id != member.id);
+    let asked = |url: &String| {
+        let known = |target: &ProbeHost| target.peers.iter().any(|peer| same_url(peer, url));
+        targets.iter().any(known)
+    };
+    let listed = views.iter().filter_map(|view| view.members.as_ref()).flatten();
+    let mut urls: Vec<String> =
+        listed.filter(silent).flat_map(|member| member.client_urls.clone()).collect();
+    urls.retain(|url| !asked(url));
+    dedup(&mut urls);
+    urls
+}
+
+/// What was seen, and the way to ask members from there.
+async fn observe_host(
+    pool: &Pool,
+    target: &ProbeHost,
+    limits: &ProbeLimits,
+    slow: &(dyn Fn(&str) + Sync),
+) -> (HostStatus, Option<EtcdAccess>) {
+    let not_seen = |reach| (HostStatus::unseen(reach), None);
+    let failed = |error: &TransportError| match error {
+        TransportError::Deadline { .. } => (unfinished(vec!["begin".to_owned()]), None),
+        _ => (HostStatus { remedy: error.hint(), ..HostStatus::unseen(reach(error)) }, None),
+    };
+    let connected = tokio::time::timeout(limits.connect, pool.connect(&target.name)).await;
+    let run_as = pool.run_as(&target.name);
+    let connection = match connected {
+        Ok(Ok(connection)) => connection,
+        Ok(Err(error)) => return failed(&error),
+        Err(_) => {
+            let reason = format!("no connection after {:?}", limits.connect);
+            return not_seen(Reach::Unreachable { reason });
+        }
+    };
+    let (look, kube, was_slow) = scripts(&*connection, run_as.clone(), target, limits, slow).await;
+    let look = match look {
+        Ok(look) => look,
+        Err(host::LookError::Transport(error)) => return failed(&error),
+        Err(error) => return not_seen(Reach::Denied { reason: error.to_string() }),
+    };
+    let (whole, data_seen) = (look.unanswered.is_empty(), look.data_seen);
+    let seen = if whole {
+        HostStatus::unseen(Reach::Reached)
+    } else {
+        unfinished(look.unanswered.clone())
+    };
+    let seen = HostStatus { clock_offset_ms: look.clock_offset_ms, kube, ..seen };
+    if !target.etcd {
+        return (seen, None);
+    }
+    let deadline = limits.member * if was_slow && whole { SLOW_MEMBERS } else { 1 };
+    let access = EtcdAccess::new(connection, run_as, &target.paths, &look).deadline(deadline);
+    let mut etcd = ask_from(&access, look, target).await;
+    // Without them nobody can ask it: a cluster that lives would be taken for a lost one.
+    if whole && etcd.config.is_none() && etcd.own_view.is_err() && etcd.unit == Unit::Active {
+        let EtcdPaths { unit, env_file, .. } = &target.paths;
+        let reason = format!(
+            "etcd runs, but neither the unit `{unit}` nor `{env_file}` configures a member"
+        );
+        let remedy = Some(format!(
+            "set `etcd_unit` or `etcd_env_file` in the inventory; if it is only the default instance of a package, \
+             stop it: `systemctl disable --now {unit}`"
+        ));
+        return (HostStatus { remedy, ..HostStatus::unseen(Reach::Denied { reason }) }, None);
+    }
+    // A data directory that was not inspected is not a missing one. A member that answers knows its size.
+    if !data_seen {
+        let Ok(view) = &etcd.own_view else { return (seen, Some(access)) };
+        let db_bytes = u64::try_from(view.db_size).unwrap_or(0);
+        etcd.data.content = DataContent::Present { db_bytes, revision: None };
+    }
+    (HostStatus { etcd: Some(etcd), ..seen }, Some(access))
+}
+
+/// A host whose probe lacks these sections. It counts as not reached, so that no decision rests on what is absent.
+fn unfinished(unanswered: Vec<String>) -> HostStatus {
+    let unseen = HostStatus::unseen(Reach::Denied { reason: too_slow(&unanswered) });
+    HostStatus { remedy: Some(BUSY.to_owned()), unanswered, ..unseen }
+}
+
+fn too_slow(unanswered: &[String]) -> String {
+    format!("the host is too slow: its probe timed out at `{}`", unanswered.join("`, `"))
+}
+
+/// Runs the scripts for etcd and Kubernetes side by side. The last value says whether the host was slow.
+async fn scripts(
+    connection: &dyn Connection,
+    run_as: Option<RunAs>,
+    target: &ProbeHost,
+    limits: &ProbeLimits,
+    slow: &(dyn Fn(&str) + Sync),
+) -> (Result<host::Look, host::LookError>, Option<Result<KubeHost, String>>, bool) {
+    let kube = async {
+        let paths = (target.kube.as_ref()?, &target.paths);
+        Some(kube::look(connection, run_as.clone(), paths, &target.api_servers, limits).await)
+    };
+    let mut both = pin!(join(host::look(connection, run_as.clone(), target, limits), kube));
+    if let Ok((look, kube)) = tokio::time::timeout(SLOW, &mut both).await {
+        return (look, kube, false);
+    }
+    slow(&target.name);
+    let (look, kube) = both.await;
+    (look, kube, true)
+}
+
+/// Adds what the members and their peer ports answer the host.
+async fn ask_from(access: &EtcdAccess, look: host::Look, target: &ProbeHost) -> EtcdHost {
+    let known = other_peers(&look.etcd);
+    let database = stored::database(&look.etcd);
+    let (mut asked, answers, stored) = tokio::join!(
+        ask_members(look.etcd, access, target),
+        access.peer_answers(&known),
+        stored::members(access, database, access.deadline),
+    );
+    asked.stored_members = stored;
+    Box::pin(stored::read_idle_data(&mut asked, access, &target.name, access.deadline)).await;
+    asked.peer_answers.extend(answers);
+    // Those that joined after the settings were written.
+    let more = unasked_peers(&asked);
+    asked.peer_answers.extend(access.peer_answers(&more).await);
+    size_up(&mut asked, look.quota, access, target).await;
+    asked
+}
+
+/// Adds what a member doesn't tell of its database: the quota, before 3.6, and what fills it when that is near.
+async fn size_up(etcd: &mut EtcdHost, quota: i64, access: &EtcdAccess, target: &ProbeHost) {
+    let urls = own_urls(target, etcd.config.as_ref());
+    if let Ok(view) = &mut etcd.own_view {
+        if view.db_size_quota == 0 {
+            view.db_size_quota = quota;
+        }
+        view.fullest = fullest::fullest(access, &urls, view).await;
+    }
+}
+
+/// The peer URLs of the other members, by the host's own settings.
+fn other_peers(etcd: &EtcdHost) -> Vec<String> {
+    let Some(config) = &etcd.config else { return Vec::new() };
+    let mut urls: Vec<String> = config.initial_cluster.iter().map(|(_, url)| url.clone()).collect();
+    urls.retain(|url| !config.peer_urls.iter().any(|own| same_url(own, url)));
+    dedup(&mut urls);
+    urls
+}
+
+/// The peer URLs of the other members that answer clients, but for those that were asked already.
+fn unasked_peers(etcd: &EtcdHost) -> Vec<String> {
+    let Ok(own) = &etcd.own_view else { return Vec::new() };
+    let answers = |member: &&Member| {
+        let mut views = etcd.peer_views.values().flatten();
+        member.id != own.member_id && views.any(|view| view.member_id == member.id)
+    };
+    let members = own.members.iter().flatten().filter(answers);
+    let mut urls: Vec<String> = members.flat_map(|member| member.peer_urls.clone()).collect();
+    urls.retain(|url| !etcd.peer_answers.keys().any(|asked| same_url(asked, url)));
+    urls
+}
+
+/// A host that gave no sign of life may be off; one that answers and refuses certainly is not.
+fn reach(error: &TransportError) -> Reach {
+    match error {
+        // Whoever shows it names the host.
+        TransportError::Unreachable { address, reason, .. } => {
+            Reach::Unreachable { reason: format!("{address} does not answer: {reason}") }
+        }
+        TransportError::Lost { .. } => Reach::Unreachable { reason: error.to_string() },
+        _ => Reach::Denied { reason: error.to_string() },
+    }
+}
+
+/// Asks the host's own member and every other one, all at once.
+async fn ask_members(mut etcd: EtcdHost, access: &EtcdAccess, target: &ProbeHost) -> EtcdHost {
+    let own = own_urls(target, etcd.config.as_ref());
+    let mut peers: Vec<_> = target.peers.iter().filter(|url| !own.contains(url)).cloned().collect();
+    dedup(&mut peers);
+
+    let urls: Vec<_> = own.iter().chain(&peers).cloned().collect();
+    let mut views = access.views(&urls).await;
+    let peer_views = views.split_off(own.len());
+    etcd.own_view = first_answer(views);
+    if etcd.own_view.is_err() && etcd.running_for.is_some() {
+        let url = etcd.config.iter().flat_map(|config| &config.peer_urls).next();
+        etcd.peer_list = match url {
+            Some(url) => access.peer_list(url).await,
+            None => None,
+        };
+    }
+    etcd.peer_views = peers.into_iter().zip(peer_views).collect::<IndexMap<_, _>>();
+    etcd
+}
+
+/// Where the host's own member answers. The inventory may know no address, or an old one: what the member advertises counts
+/// as well.
+fn own_urls(target: &ProbeHost, config: Option<&EtcdConfig>) -> Vec<String> {
+    let mut own = vec![target.client_url.clone()];
+    own.extend(config.iter().flat_map(|config| config.client_urls.clone()));
+    own.retain(|url| !url.is_empty());
+    dedup(&mut own);
+    own
+}
+
+/// The first view that is one, else the first reason why there is none.
+fn first_answer(views: Vec<Result<MemberView, String>>) -> Result<MemberView, String> {
+    let mut reason = None;
+    for view in views {
+        match view {
+            Ok(view) => return Ok(view),
+            Err(error) => reason = reason.or(Some(error)),
+        }
+    }
+    Err(reason.unwrap_or_else(|| "no client URL is known".to_owned()))
+}
+
+fn dedup(urls: &mut Vec<String>) {
+    let mut seen = std::collections::HashSet::new();
+    urls.retain(|url| seen.insert(url.clone()));
+}

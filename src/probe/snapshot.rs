@@ -1,0 +1,60 @@
+//! A member's whole database as it is now, streamed through the SSH connection: nothing is written
+//! on the host.
+
+use super::access::{EtcdAccess, is_denied};
+use super::error::AccessError;
+use super::tunnel;
+use crate::formats::snapshot_file::PassingDigest;
+use bytes::Bytes;
+use std::time::Duration;
+use tokio::sync::mpsc::Sender;
+use tokio::time::timeout;
+
+impl EtcdAccess {
+    /// Sends a snapshot to `into`, piece by piece, and says whether it was whole. `silence` is how
+    /// long the member may take for the next piece; how long all of them take is the size's affair.
+    pub async fn snapshot(
+        &self,
+        url: &str,
+        into: Sender<Bytes>,
+        silence: Duration,
+    ) -> Result<(), AccessError> {
+        let result = self.stream(url, &into, silence).await;
+        // etcd denies before it sends anything.
+        if result.as_ref().is_err_and(|error| is_denied(&error.to_string()))
+            && let Some(root) = self.as_root().await
+        {
+            return Box::pin(root.stream(url, &into, silence)).await;
+        }
+        result
+    }
+
+    async fn stream(
+        &self,
+        url: &str,
+        into: &Sender<Bytes>,
+        silence: Duration,
+    ) -> Result<(), AccessError> {
+        let late = |_| AccessError::Deadline { url: url.to_owned(), deadline: silence };
+        let refused = |error| tunnel::refused(url, &error);
+        let connecting = tunnel::connect(&*self.connection, url, self.credentials.as_ref());
+        let mut client = timeout(silence, connecting).await.map_err(late)??;
+        let mut pieces =
+            timeout(silence, client.snapshot()).await.map_err(late)?.map_err(refused)?;
+        let mut digest = PassingDigest::default();
+        while let Some(piece) =
+            timeout(silence, pieces.message()).await.map_err(late)?.map_err(refused)?
+        {
+            digest.add(piece.blob());
+            if into.send(Bytes::copy_from_slice(piece.blob())).await.is_err() {
+                // Whoever takes the pieces has failed, and says why.
+                break;
+            }
+        }
+        if digest.holds() {
+            return Ok(());
+        }
+        let reason = "the snapshot did not arrive whole: its digest is another".to_owned();
+        Err(AccessError::Refused { url: url.to_owned(), reason })
+    }
+}
