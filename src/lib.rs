@@ -13,6 +13,7 @@ pub mod cli;
 mod clients;
 pub mod cluster;
 mod formats;
+pub mod inventory;
 pub mod lab;
 pub mod modules;
 mod old_paths;
@@ -26,9 +27,3 @@ mod testing;
 
 pub use rrecover_playbook::{event, exec, journal, plan, program, template, vault, yaml};
 pub use rrecover_ssh::{self as transport, error, redact, text};
-
-/// Ansible's inventory, with the edits that mark hosts as broken.
-pub mod inventory {
-    pub use crate::cli::inventory_change::Edit;
-    pub use rrecover_playbook::inventory::*;
-}

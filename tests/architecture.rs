@@ -9,12 +9,17 @@ use std::path::{Path, PathBuf};
 type Table = [(&'static str, &'static [&'static str])];
 
 const RECOVERY: &Table = &[
-    ("backup", &["clients", "cluster", "formats", "probe", "redact", "transport"]),
+    (
+        "backup",
+        &["clients", "cluster", "error", "formats", "probe", "redact", "report", "transport"],
+    ),
     ("cli", &["*"]),
     ("clients", &["cluster", "formats", "modules", "probe", "template", "transport"]),
     // `transport` is for `quote` in `paths`. Of `formats` it uses `env_file`, which imports nothing.
     ("cluster", &["error", "formats", "inventory", "redact", "transport", "yaml"]),
     ("formats", &["cluster", "transport"]),
+    // `cluster` uses the re-exported items of the crate, and `Edit` uses `cluster::groups`.
+    ("inventory", &["cluster", "error"]),
     ("lab", &["error", "redact", "template", "transport"]),
     ("modules", &["steps"]),
     (OLD_PATHS, &["*"]),
@@ -108,6 +113,7 @@ fn imports_never_go_upward() {
         for file in rust_files(Path::new(root)) {
             let module = module_of(root, &file);
             if module == "lib" || module == "main" {
+                assert_eq!(imports(&file), [], "{} only declares modules", file.display());
                 continue;
             }
             let Some(may) = allowed.get(module.as_str()) else {

@@ -6,8 +6,11 @@
 //! `age -d -i KEY PART | zstd -d`.
 
 mod archive;
+mod console;
 mod containers;
+mod download;
 mod error;
+mod failure;
 mod found;
 mod host;
 mod keys;
@@ -16,15 +19,20 @@ mod objects;
 mod opened;
 mod place;
 mod prune;
+mod rehearsal;
 mod seal;
 mod signature;
 mod store;
+mod taking;
 mod trial;
 mod twin;
 mod upload;
+mod verify;
 
 pub use archive::Archive;
+pub(crate) use console::{Console, newest};
 pub use containers::commands;
+pub(crate) use download::download;
 pub use error::BackupError;
 pub use found::Backup;
 pub use host::Host;
@@ -33,6 +41,7 @@ pub use manifest::{
     Content, EtcdSource, MANIFEST, Manifest, Missing, Part, REHEARSED, SIGNATURE, SavedHost,
     VERSION,
 };
+pub(crate) use objects::ObjectRestore;
 pub use objects::{
     Api, Chosen, Comparison, Difference, Inventory, Kind, Living, Object, ReadError, Selection,
     kinds,
@@ -40,9 +49,13 @@ pub use objects::{
 pub use opened::opened;
 pub use place::Access;
 pub use prune::{Listed, Pruned, list, prune};
+pub(crate) use rehearsal::Rehearsal;
 pub use signature::{Signer, Trusted, sign};
 pub use store::Store;
+pub(crate) use taking::{Tag, Taking};
+pub(crate) use twin::{ControlPlane, Source};
 pub use twin::{Material, Twin, TwinError};
+pub(crate) use verify::{Verification, check_parts, inspect};
 
 #[cfg(test)]
 mod tests;

@@ -38,7 +38,8 @@ for program in etcdctl "$tool"; do
 done
 if [ -n "${missing:-}" ]; then
 	echo "there is no $missing here to try the restore with" >&2
-	exit 1
+	# NO_BINARY in trial.rs.
+	exit 69
 fi
 "$tool" snapshot restore snapshot.db --data-dir data --name trial \
 	--initial-cluster trial=http://localhost:1 --initial-advertise-peer-urls http://localhost:1 \

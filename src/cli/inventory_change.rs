@@ -1,7 +1,5 @@
 //! `rrecover inventory mark-broken|unmark|add|remove`.
 
-mod edit;
-
 use super::configuration::Configuration;
 use super::sources::SourceArgs;
 use super::typed;
@@ -11,7 +9,7 @@ use crate::inventory::{Change as FileChange, Inventory};
 use crate::modules::diff;
 use crate::redact::Redactor;
 
-pub use edit::Edit;
+pub use crate::inventory::Edit;
 
 /// Changes to the inventory's own files, which keep every other byte as it is.
 #[derive(Debug, Clone, clap::Subcommand)]

@@ -7,6 +7,7 @@ use crate::event::Stats;
 use crate::journal::{
     FILE, Invocation, Journal, JournalError, Record, clean_arguments, clean_variables, root,
 };
+use crate::report::is_out_of_space;
 use indexmap::IndexMap;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -73,11 +74,6 @@ pub(super) fn unwritable(error: JournalError) -> Failure {
         ),
     };
     failure.cause(error)
-}
-
-/// Whether the text of an I/O error is that of `ENOSPC` or `EDQUOT`.
-pub(crate) fn is_out_of_space(reason: &str) -> bool {
-    reason.contains("No space left") || reason.to_lowercase().contains("quota exceeded")
 }
 
 #[cfg(test)]

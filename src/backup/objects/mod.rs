@@ -6,11 +6,13 @@ mod difference;
 mod inventory;
 mod kinds;
 mod read;
+mod restore;
 
 pub use chosen::{Chosen, Selection};
 pub use difference::{Comparison, Difference, Object};
 pub use inventory::Inventory;
 pub use kinds::{Kind, kinds};
+pub(crate) use restore::ObjectRestore;
 
 use super::{Host, Twin, TwinError};
 use crate::clients::kubectl::CLIENT;

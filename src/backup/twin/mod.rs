@@ -4,6 +4,10 @@
 //! controllers, its files in memory. Whoever opens it sends a sign of life every second. Without that, and whatever is
 //! killed, the twin ends, and the kernel takes away all that it had.
 
+mod control_plane;
+
+pub(crate) use control_plane::{ControlPlane, Source};
+
 use super::Host;
 use crate::cluster::kube::paths::KubePaths;
 use crate::cluster::paths::EtcdPaths;

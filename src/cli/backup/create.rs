@@ -1,15 +1,14 @@
 //! `rrecover backup create`: a snapshot of etcd and what its hosts are made of.
 
-use super::taking::{Tag, Taking};
-use super::{StoreArgs, mebibytes};
-use crate::backup::{Archive, BackupError, Manifest, Recipients, Store};
+use super::{StoreArgs, session};
+use crate::backup::{Archive, BackupError, Manifest, Recipients, Store, Tag, Taking};
 use crate::cli::options::TargetOptions;
 use crate::cli::screen::{Screen, ask_secret};
-use crate::cli::session::{Opening, Session};
 use crate::cluster::decision::WantedCluster;
 use crate::cluster::goal::Goal;
 use crate::cluster::status::ClusterStatus;
 use crate::error::{Failure, Kind};
+use crate::report::mebibytes;
 use crate::transport::private_key;
 use clap::Args;
 use russh::keys::PrivateKey;
@@ -43,10 +42,7 @@ pub(super) async fn run(args: CreateArgs, screen: &Screen) -> Result<ExitCode, F
     let recipients = Recipients::parse(&args.recipients)?;
     let key = signing_key(&args.sign_with)?;
     store.backups().await?;
-    let mut session = Session::load(Opening::of(&args.target)?, &args.target, Vec::new())?;
-    session.for_its_cluster()?;
-    session.warn_of_unread_variables();
-    crate::cli::typed::leave_out(session.unread_variables());
+    let mut session = session(&args.target)?;
     // Every host that can be made anew from it later.
     let goal = Goal::Bootstrap;
     let wanted = WantedCluster { goal, ..session.wanted("recover-control-plane", None)? };
@@ -54,7 +50,7 @@ pub(super) async fn run(args: CreateArgs, screen: &Screen) -> Result<ExitCode, F
     let status = session.observe(&pool, &wanted).await?;
     let archive = Archive { store: &store, id: &session.run_id, recipients: &recipients };
     let hosts = session.probe_hosts(&wanted)?;
-    let taking = Taking { archive, pool: &pool, hosts, status: &status, screen };
+    let taking = Taking { archive, pool: &pool, hosts, status: &status, console: screen };
     let manifest = taking.take(&args.tags, &wanted).await?;
     taking.archive.finish(&manifest, &key).await?;
     pool.close().await;

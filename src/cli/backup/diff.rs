@@ -1,8 +1,8 @@
 //! `rrecover backup diff`: what going back to a snapshot costs.
 
-use super::source::{Source, StoredArgs};
-use super::twin::{Place, PlaceArgs};
-use crate::backup::{Api, Comparison, Difference, Object, ReadError, Twin};
+use super::place::PlaceArgs;
+use super::source::StoredArgs;
+use crate::backup::{Comparison, Difference};
 use crate::cli::options::OutputForm;
 use crate::cli::screen::Screen;
 use crate::error::{Failure, Kind};
@@ -40,13 +40,10 @@ pub(super) async fn run(args: DiffArgs, screen: &Screen) -> Result<String, Failu
         "live" => None,
         other => Some(args.stored.source(Some(other), screen).await?),
     };
-    let place = Place::reach(&args.place).await?;
-    let snapshot = place.open(&source, screen).await?;
-    let compared = compare(&place, &snapshot, other.as_ref(), &args, screen).await;
-    let closed = snapshot.close().await;
+    let place = args.place.reach().await?;
+    let compared = place.compare(&source, other.as_ref(), args.all, screen).await;
     place.pool.close().await;
     let Comparison { snapshot, now, difference } = compared?;
-    closed?;
     for (kind, reason) in snapshot.unread.iter().chain(&now.unread) {
         screen.talk(&format!("{kind} is not compared: {reason}"));
     }
@@ -59,24 +56,6 @@ pub(super) async fn run(args: DiffArgs, screen: &Screen) -> Result<String, Failu
         OutputForm::Json => serde_json::to_string(&difference)
             .map_err(|error| Failure::new(Kind::Usage, error.to_string()))?,
     })
-}
-
-/// Compares the snapshot with another one, or with the living cluster.
-async fn compare(
-    place: &Place,
-    snapshot: &Twin,
-    other: Option<&Source>,
-    args: &DiffArgs,
-    screen: &Screen,
-) -> Result<Comparison, Failure> {
-    let snapshot = Api::Twin(snapshot);
-    let Some(other) = other else {
-        return Ok(Comparison::of(&snapshot, &Api::Living(place.living()), args.all).await?);
-    };
-    let other = place.open(other, screen).await?;
-    let compared = Comparison::of(&snapshot, &Api::Twin(&other), args.all).await;
-    other.close().await?;
-    Ok(compared?)
 }
 
 fn in_words(difference: &Difference) -> String {
@@ -102,28 +81,8 @@ fn in_words(difference: &Difference) -> String {
         let since = since.map_or_else(String::new, |since| format!(", {since}"));
         text.push_str(&format!("\n{}{since}:\n", name.to_lowercase()));
         for object in *objects {
-            text.push_str(&format!("  {}\n", label(object)));
+            text.push_str(&format!("  {}\n", object.label()));
         }
     }
     text
-}
-
-pub(super) fn label(object: &Object) -> String {
-    let Object { kind, namespace, name } = object;
-    if namespace.is_empty() {
-        format!("{kind} {name}")
-    } else {
-        format!("{kind} {namespace}/{name}")
-    }
-}
-
-impl From<ReadError> for Failure {
-    fn from(error: ReadError) -> Self {
-        match error {
-            ReadError::Twin(error) => error.into(),
-            ReadError::Transport(error) => Self::new(Kind::Unreachable, error.to_string()),
-            ReadError::Answer { .. } => Self::new(Kind::HostFailed, error.to_string())
-                .hint("nothing was changed; `--on HOST` asks another control plane"),
-        }
-    }
 }

@@ -1,13 +1,11 @@
 //! `rrecover backup list | show | prune`: the backups that are kept.
 
-use super::{SignerArgs, StoreArgs, complete, mebibytes};
-use crate::backup::{
-    Backup, BackupError, Listed, Store, Trusted, list as list_backups, prune as prune_backups,
-};
+use super::{SignerArgs, StoreArgs, complete};
+use crate::backup::{Backup, Listed, list as list_backups, newest, prune as prune_backups};
 use crate::cli::runs::times::whole;
 use crate::cli::screen::Screen;
 use crate::error::Failure;
-use crate::report::table;
+use crate::report::{mebibytes, table};
 use clap::Args;
 use std::num::NonZeroUsize;
 use std::process::ExitCode;
@@ -84,17 +82,6 @@ pub(super) async fn show(args: &ShowArgs, screen: &Screen) -> Result<String, Fai
     };
     let text = backup.manifest.text()?;
     Ok(format!("{}\nsigned by {}", String::from_utf8_lossy(&text), backup.signer))
-}
-
-/// The newest whole backup, of these signers when they are given; says which newer ones are passed over.
-pub(super) async fn newest<'a>(
-    store: &'a Store,
-    signers: Option<&Trusted>,
-    screen: &Screen,
-) -> Result<Backup<'a>, BackupError> {
-    let passed_over =
-        |id: &str, error: &BackupError| screen.talk(&format!("skipping backup {id}: {error}"));
-    Backup::newest(store, signers, passed_over).await
 }
 
 /// Removes old backups and names them.

@@ -5,19 +5,19 @@ mod diff;
 mod fetch;
 mod kept;
 mod open;
+mod place;
 mod rehearse;
 mod restore_objects;
 mod source;
-mod taking;
-mod transfer;
-mod twin;
 mod verify;
 
-use super::options::OutputForm;
+use super::options::{OutputForm, TargetOptions};
 use super::screen::Screen;
-use crate::backup::{Backup, BackupError, Manifest, Store, Trusted};
+use super::session::{Opening, Session};
+use crate::backup::{Backup, BackupError, Console, Manifest, Store, Trusted, newest};
 use crate::error::{Failure, Kind};
-use crate::recovery::journal::is_out_of_space;
+use crate::recovery::{Answer, Operator};
+use async_trait::async_trait;
 use clap::{Args, Subcommand};
 use std::path::PathBuf;
 use std::process::ExitCode;
@@ -104,7 +104,7 @@ impl SignedArgs {
         screen: &Screen,
     ) -> Result<Backup<'a>, BackupError> {
         let keys = self.signer.keys()?;
-        let Some(id) = &self.id else { return kept::newest(store, Some(&keys), screen).await };
+        let Some(id) = &self.id else { return newest(store, Some(&keys), screen).await };
         let backup = Backup::trusted(store, id, &keys).await?;
         backup.whole()?;
         Ok(backup)
@@ -150,50 +150,31 @@ fn complete<'a>(manifests: impl IntoIterator<Item = &'a Manifest>) -> Result<Exi
     ))
 }
 
-impl From<BackupError> for Failure {
-    /// Says what to type next. Nothing is changed on any host by then.
-    fn from(error: BackupError) -> Self {
-        let (kind, hint) = match &error {
-            BackupError::Store { .. } => (
-                Kind::Usage,
-                "a directory must exist; S3, Google and Azure need their usual variables: `AWS_…`, `GOOGLE_…`, `AZURE_…`",
-            ),
-            BackupError::Away { .. } => (
-                Kind::Unreachable,
-                "an unfinished backup never counts: run the command again once the storage answers",
-            ),
-            BackupError::Key { .. } => (
-                Kind::Usage,
-                "`age-keygen` creates the keys for encryption, `ssh-keygen` the one for signatures",
-            ),
-            BackupError::WrongKey { .. } => {
-                (Kind::Refused, "`--identity` takes the private key of one of the recipients")
-            }
-            BackupError::Unwritten { reason, .. } if is_out_of_space(reason) => (
-                Kind::Usage,
-                "make room on the disk: `fetch` writes to `--into`, `verify` to the directory in TMPDIR",
-            ),
-            BackupError::Unwritten { .. } => (
-                Kind::Usage,
-                "choose a directory that you can write to: `--into` for `fetch`, TMPDIR for `verify`",
-            ),
-            BackupError::Source { .. } => {
-                (Kind::HostFailed, "`rrecover diagnose` says what is wrong with the host")
-            }
-            _ => (
-                Kind::Refused,
-                "nothing was changed; `rrecover backup list --store PLACE --cluster NAME` shows every backup",
-            ),
-        };
-        Self::new(kind, error.to_string()).hint(hint)
-    }
+/// Loads the inventory of the cluster that the command works on.
+fn session(target: &TargetOptions) -> Result<Session, Failure> {
+    let mut session = Session::load(Opening::of(target)?, target, Vec::new())?;
+    session.for_its_cluster()?;
+    session.warn_of_unread_variables();
+    super::typed::leave_out(session.unread_variables());
+    Ok(session)
 }
 
-#[expect(clippy::cast_precision_loss, reason = "for people")]
-pub(super) fn mebibytes(bytes: u64) -> String {
-    // A small cluster's snapshot is not nothing.
-    if bytes < 1 << 19 {
-        return format!("{} KiB", bytes.div_ceil(1024));
+#[async_trait]
+impl Console for Screen {
+    fn talk(&self, text: &str) {
+        self.talk(text);
     }
-    format!("{:.1} MiB", bytes as f64 / 1_048_576.0)
+
+    fn moving(&self, what: &str, of: Option<u64>) {
+        self.moving(what, of);
+    }
+
+    fn idle(&self) {
+        self.idle();
+    }
+
+    async fn confirm(&self, question: &str) -> Option<bool> {
+        let answer = Operator::ask_yes(self, &[question.to_owned()]).await;
+        answer.map(|answer| answer == Answer::Yes)
+    }
 }

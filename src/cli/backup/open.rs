@@ -1,7 +1,7 @@
 //! `rrecover backup open`: asks a snapshot what `kubectl` can ask a cluster.
 
+use super::place::PlaceArgs;
 use super::source::StoredArgs;
-use super::twin::{Place, PlaceArgs};
 use crate::backup::Twin;
 use crate::cli::screen::{Log, Screen};
 use crate::error::{Failure, Kind};
@@ -35,7 +35,7 @@ pub(super) struct OpenArgs {
 /// Runs the command beside the twin, and exits as it does.
 pub(super) async fn run(args: OpenArgs, screen: &Screen) -> Result<ExitCode, Failure> {
     let source = args.stored.source(args.from.as_deref(), screen).await?;
-    let place = Place::reach(&args.place).await?;
+    let place = args.place.reach().await?;
     let twin = place.open(&source, screen).await?;
     let ended = if args.shell {
         shell(&twin).await

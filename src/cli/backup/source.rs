@@ -1,9 +1,7 @@
 //! What is opened: a snapshot or a backup, wherever it is.
 
-use super::verify::inspect;
-use crate::backup::{Identities, Store, Trusted, opened};
+use crate::backup::{Identities, Source, Store, Trusted, inspect, opened};
 use crate::cli::screen::Screen;
-use crate::cluster::decision::OpenedBackup;
 use crate::error::{Failure, Kind};
 use clap::Args;
 use std::path::{Path, PathBuf};
@@ -23,16 +21,6 @@ pub(super) struct StoredArgs {
     /// Decrypt with this private key file of `age`.
     #[arg(long, value_name = "FILE")]
     identity: Option<PathBuf>,
-}
-
-/// What is opened.
-pub(super) enum Source {
-    /// The file of a snapshot.
-    Snapshot(PathBuf),
-    /// What `backup fetch` made of a backup.
-    Fetched(OpenedBackup),
-    /// A backup in the store, the newest one without an ID.
-    Stored { store: Store, signers: Trusted, identities: Identities, id: Option<String> },
 }
 
 impl StoredArgs {

@@ -1,7 +1,6 @@
 //! `rrecover runs clean`: shows what runs keep on hosts, asks, and removes it.
 
 use super::{inventories, times};
-use crate::cli::backup::mebibytes;
 use crate::cli::configuration::Configuration;
 use crate::cli::options::{OutputForm, TargetOptions};
 use crate::cli::screen::Screen;
@@ -9,6 +8,7 @@ use crate::cli::session::{Opening, Session};
 use crate::cli::state::Runs;
 use crate::error::Failure;
 use crate::recovery::undo::{Cleaning, History};
+use crate::report::mebibytes;
 use crate::report::table;
 use crate::transport::Pool;
 use clap::Args;

@@ -1,10 +1,9 @@
 //! A backup while it is taken: what is asked of which host, and what it did not give.
 
-use super::transfer::Transfer;
-use crate::backup::{
+use super::console::{Console, Transfer};
+use super::{
     Archive, BackupError, Content, EtcdSource, Host, Manifest, Missing, Part, SavedHost, VERSION,
 };
-use crate::cli::screen::Screen;
 use crate::cluster::backup_source::backup_source;
 use crate::cluster::decision::WantedCluster;
 use crate::cluster::distribution::OPENSHIFT4;
@@ -26,7 +25,7 @@ const SILENCE: Duration = Duration::from_secs(60);
 
 /// What a backup can hold.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
-pub(super) enum Tag {
+pub(crate) enum Tag {
     /// A snapshot of etcd's data.
     Etcd,
     /// Certificates, manifests, settings and package lists of etcd hosts and control planes.
@@ -38,17 +37,17 @@ pub(super) enum Tag {
 }
 
 /// A backup while it is taken.
-pub(super) struct Taking<'a> {
-    pub(super) archive: Archive<'a>,
-    pub(super) pool: &'a Pool,
-    pub(super) hosts: Vec<ProbeHost>,
-    pub(super) status: &'a ClusterStatus,
-    pub(super) screen: &'a Screen,
+pub(crate) struct Taking<'a> {
+    pub(crate) archive: Archive<'a>,
+    pub(crate) pool: &'a Pool,
+    pub(crate) hosts: Vec<ProbeHost>,
+    pub(crate) status: &'a ClusterStatus,
+    pub(crate) console: &'a dyn Console,
 }
 
 impl Taking<'_> {
     /// Saves what is asked for. Only etcd's data has to come; what else did not is in the manifest.
-    pub(super) async fn take(
+    pub(crate) async fn take(
         &self,
         tags: &[Tag],
         wanted: &WantedCluster,
@@ -200,7 +199,7 @@ impl Taking<'_> {
 
     /// Says why a part is missing, and records that.
     fn note(&self, host: &str, error: &BackupError, manifest: &mut Manifest) {
-        self.screen.talk(&error.to_string());
+        self.console.talk(&error.to_string());
         manifest.missing.push(Missing { host: host.to_owned(), reason: error.to_string() });
     }
 
@@ -263,7 +262,7 @@ impl Taking<'_> {
         source: impl AsyncFnOnce(Sender<Bytes>) -> Result<(), E>,
     ) -> Result<Option<Part>, BackupError> {
         let what = format!("{host}: {}", content.words());
-        let transfer = Transfer::begin(self.screen, what, None);
+        let transfer = Transfer::begin(self.console, what, None);
         let part = self.archive.part(host, content, source).await?;
         if let Some(part) = &part {
             transfer.done(part.bytes);

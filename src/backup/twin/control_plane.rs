@@ -1,77 +1,53 @@
 //! Opens a snapshot or a backup on a control plane, for the commands that ask a twin of the cluster.
 
-use super::kept::newest;
-use super::source::Source;
-use super::transfer::fetch;
-use crate::backup::{Backup, Content, Host, Identities, Living, Material, Part, Twin, TwinError};
-use crate::cli::options::TargetOptions;
-use crate::cli::screen::Screen;
-use crate::cli::session::{Opening, Session};
-use crate::cluster::groups::CONTROL_PLANE;
+use super::{Material, Twin, TwinError};
+use crate::backup::console::{Console, fetch, newest};
+use crate::backup::{
+    Api, Backup, Comparison, Content, Host, Identities, Living, Part, Store, Trusted,
+};
+use crate::cluster::decision::OpenedBackup;
 use crate::cluster::kube::paths::KubePaths;
 use crate::cluster::paths::EtcdPaths;
 use crate::error::{Failure, Kind};
 use crate::transport::Pool;
-use clap::Args;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use tokio::io::{AsyncWriteExt as _, DuplexStream, duplex};
 
 /// What may wait between the store and the host.
 const AHEAD: usize = 1 << 20;
 
-/// The control plane that runs the twin.
-#[derive(Debug, Clone, Args)]
-pub(super) struct PlaceArgs {
-    /// Open it on this control plane [default: the first one that answers].
-    #[arg(long, value_name = "HOST")]
-    on: Option<String>,
-    #[command(flatten)]
-    pub(super) target: TargetOptions,
+/// What a twin is started from.
+pub(crate) enum Source {
+    /// The file of a snapshot.
+    Snapshot(PathBuf),
+    /// What `backup fetch` made of a backup.
+    Fetched(OpenedBackup),
+    /// A backup in the store, the newest one without an ID.
+    Stored { store: Store, signers: Trusted, identities: Identities, id: Option<String> },
 }
 
-/// A control plane that is reached.
-pub(super) struct Place {
-    pub(super) pool: Pool,
-    pub(super) host: Host,
-    pub(super) etcd: EtcdPaths,
-    pub(super) kube: KubePaths,
+/// A connected control plane host, which can run a twin.
+pub(crate) struct ControlPlane {
+    pub(crate) pool: Pool,
+    pub(crate) host: Host,
+    pub(crate) etcd: EtcdPaths,
+    pub(crate) kube: KubePaths,
     /// All control planes of the inventory.
-    planes: Vec<String>,
+    pub(crate) planes: Vec<String>,
 }
 
-impl Place {
-    /// Connects to the host that is named, or to the first control plane that answers.
-    pub(super) async fn reach(args: &PlaceArgs) -> Result<Self, Failure> {
-        let mut session = Session::load(Opening::of(&args.target)?, &args.target, Vec::new())?;
-        session.for_its_cluster()?;
-        session.warn_of_unread_variables();
-        crate::cli::typed::leave_out(session.unread_variables());
-        let groups = CONTROL_PLANE.iter();
-        let planes: Vec<String> =
-            groups.flat_map(|group| session.inventory.group_hosts(group)).collect();
-        let names = args.on.as_ref().map_or(&planes[..], std::slice::from_ref);
-        let pool = session.pool()?;
-        let mut failure = Failure::new(Kind::Usage, "the inventory has no control plane");
-        for name in names {
-            match pool.connect(name).await {
-                Ok(connection) => {
-                    let host = Host { connection, run_as: pool.run_as(name) };
-                    let (etcd, kube) = (session.paths(name)?, session.kube_paths(name)?);
-                    return Ok(Self { pool, host, etcd, kube, planes });
-                }
-                Err(error) => failure = Failure::new(Kind::Unreachable, error.to_string()),
-            }
-        }
-        Err(failure.hint("`--on HOST` takes a control plane of the inventory"))
-    }
-
+impl ControlPlane {
     /// Its own API server.
-    pub(super) fn living(&self) -> Living<'_> {
+    pub(crate) fn living(&self) -> Living<'_> {
         Living { host: &self.host, etcd: &self.etcd, kube: &self.kube }
     }
 
     /// Opens a snapshot or a backup.
-    pub(super) async fn open(&self, source: &Source, screen: &Screen) -> Result<Twin, Failure> {
+    pub(crate) async fn open(
+        &self,
+        source: &Source,
+        console: &dyn Console,
+    ) -> Result<Twin, Failure> {
         let twin = match source {
             Source::Snapshot(path) => self.open_files(None, path).await?,
             Source::Fetched(backup) => {
@@ -83,18 +59,44 @@ impl Place {
             Source::Stored { store, signers, identities, id } => {
                 let backup = match id {
                     Some(id) => Backup::trusted(store, id, signers).await?,
-                    None => newest(store, Some(signers), screen).await?,
+                    None => newest(store, Some(signers), console).await?,
                 };
                 backup.whole()?;
-                self.open_backup(&backup, identities, true, screen).await?
+                self.open_backup(&backup, identities, true, console).await?
             }
         };
         if let Some(path) = &twin.lacks {
-            screen.talk(&format!(
+            console.talk(&format!(
                 "the backup lacks `{path}`, which has the keys of what is encrypted: Secrets cannot be read"
             ));
         }
         Ok(twin)
+    }
+
+    /// Compares `source` with `other`, or with the running cluster. `all` includes what the cluster generates itself.
+    pub(crate) async fn compare(
+        &self,
+        source: &Source,
+        other: Option<&Source>,
+        all: bool,
+        console: &dyn Console,
+    ) -> Result<Comparison, Failure> {
+        let twin = self.open(source, console).await?;
+        let snapshot = Api::Twin(&twin);
+        let compared = async {
+            let Some(other) = other else {
+                return Ok(Comparison::of(&snapshot, &Api::Living(self.living()), all).await?);
+            };
+            let other = self.open(other, console).await?;
+            let compared = Comparison::of(&snapshot, &Api::Twin(&other), all).await;
+            other.close().await?;
+            Ok::<_, Failure>(compared?)
+        }
+        .await;
+        let closed = twin.close().await;
+        let comparison = compared?;
+        closed?;
+        Ok(comparison)
     }
 
     async fn open_files(&self, files: Option<&Path>, snapshot: &Path) -> Result<Twin, Failure> {
@@ -118,15 +120,15 @@ impl Place {
     }
 
     /// Opens a backup. One without keys is opened with those of the host, unless it has to do without.
-    pub(super) async fn open_backup(
+    pub(crate) async fn open_backup(
         &self,
         backup: &Backup<'_>,
         identities: &Identities,
         host_keys: bool,
-        screen: &Screen,
+        console: &dyn Console,
     ) -> Result<Twin, Failure> {
         let manifest = &backup.manifest;
-        screen.talk(&format!("backup {}, taken at {}", manifest.id, manifest.taken_at));
+        console.talk(&format!("backup {}, taken at {}", manifest.id, manifest.taken_at));
         let of = |content| manifest.parts.iter().filter(move |part| part.content == content);
         let snapshot =
             of(Content::EtcdSnapshot).next().ok_or_else(|| without_etcd(&manifest.id))?;
@@ -136,7 +138,7 @@ impl Place {
         let material = Material { files: size, snapshot: snapshot.bytes, host_keys };
         let fill = async |into: &mut DuplexStream| {
             for part in files.into_iter().chain([snapshot]) {
-                fetch(backup, part, identities, into, screen).await?;
+                fetch(backup, part, identities, into, console).await?;
             }
             Ok(())
         };
@@ -171,16 +173,4 @@ impl Place {
 fn without_etcd(id: &str) -> Failure {
     Failure::new(Kind::Refused, format!("the backup {id} has no data of etcd"))
         .hint("`rrecover backup list` shows which ones have")
-}
-
-impl From<TwinError> for Failure {
-    fn from(error: TwinError) -> Self {
-        let kind = match &error {
-            TwinError::Transport(_) => Kind::Unreachable,
-            TwinError::Cut(_) => Kind::Refused,
-            TwinError::Host { .. } => Kind::HostFailed,
-        };
-        Self::new(kind, error.to_string())
-            .hint("nothing was changed; `--on HOST` names another control plane")
-    }
 }

@@ -1,0 +1,67 @@
+//! The exit code and the hint for each error of a backup.
+
+use super::{BackupError, ReadError, TwinError};
+use crate::error::{Failure, Kind};
+use crate::report::is_out_of_space;
+
+impl From<BackupError> for Failure {
+    /// Says what to type next. Nothing is changed on any host by then.
+    fn from(error: BackupError) -> Self {
+        let (kind, hint) = match &error {
+            BackupError::Store { .. } => (
+                Kind::Usage,
+                "a directory must exist; S3, Google and Azure need their usual variables: `AWS_…`, `GOOGLE_…`, `AZURE_…`",
+            ),
+            BackupError::Away { .. } => (
+                Kind::Unreachable,
+                "an unfinished backup never counts: run the command again once the storage answers",
+            ),
+            BackupError::Key { .. } => (
+                Kind::Usage,
+                "`age-keygen` creates the keys for encryption, `ssh-keygen` the one for signatures",
+            ),
+            BackupError::WrongKey { .. } => {
+                (Kind::Refused, "`--identity` takes the private key of one of the recipients")
+            }
+            BackupError::Unwritten { reason, .. } if is_out_of_space(reason) => (
+                Kind::Usage,
+                "make room on the disk: `fetch` writes to `--into`, `verify` to the directory in TMPDIR",
+            ),
+            BackupError::Unwritten { .. } => (
+                Kind::Usage,
+                "choose a directory that you can write to: `--into` for `fetch`, TMPDIR for `verify`",
+            ),
+            BackupError::Source { .. } => {
+                (Kind::HostFailed, "`rrecover diagnose` says what is wrong with the host")
+            }
+            _ => (
+                Kind::Refused,
+                "nothing was changed; `rrecover backup list --store PLACE --cluster NAME` shows every backup",
+            ),
+        };
+        Self::new(kind, error.to_string()).hint(hint)
+    }
+}
+
+impl From<TwinError> for Failure {
+    fn from(error: TwinError) -> Self {
+        let kind = match &error {
+            TwinError::Transport(_) => Kind::Unreachable,
+            TwinError::Cut(_) => Kind::Refused,
+            TwinError::Host { .. } => Kind::HostFailed,
+        };
+        Self::new(kind, error.to_string())
+            .hint("nothing was changed; `--on HOST` names another control plane")
+    }
+}
+
+impl From<ReadError> for Failure {
+    fn from(error: ReadError) -> Self {
+        match error {
+            ReadError::Twin(error) => error.into(),
+            ReadError::Transport(error) => Self::new(Kind::Unreachable, error.to_string()),
+            ReadError::Answer { .. } => Self::new(Kind::HostFailed, error.to_string())
+                .hint("nothing was changed; `--on HOST` asks another control plane"),
+        }
+    }
+}

@@ -1,0 +1,145 @@
+//! A rehearsal: the proof that a backup would save the cluster, as text, JSON and metrics.
+
+use super::{Api, Backup, Console, ControlPlane, Identities, Inventory, REHEARSED, Store, Twin};
+use crate::error::{Failure, Kind};
+use jiff::Timestamp;
+use serde::Serialize;
+use std::collections::BTreeMap;
+use std::time::Instant;
+
+/// What a rehearsal has shown.
+#[derive(Debug, Default, Serialize)]
+pub(crate) struct Rehearsal {
+    /// The cluster's name in the store.
+    cluster: String,
+    /// The backup; `None` when none could be read.
+    pub(crate) backup: Option<String>,
+    /// When it was taken, RFC 3339.
+    taken_at: Option<String>,
+    /// When it was rehearsed.
+    rehearsed_at: String,
+    /// Why it would not save the cluster; none when it would.
+    pub(crate) problems: Vec<String>,
+    /// From the first byte until the API server answered from it.
+    seconds: f64,
+    /// etcd's.
+    revision: Option<i64>,
+    /// How many objects there are of each kind.
+    objects: BTreeMap<String, usize>,
+}
+
+impl Rehearsal {
+    /// A rehearsal that begins now, for the cluster of this name in the store.
+    pub(crate) fn new(cluster: &str) -> Self {
+        Self {
+            cluster: cluster.to_owned(),
+            rehearsed_at: Timestamp::now().to_string(),
+            ..Self::default()
+        }
+    }
+
+    /// Opens `backup` on the control plane that `plane` connects to, and counts its objects.
+    pub(crate) async fn of(
+        &mut self,
+        backup: &Backup<'_>,
+        identities: &Identities,
+        plane: impl Future<Output = Result<ControlPlane, Failure>>,
+        console: &dyn Console,
+    ) -> Result<(), Failure> {
+        self.backup = Some(backup.manifest.id.clone());
+        self.taken_at = Some(backup.manifest.taken_at.clone());
+        self.problems
+            .extend(backup.manifest.gaps().map(|gaps| format!("it is incomplete: {gaps}")));
+        let place = plane.await?;
+        let begun = Instant::now();
+        let twin = place.open_backup(backup, identities, false, console).await?;
+        self.seconds = begun.elapsed().as_secs_f64();
+        let looked = self.look(&twin, backup).await;
+        let closed = twin.close().await;
+        place.pool.close().await;
+        looked?;
+        Ok(closed?)
+    }
+
+    async fn look(&mut self, twin: &Twin, backup: &Backup<'_>) -> Result<(), Failure> {
+        let inventory = Inventory::of(&Api::Twin(twin)).await?;
+        let counts = inventory.counts.iter();
+        self.objects = counts.map(|(kind, count)| (kind.to_string(), *count)).collect();
+        self.revision = backup.manifest.etcd.as_ref().map(|etcd| etcd.revision);
+        if let Some(path) = &twin.lacks {
+            self.problems.push(format!("it lacks `{path}`, the keys of what is encrypted"));
+        }
+        for (kind, reason) in &inventory.unread {
+            self.problems.push(format!("its objects of the kind {kind} cannot be read: {reason}"));
+        }
+        if !self.objects.contains_key("Namespace") {
+            self.problems.push("it has no namespaces".to_owned());
+        }
+        Ok(())
+    }
+
+    /// Leaves the result beside the backup, for whoever asks whether it was rehearsed.
+    pub(crate) async fn mark(&self, store: &Store) -> Result<(), Failure> {
+        let id = self.backup.as_deref().unwrap_or_default();
+        Ok(store.write(id, REHEARSED, self.text()?.into_bytes()).await?)
+    }
+
+    /// The result as JSON.
+    pub(crate) fn text(&self) -> Result<String, Failure> {
+        let text = serde_json::to_string_pretty(self);
+        text.map(|text| text + "\n").map_err(|error| Failure::new(Kind::Usage, error.to_string()))
+    }
+
+    /// A successful result in one sentence.
+    pub(crate) fn in_words(&self) -> String {
+        let count: usize = self.objects.values().sum();
+        let (id, taken) = (self.backup.as_deref().unwrap_or_default(), self.taken_at.as_deref());
+        format!(
+            "backup {id}, taken at {}, would save the cluster: Kubernetes reads all its {count} objects, {:.0} seconds \
+             after the restore began",
+            taken.unwrap_or_default(),
+            self.seconds
+        )
+    }
+
+    /// The result in Prometheus' text format.
+    pub(crate) fn metrics(&self) -> String {
+        let cluster = self.cluster.replace('\\', "\\\\").replace('"', "\\\"");
+        let mut text = String::new();
+        let mut metric = |name: &str, help: &str, value: String| {
+            text.push_str(&format!(
+                "# HELP rrecover_{name} {help}\n# TYPE rrecover_{name} gauge\n\
+                 rrecover_{name}{{cluster=\"{cluster}\"}} {value}\n"
+            ));
+        };
+        let seconds =
+            |at: &str| at.parse::<Timestamp>().map_or(0, Timestamp::as_second).to_string();
+        let success = u8::from(self.problems.is_empty()).to_string();
+        metric("rehearsal_success", "Whether the newest backup would save the cluster.", success);
+        let at = seconds(&self.rehearsed_at);
+        metric("rehearsal_timestamp_seconds", "When that was tried.", at);
+        if let Some(at) = &self.taken_at {
+            metric("backup_timestamp_seconds", "When that backup was taken.", seconds(at));
+        }
+        if self.problems.is_empty() {
+            let took = format!("{:.1}", self.seconds);
+            metric("rehearsal_duration_seconds", "How long the restore took.", took);
+        }
+        if let Some(revision) = self.revision {
+            metric(
+                "backup_etcd_revision",
+                "The revision of etcd in that backup.",
+                revision.to_string(),
+            );
+        }
+        if !self.objects.is_empty() {
+            let name = "rrecover_backup_objects";
+            text.push_str(&format!("# HELP {name} Objects in that backup.\n# TYPE {name} gauge\n"));
+        }
+        for (kind, count) in &self.objects {
+            let labels = format!("cluster=\"{cluster}\",kind=\"{kind}\"");
+            text.push_str(&format!("rrecover_backup_objects{{{labels}}} {count}\n"));
+        }
+        text
+    }
+}

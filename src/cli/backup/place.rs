@@ -1,0 +1,42 @@
+//! `--on`: the control plane that opens a snapshot or a backup.
+
+use super::session;
+use crate::backup::{ControlPlane, Host};
+use crate::cli::options::TargetOptions;
+use crate::cluster::groups::CONTROL_PLANE;
+use crate::error::{Failure, Kind};
+use clap::Args;
+
+/// The control plane that runs the twin.
+#[derive(Debug, Clone, Args)]
+pub(super) struct PlaceArgs {
+    /// Open it on this control plane [default: the first one that answers].
+    #[arg(long, value_name = "HOST")]
+    on: Option<String>,
+    #[command(flatten)]
+    pub(super) target: TargetOptions,
+}
+
+impl PlaceArgs {
+    /// Connects to the host that is named, or to the first control plane that answers.
+    pub(super) async fn reach(&self) -> Result<ControlPlane, Failure> {
+        let mut session = session(&self.target)?;
+        let groups = CONTROL_PLANE.iter();
+        let planes: Vec<String> =
+            groups.flat_map(|group| session.inventory.group_hosts(group)).collect();
+        let names = self.on.as_ref().map_or(&planes[..], std::slice::from_ref);
+        let pool = session.pool()?;
+        let mut failure = Failure::new(Kind::Usage, "the inventory has no control plane");
+        for name in names {
+            match pool.connect(name).await {
+                Ok(connection) => {
+                    let host = Host { connection, run_as: pool.run_as(name) };
+                    let (etcd, kube) = (session.paths(name)?, session.kube_paths(name)?);
+                    return Ok(ControlPlane { pool, host, etcd, kube, planes });
+                }
+                Err(error) => failure = Failure::new(Kind::Unreachable, error.to_string()),
+            }
+        }
+        Err(failure.hint("`--on HOST` takes a control plane of the inventory"))
+    }
+}

@@ -1,0 +1,16 @@
+//! Sizes and full disks in messages.
+
+/// A size with its unit: KiB below half a MiB, else MiB.
+#[expect(clippy::cast_precision_loss, reason = "for people")]
+pub(crate) fn mebibytes(bytes: u64) -> String {
+    // A small cluster's snapshot is not nothing.
+    if bytes < 1 << 19 {
+        return format!("{} KiB", bytes.div_ceil(1024));
+    }
+    format!("{:.1} MiB", bytes as f64 / 1_048_576.0)
+}
+
+/// Whether the text of an I/O error is that of `ENOSPC` or `EDQUOT`.
+pub(crate) fn is_out_of_space(reason: &str) -> bool {
+    reason.contains("No space left") || reason.to_lowercase().contains("quota exceeded")
+}
