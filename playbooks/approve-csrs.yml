@@ -14,4 +14,4 @@
       kube_csr:
         nodes: "{{ cluster.kube.nodes }}"
 
-- import_playbook: parts/openshift4-nodes.yml
+- import_playbook: parts/openshift4/nodes.yml

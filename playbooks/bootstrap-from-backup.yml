@@ -20,7 +20,6 @@
   any_errors_fatal: true
   vars:
     me: "{{ cluster.rebuild | selectattr('host', 'equalto', inventory_hostname) | first }}"
-    units: "{{ brought.results | map(attribute='units') | flatten | unique }}"
   tasks:
     # What is half made is not taken for a control plane that works.
     - name: Mark the host as being rebuilt
@@ -54,34 +53,22 @@
       undo: copy the files back from /var/lib/rrecover/<run>/replaced
       timeout: 600
 
-    # They name secrets: the file is removed again.
-    - name: Copy how RKE's containers were started
-      copy:
-        src: "{{ me.files | regex_replace('files\\.tar$', 'containers.sh') }}"
-        dest: /var/lib/rrecover/containers.sh
-        mode: "0600"
-      when: groups.rke is defined
+- import_playbook: parts/rke1/containers.yml
 
-    # Docker pulls their images where it has none. Nothing starts before etcd has its data.
-    - name: Create RKE's containers
-      shell: |
-        trap 'rm /var/lib/rrecover/containers.sh' EXIT
-        docker() {
-          shift 2
-          for word; do
-            case $word in --name=*) name=${word#--name=} ;; esac
-          done
-          command docker container inspect "$name" >/dev/null 2>&1 || command docker create "$@"
-        }
-        . /var/lib/rrecover/containers.sh
-      timeout: 1800
-      when: groups.rke is defined
-
+- name: Start the rebuilt control plane
+  hosts: "{{ cluster.rebuild | map(attribute='host') | list }}"
+  gather_facts: false
+  become: true
+  any_errors_fatal: true
+  vars:
+    me: "{{ cluster.rebuild | selectattr('host', 'equalto', inventory_hostname) | first }}"
+    units: "{{ brought.results | map(attribute='units') | flatten | unique }}"
+  tasks:
     # A kubelet that found the manifest would start an empty etcd.
     - name: Keep etcd from starting without its data
       etcd_service:
         state: stopped
-        unit: "{{ etcd_unit | default('etcd') }}"
+        unit: "{{ cluster.layout[inventory_hostname].unit }}"
         stacked: "{{ cluster.etcd.stacked }}"
 
     - name: Reload systemd
@@ -108,19 +95,6 @@
       # In this order: each needs those before it.
       loop: "{{ ['containerd.service', 'crio.service', 'docker.service', 'cri-dockerd.service'] | intersect(units) }}"
       when: me.node
-
-    # Nothing waits for them: an API server tries again until etcd is back.
-    - name: Start the services of OpenShift 3
-      shell: |
-        for unit in {{ units | join(' ') }}; do
-          case $unit in
-          *openshift-master* | origin-master*) needs=/etc/origin/master/master-config.yaml ;;
-          *openshift-node* | origin-node*) needs=/etc/origin/node/node-config.yaml ;;
-          *) continue ;;
-          esac
-          [ ! -e "$needs" ] || { systemctl enable "$unit" && systemctl start --no-block "$unit"; }
-        done
-      when: groups.OSEv3 is defined
 
     # Events are kept for an hour, so no backup has them. But no API server is ready without their etcd.
     - name: Configure the etcd for events as a single-member cluster
@@ -152,6 +126,14 @@
         enabled: true
       when: me.node
 
+- import_playbook: parts/okd3/services.yml
+
+- name: Finish the rebuild
+  hosts: "{{ cluster.rebuild | map(attribute='host') | list }}"
+  gather_facts: false
+  become: true
+  any_errors_fatal: true
+  tasks:
     - name: Remove the marks
       file:
         path: "/var/lib/rrecover/{{ item }}"

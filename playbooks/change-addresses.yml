@@ -31,7 +31,7 @@
     - name: Start etcd
       etcd_service:
         state: started
-        unit: "{{ etcd_unit | default('etcd') }}"
+        unit: "{{ cluster.layout[inventory_hostname].unit }}"
         stacked: "{{ cluster.etcd.stacked }}"
       when: inventory_hostname in cluster.etcd.start
 

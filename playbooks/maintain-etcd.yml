@@ -32,9 +32,11 @@
     - name: Keep the quota or raise it
       add_host:
         name: "{{ item }}"
-        groups: etcd_that_is_full
+        groups: etcd_that_is_full{{ '_under_an_operator' if space.has_operator | default(false) else '' }}
       loop: "{{ ansible_play_hosts if space.raise_quota | default(0) > 0 else [] }}"
       changed_when: false
+
+- import_playbook: parts/openshift4/quota.yml
 
 - name: Raise etcd's quota
   hosts: etcd_that_is_full
@@ -43,19 +45,6 @@
   become: true
   any_errors_fatal: true
   tasks:
-    - name: Look for OpenShift's etcd operator
-      stat:
-        path: /etc/kubernetes/static-pod-resources
-      register: operated
-
-    - name: Stop if it keeps the quota
-      fail:
-        msg: >-
-          OpenShift's etcd operator keeps the quota. Raise it there:
-          oc patch etcd/cluster --type=merge -p
-          '{"spec": {"backendQuotaGiB": {{ [space.raise_quota // 1073741824, 1] | max }}}}'
-      when: operated.stat.exists
-
     - name: Set the quota while etcd is stopped
       block:
         - name: Stop etcd

@@ -15,7 +15,7 @@
     - name: Copy the key from a member
       peer_copy:
         from: "{{ cluster.etcd.ca_host }}"
-        path: "{{ etcd_cert_dir | default('/etc/ssl/etcd/ssl') }}/ca-key.pem"
+        path: "{{ cluster.layout[inventory_hostname].cert_dir }}/ca-key.pem"
       when: inventory_hostname != cluster.etcd.ca_host
       no_log: true
 - import_playbook: parts/kubeadm.yml

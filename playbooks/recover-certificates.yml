@@ -11,42 +11,10 @@
 # On OpenShift 3 and RKE 1, they keep their keys and names: their installers' next run changes nothing. Servers of k3s, RKE2
 # and k0s are restarted, one after the other.
 - decide: recover-certificates
-- import_playbook: parts/openshift4-nodes.yml
+- import_playbook: parts/openshift4/nodes.yml
 - import_playbook: parts/signed-again.yml
-
-# They make their certificates anew when they start. Without a quorum nobody can be waited for but the last.
-- name: Restart servers that run etcd themselves
-  hosts: "{{ cluster.etcd.embedded.renew if cluster.etcd.embedded else [] }}"
-  serial: 1
-  gather_facts: false
-  become: true
-  any_errors_fatal: true
-  vars:
-    waits: "{{ cluster.etcd.quorum.present or inventory_hostname == cluster.etcd.embedded.renew | last }}"
-  tasks:
-    - name: Restart the server
-      command: systemctl restart {{ '' if cluster.etcd.quorum.present else '--no-block' }} {{ etcd_unit }}
-      timeout: 600
-
-    - name: Wait for etcd of k0s
-      command: timeout 5 k0s etcd member-list
-      environment:
-        PATH: /usr/local/bin:/usr/bin:/bin
-      register: listed
-      until: listed is success
-      retries: 120
-      delay: 1
-      changed_when: false
-      when: waits and etcd_unit == 'k0scontroller'
-
-    - name: Wait for etcd of k3s
-      uri:
-        url: http://127.0.0.1:2381/health
-      register: health
-      until: health is success
-      retries: 120
-      delay: 1
-      when: waits and etcd_unit != 'k0scontroller' and not ansible_check_mode | default(false)
+- import_playbook: parts/k3s/renew.yml
+- import_playbook: parts/k0s/renew.yml
 
 # 1. Without etcd nothing else comes up. It reads its certificates for every connection, so it goes on. Its CA it only
 #    reads when it starts.
@@ -62,16 +30,16 @@
         addresses: "{{ cluster.kube.renew.etcd[inventory_hostname] }}"
         kinds: "{{ etcd_certificates | default(['member', 'admin', 'node'] if inventory_hostname in groups.etcd else ['node']) }}"
         ca_host: "{{ cluster.kube.renew.etcd_ca_host }}"
-        cert_dir: "{{ etcd_cert_dir | default('/etc/ssl/etcd/ssl') }}"
+        cert_dir: "{{ cluster.layout[inventory_hostname].cert_dir }}"
         days: "{{ certificates_duration | default(36500) }}"
-        owner: "{{ etcd_owner | default('etcd') }}"
+        owner: "{{ etcd_owner | default(cluster.layout[inventory_hostname].user or 'etcd') }}"
       register: issued
 
     # Every member has it, as in Kubespray: whichever host is lost, its replacement can get certificates.
     - name: Copy the CA key
       peer_copy:
         from: "{{ cluster.kube.renew.etcd_ca_host }}"
-        path: "{{ etcd_cert_dir | default('/etc/ssl/etcd/ssl') }}/ca-key.pem"
+        path: "{{ cluster.layout[inventory_hostname].cert_dir }}/ca-key.pem"
       when: >-
         inventory_hostname in groups.etcd and inventory_hostname != cluster.kube.renew.etcd_ca_host
         and etcd_ca_files is not defined
@@ -80,7 +48,7 @@
     # With another CA it could not join the others. One that runs is left alone: they would all restart at once.
     - name: Restart etcd if it has not come up
       shell: systemctl is-active --quiet {{ item }} || systemctl --no-block restart {{ item }}
-      loop: "{{ ['etcd'] + (['etcd-events'] if etcd_events_cluster_enabled | default(false) | bool else []) }}"
+      loop: "{{ [cluster.layout[inventory_hostname].unit] + (['etcd-events'] if etcd_events_cluster_enabled | default(false) | bool else []) }}"
       when: issued.other_ca | default(false) and inventory_hostname in groups.etcd
 
 # Kubespray's API servers all show etcd the certificate of the first control plane.

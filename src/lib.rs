@@ -12,6 +12,7 @@ pub mod backup;
 pub mod cli;
 mod clients;
 pub mod cluster;
+mod distribution;
 mod formats;
 pub mod inventory;
 pub mod lab;

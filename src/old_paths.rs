@@ -4,6 +4,26 @@
 //! Code in this crate uses the new paths; `tests/architecture.rs` checks that.
 
 pub(crate) mod cluster {
+    /// How distributions lay out a cluster on its hosts.
+    pub mod distribution {
+        pub use crate::distribution::inventory::{
+            group_missing, nodes, several_clusters, understood, variables, with_nodes,
+        };
+        pub use crate::distribution::{Conventions as Distribution, OPENSHIFT4, is_openshift3};
+
+        /// The layout of that name.
+        pub fn named(name: &str) -> Option<&'static Distribution> {
+            crate::distribution::Distribution::named(name)
+                .map(crate::distribution::Distribution::conventions)
+        }
+    }
+
+    /// The name that [`distribution`] had in version 0.1.
+    #[deprecated(note = "it is `distribution`")]
+    pub mod profile {
+        pub use super::distribution::{Distribution as Profile, named};
+    }
+
     /// Environment files, as systemd reads them.
     pub mod env_file {
         pub use crate::formats::env_file::*;
@@ -26,4 +46,15 @@ pub(crate) mod kube {
     pub use crate::clients::IMAGES;
     pub use crate::clients::kubectl::CLIENT;
     pub use crate::probe::NODE_PARTS;
+}
+
+impl crate::backup::Host {
+    /// Sends the snapshot that OpenShift's own script takes. What else belongs to it comes with the files.
+    pub async fn openshift_snapshot(
+        &self,
+        into: tokio::sync::mpsc::Sender<bytes::Bytes>,
+    ) -> Result<(), String> {
+        let script = crate::distribution::Distribution::OpenShift4.conventions().shell.snapshot;
+        self.send(script.unwrap_or_default().to_owned(), into).await
+    }
 }

@@ -2,6 +2,7 @@
 
 pub use rrecover_playbook::playbook::*;
 
+use crate::distribution::MOVED_PARTS;
 use crate::modules::{self, Args, Module};
 use include_dir::{Dir, include_dir};
 use serde_json::{Map, Value};
@@ -22,12 +23,18 @@ pub fn built_in_names() -> Vec<String> {
 
 /// The text of a built-in playbook; the name may carry `.yml` and underscores.
 pub fn built_in_text(name: &str) -> Option<&'static str> {
-    LIBRARY.text(name)
+    let plain = name.trim_end_matches(".yml").replace('_', "-");
+    let moved = MOVED_PARTS.iter().find(|(old, _)| *old == plain);
+    LIBRARY.text(moved.map_or(name, |(_, new)| new))
 }
 
 /// The texts of all built-in files, those that playbooks import included.
 pub fn built_in_texts() -> Vec<&'static str> {
-    LIBRARY.texts()
+    fn below(directory: &'static Dir<'static>) -> Vec<&'static str> {
+        let own = directory.files().filter_map(include_dir::File::contents_utf8);
+        own.chain(directory.dirs().flat_map(below)).collect()
+    }
+    below(&BUILT_IN)
 }
 
 /// The first sentence of a built-in playbook's first comment: what it does.
@@ -88,6 +95,14 @@ mod tests {
         let problem = load("pnig", &Modules).unwrap_err().to_string();
         assert!(problem.contains("there is no built-in playbook or file `pnig`"), "{problem}");
         assert!(problem.contains("did you mean `ping`"), "{problem}");
+    }
+
+    #[test]
+    fn moved_parts_are_found_under_their_released_names() {
+        for (old, new) in MOVED_PARTS {
+            assert!(built_in_text(new).is_some(), "{new}");
+            assert_eq!(built_in_text(&format!("{old}.yml")), built_in_text(new));
+        }
     }
 
     #[test]

@@ -15,8 +15,9 @@ const RECOVERY: &Table = &[
     ),
     ("cli", &["*"]),
     ("clients", &["cluster", "formats", "modules", "probe", "template", "transport"]),
-    // `transport` is for `quote` in `paths`. Of `formats` it uses `env_file`, which imports nothing.
-    ("cluster", &["error", "formats", "inventory", "redact", "transport", "yaml"]),
+    // Of `formats` it uses `env_file`, which imports nothing.
+    ("cluster", &["error", "formats", "inventory", "redact", "yaml"]),
+    (DISTRIBUTION, &["cluster", "error", "inventory", "transport"]),
     ("formats", &["cluster", "transport"]),
     // `cluster` uses the re-exported items of the crate, and `Edit` uses `cluster::groups`.
     ("inventory", &["cluster", "error"]),
@@ -102,8 +103,27 @@ const TESTING: &str = "testing";
 /// Re-exports moved items under their released paths. A module may re-export its part of it, and use nothing of it.
 const OLD_PATHS: &str = "old_paths";
 
-/// The parts of `cluster/` that still build shell for hosts.
-const NOT_PURE: &[&str] = &["distribution", "paths"];
+/// Every module may ask a distribution. The steps in its folder count as `steps`.
+const DISTRIBUTION: &str = "distribution";
+
+/// The words that name each family of distributions, and the folders that are its home. Kubespray and kubeadm are the
+/// default, which has no words of its own. `openshift3` is not listed: it is the name of a released field.
+const FAMILIES: [(&[&str], &[&str]); 5] = [
+    (&["k0s", "k0scontroller", "k0sctl"], &["k0s"]),
+    (&["k3s", "rke2", "rancher"], &["k3s", "rke2"]),
+    (&["microshift"], &["microshift"]),
+    (&["ocp4", "okd", "okd3", "openshift", "openshift4", "osev3"], &["okd3", "openshift4"]),
+    (&["rke", "rke1"], &["rke1"]),
+];
+
+/// Where every distribution may be named: the registries of distributions and steps, the released paths, and the lab.
+const REGISTRIES: [&str; 5] = [
+    "src/distribution/mod.rs",
+    "src/steps/mod.rs",
+    "src/old_paths.rs",
+    "src/lab",
+    "src/cli/lab.rs",
+];
 
 #[test]
 fn imports_never_go_upward() {
@@ -125,6 +145,7 @@ fn imports_never_go_upward() {
                 let fits = import == module
                     || programs
                     || import == TESTING
+                    || import == DISTRIBUTION
                     || may.contains(&"*")
                     || may.contains(&import.as_str());
                 if !fits {
@@ -140,9 +161,7 @@ fn imports_never_go_upward() {
 fn judgement_is_pure() {
     let mut wrong = Vec::new();
     for file in rust_files(Path::new("src/cluster")) {
-        if NOT_PURE.contains(&module_of("src/cluster", &file).as_str())
-            || file.ends_with("tests.rs")
-        {
+        if file.ends_with("tests.rs") {
             continue;
         }
         let text = std::fs::read_to_string(&file).unwrap();
@@ -162,6 +181,37 @@ fn judgement_is_pure() {
         }
     }
     assert!(wrong.is_empty(), "the judgement must be pure:\n{}", wrong.join("\n"));
+}
+
+/// Comments and tests may name a distribution, and so may the line that imports its plays.
+#[test]
+fn no_distribution_is_named_outside_its_folder() {
+    let mut wrong = Vec::new();
+    for file in ["src", "playbooks"].into_iter().flat_map(|top| files(Path::new(top))) {
+        let has = |name: &str| file.iter().any(|part| part == name);
+        let is_test =
+            has("tests") || has("snapshots") || file.to_string_lossy().ends_with("tests.rs");
+        if is_test || REGISTRIES.iter().any(|place| file.starts_with(place)) {
+            continue;
+        }
+        let foreign = FAMILIES.iter().filter(|(_, homes)| !homes.iter().any(|home| has(home)));
+        let names: Vec<&str> = foreign.flat_map(|(names, _)| *names).copied().collect();
+        let text = std::fs::read_to_string(&file).unwrap_or_default().to_lowercase();
+        let code = text.split("#[cfg(test)]\nmod tests {").next().unwrap();
+        for (number, line) in code.lines().enumerate() {
+            if ["//", "# ", "- import_playbook:"]
+                .iter()
+                .any(|start| line.trim_start().starts_with(start))
+            {
+                continue;
+            }
+            let mut words = line.split(|letter: char| !letter.is_ascii_alphanumeric());
+            if let Some(name) = words.find(|word| names.contains(word)) {
+                wrong.push(format!("{}:{}: {name}", file.display(), number + 1));
+            }
+        }
+    }
+    assert!(wrong.is_empty(), "ask the distribution instead:\n{}", wrong.join("\n"));
 }
 
 /// What a refusal names is explained in `docs/reference/rules.md`.
@@ -222,6 +272,9 @@ fn files(dir: &Path) -> Vec<PathBuf> {
 
 /// `src/cluster/decide/mod.rs` belongs to `cluster`, `src/modules.rs` to `modules`.
 fn module_of(root: &str, file: &Path) -> String {
+    if file.starts_with("src/distribution") && file.iter().any(|part| part == "steps") {
+        return "steps".to_owned();
+    }
     let first = file.strip_prefix(root).unwrap().components().next().unwrap();
     first.as_os_str().to_string_lossy().trim_end_matches(".rs").to_owned()
 }

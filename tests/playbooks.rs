@@ -12,7 +12,7 @@ use rrecover::cluster::decision::{
 use rrecover::cluster::kube::decision::KubeDecision;
 use rrecover::inventory::{Inventory, Sources};
 use rrecover::plan::{Plan, PlanInput, compile, text};
-use rrecover::playbook::{Playbook, built_in_names, load};
+use rrecover::playbook::{Playbook, built_in_names, built_in_texts, load};
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -52,6 +52,7 @@ fn plan(playbook: &Playbook, cluster: Option<Value>) -> Plan {
 
 fn plan_for(hosts: &str, playbook: &Playbook, mut cluster: Option<Value>) -> Plan {
     if let Some(cluster) = &mut cluster {
+        cluster.as_object_mut().unwrap().entry("distribution").or_insert(json!("kubespray"));
         cluster["layout"] = layout::usual(inventory(hosts).hosts());
     }
     let input = PlanInput {
@@ -199,18 +200,11 @@ fn what_is_read_of_another_host_is_registered() {
 #[cfg(test)]
 fn all_names() -> (String, BTreeSet<String>, BTreeSet<String>) {
     let (mut all, mut registered, mut defined) = (String::new(), BTreeSet::new(), BTreeSet::new());
-    for directory in ["playbooks", "playbooks/parts"] {
-        for file in std::fs::read_dir(directory).unwrap() {
-            let path = file.unwrap().path();
-            if path.is_file() {
-                let text = std::fs::read_to_string(&path).unwrap();
-                let tree = rrecover::yaml::parse(&path.display().to_string(), &text).unwrap();
-                for one in &tree {
-                    names(&one.value(), &mut registered, &mut defined);
-                }
-                all += &text;
-            }
+    for text in built_in_texts() {
+        for one in &rrecover::yaml::parse("playbook", text).unwrap() {
+            names(&one.value(), &mut registered, &mut defined);
         }
+        all += text;
     }
     assert!(registered.len() > 50 && defined.len() > 50);
     (all, registered, defined)
@@ -293,7 +287,7 @@ node2
             .again
             .insert(host.to_owned(), vec!["/etc/kubernetes/ssl/kube-node.pem".to_owned()]);
     }
-    let cluster = json!({ "etcd": EtcdDecision::default(), "kube": kube });
+    let cluster = json!({ "distribution": "rke1", "etcd": EtcdDecision::default(), "kube": kube });
     let plan = plan_for(hosts, &built_in("recover-certificates"), Some(cluster));
     let restart = plan.plays.iter().find(|play| play.name == "Restart the control planes of RKE");
     assert_eq!(restart.unwrap().batches, [["node1"], ["node2"]]);

@@ -18,7 +18,7 @@
       destructive: true
       undo: "none needed: the node is created again when its host joins"
 
-- import_playbook: openshift4-nodes.yml
+- import_playbook: openshift4/nodes.yml
 
 - name: Clean up after an interrupted join
   hosts: "{{ cluster.kube.joining | selectattr('leftovers') | map(attribute='host') | list }}"
@@ -145,7 +145,7 @@
                 - name: Move its incomplete data aside
                   etcd_restore:
                     state: aside
-                    data_dir: "{{ etcd_data_dir | default('/var/lib/etcd') }}"
+                    data_dir: "{{ cluster.layout[inventory_hostname].data_dir }}"
                   destructive: true
                   undo: none; the next run copies the data from the other members again
 

@@ -9,41 +9,10 @@
     - name: Save a snapshot
       etcd_snapshot:
         source: live
-        data_dir: "{{ etcd_data_dir | default('/var/lib/etcd') }}"
+        data_dir: "{{ cluster.layout[inventory_hostname].data_dir }}"
       timeout: 1800
 
-# OpenShift 3's load balancers lead to masters, and to the routers on other nodes.
-- name: Take the nodes out of OpenShift's load balancers
-  hosts: "{{ groups.lb | default([]) if groups.OSEv3 is defined and cluster.kube.remove else [] }}"
-  serial: 1
-  gather_facts: false
-  become: true
-  ignore_unreachable: true
-  vars:
-    config: /etc/haproxy/haproxy.cfg
-    leaving: >-
-      {{ (cluster.kube.remove | map(attribute='host') | list + cluster.kube.remove | map(attribute='node') | list
-          + cluster.kube.remove | map(attribute='addresses') | flatten) | map('regex_escape') | join('|') }}
-  tasks:
-    - name: Check whether it is haproxy
-      stat:
-        path: "{{ config }}"
-      register: haproxy
-
-    - name: Remove their lines
-      replace:
-        path: "{{ config }}"
-        regexp: '(?m)^[ \t]*server[ \t]+(?:\S+[ \t]+)?(?:{{ leaving }})(?::\d+)?(?:[ \t].*)?\n'
-        validate: haproxy -c -q -f %s
-        backup: true
-      when: (haproxy.stat | default({})).exists | default(false)
-      register: changed
-
-    # Also where a run that was cut off has removed the lines. Connections that are open go on with the old process.
-    - name: Let haproxy read its settings
-      shell: "! systemctl is-active --quiet haproxy || systemctl reload haproxy || systemctl restart haproxy"
-      changed_when: changed is changed
-      when: (haproxy.stat | default({})).exists | default(false)
+- import_playbook: okd3/load-balancers.yml
 
 # 2. Workloads move away before anything is removed. Uncordon the node to undo this.
 - name: Drain the nodes
@@ -94,8 +63,8 @@
 
 # 4. etcd goes on with those that stay.
 - import_playbook: remove-members.yml
-- import_playbook: embedded-etcd.yml
-- import_playbook: k0s.yml
+- import_playbook: k3s/members.yml
+- import_playbook: k0s/members.yml
 
 - name: Stop etcd on the removed hosts
   hosts: "{{ cluster.etcd.retire }}"
@@ -107,7 +76,7 @@
     - name: Stop and disable etcd
       etcd_service:
         state: stopped
-        unit: "{{ etcd_unit | default('etcd') }}"
+        unit: "{{ cluster.layout[inventory_hostname].unit }}"
         stacked: "{{ omit if cluster.etcd.operator else cluster.etcd.stacked }}"
         manifest_dir: "{{ place.manifest_dir | default(omit, true) }}"
       destructive: true
@@ -116,7 +85,7 @@
     - name: Move its data aside
       etcd_restore:
         state: aside
-        data_dir: "{{ place.data_dir | default(etcd_data_dir | default('/var/lib/etcd')) }}"
+        data_dir: "{{ place.data_dir | default(cluster.layout[inventory_hostname].data_dir) }}"
         mount_point: "{{ place.mount_point | default(omit) }}"
       destructive: true
       undo: reverse the mv above
@@ -161,44 +130,7 @@
       destructive: true
       undo: join the host to the cluster again
 
-# OpenShift 3 keeps its files: whoever enables its services again has the node back.
-- name: Stop OpenShift on the removed hosts
-  hosts: "{{ cluster.kube.stop }}"
-  gather_facts: false
-  become: true
-  tasks:
-    # Masters of 3.10 and later have their kubelet run these.
-    - name: Stop its static pods
-      shell: |
-        cd /etc/origin/node/pods && ls ./*.yaml || exit 0
-        mkdir -p ../pods-stopped && mv ./*.yaml ../pods-stopped/
-      register: stopped_pods
-      changed_when: stopped_pods.stdout != ''
-      destructive: true
-      undo: mv /etc/origin/node/pods-stopped/* /etc/origin/node/pods/
-
-    - name: Wait until its API server has ended
-      wait_for:
-        port: "{{ openshift_master_api_port | default(8443) }}"
-        state: stopped
-        timeout: 120
-      when: stopped_pods is changed and not ansible_check_mode
-
-    - name: List its services
-      command: systemctl list-unit-files --no-legend origin-*.service atomic-openshift-*.service
-      changed_when: false
-      check_mode: false
-      register: node_units
-
-    # The node's comes last: a run that is cut off before goes on here.
-    - name: Stop and disable them
-      service:
-        name: "{{ item }}"
-        state: stopped
-        enabled: false
-      loop: "{{ node_units.stdout | regex_findall('(?m)^\\S+') | sort }}"
-      destructive: true
-      undo: systemctl enable --now <service>
+- import_playbook: okd3/stop.yml
 
 - name: Delete the nodes
   hosts: "{{ [cluster.kube.coordinator] if cluster.kube.coordinator else [] }}"

@@ -50,40 +50,12 @@
       ignore_errors: true
       when: etcd_deployment_type | default('') not in ['embedded', 'server']
 
-    # Hosts of k3s have no etcdctl.
-    - name: Wait for quorum of k3s
-      uri:
-        url: http://127.0.0.1:2381/health
-      register: health
-      until: health is success
-      retries: 60
-      delay: 1
-      ignore_errors: true
-      when: etcd_deployment_type | default('') == 'embedded' and not ansible_check_mode | default(false)
-
-    # It waits for ever where there is none.
-    - name: Wait for quorum of k0s
-      command: timeout 5 k0s etcd member-list
-      environment:
-        PATH: /usr/local/bin:/usr/bin:/bin
-      register: listed
-      until: listed is success
-      retries: 12
-      delay: 1
-      changed_when: false
-      ignore_errors: true
-      when: etcd_unit | default('') == 'k0scontroller'
-
-    # It says that it has started once its API server is ready. Its hosts have no etcdctl, either.
-    - name: Wait for MicroShift
-      command: systemctl start microshift
-      changed_when: false
-      timeout: 300
-      ignore_errors: true
-      when: etcd_unit | default('') == 'microshift'
+- import_playbook: k3s/start.yml
+- import_playbook: k0s/start.yml
+- import_playbook: microshift/start.yml
 
 # 2. Every repair starts with a backup. The snapshot stays on the host, in /var/lib/rrecover/<run>, with a
-#    copy in the run's directory on this machine. k3s, RKE2 and k0s take their own.
+#    copy in the run's directory on this machine. Servers that run etcd themselves take their own.
 - name: Back up etcd first
   hosts: >-
     {{ [cluster.etcd.coordinator] if cluster.etcd.action == 'repair' and not cluster.etcd.embedded else [] }}
@@ -147,6 +119,8 @@
         - survivor.may_lack_writes | default(false)
         - not rr_may_lack_writes | default(false) | bool
 
+- import_playbook: microshift/directory.yml
+
 - name: Test the restore before anything is stopped
   hosts: "{{ [cluster.etcd.restore.host] if cluster.etcd.restore else [] }}"
   gather_facts: false
@@ -168,14 +142,6 @@
       timeout: 1800
       when: restore.snapshot is not none
 
-    # All of MicroShift's data may be lost, also what is around etcd's.
-    - name: Create MicroShift's data directory
-      file:
-        path: "{{ restore.data_dir | dirname }}"
-        state: directory
-        mode: "0700"
-      when: etcd_deployment_type | default('') == 'server'
-
     - name: Restore it to a temporary directory
       etcd_restore:
         trial: true
@@ -190,32 +156,12 @@
         needs_free_bytes: "{{ restore.needs_free_bytes }}"
       timeout: 1800
 
-# Where the installer restores etcd itself, that is all: the steps up to 9 are for the others.
-- import_playbook: openshift4.yml
-- import_playbook: embedded-etcd.yml
-- import_playbook: k0s.yml
+# Where the distribution restores etcd itself, that is all: the steps up to 9 are for the others.
+- import_playbook: openshift4/restore.yml
+- import_playbook: k3s/members.yml
+- import_playbook: k0s/members.yml
 
-# `rke up` would make members anew where it knows their hosts already, and those would form a second, empty cluster.
-# Before anything changes, so that a run that is cut off does it again.
-- name: Tell RKE which members it has to add
-  hosts: "{{ [cluster.etcd.coordinator] if groups.rke is defined and cluster.etcd.action in ['repair', 'restore'] else [] }}"
-  gather_facts: false
-  vars:
-    forget: "{{ groups.etcd | difference(cluster.etcd.promised | map(attribute='host') | list) }}"
-  tasks:
-    - name: Take lost members out of its state file
-      rke_nodes:
-        file: "{{ rke_state_file }}"
-        forget: "{{ forget }}"
-      register: state
-      when: forget | length > 0
-
-    - name: Say what is left to do
-      debug:
-        msg: >-
-          there is no {{ rke_state_file }}: where it is, first take {{ forget | join(', ') }} out of `cluster.yml` and run
-          `rke up`; if they are still in it, `rke up` makes a second, empty etcd
-      when: state.missing | default(false)
+- import_playbook: rke1/forget-members.yml
 
 # Members with wrong data whose votes the quorum needs can't be stopped while they are in the member list.
 - name: Remove members that quorum still depends on
@@ -274,16 +220,8 @@
       destructive: true
       undo: reverse the mv above, then start etcd
 
-    # `rke up` would start it as it was, and it would not join.
-    - name: Move RKE's old container aside
-      shell: |
-        docker container inspect etcd >/dev/null 2>&1 || exit 0
-        docker rename etcd etcd.rrecover-{{ run_id }}
-      when: groups.rke is defined and inventory_hostname not in cluster.etcd.promised | map(attribute='host') | list
-      destructive: true
-      undo: docker rename etcd.rrecover-<run> etcd
-
-- import_playbook: microshift.yml
+- import_playbook: rke1/retire.yml
+- import_playbook: microshift/certificates.yml
 
 # 5. One member is restored from the snapshot. With a new token it is a new cluster, which rejects members of
 #    the old one. The revision is raised, so that clients notice. `at_once`: the others get the same data in step 8,
@@ -382,20 +320,7 @@
 
 # 9. Every member's settings list all members.
 - import_playbook: settle-etcd.yml
-
-# A snapshot has nothing of etcd's old API, which Flannel keeps its network in on OpenShift 3.
-- name: Put back data of etcd's version 2
-  hosts: "{{ [cluster.etcd.restore.host] if cluster.etcd.restore and groups.OSEv3 is defined else [] }}"
-  gather_facts: false
-  become: true
-  vars:
-    place: "{{ cluster.etcd.places[inventory_hostname] | default({}) }}"
-    data_dir: "{{ place.data_dir | default(cluster.etcd.restore.data_dir) }}"
-  tasks:
-    - name: Write the keys of the old data
-      etcd_v2:
-        from: "{{ data_dir }}{{ '/' if place.mount_point | default(false) else '.' }}rrecover-{{ run_id }}"
-      timeout: 1800
+- import_playbook: okd3/etcd-v2.yml
 
 # 10. etcd is back, so the API servers can work again. New and reinstalled hosts in `kube_control_plane` join as
 #     control planes, and all endpoints are updated.

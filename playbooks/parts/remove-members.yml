@@ -24,13 +24,4 @@
       etcd_member:
         state: disarmed
 
-    # A new machine of the same name gets its own.
-    - name: Delete the certificates that OpenShift keeps of them
-      command: >-
-        oc delete secret --namespace openshift-etcd --ignore-not-found
-        etcd-peer-{{ item.name }} etcd-serving-{{ item.name }} etcd-serving-metrics-{{ item.name }}
-      environment:
-        KUBECONFIG: /etc/kubernetes/static-pod-resources/kube-apiserver-certs/secrets/node-kubeconfigs/localhost-recovery.kubeconfig
-      loop: "{{ cluster.etcd.dead if cluster.etcd.operator else [] }}"
-      loop_control:
-        label: "{{ item.name }}"
+- import_playbook: openshift4/secrets.yml

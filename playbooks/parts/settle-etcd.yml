@@ -1,3 +1,5 @@
+- import_playbook: okd3/share-ca.yml
+
 # Every member's settings list all members. etcd reads them only when it starts with an empty data
 # directory, so nothing is restarted.
 - name: Finalize etcd settings
@@ -14,23 +16,6 @@
           ETCD_INITIAL_CLUSTER_STATE: existing
           ETCD_INITIAL_CLUSTER_TOKEN: "{{ cluster.etcd.unwritten_token or omit }}"
       when: etcd_deployment_type | default('') != 'server'
-
-    # openshift-ansible keeps it on the first host alone. When that is lost, nobody else could issue certificates.
-    - name: Share the CA
-      when: etcd_ca_files is defined and cluster.etcd.ca_host not in [none, inventory_hostname]
-      block:
-        - name: Create its directory
-          file:
-            path: "{{ etcd_cert_dir }}/{{ etcd_ca_files | first | dirname }}"
-            state: directory
-            mode: "0700"
-
-        - name: Copy it
-          peer_copy:
-            from: "{{ cluster.etcd.ca_host }}"
-            path: "{{ etcd_cert_dir }}/{{ item }}"
-          loop: "{{ etcd_ca_files | default([]) }}"
-          no_log: true
 
     - name: Enable etcd at boot
       etcd_service:

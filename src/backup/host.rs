@@ -4,6 +4,7 @@ use crate::clients::IMAGES;
 use crate::cluster::kube::paths::KubePaths;
 use crate::cluster::layout::{ETCD_BINARIES, Layout};
 use crate::cluster::paths::EtcdPaths;
+use crate::distribution::shell;
 use crate::probe;
 use crate::probe::NODE_PARTS;
 use crate::transport::files::words;
@@ -45,7 +46,7 @@ impl Host {
             ("env_file", &etcd.env_file),
             ("etcd_files", &etcd_files.join(" ")),
         ]);
-        self.send(settings + include_str!("host_files.sh"), into).await
+        self.send(settings + &shell::backup() + include_str!("host_files.sh"), into).await
     }
 
     /// Sends what etcd holds for its old API, where that is on.
@@ -54,11 +55,6 @@ impl Host {
         let data = settings(&[("data", &layout.data_dir)]);
         let paths = layout.script(etcd, self.connection.host());
         self.send(data + &paths + include_str!("host_v2.sh"), into).await
-    }
-
-    /// Sends the snapshot that OpenShift's own script takes. What else belongs to it comes with the files.
-    pub async fn openshift_snapshot(&self, into: Sender<Bytes>) -> Result<(), String> {
-        self.send(include_str!("host_openshift.sh").to_owned(), into).await
     }
 
     /// Sends how the containers were started that no kubelet starts, as JSON.
@@ -85,7 +81,11 @@ impl Host {
         // It ends where no kubelet runs.
         let parts = format!("node_parts() (\n{NODE_PARTS})\n");
         let path = "PATH=$bin_dir:/usr/local/bin:/usr/bin:/bin:$PATH\n";
-        self.send(settings + &parts + path + include_str!("host_programs.sh"), into).await
+        self.send(
+            settings + &parts + path + &shell::backup() + include_str!("host_programs.sh"),
+            into,
+        )
+        .await
     }
 
     /// Sends the images of the host's containers, as their runtime exports them.
@@ -114,7 +114,8 @@ impl Host {
         layout.map_err(|error| error.to_string())
     }
 
-    async fn send(&self, script: String, into: Sender<Bytes>) -> Result<(), String> {
+    /// Sends what a script prints.
+    pub(crate) async fn send(&self, script: String, into: Sender<Bytes>) -> Result<(), String> {
         let command = Command::new(script)
             .run_as(self.run_as.clone())
             .stdout(Sink::Pieces(into))

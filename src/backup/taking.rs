@@ -6,11 +6,11 @@ use super::{
 };
 use crate::cluster::backup_source::backup_source;
 use crate::cluster::decision::WantedCluster;
-use crate::cluster::distribution::OPENSHIFT4;
 use crate::cluster::kube::status::KubeHost;
 use crate::cluster::paths::Deployment;
 use crate::cluster::status::{ClusterStatus, HostStatus, Unit};
 use crate::cluster::url;
+use crate::distribution::Distribution;
 use crate::error::{Failure, Kind};
 use crate::probe::{EtcdAccess, ProbeHost};
 use crate::transport::Pool;
@@ -61,7 +61,8 @@ impl Taking<'_> {
             manifest.parts.push(part);
             if let Some(host) = saved {
                 self.host(host, Content::EtcdV2, &mut manifest).await?;
-                if self.is_openshift(&host.name) && !tags.contains(&Tag::ControlPlane) {
+                if self.snapshot_script(&host.name).is_some() && !tags.contains(&Tag::ControlPlane)
+                {
                     self.host(host, Content::Files, &mut manifest).await?;
                 }
             }
@@ -122,9 +123,9 @@ impl Taking<'_> {
         let run_as = self.pool.run_as(name);
         let access = EtcdAccess::open(connection, run_as, name, &host.paths, SILENCE).await;
         let access = access.map_err(|error| failed(error.to_string()))?;
-        let part = if self.is_openshift(name) {
+        let part = if let Some(script) = self.snapshot_script(name) {
             let from = self.source(name, Content::EtcdSnapshot).await?;
-            let snapshot = async |into| from.openshift_snapshot(into).await;
+            let snapshot = async |into| from.send(script.to_owned(), into).await;
             self.part(name, Content::EtcdSnapshot, snapshot).await?
         } else {
             let snapshot = async |into| access.snapshot(url, into, SILENCE).await;
@@ -161,10 +162,11 @@ impl Taking<'_> {
                 self.host(plane, content, manifest).await?;
             }
         }
-        // A master of OpenShift 3 has no images of its own.
+        // Control planes that the distribution installs as services have no images.
+        let installs_nodes = Distribution::detect(wanted, &self.status).strategy().installs_nodes;
         let is_master = |host: &&ProbeHost| {
             let mut masters = wanted.others.iter().filter(|node| node.control_plane);
-            wanted.openshift3 && masters.any(|node| node.host == host.name)
+            installs_nodes && masters.any(|node| node.host == host.name)
         };
         let master = self.hosts.iter().find(is_master);
         if let Some(master) = master {
@@ -248,10 +250,10 @@ impl Taking<'_> {
         Ok(Host { connection, run_as: self.pool.run_as(name) })
     }
 
-    /// Whether OpenShift 4 runs a host's etcd. Its own way back wants a backup of its own making.
-    fn is_openshift(&self, name: &str) -> bool {
-        let etcd = self.status.hosts.get(name).and_then(|host| host.etcd.as_ref());
-        etcd.is_some_and(|etcd| etcd.profile.as_deref() == Some(OPENSHIFT4))
+    /// The script that takes a snapshot, if the host's distribution restores only its own backups.
+    fn snapshot_script(&self, name: &str) -> Option<&'static str> {
+        let etcd = self.status.hosts.get(name)?.etcd.as_ref()?;
+        Distribution::recognized(etcd)?.conventions().shell.snapshot
     }
 
     /// Stores a part and tells how fast it went.

@@ -223,7 +223,11 @@ fn programs_for_others_have_nothing_that_names_their_host() {
         std::fs::write(path(kind), kind).unwrap();
         said += &format!("printf '%s\\t%s\\n' {kind} {}\n", path(kind));
     }
-    let script = format!("node_parts() {{\n{said}}}\n{}", include_str!("host_programs.sh"));
+    let script = format!(
+        "node_parts() {{\n{said}}}\n{}{}",
+        crate::distribution::shell::backup(),
+        include_str!("host_programs.sh")
+    );
     let output = Command::new("sh").args(["-c", &script]).output().unwrap();
     std::fs::write(path("tar"), output.stdout).unwrap();
     let names = names(scratch.path().join("tar").as_path());

@@ -8,6 +8,7 @@ use crate::cluster::assess::assess;
 use crate::cluster::decision::Diagnosis;
 use crate::cluster::kube::judge::judge;
 use crate::cluster::status::ClusterStatus;
+use crate::distribution::{Distribution, Topic};
 use crate::error::{Failure, Kind};
 use crate::recovery::EVENTS;
 use crate::report::{Findings, disagreements, layouts};
@@ -48,7 +49,7 @@ pub async fn run(args: DiagnoseArgs) -> Result<ExitCode, Failure> {
     let diagnosis = assess(&wanted, &status);
     let kubernetes = judge(&wanted, &status);
     let mut not_read = session.not_read();
-    not_read.extend(okd_alone(&status).filter(|_| kubernetes.is_none()));
+    not_read.extend(not_probed(&status).filter(|_| kubernetes.is_none()));
     let findings = Findings {
         etcd: (&diagnosis, &status),
         events: events.as_ref().map(|(diagnosis, status)| (EVENTS, diagnosis, status)),
@@ -91,11 +92,11 @@ pub async fn run(args: DiagnoseArgs) -> Result<ExitCode, Failure> {
     Ok(if seen { ExitCode::SUCCESS } else { ExitCode::from(Kind::Unreachable.exit_code()) })
 }
 
-/// With etcd's hosts alone in the inventory of OKD 3, nobody has looked at its masters.
-fn okd_alone(status: &ClusterStatus) -> Option<String> {
-    let mut etcds = status.hosts.values().filter_map(|host| host.etcd.as_ref());
-    let is_okd = etcds.any(|etcd| etcd.profile.as_deref() == Some("okd3"));
-    is_okd.then(|| "OpenShift's masters and nodes; `oc get nodes` shows them".to_owned())
+/// What a distribution has besides etcd, and was not probed.
+fn not_probed(status: &ClusterStatus) -> Option<String> {
+    let hosts = status.hosts.values().filter_map(|host| host.etcd.as_ref());
+    let advice = |found: Distribution| (found.strategy().advice)(Topic::NotProbed);
+    Some(hosts.filter_map(Distribution::recognized).find_map(advice)?.what)
 }
 
 /// The same of the second etcd, where there is one.

@@ -3,7 +3,7 @@
 use super::configuration::Configuration;
 use super::options::{OutputForm, TargetOptions};
 use super::screen::Screen;
-use crate::cluster::distribution;
+use crate::distribution;
 use crate::error::Failure;
 use crate::inventory::{Inventory, Variable, extra_variables};
 use crate::plan::HostScopes;
@@ -78,7 +78,7 @@ impl Session {
         let Opening { mut configuration, redactor, vault, only_looks, .. } = opening;
         let sources = options.sources.sources(playbook_dirs, &configuration, vault)?;
         let mut not_read = configuration.refused();
-        let inventory = match distribution::kubespray::load(&sources) {
+        let inventory = match distribution::kubespray::groups::load(&sources) {
             Err(_) if only_looks => {
                 let (inventory, problems) = Inventory::load_what_can_be_read(&sources);
                 if inventory.hosts().next().is_none() {
@@ -90,7 +90,7 @@ impl Session {
             loaded => loaded?,
         };
         super::inventory::explain_gaps(&inventory);
-        let inventory = distribution::understood(inventory);
+        let inventory = distribution::inventory::understood(inventory);
         let defaults = configuration.defaults(options)?;
         for secret in [&defaults.password, &defaults.run_as_password].into_iter().flatten() {
             redactor.add(secret);

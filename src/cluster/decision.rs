@@ -4,6 +4,7 @@
 use super::kube::decision::KubeDecision;
 use super::layout::Layout;
 use super::status::{DataCopy, RunMark, UnsafeSetting};
+use crate::distribution::{Advice, Distribution};
 use indexmap::IndexMap;
 use serde::{Deserialize, Serialize};
 use std::fmt;
@@ -169,6 +170,12 @@ pub struct Remedy {
     pub loses: String,
 }
 
+impl From<Advice> for Remedy {
+    fn from(Advice { what, command }: Advice) -> Self {
+        Self { what, command, loses: String::new() }
+    }
+}
+
 impl Remedy {
     /// Adds what to type.
     #[must_use]
@@ -218,6 +225,9 @@ pub struct Decision {
     pub diagnosis: Diagnosis,
     /// The way.
     pub action: Action,
+    /// The name of the cluster's distribution, which playbooks read as `cluster.distribution`.
+    #[serde(default)]
+    pub distribution: String,
     /// The details, which playbooks read as `cluster.etcd`.
     pub etcd: EtcdDecision,
     /// The details that playbooks read as `cluster.kube`; `None` where there is no Kubernetes to be
@@ -243,6 +253,11 @@ pub struct Decision {
 }
 
 impl Decision {
+    /// The cluster's distribution.
+    pub(crate) fn distribution(&self) -> Distribution {
+        Distribution::named(&self.distribution).unwrap_or_default()
+    }
+
     /// Whether all members are restored together.
     pub fn is_at_once(&self) -> bool {
         self.etcd.restore.as_ref().is_some_and(|restore| restore.at_once)

@@ -13,7 +13,6 @@ pub(super) use self::peers::not_checked;
 use self::clusters::clusters;
 use self::configured::configured_members;
 use super::decision::{MemberVerdict, Quorum, SnapshotFile, WantedCluster, WantedHost};
-use super::distribution;
 use super::goal::Goal;
 use super::paths::Deployment;
 use super::replica::{Replica, stragglers};
@@ -22,6 +21,7 @@ use super::status::{
     MemberView, PeerList, Reach, Unit,
 };
 use super::url::{same_url, share_url};
+use crate::distribution::{Advice, Distribution, Manager, Strategy, Topic};
 use std::collections::BTreeSet;
 
 /// etcd reserves this much for each file of its log, and exits when it cannot.
@@ -47,6 +47,7 @@ pub(super) struct EtcdNode<'a> {
 pub(super) struct EtcdView<'a> {
     pub(super) wanted: &'a WantedCluster,
     pub(super) status: &'a ClusterStatus,
+    pub(super) distribution: Distribution,
     /// Every cluster that was seen, the one that has the say first.
     pub(super) clusters: Vec<Cluster<'a>>,
     /// Whether the membership was read from a real member, not from configuration.
@@ -76,7 +77,17 @@ impl<'a> EtcdView<'a> {
         );
         let snapshot = wanted.snapshot.as_ref();
         let nodes = Vec::new();
-        let mut view = Self { wanted, status, clusters, membership_seen, quorum, snapshot, nodes };
+        let distribution = Distribution::detect(wanted, status);
+        let mut view = Self {
+            wanted,
+            status,
+            distribution,
+            clusters,
+            membership_seen,
+            quorum,
+            snapshot,
+            nodes,
+        };
         view.nodes = view.place_nodes(members);
         peers::judge(&mut view.nodes);
         divergence::judge(&mut view);
@@ -114,25 +125,24 @@ impl<'a> EtcdView<'a> {
         is_stacked(self.status)
     }
 
-    /// Whether the servers of k3s, RKE2 or k0s run etcd themselves, and add its members.
+    /// How the cluster's distribution is changed.
+    pub(super) fn strategy(&self) -> &'static Strategy {
+        self.distribution.strategy()
+    }
+
+    /// The distribution's own advice.
+    pub(super) fn advice(&self, topic: Topic<'_>) -> Option<Advice> {
+        (self.strategy().advice)(topic)
+    }
+
+    /// Whether servers run etcd themselves, and add its members.
     pub(super) fn embedded(&self) -> bool {
-        self.nodes.iter().any(EtcdNode::is_embedded)
+        self.strategy().manager == Manager::Servers
     }
 
-    /// Whether RKE 1 runs it, which alone adds members, and whose own file is the inventory.
-    pub(super) fn of_rke(&self) -> bool {
-        self.members().any(|node| node.is_run(Deployment::Container))
-    }
-
-    /// Whether these are k0s's.
-    pub(super) fn of_k0s(&self) -> bool {
-        self.nodes.iter().any(EtcdNode::is_of_k0s)
-    }
-
-    /// Whether OpenShift 4's operators look after etcd and the control planes.
+    /// Whether an operator manages etcd and the control planes.
     pub(super) fn operated(&self) -> bool {
-        let of = |host: &HostStatus| host.etcd.as_ref()?.profile.clone();
-        self.status.hosts.values().filter_map(of).any(|profile| profile == distribution::OPENSHIFT4)
+        self.strategy().manager == Manager::Operator
     }
 
     /// The last log line of a member that ends whenever it is started. One that is alone waits for nobody.
@@ -439,17 +449,6 @@ impl<'a> EtcdNode<'a> {
     /// Whether its host was looked at, and etcd is run there in this way.
     pub(super) fn is_run(&self, by: Deployment) -> bool {
         self.etcd().is_some_and(|etcd| etcd.deployment == Some(by))
-    }
-
-    /// Whether its server runs etcd itself, and adds its members.
-    pub(super) fn is_embedded(&self) -> bool {
-        self.is_run(Deployment::Embedded) || self.is_of_k0s()
-    }
-
-    /// Whether it is a controller of k0s. MicroShift, whose server tells etcd its settings, too, has one member alone.
-    pub(super) fn is_of_k0s(&self) -> bool {
-        self.is_run(Deployment::Server)
-            && self.etcd().is_some_and(|etcd| etcd.data.path.contains("/k0s/"))
     }
 
     /// Whether it works and may be relied on.

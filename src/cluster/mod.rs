@@ -9,7 +9,6 @@ pub mod decide;
 pub mod decision;
 mod diagnosis;
 mod directory;
-pub mod distribution;
 mod etcd_view;
 pub mod goal;
 pub mod groups;
@@ -17,11 +16,6 @@ pub(crate) mod guard;
 pub mod kube;
 pub mod layout;
 pub mod paths;
-/// The name that [`distribution`] had in version 0.1.
-#[deprecated(note = "it is `distribution`")]
-pub mod profile {
-    pub use super::distribution::{Distribution as Profile, named};
-}
 pub mod quorum;
 mod quorum_options;
 mod replica;

@@ -1,22 +1,11 @@
 //! Where etcd is on a host, whichever way it is run.
 
-#[cfg(test)]
-mod tests;
-
 pub use super::directory::PathError;
 use super::directory::checked;
-use super::distribution;
 use super::kube::paths::KubePaths;
-use crate::transport::quote;
+use crate::distribution::Distribution;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
-
-/// Shell that finds etcd's settings, certificates, programs and state on a host, from the variables
-/// that [`EtcdPaths::script`] sets before it. It writes nothing.
-const ON_HOST: &str = include_str!("paths/on_host.sh");
-
-/// Shell that defines `ca_key_of` and `certificate_of`.
-pub(crate) const CA: &str = include_str!("paths/ca.sh");
 
 /// How etcd is run on a host.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -153,33 +142,44 @@ impl EtcdPaths {
 
     /// Whether the kubelet may run an etcd that has the files of a unit, as on masters of OpenShift 3.10.
     pub fn may_be_a_pod(&self) -> bool {
-        self.manifest.starts_with("/etc/origin/")
+        Distribution::all(|one| one.pod_dirs).any(|directory| self.manifest.starts_with(directory))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn with(name: &'static str, value: &str) -> Result<EtcdPaths, PathError> {
+        let value = Value::String(value.to_owned());
+        let variable = |wanted: &str| (wanted == name).then(|| value.clone());
+        EtcdPaths::from_variables(variable, &KubePaths::default())
     }
 
-    /// Lines of shell behind which a script finds etcd on the host of that inventory name.
-    pub fn script(&self, host: &str) -> String {
-        super::layout::Layout::declared(self).script(self, host)
+    #[test]
+    fn without_variables_kubesprays_defaults_hold() {
+        let paths = EtcdPaths::from_variables(|_| None, &KubePaths::default()).unwrap();
+        assert_eq!(paths, EtcdPaths::default());
     }
 
-    /// The same with the variables that a layout adds.
-    pub(super) fn script_with(&self, host: &str, found: &[(&str, &str)]) -> String {
-        let profiles = distribution::lines();
-        let variables = [
-            ("profiles", profiles.as_str()),
-            ("deployment", self.deployment.map_or("", Deployment::name)),
-            ("unit", &self.unit),
-            ("env_file", &self.env_file),
-            ("cert_dir", &self.cert_dir),
-            ("manifest", &self.manifest),
-            ("pod_cert_dir", &self.pod_cert_dir),
-            ("bin_dir", &self.bin_dir),
-            ("host", host),
-        ];
-        let line = |(name, value)| format!("{name}={}\n", quote(value));
-        variables.map(line).concat()
-            + &found.iter().copied().map(line).collect::<Vec<_>>().concat()
-            + &distribution::server_settings()
-            + CA
-            + ON_HOST
+    #[test]
+    fn rendered_variables_win_and_lose_trailing_slashes() {
+        assert_eq!(with("etcd_data_dir", "/data/etcd/").unwrap().data_dir, "/data/etcd");
+        assert_eq!(with("etcd_cert_dir", "/c").unwrap().cert_dir, "/c");
+        assert_eq!(with("bin_dir", "/opt/bin").unwrap().bin_dir, "/opt/bin");
+    }
+
+    #[test]
+    fn paths_that_could_hit_everything_are_refused() {
+        for value in ["", "/", "//", "var/lib/etcd", "/var/*", "/a/../b", "/a\nb", "/a[0]"] {
+            let error = with("etcd_data_dir", value).unwrap_err();
+            assert_eq!(error.variable, "etcd_data_dir", "{value}");
+        }
+    }
+
+    #[test]
+    fn a_value_that_is_no_text_is_refused() {
+        let yes = |_: &str| Some(Value::Bool(true));
+        assert!(EtcdPaths::from_variables(yes, &KubePaths::default()).is_err());
     }
 }

@@ -12,10 +12,10 @@ mod tests;
 pub use self::purpose::goal;
 
 use super::decision::{WantedCluster, WantedHost, WantedNode};
-use super::distribution;
 use super::goal::Goal;
 use super::groups::{BROKEN_CONTROL_PLANE, BROKEN_ETCD, CONTROL_PLANE, ETCD, WORKERS};
 use super::paths::Deployment;
+use crate::distribution::inventory as distribution;
 use crate::error::{Problem, did_you_mean, near_matches};
 use crate::inventory::Inventory;
 use indexmap::IndexSet;
@@ -106,7 +106,9 @@ impl Members {
             ));
         };
         if let Some(hosts) = distribution::several_clusters(inventory) {
-            let what = format!("the group `microshift` has {hosts} hosts, and each is a cluster");
+            let group =
+                distribution::distribution(inventory).unwrap_or_default().conventions().etcd_group;
+            let what = format!("the group `{group}` has {hosts} hosts, and each is a cluster");
             return Err(Problem::new(what).hint("give an inventory that has one of them alone"));
         }
         let stacked = match lookup(first, "etcd_deployment_type")? {
@@ -183,7 +185,8 @@ pub fn wanted(
         },
         events: Vec::new(),
         balancers: inventory.group_hosts("lb"),
-        openshift3: distribution::is_openshift3(inventory),
+        distribution: distribution::distribution(inventory).map(|one| one.name().to_owned()),
+        openshift3: crate::distribution::is_openshift3(inventory),
         initial_cluster: {
             let text = |name: &str| -> Result<Option<String>, Problem> {
                 Ok(option(name)?.and_then(|value| text_of(&value)))

@@ -2,10 +2,11 @@
 
 use super::credentials::Credentials;
 use super::error::AccessError;
+use super::on_host::CA;
 use super::peer_port::PeerError;
 use super::tunnel::{self, Questions};
 use super::{ProbeLimits, acceptance, etcdctl, host, peer};
-use crate::cluster::paths::{CA, EtcdPaths};
+use crate::cluster::paths::EtcdPaths;
 use crate::cluster::status::{Member, MemberView, PeerAnswer, PeerList};
 use crate::redact::Secret;
 use crate::transport::{Command, Connection, RunAs, TransportError, quote};

@@ -21,9 +21,9 @@ unit_files() {
 # print_unsafe_candidates PATTERN: every source that has the pattern, as ">NAME" and its lines behind a space.
 print_unsafe_candidates() {
 	loaded='' files=''
-	case $profile:$deployment:$pod in
-	# OpenShift's own scripts restore with force-new-cluster, and its operator takes it out again.
-	ocp4:* | *:process:*) return 0 ;;
+	case $has_operator:$deployment:$pod in
+	# Under an operator, scripts restore with force-new-cluster, and the operator takes it out again.
+	yes:* | *:process:*) return 0 ;;
 	*:container:*) loaded=$(docker inspect --format '{{.Args}} {{.Config.Env}}' etcd 2>/dev/null) ;;
 	*:pod) files="$(find_manifest) $env_file" ;;
 	*)
@@ -34,9 +34,7 @@ print_unsafe_candidates() {
 		)
 		files=$(unit_files)
 		case $deployment in
-		# The server writes etcd's own file at each start, from these.
-		embedded) files="$files /etc/rancher/${unit%-server}/config.yaml /etc/rancher/${unit%-server}/config.yaml.d/*" ;;
-		server) files="$files /etc/k0s/k0s.yaml" ;;
+		embedded | server) files="$files $server_files" ;;
 		*) files="$files $env_file $configured_by" ;;
 		esac
 		;;

@@ -21,10 +21,8 @@ certificates() {
 	set -- "$certs"/*.crt "$certs"/etcd/*.crt "$etcd_certs"/*.pem "$kubelet"/pki/*.crt \
 		"$kubelet/pki/kubelet-client-current.pem" "$kubelet/pki/kubelet-server-current.pem" \
 		"$certs/certificates/kubelet-client-current.pem"
-	# openshift-ansible has places of its own.
-	[ "$config" != /etc/origin ] ||
-		set -- "$@" "$config"/master/*.crt "$etcd_certs"/*.crt "$etcd_certs/ca/ca.crt" \
-			"$certs/certificates/kubelet-server-current.pem"
+	# shellcheck disable=SC2086 # a distribution's patterns
+	set -- "$@" ${more_certificates-}
 	for one; do
 		case $one in *-key.pem) continue ;; esac
 		certificate "$one"

@@ -76,7 +76,7 @@ kubeadm | container) ;;
 *) [ -z "$image" ] || printf '|image %s\n' "$image" ;;
 esac
 ! has_etcd || timeout 2 etcd --version 2>/dev/null | sed -n 's/^etcd Version: */|etcd /p'
-timeout 2 microshift-etcd version 2>/dev/null | sed -n 's/^Base etcd Version: */|etcd /p'
+server_etcd_version | sed 's/^/|etcd /'
 timeout 2 etcdctl version 2>/dev/null | sed -n 's/^etcdctl version: */|etcdctl /p'
 timeout 2 etcdutl version 2>/dev/null | sed -n 's/^etcdutl version: */|etcdutl /p'
 command -v etcdutl | sed 's/^/|at /'

@@ -7,6 +7,7 @@ use crate::cluster::kube::paths::KubePaths;
 use crate::cluster::kube::status::{ApiView, Disk, KubeHost, Manifest, NodeView, PodLog};
 use crate::cluster::paths::EtcdPaths;
 use crate::cluster::status::Unit;
+use crate::distribution::shell;
 use crate::transport::{Connection, RunAs, TransportError, quote};
 use futures_util::future::join_all;
 use indexmap::IndexMap;
@@ -42,7 +43,11 @@ pub(super) async fn look(
         &patience,
     ];
     let words = parameters.map(|text| quote(text)).join(" ");
-    let text = format!("set -- {words}\n{}{CERTIFICATES}{SCRIPT}", script::prelude(limits));
+    let text = format!(
+        "set -- {words}\n{}{}{CERTIFICATES}{SCRIPT}",
+        script::prelude(limits),
+        shell::kubernetes()
+    );
     let (answer, reaches) = tokio::join!(
         script::run(connection, run_as, text, limits),
         reaches(connection, api_servers, limits.host / 2)

@@ -10,8 +10,10 @@ PATH=$4:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin:$PATH:/opt/
 LC_ALL=C
 export PATH LC_ALL
 unset http_proxy https_proxy all_proxy HTTP_PROXY HTTPS_PROXY ALL_PROXY
-# OpenShift 3 has names of its own for most of this.
-openshift=$([ "$config" != /etc/origin ] || echo yes)
+# What the `kubernetes.sh` of a distribution may set.
+own_kubeconfig='' other_kubeconfig='' old_client='' api_server_file='' api_server_process='' namespace_prefix=''
+shared_balancer='' other_kubelet_units=''
+adapt_kubernetes
 
 # The state of a systemd unit on one line; nothing where there is no such unit.
 unit() {
@@ -32,7 +34,7 @@ section units
 for one in kubelet containerd crio docker; do
 	printf '|%s %s\n' "$one" "$(unit "$one")"
 done
-for one in ${openshift:+origin-node atomic-openshift-node}; do
+for one in $other_kubelet_units; do
 	state=$(unit "$one")
 	[ "$state" = absent ] || printf '|kubelet %s\n' "$state"
 done
@@ -76,7 +78,7 @@ for process in /proc/[0-9]*; do
 	read -r name 2>/dev/null <"$process/comm" || continue
 	# The kernel keeps fifteen letters of a name.
 	case $name in
-	kubelet | kubeadm | kube-apiserver | kube-controller | kube-scheduler | openshift | etcd | nginx | haproxy)
+	kubelet | kubeadm | kube-apiserver | kube-controller | kube-scheduler | "${api_server_process:-etcd}" | etcd | nginx | haproxy)
 		age=$(age "$process") && printf '|%s %s\n' "$name" $((now - age))
 		;;
 	esac
@@ -87,7 +89,7 @@ for manifest in "$manifests"/*.yaml "$manifests"/*.yml "$manifests"/*.json; do
 	[ -f "$manifest" ] || continue
 	name=${manifest##*/}
 	name=${name%.*}
-	# OpenShift 4 puts that behind the names.
+	# Some distributions put that after the names.
 	printf '|%s %s\n' "${name%-pod}" "$(sed -n 's/.*--etcd-servers=\([^"]*\).*/\1/p' "$manifest" | head -n 1)"
 done
 
@@ -101,7 +103,7 @@ sed -n 's/^ *image: .*:v\([0-9.]*\).*/|\1/p' "$manifests"/kube-apiserver.y*ml 2>
 section logs
 for pod in kube-apiserver kube-controller-manager kube-scheduler etcd nginx-proxy haproxy; do
 	# shellcheck disable=SC2012 # their names are the kubelet's: no blanks, no line breaks
-	last=$(ls -t /var/log/pods/kube-system_"$pod"-*/*/*.log /var/log/pods/openshift-"$pod"_"$pod"-*/"$pod"/*.log \
+	last=$(ls -t /var/log/pods/kube-system_"$pod"-*/*/*.log "/var/log/pods/$namespace_prefix${pod}_$pod"-*/"$pod"/*.log \
 		2>/dev/null | head -n 1)
 	[ -n "$last" ] || continue
 	number=${last##*/}
@@ -123,30 +125,26 @@ for one in nginx-proxy:/etc/nginx/nginx.conf haproxy:/etc/haproxy/haproxy.cfg; d
 		sed -n 's/^[[:space:]]*server[[:space:]]\{1,\}\(.*\)/|\1/p' "${one#*:}" 2>/dev/null
 	done
 done
-# A load balancer may stand in front of much else: what counts is the API servers' port. OpenShift 3's has lines for its
-# routers, too, and loses them by a node's name.
+# A load balancer may stand in front of much else: what counts is the API servers' port.
 servers=$(sed -n "s/^[[:space:]]*server[[:space:]]\{1,\}\([^[:space:]]*[[:space:]]*[^[:space:]]*:$port\)\([[:space:]].*\)\{0,1\}\$/|\1/p" \
 	/etc/haproxy/haproxy.cfg 2>/dev/null)
-if [ -z "$proxy$openshift" ] && [ -n "$servers" ] && [ "$(unit haproxy)" = active ]; then
+if [ -z "$proxy$shared_balancer" ] && [ -n "$servers" ] && [ "$(unit haproxy)" = active ]; then
 	printf '%s\n' '|is there' "$servers"
 fi
 
 found=
-for manifest in "$manifests"/kube-apiserver.* "$manifests"/kube-apiserver-pod.yaml "$config/master/master-config.yaml"; do
+for manifest in "$manifests"/kube-apiserver.* "$manifests"/kube-apiserver-pod.yaml "$api_server_file"; do
 	[ -f "$manifest" ] && found=1
 done
 kubeconfig=
-for one in "$config/admin.conf" "$config/super-admin.conf" "$config/master/openshift-master.kubeconfig" \
-	/etc/kubernetes/static-pod-resources/kube-apiserver-certs/secrets/node-kubeconfigs/localhost-recovery.kubeconfig; do
+for one in "$config/admin.conf" "$config/super-admin.conf" "$own_kubeconfig" "$other_kubeconfig"; do
 	if [ -z "$kubeconfig" ] && [ -f "$one" ]; then kubeconfig=$one; fi
 done
 if [ -n "$found" ] && [ -n "$kubeconfig" ] && command -v kubectl >/dev/null 2>&1; then
-	# The serving certificate does not name 127.0.0.1, but always `kubernetes`. OpenShift 4 has one that still holds
-	# when the others have ended.
+	# The serving certificate does not name 127.0.0.1, but always `kubernetes`. A kubeconfig may name another.
 	name=$(sed -n 's/^ *tls-server-name: *//p' "$kubeconfig")
 	server="--server https://127.0.0.1:$port --tls-server-name ${name:-kubernetes}" health=readyz
-	# This file leads here by itself, to a server of before 1.16. The client is as old.
-	[ -z "$openshift" ] || server='' health=healthz
+	[ -z "$old_client" ] || server='' health=healthz
 	ask() {
 		# shellcheck disable=SC2086 # several words
 		command timeout "$patience" kubectl --kubeconfig "$kubeconfig" $server --request-timeout "$((patience - 1))s" "$@" 2>&1

@@ -18,6 +18,7 @@ mod host;
 mod kube;
 mod layout;
 mod log;
+pub(crate) mod on_host;
 mod peer;
 mod peer_port;
 mod sample;

@@ -132,15 +132,19 @@ impl Run {
 pub(super) fn cluster(decision: &Decision, session: &Session) -> Value {
     let hosts =
         session.control_plane().into_iter().chain(session.inventory.group_hosts(BROKEN_ETCD));
+    let renewed = decision.kube.iter().flat_map(|kube| kube.renew.etcd.keys());
+    let rebuilt = decision.rebuild.iter().map(|one| &one.host);
+    let hosts = hosts.chain(renewed.chain(rebuilt).chain(decision.layout.keys()).cloned());
     let layout = |host: String| {
         let declared = session.paths(&host).unwrap_or_default();
         let found = decision.layout.get(&host).cloned().unwrap_or_default();
         (host, json!(found.or_declared(&declared)))
     };
     json!({
+        "distribution": decision.distribution().name(),
         "etcd": decision.etcd,
         "kube": decision.kube.clone().unwrap_or_default(),
         "rebuild": decision.rebuild,
-        "layout": hosts.chain(decision.layout.keys().cloned()).map(layout).collect::<Map<_, _>>(),
+        "layout": hosts.map(layout).collect::<Map<_, _>>(),
     })
 }

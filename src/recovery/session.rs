@@ -1,8 +1,8 @@
 //! What a run goes through: the inventory, its variables, and the way to the hosts.
 
 use super::overruled::Given;
-use crate::cluster::distribution::kubespray;
 use crate::cluster::groups::{CONTROL_PLANE, ETCD};
+use crate::distribution::kubespray::groups as kubespray;
 use crate::error::{Problem, Problems};
 use crate::inventory::Inventory;
 use crate::plan::HostScopes;

@@ -5,7 +5,8 @@ use crate::backup;
 use crate::cluster::decision::{OpenedBackup, SnapshotFile, WantedCluster};
 use crate::cluster::goal::Goal;
 use crate::cluster::groups::{BROKEN_CONTROL_PLANE, BROKEN_ETCD};
-use crate::cluster::{distribution, wanted};
+use crate::cluster::wanted;
+use crate::distribution;
 use crate::error::{Failure, Kind, Problem, Problems, did_you_mean, near_matches};
 use crate::formats::snapshot_file;
 use crate::inventory::{Inventory, Variable};
@@ -27,7 +28,7 @@ impl Session {
             }
         };
         let inventory = match goal {
-            "remove-node" => &distribution::with_nodes(&self.inventory),
+            "remove-node" => &distribution::inventory::with_nodes(&self.inventory),
             _ => &self.inventory,
         };
         let hosts = wanted::hosts(inventory);

@@ -82,7 +82,11 @@ pub fn in_short(decision: &Decision) -> String {
         let leaving = kube.remove.iter().filter(|node| node.registered);
         parts.extend(leaving.map(|node| format!("remove node {}", node.node)));
         parts.extend(kube.reset.iter().map(|host| format!("reset {host}")));
-        parts.extend(kube.stop.iter().map(|host| format!("stop OpenShift on {host}")));
+        parts.extend(
+            kube.stop.iter().map(|host| {
+                format!("stop {} on {host}", decision.distribution().conventions().title)
+            }),
+        );
         parts.extend(kube.joining.iter().map(|one| format!("join node {}", one.node)));
         if !kube.moved.hosts.is_empty() {
             parts.push("move the hosts to their new addresses".to_owned());
@@ -247,7 +251,10 @@ fn steps(decision: &Decision) -> Vec<String> {
     steps.extend(etcd.by_installer.iter().map(|restore| {
         let script = if restore.snapshot.is_some() { "cluster" } else { "quorum" };
         let host = &restore.host;
-        format!("run OpenShift's {script}-restore.sh on {host}: its etcd operator adds the other members")
+        let title = decision.distribution().conventions().title;
+        format!(
+            "run {title}'s {script}-restore.sh on {host}: its etcd operator adds the other members"
+        )
     }));
     if let Some(embedded) = &etcd.embedded {
         let from = embedded.snapshot.as_ref().or(embedded.aside.as_ref());
@@ -267,7 +274,12 @@ fn steps(decision: &Decision) -> Vec<String> {
     let reset = decision.kube.iter().flat_map(|kube| &kube.reset);
     steps.extend(reset.map(|host| format!("reset {host}: remove Kubernetes from it")));
     let stop = decision.kube.iter().flat_map(|kube| &kube.stop);
-    steps.extend(stop.map(|host| format!("stop and disable OpenShift's services on {host}")));
+    steps.extend(stop.map(|host| {
+        format!(
+            "stop and disable {}'s services on {host}",
+            decision.distribution().conventions().title
+        )
+    }));
     if !etcd.converge.is_empty() {
         steps.push(format!("update the etcd config on {}", etcd.converge.join(", ")));
     }

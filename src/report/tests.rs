@@ -225,6 +225,7 @@ pub(crate) fn example_decision() -> Decision {
         ..EtcdDecision::default()
     };
     Decision {
+        distribution: String::new(),
         diagnosis: example_diagnosis(),
         action: Action::Repair,
         etcd,

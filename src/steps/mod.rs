@@ -1,7 +1,7 @@
 //! What a recovery does on hosts: one folder a step, each a module that playbooks call as they call Ansible's.
 
 mod api_proxy;
-mod certificate_renewal;
+pub(crate) mod certificate_renewal;
 mod container_images;
 mod embedded_etcd;
 mod etcd_address;
@@ -25,10 +25,10 @@ pub(crate) mod needs;
 mod peer_copy;
 mod pki;
 mod restore_files;
-mod rke_state;
 mod static_pod;
 
 use crate::clients::SYNC_DISKS;
+use crate::distribution::rke1;
 use rrecover_playbook::modules::{
     Args, Context, Module, ModuleError, Outcome, Parameter, args, diff, host_script, service,
     source,
@@ -68,7 +68,7 @@ pub(crate) static STEPS: &[&dyn Module] = &[
     &peer_copy::PeerCopy,
     &pki::Pki,
     &restore_files::RestoreFiles,
-    &rke_state::RkeNodes,
-    &rke_state::RkeState,
+    &rke1::steps::RkeNodes,
+    &rke1::steps::RkeState,
     &static_pod::StaticPod,
 ];

@@ -3,7 +3,7 @@
 use super::Configuration;
 use crate::cli::secret::ask_secret;
 use crate::cli::sources::{SourceArgs, VaultArgs};
-use crate::cluster::distribution::kubespray::NOT_INVENTORIES;
+use crate::distribution::kubespray::groups::NOT_INVENTORIES;
 use crate::error::{Failure, Problem};
 use crate::inventory::{Ignored, Sources};
 use crate::redact::Redactor;

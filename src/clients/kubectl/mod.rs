@@ -18,6 +18,7 @@ pub(crate) use node::{Node, Taint};
 pub(crate) use pod::{Pod, labels};
 
 use crate::clients::etcdctl;
+use crate::distribution::shell;
 use crate::modules::args::{whole_number, wrong};
 use crate::modules::host_script::{HostScript, absolute, path_or, text_or};
 use crate::modules::{Args, Context, ModuleError, Parameter};
@@ -28,6 +29,9 @@ use std::time::Duration;
 
 /// The client's environment, in front of each command.
 pub const CLIENT: &str = include_str!("client.sh");
+
+/// Lets the host's distribution choose another kubeconfig.
+const ADAPT: &str = "config=${kubeconfig%/*}\nadapt_kubernetes\n";
 
 /// The file with the administrator's certificate.
 pub(crate) const KUBECONFIG: Parameter = Parameter::optional("kubeconfig");
@@ -89,7 +93,14 @@ impl<'a> Kubectl<'a> {
         limit: Duration,
     ) -> Result<Output, ModuleError> {
         let limits = limit.as_secs().to_string();
-        let script = self.client.clone().set("limit", &limits).then(CLIENT).then(body);
+        let script = self
+            .client
+            .clone()
+            .set("limit", &limits)
+            .then(&shell::kubernetes())
+            .then(ADAPT)
+            .then(CLIENT)
+            .then(body);
         let deadline = self.context.deadline.max(limit + SPARE);
         script.output_with(self.context, stdin, deadline).await
     }

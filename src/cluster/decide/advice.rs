@@ -12,10 +12,11 @@ use super::{
     DecisionBuilder, PLAY, RefusalBuilder, etcd_recovery, join, loose_ends, no_data, possible,
     refuse, two_quorums, unfinished, unsafe_settings,
 };
+use crate::distribution::Topic;
 
 /// Every way on from what was seen; none when all is well with etcd.
 pub(super) fn ways_out(view: &EtcdView<'_>) -> Vec<Remedy> {
-    if let Some(way) = left(view).or_else(|| left_to_rke(view)) {
+    if let Some(way) = left(view).or_else(|| left_to_installer(view)) {
         return vec![way];
     }
     let wanted = WantedCluster {
@@ -52,40 +53,28 @@ fn left(view: &EtcdView<'_>) -> Option<Remedy> {
         node.verdict == MemberVerdict::NotAMember && removal.hosts.contains(&node.label())
     };
     let left: Vec<&EtcdNode<'_>> = view.nodes.iter().filter(has_left).collect();
-    let list = names(&left);
-    if !left.is_empty() && view.of_rke() {
-        let out = if removal.only_etcd {
-            format!("`etcd` out of the `role` of {list} in")
-        } else {
-            format!("{list} out of")
-        };
-        return Some(format!("take {out} `cluster.yml`, then run `rke up`").into());
+    let (first, hosts) = (left.first()?.label(), &names(&left));
+    if let Some(own) = view.advice(Topic::Removed { hosts, only_etcd: removal.only_etcd }) {
+        return Some(own.into());
     }
-    let way = Remedy::from(format!("take {list} out of the inventory"));
+    let way = Remedy::from(format!("take {hosts} out of the inventory"));
     let group = if removal.only_etcd { " --group etcd" } else { "" };
-    match left[..] {
-        [] => None,
-        // The file of k0sctl is changed by hand.
-        [one] if !one.is_of_k0s() => {
-            Some(way.by(format!("rrecover inventory remove {}{group}", one.label())))
-        }
-        _ => Some(way),
-    }
+    Some(if left.len() == 1 {
+        way.by(format!("rrecover inventory remove {first}{group}"))
+    } else {
+        way
+    })
 }
 
-/// Hosts that only wait to become members: RKE makes those itself. One that it takes for a member it does not add.
-fn left_to_rke(view: &EtcdView<'_>) -> Option<Remedy> {
+/// Hosts that only wait to become members, where the distribution adds those itself.
+fn left_to_installer(view: &EtcdView<'_>) -> Option<Remedy> {
     let members: Vec<&EtcdNode<'_>> = view.members().collect();
     let waits = |node: &&EtcdNode<'_>| node.member.is_none() && node.in_etcd();
     let waiting: Vec<&EtcdNode<'_>> = view.nodes.iter().filter(waits).collect();
-    if !view.of_rke() || waiting.is_empty() || !members.iter().all(|node| node.healthy()) {
+    if waiting.is_empty() || !members.iter().all(|node| node.healthy()) {
         return None;
     }
-    let list = names(&waiting);
-    // It asks its hosts in their order who is a member, and waits for ever where nobody answers.
-    let way = "out of `cluster.yml` (of a control plane that works, only `etcd` out of its `role`), run `rke up`, then \
-               put back at the end of `nodes` what has a new host, and run it again";
-    Some(format!("take {list} {way}").into())
+    view.advice(Topic::Waiting { hosts: &names(&waiting) }).map(Remedy::from)
 }
 
 /// What a recovery decides on etcd.

@@ -1,9 +1,8 @@
-//! k3s, RKE2 and k0s: one server becomes a new cluster of one member, and the others join it when they start without
-//! data.
+//! Servers that run etcd themselves: one becomes a new cluster of one member, and the others join it when they start
+//! without data.
 
 use super::super::decision::{Action, EmbeddedEtcd};
 use super::super::etcd_view::{EtcdNode, EtcdView};
-use super::super::goal::Goal;
 use super::super::kube::decision::KubeDecision;
 use super::super::words::names;
 use super::grow::{self, Base};
@@ -66,35 +65,4 @@ pub(super) fn renew(view: &EtcdView<'_>, days: u32) -> DecisionBuilder {
     draft.etcd.embedded = Some(EmbeddedEtcd { renew, ..EmbeddedEtcd::default() });
     draft.kube = Some(KubeDecision::default());
     draft
-}
-
-/// What its servers do themselves, or their installer does.
-pub(super) fn refuse_others(view: &EtcdView<'_>) -> Result<(), RefusalBuilder> {
-    if !view.embedded() {
-        return Ok(());
-    }
-    let (reason, ways): (_, &[&str]) = match view.wanted.goal {
-        Goal::Recover | Goal::RollBack | Goal::Bootstrap | Goal::Renew { .. } | Goal::Remove(_) => {
-            return Ok(());
-        }
-        Goal::Approve => (
-            "k3s, RKE2 and k0s sign their kubelets' certificates themselves",
-            &["restart the server, agent or worker of a node that is not ready"],
-        ),
-        Goal::ReplaceAuthority | Goal::RetireAuthority => (
-            "k3s, RKE2 and k0s have authorities (CAs) of their own",
-            &["on k3s, see `k3s certificate rotate-ca`; on RKE2, `rke2 certificate rotate-ca`"],
-        ),
-        Goal::Tidy => (
-            "the kubelets of k3s and RKE2 are part of their servers and agents",
-            &[
-                "restart these on each host, one after the other: they end what the API server doesn't have",
-            ],
-        ),
-        _ => (
-            "etcd is run by k3s, RKE2 or k0s, whose members come with their servers",
-            &["to add one: put it into the inventory, then `rrecover play recover-control-plane`"],
-        ),
-    };
-    Err(RefusalBuilder::new("P07", reason).ways(ways.iter().map(|way| (*way).into())))
 }

@@ -7,6 +7,7 @@ use super::super::status::{DataContent, EtcdHost, HostStatus, Reach, Unit};
 use super::super::version::Version;
 use super::super::words::names;
 use super::{DecisionBuilder, RefusalBuilder, names as identities, restore};
+use crate::distribution::Topic;
 
 /// Clocks may differ by this much: a new certificate has to be valid on every host at once.
 const MAX_SKEW_MS: i64 = 2000;
@@ -127,7 +128,9 @@ fn joiners<'p, 'a>(
             draft.warn(format!("{host} is unreachable, so it doesn't join"));
             continue;
         }
-        if let Some(how) = left_to_installer(node).filter(|_| !keeps_container(view, node, draft)) {
+        if let Some(how) =
+            left_to_installer(view, node).filter(|_| !keeps_container(view, node, draft))
+        {
             draft.warn(format!("{host} is no member: {how}"));
             continue;
         }
@@ -159,8 +162,8 @@ fn keeps_container(view: &EtcdView<'_>, node: &EtcdNode<'_>, draft: &DecisionBui
 }
 
 /// How a host becomes a member where only its installer can make it one.
-pub(super) fn left_to_installer(node: &EtcdNode<'_>) -> Option<&'static str> {
-    node.is_run(Deployment::Container).then_some("add it with `rke up`, which makes its container")
+pub(super) fn left_to_installer(view: &EtcdView<'_>, node: &EtcdNode<'_>) -> Option<String> {
+    node.etcd().and(view.advice(Topic::AddMember)).map(|advice| advice.what)
 }
 
 /// What keeps a host from joining.

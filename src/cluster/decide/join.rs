@@ -9,13 +9,13 @@ use super::super::kube::decision::{ApiServer, JoiningNode, KubeDecision};
 use super::super::kube::judge::{KubeView, NodeVerdict};
 use super::super::kube::status::KubeHost;
 use super::super::status::{HostStatus, Reach, Unit};
-use super::{DecisionBuilder, RefusalBuilder, endpoints, openshift4, quorum_kept};
+use super::{DecisionBuilder, RefusalBuilder, endpoints, operator, quorum_kept};
 
 /// The hosts of `kube_node` that are no nodes yet.
 pub(super) fn workers(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuilder> {
     let mut draft = DecisionBuilder::new(Action::Nothing);
     if view.operated() {
-        openshift4::admit(view, |node| node.worker, &mut draft);
+        operator::admit(view, |node| node.worker, &mut draft);
         return Ok(draft);
     }
     let joining = Joining::of(view, |node| node.worker && !node.control_plane);
@@ -73,7 +73,7 @@ pub(super) fn control_planes(
         return Ok(draft);
     }
     if view.operated() {
-        openshift4::admit(view, |node| node.control_plane, &mut draft);
+        operator::admit(view, |node| node.control_plane, &mut draft);
     } else {
         let mut joining = Joining::of(view, |node| node.control_plane);
         joining.lost = draft.with_planes.iter().map(|member| member.host.clone()).collect();

@@ -8,6 +8,7 @@ use super::super::words::{are, listed, names, option};
 use super::grow::left_to_installer;
 use super::seed::{missing_tools, tool};
 use super::{PLAY, early_warnings, remedy, upgrade};
+use crate::distribution::Topic;
 
 /// Everything that keeps a cluster from being all well, what weighs most first.
 pub(super) fn of(view: &EtcdView<'_>) -> Vec<Remedy> {
@@ -41,7 +42,7 @@ fn crashing(view: &EtcdView<'_>) -> Option<Remedy> {
     let (host, line) = (node.label(), view.crash(node)?);
     let what =
         format!("its server ends whenever it is started; the last log line on {host}: {line}");
-    Some(Remedy::from(what).by(remedy::log(node)))
+    Some(Remedy::from(what).by(remedy::log(view, node)))
 }
 
 /// Members that only a database has, and voters that are learners there: etcd 3.6 would go by it.
@@ -107,8 +108,7 @@ fn stored_as_removed(view: &EtcdView<'_>) -> Option<Remedy> {
 /// Hosts on which no snapshot could be restored on the day that it is needed. Kubernetes 1.34.0 and 1.34.1 came
 /// with an image of etcd 3.6 that lacks `etcdutl`.
 fn without_tool(view: &EtcdView<'_>) -> Option<Remedy> {
-    // These bring their own.
-    if view.of_k0s() || view.operated() {
+    if !view.strategy().needs_restore_tool {
         return None;
     }
     let lacks = |node: &&EtcdNode<'_>| {
@@ -130,7 +130,7 @@ fn missing(view: &EtcdView<'_>, hosts: &[&EtcdNode<'_>]) -> Option<Remedy> {
         return None;
     }
     let (list, them) = (names(hosts), are(hosts.len(), "it", "them"));
-    let left = |node: &&EtcdNode<'_>| left_to_installer(node).filter(|_| node.reached());
+    let left = |node: &&EtcdNode<'_>| left_to_installer(view, node).filter(|_| node.reached());
     if let Some(how) = left(&hosts[0]).filter(|_| hosts.iter().all(|node| left(node).is_some())) {
         return Some(format!("{list}: {how}; or take {them} out of the inventory").into());
     }
@@ -154,22 +154,15 @@ fn missing(view: &EtcdView<'_>, hosts: &[&EtcdNode<'_>]) -> Option<Remedy> {
     Some(way.into())
 }
 
-/// The group of etcd's hosts, as the inventory's installer calls it.
+/// The group of etcd's hosts, as the distribution's inventories call it.
 fn etcd_group(view: &EtcdView<'_>) -> &'static str {
-    let is_rke2 =
-        |node: &EtcdNode<'_>| node.etcd().is_some_and(|etcd| etcd.data.path.contains("/rke2/"));
-    match view.embedded() {
-        false => "etcd",
-        true if view.of_k0s() => "controller",
-        true if view.nodes.iter().any(is_rke2) => "rke2_servers",
-        true => "server",
-    }
+    if view.embedded() { view.distribution.conventions().etcd_group } else { "etcd" }
 }
 
 /// Whether hosts that nobody has seen since a restore may have a quorum of the old cluster among them.
 fn together_they_return(view: &EtcdView<'_>, hosts: &[&EtcdNode<'_>]) -> bool {
     let restored = |node: &EtcdNode<'_>| node.etcd().is_some_and(|etcd| etcd.restored.is_some());
-    // OpenShift's own script restores, and leaves no mark of ours.
+    // Under an operator, the distribution's script restores, and leaves no mark of ours.
     let was_restored = view.operated() || view.members().any(restored);
     hosts.iter().filter(|node| !node.reached()).count() > 1 && was_restored
 }
@@ -180,14 +173,10 @@ fn too_few(view: &EtcdView<'_>) -> Option<Remedy> {
     if view.quorum.voters != 2 || wanted > 2 {
         return None;
     }
-    if view.embedded() {
-        let what = "install a third server: with two members, one failure takes quorum away";
-        return Some(what.into());
-    }
-    if view.of_rke() {
-        let what = "give a third host the role `etcd` in `cluster.yml`, then run `rke up`: with two members, one \
-                    failure takes quorum away";
-        return Some(what.into());
+    if let Some(own) = view.advice(Topic::ThirdMember) {
+        return Some(
+            format!("{}: with two members, one failure takes quorum away", own.what).into(),
+        );
     }
     let (group, join) = if view.stacked() || view.operated() {
         ("kube_control_plane", "add-control-plane")
@@ -232,8 +221,7 @@ fn unlisted(view: &EtcdView<'_>, members: &[&EtcdNode<'_>]) -> Option<Remedy> {
     })
 }
 
-/// Settings that openshift-ansible would change. It restarts all members at once then, and one that loses its data
-/// could begin another cluster with them.
+/// Settings that the distribution's next run would change.
 fn rewritten(view: &EtcdView<'_>) -> Option<Remedy> {
     let next = view.wanted.initial_cluster.as_ref()?;
     let config = |node: &EtcdNode<'_>| node.etcd()?.config.clone();
@@ -248,12 +236,8 @@ fn rewritten(view: &EtcdView<'_>) -> Option<Remedy> {
     let names = INITIAL_CLUSTER.iter().zip(now.iter().zip(next));
     let lines = names.filter(|(_, (now, next))| now != next);
     let lines: Vec<String> = lines.map(|(name, (now, _))| format!("`{name}={now}`")).collect();
-    let what = format!(
-        "put {} under `[OSEv3:vars]` in the inventory: without that, the next run of openshift-ansible changes etcd's \
-         settings and restarts all members at once",
-        listed(&lines, "and")
-    );
-    (!lines.is_empty()).then(|| what.into())
+    let advice = view.advice(Topic::MissingVariables { lines: &listed(&lines, "and") });
+    advice.filter(|_| !lines.is_empty()).map(Remedy::from)
 }
 
 fn without_ssh(hosts: &[&EtcdNode<'_>]) -> Option<Remedy> {

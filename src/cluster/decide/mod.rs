@@ -26,7 +26,7 @@ mod loose_ends;
 mod moved;
 mod names;
 mod no_data;
-mod openshift4;
+mod operator;
 mod promote;
 mod quorum_kept;
 mod quorum_lost;
@@ -88,8 +88,7 @@ pub fn decide(wanted: &WantedCluster, status: &ClusterStatus) -> Result<Decision
         Err(two_quorums::split_brain(&view))
     } else if let Err(refusal) = refuse::etcd_alone(&view)
         .and_then(|()| unsafe_settings::refuse_restarts(&view))
-        .and_then(|()| embedded::refuse_others(&view))
-        .and_then(|()| openshift4::refuse_others(&view))
+        .and_then(|()| refuse::unsupported(&view))
     {
         Err(refusal)
     } else {
@@ -102,7 +101,7 @@ pub fn decide(wanted: &WantedCluster, status: &ClusterStatus) -> Result<Decision
             draft.etcd.converge.sort_by_key(place);
             draft.etcd.places = places(&view, &draft.etcd);
             if view.operated() {
-                openshift4::leave_to_operators(&mut draft);
+                operator::leave_to_operators(&mut draft);
             }
             let mut layout = status.layouts();
             for (host, layout) in &mut layout {
@@ -112,7 +111,8 @@ pub fn decide(wanted: &WantedCluster, status: &ClusterStatus) -> Result<Decision
                     .warnings
                     .extend(layout.disagreements.iter().map(|it| format!("{host}: {it}")));
             }
-            Ok(Decision { layout, ..draft.decision(diagnosis) })
+            let distribution = view.distribution.name().to_owned();
+            Ok(Decision { distribution, layout, ..draft.decision(diagnosis) })
         }
         Err(refusal) => Err(Box::new(refusal.refusal(diagnosis))),
     }
@@ -139,10 +139,10 @@ fn toward_goal(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuilder> {
         Goal::RepairPeerUrls => readdress::decide(view),
         Goal::Move => moved::decide(view),
         Goal::RestartProxies => endpoints::proxies(view),
-        Goal::Renew { .. } if view.operated() => Ok(openshift4::renew(view)),
+        Goal::Renew { .. } if view.operated() => Ok(operator::renew(view)),
         Goal::Renew { days } if view.embedded() => Ok(embedded::renew(view, *days)),
         Goal::Renew { days } => renew::decide(view, *days),
-        Goal::Approve if view.operated() => openshift4::approve(view),
+        Goal::Approve if view.operated() => operator::approve(view),
         Goal::Approve => approve::decide(view),
         Goal::ReplaceAuthority => authority::replace(view),
         Goal::RetireAuthority => authority::retire(view),
@@ -261,6 +261,7 @@ impl DecisionBuilder {
         Decision {
             diagnosis,
             action: self.action,
+            distribution: String::new(),
             etcd: self.etcd,
             kube: self.kube,
             rebuild: self.rebuild,

@@ -7,6 +7,7 @@ use super::super::quorum_options::QuorumOptions;
 use super::super::replica::newest_restore;
 use super::super::status::{Leftover, LeftoverKind};
 use super::{DecisionBuilder, RefusalBuilder, refuse, repair, restore, start};
+use crate::distribution::Topic;
 
 pub(super) fn decide(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuilder> {
     let continued = continues_restore(view);
@@ -39,11 +40,8 @@ pub(super) fn decide(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuil
     }
     let restored =
         view.voters().any(|node| node.etcd().is_some_and(|etcd| etcd.restored.is_some()));
-    if finishes(view) && restored && view.wanted.openshift3 {
-        draft.warn(
-            "a restore that was interrupted may not have put back the data of etcd's version 2, where Flannel keeps \
-             its network; if that is missing: `rrecover play restore-etcd-v2 -e backup=DIRECTORY`",
-        );
+    if finishes(view) && restored {
+        draft.warnings.extend(view.advice(Topic::InterruptedRestore).map(|advice| advice.what));
     }
     Ok(draft)
 }

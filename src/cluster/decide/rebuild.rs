@@ -112,7 +112,7 @@ fn compared(view: &EtcdView<'_>) -> Result<(), RefusalBuilder> {
 pub(super) fn decide(view: &EtcdView<'_>) -> Result<Option<DecisionBuilder>, RefusalBuilder> {
     let Some(backup) = &view.wanted.backup else { return Ok(None) };
     lives(view)?;
-    let which = if view.wanted.openshift3 { new_hosts } else { first_hosts };
+    let which = if view.strategy().installs_nodes { new_hosts } else { first_hosts };
     let hosts = which(view, backup)?;
     if hosts.is_empty() {
         return compared(view).map(|()| None);
@@ -287,14 +287,14 @@ fn no_etcd(view: &EtcdView<'_>) -> Result<bool, RefusalBuilder> {
         node.host.and_then(|host| kube(view, host)).is_some_and(|kube| kube.rebuilding)
     };
     // These restore without etcd's tools.
-    let restores = |node: &EtcdNode<'_>, etcd: &EtcdHost| {
-        seed::tool(etcd).is_ok() || (node.is_embedded() && etcd.unit != Unit::Absent)
+    let restores = |etcd: &EtcdHost| {
+        seed::tool(etcd).is_ok() || (view.embedded() && etcd.unit != Unit::Absent)
     };
     let lives = |node: &EtcdNode<'_>| {
         node.view.is_some()
             || node
                 .etcd()
-                .is_some_and(|etcd| etcd.has_data() || (restores(node, etcd) && !rebuilding(node)))
+                .is_some_and(|etcd| etcd.has_data() || (restores(etcd) && !rebuilding(node)))
     };
     if view.stacked() || view.nodes.iter().any(lives) {
         return Ok(false);

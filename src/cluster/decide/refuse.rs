@@ -1,7 +1,6 @@
 //! The safety rules that stop a run before it changes anything.
 
 use super::super::decision::{Action, DeadMember, MemberVerdict, Remedy};
-use super::super::distribution;
 use super::super::etcd_view::{EtcdNode, EtcdView};
 use super::super::goal::Goal;
 use super::super::paths::Deployment;
@@ -10,8 +9,15 @@ use super::super::status::LeftoverKind;
 use super::super::words::{are, listed, names, option, seen};
 use super::remedy::remedies;
 use super::{DecisionBuilder, RefusalBuilder, loose_ends, wished};
+use crate::distribution::Distribution;
 
-/// Members of kubeadm's own etcd, and of OpenShift 4's, come and go with their control planes, never alone.
+/// A goal that the cluster's distribution does not support.
+pub(super) fn unsupported(view: &EtcdView<'_>) -> Result<(), RefusalBuilder> {
+    let why = (view.strategy().unsupported)(&view.wanted.goal);
+    why.map_or(Ok(()), |(reason, way)| Err(RefusalBuilder::new("P07", reason).remedy(way)))
+}
+
+/// Members of kubeadm's own etcd, and of an operator's, come and go with their control planes, never alone.
 pub(super) fn etcd_alone(view: &EtcdView<'_>) -> Result<(), RefusalBuilder> {
     let instead = match &view.wanted.goal {
         Goal::GrowEtcd => "add-control-plane",
@@ -21,8 +27,8 @@ pub(super) fn etcd_alone(view: &EtcdView<'_>) -> Result<(), RefusalBuilder> {
         _ => return Ok(()),
     };
     let who = match (view.stacked(), view.operated()) {
-        (true, _) => "kubeadm runs etcd",
-        (_, true) => "OpenShift's operator runs etcd",
+        (true, _) => "kubeadm runs etcd".to_owned(),
+        (_, true) => format!("{}'s operator runs etcd", view.distribution.conventions().title),
         _ => return Ok(()),
     };
     let reason = format!("{who} here: its members come and go with their control planes");
@@ -346,15 +352,17 @@ pub(super) fn another_installer(
     }
     for (host, status) in &view.status.hosts {
         let Some(etcd) = &status.etcd else { continue };
-        let Some(profile) = etcd.profile.as_deref().and_then(distribution::named) else { continue };
+        let Some(other) = Distribution::recognized(etcd).map(Distribution::conventions) else {
+            continue;
+        };
         if action == Some(Action::Start) && etcd.deployment == Some(Deployment::Host) {
             continue;
         }
         let reason = format!(
             "etcd on {host} is laid out as `{}`, and can only be looked at here",
-            profile.name
+            other.name
         );
-        return Err(RefusalBuilder::new("P07", reason).remedy(profile.guide));
+        return Err(RefusalBuilder::new("P07", reason).remedy(other.guide));
     }
     way
 }

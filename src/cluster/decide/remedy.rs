@@ -12,7 +12,7 @@ pub(super) fn remedies(view: &EtcdView<'_>, unwell: &[&EtcdNode<'_>]) -> Vec<Rem
     let full = unwell.iter().any(|node| space::is_used_up(node));
     let mut ways: Vec<Remedy> = full.then(|| space::make_room(view)).into_iter().collect();
     let others = unwell.iter().filter(|node| !space::is_used_up(node));
-    ways.extend(others.clone().map(|node| remedy(node)));
+    ways.extend(others.clone().map(|node| remedy(view, node)));
     // A member that waits for quorum can't tell whether the others are off or cut off.
     if !view.quorum.present && unwell.iter().any(|node| node.verdict == MemberVerdict::Unknown) {
         ways.push("restore the network between the etcd hosts (port 2380), if they can't reach each other".into());
@@ -65,7 +65,7 @@ fn last_resort(view: &EtcdView<'_>, unwell: &[&EtcdNode<'_>]) -> Option<Remedy> 
     Some(Remedy::from(way).losing(loss))
 }
 
-fn remedy(node: &EtcdNode<'_>) -> Remedy {
+fn remedy(view: &EtcdView<'_>, node: &EtcdNode<'_>) -> Remedy {
     let host = node.label();
     match node.verdict {
         MemberVerdict::NoSpace => {
@@ -75,7 +75,7 @@ fn remedy(node: &EtcdNode<'_>) -> Remedy {
         }
         MemberVerdict::CertExpired => Remedy::from("renew the certificates that have expired")
             .by("rrecover play recover-certificates"),
-        MemberVerdict::CertMismatch if node.is_run(Deployment::Host) || node.is_embedded() => {
+        MemberVerdict::CertMismatch if node.is_run(Deployment::Host) || view.embedded() => {
             Remedy::from(format!("issue new certificates for {host}"))
                 .by("rrecover play recover-certificates")
         }
@@ -86,18 +86,21 @@ fn remedy(node: &EtcdNode<'_>) -> Remedy {
             format!("set the clock of {host} (chrony or systemd-timesyncd), then try again").into()
         }
         _ => Remedy::from(format!("see in etcd's log on {host} what is wrong, and fix it"))
-            .by(log(node)),
+            .by(log(view, node)),
     }
 }
 
 /// The command that shows the end of its log.
-pub(super) fn log(node: &EtcdNode<'_>) -> String {
+pub(super) fn log(view: &EtcdView<'_>, node: &EtcdNode<'_>) -> String {
+    let server = view.distribution.conventions().server.as_ref().map(|server| server.unit);
+    let found =
+        node.etcd().and_then(|etcd| etcd.layout.as_ref()).map(|layout| layout.unit.as_str());
     let log = match node.etcd().and_then(|etcd| etcd.deployment) {
-        Some(Deployment::Kubeadm) => "tail -n 50 /var/log/pods/kube-system_etcd-*/etcd/*.log",
-        Some(Deployment::Container) => "docker logs --tail 50 etcd",
-        Some(Deployment::Embedded) => "journalctl -u k3s -u rke2-server -n 50 --no-pager",
-        Some(Deployment::Server) => "journalctl -u microshift -u k0scontroller -n 50 --no-pager",
-        _ => "journalctl -u etcd -n 50 --no-pager",
+        Some(Deployment::Kubeadm) => {
+            "tail -n 50 /var/log/pods/kube-system_etcd-*/etcd/*.log".to_owned()
+        }
+        Some(Deployment::Container) => "docker logs --tail 50 etcd".to_owned(),
+        _ => format!("journalctl -u {} -n 50 --no-pager", server.or(found).unwrap_or("etcd")),
     };
     format!("rrecover exec -b {} -- {log}", node.label())
 }

@@ -237,8 +237,8 @@ impl<'a> Leaving<'_, 'a> {
             .copied()
             .filter(|node| self.kube(&node.host).is_some_and(KubeHost::is_node))
             .partition(|node| endpoints::listens(self.view, &node.host, members));
-        // Nothing of OpenShift 3 is kubeadm's.
-        let kubeadm = !self.view.wanted.openshift3;
+        // Nodes that the distribution installs are not kubeadm's.
+        let kubeadm = !self.view.strategy().installs_nodes;
         let only = |hosts: Vec<String>, when: bool| if when { hosts } else { Vec::new() };
         draft.kube = Some(KubeDecision {
             coordinator,
@@ -331,7 +331,7 @@ impl<'a> Leaving<'_, 'a> {
 
     /// Whether nobody leaves, and there are lists of members that only the run reads.
     fn compares(&self) -> bool {
-        self.removal.hosts.is_empty() && self.view.wanted.openshift3
+        self.removal.hosts.is_empty() && self.view.strategy().installs_nodes
     }
 
     /// Whether anything is left to be done.

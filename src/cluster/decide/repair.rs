@@ -10,6 +10,7 @@ use super::super::words::{names as names_of, seen};
 use super::grow::{self, Base};
 use super::quorum_kept::finishes;
 use super::{DecisionBuilder, RefusalBuilder, divergence, loose_ends, names, refuse, space};
+use crate::distribution::Manager;
 
 pub(super) fn repair(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuilder> {
     let mut draft = DecisionBuilder::new(Action::Nothing);
@@ -29,8 +30,9 @@ pub(super) fn repair(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuil
     let alarms = view.stale_alarms();
     let told_operator =
         view.members().any(|node| node.etcd().is_some_and(|etcd| etcd.told_operator));
-    // RKE's containers keep the settings that they were made with.
-    let settles = finishes(view) && has_settings(view) && !view.of_rke();
+    // An installer's containers keep the settings that they were created with.
+    let settles =
+        finishes(view) && has_settings(view) && view.strategy().manager != Manager::Installer;
     draft.etcd.unwritten_token = unwritten_token(&stays).filter(|_| settles);
     let etcd = &draft.etcd;
     let change = alarms.is_some()
@@ -53,9 +55,7 @@ pub(super) fn repair(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuil
         draft.warn(format!("{alarms}: these are cleared"));
     }
     if told_operator {
-        draft.warn(
-            "a run that died has told OpenShift's etcd operator to do with fewer than three members: that is taken back",
-        );
+        draft.warn("an interrupted run left the etcd operator's override for fewer than three members set; this run removes it");
     }
     if draft.etcd.coordinator.is_none() {
         return Err(RefusalBuilder::new("I-04", "SSH reaches no healthy etcd member")

@@ -13,7 +13,7 @@ use super::super::words::names;
 use super::grow::{self, Base};
 use super::seed::{self, Source, db_bytes, source, tool};
 use super::{
-    DecisionBuilder, RefusalBuilder, embedded, names as identities, openshift4, refuse, repair,
+    DecisionBuilder, RefusalBuilder, embedded, names as identities, operator, refuse, repair,
 };
 
 /// What is left to do after a restore where the inventory has no Kubernetes.
@@ -41,7 +41,7 @@ pub(super) fn as_named(view: &EtcdView<'_>) -> Option<Result<DecisionBuilder, Re
 }
 
 pub(super) fn restore(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuilder> {
-    if let Some(way) = openshift4::restore(view).or_else(|| embedded::restore(view)) {
+    if let Some(way) = operator::restore(view).or_else(|| embedded::restore(view)) {
         return way;
     }
     let (node, others) = seed::choose(view)?;

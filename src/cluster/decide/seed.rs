@@ -9,7 +9,7 @@ use super::super::status::{DataContent, EtcdHost, LeftoverKind, Unit};
 use super::super::version::Version;
 use super::super::words::seen;
 use super::start::is_outdated;
-use super::{RefusalBuilder, no_data, openshift4};
+use super::{RefusalBuilder, no_data, operator};
 
 /// Where the data of a seed is, best source first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -87,7 +87,7 @@ fn named<'p, 'a>(view: &'p EtcdView<'a>, host: &str) -> Result<&'p EtcdNode<'a>,
 pub(super) fn any<'p, 'a>(view: &'p EtcdView<'a>) -> Result<&'p EtcdNode<'a>, RefusalBuilder> {
     let hosts = view.nodes.iter().filter(|node| node.in_etcd() && node.reached());
     let is_new = |node: &EtcdNode<'_>| node.etcd().is_none_or(|etcd| etcd.unit == Unit::Absent);
-    let host = hosts.min_by_key(|node| (!openshift4::is_its_own(node), is_new(node)));
+    let host = hosts.min_by_key(|node| (!operator::is_its_own(node), is_new(node)));
     survivors(view).into_iter().next().or(host).ok_or_else(|| {
         RefusalBuilder::new("I-02", "no host of etcd can be reached, so none can be restored")
             .remedy("restore SSH access to one of them")

@@ -71,8 +71,10 @@ pub struct WantedCluster {
     /// Every host of `lb`, as OpenShift's inventories call load balancers in front of the API servers.
     #[serde(default)]
     pub balancers: Vec<String>,
-    /// Whether it is a cluster of openshift-ansible: its nodes are stopped and not reset, and there are lists of etcd's
-    /// members that only a run reads.
+    /// The name of the distribution that the inventory is for; `None` is Kubespray, or as the hosts show.
+    #[serde(default)]
+    pub distribution: Option<String>,
+    /// Whether that is `okd3`, as earlier releases said it.
     #[serde(default)]
     pub openshift3: bool,
     /// `ETCD_INITIAL_CLUSTER_STATE` and `ETCD_INITIAL_CLUSTER_TOKEN` as the installer's next run writes them; `None`

@@ -1,6 +1,7 @@
 //! Certificates by the files that they are in: who renews one, and when that is due.
 
 use super::status::{Certificate, KubeHost, ROUNDED};
+use crate::distribution::Distribution;
 
 /// Who renews a certificate.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -19,10 +20,7 @@ pub enum Issuer {
     Other,
 }
 
-/// Where openshift-ansible and RKE put all certificates that they issue.
-const OF_INSTALLERS: &[&str] = &["/etc/origin/", "/etc/etcd/", "/etc/kubernetes/ssl/kube-"];
-
-/// What they call those of authorities, by the ends of the paths.
+/// What distributions call the certificates of their CAs, by the ends of the paths.
 const THEIR_AUTHORITIES: &[&str] = &["ca.crt", "ca-bundle.crt", "service-signer.crt", "-ca.pem"];
 
 /// What kubeadm issues, by the ends of the paths.
@@ -49,7 +47,6 @@ const READ_AT_START: &[(&str, &[&str])] = &[
     ),
     ("kube-controller", &["/controller-manager.conf", "/ssl/kube-controller-manager.pem"]),
     ("kube-scheduler", &["/scheduler.conf", "/ssl/kube-scheduler.pem"]),
-    ("openshift", &["/master/master.server.crt", "/master/openshift-master.kubeconfig"]),
 ];
 
 impl Certificate {
@@ -58,7 +55,8 @@ impl Certificate {
         let ends = |ends: &[&str]| ends.iter().any(|end| self.path.ends_with(end));
         let name = self.path.rsplit('/').next().unwrap_or_default();
         let of_etcd = ["member-", "admin-", "node-"].iter().any(|kind| name.starts_with(kind));
-        let of_installer = OF_INSTALLERS.iter().any(|place| self.path.starts_with(place));
+        let of_installer =
+            Distribution::all(|one| one.certificates).any(|place| self.path.starts_with(place));
         if ends(&["/ca.crt", "/front-proxy-ca.crt", "/ca.pem"])
             || (of_installer && ends(THEIR_AUTHORITIES))
         {
@@ -136,9 +134,10 @@ impl KubeHost {
             let written = self.certificates.iter().filter(read).map(|one| one.written);
             written.filter(|written| *written <= now).max()
         };
-        READ_AT_START.iter().filter_map(move |(process, files)| {
-            let started = self.processes.get(*process)?;
-            (newest(files)? > started + ROUNDED).then_some(*process)
+        let all = READ_AT_START.iter().copied().chain(Distribution::all(|one| one.read_at_start));
+        all.filter_map(move |(process, files)| {
+            let started = self.processes.get(process)?;
+            (newest(files)? > started + ROUNDED).then_some(process)
         })
     }
 }

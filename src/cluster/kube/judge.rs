@@ -4,13 +4,13 @@ mod words;
 
 use self::words::{fill, next, sentence};
 use super::super::decision::{Severity, WantedCluster, WantedNode};
-use super::super::distribution::OPENSHIFT4;
 use super::super::goal::Goal;
 use super::super::paths::Deployment;
 use super::super::status::{ClusterStatus, HostStatus, Reach, Unit};
 use super::certificates::{Issuer, day, due};
 use super::signs::{self, ApiSign};
 use super::status::{ApiView, Certificate, Disk, KubeHost, NodeView};
+use crate::distribution::{Distribution, Manager};
 use serde::{Deserialize, Serialize};
 use std::collections::{HashMap, HashSet};
 
@@ -268,8 +268,11 @@ impl<'a> KubeView<'a> {
         match seen.map(|seen| (&seen.reach, &seen.kube)) {
             Some((Reach::Unreachable { reason }, _)) => silent(reason, node),
             Some((Reach::Denied { reason }, _)) => (NodeVerdict::Denied, vec![reason.clone()]),
-            Some((Reach::Reached, Some(Ok(kube)))) => match seen.and_then(profile) {
-                Some(name) if name != OPENSHIFT4 => {
+            Some((Reach::Reached, Some(Ok(kube)))) => match seen
+                .and_then(|seen| Distribution::recognized(seen.etcd.as_ref()?))
+            {
+                Some(other) if other.strategy().manager != Manager::Operator => {
+                    let name = other.name();
                     let reason = format!("`{name}` has installed it: only its etcd is looked at");
                     (NodeVerdict::Unknown, vec![reason])
                 }
@@ -408,11 +411,6 @@ impl<'a> KubeView<'a> {
         let well = |one: &KubeFinding| one.verdict == NodeVerdict::Healthy && !one.declared_broken;
         if findings.iter().all(well) { KubeVerdict::Ok } else { KubeVerdict::Degraded }
     }
-}
-
-/// The other installer whose layout a host has.
-fn profile(seen: &HostStatus) -> Option<&str> {
-    seen.etcd.as_ref()?.profile.as_deref()
 }
 
 /// A host that gave no sign of life over SSH.

@@ -13,7 +13,6 @@ pub(crate) use facts::{Facts, File, UnitFacts};
 
 use super::directory::checked;
 use super::paths::EtcdPaths;
-use crate::formats::env_file::EnvFile;
 use indexmap::IndexMap;
 use serde::{Deserialize, Serialize};
 
@@ -169,32 +168,6 @@ impl Layout {
     /// A value of etcd's configuration.
     pub(crate) fn setting(&self, key: &str) -> Option<&str> {
         self.settings.get(key).map(|setting| setting.value.as_str())
-    }
-
-    /// `declared`, with the unit and the directories that etcd really has.
-    pub(crate) fn paths(&self, declared: &EtcdPaths) -> EtcdPaths {
-        let Self { unit, data_dir, cert_dir, .. } = self.clone();
-        EtcdPaths { data_dir, cert_dir, unit, ..declared.clone() }
-    }
-
-    /// Shell that finds etcd on the host with that inventory name. A script behind it may use `setting NAME`, and
-    /// `$unit`, `$cert_dir` and `$wal_dir`.
-    pub(crate) fn script(&self, declared: &EtcdPaths, host: &str) -> String {
-        let mut settings = EnvFile::default();
-        for (key, setting) in &self.settings {
-            settings.set(key, &setting.value);
-        }
-        let etcd = self.binaries.get("etcd").filter(|_| self.has_member() && !self.in_container);
-        let found = [
-            ("instance", declared.unit.as_str()),
-            ("client_cert_dir", &declared.cert_dir),
-            ("configured", &settings.render()),
-            ("configured_by", &self.files.join(" ")),
-            ("configured_data", &self.data_dir),
-            ("wal_dir", self.wal_dir.as_deref().unwrap_or_default()),
-            ("etcd_bin_dir", etcd.map_or("", |path| parent(path))),
-        ];
-        self.paths(declared).script_with(host, &found)
     }
 }
 

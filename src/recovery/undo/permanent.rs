@@ -4,6 +4,7 @@ use super::history::{Change, Operation};
 use super::refused;
 use crate::cluster::decision::{Action, Decision};
 use crate::cluster::kube::decision::KubeDecision;
+use crate::distribution::Topic;
 use crate::error::Failure;
 
 /// Why an operation cannot be undone; `None` if it can.
@@ -33,19 +34,17 @@ pub(super) fn refusal(operation: &Operation) -> Option<Failure> {
 type Reason = (String, String);
 
 fn by_distribution(decision: &Decision, run: &str) -> Reason {
-    if decision.etcd.embedded.is_some() {
-        return (
-            "k3s, RKE2 and k0s run etcd themselves, and their hosts have no etcd binary to read the old data with".to_owned(),
-            format!(
-                "the old data is next to etcd's data directory, with the suffix `.rrecover-{run}`; to go back to a \
-                 snapshot that the server saved: `rrecover play restore-cluster-state -e etcd_snapshot=FILE`"
-            ),
-        );
-    }
-    (
-        "OpenShift's scripts restored etcd, and they need the static pod resources of the same moment, which were not saved".to_owned(),
-        "to go back to a backup from before the run: `rrecover play restore-cluster-state -e etcd_snapshot=FILE`".to_owned(),
-    )
+    let why = (decision.distribution().strategy().advice)(Topic::NoUndo);
+    let why = why.map_or_else(|| "the distribution restored etcd".to_owned(), |why| why.what);
+    let nearest = if decision.etcd.embedded.is_some() {
+        format!(
+            "the old data is next to etcd's data directory, with the suffix `.rrecover-{run}`; to go back to a snapshot \
+             that the server saved"
+        )
+    } else {
+        "to go back to a backup from before the run".to_owned()
+    };
+    (why, format!("{nearest}: `rrecover play restore-cluster-state -e etcd_snapshot=FILE`"))
 }
 
 fn permanent(decision: &Decision) -> Vec<Reason> {

@@ -107,11 +107,17 @@ fn restores_by_a_distribution_and_of_events_are_not_offered_for_undo() {
     let member = json!({ "host": "node1", "name": "etcd1-events", "peer_url": "", "client_url": "", "learner": false });
     let mut events = rollback("a", HEALTHY);
     events["etcd"]["promised"] = json!([member]);
-    let of = |etcd| decision("restore", HEALTHY, &etcd);
+    let of = |distribution: &str, etcd| {
+        let mut decision = decision("restore", HEALTHY, &etcd);
+        decision["distribution"] = json!(distribution);
+        decision
+    };
     for (decision, named) in [
         (events, "events"),
-        (of(json!({ "embedded": { "reset": "node1", "join": [] } })), "k3s"),
-        (of(json!({ "by_installer": { "host": "node1", "stop": [] } })), "OpenShift"),
+        (of("k3s", json!({ "embedded": { "reset": "node1", "join": [] } })), "k3s"),
+        // Journals of earlier releases do not name it.
+        (of("", json!({ "embedded": { "reset": "node1", "join": [] } })), "the distribution"),
+        (of("ocp4", json!({ "by_installer": { "host": "node1", "stop": [] } })), "OpenShift"),
     ] {
         let journals = Journals::new();
         journals.add(1, "recover-control-plane", decision, Some(0));

@@ -4,7 +4,7 @@
 //! files as it left them. Only certificates travel to the hosts with the authorities' keys.
 
 #[cfg(test)]
-pub(super) mod tests;
+pub(crate) mod tests;
 
 use super::host_script::{HostScript, run_directory};
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter, SYNC_DISKS};
@@ -59,11 +59,11 @@ impl Module for CertificateRenewal {
 }
 
 /// Certificates by their files.
-pub(super) type Certificates = IndexMap<String, String>;
+pub(crate) type Certificates = IndexMap<String, String>;
 
 /// Has each signed by the authority that has signed it: `authorities` are their certificates, by the hosts that have
 /// their keys.
-pub(super) async fn signed(
+pub(crate) async fn signed(
     context: &Context,
     args: &Args,
     mut old: Certificates,

@@ -5,7 +5,7 @@ use std::path::Path;
 use std::process::Command;
 
 /// Makes two authorities in $1, and in files and a kubeconfig an ended certificate of the second.
-pub(in crate::steps) const MAKE: &str = r#"set -eu
+pub(crate) const MAKE: &str = r#"set -eu
 cd "$1"
 for name in other ca; do
     openssl req -x509 -newkey rsa:2048 -nodes -days 3650 -subj "/CN=$name" -keyout $name.key -out $name.crt
@@ -27,7 +27,7 @@ const HOLDS: &str = r#"cat >"$1/now"; openssl verify -purpose sslclient -CAfile 
 openssl x509 -in "$1/now" -noout -subject -nameopt RFC2253
 openssl x509 -in "$1/now" -noout -text | sed -n '/Alternative Name/{n;s/^ *//;p;}'"#;
 
-pub(in crate::steps) fn sh(script: &str, directory: &Path) -> String {
+pub(crate) fn sh(script: &str, directory: &Path) -> String {
     let mut command = Command::new("sh");
     let output = command.args(["-ec", script, "sh"]).arg(directory).output().unwrap();
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));

@@ -7,6 +7,7 @@
 use super::host_script::{HostScript, absolute, given, path_or};
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter};
 use crate::clients::etcdctl;
+use crate::distribution::Distribution;
 use async_trait::async_trait;
 
 /// The module.
@@ -35,11 +36,15 @@ impl Module for EmbeddedEtcd {
     }
 
     fn preview(&self, args: &Args) -> Vec<String> {
-        let unit = args.text("unit").ok().flatten().unwrap_or_else(|| "k3s".to_owned());
-        let program = match unit.as_str() {
-            "k0scontroller" => "k0s controller".to_owned(),
-            unit => format!("{} server", unit.trim_end_matches("-server")),
-        };
+        let unit = args.text("unit").ok().flatten();
+        let servers = Distribution::find(|one| {
+            one.server
+                .as_ref()
+                .is_some_and(|server| unit.as_ref().is_none_or(|it| it == server.unit))
+        });
+        let server = servers.and_then(|one| one.conventions().server.as_ref());
+        let unit = unit.as_deref().or(server.map(|server| server.unit)).unwrap_or_default();
+        let program = server.map_or(unit, |server| server.command);
         let how = arguments(args).unwrap_or_default();
         vec![format!("systemctl stop {unit}"), format!("{program} … {how}")]
     }
@@ -60,6 +65,7 @@ impl Module for EmbeddedEtcd {
             .set("aside", &given(args, "aside")?.unwrap_or_default())
             .set("snapshot", &given(args, "snapshot")?.unwrap_or_default())
             .set("state", &state)
+            .set("token_file", &given(args, "token_file")?.unwrap_or_default())
             .set("arguments", &arguments)
             .then(START)
             .run(context, "starting the server", &format!("systemctl start {}", paths.unit))

@@ -7,6 +7,7 @@
 #   snapshot   what it begins with in place of data, if anything
 #   run        the run's id
 #   state      `reset`: it makes itself a new cluster of one member, and ends; `joined`: it joins another, and stays
+#   token_file the token that it joins with, if any
 #   arguments  what stands behind its own arguments
 set -eu
 drop_in=/run/systemd/system/$unit.service.d/rrecover.conf
@@ -100,7 +101,7 @@ joined)
 	# Without these arguments it would make a new cluster of its own.
 	trap '[ $? = 0 ] || systemctl stop "$unit"; forget' EXIT
 	start || explain
-	# systemd takes k0s for started at once.
-	[ "$unit" != k0scontroller ] || wait_for_vote || explain
+	# systemd takes a server that joins with a token, as that of k0s does, for started at once.
+	[ -z "$token_file" ] || wait_for_vote || explain
 	;;
 esac

@@ -17,6 +17,7 @@ use super::host_script::{HostScript, absolute, given, path_or, remote_directory,
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter};
 use crate::clients::etcdctl::{self, BIN_DIR};
 use crate::cluster::paths::EtcdPaths;
+use crate::distribution::{Distribution, RESTORE_TOOLS};
 use crate::transport::files::SHA256;
 use crate::transport::quote;
 use async_trait::async_trait;
@@ -27,7 +28,6 @@ use place::Planned;
 pub(super) struct EtcdRestore;
 
 const TOOL: &str = include_str!("tool.sh");
-const K0S: &str = include_str!("k0s.sh");
 const TRIAL: &str = include_str!("trial.sh");
 const RESTORE: &str = include_str!("restore.sh");
 const ASIDE: &str = include_str!("aside.sh");
@@ -45,7 +45,7 @@ const PARAMETERS: &[Parameter] = &[
     Parameter::optional("follows"),
     Parameter::optional("bump_revision"),
     Parameter::optional("skip_hash_check"),
-    Parameter::optional("tool").one_of(&["etcdctl", "etcdutl", "k0s"]),
+    Parameter::optional("tool").one_of(RESTORE_TOOLS),
     Parameter::optional("trial"),
     Parameter::optional("needs_free_bytes"),
     etcdctl::UNIT,
@@ -199,9 +199,14 @@ impl Restore {
         })
     }
 
+    /// The script that restores, if the tool is a distribution.
+    fn own_script(&self) -> Option<&'static str> {
+        Distribution::named(&self.tool)?.conventions().shell.restore
+    }
+
     /// The tool's command line, for the plan and for errors.
     fn command(&self, data_dir: &str) -> String {
-        if self.tool == "k0s" {
+        if self.own_script().is_some() {
             let snapshot = quote(&self.snapshot);
             return format!("make a member in {data_dir} from {snapshot}, alone");
         }
@@ -227,12 +232,12 @@ impl Restore {
 
     async fn script(&self, context: &Context, args: &Args) -> Result<HostScript, ModuleError> {
         let mut script = data_script(context, args).await?;
-        if self.tool == "k0s" {
+        if let Some(own) = self.own_script() {
             script = script
                 .then(COMMIT)
                 .set("seconds", &context.deadline.as_secs().max(1).to_string())
                 .then(SCRATCH)
-                .then(K0S);
+                .then(own);
         }
         Ok(script
             .set("snapshot", &self.snapshot)

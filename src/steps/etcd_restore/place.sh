@@ -81,7 +81,7 @@ etcd_uses_data() {
 	database=$(stat -c %d:%i "$data_dir/member/snap/db" 2>/dev/null) || return 1
 	for process in /proc/[0-9]*; do
 		{ read -r program <"$process/comm"; } 2>/dev/null || continue
-		case $program in etcd* | microshift-etcd) ;; *) continue ;; esac
+		case $program in etcd* | *-etcd) ;; *) continue ;; esac
 		stat -L -c %d:%i "$process"/fd/* 2>/dev/null | grep -qxF "$database" || continue
 		user=${process#/proc/}
 		return 0
@@ -90,9 +90,9 @@ etcd_uses_data() {
 }
 
 must_be_stopped() {
-	# MicroShift's ends a moment after its server.
+	# One with a unit of its own exits a moment after its server.
 	case $deployment$(systemctl is-active "$unit" 2>/dev/null || :) in
-	serverinactive | serverfailed) systemctl stop microshift-etcd.scope 2>/dev/null || : ;;
+	serverinactive | serverfailed) [ -z "$server_etcd_unit" ] || systemctl stop "$server_etcd_unit" 2>/dev/null || : ;;
 	esac
 	if etcd_uses_data; then
 		refuse "etcd (process $user) runs with $data_dir" "stop it first: systemctl disable --now etcd"

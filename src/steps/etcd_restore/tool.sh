@@ -4,8 +4,9 @@
 unset ETCDCTL_ENDPOINTS ETCDCTL_CACERT ETCDCTL_CERT ETCDCTL_KEY
 
 restore_into() {
-	if [ "$tool" = k0s ]; then
-		member_of_k0s "$1"
+	if [ "$tool" != etcdctl ] && [ "$tool" != etcdutl ]; then
+		# The distribution's own script.
+		make_member "$1"
 		return
 	fi
 	# A snapshot is pages of 512 bytes and a digest of 32; etcd_snapshot has checked which it is.

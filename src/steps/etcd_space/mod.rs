@@ -128,7 +128,11 @@ impl Space<'_> {
         } else {
             Outcome::ok(told(&text, fills))
         };
-        Ok(outcome.with("raise_quota", raise).with("fills", json!(fills)))
+        let has_operator = raise > 0 && self.has_operator().await?;
+        Ok(outcome
+            .with("has_operator", has_operator)
+            .with("raise_quota", raise)
+            .with("fills", json!(fills)))
     }
 
     async fn look(&self) -> Result<View, ModuleError> {
@@ -145,6 +149,11 @@ impl Space<'_> {
             self.etcdctl.script("setting ETCD_QUOTA_BACKEND_BYTES\n").output(self.context).await?;
         let set = output.stdout_text().trim().parse().unwrap_or(0);
         Ok(if set > 0 { set } else { DEFAULT_QUOTA })
+    }
+
+    /// Whether an operator manages etcd's configuration, and with it the quota.
+    async fn has_operator(&self) -> Result<bool, ModuleError> {
+        Ok(self.etcdctl.script("[ -n \"$has_operator\" ]\n").output(self.context).await?.success())
     }
 
     /// What takes most space, the most first.

@@ -2,6 +2,7 @@
 
 use super::request::{Name, Request};
 use crate::clients::kubectl::timestamp;
+use crate::distribution::Distribution;
 use jiff::Timestamp;
 use serde::Deserialize;
 use serde_json::Value;
@@ -13,12 +14,8 @@ const OLDEST: i64 = 3600;
 /// The clocks of two control-plane hosts may be apart by this, in seconds.
 const SKEW: i64 = 60;
 
-/// Who asks for a node that has no certificate yet.
-const BOOTSTRAPPERS: [&str; 2] = [
-    "system:bootstrap:",
-    // The whole name, of OpenShift's machine configuration.
-    "system:serviceaccount:openshift-machine-config-operator:node-bootstrapper",
-];
+/// The prefix of the users of bootstrap tokens, which request the first certificate of a node.
+const BOOTSTRAP_TOKEN: &str = "system:bootstrap:";
 
 /// What a certificate is for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -196,9 +193,9 @@ impl Csr {
 
     fn asked_by_itself(&self, purpose: Purpose, node: &str) -> Result<(), String> {
         let itself = self.requestor.strip_prefix("system:node:") == Some(node);
-        let [token, account] = BOOTSTRAPPERS;
-        let bootstraps = self.requestor.strip_prefix(token).is_some_and(|id| !id.is_empty())
-            || self.requestor == account;
+        let bootstraps =
+            self.requestor.strip_prefix(BOOTSTRAP_TOKEN).is_some_and(|id| !id.is_empty())
+                || Distribution::all(|one| one.bootstrappers).any(|user| user == self.requestor);
         if itself || (purpose == Purpose::Client && bootstraps) {
             return Ok(());
         }

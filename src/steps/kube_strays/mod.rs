@@ -6,6 +6,7 @@
 use super::args::whole_number;
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter};
 use crate::clients::kubectl::{self, Answer, Kubectl, POLL, node_name};
+use crate::distribution::Distribution;
 use async_trait::async_trait;
 use serde_json::json;
 use std::time::Duration;
@@ -16,9 +17,9 @@ pub(super) struct KubeStrays;
 
 const RUNNING: &str = include_str!("running.sh");
 
-/// OpenShift 3 has names of its own for the kubelet.
+/// Restarts the one of `$units` that runs.
 const RESTART: &str = "\
-for unit in kubelet origin-node atomic-openshift-node; do
+for unit in kubelet $units; do
 	if systemctl is-active --quiet $unit; then exec systemctl restart $unit; fi
 done
 echo 'no kubelet runs here' >&2
@@ -97,7 +98,8 @@ impl Look<'_> {
             return Ok(told(Outcome::ok(text), &left));
         }
         let words = left.words(&self.node);
-        self.context.must("restarting the kubelet", RESTART).await?;
+        let units = Distribution::all(|one| one.kubelet_units).collect::<Vec<_>>().join(" ");
+        self.context.must("restarting the kubelet", &format!("units='{units}'\n{RESTART}")).await?;
         let still = self.settle(deadline).await?;
         if still.is_none() {
             return Ok(told(Outcome::changed(format!("restarted the kubelet: {words}")), &left));

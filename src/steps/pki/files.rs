@@ -5,7 +5,7 @@ use crate::cluster::layout::Layout;
 /// The kinds of certificates that a host of Kubespray has.
 pub(super) const KINDS: [&str; 3] = ["member", "admin", "node"];
 /// Those of openshift-ansible, which does not name files after their host.
-pub(super) const OPENSHIFT_KINDS: [&str; 2] = ["server", "peer"];
+pub(super) const UNNAMED_KINDS: [&str; 2] = ["server", "peer"];
 
 /// The files of one certificate.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -23,7 +23,7 @@ impl Files {
     pub(super) fn of(layout: &Layout, host: &str, kinds: &[&'static str]) -> Vec<Self> {
         let directory = &layout.cert_dir;
         let usual = |kind: &&'static str| {
-            let (certificate, key, ca) = if OPENSHIFT_KINDS.contains(kind) {
+            let (certificate, key, ca) = if UNNAMED_KINDS.contains(kind) {
                 (format!("{kind}.crt"), format!("{kind}.key"), "ca.crt")
             } else {
                 (format!("{kind}-{host}.pem"), format!("{kind}-{host}-key.pem"), "ca.pem")

@@ -1,12 +1,12 @@
 //! `action: issue`: creates keys on the host, where they stay, and has the host with the CA's key sign their certificates.
 
 use super::exchange::Exchange;
-use super::files::{Files, KINDS, OPENSHIFT_KINDS};
+use super::files::{Files, KINDS, UNNAMED_KINDS};
 use super::model::Model;
 use super::names::{self, alternative_names, covers};
 use crate::clients::etcdctl;
 use crate::cluster::layout::{Layout, parent};
-use crate::cluster::paths::CA;
+use crate::probe::on_host::CA;
 use crate::steps::args::whole_number;
 use crate::steps::host_script::{HostScript, given, run_directory, text_or};
 use crate::steps::{Args, Context, ModuleError, Outcome, SYNC_DISKS};
@@ -67,8 +67,8 @@ fn no_key() -> ModuleError {
 /// The `kinds` argument, in the usual order; all of Kubespray's by default.
 fn kinds(args: &Args) -> Result<Vec<&'static str>, ModuleError> {
     let kinds = args.words("kinds")?;
-    let openshift = kinds.first().is_some_and(|kind| OPENSHIFT_KINDS.contains(&kind.as_str()));
-    let known: &[&'static str] = if openshift { &OPENSHIFT_KINDS } else { &KINDS };
+    let unnamed = kinds.first().is_some_and(|kind| UNNAMED_KINDS.contains(&kind.as_str()));
+    let known: &[&'static str] = if unnamed { &UNNAMED_KINDS } else { &KINDS };
     if let Some(strange) = kinds.iter().find(|kind| !known.contains(&kind.as_str())) {
         return Err(ModuleError::Argument {
             name: "kinds".to_owned(),

@@ -10,6 +10,7 @@ pub(super) use own::HostAddresses;
 use super::host_script::{HostScript, run_directory};
 use super::source::Source;
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter};
+use crate::distribution::Distribution;
 use crate::transport::Input;
 use async_trait::async_trait;
 use serde_json::Value;
@@ -34,8 +35,8 @@ const RESTORE: &str = concat!(
     include_str!("restore.sh")
 );
 
-/// Which service has to be started anew to read what lies there. Those of OpenShift 3 have a name in each edition.
-const READ_BY: [(&str, &str); 20] = [
+/// Which service has to be started anew to read what lies there.
+const READ_BY: [(&str, &str); 14] = [
     ("/etc/default/etcd", "etcd"),
     ("/etc/etcd", "etcd"),
     ("/etc/etcd.env", "etcd"),
@@ -50,16 +51,7 @@ const READ_BY: [(&str, &str); 20] = [
     ("/etc/kubernetes/kubelet-config.yaml", "kubelet"),
     ("/var/lib/kubelet", "kubelet"),
     ("/etc/haproxy", "haproxy"),
-    ("/etc/origin/master", "atomic-openshift-master-api"),
-    ("/etc/origin/master", "atomic-openshift-master-controllers"),
-    ("/etc/origin/master", "origin-master-api"),
-    ("/etc/origin/master", "origin-master-controllers"),
-    ("/etc/origin/node", "atomic-openshift-node"),
-    ("/etc/origin/node", "origin-node"),
 ];
-
-/// Services of OpenShift 3 whose own files in `/etc/sysconfig` are named after them.
-const NAMED_AFTER: [&str; 3] = ["atomic-openshift-", "origin-", "flanneld"];
 
 #[async_trait]
 impl Module for RestoreFiles {
@@ -159,11 +151,14 @@ fn readers(files: &[&str]) -> Vec<String> {
         let below = |place: &str| {
             file.strip_prefix(place).is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
         };
-        let readers = READ_BY.iter().filter(|(place, _)| below(place)).map(|(_, one)| *one);
+        let readers = READ_BY.into_iter().chain(Distribution::all(|one| one.read_by));
+        let readers = readers.filter(|(place, _)| below(place)).map(|(_, one)| one);
         let unit = file.strip_prefix("/etc/systemd/system/");
         let unit = unit.and_then(|unit| unit.split_once(".service")).map(|(unit, _)| unit);
         let named = file.strip_prefix("/etc/sysconfig/");
-        let named = named.filter(|file| NAMED_AFTER.iter().any(|name| file.starts_with(name)));
+        let named = named.filter(|file| {
+            Distribution::all(|one| one.sysconfig).any(|name| file.starts_with(name))
+        });
         for service in readers.chain(unit).chain(named) {
             if !services.iter().any(|known| known == service) {
                 services.push(service.to_owned());

@@ -11,6 +11,7 @@ use super::super::kube::status::{Certificate, KubeHost};
 use super::super::paths::Deployment;
 use super::super::words::{listed, names};
 use super::{DecisionBuilder, RefusalBuilder, approve, grow};
+use crate::distribution::{Conventions, Distribution, Topic};
 use indexmap::IndexMap;
 
 /// What ends within so many days is renewed.
@@ -295,20 +296,14 @@ impl<'a> Ending<'_, 'a> {
     }
 }
 
-/// RKE has a copy of the key in its state file. openshift-ansible has none.
+/// No host has the key of the CA of a certificate that a distribution issued.
 fn of_installer(one: &Certificate) -> RefusalBuilder {
-    if one.path.starts_with("/etc/kubernetes") {
-        let way =
-            Remedy::from("or have RKE issue new certificates, with the key in its state file");
-        return no_key("kube-ca-key.pem").remedy(way.by("rke cert rotate --config cluster.yml"));
-    }
-    let playbook = if one.path.contains("etcd") {
-        "openshift-etcd/redeploy-ca.yml"
-    } else {
-        "openshift-master/redeploy-openshift-ca.yml"
-    };
-    let way = Remedy::from("or have openshift-ansible make a new one, with all that it signs");
-    no_key("ca.key").remedy(way.by(format!("ansible-playbook -i INVENTORY playbooks/{playbook}")))
+    let issues =
+        |own: &Conventions| own.certificates.iter().any(|place| one.path.starts_with(place));
+    let strategy = Distribution::find(issues).unwrap_or_default().strategy();
+    let advice = (strategy.advice)(Topic::LostCaKey { certificate: &one.path });
+    let is_pem = one.path.rsplit('.').next() == Some("pem");
+    no_key(if is_pem { "kube-ca-key.pem" } else { "ca.key" }).ways(advice.map(Remedy::from))
 }
 
 /// What tells the authority that a member trusts from others: its times.

@@ -4,9 +4,9 @@ use super::cases;
 use super::lab::{Lab, three};
 use super::remove::leave;
 use crate::cluster::decide;
-use crate::cluster::distribution::OPENSHIFT4;
 use crate::cluster::goal::Goal;
 use crate::cluster::paths::Deployment;
+use crate::distribution::OPENSHIFT4;
 
 fn planes() -> Lab {
     three().laid_out(Some(OPENSHIFT4), Deployment::Process)

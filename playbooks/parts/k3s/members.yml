@@ -1,0 +1,191 @@
+# Recovers an etcd that the servers of k3s or RKE2 run themselves. They issue its certificates and keep the list of its
+# members, so each change is made by the server or by deleting a node.
+
+# The last check before servers are stopped, and what is needed afterwards.
+- name: Prepare the reset of a server
+  hosts: "{{ [cluster.etcd.embedded.reset] if cluster.distribution in ['k3s', 'rke2'] and cluster.etcd.embedded and cluster.etcd.embedded.reset else [] }}"
+  gather_facts: false
+  become: true
+  any_errors_fatal: true
+  tasks:
+    - name: Check that etcd still has no quorum
+      uri:
+        url: http://127.0.0.1:2381/health
+      register: health
+      failed_when: health.status | default(-1) == 200
+      when: not cluster.etcd.quorum.present
+
+    - name: Create a directory for the snapshot
+      file:
+        path: /var/lib/rrecover/{{ run_id }}
+        state: directory
+        mode: "0700"
+      when: cluster.etcd.embedded.snapshot is not none
+
+    - name: Upload the snapshot
+      copy:
+        src: "{{ cluster.etcd.embedded.snapshot | default('', true) | realpath }}"
+        dest: /var/lib/rrecover/{{ run_id }}/etcd-snapshot-given.db
+        mode: "0600"
+      timeout: 1800
+      when: cluster.etcd.embedded.snapshot is not none
+
+# With a quorum, a snapshot is the way back. The server keeps it in its own place.
+- name: Back up etcd of k3s first
+  hosts: "{{ [cluster.etcd.coordinator] if cluster.distribution in ['k3s', 'rke2'] and cluster.etcd.embedded and not cluster.etcd.embedded.reset else [] }}"
+  gather_facts: false
+  become: true
+  any_errors_fatal: true
+  tasks:
+    - name: Save a snapshot
+      command: "{{ etcd_unit | default('k3s') | regex_replace('-server$', '') }} etcd-snapshot save --name rrecover-{{ run_id }}"
+      environment:
+        PATH: /usr/local/bin:/usr/bin:/bin
+      timeout: 1800
+
+# Old members would go on beside a new cluster. Pods keep running. One that leaves is stopped after its member is removed:
+# of two, the other alone would have no quorum to do that.
+- name: Stop servers that must not run
+  hosts: >-
+    {{ cluster.etcd.retire
+       if cluster.distribution in ['k3s', 'rke2'] and cluster.etcd.embedded and cluster.etcd.action != 'remove' else [] }}
+  gather_facts: false
+  become: true
+  any_errors_fatal: true
+  tasks:
+    - name: Stop and disable the server
+      etcd_service:
+        state: stopped
+        unit: "{{ etcd_unit | default('k3s') }}"
+      destructive: true
+      undo: systemctl enable --now {{ cluster.layout[inventory_hostname].unit }}
+
+    - name: Move etcd's old data aside
+      etcd_restore:
+        state: aside
+        data_dir: "{{ etcd_data_dir | default(omit) }}"
+      destructive: true
+      undo: reverse the mv above, then start the server
+
+- name: Make one server a new cluster
+  hosts: "{{ [cluster.etcd.embedded.reset] if cluster.distribution in ['k3s', 'rke2'] and cluster.etcd.embedded and cluster.etcd.embedded.reset else [] }}"
+  gather_facts: false
+  become: true
+  any_errors_fatal: true
+  tasks:
+    - name: Reset its etcd
+      embedded_etcd:
+        state: reset
+        aside: "{{ cluster.etcd.embedded.aside or '' }}"
+        snapshot: "{{ '/var/lib/rrecover/' ~ run_id ~ '/etcd-snapshot-given.db' if cluster.etcd.embedded.snapshot else '' }}"
+      timeout: 1800
+      destructive: true
+      undo: >-
+        systemctl stop {{ cluster.layout[inventory_hostname].unit }}, put `db/etcd.rrecover-<run>` back as `db/etcd`, then
+        start it
+
+    # It says that it has started once its API server is ready.
+    - name: Start the server
+      service:
+        name: "{{ etcd_unit | default('k3s') }}"
+        state: started
+        enabled: true
+      timeout: 600
+
+# The server removes the member of a node that is deleted.
+- name: Remove members that are lost
+  hosts: "{{ [cluster.etcd.coordinator] if cluster.distribution in ['k3s', 'rke2'] and cluster.etcd.embedded and cluster.etcd.dead else [] }}"
+  gather_facts: false
+  become: true
+  any_errors_fatal: true
+  vars:
+    kubectl: >-
+      {{ 'k3s kubectl' if etcd_unit | default('k3s') == 'k3s'
+         else '/var/lib/rancher/rke2/bin/kubectl --kubeconfig /etc/rancher/rke2/rke2.yaml' }}
+  tasks:
+    # A member is called as its node, with some digits behind it.
+    - name: Delete its node
+      command: "{{ kubectl }} delete node --ignore-not-found {{ item.name | regex_replace('-[^-]+$', '') }}"
+      environment:
+        PATH: /usr/local/bin:/usr/bin:/bin
+      loop: "{{ cluster.etcd.dead }}"
+      loop_control:
+        label: "{{ item.name }}"
+      register: deleted
+      until: deleted is success
+      retries: 5
+      timeout: 300
+      destructive: true
+      undo: none; its server joins again when it starts without data
+
+# It begins as a learner, and the leader makes it a voter.
+- name: Let the other servers join
+  hosts: "{{ cluster.etcd.embedded.join if cluster.distribution in ['k3s', 'rke2'] and cluster.etcd.embedded else [] }}"
+  serial: 1
+  gather_facts: false
+  become: true
+  any_errors_fatal: true
+  vars:
+    near: "{{ cluster.etcd.promised | selectattr('host', 'equalto', cluster.etcd.coordinator) | first }}"
+    me: "{{ cluster.etcd.promised | selectattr('host', 'equalto', inventory_hostname) | first }}"
+    server: "{{ etcd_unit | default('k3s') | regex_replace('-server$', '') }}"
+    unit_file: /etc/systemd/system/{{ etcd_unit | default('k3s') }}.service
+  tasks:
+    - name: Check whether it has a server
+      command: systemctl cat {{ etcd_unit | default('k3s') }}
+      register: service
+      failed_when: false
+      changed_when: false
+      check_mode: false
+
+    # A new host becomes what the installer would make of it: a server like the one that it joins, with its own address.
+    - name: Install the server on a new host
+      when: service.rc != 0
+      block:
+        - name: Create directories for its settings and its token
+          file:
+            path: "{{ item[0] }}"
+            state: directory
+            mode: "{{ item[1] }}"
+          loop:
+            - ["/etc/rancher/{{ server }}", "0755"]
+            - ["{{ etcd_data_dir | dirname | dirname | dirname }}", "0755"]
+            - ["{{ etcd_data_dir | dirname | dirname }}", "0700"]
+
+        - name: Copy the server, its settings and its token
+          peer_copy:
+            from: "{{ cluster.etcd.coordinator }}"
+            path: "{{ item }}"
+            optional: true
+          loop:
+            - /usr/local/bin/{{ server }}
+            - /usr/bin/{{ server }}
+            - /etc/rancher/{{ server }}/config.yaml
+            - "{{ unit_file }}"
+            - "{{ unit_file }}.env"
+            - /usr/local/lib/systemd/system/{{ etcd_unit }}.service
+            - /usr/local/lib/systemd/system/{{ etcd_unit }}.env
+            - /usr/lib/systemd/system/{{ etcd_unit }}.service
+            - "{{ etcd_data_dir | dirname | dirname }}/token"
+          timeout: 600
+
+        - name: Set its own address
+          shell: |
+            for file in /etc/rancher/{{ server }}/config.yaml {{ unit_file }} {{ unit_file }}.env; do
+              [ ! -e "$file" ] || sed -i -E 's/(^|[^0-9.]){{ theirs | regex_escape }}([^0-9.]|$)/\1{{ mine }}\2/g' "$file"
+            done
+            systemctl daemon-reload
+          vars:
+            theirs: "{{ near.peer_url | urlsplit('hostname') }}"
+            mine: "{{ me.peer_url | urlsplit('hostname') }}"
+
+    - name: Start the server without data
+      embedded_etcd:
+        state: joined
+        server: "{{ near.client_url | regex_replace(':[0-9]+$', '') }}:{{ 9345 if etcd_unit | default('k3s') == 'rke2-server' else api_port | default(6443) }}"
+      timeout: 900
+
+    - name: Start it at boot
+      service:
+        name: "{{ etcd_unit | default('k3s') }}"
+        enabled: true

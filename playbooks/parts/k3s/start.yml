@@ -1,0 +1,15 @@
+# Hosts of k3s and RKE2 have no etcdctl. If there is no quorum by then, the next round finds out why.
+- name: Wait for the started servers
+  hosts: "{{ cluster.etcd.start if cluster.distribution in ['k3s', 'rke2'] else [] }}"
+  gather_facts: false
+  become: true
+  tasks:
+    - name: Wait for quorum
+      uri:
+        url: http://127.0.0.1:2381/health
+      register: health
+      until: health is success
+      retries: 60
+      delay: 1
+      ignore_errors: true
+      when: not ansible_check_mode | default(false)

@@ -1,0 +1,76 @@
+//! k0s: its controllers start etcd, remove members and let new ones join. Each member serves clients on its own host only.
+
+use super::conventions::{Server, Shell};
+use super::{Advice, Conventions, Manager, Strategy, Topic};
+use crate::cluster::goal::Goal;
+use crate::cluster::paths::Deployment;
+
+pub(super) const CONVENTIONS: Conventions = Conventions {
+    name: "k0s",
+    guide: "give k0sctl's `k0sctl.yaml` as the inventory, or one with a group `k0s`, its controllers in the group \
+            `controller`",
+    title: "k0s",
+    group: Some("k0s"),
+    etcd_group: "controller",
+    variables: &[
+        ("bin_dir", "/var/lib/k0s/bin"),
+        ("etcd_data_dir", "/var/lib/k0s/etcd"),
+        ("etcd_cert_dir", "/var/lib/k0s/pki/etcd"),
+        ("etcd_client_url", "https://127.0.0.1:2379"),
+        ("etcd_member_name", "{{ inventory_hostname }}"),
+    ],
+    mark: Some("/var/lib/k0s/pki/etcd"),
+    deployment: Some(Deployment::Server),
+    server: Some(Server { unit: "k0scontroller", command: "k0s controller" }),
+    env_file: Some("/etc/k0s/k0s.yaml"),
+    shell: Shell {
+        etcd: Some(include_str!("etcd.sh")),
+        restore: Some(include_str!("restore.sh")),
+        backup: Some(include_str!("backup.sh")),
+        ..Shell::NONE
+    },
+    ..Conventions::DEFAULT
+};
+
+pub(super) const STRATEGY: Strategy = Strategy {
+    manager: Manager::Servers,
+    installs_nodes: false,
+    needs_restore_tool: false,
+    unsupported,
+    advice,
+};
+
+fn unsupported(goal: &Goal) -> Option<(&'static str, &'static str)> {
+    Some(match goal {
+        Goal::Recover | Goal::RollBack | Goal::Bootstrap | Goal::Renew { .. } | Goal::Remove(_) => {
+            return None;
+        }
+        Goal::Approve => (
+            "k0s signs its kubelets' certificates itself",
+            "restart the controller or worker of a node that is not ready",
+        ),
+        Goal::ReplaceAuthority | Goal::RetireAuthority => {
+            ("k0s manages its own CAs", "see the documentation of k0s on how to replace them")
+        }
+        Goal::Tidy => (
+            "k0s starts its kubelets itself",
+            "restart k0s on each worker, one after the other: it stops the pods that the API server doesn't have",
+        ),
+        _ => (
+            "etcd is run by k0s, whose members come with their controllers",
+            "to add one: put it into the inventory, then `rrecover play recover-control-plane`",
+        ),
+    })
+}
+
+fn advice(topic: Topic<'_>) -> Option<Advice> {
+    Some(match topic {
+        // `rrecover inventory` does not edit `k0sctl.yaml`.
+        Topic::Removed { hosts, .. } => Advice::new(format!("take {hosts} out of the inventory")),
+        Topic::ThirdMember => Advice::new("install a third controller"),
+        Topic::NoUndo => Advice::new(
+            "k0s runs etcd itself, and its hosts have no etcd tools to read the old data with",
+        ),
+        _ => return None,
+    })
+}

@@ -1,0 +1,66 @@
+# shellcheck shell=sh disable=SC2154,SC2034
+# Makes a member on a controller of k0s, which has none of etcd's tools. Appended to commit.sh and scratch.sh; snapshot,
+# peer_url and seconds are set, too.
+#
+# From a snapshot, `k0s restore` makes it. What has no quorum any more, k0s leaves alone: from a directory with data, etcd
+# itself makes it. On a copy, reachable only for root, it becomes a cluster of one, with all that its log holds.
+
+# make_member DIRECTORY
+make_member() {
+	if [ -f "$snapshot" ]; then
+		restore_by_k0s "$1"
+	else
+		go_on_alone "$1"
+	fi
+}
+
+# It takes an archive as `k0s backup` writes them, and adds to it only what is missing on the host.
+restore_by_k0s() {
+	work=$1/k0s
+	rm -rf "$1"
+	mkdir -p "$work"
+	address=${peer_url#*://}
+	address=$(printf '%s\n' "${address%:*}" | tr -d '[]')
+	printf '%s\n' 'apiVersion: k0s.k0sproject.io/v1beta1' 'kind: ClusterConfig' 'spec:' '  storage:' '    type: etcd' \
+		'    etcd:' "      peerAddress: \"$address\"" >"$work/k0s.yaml"
+	ln "$snapshot" "$work/etcd-snapshot.db" 2>/dev/null || cp "$snapshot" "$work/etcd-snapshot.db"
+	# While a controller runs, k0s goes by what that has in /run alone, and refuses. So it doesn't see it.
+	tar -C "$work" -cf - k0s.yaml etcd-snapshot.db | gzip -1 |
+		TMPDIR=$work unshare --mount sh -c '[ ! -d /run/k0s ] || mount -t tmpfs none /run/k0s; exec k0s "$@"' k0s \
+			restore --data-dir "$work/data" --config-out "$work/k0s.yaml" - >&2
+	mv "$work/data/etcd/member" "$1/member"
+	rm -r "$work"
+}
+
+go_on_alone() {
+	scratch=$1
+	copy_member
+	commit_all || :
+	lead_alone || {
+		# Whatever it is that etcd does not like: without the mark it may.
+		copy_member
+		lead_alone
+	}
+	rm -f "$scratch/log"
+}
+
+copy_member() {
+	rm -rf "$scratch"
+	mkdir "$scratch"
+	cp -a --reflink=auto "$snapshot/member" "$scratch/member"
+}
+
+# It says so when it leads and has applied what its log holds.
+lead_alone() {
+	start_scratch_etcd
+	end=$(($(date +%s) + seconds / 3))
+	until grep -q 'ready to serve client requests' "$scratch/log"; do
+		if ! kill -0 "$etcd_pid" 2>/dev/null || [ "$(date +%s)" -ge "$end" ]; then
+			cat "$scratch/log" >&2
+			stop_scratch_etcd
+			return 1
+		fi
+		sleep 0.2 2>/dev/null || sleep 1
+	done
+	stop_scratch_etcd
+}

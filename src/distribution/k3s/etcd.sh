@@ -1,0 +1,5 @@
+# shellcheck shell=sh disable=SC2034,SC2154
+# The server of k3s or RKE2 writes etcd's configuration file at each start, from its own.
+if [ "$deployment" = embedded ]; then
+	server_files="/etc/rancher/${unit%-server}/config.yaml /etc/rancher/${unit%-server}/config.yaml.d/*"
+fi

@@ -1,0 +1,86 @@
+//! k3s: its servers run etcd themselves, and derive its members from their nodes. Its inventories are k3s-ansible's.
+//!
+//! A server that lost quorum is reset by k3s, and the others join it when they start without data. So each keeps the name
+//! and the certificates that k3s has for it.
+
+use super::conventions::{Server, Shell};
+use super::{Advice, Conventions, Manager, Strategy, Topic};
+use crate::cluster::goal::Goal;
+use crate::cluster::paths::Deployment;
+
+pub(super) const CONVENTIONS: Conventions = Conventions {
+    name: "k3s",
+    guide: "give the inventory that k3s-ansible has, or one with a group `k3s_cluster`, its servers in the group `server`",
+    title: "k3s",
+    group: Some("k3s_cluster"),
+    etcd_group: "server",
+    variables: &[
+        (
+            "etcd_data_dir",
+            "{{ k3s_server_location | default('/var/lib/rancher/k3s') }}/server/db/etcd",
+        ),
+        (
+            "etcd_env_file",
+            "{{ k3s_server_location | default('/var/lib/rancher/k3s') }}/server/db/etcd/config",
+        ),
+        (
+            "etcd_cert_dir",
+            "{{ k3s_server_location | default('/var/lib/rancher/k3s') }}/server/tls/etcd",
+        ),
+        ("kube_cert_dir", "{{ k3s_server_location | default('/var/lib/rancher/k3s') }}/server/tls"),
+        ("etcd_member_name", "{{ inventory_hostname }}"),
+    ],
+    mark: Some("/var/lib/rancher/k3s/server/db/etcd"),
+    deployment: Some(Deployment::Embedded),
+    server: Some(Server { unit: "k3s", command: "k3s server" }),
+    env_file: Some("/var/lib/rancher/k3s/server/db/etcd/config"),
+    shell: Shell {
+        etcd: Some(include_str!("etcd.sh")),
+        backup: Some(include_str!("backup.sh")),
+        ..Shell::NONE
+    },
+    ..Conventions::DEFAULT
+};
+
+/// It is RKE2's, too.
+pub(super) const STRATEGY: Strategy = Strategy {
+    manager: Manager::Servers,
+    installs_nodes: false,
+    needs_restore_tool: true,
+    unsupported,
+    advice,
+};
+
+fn unsupported(goal: &Goal) -> Option<(&'static str, &'static str)> {
+    Some(match goal {
+        Goal::Recover | Goal::RollBack | Goal::Bootstrap | Goal::Renew { .. } | Goal::Remove(_) => {
+            return None;
+        }
+        Goal::Approve => (
+            "k3s and RKE2 sign their kubelets' certificates themselves",
+            "restart the server or agent of a node that is not ready",
+        ),
+        Goal::ReplaceAuthority | Goal::RetireAuthority => (
+            "k3s and RKE2 manage their own CAs",
+            "on k3s, see `k3s certificate rotate-ca`; on RKE2, `rke2 certificate rotate-ca`",
+        ),
+        Goal::Tidy => (
+            "the kubelets of k3s and RKE2 are part of their servers and agents",
+            "restart these on each host, one after the other: they stop the pods that the API server doesn't have",
+        ),
+        _ => (
+            "etcd is run by k3s or RKE2, whose members come with their servers",
+            "to add one: put it into the inventory, then `rrecover play recover-control-plane`",
+        ),
+    })
+}
+
+fn advice(topic: Topic<'_>) -> Option<Advice> {
+    Some(Advice::new(match topic {
+        Topic::ThirdMember => "install a third server",
+        Topic::NoUndo => {
+            "k3s and RKE2 run etcd themselves, and their hosts have no etcd binary to read the old data with"
+        }
+        _ => return None,
+    }))
+}

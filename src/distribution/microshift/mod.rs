@@ -1,0 +1,37 @@
+//! MicroShift: each host is a cluster of its own, whose server starts etcd and passes it its configuration.
+//!
+//! `localhost` is the one address that its etcd has in every release: up to 4.20 it has no other.
+
+use super::conventions::{Server, Shell};
+use super::{Conventions, Strategy, kubespray};
+use crate::cluster::paths::Deployment;
+
+pub(super) const CONVENTIONS: Conventions = Conventions {
+    name: "microshift",
+    guide: "give an inventory that has this host alone in a group `microshift`",
+    title: "MicroShift",
+    group: Some("microshift"),
+    etcd_group: "microshift",
+    single_host: true,
+    variables: &[
+        ("etcd_data_dir", "/var/lib/microshift/etcd"),
+        ("etcd_env_file", "/var/lib/microshift/etcd/config"),
+        ("etcd_cert_dir", "/var/lib/microshift/certs/etcd-signer"),
+        ("kube_cert_dir", "/var/lib/microshift/certs"),
+        ("etcd_client_url", "https://localhost:2379"),
+        ("etcd_member_name", "{{ inventory_hostname }}"),
+    ],
+    mark: Some("/etc/microshift"),
+    deployment: Some(Deployment::Server),
+    server: Some(Server { unit: "microshift", command: "microshift run" }),
+    env_file: Some("/var/lib/microshift/etcd/config"),
+    shell: Shell {
+        etcd: Some(include_str!("etcd.sh")),
+        backup: Some(include_str!("backup.sh")),
+        ..Shell::NONE
+    },
+    ..Conventions::DEFAULT
+};
+
+/// Its one member is restored with etcd's tools, like any other.
+pub(super) const STRATEGY: Strategy = kubespray::STRATEGY;

@@ -1,0 +1,143 @@
+//! The distributions: one folder each, with its [`Conventions`], its [`Strategy`], its shell and its own steps. Its plays
+//! are in `playbooks/parts/`, in a folder of the same name.
+//!
+//! This file is the registry. Other code asks a distribution and never names one.
+
+mod conventions;
+pub(crate) mod inventory;
+mod k0s;
+mod k3s;
+pub(crate) mod kubespray;
+mod microshift;
+mod okd3;
+mod openshift4;
+pub(crate) mod rke1;
+mod rke2;
+pub(crate) mod shell;
+mod strategy;
+#[cfg(test)]
+mod tests;
+
+pub use conventions::Conventions;
+pub use openshift4::NAME as OPENSHIFT4;
+pub(crate) use strategy::{Advice, Manager, Strategy, Topic};
+
+use crate::cluster::decision::WantedCluster;
+use crate::cluster::status::{ClusterStatus, EtcdHost};
+use crate::inventory::Inventory;
+
+/// The values of `etcd_restore`'s parameter `tool`: etcd's own, and each distribution that has a restore script.
+pub(crate) const RESTORE_TOOLS: &[&str] = &["etcdctl", "etcdutl", k0s::CONVENTIONS.name];
+
+/// Parts of built-in playbooks that moved into a distribution's folder, by the names under which they were released.
+pub(crate) const MOVED_PARTS: [(&str, &str); 5] = [
+    ("parts/embedded-etcd", "parts/k3s/members"),
+    ("parts/k0s", "parts/k0s/members"),
+    ("parts/microshift", "parts/microshift/certificates"),
+    ("parts/openshift4", "parts/openshift4/restore"),
+    ("parts/openshift4-nodes", "parts/openshift4/nodes"),
+];
+
+/// What installed a cluster.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub(crate) enum Distribution {
+    /// Kubespray, kubeadm, and etcd that was set up by hand.
+    #[default]
+    Kubespray,
+    OpenShift4,
+    Okd3,
+    Rke1,
+    K3s,
+    Rke2,
+    MicroShift,
+    K0s,
+}
+
+impl Distribution {
+    /// All but the default, in the order in which they are looked for.
+    const OTHERS: [Self; 7] = [
+        Self::OpenShift4,
+        Self::Okd3,
+        Self::Rke1,
+        Self::K3s,
+        Self::Rke2,
+        Self::MicroShift,
+        Self::K0s,
+    ];
+
+    fn home(self) -> (&'static Conventions, &'static Strategy) {
+        match self {
+            Self::Kubespray => (&kubespray::CONVENTIONS, &kubespray::STRATEGY),
+            Self::OpenShift4 => (&openshift4::CONVENTIONS, &openshift4::STRATEGY),
+            Self::Okd3 => (&okd3::CONVENTIONS, &okd3::STRATEGY),
+            Self::Rke1 => (&rke1::CONVENTIONS, &rke1::STRATEGY),
+            Self::K3s => (&k3s::CONVENTIONS, &k3s::STRATEGY),
+            Self::Rke2 => (&rke2::CONVENTIONS, &k3s::STRATEGY),
+            Self::MicroShift => (&microshift::CONVENTIONS, &microshift::STRATEGY),
+            Self::K0s => (&k0s::CONVENTIONS, &k0s::STRATEGY),
+        }
+    }
+
+    /// How it lays out its hosts and inventories.
+    pub(crate) fn conventions(self) -> &'static Conventions {
+        self.home().0
+    }
+
+    /// How its clusters are changed.
+    pub(crate) fn strategy(self) -> &'static Strategy {
+        self.home().1
+    }
+
+    /// Its name in messages and in `cluster.distribution`.
+    pub(crate) fn name(self) -> &'static str {
+        self.conventions().name
+    }
+
+    /// The first one whose conventions fit; never the default.
+    pub(crate) fn find(fits: impl Fn(&Conventions) -> bool) -> Option<Self> {
+        Self::OTHERS.into_iter().find(|one| fits(one.conventions()))
+    }
+
+    /// The one with that name; never the default.
+    pub(crate) fn named(name: &str) -> Option<Self> {
+        Self::find(|one| one.name == name)
+    }
+
+    /// One list of all distributions together, for code that works on a host without knowing which it has.
+    pub(crate) fn all<T: Copy>(list: fn(&Conventions) -> &'static [T]) -> impl Iterator<Item = T>
+    where
+        T: 'static,
+    {
+        Self::OTHERS.into_iter().flat_map(move |one| list(one.conventions()).iter().copied())
+    }
+
+    /// The distribution of a cluster: the one that the inventory is for, else the one that its hosts show.
+    pub(crate) fn detect(wanted: &WantedCluster, status: &ClusterStatus) -> Self {
+        let hosts = || status.hosts.values().filter_map(|host| host.etcd.as_ref());
+        let declared = wanted.distribution.as_deref().and_then(Self::named);
+        declared
+            .or(wanted.openshift3.then_some(Self::Okd3))
+            .or_else(|| hosts().filter_map(Self::recognized).min_by_key(|one| *one as u8))
+            .or_else(|| hosts().find_map(Self::by_deployment))
+            .unwrap_or_default()
+    }
+
+    /// The distribution whose mark the probe found on a host, where the inventory does not say how etcd runs.
+    pub(crate) fn recognized(host: &EtcdHost) -> Option<Self> {
+        Self::named(host.profile.as_deref()?)
+    }
+
+    /// The distribution of an inventory that has `etcd_deployment_type` but no distribution's group. Of those that run
+    /// etcd in this way, the data directory tells which.
+    fn by_deployment(host: &EtcdHost) -> Option<Self> {
+        let runs =
+            |one: &Conventions| one.deployment.is_some() && one.deployment == host.deployment;
+        let owns = |one: &Conventions| host.data.path.split('/').any(|part| part == one.name);
+        Self::find(|one| runs(one) && owns(one)).or_else(|| Self::find(runs))
+    }
+}
+
+/// Whether it is the inventory of openshift-ansible.
+pub fn is_openshift3(inventory: &Inventory) -> bool {
+    inventory::distribution(inventory) == Some(Distribution::Okd3)
+}

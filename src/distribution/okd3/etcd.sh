@@ -1,0 +1,15 @@
+# shellcheck shell=sh disable=SC2034,SC2154
+# On masters of 3.10 and later the kubelet runs etcd, with the files of a unit.
+case $manifest in
+/etc/origin/*)
+	# Operators know this directory for stopped pods.
+	stopped_manifest=${manifest%/*}-stopped/etcd.yaml
+	# Red Hat's image has etcd's binaries in /usr/bin.
+	unpacked="$unpacked /var/lib/docker/overlay2/*/diff/usr/bin"
+	pod_logs="$pod_logs /var/log/containers/master-etcd-*_etcd-*.log"
+	for found in origin-node atomic-openshift-node; do
+		! systemctl cat "$found" >/dev/null 2>&1 || kubelet_unit=$found
+	done
+	if [ "$deployment" = host ] && [ "$kubelet_unit" != kubelet ] && find_manifest >/dev/null; then pod=pod; fi
+	;;
+esac

@@ -1,0 +1,13 @@
+# shellcheck shell=sh disable=SC2034,SC2154
+# A master's kubeconfig points at its own API server, which is older than 1.16, as is its kubectl.
+if [ -f "$config/master/openshift-master.kubeconfig" ]; then
+	own_kubeconfig=$config/master/openshift-master.kubeconfig old_client=yes
+fi
+if [ "$config" = /etc/origin ]; then
+	api_server_file=$config/master/master-config.yaml api_server_process=openshift
+	other_kubelet_units='origin-node atomic-openshift-node'
+	# Its load balancers have lines for the routers, too, which are removed by a node's name.
+	shared_balancer=yes
+	more_certificates="$config/master/*.crt ${etcd_certs-}/*.crt ${etcd_certs-}/ca/ca.crt"
+	more_certificates="$more_certificates ${certs-}/certificates/kubelet-server-current.pem"
+fi

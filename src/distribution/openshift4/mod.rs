@@ -1,0 +1,65 @@
+//! OpenShift 4: an operator runs etcd as static pods, and maintains its members. OpenShift's own scripts take backups
+//! and restore them.
+
+use super::conventions::Shell;
+use super::{Advice, Conventions, Manager, Strategy, Topic};
+use crate::cluster::goal::Goal;
+
+/// Its name, by which the probe reports its hosts.
+pub const NAME: &str = "ocp4";
+
+pub(super) const CONVENTIONS: Conventions = Conventions {
+    name: NAME,
+    guide: "OpenShift's etcd operator adds members itself, as soon as their hosts are back or replaced: see \
+            `oc get clusteroperator etcd`",
+    title: "OpenShift",
+    mark: Some("/etc/kubernetes/static-pod-resources"),
+    bootstrappers: &["system:serviceaccount:openshift-machine-config-operator:node-bootstrapper"],
+    shell: Shell {
+        etcd: Some(include_str!("etcd.sh")),
+        kubernetes: Some(include_str!("kubernetes.sh")),
+        snapshot: Some(include_str!("snapshot.sh")),
+        backup: Some(include_str!("backup.sh")),
+        ..Shell::NONE
+    },
+    ..Conventions::DEFAULT
+};
+
+pub(super) const STRATEGY: Strategy = Strategy {
+    manager: Manager::Operator,
+    installs_nodes: false,
+    needs_restore_tool: false,
+    unsupported,
+    advice,
+};
+
+fn unsupported(goal: &Goal) -> Option<(&'static str, &'static str)> {
+    Some(match goal {
+        Goal::Promote(_) => (
+            "no control plane of OpenShift is the first one",
+            "remove any of them: `rrecover play remove-node -e node=NAME`",
+        ),
+        Goal::Follow | Goal::RestartProxies => (
+            "OpenShift's operators update the lists of members and API servers",
+            "see whether they are done: `oc get clusteroperators`",
+        ),
+        Goal::ReplaceAuthority | Goal::RetireAuthority => (
+            "OpenShift's operators manage their own CAs",
+            "see OpenShift's documentation on how each of them is replaced",
+        ),
+        Goal::Move => (
+            "control planes of OpenShift keep their addresses",
+            "replace them one after the other: `rrecover play remove-node -e node=NAME`, then a new machine",
+        ),
+        _ => return None,
+    })
+}
+
+fn advice(topic: Topic<'_>) -> Option<Advice> {
+    matches!(topic, Topic::NoUndo).then(|| {
+        Advice::new(
+            "OpenShift's scripts restored etcd, and they need the static pod resources of the same moment, which were \
+             not saved",
+        )
+    })
+}

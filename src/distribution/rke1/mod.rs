@@ -1,0 +1,58 @@
+//! RKE 1: everything runs in Docker containers, from a list in its state file. Its `cluster.yml` is the inventory.
+//!
+//! A container's arguments count only for an etcd without data, so a restored member keeps its container. New members are
+//! left to RKE, which creates their containers and certificates.
+
+pub(crate) mod steps;
+
+use super::conventions::Shell;
+use super::{Advice, Conventions, Manager, Strategy, Topic};
+use crate::cluster::paths::Deployment;
+
+pub(super) const CONVENTIONS: Conventions = Conventions {
+    name: "rke1",
+    guide: "give RKE's `cluster.yml` as the inventory: `-i cluster.yml`",
+    title: "RKE",
+    group: Some("rke"),
+    node_groups: Some(["controlplane", "worker"]),
+    variables: &[("etcd_cert_dir", "/etc/kubernetes/ssl")],
+    mark: Some("/etc/kubernetes/ssl/kube-ca.pem"),
+    deployment: Some(Deployment::Container),
+    certificates: &["/etc/kubernetes/ssl/kube-"],
+    shell: Shell { etcd: Some(include_str!("etcd.sh")), ..Shell::NONE },
+    ..Conventions::DEFAULT
+};
+
+pub(super) const STRATEGY: Strategy = Strategy {
+    manager: Manager::Installer,
+    installs_nodes: false,
+    needs_restore_tool: true,
+    unsupported: |_| None,
+    advice,
+};
+
+fn advice(topic: Topic<'_>) -> Option<Advice> {
+    Some(match topic {
+        Topic::Removed { hosts, only_etcd: true } => Advice::new(format!(
+            "take `etcd` out of the `role` of {hosts} in `cluster.yml`, then run `rke up`"
+        )),
+        Topic::Removed { hosts, only_etcd: false } => {
+            Advice::new(format!("take {hosts} out of `cluster.yml`, then run `rke up`"))
+        }
+        // RKE does not add a host that it takes for a member. It asks its hosts for the members in their order, and
+        // hangs on one that does not answer.
+        Topic::Waiting { hosts } => Advice::new(format!(
+            "take {hosts} out of `cluster.yml` (of a control plane that works, only `etcd` out of its `role`), run `rke up`, \
+             then put back at the end of `nodes` what has a new host, and run it again"
+        )),
+        Topic::AddMember => Advice::new("add it with `rke up`, which makes its container"),
+        Topic::ThirdMember => {
+            Advice::new("give a third host the role `etcd` in `cluster.yml`, then run `rke up`")
+        }
+        Topic::LostCaKey { .. } => Advice {
+            what: "or have RKE issue new certificates, with the key in its state file".to_owned(),
+            command: "rke cert rotate --config cluster.yml".to_owned(),
+        },
+        _ => return None,
+    })
+}

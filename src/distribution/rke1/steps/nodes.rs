@@ -1,0 +1,64 @@
+//! `rke_nodes`: the nodes that RKE's state file says the cluster has.
+//!
+//! `rke up` makes members anew where that file knows their hosts already. Beside a restored etcd those would form an empty
+//! cluster of their own. Hosts that it doesn't know join the one that there is.
+
+use super::{Args, Context, Module, ModuleError, Outcome, Parameter, failed, replace};
+use async_trait::async_trait;
+use serde_json::Value;
+use std::path::PathBuf;
+
+/// The module.
+pub(crate) struct RkeNodes;
+
+const PARAMETERS: &[Parameter] = &[Parameter::required("file"), Parameter::required("forget")];
+
+#[async_trait]
+impl Module for RkeNodes {
+    fn name(&self) -> &'static str {
+        "rke_nodes"
+    }
+
+    fn parameters(&self) -> &'static [Parameter] {
+        PARAMETERS
+    }
+
+    fn preview(&self, args: &Args) -> Vec<String> {
+        let file = args.text("file").ok().flatten().unwrap_or_default();
+        let hosts = args.list("forget").unwrap_or_default().join(", ");
+        vec![format!("take {hosts} out of the current state in {file}, on this machine")]
+    }
+
+    async fn run(&self, context: &Context, args: &Args) -> Result<Outcome, ModuleError> {
+        let file = PathBuf::from(args.required_text("file")?);
+        let forget = args.list("forget")?;
+        if !file.exists() {
+            return Ok(Outcome::ok(format!("there is no {}", file.display())).with("missing", true));
+        }
+        let text = std::fs::read_to_string(&file).map_err(|error| failed(&file, &error))?;
+        let mut state: Value =
+            serde_json::from_str(&text).map_err(|error| failed(&file, &error))?;
+        let nodes =
+            state.pointer_mut("/currentState/rkeConfig/nodes").and_then(Value::as_array_mut);
+        let Some(nodes) = nodes else { return Ok(Outcome::ok("it has no nodes yet")) };
+        let before = nodes.len();
+        nodes.retain(|node| {
+            let is = |key: &str| {
+                let name = node[key].as_str().unwrap_or_default().to_lowercase();
+                forget.contains(&name)
+            };
+            !is("hostnameOverride") && !is("address")
+        });
+        if nodes.len() == before {
+            return Ok(Outcome::ok("it doesn't know them"));
+        }
+        let what = format!("{} out of its current state", forget.join(", "));
+        if context.check {
+            return Ok(Outcome::changed(format!("would take {what}")));
+        }
+        let text = format!("{state:#}");
+        replace(&file, |_| text.clone(), &context.run_dir)
+            .map_err(|error| failed(&file, &error))?;
+        Ok(Outcome::changed(format!("took {what}")))
+    }
+}

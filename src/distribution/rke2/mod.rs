@@ -1,0 +1,28 @@
+//! RKE2: the server of k3s, whose strategy and plays it shares, with etcd in a static pod. Its inventories are
+//! rke2-ansible's.
+
+use super::Conventions;
+use super::conventions::{Server, Shell};
+use crate::cluster::paths::Deployment;
+
+pub(super) const CONVENTIONS: Conventions = Conventions {
+    name: "rke2",
+    guide: "give the inventory that rke2-ansible has, or one with a group `rke2_cluster`, its servers in the group \
+            `rke2_servers`",
+    title: "RKE2",
+    group: Some("rke2_cluster"),
+    etcd_group: "rke2_servers",
+    variables: &[
+        ("etcd_data_dir", "/var/lib/rancher/rke2/server/db/etcd"),
+        ("etcd_env_file", "/var/lib/rancher/rke2/server/db/etcd/config"),
+        ("etcd_cert_dir", "/var/lib/rancher/rke2/server/tls/etcd"),
+        ("kube_cert_dir", "/var/lib/rancher/rke2/server/tls"),
+        ("etcd_member_name", "{{ inventory_hostname }}"),
+    ],
+    mark: Some("/var/lib/rancher/rke2/server/db/etcd"),
+    deployment: Some(Deployment::Embedded),
+    server: Some(Server { unit: "rke2-server", command: "rke2 server" }),
+    env_file: Some("/var/lib/rancher/rke2/server/db/etcd/config"),
+    shell: Shell { backup: Some(include_str!("backup.sh")), ..Shell::NONE },
+    ..Conventions::DEFAULT
+};

@@ -1,0 +1,54 @@
+//! The shell that finds etcd on a host, whichever way it is run. The probe's and the steps' scripts follow it.
+
+#[cfg(test)]
+mod tests;
+
+use crate::cluster::layout::{Layout, parent};
+use crate::cluster::paths::{Deployment, EtcdPaths};
+use crate::distribution::shell;
+use crate::formats::env_file::EnvFile;
+use crate::transport::quote;
+
+/// Shell that finds etcd's configuration, certificates, binaries and state on a host. It writes nothing.
+const ON_HOST: &str = include_str!("on_host.sh");
+
+/// Shell that defines `ca_key_of` and `certificate_of`.
+pub(crate) const CA: &str = include_str!("ca.sh");
+
+impl EtcdPaths {
+    /// Shell that finds etcd on the host with that inventory name, where the inventory has it.
+    pub fn script(&self, host: &str) -> String {
+        Layout::declared(self).script(self, host)
+    }
+}
+
+impl Layout {
+    /// Shell that finds etcd on the host with that inventory name. A script after it may use `setting NAME`, and
+    /// `$unit`, `$cert_dir` and `$wal_dir`.
+    pub(crate) fn script(&self, declared: &EtcdPaths, host: &str) -> String {
+        let mut settings = EnvFile::default();
+        for (key, setting) in &self.settings {
+            settings.set(key, &setting.value);
+        }
+        let etcd = self.binaries.get("etcd").filter(|_| self.has_member() && !self.in_container);
+        let variables = [
+            ("deployment", declared.deployment.map_or("", Deployment::name)),
+            ("unit", &self.unit),
+            ("env_file", &declared.env_file),
+            ("cert_dir", &self.cert_dir),
+            ("manifest", &declared.manifest),
+            ("pod_cert_dir", &declared.pod_cert_dir),
+            ("bin_dir", &declared.bin_dir),
+            ("host", host),
+            ("instance", &declared.unit),
+            ("client_cert_dir", &declared.cert_dir),
+            ("configured", &settings.render()),
+            ("configured_by", &self.files.join(" ")),
+            ("configured_data", &self.data_dir),
+            ("wal_dir", self.wal_dir.as_deref().unwrap_or_default()),
+            ("etcd_bin_dir", etcd.map_or("", |path| parent(path))),
+        ];
+        let variables = variables.map(|(name, value)| format!("{name}={}\n", quote(value)));
+        variables.concat() + &shell::etcd() + CA + ON_HOST
+    }
+}

@@ -1,0 +1,319 @@
+# shellcheck shell=sh disable=SC2034,SC2154
+# Where etcd is on this host, whichever way it is run. Nothing here writes. Set by lines before these:
+#   deployment    `host`, a systemd unit, which may start a Docker container: then `etcd` in bin_dir is the script that
+#                 does it. `kubeadm`, a static pod, whose settings are the arguments in its manifest and whose binaries
+#                 are only in its image. `container`, whose settings Docker has. `embedded`, in a server that writes
+#                 etcd's configuration file. `server`, started by a server that passes it its settings. Empty: as found.
+#   unit env_file cert_dir host    of the first; `host` is the name that certificates are named after
+#   manifest pod_cert_dir          of the second
+#   bin_dir                        where programs are looked for before PATH
+#   distributions                  where they put it, a line `NAME MARK ENVIRONMENT-FILE UNIT DEPLOYMENT` each; the last
+#                                  two are there where a server runs etcd itself
+#   configured configured_by       of a member that systemd runs: its settings as an environment file, and their files
+#   configured_data wal_dir etcd_bin_dir    its directories for data, for a separate write-ahead log, and for its binaries
+#   client_cert_dir                cert_dir as the inventory has it, where a client's certificate is looked for first
+#   instance                       the unit as the inventory has it, which marks are named after
+# and the function adapt_etcd, which runs the `etcd.sh` of each distribution.
+PATH=${etcd_bin_dir:+$etcd_bin_dir:}$bin_dir:$PATH:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin:/opt/bin
+export PATH ETCDCTL_API=3
+
+# Where manifests are put to stop a pod: the kubelet runs whatever is in its own directory.
+stopped_manifest=/var/lib/rrecover/stopped/etcd.yaml
+# Programs out of the image, kept while the pod does not run.
+kept_programs=/var/lib/rrecover/etcd
+# Where containerd, CRI-O and Docker unpack the programs of images.
+unpacked='/var/lib/containerd/io.containerd.snapshotter.v1.*/snapshots/*/fs/usr/local/bin
+/var/lib/docker/containerd/daemon/io.containerd.snapshotter.v1.*/snapshots/*/fs/usr/local/bin
+/var/lib/containers/storage/overlay/*/diff/usr/local/bin /var/lib/docker/overlay2/*/diff/usr/local/bin'
+
+# Behind all others: what a run brought here because the host has none.
+PATH=$PATH:$kept_programs
+
+# The manifest: in its place, where we put it, or where an operator did.
+find_manifest() {
+	for found in "$manifest" "$stopped_manifest" "${manifest%/*/*}"/etcd.yaml*; do
+		[ -f "$found" ] && printf '%s\n' "$found" && return 0
+	done
+	return 1
+}
+
+[ -d "$pod_cert_dir" ] || pod_cert_dir=${manifest%/*/*}/pki/etcd
+if [ -z "$deployment" ]; then
+	if [ -f "$manifest" ]; then
+		deployment=kubeadm
+	elif [ -e "$env_file" ]; then
+		deployment=host
+	elif [ -z "$configured" ] && { [ -s "$pod_cert_dir/ca.crt" ] || find_manifest >/dev/null; }; then
+		deployment=kubeadm
+	fi
+fi
+
+# Of an installer whose etcd no unit of systemd runs only the process is known: deployment=process.
+profile=
+if [ -z "$deployment" ]; then
+	while read -r name mark file server how; do
+		if [ -z "$profile" ] && [ -e "$mark" ] && { [ -z "$configured" ] || [ -e "$file" ]; }; then
+			profile=$name
+			env_file=${file:-$env_file}
+			deployment=${file:+host}
+			deployment=${deployment:-process}
+			[ -z "$server" ] || deployment=$how unit=$server instance=$server
+		fi
+	done <<-END
+		$distributions
+	END
+	deployment=${deployment:-${configured:+host}}
+fi
+
+# Whether the kubelet runs it.
+pod=
+[ "$deployment" != kubeadm ] || pod=pod
+
+# The CA and its key, by the names that Kubespray gives them, or openshift-ansible.
+ca_certificate=$cert_dir/ca.pem ca_key=$cert_dir/ca-key.pem
+if [ "$deployment" = kubeadm ]; then
+	ca_certificate=$pod_cert_dir/ca.crt ca_key=$pod_cert_dir/ca.key
+elif [ ! -e "$ca_certificate" ] && [ -e "$cert_dir/ca.crt" ]; then
+	ca_certificate=$cert_dir/ca.crt ca_key=$cert_dir/ca/ca.key
+fi
+
+# What a distribution may change, along with the variables above.
+kubelet_unit=kubelet pod_logs='/var/log/pods/kube-system_etcd-*/etcd/*.log'
+# Of a server that runs etcd: the files that it takes etcd's settings from, and a unit of etcd's own.
+server_files='' server_etcd_unit=''
+has_operator=''
+server_settings() { :; }
+server_etcd_version() { :; }
+other_client_certificate() { return 1; }
+adapt_etcd
+
+# The settings as an environment file has them: `--data-dir` is etcd's ETCD_DATA_DIR.
+settings() {
+	case $deployment in
+	kubeadm) found=$(find_manifest) && arguments <"$found" ;;
+	container) printf '%s\n' "$container_settings" ;;
+	embedded) configuration <"$env_file" ;;
+	server) server_settings ;;
+	process)
+		found=/proc/$(etcd_process)
+		tr '\0' '\n' <"$found/environ" | grep '^ETCD_'
+		tr '\0' '\n' <"$found/cmdline" | arguments
+		;;
+	*) if [ -n "$configured" ]; then printf %s "$configured"; else cat -- "$env_file"; fi ;;
+	esac
+}
+
+# Arguments as settings, out of a manifest or one a line.
+arguments() {
+	awk '/^[ \t]*(-[ \t]+)?["\047]?--[a-z]/ {
+		sub(/^[ \t]*(-[ \t]+)?["\047]?--/, "")
+		sub(/["\047]?[ \t\r]*$/, "")
+		at = index($0, "=")
+		if (at == 0) next
+		name = toupper(substr($0, 1, at - 1))
+		gsub(/-/, "_", name)
+		print "ETCD_" name substr($0, at)
+	}'
+}
+
+# etcd's own configuration file as settings. What its peers are shown and trusted by is below a name of its own.
+configuration() {
+	awk '/^[a-z]/ { of = /^peer-transport-security:/ ? "PEER_" : "" }
+		match($0, /^ *[a-z][a-z-]*: */) {
+			name = toupper(substr($0, 1, RLENGTH))
+			gsub(/[ :]/, "", name)
+			gsub(/-/, "_", name)
+			print "ETCD_" of name "=" substr($0, RLENGTH + 1)
+		}'
+}
+
+# The container sees its data elsewhere.
+container_settings() {
+	docker inspect --format '{{range .Config.Env}}{{println .}}{{end}}' etcd 2>/dev/null | grep '^ETCD_'
+	docker inspect --format '{{range .Args}}{{println .}}{{end}}' etcd 2>/dev/null | arguments |
+		while IFS= read -r found; do
+			place=${found#ETCD_DATA_DIR=}
+			[ "$place" = "$found" ] || found=ETCD_DATA_DIR=$(
+				docker inspect --format '{{range .Mounts}}{{println .Destination .Source}}{{end}}' etcd |
+					awk -v "place=${place%/}" '{ sub(/\/$/, "", $1) } $1 == place { print $2 }'
+			)
+			printf '%s\n' "$found"
+		done
+}
+
+if [ "$deployment" = container ]; then container_settings=$(container_settings); fi
+
+# setting NAME: its value, empty where it is not set
+setting() {
+	settings 2>/dev/null | sed -n "s/^[[:space:]]*$1[[:space:]]*=//p" | tail -n 1 | tr -d "\"'\r "
+}
+
+usable() {
+	client_ca=$1 client_certificate=$2 client_key=$3
+	[ -s "$1" ] && [ -s "$2" ] && [ -s "$3" ]
+}
+
+# Sets client_ca, client_certificate and client_key: this host's own, then any other that is here,
+# because a host may have been renamed since they were made.
+find_client_certificate() {
+	if [ "$deployment" = kubeadm ]; then
+		for kind in healthcheck-client server peer; do
+			usable "$pod_cert_dir/ca.crt" "$pod_cert_dir/$kind.crt" "$pod_cert_dir/$kind.key" && return
+		done
+		return 1
+	fi
+	for client_place in "$client_cert_dir" "$cert_dir"; do
+		for found in "$client_place/admin-$host.pem" "$client_place/member-$host.pem" "$client_place/node-$host.pem" \
+			"$client_place"/admin-*.pem "$client_place"/member-*.pem "$client_place"/node-*.pem; do
+			usable "$client_place/ca.pem" "$found" "${found%.pem}-key.pem" && return
+		done
+	done
+	# A server's certificate may not be one for clients; that for peers always is.
+	if [ -n "$configured" ] &&
+		openssl x509 -in "$(setting ETCD_CERT_FILE)" -noout -purpose 2>/dev/null | grep -q '^SSL client : No'; then
+		usable "$(setting ETCD_TRUSTED_CA_FILE)" "$(setting ETCD_PEER_CERT_FILE)" "$(setting ETCD_PEER_KEY_FILE)" && return
+	fi
+	# A container sees its files elsewhere.
+	root=
+	if [ "$deployment" = process ]; then root=/proc/$(etcd_process)/root; fi
+	usable "$root$(setting ETCD_TRUSTED_CA_FILE)" "$root$(setting ETCD_CERT_FILE)" "$root$(setting ETCD_KEY_FILE)" && return
+	other_client_certificate
+}
+
+# The processes that are called so, without proxies.
+etcd_processes() {
+	for found in /proc/[0-9]*; do
+		{ read -r name <"$found/comm"; } 2>/dev/null || continue
+		[ "$name" = etcd ] || continue
+		tr '\0' '\n' <"$found/cmdline" 2>/dev/null | grep -qx -e grpc-proxy -e gateway || echo "${found#/proc/}"
+	done
+}
+
+etcd_process() { etcd_processes | head -n 1; }
+
+# The container's main process: the first one of a namespace of its own, that serves where the settings
+# say. An application's etcd may run on the same host.
+pod_process() {
+	if [ "$deployment" = process ]; then
+		etcd_processes | head -n 1
+		return
+	fi
+	serves=$(setting ETCD_ADVERTISE_CLIENT_URLS)
+	for one in $(etcd_processes); do
+		grep -qs '^NSpid:[[:space:]]*[0-9]*[[:space:]]1$' "/proc/$one/status" || continue
+		if cat "/proc/$one/cmdline" "/proc/$one/environ" 2>/dev/null | tr '\0' '\n' |
+			grep -qxF -e "--advertise-client-urls=$serves" -e "ETCD_ADVERTISE_CLIENT_URLS=$serves"; then
+			echo "$one"
+			return
+		fi
+	done
+}
+
+# The service's state in systemd's words.
+service_state() {
+	loaded=loaded active=inactive enabled=disabled
+	case ${pod:-$deployment} in
+	pod) process=$(pod_process) ;;
+	container)
+		docker inspect --format 'LoadState=loaded
+ActiveState={{if .State.Restarting}}activating{{else if .State.Running}}active{{else}}inactive{{end}}
+UnitFileState={{if eq .HostConfig.RestartPolicy.Name "no"}}disabled{{else}}enabled{{end}}
+MainPID={{.State.Pid}}' etcd 2>/dev/null || echo LoadState=not-found
+		return
+		;;
+	process)
+		process=$(etcd_process)
+		printf '%s\n' LoadState=loaded "ActiveState=$([ -z "$process" ] || echo active)" \
+			UnitFileState=enabled "MainPID=${process:-0}"
+		return
+		;;
+	*)
+		timeout 2 systemctl show "$unit" \
+			--property=LoadState,ActiveState,UnitFileState,MainPID 2>/dev/null
+		return
+		;;
+	esac
+	if [ -f "$manifest" ]; then enabled=enabled; fi
+	if [ -n "$process" ]; then
+		active=active
+	elif [ $enabled = enabled ] && systemctl is-active --quiet "$kubelet_unit" 2>/dev/null; then
+		# The kubelet starts it, and starts it again.
+		active=activating
+	elif ! find_manifest >/dev/null; then
+		loaded=not-found
+	fi
+	printf '%s\n' "LoadState=$loaded" "ActiveState=$active" "UnitFileState=$enabled" \
+		"MainPID=${process:-0}"
+}
+
+# The image that the script in etcd's place starts; none where etcd itself is there.
+docker_image() {
+	script=$bin_dir/$unit
+	if [ "$(head -c 2 "$script" 2>/dev/null)" = '#!' ] && grep -q 'docker run' "$script"; then
+		tr -s '[:space:]' '\n' <"$script" | sed -n '/^[a-z0-9][^=]*:[^:]*$/p' | head -n 1
+	fi
+}
+
+# The file that its container logs to now. Their names are the kubelet's: no blanks, no line breaks.
+pod_log() {
+	# shellcheck disable=SC2012,SC2086 # patterns
+	ls -t $pod_logs 2>/dev/null | head -n 1
+}
+
+# The directory of the container's programs: in it while it runs, else kept, else where a runtime has
+# unpacked its image.
+pod_programs() {
+	process=$(pod_process)
+	for found in /usr/local/bin /usr/bin; do
+		if [ -n "$process" ] && [ -x "/proc/$process/root$found/etcd" ]; then
+			echo "/proc/$process/root$found"
+			return
+		fi
+	done
+	[ -n "$image" ] || return 0
+	version=$(printf '%s\n' "$image" | sed -n 's/.*:v\{0,1\}\([0-9]*\.[0-9]*\.[0-9]*\).*/\1/p')
+	# shellcheck disable=SC2086 # patterns
+	for found in "$kept_programs" $unpacked; do
+		[ -x "$found/etcdctl" ] || continue
+		said=$(timeout 2 "$found/etcd" --version 2>/dev/null | sed -n 's/^etcd Version: *//p')
+		if [ -n "$said" ] && [ "$said" = "${version:-$said}" ]; then
+			echo "$found"
+			return
+		fi
+	done
+}
+
+# What else is on the host may be of another version, so the container's own programs go first.
+if [ -n "$pod" ]; then
+	image=$(find_manifest) && image=$(sed -n 's/^ *image: *//p' "$image" | head -n 1)
+elif [ "$deployment" = container ]; then
+	image=$(docker inspect --format '{{.Config.Image}}' etcd 2>/dev/null)
+else
+	image=$(docker_image)
+fi
+if [ -n "$pod$image" ]; then
+	programs=$(pod_programs)
+	PATH=${programs:+$programs:}$kept_programs:$PATH
+	# Its image is the kubelet's matter.
+	[ -z "$pod" ] || [ "$deployment" = kubeadm ] || image=
+fi
+
+# Behind the host's own, since a container has many more than etcd's.
+if [ "$deployment" = process ]; then
+	process=$(etcd_process)
+	found=$(readlink "/proc/$process/exe" 2>/dev/null) && PATH=$PATH:/proc/$process/root${found%/*}
+fi
+
+# Whether etcd serves its old API, as it did by default before 3.4.
+has_v2() {
+	case $(setting ETCD_ENABLE_V2) in
+	true) ;;
+	'') timeout 2 etcd --version 2>/dev/null | grep -q '^etcd Version: *\(2\|3\.[0-3]\)\.' ;;
+	*) return 1 ;;
+	esac
+}
+
+# Whether `etcd` is etcd itself, and no script that would start its container.
+has_etcd() {
+	[ -n "${programs:-}" ] || { [ -z "$image" ] && command -v etcd >/dev/null 2>&1; }
+}
