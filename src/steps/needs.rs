@@ -35,7 +35,7 @@ pub(crate) fn needs(module: &str, args: &Map<String, Value>) -> Vec<(Option<Stri
         "etcd_config" => vec![Configuration, RunDirectory],
         "etcd_restore" => vec![MovableData, RunDirectory],
         "etcd_service" if text("state") == Some("started") => vec![Need::Unit],
-        "etcd_snapshot" => vec![Binary("awk"), Binary("od"), RunDirectory],
+        "etcd_snapshot" => vec![Binary("awk"), Binary("cksum"), RunDirectory],
         "kube_certificates" | "certificate_renewal" => vec![Binary("openssl")],
         "pki" if text("action") != Some("forget") => vec![Binary("openssl"), CertificateDirectory],
         "restore_files" => vec![Binary("tar"), RunDirectory],

@@ -5,7 +5,7 @@ use super::rehearsal::{ALL, Rehearsal};
 /// A host, a script that takes a need away there, and what the refusal says.
 const NEEDS: [(&str, &str, &str); 10] = [
     ("node1", "hide /usr/bin/openssl", "node1: `openssl` is not installed"),
-    ("node1", "hide /usr/bin/od", "node1: `od` is not installed"),
+    ("node1", "hide /usr/bin/cksum", "node1: `cksum` is not installed"),
     (
         "node1",
         "cp -a /var/lib/etcd/member/wal /srv/log; mount --bind /srv/log /srv/log; echo ETCD_WAL_DIR=/srv/log >>/etc/etcd.env",

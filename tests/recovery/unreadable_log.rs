@@ -4,7 +4,10 @@ use super::on_one_version;
 use super::rehearsal::Rehearsal;
 use rrecover::lab::EtcdVersion;
 
-on_one_version!(slow: the_last_writes_are_given_up_only_when_the_operator_agrees);
+on_one_version!(slow:
+    the_last_writes_are_given_up_only_when_the_operator_agrees,
+    a_terminal_does_not_make_the_log_unreadable,
+);
 
 async fn the_last_writes_are_given_up_only_when_the_operator_agrees(version: EtcdVersion) {
     let mut lab = Rehearsal::three("unread", version).await;
@@ -27,4 +30,16 @@ async fn the_last_writes_are_given_up_only_when_the_operator_agrees(version: Etc
     lab.recover(&["-e", "rr_may_lack_writes=true"]).exits(0);
     lab.assert_cluster(&["node1", "node2", "node3"]).await;
     lab.assert_keys("node2").await;
+}
+
+/// The run would exit with 2 if a byte of the log's tail changed on its way.
+async fn a_terminal_does_not_make_the_log_unreadable(version: EtcdVersion) {
+    let mut lab = Rehearsal::three("waltty", version).await;
+    lab.kill("node2").await.unwrap();
+    lab.kill("node3").await.unwrap();
+    lab.stop_etcd("node1").await.unwrap();
+    lab.exec("node1", "echo 'Defaults requiretty, use_pty' >/etc/sudoers.d/tty").await.unwrap();
+    lab.groups(&["node1", "node2", "node3"], &["node2", "node3"]);
+    lab.recover(&[]).exits(0).says("by etcd on a copy of the member's data");
+    lab.assert_keys("node1").await;
 }

@@ -242,7 +242,14 @@ impl Search<'_> {
             let layout = super::kept::layout(self.with.pool, &item.host, &paths).await;
             let layout = layout.unwrap_or_else(|_| Layout::declared(&paths));
             let run = &session.run_id;
-            let script = snapshot_of_aside((&layout, &paths), &item.host, &item.path, run, known);
+            let (pool, host) = (self.with.pool, &item.host);
+            let read = |script| as_root(pool, host, Command::new(script).deadline(COPYING));
+            let script =
+                snapshot_of_aside((&layout, &paths), host, &item.path, run, known, read).await;
+            let note = |reason| {
+                self.problems.push(format!("cannot read `{}` on {host}: {reason}", item.path));
+            };
+            let Ok(script) = script.map_err(note) else { continue };
             let Some((candidate, said)) = self.fetch(item, script).await else { continue };
             self.complete += usize::from(said.lines().any(|line| line == "complete"));
             if let Some(candidate) = candidate {

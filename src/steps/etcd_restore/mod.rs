@@ -12,7 +12,7 @@ pub(super) mod place;
 mod tests;
 
 use super::args::whole_number;
-use super::etcd_snapshot::{COMMIT, SCRATCH};
+use super::etcd_snapshot::{SCRATCH, commit_script};
 use super::host_script::{HostScript, absolute, given, path_or, remote_directory, text_or};
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter};
 use crate::clients::etcdctl::{self, BIN_DIR};
@@ -233,8 +233,9 @@ impl Restore {
     async fn script(&self, context: &Context, args: &Args) -> Result<HostScript, ModuleError> {
         let mut script = data_script(context, args).await?;
         if let Some(own) = self.own_script() {
+            let log = format!("{}/member/wal", self.snapshot);
             script = script
-                .then(COMMIT)
+                .then(&commit_script(&log, |script| context.sh(script)).await?)
                 .set("seconds", &context.deadline.as_secs().max(1).to_string())
                 .then(SCRATCH)
                 .then(own);

@@ -1,9 +1,10 @@
 //! A snapshot of a data directory that a run has set aside.
 
 use super::super::host_script::HostScript;
-use super::{COMMIT, SCRATCH, SERVICE, TAKE, place};
+use super::{SAVE, SCRATCH, SERVICE, TAKE, commit_script, place};
 use crate::cluster::layout::Layout;
 use crate::cluster::paths::EtcdPaths;
+use crate::transport::Output;
 
 /// How many seconds etcd may run on the copy, as in the playbooks.
 const SECONDS: &str = "1800";
@@ -12,25 +13,30 @@ const SECONDS: &str = "1800";
 ///
 /// etcd is started on a copy, so the directory stays as it is and nothing is left on the host. The line `complete` on
 /// standard error says that all of the write-ahead log was read.
-pub(crate) fn snapshot_of_aside(
+///
+/// `as_root` runs a script on the host, to read that log first. Its errors are returned.
+pub(crate) async fn snapshot_of_aside<E, F: Future<Output = Result<Output, E>>>(
     (layout, paths): (&Layout, &EtcdPaths),
     host: &str,
     aside: &str,
     run: &str,
     known: i64,
-) -> String {
+    as_root: impl Fn(String) -> F,
+) -> Result<String, E> {
     let script = HostScript::default()
         .then(&layout.script(paths, host))
         .set("data_dir", &layout.data_dir)
         .set("run", run)
         .then(&place::script())
         .then(SERVICE)
-        .then(COMMIT)
         .set("seconds", SECONDS)
         .then(SCRATCH)
-        .set("data_dir", aside)
+        .set("data_dir", aside);
+    let log = as_root(format!("{}log_directory", script.text())).await?.stdout_text();
+    let script = script
+        .then(&commit_script(log.trim_end(), as_root).await?)
         .set("known", &known.to_string())
-        .then(&format!("take() (\n{TAKE})"))
+        .then(&format!("take() (\n{TAKE}{SAVE})"))
         .then(include_str!("aside.sh"));
-    script.text().to_owned()
+    Ok(script.text().to_owned())
 }

@@ -9,6 +9,7 @@
 //! write-ahead log holds. Where etcd does not start with it, the database is copied.
 
 mod aside;
+mod commit;
 mod fetch;
 mod verify;
 
@@ -16,6 +17,7 @@ mod verify;
 mod tests;
 
 pub(crate) use aside::snapshot_of_aside;
+pub(super) use commit::commit_script;
 
 use super::etcd_restore::{is_in_place, place};
 use super::etcd_service::SERVICE;
@@ -32,11 +34,10 @@ use verify::{Verified, local_digests};
 /// The module.
 pub(super) struct EtcdSnapshot;
 
-/// Shell that marks all that a copied log holds as committed.
-pub(super) const COMMIT: &str = include_str!("commit.sh");
 /// Shell that starts etcd alone on a copy of a member's data.
 pub(super) const SCRATCH: &str = include_str!("scratch.sh");
 const TAKE: &str = include_str!("take.sh");
+const SAVE: &str = include_str!("save.sh");
 
 const PARAMETERS: &[Parameter] = &[
     Parameter::optional("source").one_of(&["auto", "file", "live", "proved", "stopped"]),
@@ -140,7 +141,7 @@ impl<'a> Task<'a> {
     async fn take_there(&self) -> Result<Taken, ModuleError> {
         let context = self.context;
         let data_dir = path_or(context, self.args, "data_dir", "etcd_data_dir", "/var/lib/etcd")?;
-        let output = Etcdctl::new(context, self.args)
+        let script = Etcdctl::new(context, self.args)
             .await?
             .script("")
             .then(LISTENER)
@@ -148,17 +149,20 @@ impl<'a> Task<'a> {
             .set("run", &context.run_id)
             .then(&place::script())
             .then(SERVICE)
-            .then(COMMIT)
             .set("seconds", &context.deadline.as_secs().max(1).to_string())
             .set("directory", &self.directory)
             .then(SCRATCH)
-            .set("wanted", &self.source)
-            .set("file", &self.file)
-            .set("check", if context.check { "yes" } else { "no" })
-            .then(TAKE)
-            .run(context, "taking a snapshot", &format!("etcdctl snapshot save {}", self.file))
-            .await?;
-        Ok(Taken::read(&output.stdout_text()))
+            .set("file", &self.file);
+        let (what, command) = ("taking a snapshot", format!("etcdctl snapshot save {}", self.file));
+        let take = script.clone().set("wanted", &self.source);
+        let take = take.set("check", if context.check { "yes" } else { "no" }).then(TAKE);
+        let taken = Taken::read(&take.run(context, what, &command).await?.stdout_text());
+        let Some(copy) = &taken.copy else { return Ok(taken) };
+        let commit =
+            commit_script(&format!("{copy}/member/wal"), |script| context.sh(script)).await?;
+        let save = script.set("restart", if taken.restarted { "yes" } else { "no" }).then(&commit);
+        let saved = save.then(SAVE).run(context, what, &command).await?;
+        Ok(Taken { restarted: taken.restarted, ..Taken::read(&saved.stdout_text()) })
     }
 
     /// Brings the operator's file to the host.
@@ -261,6 +265,8 @@ impl<'a> Task<'a> {
 struct Taken {
     /// `live`, `started` (etcd on a copy of the data), `copied` (the database alone) or `kept` (by an interrupted run).
     how: String,
+    /// The directory with a copy of the member's data, if the snapshot has yet to be taken from that.
+    copy: Option<String>,
     /// Why it was only copied.
     reason: Option<String>,
     /// Why etcd on the copy may have dropped writes that it had acknowledged.
@@ -277,6 +283,7 @@ impl Taken {
         };
         Self {
             how: value("how").unwrap_or_default(),
+            copy: value("copy"),
             reason: value("reason"),
             doubt: value("doubt"),
             restarted: value("restarted").is_some(),

@@ -1,6 +1,6 @@
 # shellcheck shell=sh disable=SC2154,SC2034
 # A copy of a member's data, and etcd started on it: that has all of the write-ahead log, which the
-# database alone lacks. Appended to the client, place.sh, service.sh and commit.sh.
+# database alone lacks. Appended to the client, place.sh and service.sh.
 # The module sets: seconds directory.
 etcd_pid=
 stopped=no
@@ -10,6 +10,14 @@ stop_scratch_etcd() {
 	kill "$etcd_pid" 2>/dev/null || :
 	wait "$etcd_pid" 2>/dev/null || :
 	etcd_pid=
+}
+
+# A member without a quorum serves no client, so nothing is lost while it is stopped. A copy of data in use would be torn.
+stop_for_copy() {
+	[ "$restart$stopped" = yesno ] || return 0
+	stopped=yes
+	stop_etcd || return
+	! etcd_uses_data || refuse "etcd (process $user) still runs" "stop it on this host"
 }
 
 start_again() {
@@ -128,35 +136,10 @@ wait_for_scratch_etcd() {
 	done
 }
 
-save_from_scratch() {
-	if ! has_etcd; then
-		reason="there is no etcd in $bin_dir"
-		return 1
-	fi
-	marked=0
-	commit_all || marked=$?
-	case $marked in
-	0)
-		! save_once || return 0
-		# Whatever it is that etcd does not like: without the mark it may.
-		copy_data
-		doubt="etcd does not start with what its write-ahead log holds behind the last committed entry"
-		;;
-	2) doubt="its write-ahead log cannot be read" ;;
-	esac
-	save_once || return 1
-	[ "$marked" = 1 ] || printf 'doubt=%s\n' "$doubt"
-}
-
-save_once() {
-	start_scratch_etcd
-	if wait_for_scratch_etcd &&
-		ask_scratch_etcd timeout "$seconds" etcdctl snapshot save "$file.new" >&2; then
-		stop_scratch_etcd
-		return 0
-	fi
-	reason="etcd does not start with a copy of the data: $(tail -n 1 "$scratch/log" | cut -c 1-300)"
-	cat "$scratch/log" >&2
-	stop_scratch_etcd
-	return 1
+# keep_snapshot HOW: gives the finished snapshot its name.
+keep_snapshot() {
+	chmod 0600 "$file.new"
+	sync_disks "$file.new"
+	mv "$file.new" "$file"
+	echo "how=$1"
 }

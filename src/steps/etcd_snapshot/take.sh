@@ -1,9 +1,8 @@
 # shellcheck shell=sh disable=SC2154,SC2034
 # Takes a snapshot of this host's own member. Appended to the client, listener.sh, place.sh and scratch.sh.
 # The module also sets: wanted file check.
-# Prints how=live, how=started (etcd on a copy of the data) or how=copied (the database alone), the
-# reason= for the last, and restarted=yes when etcd was stopped for the copy and started again. Where
-# etcd on the copy may have dropped entries that it had acknowledged, doubt= says why.
+# Prints how=live. From a member that does not answer it only copies the data, and prints copy=DIRECTORY for save.sh,
+# and restarted=yes if etcd was stopped for the copy and started again.
 make_directory() {
 	mkdir -p "$directory"
 	chmod 0700 "${directory%/*}" "$directory"
@@ -49,7 +48,7 @@ take_live() {
 		sleep 0.1 2>/dev/null || sleep 1
 	done
 	wait "$saving"
-	how=live
+	keep_snapshot live
 }
 
 take_stopped() {
@@ -69,23 +68,11 @@ take_stopped() {
 	needs_space
 	trap clean_up EXIT
 	trap 'exit 1' HUP INT TERM
-	# A member without a quorum serves nobody, so nothing is lost while it is stopped. A copy of
-	# data in use would be torn.
-	if [ "$restart" = yes ]; then
-		stopped=yes
-		stop_etcd
-		! etcd_uses_data || refuse "etcd (process $user) still runs" "stop it on this host"
-	fi
+	stop_for_copy
 	copy_data
-	how=started
-	save_from_scratch || {
-		# Without what only the write-ahead log holds, but better than nothing. It comes from the
-		# original, because etcd has written to its copy.
-		how=copied
-		printf 'reason=%s\n' "$reason"
-		cp "$data_dir/member/snap/db" "$file.new"
-	}
-	clean_up
+	start_again
+	trap - EXIT
+	printf 'copy=%s\n' "$scratch"
 }
 
 restart=no
@@ -93,11 +80,4 @@ case $wanted in
 auto) if answers; then wanted=live; else wanted=stopped; fi ;;
 esac
 "take_$wanted"
-[ "$check" = no ] || {
-	echo "how=$wanted"
-	exit 0
-}
-chmod 0600 "$file.new"
-sync_disks "$file.new"
-mv "$file.new" "$file"
-echo "how=$how"
+[ "$check" = no ] || echo "how=$wanted"

@@ -1,0 +1,83 @@
+//! Reads the tail of a write-ahead log on a host, so that a script can mark all entries in a copy of it as committed.
+//!
+//! etcd acknowledges a write before its commit index reaches the disk, and `--force-new-cluster` drops entries above that
+//! index. The tail holds Secrets, so it stays in memory; only the new record is sent back.
+
+use super::super::host_script::HostScript;
+use crate::formats::wal::{self, Commit, MAX_BYTES, Tail};
+use crate::transport::{Output, files, quote};
+
+const SEGMENT: &str = include_str!("segment.sh");
+
+/// The bytes that are read first, enough for a few typical entries. Each further read quadruples the tail.
+const FIRST_READ: usize = 4096;
+
+/// Shell that defines `commit_all` and `commit_was_read` for a copy of the log in `directory`, and sets `log_problem` to
+/// the reason if the log cannot be read.
+///
+/// `run` runs a script on the host as a user who may read the log. Only its errors are returned.
+pub(in crate::steps) async fn commit_script<E, F: Future<Output = Result<Output, E>>>(
+    directory: &str,
+    run: impl Fn(String) -> F,
+) -> Result<String, E> {
+    let (found, problem) = match read(directory, run).await {
+        Ok(found) => (found, String::new()),
+        Err(Failure::Unreadable(reason)) => (None, reason),
+        Err(Failure::Host(error)) => return Err(error),
+    };
+    let (Commit { offset, frame }, checksum) = found.unwrap_or_default();
+    let escapes: Vec<_> = frame.iter().map(|byte| format!("\\0{byte:03o}")).collect();
+    let script = HostScript::default()
+        .set("commit_record", &escapes.concat())
+        .set("commit_offset", &offset.to_string())
+        .set("segment_checksum", &checksum)
+        .set("log_problem", &problem)
+        .then(SEGMENT)
+        .then(include_str!("commit.sh"));
+    Ok(script.text().to_owned())
+}
+
+enum Failure<E> {
+    /// A command could not be run, which says nothing about the log.
+    Host(E),
+    Unreadable(String),
+}
+
+/// The record to add, and the output of `cksum` for the segment that it fits.
+async fn read<E, F: Future<Output = Result<Output, E>>>(
+    directory: &str,
+    run: impl Fn(String) -> F,
+) -> Result<Option<(Commit, String)>, Failure<E>> {
+    let find = format!("{SEGMENT}find_segment {} || exit 0\n", quote(directory));
+    let output = run(format!("{find}describe_segment")).await.map_err(Failure::Host)?;
+    if !output.success() {
+        return Err(Failure::Unreadable(files::words(&output)));
+    }
+    let description = output.stdout_text();
+    let Some((checksum, size, written, name)) = parse_description(&description) else {
+        return Err(Failure::Unreadable("it has no segment".to_owned()));
+    };
+    let unreadable = |reason: &str| Failure::Unreadable(format!("{name}: {reason}"));
+    let (mut bytes, mut end, mut wanted) = (Vec::new(), written, FIRST_READ);
+    loop {
+        let start = written.saturating_sub(wanted) / 8 * 8;
+        let output = run(format!("{find}slice {start} {}", end - start)).await;
+        let mut earlier = output.map_err(Failure::Host)?.stdout;
+        if earlier.len() != end - start {
+            return Err(unreadable("a read returned the wrong number of bytes"));
+        }
+        earlier.append(&mut bytes);
+        (bytes, end) = (earlier, start);
+        match (Tail { name, size, start, bytes: &bytes }).commit() {
+            Err(wal::Error::TailTooShort) if wanted < MAX_BYTES => wanted *= 4,
+            Err(error) => return Err(unreadable(&error.to_string())),
+            Ok(commit) => return Ok(commit.map(|commit| (commit, format!("{checksum} {size}")))),
+        }
+    }
+}
+
+/// The four words that `describe_segment` prints.
+fn parse_description(text: &str) -> Option<(&str, usize, usize, &str)> {
+    let mut words = text.trim_end().splitn(4, ' ');
+    Some((words.next()?, words.next()?.parse().ok()?, words.next()?.parse().ok()?, words.next()?))
+}
