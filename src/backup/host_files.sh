@@ -1,9 +1,10 @@
-# shellcheck shell=sh disable=SC2154
+# shellcheck shell=sh
 # Sends what makes this host a member and a node as one tar on standard output. Owner, mode, access lists
 # and SELinux contexts go with it. What is not there is left out. Set before:
 #   config_dir kube_cert_dir cert_dir env_file
 #   etcd_cert_dir etcd_files    as etcd's configuration has them
 # and the function adapt_backup, by which distributions add to `files`.
+: inputs "${cert_dir-} ${config_dir-} ${env_file-} ${etcd_cert_dir-} ${etcd_files-} ${kube_cert_dir-}"
 
 # What services read beside it; it may name this host.
 environment() {

@@ -2,6 +2,7 @@
 # Sends the programs and units that make a host a node and a member of etcd as one tar: a new host is made from them
 # without the internet. What names this very host comes with its files. The caller defines `node_parts`, and
 # `adapt_backup`, by which distributions add to `binaries`.
+: inputs "${etcd_binaries-}"
 
 # shellcheck disable=SC2034 # adapt_backup adds to `files`, too
 binaries='etcd etcdctl etcdutl' files=''

@@ -1,7 +1,9 @@
-# shellcheck shell=sh disable=SC2154
+# shellcheck shell=sh
 # Sends what etcd holds for its old API as the tar of a data directory; nothing where that API is off. A snapshot
-# has none of it. Stands behind on_host.sh; `data` is set, too. etcd starts on it once with
+# has none of it. Stands behind on_host.sh. etcd starts on it once with
 # --force-new-cluster.
+: inputs "${data-}"
+
 set -eu
 has_v2 || exit 0
 umask 077

@@ -1,8 +1,10 @@
-# shellcheck shell=sh disable=SC2154
+# shellcheck shell=sh
 # Restores a snapshot in a scratch directory, starts etcd on it and reads from it. Stands behind
 # on_host.sh, which finds the programs. Standard input is the snapshot, of `kilobytes`. Prints etcd's answer.
 #
 # Nothing is heard outside: etcd listens on sockets in that directory, which only its owner enters.
+: inputs "${kilobytes-}"
+
 set -eu
 umask 077
 process=

@@ -1,7 +1,9 @@
-# shellcheck shell=sh disable=SC2154
+# shellcheck shell=sh
 # Images of a host, by the client of the container runtime that its kubelet uses. Set before: bin_dir
 # manifest_dir client (empty: find it). Then call `look`, or, when the client is known, `used`,
 # `save NAME…` and `load`.
+: inputs "${bin_dir-} ${manifest_dir-}"
+
 PATH=$bin_dir:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
 export PATH LC_ALL=C
 unset DOCKER_HOST CONTAINERD_ADDRESS CONTAINERD_NAMESPACE

@@ -1,5 +1,6 @@
-# shellcheck shell=sh disable=SC2154
+# shellcheck shell=sh
 # Finds where etcd gets its settings from. Stands behind on_host.sh, and writes nothing.
+: inputs "${configured_by-} ${deployment-} ${env_file-} ${has_operator-} ${pod-} ${server_files-} ${unit-}"
 
 # The files that a text names as etcd's configuration file.
 config_files() {

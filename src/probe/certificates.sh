@@ -1,6 +1,7 @@
-# shellcheck shell=sh disable=SC2154
+# shellcheck shell=sh
 # Prints the certificates of this host, none of their keys, behind `|`. Set before these lines: config
 # certs etcd_certs, the directories of Kubernetes, of its certificates and of etcd's; kubelet, its own one.
+: inputs "${config-} ${etcd_certs-} ${kubelet-} ${more_certificates-}"
 
 certificate() {
 	[ -f "$1" ] || return

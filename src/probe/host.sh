@@ -1,10 +1,14 @@
-# shellcheck shell=sh disable=SC2154
+# shellcheck shell=sh
 # Looks at etcd on this host and writes nothing, not even a temporary file. Stands behind
 # script.sh, on_host.sh, certificates.sh and candidates.sh; `data` is set, and left_rrecover and left_new print
 # where runs may have left data.
 #
 # Prints sections: a line "== NAME", then lines that begin with "|". The last section is "end":
 # without it the output is not whole.
+: inputs "${bin_dir-} ${client_ca-} ${client_certificate-} ${client_key-} ${configured-} ${data-} ${deployment-}"
+: inputs "${env_file-} ${etcd_bin_dir-} ${image-} ${instance-} ${manifest-} ${pod-} ${profile-} ${programs-}"
+: inputs "${unit-}"
+
 LC_ALL=C
 export LC_ALL
 

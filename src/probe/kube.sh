@@ -4,7 +4,8 @@
 # The last is what a question to the API server may take.
 #
 # Stands behind script.sh, and prints sections as host.sh does. Of files that hold keys only certificates are printed.
-# shellcheck disable=SC2034 # certificates.sh, which stands in front, reads the others
+: outputs "${certs-} ${etcd_certs-} ${kubelet-}"
+
 config=$1 manifests=$2 certs=$3 port=$5 etcd_certs=$6 data=$7 patience=$8 kubelet=/var/lib/kubelet
 PATH=$4:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin:$PATH:/opt/bin
 LC_ALL=C

@@ -1,5 +1,7 @@
 # shellcheck shell=sh
 # Reports the facts that a host's layout is concluded from, and writes nothing. Follows script.sh.
+: inputs "${bin_dir-} ${binaries-} ${env_file-} ${files-} ${unit-}"
+
 : "${unit?}" "${env_file?}" "${bin_dir?}" "${binaries?}"
 # More files to print, a path or a pattern per line.
 : "${files?}"

@@ -1,4 +1,4 @@
-# shellcheck shell=sh disable=SC2154
+# shellcheck shell=sh
 # What makes this host a node, as it runs: one line each, `WORD<TAB>VALUE`. Set before: config_dir
 # manifest_dir bin_dir proxy, and docker where Docker alone is asked for: etcd may be in it without a kubelet.
 #
@@ -6,6 +6,8 @@
 #   own            a path whose text names this host
 #   link           a path and where it leads
 #   service, group, tool, module, sysctl, address, name, swap  what else is so here
+: inputs "${bin_dir-} ${config_dir-} ${manifest_dir-} ${proxy-}"
+
 PATH=$bin_dir:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
 export PATH LC_ALL=C
 

@@ -1,5 +1,6 @@
-# shellcheck shell=sh disable=SC2154
+# shellcheck shell=sh
 # What the probe scripts begin with. Set before: command_seconds, how long one command may take.
+: inputs "${command_seconds-}"
 
 # A file or a log before it may end in the middle of a line.
 section() {

@@ -1,5 +1,7 @@
 # shellcheck shell=sh
 # Prints a line for each need of a plan that this host does not meet, and writes nothing. Follows on_host.sh.
+: inputs "${configured_by-} ${data_parent-} ${deployment-} ${env_file-} ${joins-} ${pod-} ${unit-} ${wal_dir-}"
+
 : "${deployment?}" "${pod?}" "${unit?}" "${env_file?}" "${configured_by?}" "${wal_dir?}"
 # The directory that the data is renamed in; empty if there is no data to move.
 : "${data_parent?}"

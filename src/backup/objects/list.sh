@@ -1,8 +1,10 @@
-# shellcheck shell=sh disable=SC2154
+# shellcheck shell=sh
 # Prints what the API server has at each path on standard input: `answer BYTES PATH`, and then so many bytes; or `refused BYTES
 # PATH`, and why. A long list (`limit=500`) comes in pages. Set before: `client` is kubectl, and `accept` the form of the answers
 # that is wanted; without curl they are JSON. The current directory is in memory and nobody else's, and what still runs in the end
 # goes with it.
+: inputs "${accept-}"
+
 here=$(mktemp -d "$PWD/list.XXXXXX") && cd "$here" || exit
 
 # ask PATH: puts the answer into `page`, or says in `refusal` why there is none; `seconds` is how long that took.

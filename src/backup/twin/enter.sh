@@ -1,8 +1,10 @@
-# shellcheck shell=sh disable=SC2154
+# shellcheck shell=sh
 # Runs a command beside the twin. Set before:
 #   process   the twin's first one
 #   bin_dir   where programs are looked for first
 #   inside    what runs
+: inputs "${bin_dir-} ${inside-} ${process-}"
+
 PATH=$bin_dir:$PATH:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
 # What it leaves behind goes with the twin. An operator's own defaults for kubectl must not change what a command means.
 HOME=/mnt TMPDIR=/mnt KUBECONFIG=/mnt/kubeconfig KUBERC=off

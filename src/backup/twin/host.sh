@@ -1,4 +1,4 @@
-# shellcheck shell=sh disable=SC2034,SC2154
+# shellcheck shell=sh
 # Makes room for a twin of the cluster on this host, and starts it. Stands behind on_host.sh, which finds etcd's
 # programs. Set before:
 #   manifest_dir   where the API server's manifest is
@@ -8,6 +8,8 @@
 #   bytes          how long the snapshot is that comes then
 #   lifetime       seconds after which the twin ends by itself
 #   sealed         the script that runs in the twin's namespaces
+: inputs "${bin_dir-} ${host_keys-} ${manifest_dir-} ${sealed-} ${unpacked-}"
+
 set -eu
 umask 077
 

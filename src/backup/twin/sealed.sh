@@ -1,9 +1,12 @@
-# shellcheck shell=sh disable=SC2154
+# shellcheck shell=sh
 # The twin: the first process of its own namespaces. When it ends, however that happens, the kernel ends all others in
 # them and takes away what is mounted there, with everything in it. host.sh sets the variables.
 #
 # Prints `lacks FILE` when the files that came have no keys, and `ready PROCESS` when the API server answers. Then every byte that comes on standard input says that somebody
 # still needs it.
+: inputs "${bytes-} ${disk-} ${files_bytes-} ${keys-} ${lifetime-} ${manifest_dir-} ${program-} ${room-} ${same-}"
+: inputs "${tool-}"
+
 set -eu
 umask 077
 mount --make-rprivate /

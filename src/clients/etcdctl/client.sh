@@ -1,5 +1,8 @@
-# shellcheck shell=sh disable=SC2154
-# etcd's client on this host, whatever its environment says. Stands behind on_host.sh; endpoint is set, too.
+# shellcheck shell=sh
+# etcd's client on this host, whatever its environment says. Stands behind on_host.sh.
+: inputs "${cert_dir-} ${client_ca-} ${client_certificate-} ${client_key-} ${deployment-} ${endpoint-} ${host-}"
+: inputs "${pod_cert_dir-}"
+
 unset http_proxy https_proxy all_proxy no_proxy HTTP_PROXY HTTPS_PROXY ALL_PROXY NO_PROXY
 unset ETCDCTL_CACERT ETCDCTL_CERT ETCDCTL_KEY
 

@@ -1,7 +1,9 @@
-# shellcheck shell=sh disable=SC2154
+# shellcheck shell=sh
 # Whether nobody on this host listens on the port of its own etcd, whatever else is missing here: certificates,
 # the client, all of a host that was reinstalled. Not of another host's endpoint. Stands behind on_host.sh; endpoint is
 # set, too.
+: inputs "${endpoint-}"
+
 nobody_listens() {
 	own=$(setting ETCD_ADVERTISE_CLIENT_URLS)
 	port=${endpoint:-${own:-https://127.0.0.1:2379}}

@@ -1,5 +1,7 @@
-# shellcheck shell=sh disable=SC2154
+# shellcheck shell=sh
 # Kubernetes' client on a control-plane host. Set before: kubeconfig port bin_dir limit.
+: inputs "${bin_dir-} ${limit-} ${old_client-} ${other_kubeconfig-} ${own_kubeconfig-} ${port-}"
+
 unset http_proxy https_proxy all_proxy no_proxy HTTP_PROXY HTTPS_PROXY ALL_PROXY NO_PROXY
 unset KUBECONFIG
 PATH=$bin_dir:$PATH

@@ -1,3 +1,3 @@
-# shellcheck shell=sh disable=SC2034,SC2154
+# shellcheck shell=sh
 files="$files /etc/k0s /etc/systemd/system/k0s* /var/lib/k0s/pki /var/lib/k0s/manifests"
 binaries="$binaries k0s"

@@ -1,5 +1,8 @@
-# shellcheck shell=sh disable=SC2034,SC2154
+# shellcheck shell=sh
 # A controller passes etcd its configuration as flags. Those of a stopped one are derived as k0s derives them.
+: inputs "${unit-}"
+: outputs "${server_files-}"
+
 if [ "$unit" = k0scontroller ]; then
 	server_files=/etc/k0s/k0s.yaml
 	server_settings() {

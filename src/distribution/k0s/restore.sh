@@ -1,9 +1,10 @@
-# shellcheck shell=sh disable=SC2154,SC2034
+# shellcheck shell=sh
 # Makes a member on a controller of k0s, which has none of etcd's tools. Appended to commit.sh and scratch.sh; snapshot,
 # peer_url and seconds are set, too.
 #
 # From a snapshot, `k0s restore` makes it. What has no quorum any more, k0s leaves alone: from a directory with data, etcd
 # itself makes it. On a copy, reachable only for root, it becomes a cluster of one, with all that its log holds.
+: inputs "${etcd_pid-} ${peer_url-} ${seconds-} ${snapshot-}"
 
 # make_member DIRECTORY
 make_member() {

@@ -1,5 +1,7 @@
-# shellcheck shell=sh disable=SC2034,SC2154
+# shellcheck shell=sh
 # What a server of k3s or RKE2 keeps next to etcd's certificates. Without its token, no snapshot can be read.
+: inputs "${cert_dir-}"
+
 case ${cert_dir-} in
 */tls/etcd) server=${cert_dir%/tls/etcd} ;;
 *) server=/var/lib/rancher/k3s/server ;;

@@ -1,5 +1,8 @@
-# shellcheck shell=sh disable=SC2034,SC2154
+# shellcheck shell=sh
 # MicroShift starts a binary of its own for etcd, with a configuration that is in no file.
+: inputs "${unit-}"
+: outputs "${server_etcd_unit-}"
+
 if [ "$unit" = microshift ]; then
 	server_settings() {
 		tls=/var/lib/microshift/certs/etcd-signer

@@ -1,4 +1,4 @@
-# shellcheck shell=sh disable=SC2034,SC2154
+# shellcheck shell=sh
 files="$files /etc/origin /etc/systemd/system/origin-* /etc/systemd/system/atomic-openshift*"
 files="$files /etc/sysconfig/atomic-openshift-* /etc/sysconfig/origin-*"
 if [ -d /etc/origin ]; then

@@ -1,5 +1,8 @@
-# shellcheck shell=sh disable=SC2034,SC2154
+# shellcheck shell=sh
 # On masters of 3.10 and later the kubelet runs etcd, with the files of a unit.
+: inputs "${deployment-} ${manifest-}"
+: outputs "${pod-} ${stopped_manifest-}"
+
 case $manifest in
 /etc/origin/*)
 	# Operators know this directory for stopped pods.

@@ -1,5 +1,9 @@
-# shellcheck shell=sh disable=SC2034,SC2154
+# shellcheck shell=sh
 # A master's kubeconfig points at its own API server, which is older than 1.16, as is its kubectl.
+: inputs "${certs-} ${config-} ${etcd_certs-}"
+: outputs "${api_server_file-} ${api_server_process-} ${old_client-} ${other_kubelet_units-} ${own_kubeconfig-}"
+: outputs "${shared_balancer-}"
+
 if [ -f "$config/master/openshift-master.kubeconfig" ]; then
 	own_kubeconfig=$config/master/openshift-master.kubeconfig old_client=yes
 fi

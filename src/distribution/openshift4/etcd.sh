@@ -1,4 +1,7 @@
-# shellcheck shell=sh disable=SC2034,SC2154
+# shellcheck shell=sh
+: inputs "${profile-}"
+: outputs "${has_operator-} ${pod-} ${stopped_manifest-}"
+
 if [ "$profile" = ocp4 ]; then
 	# OpenShift's own scripts move a stopped pod's manifest there, too.
 	pod=pod manifest=${manifest%/*}/etcd-pod.yaml stopped_manifest=/home/core/assets/manifests-stopped/etcd-pod.yaml

@@ -1,4 +1,6 @@
-# shellcheck shell=sh disable=SC2034
+# shellcheck shell=sh
+: outputs "${namespace_prefix-} ${other_kubeconfig-}"
+
 if [ -d /etc/kubernetes/static-pod-resources ]; then
 	# The administrators' kubeconfig, which works when all other certificates have expired.
 	other_kubeconfig=/etc/kubernetes/static-pod-resources/kube-apiserver-certs/secrets/node-kubeconfigs/localhost-recovery.kubeconfig

@@ -1,6 +1,8 @@
-# shellcheck shell=sh disable=SC2154
+# shellcheck shell=sh
 # Runs behind install-member.sh on a host that has Docker's files: etcd moves into a container, as with Kubespray's
 # `etcd_deployment_type: docker`. `member` is its name.
+: inputs "${member-} ${units-}"
+
 getent group docker >/dev/null || groupadd --system docker
 systemctl daemon-reload
 systemctl --quiet enable --now docker

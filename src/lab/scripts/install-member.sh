@@ -1,6 +1,8 @@
-# shellcheck shell=sh disable=SC2154
+# shellcheck shell=sh
 # Runs on a host whose programs and certificates have been copied; what is before these lines
 # writes settings and units, and sets `units`. Leaves etcd enabled and stopped.
+: inputs "${units-}"
+
 useradd --system --no-create-home --home-dir /nonexistent --shell /usr/sbin/nologin etcd
 chown -R root:root /usr/local/bin
 chmod 0755 /usr/local/bin/*

@@ -1,4 +1,4 @@
-# shellcheck shell=sh disable=SC2154
+# shellcheck shell=sh
 # Runs behind install-member.sh on a host that has the programs k0s and kube-apiserver: a controller as k0sctl installs it.
 # It has no workers, and none of what only these need.
 systemctl --quiet disable etcd

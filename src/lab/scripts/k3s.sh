@@ -1,4 +1,4 @@
-# shellcheck shell=sh disable=SC2154
+# shellcheck shell=sh
 # Runs behind install-member.sh on a host that has the program k3s: etcd moves into its server, with the files that k3s's
 # installer leaves. No pods run, so that its nodes are never ready.
 setting() { sed -n "s/^$1=//p" /etc/etcd.env; }

@@ -1,4 +1,4 @@
-# shellcheck shell=sh disable=SC2154
+# shellcheck shell=sh
 # Runs behind install-member.sh: lays a host out as MicroShift's packages do.
 #
 # There are no programs of MicroShift here. Two scripts of ours stand for them, and keep to what others count on:

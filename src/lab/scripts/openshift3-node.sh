@@ -1,4 +1,4 @@
-# shellcheck shell=sh disable=SC2154
+# shellcheck shell=sh
 # Runs on a master or node of OKD 3 that has the program of a Kubernetes, and the lab's CA in /root/ca.pem and
 # /root/ca-key.pem: makes it a node that pods can be bound to. `server` is where nodes find the API; `masters` are the
 # names of all masters.
@@ -6,6 +6,8 @@
 # There are no programs of OKD here, so it is a real API server of a newer Kubernetes behind the names, files and
 # options of OKD's. What stands for the node's service registers the node, says that it is ready, and ends pods that are
 # to end; it runs none.
+: inputs "${masters-} ${server-}"
+
 me=$(hostname)
 node=/etc/origin/node
 mkdir -p $node /usr/libexec/origin

@@ -1,9 +1,11 @@
-# shellcheck shell=sh disable=SC2154
+# shellcheck shell=sh
 # Runs behind install-member.sh: lays etcd out as openshift-ansible does up to OKD 3.9, with the CA on the first host,
 # and puts a master beside it. `masters` are the names of all of them.
 #
 # There are no programs of OKD here. What stands for the master's API server keeps to what others count on: it reads
 # etcd's URLs from master-config.yaml at its start, ends when none of them answers, and serves /healthz at 8443.
+: inputs "${masters-}"
+
 pki=/etc/ssl/etcd/ssl
 me=$(hostname)
 mkdir -p /etc/etcd /etc/origin/master

@@ -1,4 +1,4 @@
-# shellcheck shell=sh disable=SC2154
+# shellcheck shell=sh
 # Runs behind install-member.sh: lays etcd out as the etcd operator of OpenShift 4 does, as a static pod whose
 # certificates and scripts are below /etc/kubernetes/static-pod-resources.
 #

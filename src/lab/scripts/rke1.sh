@@ -1,4 +1,4 @@
-# shellcheck shell=sh disable=SC2154
+# shellcheck shell=sh
 # Runs behind install-member.sh on a host that has Docker's files: etcd moves into a container that no unit starts, with
 # the names, paths and arguments that RKE 1 gives it.
 getent group docker >/dev/null || groupadd --system docker

@@ -1,4 +1,4 @@
-# shellcheck shell=sh disable=SC2034,SC2154
+# shellcheck shell=sh
 # Where etcd is on this host, whichever way it is run. Nothing here writes. Set by lines before these:
 #   deployment    `host`, a systemd unit, which may start a Docker container: then `etcd` in bin_dir is the script that
 #                 does it. `kubeadm`, a static pod, whose settings are the arguments in its manifest and whose binaries
@@ -14,6 +14,11 @@
 #   client_cert_dir                cert_dir as the inventory has it, where a client's certificate is looked for first
 #   instance                       the unit as the inventory has it, which marks are named after
 # and the function adapt_etcd, which runs the `etcd.sh` of each distribution.
+: inputs "${bin_dir-} ${cert_dir-} ${client_cert_dir-} ${configured-} ${deployment-} ${distributions-}"
+: inputs "${etcd_bin_dir-} ${host-} ${manifest-} ${pod_cert_dir-}"
+: outputs "${ca_key-} ${client_ca-} ${client_certificate-} ${client_key-} ${has_operator-} ${instance-}"
+: outputs "${server_etcd_unit-} ${server_files-}"
+
 PATH=${etcd_bin_dir:+$etcd_bin_dir:}$bin_dir:$PATH:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin:/opt/bin
 export PATH ETCDCTL_API=3
 

@@ -1,6 +1,8 @@
-# shellcheck shell=sh disable=SC2154
+# shellcheck shell=sh
 # Lists what runs keep on this host, and writes nothing. Follows on_host.sh. Set before: data, etcd's data directory.
 # Prints `item KIND KIBIBYTES PATH`, `restored TOKEN` for each restore, `lock HOLDER`, and `ended CHECKPOINT`.
+: inputs "${data-}"
+
 LC_ALL=C
 runs=/var/lib/rrecover
 directory=$data

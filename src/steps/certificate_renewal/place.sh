@@ -1,6 +1,8 @@
-# shellcheck shell=sh disable=SC2154
+# shellcheck shell=sh
 # Puts certificates (standard input, each behind a line `file PATH`) in place of those that the files have. What else is
-# in a file stays, such as a key or an authority's certificate. The module sets: directory.
+# in a file stays, such as a key or an authority's certificate.
+: inputs "${directory-}"
+
 set -eu
 umask 077
 kept=$directory/certificates

@@ -1,5 +1,7 @@
-# shellcheck shell=sh disable=SC2154
+# shellcheck shell=sh
 # Prints the first certificate of each file in `paths`, one a line, behind a line `file PATH`.
+: inputs "${paths-}"
+
 set -eu
 printf '%s\n' "$paths" | while IFS= read -r path; do
 	printf 'file %s\n' "$path"

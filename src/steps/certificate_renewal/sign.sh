@@ -1,7 +1,9 @@
-# shellcheck shell=sh disable=SC2154
+# shellcheck shell=sh
 # Signs certificates (standard input, each behind a line `file PATH`) again: with the same key, subject, names and
 # usages, for as long as before. Each by the authority that has signed it, so that nobody becomes somebody else; what
 # none of this host's has signed is left out. The module sets: authorities, their certificates, one a line.
+: inputs "${authorities-}"
+
 set -eu
 umask 077
 # Else each `openssl x509` first reads all CAs of the system, which takes six times as long as its work.

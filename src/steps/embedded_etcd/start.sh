@@ -1,4 +1,4 @@
-# shellcheck shell=sh disable=SC2154
+# shellcheck shell=sh
 # Starts the server of k3s, RKE2 or k0s with arguments behind its own, which its unit does not get to keep. Set before:
 #   unit       its unit of systemd
 #   data_dir   etcd's data directory
@@ -9,6 +9,8 @@
 #   state      `reset`: it makes itself a new cluster of one member, and ends; `joined`: it joins another, and stays
 #   token_file the token that it joins with, if any
 #   arguments  what stands behind its own arguments
+: inputs "${aside-} ${data_dir-} ${kept-} ${run-} ${snapshot-} ${state-} ${token_file-} ${unit-}"
+
 set -eu
 drop_in=/run/systemd/system/$unit.service.d/rrecover.conf
 # What the server leaves when it has reset itself. It resets itself a second time only without it.

@@ -1,5 +1,7 @@
-# shellcheck shell=sh disable=SC2154
+# shellcheck shell=sh
 # Stands behind on_host.sh.
+: inputs "${client_ca-} ${client_certificate-} ${client_key-}"
+
 unset http_proxy https_proxy all_proxy no_proxy HTTP_PROXY HTTPS_PROXY ALL_PROXY NO_PROXY
 unset ETCDCTL_CACERT ETCDCTL_CERT ETCDCTL_KEY
 

@@ -1,6 +1,7 @@
-# shellcheck shell=sh disable=SC2154
+# shellcheck shell=sh
 # Makes a throw-away certificate of the authority of kubeadm's etcd: member.crt and member.key in $scratch, a
 # directory that only root may enter. Stands behind on_host.sh.
+: inputs "${pod_cert_dir-} ${scratch-}"
 
 # It is valid since long ago, as kubeadm's are: clocks differ a little.
 make_certificate() {

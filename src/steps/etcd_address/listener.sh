@@ -1,8 +1,9 @@
-# shellcheck shell=sh disable=SC2154
+# shellcheck shell=sh
 # A throw-away etcd that listens where the member of this host will, with the member's certificates. It is
 # an empty cluster of its own, so it takes the port of the peers alone: an API server that asked it would
 # find nothing and act on that. Stands behind ask.sh.
 # The module sets: scratch seconds, and to start it: listen url token.
+: inputs "${client_ca-} ${client_certificate-} ${client_key-} ${listen-} ${scratch-} ${seconds-} ${token-} ${url-}"
 
 stop_listener() {
 	{ read -r pid <"$scratch/pid"; } 2>/dev/null || pid=

@@ -1,4 +1,4 @@
-# shellcheck shell=sh disable=SC2154
+# shellcheck shell=sh
 # Says where the member of this host is to listen for its peers, and which addresses the host has.
 # Writes nothing. Stands behind on_host.sh.
 printf 'listen %s\n' "$(setting ETCD_LISTEN_PEER_URLS)"

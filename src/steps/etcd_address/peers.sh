@@ -1,7 +1,8 @@
-# shellcheck shell=sh disable=SC2154
+# shellcheck shell=sh
 # Asks each member behind $urls (words) from this host, as its own member will: with its certificate, over
 # a new connection. Stands behind ask.sh. Prints a line for each, `URL answers` or `URL REASON`. With $word only an
 # answer that holds it counts, whatever the certificate names.
+: inputs "${client_ca-} ${client_certificate-} ${client_key-} ${urls-} ${word-}"
 
 ended='the connection has ended'
 

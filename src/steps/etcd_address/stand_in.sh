@@ -1,7 +1,8 @@
-# shellcheck shell=sh disable=SC2034,SC2154
+# shellcheck shell=sh
 # Before a host joins it has nothing of kubeadm's etcd but the authority. So openssl listens in etcd's place, with
 # a certificate of that authority, and answers `GET /version` with $token. Stands behind listener.sh, of which it
 # replaces what starts etcd and asks it, and certificate.sh.
+: inputs "${listen-} ${pod_cert_dir-} ${scratch-} ${seconds-} ${token-}"
 
 find_peer_certificate() {
 	usable "$pod_cert_dir/ca.crt" "$scratch/member.crt" "$scratch/member.key"

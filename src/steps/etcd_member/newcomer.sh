@@ -1,6 +1,8 @@
-# shellcheck shell=sh disable=SC2154
+# shellcheck shell=sh
 # How far a member that joins has come, as its host shows it: whether it runs, how much data it has, and
 # what it logged in the last minutes. Stands behind on_host.sh. Writes nothing.
+: inputs "${pod-} ${unit-}"
+
 service_state | sed -n 's/^ActiveState=/state /p'
 data=$(setting ETCD_DATA_DIR)
 printf 'kilobytes %s\n' "$(du -sk "${data:-/var/lib/etcd}" 2>/dev/null | cut -f 1)"

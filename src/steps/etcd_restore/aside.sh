@@ -1,6 +1,8 @@
-# shellcheck shell=sh disable=SC2154
+# shellcheck shell=sh
 # Moves a data directory's content aside. Appended to place.sh.
 # check=yes only says whether there is something to move.
+: inputs "${aside-} ${check-} ${data_dir-}"
+
 if [ -z "$(old_entries)" ] && ! has_outer_log; then
 	echo empty
 	exit 0

@@ -1,9 +1,12 @@
-# shellcheck shell=sh disable=SC2154,SC2034
+# shellcheck shell=sh
 # Where a data directory's old and new content lie. Stands behind on_host.sh; data_dir and run are set,
 # too. set_names sets aside, new, trial, scratch and undone from them.
 #
 # A directory of its own is renamed as a whole. A mount point cannot be renamed: what is in it is
 # moved inside it. Both stay on one file system, so that every move is a rename.
+: inputs "${configured_data-} ${data_dir-} ${deployment-} ${manifest-} ${pod-} ${run-} ${server_etcd_unit-}"
+: inputs "${unit-} ${wal_dir-}"
+
 set -eu
 umask 077
 

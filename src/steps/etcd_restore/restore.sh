@@ -1,4 +1,4 @@
-# shellcheck shell=sh disable=SC2154
+# shellcheck shell=sh
 # Restores the snapshot beside the data directory and puts it in place. Appended to place.sh and
 # tool.sh. The module also sets: remote_dir follows, and gives the function sha256.
 #
@@ -9,6 +9,9 @@
 #                               $new, and $new/member is what has gone)
 #   $record                     done; etcd may have run since, nothing is touched any more
 # .complete holds the new cluster's token, which no other restore has, and what it was made from.
+: inputs "${aside-} ${bump-} ${data_dir-} ${follows-} ${initial_cluster-} ${inner_log-} ${mounted-} ${parent-}"
+: inputs "${remote_dir-} ${run-} ${snapshot-} ${token-} ${trial-} ${wal_dir-}"
+
 record=$remote_dir/restored/$token
 
 # What is cut off beside old data in $new tells the next run to go on here. Only the member that the others follow

@@ -1,6 +1,7 @@
-# shellcheck shell=sh disable=SC2154
+# shellcheck shell=sh
 # restore_into DIRECTORY: has etcd's tool make a member from the snapshot, and looks at the result.
-# The module sets: snapshot name peer_url initial_cluster token bump skip_hash_check tool.
+: inputs "${bump-} ${initial_cluster-} ${name-} ${peer_url-} ${skip_hash_check-} ${snapshot-} ${token-} ${tool-}"
+
 unset ETCDCTL_ENDPOINTS ETCDCTL_CACERT ETCDCTL_CERT ETCDCTL_KEY
 
 restore_into() {

@@ -1,7 +1,9 @@
-# shellcheck shell=sh disable=SC2154
+# shellcheck shell=sh
 # Restores the snapshot into a scratch directory on the data's own file system and removes that
 # again: the proof, before anything is stopped, that the restore will work.
-# Appended to place.sh and tool.sh. The module also sets: needs_free.
+# Appended to place.sh and tool.sh.
+: inputs "${data_dir-} ${inner_log-} ${needs_free-} ${parent-} ${snapshot-} ${trial-} ${wal_dir-}"
+
 log_must_be_movable
 if [ -n "$wal_dir" ] && [ -z "$inner_log" ] && [ -d "${wal_dir%/*}/" ]; then
 	free=$(free_bytes "${wal_dir%/*}/")

@@ -1,6 +1,9 @@
-# shellcheck shell=sh disable=SC2154
+# shellcheck shell=sh
 # Takes a restore of this run back: what it had put in place goes beside, and the old data to where it was.
-# Appended to place.sh. The module also sets: remote_dir token. Cut off anywhere and run again, it finishes.
+# Appended to place.sh. Cut off anywhere and run again, it finishes.
+: inputs "${aside-} ${data_dir-} ${instance-} ${mounted-} ${parent-} ${remote_dir-} ${run-} ${token-} ${undone-}"
+: inputs "${wal_dir-}"
+
 must_be_stopped
 record=$remote_dir/restored/$token
 

@@ -1,9 +1,11 @@
-# shellcheck shell=sh disable=SC2154
+# shellcheck shell=sh
 # Stops and starts etcd, whichever way it is run. Stands behind on_host.sh.
 #
 # A static pod runs while its manifest is in the kubelet's directory. Out of it, the manifest and the
 # pod's programs are kept in /var/lib/rrecover: never beside it, where it would be run. Docker starts a container
 # after a boot only while it is told to.
+: inputs "${deployment-} ${kept_programs-} ${kubelet_unit-} ${manifest-} ${pod-} ${programs-} ${stopped_manifest-}"
+: inputs "${unit-}"
 
 # The service's main process; empty or 0 when there is none.
 etcd_process() {

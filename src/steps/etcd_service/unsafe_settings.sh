@@ -1,6 +1,8 @@
-# shellcheck shell=sh disable=SC2154
+# shellcheck shell=sh
 # Prints "empty" if etcd would start without data here, then the sources that may have an unsafe setting. Stands behind
-# on_host.sh and candidates.sh; data_dir is set, too.
+# on_host.sh and candidates.sh.
+: inputs "${data_dir-} ${deployment-}"
+
 pattern=force.new.cluster
 set_data=$(setting ETCD_DATA_DIR)
 if [ "$deployment" = host ] && [ ! -s "${set_data:-$data_dir}/member/snap/db" ]; then

@@ -1,6 +1,9 @@
-# shellcheck shell=sh disable=SC2154,SC2034
+# shellcheck shell=sh
 # Prints a snapshot of data that was set aside, if its revision is above $known. Follows scratch.sh; the function
 # `take` is take.sh and save.sh.
+: inputs "${known-}"
+: outputs "${check-} ${directory-} ${wanted-}"
+
 work=$(mktemp -d /var/tmp/rrecover-aside.XXXXXX)
 trap 'rm -rf "$work"' EXIT
 trap 'exit 1' HUP INT PIPE TERM

@@ -1,6 +1,7 @@
-# shellcheck shell=sh disable=SC2154
+# shellcheck shell=sh
 # Marks all entries in the write-ahead log of the copy in $scratch as committed. Follows segment.sh.
 # commit_record holds the record as octal escapes, or is empty if there is none to add.
+: inputs "${commit_offset-} ${commit_record-} ${scratch-} ${segment-} ${segment_checksum-}"
 
 # Fails if the record is not added.
 commit_all() {

@@ -1,7 +1,9 @@
-# shellcheck shell=sh disable=SC2154,SC2034
+# shellcheck shell=sh
 # Takes a snapshot from the copy that take.sh has left in $scratch, and removes the copy. Follows commit.sh and scratch.sh.
 # Prints how=started (etcd on the copy) or how=copied (the database alone, with a reason=). If etcd on the copy may have
 # dropped entries that it had acknowledged, doubt= says why.
+: inputs "${bin_dir-} ${commit_record-} ${data_dir-} ${file-} ${log_problem-} ${scratch-} ${seconds-}"
+
 trap clean_up EXIT
 trap 'exit 1' HUP INT TERM
 

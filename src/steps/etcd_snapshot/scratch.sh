@@ -1,7 +1,9 @@
-# shellcheck shell=sh disable=SC2154,SC2034
+# shellcheck shell=sh
 # A copy of a member's data, and etcd started on it: that has all of the write-ahead log, which the
 # database alone lacks. Appended to the client, place.sh and service.sh.
-# The module sets: seconds directory.
+: inputs "${configured_data-} ${data_dir-} ${directory-} ${file-} ${parent-} ${restart-} ${scratch-} ${seconds-}"
+: inputs "${user-} ${wal_dir-}"
+
 etcd_pid=
 stopped=no
 

@@ -1,8 +1,10 @@
-# shellcheck shell=sh disable=SC2154,SC2034
+# shellcheck shell=sh
 # Takes a snapshot of this host's own member. Appended to the client, listener.sh, place.sh and scratch.sh.
-# The module also sets: wanted file check.
 # Prints how=live. From a member that does not answer it only copies the data, and prints copy=DIRECTORY for save.sh,
 # and restarted=yes if etcd was stopped for the copy and started again.
+: inputs "${check-} ${data_dir-} ${directory-} ${file-} ${scratch-} ${seconds-} ${user-} ${wanted-}"
+: outputs "${restart-}"
+
 make_directory() {
 	mkdir -p "$directory"
 	chmod 0700 "${directory%/*}" "$directory"

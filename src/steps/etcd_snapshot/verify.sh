@@ -1,5 +1,7 @@
-# shellcheck shell=sh disable=SC2154
-# Prints the size of a snapshot file, and what etcd's tool says of it. Stands behind on_host.sh; file is set, too.
+# shellcheck shell=sh
+# Prints the size of a snapshot file, and what etcd's tool says of it. Stands behind on_host.sh.
+: inputs "${file-}"
+
 set -eu
 size=$(stat -L -c %s "$file")
 echo "size=$size"

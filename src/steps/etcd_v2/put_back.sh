@@ -1,6 +1,8 @@
-# shellcheck shell=sh disable=SC2154
+# shellcheck shell=sh
 # Writes the keys of etcd's old API that are in the data directory `from` to the cluster. Stands behind on_host.sh;
 # `scratch` and `check` are set, too.
+: inputs "${check-} ${client_ca-} ${client_certificate-} ${client_key-} ${from-} ${scratch-}"
+
 set -eu
 umask 077
 has_v2 || { echo off && exit; }

@@ -1,6 +1,7 @@
-# shellcheck shell=sh disable=SC2154
+# shellcheck shell=sh
 # Copies what is about to be renewed, each file with its whole path, before the first change of a run.
-# The module sets: directory config certs kubelet.
+: inputs "${certs-} ${config-} ${directory-} ${kubelet-}"
+
 set -eu
 umask 077
 [ -d "$certs" ] || certs=$config/pki

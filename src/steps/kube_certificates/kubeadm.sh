@@ -1,5 +1,7 @@
-# shellcheck shell=sh disable=SC2154
-# Renews what kubeadm issued to this control plane. Follows keep.sh. The module sets: bin_dir.
+# shellcheck shell=sh
+# Renews what kubeadm issued to this control plane. Follows keep.sh.
+: inputs "${bin_dir-} ${certs-} ${config-}"
+
 PATH=$bin_dir:$PATH
 unset http_proxy https_proxy all_proxy HTTP_PROXY HTTPS_PROXY ALL_PROXY
 

@@ -1,6 +1,8 @@
-# shellcheck shell=sh disable=SC2154
+# shellcheck shell=sh
 # Gives the kubelet its certificate (standard input) and key, as it keeps them itself: in one file, to
-# which a link points. The module sets: directory config kubelet.
+# which a link points.
+: inputs "${config-} ${directory-} ${kubelet-}"
+
 set -eu
 umask 077
 # Else each `openssl x509` first reads all CAs of the system, which takes six times as long as its work.

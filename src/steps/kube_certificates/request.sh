@@ -1,6 +1,8 @@
-# shellcheck shell=sh disable=SC2154
+# shellcheck shell=sh
 # Makes a key for this host's kubelet, which it never leaves, and prints the signing request. Follows
-# keep.sh. The module sets: node.
+# keep.sh.
+: inputs "${directory-} ${node-}"
+
 key=$directory/kubelet-key.pem
 openssl ecparam -name prime256v1 -genkey -noout -out "$key"
 openssl req -new -key "$key" -subj "/O=system:nodes/CN=system:node:$node" -config /dev/stdin <<END

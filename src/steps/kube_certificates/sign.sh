@@ -1,6 +1,8 @@
-# shellcheck shell=sh disable=SC2154
+# shellcheck shell=sh
 # Signs the request on standard input with this host's authority and prints the certificate. Nothing
-# stays on this host. The module sets: config certs days.
+# stays on this host.
+: inputs "${certs-} ${config-} ${days-}"
+
 set -eu
 umask 077
 # Else each `openssl x509` first reads all CAs of the system, which takes six times as long as its work.

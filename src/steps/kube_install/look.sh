@@ -1,6 +1,8 @@
-# shellcheck shell=sh disable=SC2154
+# shellcheck shell=sh
 # Says what this host has of what a node needs. Standard input: the lines of another one's survey.
 # The module sets: bin_dir, and gives the function sha256.
+: inputs "${bin_dir-}"
+
 PATH=$bin_dir:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
 export PATH LC_ALL=C
 tab='	'

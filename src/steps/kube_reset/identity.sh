@@ -1,6 +1,8 @@
-# shellcheck shell=sh disable=SC2154
+# shellcheck shell=sh
 # Says whose kubelet this host has been: `is root`, `is conf` and so on where that is so, and the
-# certificates, never a key. The module sets: config_dir manifest_dir.
+# certificates, never a key.
+: inputs "${config_dir-} ${manifest_dir-}"
+
 [ "$(id -u)" = 0 ] && echo 'is root'
 
 certificate() {

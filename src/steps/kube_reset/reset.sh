@@ -1,7 +1,9 @@
-# shellcheck shell=sh disable=SC2154
+# shellcheck shell=sh
 # What is left of a node of Kubernetes, and how each part of it goes. The module sets: config_dir
 # manifest_dir bin_dir kept limit flush, and calls `look` or `step NAME`. `look_…` prints what there is
 # to do, one line each, and nothing where nothing is; `do_…` does it.
+: inputs "${bin_dir-} ${config_dir-} ${flush-} ${kept-} ${limit-} ${manifest_dir-}"
+
 PATH=$bin_dir:$PATH:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
 export PATH LC_ALL=C
 unset DOCKER_HOST CONTAINERD_ADDRESS CONTAINERD_NAMESPACE CONTAINER_RUNTIME_ENDPOINT

@@ -1,6 +1,8 @@
-# shellcheck shell=sh disable=SC2154
+# shellcheck shell=sh
 # Joins. Standard input: the kubeconfig of discovery, a line `---- join`, kubeadm's configuration. The
 # module sets: directory bin_dir limit.
+: inputs "${bin_dir-} ${directory-} ${limit-}"
+
 PATH=$bin_dir:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
 export PATH LC_ALL=C
 unset http_proxy https_proxy all_proxy HTTP_PROXY HTTPS_PROXY ALL_PROXY

@@ -1,5 +1,7 @@
-# shellcheck shell=sh disable=SC2154
-# Says how far this host is a node. The module sets: config_dir manifest_dir bin_dir.
+# shellcheck shell=sh
+# Says how far this host is a node.
+: inputs "${bin_dir-} ${config_dir-} ${manifest_dir-}"
+
 PATH=$bin_dir:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
 export PATH LC_ALL=C
 

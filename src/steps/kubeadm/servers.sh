@@ -1,6 +1,8 @@
-# shellcheck shell=sh disable=SC2154
+# shellcheck shell=sh
 # Lets this host's kubeconfigs lead to other API servers; its kubelet is stopped then. The module sets:
 # config_dir kubelet admin, each a URL, or empty where it stays.
+: inputs "${admin-} ${config_dir-} ${kubelet-}"
+
 set -eu
 lead() {
 	[ -n "$2" ] && [ -f "$config_dir/$1.conf" ] || return 0

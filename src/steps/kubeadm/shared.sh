@@ -1,6 +1,8 @@
-# shellcheck shell=sh disable=SC2154
+# shellcheck shell=sh
 # What a further control plane needs of this one and kubeadm does not make: `certs DIRECTORY`, then the
-# paths of files. The module sets: config_dir manifest_dir control_plane.
+# paths of files.
+: inputs "${config_dir-} ${control_plane-} ${manifest_dir-}"
+
 LC_ALL=C
 export LC_ALL
 

@@ -1,8 +1,9 @@
-# shellcheck shell=sh disable=SC2154
+# shellcheck shell=sh
 # Proves that etcd here accepts the new certificate (standard input), while it still has its old one. It trusts
 # the CA that it was started with, whatever `ca.pem` says now: with a certificate of another one it would be cut
 # off at its next connection. Where it does not run there is nothing to prove. Stands behind on_host.sh.
-# The module sets: directory kind signer.
+: inputs "${cert_dir-} ${directory-} ${host-} ${kind-} ${signer-}"
+
 umask 077
 case $(service_state) in *ActiveState=active*) ;; *) exit 0 ;; esac
 url=$(setting ETCD_LISTEN_PEER_URLS)

@@ -1,6 +1,7 @@
-# shellcheck shell=sh disable=SC2154
+# shellcheck shell=sh
 # Removes exactly the six files of each host that is gone for good, after copying them.
-# The module sets: directory cert_dir config_dir manifest_dir hosts check.
+: inputs "${cert_dir-} ${check-} ${config_dir-} ${directory-} ${hosts-} ${manifest_dir-}"
+
 set -eu
 umask 077
 

@@ -1,6 +1,8 @@
 # shellcheck shell=sh
 # Checks a certificate of this host against the CA on standard input. Prints `valid` if it is, whether the host has the same
 # CA, and the certificate.
+: inputs "${certificate-} ${check_seconds-} ${key-} ${own_ca-}"
+
 set -eu
 : "${certificate?}" "${key?}" "${own_ca?}" "${check_seconds?}"
 umask 077

@@ -1,6 +1,9 @@
 # shellcheck shell=sh
 # Puts a signed certificate (standard input) and its key in place, after they were proved to fit
 # each other and the CA. Follows ca.sh.
+: inputs "${ca-} ${check_seconds-} ${directory-} ${host-} ${kind-} ${own_ca-} ${own_certificate-} ${own_key-}"
+: inputs "${owned-} ${owner-} ${pending-}"
+
 set -eu
 : "${directory?}" "${kind?}" "${host?}" "${ca?}" "${owner?}" "${own_certificate?}" "${own_key?}" "${own_ca?}"
 # A directory that belongs to the owner even if it exists; may be empty.

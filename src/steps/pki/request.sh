@@ -1,5 +1,7 @@
 # shellcheck shell=sh
 # Creates a private key on this host, which it never leaves, and prints the signing request.
+: inputs "${directory-} ${extensions-} ${host-} ${key_type-} ${kind-} ${pending-} ${subject-}"
+
 set -eu
 : "${directory?}" "${kind?}" "${host?}" "${subject?}" "${extensions?}"
 # Where the key waits until a later run gets its certificate; may be empty.

@@ -1,6 +1,8 @@
 # shellcheck shell=sh
 # Signs the request on standard input with this host's etcd CA and prints the certificate.
 # Nothing stays on this host. Follows ca.sh.
+: inputs "${ca-} ${chain-} ${days-} ${extensions-}"
+
 set -eu
 : "${ca?}" "${extensions?}" "${days?}"
 # Intermediate CAs that are not in the file $ca, as PEM.

@@ -1,8 +1,10 @@
-# shellcheck shell=sh disable=SC2154
+# shellcheck shell=sh
 # Puts back the files that runs replaced on this host and kept. The function `restore` is restore.sh. Set before:
 #   runs                              their IDs, oldest first; the oldest copy of a file counts
 #   directory                         this run's directory, next to theirs
 #   cert_dir env_file manifest_dir    where files belong that are kept without their path
+: inputs "${cert_dir-} ${check-} ${directory-} ${env_file-} ${manifest_dir-} ${runs-}"
+
 set -eu
 umask 077
 export SSL_CERT_FILE=/dev/null

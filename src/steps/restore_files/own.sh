@@ -1,6 +1,8 @@
-# shellcheck shell=sh disable=SC2154
+# shellcheck shell=sh
 # Sends the files of this host in which Kubernetes, etcd and whoever asks them may name addresses, as a tar. Set before:
 #   config_dir cert_dir
+: inputs "${cert_dir-} ${config_dir-}"
+
 for path in "$config_dir" "$cert_dir" /etc/etcd*.env /etc/hosts \
 	/var/lib/kubelet/*.yaml /var/lib/kubelet/kubeadm-flags.env /etc/default/kubelet /etc/sysconfig/kubelet \
 	/etc/systemd/system/kubelet* /etc/systemd/system/etcd* /root/.kube/config /home/*/.kube/config; do

@@ -1,9 +1,10 @@
-# shellcheck shell=sh disable=SC2154
+# shellcheck shell=sh
 # Hosts have other addresses than the ones that files name. In the tree that it is called in, `readdress` writes the
 # new ones into texts, and has certificates that name old ones issued anew by the authority that lies beside them.
 # Set before:
 #   addresses  lines `OLD NEW`
 #   own        `yes` where the tree is what this host has: its certificates keep an old address as long as it does
+: inputs "${addresses-} ${own-} ${work-}"
 
 # Whole addresses only: 10.0.0.1 is not in 10.0.0.10.
 replace_addresses() {

@@ -1,4 +1,4 @@
-# shellcheck shell=sh disable=SC2154
+# shellcheck shell=sh
 # Puts the files of a tar (standard input) back where they were, with owner, mode and SELinux context. Says
 # `file PATH` of each that is not the same, `before PATH` of each that an earlier run has put back without having
 # started anew who reads it, and `unit NAME` of each service in the archive. Set before:
@@ -6,6 +6,8 @@
 #   check         yes only says what would change
 #   only, except  paths, one a line; nothing in `only` is all
 #   addresses     what `readdress` writes anew; empty where nobody has moved
+: inputs "${addresses-} ${check-} ${directory-} ${except-} ${only-}"
+
 set -eu
 umask 022
 work=$(TMPDIR=/var/tmp mktemp -d)

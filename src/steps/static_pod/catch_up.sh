@@ -1,5 +1,8 @@
+# shellcheck shell=sh enable=check-unassigned-uppercase
 # Waits for the kubelet, which ends a pod when its manifest changes. Its kubeconfig and the files that this script is
 # given are read only at the start: who has old ones is restarted. MANIFEST and CHECK are set by lines before these.
+: inputs "${KUBECONFIG_DIR-} ${MANIFEST-} ${PROCESS-} ${WAIT-}"
+
 outdated() {
 	for file; do
 		[ -f "$file" ] && started_before "$file" && return

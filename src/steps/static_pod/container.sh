@@ -1,6 +1,8 @@
+# shellcheck shell=sh enable=check-unassigned-uppercase
 # Finds and restarts the container of a static pod by its main process, so that no client of any
 # container runtime is needed: the kubelet starts again what ends. PROCESS and WAIT are set by lines
 # before these.
+: inputs "${PROCESS-} ${WAIT-}"
 
 # The kernel keeps fifteen letters of a process's name.
 comm=$(printf '%.15s' "$PROCESS")

@@ -1,5 +1,8 @@
+# shellcheck shell=sh enable=check-unassigned-uppercase
 # Waits until the API server of this host says that it is ready. KUBECONFIG_DIR, PORT and BIN_DIR
 # are set by lines before these.
+: inputs "${BIN_DIR-} ${KUBECONFIG_DIR-} ${PORT-} ${WAIT-}"
+
 PATH=$BIN_DIR:/usr/local/bin:/usr/bin:/bin:/usr/sbin:/sbin:$PATH
 unset http_proxy https_proxy all_proxy HTTP_PROXY HTTPS_PROXY ALL_PROXY
 
