@@ -67,11 +67,7 @@ fn assigned(code: &str) -> Names {
 }
 
 fn assert_none(problems: &[String]) {
-    assert!(
-        problems.is_empty(),
-        "see \"Rules\" in CONTRIBUTING.md:\n{}",
-        problems.join("\n")
-    );
+    assert!(problems.is_empty(), "see \"Rules\" in CONTRIBUTING.md:\n{}", problems.join("\n"));
 }
 
 #[test]
