@@ -5,12 +5,15 @@
 //! killed, the twin ends, and the kernel takes away all that it had.
 
 mod control_plane;
+#[cfg(test)]
+mod tests;
 
 pub(crate) use control_plane::{ControlPlane, Source};
 
 use super::Host;
 use crate::cluster::kube::paths::KubePaths;
 use crate::cluster::paths::EtcdPaths;
+use crate::probe::on_host::CA;
 use crate::transport::files::words;
 use crate::transport::{Command, Input, Output, Sink, TransportError, quote};
 use bytes::{Bytes, BytesMut};
@@ -186,7 +189,7 @@ fn script(host: &Host, etcd: &EtcdPaths, kube: &KubePaths, material: Material) -
         ("bytes", material.snapshot.to_string()),
         ("host_keys", if material.host_keys { "yes" } else { "no" }.to_owned()),
         ("lifetime", LIFETIME.as_secs().to_string()),
-        ("sealed", SEALED.to_owned()),
+        ("sealed", [CA, SEALED].concat()),
     ];
     let settings = settings.map(|(name, value)| format!("{name}={}\n", quote(&value)));
     etcd.script(host.connection.host()) + &settings.concat() + HOST

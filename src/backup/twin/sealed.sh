@@ -1,6 +1,6 @@
 # shellcheck shell=sh
 # The twin: the first process of its own namespaces. When it ends, however that happens, the kernel ends all others in
-# them and takes away what is mounted there, with everything in it. host.sh sets the variables.
+# them and takes away what is mounted there, with everything in it. host.sh sets the variables. Follows ca.sh.
 #
 # Prints `lacks FILE` when the files that came have no keys, and `ready PROCESS` when the API server answers. Then every byte that comes on standard input says that somebody
 # still needs it.
@@ -70,15 +70,45 @@ cat >kubeconfig <<-END
 	users: [{name: reader, user: {token: reader}}]
 END
 
-start_etcd() {
+restore() {
 	# What was copied out of a data directory carries no digest.
 	set -- snapshot restore snapshot.db --data-dir data
 	[ $((bytes % 512)) -ne 0 ] || set -- "$@" --skip-hash-check
-	"$tool" "$@" >etcd.log 2>&1 || return
-	rm snapshot.db
-	env -i PATH="$PATH" etcd --data-dir data --listen-client-urls "$etcd" --advertise-client-urls "$etcd" \
+	"$tool" "$@" >etcd.log 2>&1 && rm snapshot.db
+}
+
+# start_etcd URLS: returns when it listens. $root_flags and $root_variables are those of ca.sh.
+root_flags='' root_variables=''
+start_etcd() {
+	# shellcheck disable=SC2086 # several flags
+	env -i PATH="$PATH" etcd --data-dir data --listen-client-urls "$1" --advertise-client-urls "$etcd" $root_flags \
 		--listen-peer-urls http://127.0.0.1:2380 --quota-backend-bytes=$((100 << 30)) >etcd.log 2>&1 &
 	etcd_process=$!
+	until_listens 094B "$etcd_process"
+}
+
+# ask_etcd URL COMMAND...: repeats a command until it succeeds, etcd exits or asks for a user, or ten minutes pass.
+ask_etcd() {
+	end=$(($(date +%s) + 600))
+	# shellcheck disable=SC2086 # several variables
+	until env -i PATH="$PATH" ETCDCTL_API=3 $root_variables timeout 15 etcdctl --endpoints "$@" >etcdctl.log 2>&1; do
+		kill -0 "$etcd_process" 2>/dev/null && ! grep -q 'user name is empty' etcdctl.log || return
+		[ "$(date +%s)" -lt "$end" ] || return
+		sleep 0.2 2>/dev/null || sleep 1
+	done
+}
+
+# The snapshot may have authentication on. The API server has none of its users, so root turns it off in this copy.
+disable_authentication() {
+	! ask_etcd "$etcd" get rrecover || return 0
+	kill "$etcd_process" 2>/dev/null || return
+	wait "$etcd_process"
+	trust_new_root . || {
+		echo 'the snapshot has authentication on, and openssl could not create a certificate for the user root' >etcd.log
+		return 1
+	}
+	start_etcd "$etcd,https://127.0.0.1:2378" && ask_etcd https://127.0.0.1:2378 auth disable || return
+	root_variables=
 }
 
 # It calls nobody, and leaves what it reads as it was as far as it can: no webhooks, no controllers of others' objects.
@@ -110,12 +140,9 @@ until_listens() {
 run() {
 	# What ends says why.
 	log=etcd.log
-	start_etcd && until_listens 094B "$etcd_process" || return
+	restore && start_etcd "$etcd" && disable_authentication || return
 	# One that was full when it was saved takes no writes, and the API server begins with some.
-	until env -i PATH="$PATH" ETCDCTL_API=3 timeout 15 etcdctl --endpoints "$etcd" alarm disarm >/dev/null 2>&1; do
-		kill -0 "$etcd_process" 2>/dev/null || return
-		sleep 0.2 2>/dev/null || sleep 1
-	done
+	ask_etcd "$etcd" alarm disarm || return
 	log=server.log
 	start_server
 	until_listens 192B "$server_process" || return
