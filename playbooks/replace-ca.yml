@@ -53,14 +53,20 @@
           subjectKeyIdentifier = hash
       loop: [front-proxy-ca, ca]
 
-    # API servers show it with their certificates. So pods that only know the old authority trust them, too.
-    - name: Have the old authority vouch for the new one
-      shell: >-
-        if [ -f ca.key ]; then openssl x509 -in next-ca.crt -CA ca.crt -CAkey ca.key -days 3650
-        -set_serial 0x$(openssl rand -hex 16); fi >next-apiserver.new && mv next-apiserver.new next-apiserver.crt
-      args:
-        chdir: "{{ directory }}"
-        creates: "{{ directory }}/next-apiserver.crt"
+    # API servers show it with their certificates. So pods that only know the old CA trust them, too.
+    - name: Cross-sign the new CA with the old one
+      cross_sign:
+        src: "{{ directory }}/next-ca.crt"
+        ca: "{{ directory }}/ca.crt"
+        dest: "{{ directory }}/next-apiserver.crt"
+      when: cluster.kube.authority.signs
+
+    - name: Record that there is no cross-signed certificate
+      copy:
+        content: ""
+        dest: "{{ directory }}/next-apiserver.crt"
+        force: false
+      when: not cluster.kube.authority.signs
 
     - name: Make a key for tokens of service accounts
       shell: umask 077 && openssl genrsa -out next-sa.key 2048 && openssl rsa -in next-sa.key -pubout -out next-sa.pub

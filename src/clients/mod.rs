@@ -1,10 +1,11 @@
-//! What steps work with on a host: etcd's and Kubernetes' clients, paths, templates and shared shell functions.
+//! What steps work with on a host: etcd's and Kubernetes' clients, the signer, paths, templates and shared shell functions.
 //!
 //! Nothing here is a step, and nothing here imports one.
 
 pub(crate) mod etcdctl;
 pub(crate) mod kube_paths;
 pub(crate) mod kubectl;
+pub(crate) mod signer;
 pub(crate) mod templates;
 
 use crate::modules::ModuleError;

@@ -3,6 +3,7 @@
 mod api_proxy;
 pub(crate) mod certificate_renewal;
 mod container_images;
+mod cross_sign;
 mod embedded_etcd;
 mod etcd_address;
 mod etcd_config;
@@ -45,6 +46,7 @@ pub(crate) static STEPS: &[&dyn Module] = &[
     &api_proxy::ApiProxy,
     &certificate_renewal::CertificateRenewal,
     &container_images::ContainerImages,
+    &cross_sign::CrossSign,
     &embedded_etcd::EmbeddedEtcd,
     &etcd_address::EtcdAddress,
     &etcd_config::EtcdConfig,

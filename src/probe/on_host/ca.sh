@@ -3,7 +3,7 @@
 
 # ca_key_of FILE: the path of the private key that is kept with a CA's certificate.
 ca_key_of() {
-	for found in "${1%.*}-key.pem" "${1%.*}.key" "${1%/*}/ca-key.pem" "${1%/*}/ca.key" "${1%/*}/ca/ca.key"; do
+	for found in "${1%.pem}-key.pem" "${1%.*}.key" "${1%.*}-key.pem" "${1%/*}/ca-key.pem" "${1%/*}/ca.key" "${1%/*}/ca/ca.key"; do
 		[ ! -e "$found" ] || { echo "$found" && return; }
 	done
 	echo "${1%.*}-key.pem"

@@ -8,6 +8,8 @@ pub(crate) mod tests;
 
 use super::host_script::{HostScript, run_directory};
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter, SYNC_DISKS};
+pub(crate) use crate::clients::signer::Certificates;
+use crate::clients::signer::{Certificate, PEM, Signer, listed};
 use crate::transport::Input;
 use async_trait::async_trait;
 use indexmap::IndexMap;
@@ -44,13 +46,15 @@ impl Module for CertificateRenewal {
         }
         let old = HostScript::default()
             .set("paths", &paths.join("\n"))
+            .then(PEM)
             .then(include_str!("read.sh"))
             .run(context, "reading certificates", "cat")
             .await?;
-        let new = signed(context, args, read(&old.stdout_text())).await?;
+        let new = signed(context, args, listed(&old.stdout_text())).await?;
         HostScript::default()
             .set("directory", &run_directory(context, args)?)
             .then(SYNC_DISKS)
+            .then(PEM)
             .then(include_str!("place.sh"))
             .run_with(context, "putting certificates in place", "mv", written(&new))
             .await?;
@@ -58,15 +62,12 @@ impl Module for CertificateRenewal {
     }
 }
 
-/// Certificates by their files.
-pub(crate) type Certificates = IndexMap<String, String>;
-
-/// Has each signed by the authority that has signed it: `authorities` are their certificates, by the hosts that have
-/// their keys.
+/// Has each certificate reissued by its issuer, for as long as it was valid. The argument `authorities` has the CAs'
+/// files, by the hosts that have their keys.
 pub(crate) async fn signed(
     context: &Context,
     args: &Args,
-    mut old: Certificates,
+    old: Certificates,
 ) -> Result<Certificates, ModuleError> {
     let authorities = args.0.get("authorities").cloned().unwrap_or_default();
     let authorities: IndexMap<String, Vec<String>> =
@@ -74,37 +75,27 @@ pub(crate) async fn signed(
             name: "authorities".to_owned(),
             reason: "must have a list of files for each host".to_owned(),
         })?;
+    let own = context.connection.host();
     let mut new = Certificates::new();
-    for (host, authorities) in &authorities {
-        if old.is_empty() {
-            break;
+    'files: for (path, pem) in old {
+        let certificate = Certificate::read(&pem).ok_or_else(|| {
+            ModuleError::Failed(format!("{path} of `{own}` has no certificate that can be read"))
+        })?;
+        for (host, cas) in &authorities {
+            let host = context.on(host).await?;
+            let signer = Signer::new(&host, cas);
+            if let Some(pem) = signer.reissue(&certificate, certificate.lifetime()).await? {
+                new.insert(path, pem);
+                continue 'files;
+            }
         }
-        let output = HostScript::default()
-            .set("authorities", &authorities.join("\n"))
-            .then(include_str!("sign.sh"))
-            .run_with(
-                &context.on(host).await?,
-                "signing certificates",
-                "openssl x509 -req",
-                written(&old),
-            )
-            .await?;
-        new.extend(read(&output.stdout_text()));
-        old.retain(|path, _| !new.contains_key(path));
+        return Err(ModuleError::Refused {
+            reason: format!("no CA whose key was found has signed {path} of `{own}`"),
+            hint: "put the CA's key back next to its certificate, or have the certificate's issuer renew it"
+                .to_owned(),
+        });
     }
-    let Some(path) = old.keys().next() else { return Ok(new) };
-    let host = context.connection.host();
-    Err(ModuleError::Refused {
-        reason: format!("no authority whose key was found has signed {path} of `{host}`"),
-        hint: "put the authority's key back beside its certificate, or have the certificate's issuer renew it"
-            .to_owned(),
-    })
-}
-
-/// Reads certificates, each behind a line `file PATH`.
-fn read(text: &str) -> Certificates {
-    let parts = text.split("file ").filter_map(|part| part.split_once('\n'));
-    parts.map(|(path, certificate)| (path.to_owned(), certificate.to_owned())).collect()
+    Ok(new)
 }
 
 fn written(certificates: &Certificates) -> Input {

@@ -43,11 +43,7 @@ for new in "$work"/*.pem; do
 		done
 		;;
 	*)
-		awk -v new="$new" '
-			/-----BEGIN CERTIFICATE-----/ && !done { while ((getline line <new) > 0) print line; old = done = 1 }
-			!old { print }
-			/-----END CERTIFICATE-----/ { old = 0 }
-		' "$path" >"$work/file"
+		with_certificate "$new" "$path" >"$work/file"
 		write "$path" <"$work/file"
 		;;
 	esac

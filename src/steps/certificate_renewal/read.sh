@@ -8,5 +8,5 @@ printf '%s\n' "$paths" | while IFS= read -r path; do
 	case $path in
 	*.kubeconfig | *.conf) sed -n 's/^ *client-certificate-data: *//p' "$path" | head -n 1 | base64 -d ;;
 	*) cat "$path" ;;
-	esac | sed -n '/-----BEGIN CERTIFICATE-----/,/-----END CERTIFICATE-----/{p; /-----END/q;}'
+	esac | first_certificate
 done

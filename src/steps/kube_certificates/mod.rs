@@ -13,6 +13,7 @@ use super::kube_csr::Request;
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter, SYNC_DISKS};
 use crate::clients::etcdctl::{self, bin_dir, cert_dir};
 use crate::clients::kubectl::node_name;
+use crate::clients::signer::Signer;
 use crate::cluster::kube::certificates::{Issuer, day, due};
 use crate::cluster::kube::status::Certificate;
 use crate::probe::{CERTIFICATES, read_certificates};
@@ -27,7 +28,13 @@ pub(super) struct KubeCertificates;
 const DAYS: u64 = 30;
 
 /// How long a kubelet's certificate is good, in days, as kubeadm has it. It renews it by itself.
-const KUBELET_DAYS: &str = "365";
+const KUBELET_DAYS: u64 = 365;
+
+/// The extensions of a kubelet's client certificate.
+const KUBELET_EXTENSIONS: &str = "basicConstraints = critical, CA:FALSE
+keyUsage = critical, digitalSignature, keyEncipherment
+extendedKeyUsage = clientAuth
+authorityKeyIdentifier = keyid";
 
 const PARAMETERS: &[Parameter] = &[
     Parameter::optional("state").one_of(&["looked_up", "renewed"]),
@@ -78,11 +85,16 @@ impl Module for KubeCertificates {
     }
 }
 
+/// The directories of Kubernetes' configuration and of its certificates.
+fn directories(context: &Context, args: &Args) -> Result<(String, String), ModuleError> {
+    let config = path_or(context, args, "kube_config_dir", "kube_config_dir", "/etc/kubernetes")?;
+    let certs = path_or(context, args, "kube_cert_dir", "kube_cert_dir", &format!("{config}/ssl"))?;
+    Ok((config, certs))
+}
+
 /// Where things are, as the scripts read it.
 fn places(context: &Context, args: &Args) -> Result<HostScript, ModuleError> {
-    let config = path_or(context, args, "kube_config_dir", "kube_config_dir", "/etc/kubernetes")?;
-    let certs = format!("{config}/ssl");
-    let certs = path_or(context, args, "kube_cert_dir", "kube_cert_dir", &certs)?;
+    let (config, certs) = directories(context, args)?;
     Ok(HostScript::default()
         .set("config", &config)
         .set("certs", &certs)
@@ -167,12 +179,12 @@ impl Host<'_> {
             let reason = format!("`{host}` asks for another certificate than that of `{node}`");
             return Err(ModuleError::Failed(reason));
         }
-        let script = self.script.clone().set("days", KUBELET_DAYS).then(include_str!("sign.sh"));
-        let input = Input::Bytes(request.into());
-        let what = "signing a certificate";
-        let certificate = script.run_with(&signer, what, "openssl x509 -req", input).await?;
+        let (config, certs) = directories(self.context, self.args)?;
+        let cas = [format!("{certs}/ca.crt"), format!("{config}/pki/ca.crt")];
+        let certificate =
+            Signer::new(&signer, &cas).sign(&request, KUBELET_EXTENSIONS, KUBELET_DAYS).await?;
         let script = self.script.clone().set("directory", &run_directory(self.context, self.args)?);
-        let input = Input::Bytes(certificate.stdout.into());
+        let input = Input::Bytes(certificate.into());
         let script = script.then(SYNC_DISKS).then(include_str!("place.sh"));
         let what = "giving the kubelet its certificate";
         script.run_with(self.context, what, "mv", input).await.map(drop)

@@ -5,6 +5,7 @@ use super::files::{Files, KINDS, UNNAMED_KINDS};
 use super::model::Model;
 use super::names::{self, alternative_names, covers};
 use crate::clients::etcdctl;
+use crate::clients::signer::Signer;
 use crate::cluster::layout::{Layout, parent};
 use crate::probe::on_host::CA;
 use crate::steps::args::whole_number;
@@ -223,21 +224,13 @@ impl Issue<'_> {
         request: &str,
         extensions: &str,
     ) -> Result<String, ModuleError> {
-        let output = HostScript::default()
-            .set("ca", &found.theirs.ca)
-            .set("chain", &found.model.chain)
-            .set("extensions", extensions)
-            .set("days", &whole_number(self.args, "days")?.unwrap_or(36500).to_string())
-            .then(CA)
-            .then(include_str!("sign.sh"))
-            .run_with(
-                self.signer.context,
-                "signing a certificate",
-                "openssl x509 -req",
-                bytes(request),
-            )
-            .await?;
-        Ok(output.stdout_text())
+        let extensions = format!(
+            "basicConstraints = CA:FALSE\n{extensions}\n\
+             subjectKeyIdentifier = hash\nauthorityKeyIdentifier = keyid, issuer"
+        );
+        let days = whole_number(self.args, "days")?.unwrap_or(36500);
+        let signer = Signer::new(self.signer.context, std::slice::from_ref(&found.theirs.ca));
+        signer.with_chain(&found.model.chain).sign(request, &extensions, days).await
     }
 
     fn file_name(&self, found: &Found<'_>) -> String {

@@ -1,9 +1,8 @@
 //! A certificate as the model for a new one: its subject, key type, usages, names and chain.
 
+use crate::clients::signer::{Certificate, ip_address};
 use crate::steps::etcd_config::renamed;
 use std::net::IpAddr;
-use x509_cert::Certificate;
-use x509_cert::der::DecodePem as _;
 use x509_cert::ext::pkix::name::GeneralName;
 use x509_cert::ext::pkix::{ExtendedKeyUsage, KeyUsage, KeyUsages, SubjectAltName};
 
@@ -25,9 +24,6 @@ const USAGES: [(KeyUsages, &str); 5] = [
 ];
 /// No smaller RSA key is created, in bits.
 const RSA_BITS: usize = 2048;
-
-const BEGIN: &str = "-----BEGIN CERTIFICATE-----";
-const END: &str = "-----END CERTIFICATE-----";
 
 /// What a new certificate is to be like.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -59,10 +55,7 @@ impl Model {
 
     /// The first certificate of a file; `None` if it has none that can be read.
     pub(super) fn read(file: &str) -> Option<Self> {
-        let bodies = file.split(BEGIN).skip(1).filter_map(|rest| Some(rest.split_once(END)?.0));
-        let mut blocks = bodies.map(|body| format!("{BEGIN}{body}{END}\n"));
-        let certificate = Certificate::from_pem(blocks.next()?).ok()?;
-        let certificate = certificate.tbs_certificate();
+        let Certificate { body: certificate, chain, .. } = Certificate::read(file)?;
         let subject = certificate.subject().iter().map(|part| {
             (part.oid.to_string(), String::from_utf8_lossy(part.value.value()).into_owned())
         });
@@ -89,7 +82,7 @@ impl Model {
                 .map(ToString::to_string)
                 .collect(),
             names: names.iter().flat_map(|it| &it.1.0).filter_map(name).collect(),
-            chain: blocks.collect(),
+            chain,
         })
     }
 
@@ -146,11 +139,6 @@ fn name(name: &GeneralName) -> Option<String> {
             let name = name.as_str();
             super::names::is_host(name.trim_start_matches("*.")).then(|| name.to_owned())
         }
-        GeneralName::IpAddress(octets) => {
-            let octets = octets.as_bytes();
-            let v4 = <[u8; 4]>::try_from(octets).map(IpAddr::from);
-            Some(v4.or_else(|_| <[u8; 16]>::try_from(octets).map(IpAddr::from)).ok()?.to_string())
-        }
-        _ => None,
+        other => Some(ip_address(other)?.to_string()),
     }
 }

@@ -2,7 +2,7 @@
 
 use super::super::host_script::HostScript;
 use super::super::{Args, Context, Module, ModuleError, Outcome, Parameter};
-use super::{RESTORE, outcome, settings};
+use super::{FROM_INPUT, RESTORE, SYNC_DISKS, UNPACK, outcome, settings};
 use crate::clients::etcdctl;
 use crate::cluster::paths::EtcdPaths;
 use async_trait::async_trait;
@@ -46,7 +46,7 @@ pub(crate) fn kept_files_that_differ(paths: &EtcdPaths, runs: &[String]) -> Stri
     let settings = HostScript::default()
         .set("directory", "/var/lib/rrecover/check")
         .set("check", "yes")
-        .then("only='' except='' addresses=''");
+        .then("only='' except=''");
     script(settings, paths, runs).text().to_owned()
 }
 
@@ -56,6 +56,6 @@ fn script(settings: HostScript, paths: &EtcdPaths, runs: &[String]) -> HostScrip
         .set("cert_dir", &paths.cert_dir)
         .set("env_file", &paths.env_file)
         .set("manifest_dir", paths.manifest.rsplit_once('/').map_or("", |(directory, _)| directory))
-        .then(&format!("restore() (\n{RESTORE})"))
+        .then(&format!("restore() (\n{FROM_INPUT}\n{UNPACK}{SYNC_DISKS}{RESTORE})"))
         .then(include_str!("kept.sh"))
 }

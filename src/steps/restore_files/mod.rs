@@ -2,6 +2,7 @@
 
 mod kept;
 mod own;
+mod readdress;
 
 pub(super) use kept::KeptFiles;
 pub(crate) use kept::kept_files_that_differ;
@@ -9,11 +10,11 @@ pub(super) use own::HostAddresses;
 
 use super::host_script::{HostScript, run_directory};
 use super::source::Source;
-use super::{Args, Context, Module, ModuleError, Outcome, Parameter};
+use super::{Args, Context, Module, ModuleError, Outcome, Parameter, SYNC_DISKS};
 use crate::distribution::Distribution;
 use crate::transport::Input;
 use async_trait::async_trait;
-use serde_json::Value;
+use readdress::{Moves, Origin};
 use std::path::{Path, PathBuf};
 
 /// The module.
@@ -28,12 +29,12 @@ const PARAMETERS: &[Parameter] = &[
     Parameter::optional("remote_dir"),
 ];
 
-/// Puts the files of a `tar` in place.
-const RESTORE: &str = concat!(
-    include_str!("../../clients/sync_disks.sh"),
-    include_str!("readdress.sh"),
-    include_str!("restore.sh")
-);
+/// The archive for [`UNPACK`], if it comes on standard input.
+const FROM_INPUT: &str = "archive() { cat; }";
+/// Unpacks a `tar` into a temporary directory.
+const UNPACK: &str = include_str!("unpack.sh");
+/// Puts what was unpacked in place.
+const RESTORE: &str = include_str!("restore.sh");
 
 /// Which service has to be started anew to read what lies there.
 const READ_BY: [(&str, &str); 14] = [
@@ -77,11 +78,29 @@ impl Module for RestoreFiles {
             )));
         }
         whole(&src, args)?;
-        let script = settings(context, args)?.set("own", "").then(RESTORE);
-        let what = "putting files back";
-        let output = script.run_with(context, what, "tar -x", Input::File(src)).await?;
-        Ok(outcome(&output.stdout_text(), context, ["restore", "restored"]))
+        let unpack = settings(context, args)?.then(FROM_INPUT).then(UNPACK);
+        let output = restore(context, args, (unpack, Input::File(src)), Origin::Backup).await?;
+        Ok(outcome(&output, context, ["restore", "restored"]))
     }
+}
+
+/// Runs a script that unpacks its input, gives the files new addresses if there are any, and puts them in place.
+/// Returns what `restore.sh` prints.
+async fn restore(
+    context: &Context,
+    args: &Args,
+    unpack: (HostScript, Input),
+    origin: Origin,
+) -> Result<String, ModuleError> {
+    let (script, input) = match Moves::of(args)? {
+        Some(moves) => {
+            let script = settings(context, args)?;
+            (script.set("work", &moves.apply(context, unpack, origin).await?), Input::Empty)
+        }
+        None => unpack,
+    };
+    let script = script.then(SYNC_DISKS).then(RESTORE);
+    Ok(script.run_with(context, "putting files back", "tar -x", input).await?.stdout_text())
 }
 
 /// What the script says that it has put in place. `verb` is what that is called before and after.
@@ -123,25 +142,7 @@ fn settings(context: &Context, args: &Args) -> Result<HostScript, ModuleError> {
         .set("directory", &run_directory(context, args)?)
         .set("check", if context.check { "yes" } else { "no" })
         .set("only", &args.words("only")?.join("\n"))
-        .set("except", &args.words("except")?.join("\n"))
-        .set("addresses", &addresses(args)?))
-}
-
-/// Addresses that hosts had, and those that they have, as lines `OLD NEW`.
-fn addresses(args: &Args) -> Result<String, ModuleError> {
-    let Some(Value::Object(addresses)) = args.0.get("addresses") else {
-        return Ok(String::new());
-    };
-    let is_word = |text: &str| !text.is_empty() && !text.contains(char::is_whitespace);
-    let line = |(old, new): (&String, &Value)| match new.as_str() {
-        Some(new) if is_word(old) && is_word(new) => Ok(format!("{old} {new}")),
-        _ => Err(ModuleError::Argument {
-            name: "addresses".to_owned(),
-            reason: format!("must map old addresses to new ones, not `{old}` to {new}"),
-        }),
-    };
-    let lines: Result<Vec<String>, ModuleError> = addresses.iter().map(line).collect();
-    Ok(lines?.join("\n"))
+        .set("except", &args.words("except")?.join("\n")))
 }
 
 /// The services that read these files, each once. Static pods are started anew by the kubelet itself.

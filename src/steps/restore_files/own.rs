@@ -1,9 +1,10 @@
 //! `host_addresses`: hosts have moved, and this one's own files say so.
 
 use super::super::{Args, Context, Module, ModuleError, Outcome, Parameter};
-use super::{RESTORE, outcome, settings};
+use super::{Origin, UNPACK, outcome, restore, settings};
 use crate::clients::etcdctl::{self, cert_dir};
 use crate::clients::kube_paths::kubernetes_paths;
+use crate::transport::Input;
 use async_trait::async_trait;
 
 /// The module.
@@ -27,14 +28,13 @@ impl Module for HostAddresses {
     }
 
     async fn run(&self, context: &Context, args: &Args) -> Result<Outcome, ModuleError> {
-        let output = kubernetes_paths(context, args)?
+        let unpack = kubernetes_paths(context, args)?
             .set("cert_dir", &cert_dir(context, args)?)
-            .set("own", "yes")
             .then(settings(context, args)?.text())
-            .then(&format!("own_files() {{\n{}}}", include_str!("own.sh")))
-            .then(&format!("own_files | {{\n{RESTORE}}}"))
-            .run(context, "changing addresses in files", "sed")
-            .await?;
-        Ok(outcome(&output.stdout_text(), context, ["change", "changed"]))
+            // A file that changes while it is read is no reason to fail.
+            .then(&format!("archive() {{ (\n{}) || :; }}", include_str!("own.sh")))
+            .then(UNPACK);
+        let output = restore(context, args, (unpack, Input::Empty), Origin::Host).await?;
+        Ok(outcome(&output, context, ["change", "changed"]))
     }
 }

@@ -1,43 +1,17 @@
 # shellcheck shell=sh
-# Puts the files of a tar (standard input) back where they were, with owner, mode and SELinux context. Says
-# `file PATH` of each that is not the same, `before PATH` of each that an earlier run has put back without having
-# started anew who reads it, and `unit NAME` of each service in the archive. Set before:
+# Puts the files that unpack.sh has unpacked back where they were, and removes $work. Says `file PATH` of each that is not
+# the same, `before PATH` of each that an earlier run has put back without having restarted its readers, and `unit NAME` of
+# each service in the archive.
 #   directory     where this run keeps what it replaces
 #   check         yes only says what would change
 #   only, except  paths, one a line; nothing in `only` is all
-#   addresses     what `readdress` writes anew; empty where nobody has moved
-: inputs "${addresses-} ${check-} ${directory-} ${except-} ${only-}"
+: inputs "${check-} ${directory-} ${except-} ${only-} ${work-}"
 
 set -eu
 umask 022
-work=$(TMPDIR=/var/tmp mktemp -d)
 trap 'rm -rf "$work"' EXIT
 trap 'exit 1' HUP INT TERM
-cat >"$work/archive.tar"
-
-# Owners are names, and a new host may not know them. Where nothing can make accounts the numbers stay.
-account() {
-	case $1 in *[!0-9]*) ! getent "$2" "$1" >/dev/null 2>&1 ;; *) return 1 ;; esac
-}
-make_accounts() {
-	tar -tvf "$work/archive.tar" | awk '{ print $2 }' | sort -u | while IFS=/ read -r user group; do
-		! account "$group" group || groupadd --system "$group" || :
-		account "$user" passwd || continue
-		set --
-		! getent group "$user" >/dev/null || set -- --gid "$user"
-		useradd --system --no-create-home --home-dir / --shell /usr/sbin/nologin "$@" "$user" || :
-	done >&2
-}
-[ "$check" = yes ] || make_accounts
-
-mkdir "$work/tree"
 cd "$work/tree"
-attributes=
-case $(tar --version 2>/dev/null) in *GNU*) attributes='--acls --xattrs --selinux' ;; esac
-# shellcheck disable=SC2086 # several words
-tar $attributes -xpf "$work/archive.tar"
-rm "$work/archive.tar"
-[ -z "$addresses" ] || readdress
 printf '%s\n' "$only" | while IFS= read -r path; do
 	if [ -n "$path" ] && [ ! -e ".$path" ] && [ ! -L ".$path" ]; then
 		echo "the backup has no $path of this host" >&2

@@ -120,24 +120,32 @@ fn issue(names: &str) -> String {
     )
 }
 
-#[test]
-fn a_certificate_keeps_the_old_address_that_its_host_still_has() {
+#[tokio::test]
+async fn a_certificate_keeps_the_old_address_that_its_host_still_has() {
     let scratch = tempfile::tempdir().unwrap();
-    sh(&format!(
-        "cd {}; {}
-         addresses='127.0.0.1 10.9.9.1
-10.0.0.2 10.9.9.2' own=yes work=$(mktemp -d)
-         {}
-         readdress
-         before=$(cksum one.crt)
-         readdress
-         [ \"$before\" = \"$(cksum one.crt)\" ]
-         openssl x509 -in one.crt -noout -text |
-             grep 'IP Address:10.9.9.1, IP Address:127.0.0.1, IP Address:10.9.9.2$'",
-        scratch.path().display(),
-        issue("IP:127.0.0.1,IP:10.0.0.2"),
-        include_str!("readdress.sh")
-    ));
+    let pki = scratch.path().join("pki");
+    fs::create_dir(&pki).unwrap();
+    let on_pki = |script: &str| sh(&format!("cd {}; {script}", pki.display()));
+    on_pki(&issue("IP:127.3.2.1,IP:198.51.100.2"));
+    on_pki("cat ca.crt >>one.crt");
+    // A stand-in for a host that has the first address.
+    let ip = scratch.path().join("ip");
+    fs::write(&ip, "#!/bin/sh\n[ \"$5\" != 127.3.2.1 ] || echo lo\n").unwrap();
+    fs::set_permissions(&ip, fs::Permissions::from_mode(0o755)).unwrap();
+    let mut context = context("here", scratch.path());
+    let path = format!("{}:/usr/bin:/bin", scratch.path().display());
+    context.environment.push(("PATH".to_owned(), path));
+    let args = json!({
+        "addresses": {"127.3.2.1": "10.9.9.1", "198.51.100.2": "10.9.9.2"},
+        "kube_config_dir": pki, "remote_dir": scratch.path().join("kept"),
+    });
+    assert!(task(&context, "host_addresses", args.clone()).await.unwrap().changed);
+    assert!(!task(&context, "host_addresses", args).await.unwrap().changed);
+    on_pki(
+        "openssl x509 -in one.crt -noout -text |
+             grep 'IP Address:10.9.9.1, IP Address:127.3.2.1, IP Address:10.9.9.2$'
+         [ $(grep -c BEGIN one.crt) = 2 ]",
+    );
 }
 
 #[tokio::test]
@@ -162,16 +170,19 @@ async fn a_hosts_own_files_name_new_addresses() {
     assert_eq!(again.values["unread"], json!([manifest]), "whoever reads it was not restarted");
 }
 
-#[test]
-fn without_openssl_certificates_do_not_keep_the_old_address_silently() {
-    let script = format!(
-        "addresses='10.0.0.1 10.9.9.9' own=\n{}\nPATH=/nowhere\nreaddress\n",
-        include_str!("readdress.sh")
-    );
-    let output = Command::new("sh").args(["-c", &script]).output().unwrap();
-    assert_eq!(output.status.code(), Some(3));
-    let said = String::from_utf8_lossy(&output.stderr).into_owned();
-    assert!(said.contains("install openssl"), "{said}");
+#[tokio::test]
+async fn without_openssl_certificates_do_not_keep_the_old_address_silently() {
+    let scratch = tempfile::tempdir().unwrap();
+    let (top, pki) = (scratch.path().display(), scratch.path().join("pki"));
+    sh(&format!(
+        "cd {top}; mkdir pki; cp -as /usr/bin/. bin; rm bin/openssl; cd pki; {}",
+        issue("IP:10.0.0.1")
+    ));
+    let mut context = context("here", scratch.path());
+    context.environment.push(("PATH".to_owned(), format!("{top}/bin")));
+    let args = json!({"src": archive(&pki), "addresses": {"10.0.0.1": "10.9.9.9"}});
+    let error = task(&context, "restore_files", args).await.unwrap_err().to_string();
+    assert!(error.contains("there is no openssl"), "{error}");
 }
 
 #[tokio::test]
@@ -202,7 +213,7 @@ async fn without_the_key_of_its_authority_a_certificate_is_not_given_another_add
     let context = context("here", scratch.path());
     let args = json!({"src": archive(&pki), "addresses": {"10.0.0.1": "10.9.9.9"}});
     let error = task(&context, "restore_files", args).await.unwrap_err().to_string();
-    assert!(error.contains("the key of its authority is not in the backup"), "{error}");
+    assert!(error.contains("the key of its CA is not in the backup"), "{error}");
 }
 
 #[test]

@@ -1,0 +1,47 @@
+//! `cross_sign`: one CA signs the certificate of another, so that clients that trust the first accept both.
+
+use super::host_script::{HostScript, absolute};
+use super::{Args, Context, Module, ModuleError, Outcome, Parameter};
+use crate::clients::signer::{Certificate, PEM, Signer};
+use crate::transport::{Input, quote};
+use async_trait::async_trait;
+
+/// The module.
+pub(super) struct CrossSign;
+
+const PARAMETERS: &[Parameter] =
+    &[Parameter::required("src"), Parameter::required("ca"), Parameter::required("dest")];
+
+#[async_trait]
+impl Module for CrossSign {
+    fn name(&self) -> &'static str {
+        "cross_sign"
+    }
+
+    fn parameters(&self) -> &'static [Parameter] {
+        PARAMETERS
+    }
+
+    async fn run(&self, context: &Context, args: &Args) -> Result<Outcome, ModuleError> {
+        let path = |name| absolute(name, &args.required_text(name)?);
+        let (src, ca, dest) = (path("src")?, [path("ca")?], path("dest")?);
+        if context.sh(format!("test -e {}", quote(&dest))).await?.success() {
+            return Ok(Outcome::ok(format!("{dest} exists")));
+        }
+        if context.check {
+            return Ok(Outcome::changed(format!("would write {dest}")));
+        }
+        let read = format!("{PEM}first_certificate <{}", quote(&src));
+        let pem = context.must("reading a certificate", read).await?.stdout_text();
+        let certificate = Certificate::read(&pem).ok_or_else(|| {
+            ModuleError::Failed(format!("{src} has no certificate that can be read"))
+        })?;
+        let signed = Signer::new(context, &ca).cross_sign(&certificate).await?;
+        HostScript::default()
+            .set("dest", &dest)
+            .then(r#"cat >"$dest.new" && mv "$dest.new" "$dest""#)
+            .run_with(context, "writing a certificate", "mv", Input::Bytes(signed.into()))
+            .await?;
+        Ok(Outcome::changed(format!("wrote {dest}")))
+    }
+}
