@@ -8,7 +8,7 @@ use crate::cluster::status::{ClusterStatus, Reach};
 use crate::error::Failure;
 use crate::plan::{Plan, PlannedPlay, Settled};
 use crate::steps::needs::{CHECKS, Need, needs};
-use crate::transport::{Command, Pool, quote};
+use crate::transport::{Command, Output, Pool, quote};
 use futures_util::stream::{self, StreamExt as _};
 use indexmap::IndexSet;
 use std::collections::{BTreeMap, BTreeSet};
@@ -41,11 +41,23 @@ impl Run {
         let reached = |host: &String| {
             planned.status.hosts.get(host).is_some_and(|it| it.reach == Reach::Reached)
         };
+        let mut all = needs_of(planned.plan);
+        all.retain(|host, _| reached(host));
+        // What a host has before it is rebuilt says nothing.
+        let is_rebuilt = |host: &str| planned.decision.rebuild.iter().any(|one| one.host == host);
+        let mut surveys = BTreeMap::new();
+        for need in all.values().flatten().collect::<BTreeSet<_>>() {
+            let Some((peer, script)) = need.survey() else { continue };
+            if reached(&peer.to_owned()) && !is_rebuilt(peer) {
+                let output = output(pool, peer, self.script(peer, planned)? + &script).await;
+                surveys.extend(output.filter(Output::success).map(|it| (need, it.stdout_text())));
+            }
+        }
+        let check = |need| Need::check(need, surveys.get(need).map_or("", String::as_str));
         let mut checks = Vec::new();
-        for (host, needs) in needs_of(planned.plan).into_iter().filter(|(host, _)| reached(host)) {
-            let script = self.script(&host, planned)?
-                + &needs.iter().map(Need::check).collect::<Vec<_>>().join("\n");
-            checks.push(missing(pool, host, script));
+        for (host, needs) in &all {
+            let lines = needs.iter().map(check).collect::<Vec<_>>().join("\n");
+            checks.push(missing(pool, host, self.script(host, planned)? + &lines));
         }
         let missing: Vec<_> = stream::iter(checks).buffered(MOST_AT_ONCE).collect().await;
         let causes = missing.concat();
@@ -77,11 +89,16 @@ impl Run {
         let data_parent = moved.map_or("", |data| {
             if data.mount_point { data.directory() } else { parent(data.directory()) }
         });
-        let variables = format!(
-            "data_parent={} joins={}\n",
-            quote(data_parent),
-            if joins { "yes" } else { "no" }
-        );
+        let kube = self.session.kube_paths(host)?;
+        let variables = [
+            ("data_parent", data_parent),
+            ("joins", if joins { "yes" } else { "no" }),
+            ("config_dir", &kube.config_dir),
+            ("manifest_dir", &kube.manifest_dir),
+            ("kube_cert_dir", &kube.cert_dir),
+        ];
+        let variables =
+            variables.map(|(name, value)| format!("{name}={}\n", quote(value))).concat();
         Ok(layout.script(&declared, host) + &variables + CHECKS)
     }
 }
@@ -101,13 +118,17 @@ fn needs_of(plan: &Plan) -> BTreeMap<String, BTreeSet<Need>> {
 }
 
 /// What a host lacks, a line each. A host that does not answer is left to the steps, which say so.
-async fn missing(pool: &Pool, host: String, script: String) -> Vec<String> {
-    let command = Command::new(script).run_as(pool.run_as(&host)).deadline(DEADLINE);
-    let Ok(connection) = pool.connect(&host).await else { return Vec::new() };
-    let said = connection.run(command).await.map(|output| output.stdout_text()).unwrap_or_default();
+async fn missing(pool: &Pool, host: &str, script: String) -> Vec<String> {
+    let said = output(pool, host, script).await.map(|it| it.stdout_text()).unwrap_or_default();
     said.lines()
         .collect::<IndexSet<_>>()
         .into_iter()
         .map(|line| format!("{host}: {line}"))
         .collect()
+}
+
+/// Runs a script as the user of the steps; `None` if the host does not answer.
+async fn output(pool: &Pool, host: &str, script: String) -> Option<Output> {
+    let command = Command::new(script).run_as(pool.run_as(host)).deadline(DEADLINE);
+    pool.connect(host).await.ok()?.run(command).await.ok()
 }

@@ -1,8 +1,11 @@
 //! What each step needs on a host, so that a plan can be refused before its first change.
 //!
 //! Free space and etcd's own binaries are part of the decision, which can choose another host for them.
+//! A step never declares what an earlier step of a plan may supply, such as the `kubeadm` that `kube_install` copies:
+//! that would refuse a recovery that works.
 
-use crate::cluster::layout::parent;
+use super::kubeadm::SHARED_FILES;
+use crate::probe::NODE_PARTS;
 use crate::transport::quote;
 use serde_json::{Map, Value};
 
@@ -15,6 +18,8 @@ pub(crate) enum Need {
     File(String),
     /// The right to create a file that is not there yet.
     Creatable(String),
+    /// The right to replace a file, or the one that a link leads to.
+    Replaceable(String),
     /// The right to write to the run's directory.
     RunDirectory,
     /// The right to rename the data directory, and its write-ahead log.
@@ -25,32 +30,72 @@ pub(crate) enum Need {
     Configuration,
     /// A unit that can be started.
     Unit,
+    /// The right to write the configuration of Kubernetes and of its kubelet.
+    NodeDirectories,
+    /// What renews a control plane's certificates, if they expire within this many days.
+    KubeadmRenewal(u64),
+    /// What a node on another host has and that cannot be copied, and the right to copy the rest.
+    LikeNode {
+        /// That host.
+        peer: String,
+        /// Whether only its Docker is copied.
+        docker: bool,
+    },
+    /// The files that control planes share, on the one that this host gets them from.
+    SharedFiles(String),
 }
 
 /// The needs of a step on the task's host, and on other hosts by name. `args` are empty if they are not known yet.
 pub(crate) fn needs(module: &str, args: &Map<String, Value>) -> Vec<(Option<String>, Need)> {
     use Need::{Binary, CertificateDirectory, Configuration, MovableData, RunDirectory};
     let text = |name: &str| args.get(name).and_then(Value::as_str);
+    let is = |name: &str| args.get(name) == Some(&Value::Bool(true));
+    let list = |name: &str| match args.get(name) {
+        Some(Value::Array(paths)) => paths.iter().filter_map(Value::as_str).collect(),
+        _ => Vec::from_iter(text(name)),
+    };
+    let keys = |name: &str| -> Vec<&str> {
+        let map = args.get(name).and_then(Value::as_object);
+        map.into_iter().flat_map(Map::keys).map(String::as_str).collect()
+    };
     let own = match module {
         "etcd_config" => vec![Configuration, RunDirectory],
         "etcd_restore" => vec![MovableData, RunDirectory],
         "etcd_service" if text("state") == Some("started") => vec![Need::Unit],
         "etcd_snapshot" => vec![Binary("awk"), Binary("cksum"), RunDirectory],
-        "kube_certificates" | "certificate_renewal" => vec![Binary("openssl")],
+        "kube_certificates" if text("state") == Some("renewed") => {
+            let days = args.get("days").map(|days| days.to_string().trim_matches('"').parse());
+            let renewal = Need::KubeadmRenewal(days.and_then(Result::ok).unwrap_or(0));
+            vec![Binary("openssl"), RunDirectory, renewal]
+        }
+        "certificate_renewal" => {
+            let files = list("paths").into_iter().map(|path| Need::Replaceable(path.to_owned()));
+            files.chain([Binary("awk"), RunDirectory]).collect()
+        }
+        "cross_sign" => {
+            let dest = text("dest").map(|path| Need::Creatable(path.to_owned()));
+            dest.into_iter().chain([Binary("openssl")]).collect()
+        }
+        "kube_install" => Vec::from_iter(
+            text("from").map(|peer| Need::LikeNode { peer: peer.to_owned(), docker: is("docker") }),
+        ),
+        "kubeadm" if text("state") == Some("joined") => {
+            let peer = text("api_host").filter(|_| is("control_plane"));
+            let shared = peer.map(|peer| Need::SharedFiles(peer.to_owned()));
+            shared.into_iter().chain([Need::NodeDirectories, RunDirectory]).collect()
+        }
         "pki" if text("action") != Some("forget") => vec![Binary("openssl"), CertificateDirectory],
-        "restore_files" => vec![Binary("tar"), RunDirectory],
+        "restore_files" | "kept_files" | "host_addresses" => {
+            let openssl = keys("addresses").first().map(|_| Binary("openssl"));
+            openssl.into_iter().chain([Binary("awk"), Binary("tar"), RunDirectory]).collect()
+        }
         _ => Vec::new(),
     };
     let mut needs: Vec<_> = own.into_iter().map(|need| (None, need)).collect();
-    needs.extend(text("ca_host").map(|host| (Some(host.to_owned()), Binary("openssl"))));
+    let signers = keys("authorities").into_iter().chain(text("ca_host"));
+    needs.extend(signers.map(|host| (Some(host.to_owned()), Binary("openssl"))));
     if let ("peer_copy", Some(from), None) = (module, text("from"), text("src")) {
-        let list = |name: &str| match args.get(name) {
-            Some(Value::Array(paths)) => paths.iter().filter_map(Value::as_str).collect(),
-            _ => Vec::from_iter(text(name)),
-        };
-        let is_optional = |path: &&str| {
-            args.get("optional") == Some(&Value::Bool(true)) || list("optional").contains(path)
-        };
+        let is_optional = |path: &&str| is("optional") || list("optional").contains(path);
         for path in list("path").into_iter().filter(|path| !is_optional(path)) {
             needs.push((Some(from.to_owned()), Need::File(path.to_owned())));
             needs.push((None, Need::Creatable(path.to_owned())));
@@ -60,19 +105,43 @@ pub(crate) fn needs(module: &str, args: &Map<String, Value>) -> Vec<(Option<Stri
 }
 
 impl Need {
-    /// A line of shell that prints what is missing. It follows `needs.sh`.
-    pub(crate) fn check(&self) -> String {
+    /// The other host that this need depends on, and a script that reads from it without changing it. The script follows
+    /// `needs.sh`. If it fails, the host may not be ready yet, and the need is left to the step.
+    pub(crate) fn survey(&self) -> Option<(&str, String)> {
+        match self {
+            Self::LikeNode { peer, docker } => {
+                let docker = if *docker { "yes" } else { "no" };
+                Some((peer, format!("proxy=no docker={docker}\n{NODE_PARTS}")))
+            }
+            Self::SharedFiles(peer) => {
+                Some((peer, format!("control_plane=yes\n(\n{SHARED_FILES}) | missing_files")))
+            }
+            _ => None,
+        }
+    }
+
+    /// Shell that prints what is missing. It follows `needs.sh`. `survey` is what [`Self::survey`] printed.
+    pub(crate) fn check(&self, survey: &str) -> String {
         match self {
             Self::Binary(name) => format!("need_binary {name}"),
             Self::File(path) => format!("need_file {}", quote(path)),
-            Self::Creatable(path) => {
-                format!("[ -e {} ] || need_writable {}", quote(path), quote(parent(path)))
-            }
+            Self::Creatable(path) => format!("need_creatable {}", quote(path)),
+            Self::Replaceable(path) => format!("need_replaceable {}", quote(path)),
             Self::RunDirectory => "need_writable /var/lib/rrecover".to_owned(),
             Self::MovableData => "need_movable_data".to_owned(),
             Self::CertificateDirectory => "need_writable \"$cert_dir\"".to_owned(),
             Self::Configuration => "need_configuration".to_owned(),
             Self::Unit => "need_unit".to_owned(),
+            Self::NodeDirectories => "need_node_directories".to_owned(),
+            Self::KubeadmRenewal(days) => {
+                format!("need_kubeadm_renewal {}", days.saturating_mul(86_400))
+            }
+            Self::LikeNode { peer, .. } => {
+                format!("need_like_node {} {}", quote(peer), quote(survey))
+            }
+            Self::SharedFiles(peer) => {
+                format!("need_shared_files {} {}", quote(peer), quote(survey))
+            }
         }
     }
 }

@@ -1,12 +1,15 @@
 # shellcheck shell=sh
 # Prints a line for each need of a plan that this host does not meet, and writes nothing. Follows on_host.sh.
 : inputs "${configured_by-} ${data_parent-} ${deployment-} ${env_file-} ${joins-} ${pod-} ${unit-} ${wal_dir-}"
+: inputs "${config_dir-} ${kube_cert_dir-}"
 
 : "${deployment?}" "${pod?}" "${unit?}" "${env_file?}" "${configured_by?}" "${wal_dir?}"
 # The directory that the data is renamed in; empty if there is no data to move.
 : "${data_parent?}"
 # "yes" on a host that gets its configuration from a peer.
 : "${joins?}"
+# The directories of Kubernetes' configuration and certificates.
+: "${config_dir?}" "${kube_cert_dir?}"
 
 need_binary() { command -v "$1" >/dev/null || echo "\`$1\` is not installed"; }
 
@@ -18,6 +21,10 @@ need_writable() {
 	while [ -n "$path" ] && [ ! -e "$path" ]; do path=${path%/*}; done
 	[ -w "${path:-/}" ] || echo "${path:-/} is read-only or immutable"
 }
+
+need_creatable() { [ -e "$1" ] || need_writable "${1%/*}"; }
+
+need_replaceable() { need_writable "$(dirname "$(readlink -f "$1" || echo "$1")")"; }
 
 need_movable_data() {
 	[ -z "$data_parent" ] || need_writable "$data_parent"
@@ -35,7 +42,7 @@ need_configuration() {
 		case $file in /lib/* | /usr/lib/*) continue ;; esac
 		[ ! -e "$file" ] || grep -qi initial.cluster "$file" || continue
 		need_writable "$file"
-		need_writable "$(dirname "$(readlink -f "$file" || echo "$file")")"
+		need_replaceable "$file"
 	done
 }
 
@@ -45,4 +52,42 @@ need_unit() {
 	*LoadState=masked*) echo "the unit \`$unit\` is masked" ;;
 	*LoadState=not-found*) echo "there is no unit \`$unit\`" ;;
 	esac
+}
+
+need_node_directories() {
+	need_writable "$config_dir"
+	need_writable /var/lib/kubelet
+}
+
+# need_kubeadm_renewal SECONDS: only a control plane has this certificate.
+need_kubeadm_renewal() {
+	[ -d "$kube_cert_dir" ] || kube_cert_dir=$config_dir/pki
+	[ -s "$kube_cert_dir/apiserver.crt" ] && command -v openssl >/dev/null || return 0
+	! openssl x509 -noout -checkend "$1" -in "$kube_cert_dir/apiserver.crt" >/dev/null || return 0
+	need_binary kubeadm
+	need_writable "$kube_cert_dir"
+}
+
+# need_like_node PEER PARTS: the output of node_parts.sh on that peer.
+need_like_node() {
+	printf '%s\n' "$2" | while IFS='	' read -r word value; do
+		case $word in
+		program | file | own) need_creatable "$value" ;;
+		tool) need_binary "$value" ;;
+		swap) [ "$(wc -l </proc/swaps)" -le 1 ] || echo "swap is on, and is off on $1: the kubelet would not start" ;;
+		esac
+	done
+}
+
+# Prints those of the absolute paths on standard input that are not files.
+missing_files() {
+	grep '^/' | while IFS= read -r path; do [ -f "$path" ] || printf '%s\n' "$path"; done
+}
+
+# need_shared_files PEER MISSING: a host that has joined has its own.
+need_shared_files() {
+	[ ! -f "$config_dir/kubelet.conf" ] || return 0
+	printf '%s\n' "$2" | while IFS= read -r path; do
+		[ -z "$path" ] || echo "a control plane needs $path, which is missing on $1"
+	done
 }

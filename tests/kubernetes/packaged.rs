@@ -35,13 +35,21 @@ async fn it_is_recovered_scaled_shrunk_and_gets_a_new_ca() {
         &mut cluster,
         Groups { broken_etcd: lost.clone(), broken_kube_control_plane: lost, ..groups.clone() },
     );
+    cluster.on("node1", "mv /etc/kubernetes/ssl/front-proxy-ca.key /root/").await;
+    cluster.recover(&[]).exits(3).says("front-proxy-ca.key, which is missing on node1");
+    cluster.on("node2", "test ! -e /usr/bin/kubelet && test ! -e /etc/etcd.env").await;
+    cluster.on("node1", "mv /root/front-proxy-ca.key /etc/kubernetes/ssl/").await;
     cluster.recover(&[]).exits(0).says("2 of 2 API servers ready");
     cluster.on("node2", "test -x /usr/bin/kubectl && test ! -e /usr/local/bin/kubectl").await;
 
     let worker = cluster.add().await.unwrap();
     let kube_node = [groups.kube_node.clone(), vec![worker.clone()]].concat();
     write(&mut cluster, Groups { kube_node, ..groups.clone() });
-    cluster.rrecover(&["play", "scale", "--limit", &worker]).exits(0);
+    let scale = ["play", "scale", "--limit", &worker];
+    cluster.on(&worker, "mv /usr/sbin/conntrack /root/").await;
+    cluster.rrecover(&scale).exits(3).says(&format!("{worker}: `conntrack` is not installed"));
+    cluster.on(&worker, "test ! -e /usr/bin/kubelet && mv /root/conntrack /usr/sbin/").await;
+    cluster.rrecover(&scale).exits(0);
     let label = format!("get node {worker} -o jsonpath={{.metadata.labels.from}}");
     assert_eq!(cluster.kubectl("node1", &label).await.unwrap().trim(), "k8s_cluster");
 

@@ -9,6 +9,8 @@ pub(super) mod host;
 mod shared;
 mod token;
 
+pub(super) use shared::SHARED_FILES;
+
 use super::args::{whole_number, wrong};
 use super::etcd_member::complaint_of_pod;
 use super::host_script::{HostScript, run_directory};

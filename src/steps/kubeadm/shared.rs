@@ -8,6 +8,9 @@ use crate::clients::kube_paths::kubernetes_paths;
 use crate::steps::{Args, Context, ModuleError, Outcome};
 use crate::transport::quote;
 
+/// A script that lists those files on a control plane.
+pub(in crate::steps) const SHARED_FILES: &str = include_str!("shared.sh");
+
 /// The files as one control plane has them.
 pub(super) struct Shared {
     /// The directory of the cluster's certificates.
@@ -32,7 +35,7 @@ impl Shared {
         control_plane: bool,
     ) -> Result<Self, ModuleError> {
         let plane = if control_plane { "yes" } else { "no" };
-        let script = paths.clone().set("control_plane", plane).then(include_str!("shared.sh"));
+        let script = paths.clone().set("control_plane", plane).then(SHARED_FILES);
         let output = script.run(api, "looking what control planes share", "sed").await?;
         let text = output.stdout_text();
         let mut lines = text.lines().map(str::to_owned);
