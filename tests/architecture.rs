@@ -48,7 +48,7 @@ const RECOVERY: &Table = &[
             "vault",
         ],
     ),
-    ("report", &["cluster", "error", "event", "plan", "probe", "redact"]),
+    ("report", &["cluster", "error", "event", "plan", "redact"]),
     (
         "steps",
         &[

@@ -110,16 +110,15 @@ pub struct Finding {
     pub declared_broken: bool,
     /// The evidence, one sentence each.
     pub reasons: Vec<String>,
+    /// Whether its member was removed from this cluster, and has left its data behind.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub removed: bool,
 }
-
-/// What is said of a host whose member was removed, and whose data is still there.
-pub(super) const REMOVED: &str = "was removed from etcd; its old data is still there";
 
 impl Finding {
     /// Whether it holds data that the cluster does not have: another cluster's.
     pub fn has_other_data(&self) -> bool {
-        self.verdict == MemberVerdict::ForeignCluster
-            && !self.reasons.iter().any(|reason| reason == REMOVED)
+        self.verdict == MemberVerdict::ForeignCluster && !self.removed
     }
 }
 
@@ -156,6 +155,9 @@ pub struct Diagnosis {
     /// Every known copy of the data, the newest first; only listed if no member has data.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub copies: Vec<DataCopy>,
+    /// The checks that could not be made on members that answer, one phrase each.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub unchecked: Vec<String>,
 }
 
 /// One way out of a state that is not as it should be.

@@ -19,13 +19,14 @@ pub(super) fn diagnosis(view: &EtcdView<'_>, ways: Vec<Remedy>) -> Diagnosis {
         severity,
         sentence: sentence(view, &options, verdict),
         quorum: view.quorum,
-        findings: view.nodes.iter().map(finding).collect(),
+        findings: view.nodes.iter().map(|node| finding(view, node)).collect(),
         cluster_id: view.cluster_id(),
         leader: leader(view),
         revision: view.revision(),
         version: view.version().map(|version| version.to_string()),
         next: next(view, severity, &ways),
         ways,
+        unchecked: unchecked(view),
         unfinished_run: view.status.unfinished_run().cloned(),
         copies: view
             .status
@@ -122,7 +123,7 @@ fn all_well(view: &EtcdView<'_>) -> bool {
     view.nodes.iter().all(well) && view.stale_alarms().is_none()
 }
 
-fn finding(node: &EtcdNode<'_>) -> Finding {
+fn finding(view: &EtcdView<'_>, node: &EtcdNode<'_>) -> Finding {
     let name = match (&node.member, node.wanted) {
         (Some(member), Some(wanted)) if !member.started() => wanted.member_name.clone(),
         (Some(member), _) => member.name.clone(),
@@ -142,6 +143,7 @@ fn finding(node: &EtcdNode<'_>) -> Finding {
         verdict: node.verdict,
         declared_broken: node.declared(),
         reasons: node.reasons.clone(),
+        removed: view.was_removed(node),
     }
 }
 

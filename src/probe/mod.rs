@@ -38,7 +38,6 @@ pub use certificates::{CERTIFICATES, read_certificates};
 pub use error::AccessError;
 pub(crate) use host::LookError;
 pub(crate) use layout::{configuration, layout};
-pub(crate) use sample::TOO_LARGE;
 pub use sections::FrameError;
 pub(crate) use stored::progress_of;
 pub(crate) use tunnel::etcd_said;

@@ -11,7 +11,7 @@ use std::time::Duration;
 use tokio::time::{Instant, timeout};
 
 /// Why the hashes of a database above the limit are not requested.
-pub(crate) const TOO_LARGE: &str = "the database is too large to hash it in every probe";
+const TOO_LARGE: &str = "the database is too large to hash it in every probe";
 
 /// How often the revisions are read at most, while writes keep the members at different indexes.
 const REVISION_ROUNDS: usize = 8;
@@ -48,6 +48,7 @@ pub(super) async fn add(
         read_revisions(&mut voters).await;
         for voter in &mut voters {
             voter.sample.hash_skipped = Some(TOO_LARGE.to_owned());
+            voter.sample.hash_postponed = true;
         }
     } else {
         read_hashes(&mut voters).await;

@@ -11,7 +11,7 @@ use crate::cluster::paths::EtcdPaths;
 use crate::cluster::quorum::unsettled_for;
 use crate::cluster::status::{ClusterStatus, HostStatus};
 use crate::error::{Failure, Problem};
-use crate::probe::{ProbeHost, ProbeLimits, TOO_LARGE, observe_telling};
+use crate::probe::{ProbeHost, ProbeLimits, observe_telling};
 use crate::transport::Pool;
 use indexmap::IndexSet;
 use serde_json::{Map, Value};
@@ -81,7 +81,7 @@ impl Patience {
 /// Whether members were not hashed because their databases are large.
 pub(super) fn hashes_postponed(status: &ClusterStatus) -> bool {
     let views = status.hosts.values().filter_map(|host| host.etcd.as_ref()?.own_view.as_ref().ok());
-    views.flat_map(|view| &view.sample).any(|one| one.hash_skipped.as_deref() == Some(TOO_LARGE))
+    views.flat_map(|view| &view.sample).any(|one| one.hash_postponed)
 }
 
 /// Whether all hosts let us in and were too busy to answer in time: nothing can be told then.

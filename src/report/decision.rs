@@ -6,6 +6,7 @@ use crate::cluster::decision::{
     Action, DeadMember, Decision, Diagnosis, JoiningMember, MemberVerdict, Restore,
 };
 use crate::cluster::kube::decision::KubeDecision;
+use crate::cluster::quorum::needed;
 
 /// The decision as text, with a newline at its end.
 pub fn decision(decision: &Decision, style: Style) -> String {
@@ -27,7 +28,7 @@ pub fn decision(decision: &Decision, style: Style) -> String {
     }
     if after > 0 {
         let voters = if after == 1 { "voter" } else { "voters" };
-        text.push_str(&format!("; afterwards {after} {voters}, {} needed", after / 2 + 1));
+        text.push_str(&format!("; afterwards {after} {voters}, {} needed", needed(after)));
     }
     text.push('\n');
     list(&mut text, &style.bold("data loss:"), &losses(decision));

@@ -3,9 +3,8 @@
 
 use super::style::{Style, harmless};
 use super::table::table;
-use crate::cluster::decision::{Diagnosis, Finding, MemberVerdict, Quorum, Verdict};
+use crate::cluster::decision::{Diagnosis, Finding, MemberVerdict, Quorum, Severity, Verdict};
 use crate::cluster::status::{ClusterStatus, DataContent, EtcdHost, HostStatus, Reach, Unit};
-use crate::probe::BUSY;
 use std::collections::BTreeSet;
 
 /// The diagnosis as text, with a newline at its end.
@@ -63,8 +62,7 @@ fn reasons(who: &str, finding: Option<&Finding>) -> String {
 /// The numbers are in the verdict of a cluster that is healthy.
 fn quorum(diagnosis: &Diagnosis, style: Style) -> String {
     let quorum = &diagnosis.quorum;
-    let told = diagnosis.sentence.starts_with("etcd has no quorum");
-    if quorum.voters == 0 || (diagnosis.verdict == Verdict::Unknown && !told) {
+    if quorum.voters == 0 || diagnosis.severity == Severity::Unknown {
         return "quorum: unknown\n".to_owned();
     }
     if !quorum.present && quorum.healthy >= quorum.needed {
@@ -75,10 +73,11 @@ fn quorum(diagnosis: &Diagnosis, style: Style) -> String {
         );
     }
     let present = if quorum.present { style.good("yes") } else { style.bad("no") };
-    let healthy = format!("{} of {} voters healthy", quorum.healthy, quorum.voters);
-    if diagnosis.sentence.contains(&healthy) {
+    // With a full disk, the verdict is about that.
+    if diagnosis.verdict == Verdict::Ok && diagnosis.severity != Severity::Critical {
         return format!("quorum: {present} ({} needed)\n", quorum.needed);
     }
+    let healthy = format!("{} of {} voters healthy", quorum.healthy, quorum.voters);
     format!("quorum: {present} ({healthy}, {} needed)\n", quorum.needed)
 }
 
@@ -178,7 +177,7 @@ fn reach(host: &HostStatus) -> &'static str {
     match host.reach {
         Reach::Reached => "ok",
         Reach::Unreachable { .. } => "no answer",
-        Reach::Denied { .. } if host.remedy.as_deref() == Some(BUSY) => "slow",
+        Reach::Denied { .. } if !host.unanswered.is_empty() => "slow",
         Reach::Denied { .. } => "denied",
     }
 }

@@ -41,7 +41,7 @@ impl Findings<'_> {
         if self.severity() != Severity::Ok {
             return text;
         }
-        if !self.complete || self.etcds().any(|it| it.next != Diagnosis::ALL_IS_WELL) {
+        if !self.complete || self.etcds().any(|it| !it.unchecked.is_empty()) {
             return format!("{text}next: {}\n", Diagnosis::PARTLY_CHECKED);
         }
         let with = if self.kubernetes.is_some() { " with etcd and Kubernetes" } else { "" };
@@ -57,8 +57,7 @@ mod tests {
     use crate::cluster::status::{EtcdHost, HostStatus, Reach, Tools};
 
     fn well() -> Diagnosis {
-        let next = Diagnosis::ALL_IS_WELL.to_owned();
-        Diagnosis { severity: Severity::Ok, next, ..example_diagnosis() }
+        Diagnosis { severity: Severity::Ok, ..example_diagnosis() }
     }
 
     /// What is printed of hosts with these versions of etcd, beside a Kubernetes with this severity.

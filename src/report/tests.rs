@@ -169,6 +169,7 @@ pub(super) fn example_diagnosis() -> Diagnosis {
         verdict,
         declared_broken: host == "etcd3",
         reasons: vec![reason.into()],
+        removed: false,
     };
     Diagnosis {
         verdict: Verdict::DegradedQuorumKept,
@@ -187,6 +188,7 @@ pub(super) fn example_diagnosis() -> Diagnosis {
         ways: Vec::new(),
         unfinished_run: None,
         copies: Vec::new(),
+        unchecked: Vec::new(),
     }
 }
 
@@ -195,7 +197,7 @@ fn a_diagnosis_is_a_table_a_verdict_and_the_next_command() {
     let host = |reach| HostStatus { clock_offset_ms: Some(-1_250), ..HostStatus::unseen(reach) };
     let gone = Reach::Unreachable { reason: "timed out".into() };
     let busy = HostStatus {
-        remedy: Some(crate::probe::BUSY.into()),
+        unanswered: vec!["begin".into()],
         ..HostStatus::unseen(Reach::Denied { reason: "no exit code after 8s".into() })
     };
     let hosts = [("etcd1", host(Reach::Reached)), ("etcd2", busy), ("etcd3", host(gone))]
@@ -247,6 +249,7 @@ fn a_decision_says_what_was_seen_what_will_be_done_and_what_needs_a_yes() {
     // What is only off comes back by itself.
     let dead = &made.etcd.dead[0];
     let off = Finding {
+        removed: false,
         host: dead.host.clone(),
         id: Some(dead.id.clone()),
         name: dead.name.clone(),

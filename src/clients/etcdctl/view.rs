@@ -1,11 +1,9 @@
 //! One look at the whole membership through its own client URLs.
 
+use crate::cluster::quorum::{MAX_LAG, needed};
 use crate::cluster::status::{Alarm, Member, MemberView};
 use crate::formats::etcd_json::{self, JsonError, MemberList};
 use std::collections::BTreeSet;
-
-/// How far a healthy voter may be behind the leader, in log entries.
-const MAX_LAG: u64 = 1000;
 
 /// Every member with what it said of itself.
 #[derive(Debug, Clone)]
@@ -28,7 +26,23 @@ pub(crate) struct Voter {
     /// Its entry in the list.
     pub(crate) member: Member,
     /// Why it is not healthy; `None` when it is.
-    pub(crate) fault: Option<String>,
+    pub(crate) fault: Option<Fault>,
+}
+
+/// Why a voter is not healthy, as the end of a sentence that begins with its name.
+#[derive(Debug, Clone)]
+pub(crate) enum Fault {
+    /// The database has reached its quota.
+    Full(String),
+    Other(String),
+}
+
+impl Voter {
+    /// Its name and its fault; `None` if it is healthy.
+    pub(crate) fn complaint(&self) -> Option<String> {
+        let (Fault::Full(text) | Fault::Other(text)) = self.fault.as_ref()?;
+        Some(format!("{} {text}", label(&self.member)))
+    }
 }
 
 impl View {
@@ -52,28 +66,36 @@ impl View {
             status.iter().flat_map(|(_, view)| view.alarms.iter().copied()).collect();
         let leader = status.iter().find_map(|(_, view)| view.leader);
         let applied = status.iter().map(|(_, view)| view.raft_applied_index).max().unwrap_or(0);
-        let fault = |member: &Member| -> Option<String> {
+        let fault = |member: &Member| -> Option<Fault> {
+            let other = |text: &str| Some(Fault::Other(text.to_owned()));
             let Some(url) = member.client_urls.first().filter(|_| member.started()) else {
-                return Some("has not started".to_owned());
+                return other("has not started");
             };
             let Some((_, view)) = status.iter().find(|(endpoint, _)| endpoint == url) else {
-                return Some(format!("does not answer at {url}"));
+                return other(&format!("does not answer at {url}"));
             };
             let health = healthy.iter().find(|health| &health.endpoint == url);
             if !health.is_some_and(|health| health.healthy) {
-                let error = health.and_then(|health| health.error.clone());
-                return Some(error.unwrap_or_else(|| "a linearizable read failed".to_owned()));
+                return match health.and_then(|health| health.error.as_deref()) {
+                    // etcdctl names alarms in its error.
+                    Some(error) if error.contains(Alarm::NoSpace.word()) => {
+                        Some(Fault::Full(error.to_owned()))
+                    }
+                    error => other(error.unwrap_or("a linearizable read failed")),
+                };
             }
             if view.cluster_id != list.cluster_id || view.member_id != member.id {
-                return Some(format!("at {url} another member or cluster answers"));
+                return other(&format!("at {url} another member or cluster answers"));
             }
             if let Some((_, alarm)) = alarms.iter().find(|(id, _)| *id == member.id) {
-                return Some(format!("has the alarm {}", alarm.word()));
+                let fault = if *alarm == Alarm::NoSpace { Fault::Full } else { Fault::Other };
+                return Some(fault(format!("has the alarm {}", alarm.word())));
             }
             if view.leader.is_none() || view.leader != leader {
-                return Some("does not follow the leader of the others".to_owned());
+                return other("does not follow the leader of the others");
             }
-            (view.raft_applied_index + MAX_LAG < applied).then(|| "lags behind".to_owned())
+            (view.raft_applied_index + MAX_LAG < applied)
+                .then(|| Fault::Other("lags behind".to_owned()))
         };
         let voters = list.members.iter().filter(|member| !member.learner);
         let voters =
@@ -84,10 +106,7 @@ impl View {
 
     /// The voters that are not healthy, each with its reason.
     pub(crate) fn faults(&self) -> Vec<String> {
-        self.voters
-            .iter()
-            .filter_map(|voter| Some(format!("{} {}", label(&voter.member), voter.fault.as_ref()?)))
-            .collect()
+        self.voters.iter().filter_map(Voter::complaint).collect()
     }
 
     /// Healthy voters but the one with this id.
@@ -118,20 +137,21 @@ impl View {
 
     /// `Ok` when there is quorum, or would be if etcd weren't full.
     pub(crate) fn quorum_or_full(&self) -> Result<(), String> {
-        if self.healthy_or_full() > self.voters.len() / 2 { Ok(()) } else { self.quorum() }
+        if self.healthy_or_full() >= needed(self.voters.len()) { Ok(()) } else { self.quorum() }
     }
 
     /// Faults, but not that etcd is full.
     fn other_faults(&self) -> Vec<String> {
-        let full = |fault: &String| fault.contains(Alarm::NoSpace.word());
-        self.faults().into_iter().filter(|one| !full(one)).collect()
+        let others =
+            self.voters.iter().filter(|voter| !matches!(voter.fault, Some(Fault::Full(_))));
+        others.filter_map(Voter::complaint).collect()
     }
 
     /// `Ok` when there is quorum: enough voters are healthy.
     pub(crate) fn quorum(&self) -> Result<(), String> {
-        let needed = self.voters.len() / 2 + 1;
+        let needed = needed(self.voters.len());
         let healthy = self.voters.len() - self.faults().len();
-        if healthy >= needed && !self.voters.is_empty() {
+        if healthy >= needed {
             return Ok(());
         }
         Err(format!(

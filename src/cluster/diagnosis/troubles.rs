@@ -1,6 +1,6 @@
 //! What is wrong with members and hosts, in words: those with the same trouble in one part.
 
-use super::super::decision::{MemberVerdict, REMOVED};
+use super::super::decision::MemberVerdict;
 use super::super::etcd_view::{EtcdNode, EtcdView};
 use super::super::words::{are, names};
 
@@ -8,7 +8,7 @@ use super::super::words::{are, names};
 pub(super) fn troubles(view: &EtcdView<'_>, nodes: &[&EtcdNode<'_>]) -> String {
     let mut groups: Vec<(&str, Vec<&EtcdNode<'_>>)> = Vec::new();
     for node in nodes {
-        let what = trouble(node, view.membership_seen);
+        let what = trouble(view, node);
         match groups.iter_mut().find(|(other, _)| *other == what) {
             Some((_, same)) => same.push(node),
             None => groups.push((what, vec![node])),
@@ -20,10 +20,9 @@ pub(super) fn troubles(view: &EtcdView<'_>, nodes: &[&EtcdNode<'_>]) -> String {
     told.collect::<Vec<_>>().join("; ")
 }
 
-/// What is wrong with one, with `WHO` and `ARE` for its name and the verb. `listed`: whether it is known who is
-/// a member.
-fn trouble(node: &EtcdNode<'_>, listed: bool) -> &'static str {
-    let member = node.member.is_some() || !listed;
+/// What is wrong with one, with `WHO` and `ARE` for its name and the verb.
+fn trouble(view: &EtcdView<'_>, node: &EtcdNode<'_>) -> &'static str {
+    let member = node.member.is_some() || !view.membership_seen;
     match node.verdict {
         MemberVerdict::Healthy | MemberVerdict::ServingWithoutSsh if node.declared() => {
             "WHO ARE still marked broken"
@@ -46,7 +45,7 @@ fn trouble(node: &EtcdNode<'_>, listed: bool) -> &'static str {
         MemberVerdict::CertMismatch => "the other members refuse the certificate of WHO",
         MemberVerdict::ClockSkew => "a wrong clock keeps WHO out",
         MemberVerdict::Unstarted => "WHO ARE an etcd member that never started",
-        MemberVerdict::ForeignCluster if node.reasons.iter().any(|reason| reason == REMOVED) => {
+        MemberVerdict::ForeignCluster if view.was_removed(node) => {
             "old data of a removed member is on WHO"
         }
         MemberVerdict::ForeignCluster => {

@@ -1,6 +1,6 @@
 //! The state of each member and of each wanted host. The first match wins.
 
-use super::super::decision::{MemberVerdict, REMOVED};
+use super::super::decision::MemberVerdict;
 use super::super::quorum::{applied, has_alarm};
 use super::super::status::{
     Alarm, DataContent, EtcdHost, HostStatus, LogSign, Member, MemberView, Unit, UnsafeSetting,
@@ -148,6 +148,17 @@ fn silent(view: &EtcdView<'_>, node: &EtcdNode<'_>) -> Judgement {
     stopped(view, host, etcd, &view.log_signs(node))
 }
 
+impl EtcdView<'_> {
+    /// Whether the host has the data of a stopped member that this cluster has removed.
+    pub(in crate::cluster) fn was_removed(&self, node: &EtcdNode<'_>) -> bool {
+        let signs = self.log_signs(node);
+        node.member.is_none()
+            && node.etcd().is_some_and(|etcd| etcd.has_data() && etcd.own_view.is_err())
+            && signs.contains(&LogSign::PermanentlyRemoved)
+            && !signs.contains(&LogSign::ClusterIdMismatch)
+    }
+}
+
 /// A wanted host that is no member.
 fn outsider(view: &EtcdView<'_>, node: &EtcdNode<'_>) -> Judgement {
     let Some(host) = node.status else {
@@ -168,13 +179,15 @@ fn outsider(view: &EtcdView<'_>, node: &EtcdNode<'_>) -> Judgement {
         };
         return because(MemberVerdict::ForeignCluster, text);
     }
-    let says = |sign| etcd.has_data() && view.log_signs(node).contains(&sign);
-    if says(LogSign::ClusterIdMismatch) {
+    if etcd.has_data() && view.log_signs(node).contains(&LogSign::ClusterIdMismatch) {
         let text = "its etcd data is from another cluster, or from before a restore";
         return because(MemberVerdict::ForeignCluster, text);
     }
-    if says(LogSign::PermanentlyRemoved) {
-        return because(MemberVerdict::ForeignCluster, REMOVED);
+    if view.was_removed(node) {
+        return because(
+            MemberVerdict::ForeignCluster,
+            "was removed from etcd; its old data is still there",
+        );
     }
     let text = match etcd.data.content {
         DataContent::Present { .. } => "not an etcd member, but there is etcd data on it",

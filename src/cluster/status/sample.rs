@@ -11,6 +11,9 @@ pub struct DataSample {
     pub hashes: Vec<HashSample>,
     /// Why no hash can be had from it; `None` if one was requested, whether or not it came.
     pub hash_skipped: Option<String>,
+    /// Whether the hash was skipped only for the size of the database, so that a more patient probe gets it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub hash_postponed: bool,
 }
 
 /// A revision and the log indexes that enclose it. etcd does not read revision and index atomically, so under writes

@@ -112,9 +112,6 @@ fn is_healthy(view: &View, id: u64) -> Result<(), String> {
     view.quorum()?;
     match view.voters.iter().find(|voter| voter.member.id == id) {
         None => Err(format!("{id:x} is not a voter")),
-        Some(voter) => {
-            let name = label(&voter.member);
-            voter.fault.as_ref().map_or(Ok(()), |fault| Err(format!("{name} {fault}")))
-        }
+        Some(voter) => voter.complaint().map_or(Ok(()), Err),
     }
 }

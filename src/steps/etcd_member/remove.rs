@@ -2,6 +2,7 @@
 
 use super::{Change, missing, worth_another_try};
 use crate::clients::etcdctl::{Answer, GOOD_POLLS, View, label};
+use crate::cluster::quorum::keeps_quorum;
 use crate::steps::{ModuleError, Outcome};
 use std::time::Duration;
 
@@ -84,7 +85,7 @@ pub(super) fn may_go(view: &View, id: u64) -> Result<Vec<u64>, ModuleError> {
     if others == 0 {
         return refuse("the last voter cannot be removed (I-07)".to_owned());
     }
-    if stay.len() < others / 2 + 1 {
+    if !keeps_quorum(view.voters.len(), stay.len()) {
         return refuse(format!(
             "without {} only {} of {others} voters would be healthy, which is not a quorum (I-05)",
             label(&goes.member),

@@ -207,10 +207,13 @@ fn picture(node: &Node) -> Vec<String> {
     let mut lines = pairs("label", &node.labels);
     lines.extend(pairs("annotation", &node.annotations));
     lines.extend(node.taints.iter().map(|taint| format!("taint {}", taint.text())));
-    lines.push(if node.unschedulable { "cordoned" } else { "not cordoned" }.to_owned());
+    lines.push(CORDON[usize::from(node.unschedulable)].to_owned());
     lines.sort();
     lines
 }
+
+/// The line of a node that is schedulable, and of one that is not. Each replaces the other.
+const CORDON: [&str; 2] = ["not cordoned", "cordoned"];
 
 fn text(lines: &[String]) -> String {
     lines.join("\n") + "\n"
@@ -219,6 +222,7 @@ fn text(lines: &[String]) -> String {
 /// The lines that come and those that go, in a sentence.
 fn difference(before: &[String], after: &[String]) -> String {
     let came = after.iter().filter(|line| !before.contains(line)).cloned();
-    let went = before.iter().filter(|line| !after.contains(line) && !line.ends_with("cordoned"));
+    let went =
+        before.iter().filter(|line| !after.contains(line) && !CORDON.contains(&line.as_str()));
     came.chain(went.map(|line| format!("no {line}"))).collect::<Vec<_>>().join(", ")
 }

@@ -122,3 +122,9 @@ fn what_cannot_be_read_is_an_argument_that_is_wrong() {
         assert!(matches!(wanted(&args), Err(ModuleError::Argument { .. })), "{args}");
     }
 }
+
+#[test]
+fn a_removed_label_is_reported_whatever_its_value() {
+    let before = ["label state=cordoned", "not cordoned"].map(str::to_owned);
+    assert_eq!(difference(&before, &["cordoned".to_owned()]), "cordoned, no label state=cordoned");
+}

@@ -132,7 +132,7 @@ impl Lab {
                     committed_index: host.index,
                 }],
                 hashes: vec![HashSample { revision: host.revision, compact_revision: -1, hash }],
-                hash_skipped: None,
+                ..DataSample::default()
             }),
             ..MemberView::default()
         }
