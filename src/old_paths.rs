@@ -43,6 +43,10 @@ pub(crate) mod cluster {
 }
 
 pub(crate) mod kube {
+    /// Judges the state of Kubernetes.
+    pub mod judge {
+        pub use crate::cluster::kube_view::*;
+    }
     pub use crate::clients::IMAGES;
     pub use crate::clients::kubectl::CLIENT;
     pub use crate::probe::NODE_PARTS;

@@ -2,7 +2,7 @@
 //! They are the picture in `docs/architecture.md`.
 #![expect(clippy::unwrap_used, reason = "a test says what failed by failing")]
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 /// What each module may import of the others.
@@ -214,6 +214,38 @@ fn no_distribution_is_named_outside_its_folder() {
     assert!(wrong.is_empty(), "ask the distribution instead:\n{}", wrong.join("\n"));
 }
 
+#[test]
+fn imports_form_no_cycle() {
+    for directory in ["src/cluster", "src/cluster/decide", "src/steps"] {
+        let mut imports = imports_among(Path::new(directory));
+        assert!(imports.iter().any(|(from, _)| from != "mod"), "{directory}: no import was found");
+        // An import is part of a cycle only if its target imports something and its source is imported.
+        loop {
+            let before = imports.clone();
+            imports.retain(|(from, to)| {
+                before.iter().any(|other| other.0 == *to)
+                    && before.iter().any(|other| other.1 == *from)
+            });
+            if imports == before {
+                break;
+            }
+        }
+        assert!(imports.is_empty(), "{directory}: these imports form a cycle: {imports:?}");
+    }
+}
+
+/// The old paths would hide an import from the table above.
+#[test]
+fn old_paths_are_only_for_other_crates() {
+    let old =
+        regex::Regex::new(r"\b(cluster::(env_file|etcd_json|probe|snapshot_file)|kube::judge)\b")
+            .unwrap();
+    for file in rust_files(Path::new("src")) {
+        let text = std::fs::read_to_string(&file).unwrap();
+        assert_eq!(old.find(&text).map(|found| found.as_str()), None, "{}", file.display());
+    }
+}
+
 /// What a refusal names is explained in `docs/reference/rules.md`.
 #[test]
 fn every_rule_is_in_the_reference() {
@@ -297,4 +329,54 @@ fn imports(file: &Path) -> Vec<(usize, String)> {
         }
     }
     found
+}
+
+/// Who imports whom among the modules in `directory`, tests aside. Its `mod.rs` is `mod`, and counts as importing all.
+fn imports_among(directory: &Path) -> BTreeSet<(String, String)> {
+    let path = regex::Regex::new(r"\b(crate::|(?:super::)+)((?:\w+::)*)(\{[^;]*\}|\w+)").unwrap();
+    let item =
+        regex::Regex::new(r"(?m)^(?:pub\S* )?(?:fn|struct|enum|type|const|static) (\w+)").unwrap();
+    let root = std::fs::read_to_string(directory.join("mod.rs")).unwrap();
+    let in_root: Vec<&str> =
+        item.captures_iter(&root).map(|found| found.extract::<1>().1[0]).collect();
+    let mut imports = BTreeSet::new();
+    for file in rust_files(directory) {
+        let from = module_of(directory.to_str().unwrap(), &file);
+        let is_test = file.iter().any(|part| part.to_string_lossy().starts_with("test"));
+        if from == "mod" || is_test {
+            continue;
+        }
+        imports.insert(("mod".to_owned(), from.clone()));
+        let module = if file.ends_with("mod.rs") {
+            file.parent().unwrap().into()
+        } else {
+            file.with_extension("")
+        };
+        let text = std::fs::read_to_string(&file).unwrap();
+        let lines = text.lines().take_while(|line| *line != "mod tests {");
+        let code: String = lines.flat_map(|line| [line.split("//").next().unwrap(), " "]).collect();
+        for (_, [start, middle, last]) in path.captures_iter(&code).map(|found| found.extract()) {
+            let up = module.ancestors().nth(start.matches("super").count()).unwrap();
+            let base = if start == "crate::" { Path::new("src") } else { up };
+            for name in
+                last.split(['{', ',', '}']).filter_map(|name| name.split_whitespace().next())
+            {
+                let target = base.join(format!("{middle}{name}").replace("::", "/"));
+                let Some(to) =
+                    target.strip_prefix(directory).ok().and_then(|rest| rest.iter().next())
+                else {
+                    continue;
+                };
+                let to = to.to_str().unwrap();
+                let is_module =
+                    directory.join(to).is_dir() || directory.join(to).with_extension("rs").exists();
+                if is_module && to != from {
+                    imports.insert((from.clone(), to.to_owned()));
+                } else if in_root.contains(&to) {
+                    imports.insert((from.clone(), "mod".to_owned()));
+                }
+            }
+        }
+    }
+    imports
 }

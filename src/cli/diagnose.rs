@@ -6,7 +6,7 @@ use super::session::{Opening, Session};
 use super::typed;
 use crate::cluster::assess::assess;
 use crate::cluster::decision::Diagnosis;
-use crate::cluster::kube::judge::judge;
+use crate::cluster::kube_view::judge;
 use crate::cluster::status::ClusterStatus;
 use crate::distribution::{Distribution, Topic};
 use crate::error::{Failure, Kind};

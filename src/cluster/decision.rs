@@ -252,6 +252,9 @@ pub struct Decision {
     /// What a later round of the run may lose, one sentence each. A run fills this in, too.
     #[serde(default)]
     pub may_follow: Vec<String>,
+    /// What is left to the operator after the run. Each is among the `warnings` too.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub afterwards: Vec<String>,
 }
 
 impl Decision {

@@ -4,10 +4,10 @@ mod troubles;
 
 use self::troubles::troubles;
 use super::decision::{Diagnosis, Finding, MemberVerdict, Remedy, Severity, Verdict};
-use super::etcd_view::{EtcdNode, EtcdView, not_checked};
-use super::kube::judge;
+use super::etcd_view::{EtcdNode, EtcdView, names, not_checked};
+use super::kube_view::judge;
 use super::quorum_options::{QuorumOptions, has_no_data, with_data};
-use super::words::{are, names};
+use super::words::are;
 
 /// Judges what was seen; `ways` are the ways on from it.
 pub(super) fn diagnosis(view: &EtcdView<'_>, ways: Vec<Remedy>) -> Diagnosis {
@@ -54,9 +54,7 @@ fn next(view: &EtcdView<'_>, severity: Severity, ways: &[Remedy]) -> String {
     match ways.first() {
         Some(way) if way.what.is_empty() => way.command.clone(),
         Some(way) => way.to_string(),
-        None if judge::judge(view.wanted, view.status)
-            .is_some_and(|it| it.severity != Severity::Ok) =>
-        {
+        None if judge(view.wanted, view.status).is_some_and(|it| it.severity != Severity::Ok) => {
             "nothing for etcd: see to Kubernetes".to_owned()
         }
         None if severity == Severity::Ok && unchecked(view).is_empty() => {

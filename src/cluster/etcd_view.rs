@@ -6,9 +6,11 @@ mod configured;
 mod divergence;
 mod judge;
 mod peers;
+mod words;
 
 pub(super) use self::clusters::{Cluster, rank};
 pub(super) use self::peers::not_checked;
+pub(super) use self::words::{names, option, seen};
 
 use self::clusters::clusters;
 use self::configured::configured_members;

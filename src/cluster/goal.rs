@@ -1,6 +1,5 @@
 //! What a run is for: each playbook that rests on a decision names one.
 
-use super::decision::WantedHost;
 use crate::error::{Problem, did_you_mean, near_matches};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -85,38 +84,6 @@ pub enum Goal {
 }
 
 impl Goal {
-    /// What it means for a second etcd on the hosts of the first; `None` when nothing.
-    #[must_use]
-    pub fn for_events(self, members: &[WantedHost]) -> Option<Self> {
-        let of_members = |removal: Removal| {
-            let is_member = |host: &String| members.iter().any(|member| member.host == *host);
-            let hosts = removal.hosts.into_iter().filter(is_member).collect();
-            Removal { hosts, only_etcd: true, ..removal }
-        };
-        match self {
-            Self::Recover | Self::GrowEtcd | Self::RepairPeerUrls | Self::Follow => Some(self),
-            // The first member is there by then, and holds nothing: events are kept for an hour.
-            Self::Bootstrap => Some(Self::Recover),
-            Self::AddControlPlane => Some(Self::GrowEtcd),
-            Self::Replace(removal) => Some(Self::Replace(of_members(removal))),
-            Self::Remove(removal) => {
-                Some(of_members(removal)).filter(|one| !one.hosts.is_empty()).map(Self::Remove)
-            }
-            // A snapshot is one of the first etcd, and both have the same certificates. Members move with their hosts.
-            Self::RollBack
-            | Self::Move
-            | Self::Renew { .. }
-            | Self::Scale
-            | Self::Promote(_)
-            | Self::RestartProxies
-            | Self::ReplaceAuthority
-            | Self::RetireAuthority
-            | Self::Approve
-            | Self::Tidy
-            | Self::CheckUpgrade => None,
-        }
-    }
-
     /// Whether the host is one that others take the place of: it does not join again, although the
     /// inventory still has it.
     pub fn leaves(&self, host: &str) -> bool {

@@ -14,6 +14,7 @@ pub mod goal;
 pub mod groups;
 pub(crate) mod guard;
 pub mod kube;
+pub(crate) mod kube_view;
 pub mod layout;
 pub mod paths;
 pub mod quorum;

@@ -7,7 +7,7 @@ use super::decision::{
 use super::etcd_view::{EtcdNode, EtcdView};
 use super::goal::Goal;
 use super::kube::decision::ApiServer;
-use super::kube::judge::{KubeView, NodeVerdict};
+use super::kube_view::{KubeView, NodeVerdict};
 use super::paths::Deployment;
 use super::status::{ClusterStatus, EtcdHost, HostStatus, Member, Reach, Unit};
 use super::url::{same_url, same_urls};

@@ -17,8 +17,8 @@ use super::groups::{BROKEN_CONTROL_PLANE, BROKEN_ETCD, CONTROL_PLANE, ETCD, WORK
 use super::paths::Deployment;
 use crate::distribution::inventory as distribution;
 use crate::error::{Problem, did_you_mean, near_matches};
-use crate::inventory::Inventory;
 use indexmap::IndexSet;
+use rrecover_playbook::inventory::Inventory;
 use serde_json::Value;
 use std::net::IpAddr;
 

@@ -2,8 +2,8 @@
 
 use super::operator::{Answer, Operator};
 use super::run::Run;
-use crate::cluster::decide;
-use crate::cluster::decision::{Action, Decision, Refusal, WantedCluster};
+use crate::cluster::decide::refused_unattended;
+use crate::cluster::decision::{Action, Decision, Refusal, Remedy, WantedCluster};
 use crate::cluster::status::ClusterStatus;
 use crate::error::{Failure, Kind};
 use crate::report;
@@ -65,7 +65,7 @@ pub(super) struct Question {
     /// Whether the run has done something already.
     pub(super) changed: bool,
     /// Why `--yes` would be refused here, and what to do instead.
-    pub(super) unattended: Option<(String, Vec<String>)>,
+    pub(super) unattended: Option<(String, Vec<Remedy>)>,
 }
 
 impl Question {
@@ -88,9 +88,12 @@ impl Question {
             return failure.hint("to confirm what the plan shows: `--yes`");
         };
         failure.causes.push(reason);
-        // Where nobody can be asked, an option that only answers the question would lead to it again.
-        let ways = ways.into_iter().filter(|way| !way.contains("`--yes`"));
-        failure.hints.extend(ways.map(|way| way.replace("`-e ", "`--yes -e ")));
+        // An option alone would lead to this question again.
+        let with_yes = |way: Remedy| {
+            let yes = if way.command.starts_with('-') { "--yes " } else { "" };
+            Remedy { command: format!("{yes}{}", way.command), ..way }
+        };
+        failure.hints.extend(ways.into_iter().map(|way| with_yes(way).to_string()));
         failure.hint("or run it on a terminal, and answer the question")
     }
 }
@@ -120,12 +123,10 @@ pub(super) fn question(
     status: &ClusterStatus,
     changed: bool,
 ) -> Question {
-    let alone = WantedCluster { unattended: true, ..wanted.clone() };
-    let refused = decide(&alone, status).err();
     Question {
         about: vec![format!("{}?", report::in_short(decision))],
         changed,
-        unattended: refused.map(|refusal| (refusal.reason, refusal.way_out)),
+        unattended: refused_unattended(wanted, status),
     }
 }
 
@@ -184,8 +185,8 @@ mod tests {
     fn a_yes_that_would_be_refused_is_not_advised() {
         let plain = question(false).answered(None).unwrap_err();
         assert!(plain.hints.iter().any(|hint| hint.contains("`--yes`")), "{plain}");
-        let ways = ["if it is off: `-e rr_fence_confirmed=node3`", "or run without `--yes`"];
-        let refused = ("node3 cannot be looked at".to_owned(), ways.map(str::to_owned).to_vec());
+        let way = Remedy::from("if it is off").by("-e rr_fence_confirmed=node3");
+        let refused = ("node3 cannot be looked at".to_owned(), vec![way]);
         let asked = Question { unattended: Some(refused), ..question(false) };
         let failure = asked.answered(None).unwrap_err();
         assert!(!failure.to_string().contains("`--yes`"), "{failure}");

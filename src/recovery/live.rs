@@ -7,9 +7,8 @@ use super::rounds::{Acted, Environment, Rounds, succeed_unfinished};
 use super::run::Run;
 use super::wanted::agreed;
 use crate::cluster::assess;
-use crate::cluster::decide::RESTART_CONTROL_PLANE;
 use crate::cluster::decision::{Action, Decision, Refusal, Verdict, Verification, WantedCluster};
-use crate::cluster::kube::judge::judge;
+use crate::cluster::kube_view::judge;
 use crate::cluster::status::ClusterStatus;
 use crate::error::{Failure, Kind};
 use crate::event::Event;
@@ -212,9 +211,7 @@ impl Environment for Live<'_> {
             if diagnosis.verdict != Verdict::Ok || !diagnosis.ways.is_empty() {
                 findings.push(format!("next: {}", diagnosis.next));
             }
-            if decision.warnings.iter().any(|warning| warning.ends_with(RESTART_CONTROL_PLANE)) {
-                findings.push(format!("next: {RESTART_CONTROL_PLANE}"));
-            }
+            findings.extend(decision.afterwards.iter().map(|what| format!("next: {what}")));
         }
         let event = Event::Verified { holds, findings };
         if let Some(active) = &self.active {

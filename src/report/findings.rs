@@ -2,7 +2,7 @@
 
 use super::style::Style;
 use crate::cluster::decision::{Diagnosis, Severity};
-use crate::cluster::kube::judge::KubeDiagnosis;
+use crate::cluster::kube_view::KubeDiagnosis;
 use crate::cluster::status::ClusterStatus;
 
 /// The parts of a diagnosis.
@@ -53,7 +53,7 @@ impl Findings<'_> {
 mod tests {
     use super::super::tests::example_diagnosis;
     use super::*;
-    use crate::cluster::kube::judge::KubeVerdict;
+    use crate::cluster::kube_view::KubeVerdict;
     use crate::cluster::status::{EtcdHost, HostStatus, Reach, Tools};
 
     fn well() -> Diagnosis {

@@ -4,8 +4,8 @@ use super::diagnosis::{VERSION, marked, only_mixed_versions, telling};
 use super::style::{Style, harmless};
 use super::table::table;
 use crate::cluster::kube::certificates::{Issuer, day};
-use crate::cluster::kube::judge::{KubeDiagnosis, KubeFinding, NodeVerdict};
 use crate::cluster::kube::status::KubeHost;
+use crate::cluster::kube_view::{KubeDiagnosis, KubeFinding, NodeVerdict};
 use crate::cluster::status::{ClusterStatus, HostStatus};
 
 /// The diagnosis of Kubernetes as text, with a newline at its end.

@@ -237,6 +237,7 @@ pub(crate) fn example_decision() -> Decision {
         warnings: vec!["etcd3's clock was not seen".into()],
         confirm: vec!["remove the member etcd3".into()],
         losses: Vec::new(),
+        afterwards: Vec::new(),
         may_follow: Vec::new(),
     }
 }

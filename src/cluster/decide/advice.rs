@@ -3,14 +3,15 @@
 //! They are what a recovery would do or be refused with, so that no advice is refused when it is followed.
 
 use super::super::decision::{Action, MemberVerdict, Remedy, WantedCluster};
-use super::super::etcd_view::{EtcdNode, EtcdView};
+use super::super::etcd_view::{EtcdNode, EtcdView, names};
 use super::super::goal::Goal;
 use super::super::guard::{Change, Guard};
 use super::super::quorum_options::{QuorumOptions, has_no_data, only_unstarted};
-use super::super::words::names;
+use super::super::words::PLAY;
+use super::draft::{DecisionBuilder, RefusalBuilder};
+use super::guards::{self, Stage};
 use super::{
-    DecisionBuilder, PLAY, RefusalBuilder, etcd_recovery, join, loose_ends, no_data, possible,
-    refuse, two_quorums, unfinished, unsafe_settings,
+    join, last_resort, loose_ends, no_data, recovery, refuse, unfinished, unsafe_settings,
 };
 use crate::distribution::Topic;
 
@@ -30,7 +31,7 @@ pub(super) fn ways_out(view: &EtcdView<'_>) -> Vec<Remedy> {
     };
     let view = EtcdView::new(&wanted, view.status);
     let mut ways = match etcd(&view) {
-        Err(refusal) => refusal.way_out,
+        Err(refusal) => last_resort::ways_out(&view, &refusal),
         Ok(draft) if draft.action == Action::Nothing => {
             let ways = loose_ends::of(&view);
             let follows =
@@ -79,10 +80,8 @@ fn left_to_installer(view: &EtcdView<'_>) -> Option<Remedy> {
 
 /// What a recovery decides on etcd.
 fn etcd(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuilder> {
-    if view.split_brain() {
-        return Err(two_quorums::split_brain(view));
-    }
-    possible(view, etcd_recovery(view))
+    guards::before(Stage::Goal, view)?;
+    guards::after(Stage::Decided, view, recovery::etcd(view))
 }
 
 /// A recovery has something to do. Where a host is only unreachable, it may come back by itself.
@@ -95,7 +94,7 @@ fn acting(view: &EtcdView<'_>, draft: DecisionBuilder) -> Vec<Remedy> {
         return vec![way];
     }
     if let Err(refusal) = join::control_planes(view, draft) {
-        return refusal.way_out;
+        return last_resort::ways_out(view, &refusal);
     }
     if let Some(restore) = etcd.restore {
         if !restore.in_place.is_empty() {

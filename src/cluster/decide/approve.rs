@@ -3,8 +3,8 @@
 use super::super::decision::Action;
 use super::super::etcd_view::EtcdView;
 use super::super::kube::decision::KubeDecision;
-use super::super::kube::judge::KubeView;
-use super::{DecisionBuilder, RefusalBuilder};
+use super::super::kube_view::KubeView;
+use super::draft::{DecisionBuilder, RefusalBuilder};
 
 /// Requests of nodes that the inventory names are approved, on a control plane that is ready.
 pub(super) fn decide(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuilder> {

@@ -7,10 +7,11 @@ use super::super::decision::{Action, WantedNode};
 use super::super::etcd_view::EtcdView;
 use super::super::kube::certificates::Issuer;
 use super::super::kube::decision::{Authority, KubeDecision, Renewal, TrustingNode};
-use super::super::kube::judge::KubeView;
 use super::super::kube::status::{Certificate, KubeHost};
+use super::super::kube_view::KubeView;
 use super::super::words::listed;
-use super::{DecisionBuilder, RefusalBuilder, endpoints, grow};
+use super::draft::{DecisionBuilder, RefusalBuilder};
+use super::{endpoints, grow};
 
 /// Makes a new authority, lets all trust it beside the old one, and lets it sign.
 pub(super) fn replace(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuilder> {

@@ -1,9 +1,9 @@
 //! Members with different data and no majority: only the operator can say which data to keep.
 
 use super::super::decision::Remedy;
-use super::super::etcd_view::{EtcdNode, EtcdView};
-use super::super::words::{listed, names, seen};
-use super::{PLAY, RefusalBuilder};
+use super::super::etcd_view::{EtcdNode, EtcdView, names, seen};
+use super::super::words::{PLAY, listed};
+use super::draft::RefusalBuilder;
 
 /// Refuses while it is not known which members have the right data, and names the commands for each choice.
 pub(super) fn undecided(view: &EtcdView<'_>) -> Result<(), RefusalBuilder> {

@@ -1,11 +1,10 @@
 //! What is due soon in a cluster that works: certificates, the database's quota, the disk below it.
 
 use super::super::decision::Remedy;
-use super::super::etcd_view::{EtcdNode, EtcdView};
+use super::super::etcd_view::{EtcdNode, EtcdView, names};
 use super::super::kube::certificates::{Issuer, day};
-use super::super::kube::judge::KubeView;
 use super::super::kube::status::Certificate;
-use super::super::words::names;
+use super::super::kube_view::KubeView;
 use super::space;
 
 /// How long before its end a certificate is due, in seconds.

@@ -2,12 +2,13 @@
 //! without data.
 
 use super::super::decision::{Action, EmbeddedEtcd};
-use super::super::etcd_view::{EtcdNode, EtcdView};
+use super::super::etcd_view::{EtcdNode, EtcdView, names};
 use super::super::kube::decision::KubeDecision;
-use super::super::words::names;
+use super::draft::{DecisionBuilder, RefusalBuilder};
 use super::grow::{self, Base};
-use super::restore::{confirm, confirm_unseen, room, usable_snapshot};
-use super::{DecisionBuilder, RefusalBuilder, early_warnings, names as identities, repair, seed};
+use super::restore_checks::{room, usable_snapshot};
+use super::restore_consent::{confirm, confirm_unseen};
+use super::{early_warnings, names as identities, repair, seed};
 
 /// The way out of a lost quorum, or back to a snapshot; `None` on other clusters.
 pub(super) fn restore(view: &EtcdView<'_>) -> Option<Result<DecisionBuilder, RefusalBuilder>> {

@@ -3,11 +3,11 @@
 use super::super::decision::{Action, JoiningMember, WantedNode};
 use super::super::etcd_view::{EtcdView, is_stacked};
 use super::super::kube::decision::{ApiServer, KubeDecision};
-use super::super::kube::judge::KubeView;
 use super::super::kube::status::KubeHost;
+use super::super::kube_view::KubeView;
 use super::super::status::{ClusterStatus, HostStatus};
 use super::super::url::{same_url, same_urls};
-use super::{DecisionBuilder, RefusalBuilder};
+use super::draft::{DecisionBuilder, RefusalBuilder};
 
 /// Every API proxy is looked at, and sends to the API servers that the inventory has.
 pub(super) fn proxies(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuilder> {

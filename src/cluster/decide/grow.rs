@@ -1,12 +1,12 @@
 //! Growing to the membership that the inventory wants.
 
 use super::super::decision::{EtcdOperator, JoiningMember, MemberVerdict, Remedy, WantedHost};
-use super::super::etcd_view::{EtcdNode, EtcdView};
+use super::super::etcd_view::{EtcdNode, EtcdView, names};
 use super::super::paths::Deployment;
 use super::super::status::{DataContent, EtcdHost, HostStatus, Reach, Unit};
 use super::super::version::Version;
-use super::super::words::names;
-use super::{DecisionBuilder, RefusalBuilder, names as identities, restore};
+use super::draft::{DecisionBuilder, RefusalBuilder};
+use super::{at_once, names as identities};
 use crate::distribution::Topic;
 
 /// Clocks may differ by this much: a new certificate has to be valid on every host at once.
@@ -72,7 +72,7 @@ pub(super) fn grow(
     }
     let joining = &draft.etcd.joining;
     if let Some(restored) = &mut draft.etcd.restore
-        && restore::at_once(view, restored, joining)
+        && at_once::is_possible(view, restored, joining)
     {
         restored.at_once = true;
         let mut members: Vec<String> =
@@ -156,7 +156,7 @@ fn keeps_container(view: &EtcdView<'_>, node: &EtcdNode<'_>, draft: &DecisionBui
     let is_there = node.etcd().is_some_and(|etcd| etcd.unit != Unit::Absent);
     let begins = |host| {
         let restore = draft.etcd.restore.as_ref();
-        restore.is_some_and(|restore| restore::begins_with_it(view, restore, host))
+        restore.is_some_and(|restore| at_once::begins_with_it(view, restore, host))
     };
     node.is_run(Deployment::Container) && is_there && node.host.is_some_and(begins)
 }

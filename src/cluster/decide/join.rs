@@ -6,10 +6,11 @@
 use super::super::decision::{Action, WantedNode};
 use super::super::etcd_view::EtcdView;
 use super::super::kube::decision::{ApiServer, JoiningNode, KubeDecision};
-use super::super::kube::judge::{KubeView, NodeVerdict};
 use super::super::kube::status::KubeHost;
+use super::super::kube_view::{KubeView, NodeVerdict};
 use super::super::status::{HostStatus, Reach, Unit};
-use super::{DecisionBuilder, RefusalBuilder, endpoints, operator, quorum_kept};
+use super::draft::{DecisionBuilder, RefusalBuilder};
+use super::{endpoints, operator, quorum_kept};
 
 /// The hosts of `kube_node` that are no nodes yet.
 pub(super) fn workers(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuilder> {

@@ -1,13 +1,13 @@
 //! What is out of order in a cluster that works: it has quorum, and a recovery would find nothing to do.
 
 use super::super::decision::Remedy;
-use super::super::etcd_view::{EtcdNode, EtcdView};
+use super::super::etcd_view::{EtcdNode, EtcdView, names, option};
 use super::super::status::{Member, StoredMember};
 use super::super::wanted::INITIAL_CLUSTER;
-use super::super::words::{are, listed, names, option};
+use super::super::words::{PLAY, are, listed};
 use super::grow::left_to_installer;
 use super::seed::{missing_tools, tool};
-use super::{PLAY, early_warnings, remedy, upgrade};
+use super::{early_warnings, remedy};
 use crate::distribution::Topic;
 
 /// Everything that keeps a cluster from being all well, what weighs most first.
@@ -20,14 +20,14 @@ pub(super) fn of(view: &EtcdView<'_>) -> Vec<Remedy> {
     ends.extend(too_few(view));
     ends.extend(crashing(view));
     let marked = nodes(&|node| node.declared() && node.healthy());
-    ends.extend((!marked.is_empty()).then(|| unmark(view, &marked)));
+    ends.extend((!marked.is_empty()).then(|| remedy::unmark(view, &marked)));
     ends.extend(unlisted(view, &nodes(&|node| node.member.is_some() && node.wanted.is_none())));
     ends.extend(without_ssh(&nodes(&|node| {
         node.wanted.is_some() && node.healthy() && !node.reached()
     })));
     let off = |node: &EtcdNode<'_>| node.status.is_some_and(|host| view.clock_is_off(host));
     ends.extend(clocks(&nodes(&off)));
-    ends.extend(upgrade::versions(view));
+    ends.extend(versions(view));
     ends.extend(without_tool(view));
     ends.extend(rewritten(view));
     ends.extend(other_members_stored(view));
@@ -116,8 +116,7 @@ fn without_tool(view: &EtcdView<'_>) -> Option<Remedy> {
         node.member.is_some() && etcd.is_some_and(|etcd| tool(etcd).is_err())
     };
     let nodes: Vec<&EtcdNode<'_>> = view.nodes.iter().filter(lacks).collect();
-    let (tools, list) = (missing_tools(nodes.first()?.etcd()?), names(&nodes));
-    let them = if tools.contains(" and ") { "them" } else { "it" };
+    let ((tools, them), list) = (missing_tools(nodes.first()?.etcd()?), names(&nodes));
     Some(
         format!("install {tools} on {list}; without {them} no snapshot can be restored there")
             .into(),
@@ -192,27 +191,6 @@ fn too_few(view: &EtcdView<'_>) -> Option<Remedy> {
     )
 }
 
-/// What is healthy and marked broken would be taken for broken the next time.
-pub(super) fn unmark(view: &EtcdView<'_>, nodes: &[&EtcdNode<'_>]) -> Remedy {
-    let (list, are) = (names(nodes), are(nodes.len(), "is", "are"));
-    let group = view.broken_group();
-    let unmark = |node: &EtcdNode<'_>| format!("rrecover inventory unmark {}", node.label());
-    if let [one] = nodes
-        && one.in_etcd()
-    {
-        return Remedy::from(format!("take {list}, which {are} healthy, out of `{group}`"))
-            .by(unmark(one));
-    }
-    let mut commands = Vec::new();
-    for node in nodes {
-        if !node.in_etcd() {
-            commands.push(format!("`rrecover inventory add {} --group etcd`", node.label()));
-        }
-        commands.push(format!("`{}`", unmark(node)));
-    }
-    format!("keep {list}, which {are} healthy: {}", listed(&commands, "and")).into()
-}
-
 fn unlisted(view: &EtcdView<'_>, members: &[&EtcdNode<'_>]) -> Option<Remedy> {
     let are = are(members.len(), "it is an etcd member", "they are etcd members");
     let list = names(members);
@@ -255,4 +233,18 @@ fn clocks(hosts: &[&EtcdNode<'_>]) -> Option<Remedy> {
         let command = format!("rrecover exec {} -- timedatectl", option(hosts));
         Remedy::from(what).by(command)
     })
+}
+
+/// An upgrade that was begun is finished first: etcd allows for one minor version between its members.
+pub(super) fn versions(view: &EtcdView<'_>) -> Option<Remedy> {
+    let version = |node: &EtcdNode<'_>| node.view.map(|view| view.version.clone());
+    let newest = view.members().filter_map(version).max_by_key(|version| numbers(version))?;
+    let older = |node: &&EtcdNode<'_>| version(node).is_some_and(|version| version != newest);
+    let older: Vec<&EtcdNode<'_>> = view.members().filter(older).collect();
+    let what = format!("update etcd on {} to {newest}, as on the others", names(&older));
+    (!older.is_empty()).then(|| what.into())
+}
+
+fn numbers(version: &str) -> Vec<u32> {
+    version.split('.').map_while(|part| part.parse().ok()).collect()
 }

@@ -4,24 +4,24 @@
 //! looks and decides again. Nothing is remembered between rounds or runs but what can be seen on
 //! the hosts, so a run that was killed anywhere is finished by running it again.
 //!
-//! One file for each concern: `quorum_kept` and `quorum_lost` are the order of the questions with and without
-//! quorum; `start`, `repair`, `restore` and `grow` answer them; `join` brings hosts into Kubernetes,
-//! `remove` takes them out, `moved` gives them other addresses; `rebuild` makes the first one from a backup when all
-//! are gone; `endpoints` updates whatever depends on them; `renew` is about certificates, `authority` about who signs
-//! them; `tidy` is about what a restore leaves behind; `upgrade` only checks; `refuse` and `two_quorums` hold the safety rules.
-//! `advice` says what to do next when a run only looks, `no_data` when only copies are left; `unfinished` continues an
-//! interrupted restore, and `forecast` names a restore that a later round may need.
+//! `guards` is the ordered list of the safety rules. `toward_goal` names the planner of each goal. For a recovery,
+//! `quorum_kept` and `quorum_lost` choose among `start`, `repair` and `restore`, and `grow` adds members back. `advice` says
+//! what to do next when a run only looks. Imports among these files form no cycle.
 
 mod advice;
 mod approve;
+mod at_once;
 mod authority;
 mod divergence;
+mod draft;
 mod early_warnings;
 mod embedded;
 mod endpoints;
 mod forecast;
 mod grow;
+mod guards;
 mod join;
+mod last_resort;
 mod loose_ends;
 mod moved;
 mod names;
@@ -32,12 +32,15 @@ mod quorum_kept;
 mod quorum_lost;
 mod readdress;
 mod rebuild;
+mod recovery;
 mod refuse;
 mod remedy;
 mod remove;
 mod renew;
 mod repair;
 mod restore;
+mod restore_checks;
+mod restore_consent;
 mod seed;
 mod space;
 mod start;
@@ -52,22 +55,19 @@ mod tests;
 
 pub(super) use authority::strangers;
 pub(crate) use forecast::restore_after;
-pub use restore::RESTART_CONTROL_PLANE;
+pub use restore_consent::RESTART_CONTROL_PLANE;
 pub(crate) use unfinished::run_of_restore;
 
+use self::draft::{DecisionBuilder, Outcome, RefusalBuilder};
+use self::guards::Stage;
 use super::decision::{
-    Action, Decision, Diagnosis, EtcdDecision, EtcdPlaces, JoiningMember, Rebuilt, Refusal, Remedy,
-    WantedCluster,
+    Action, Decision, Diagnosis, EtcdDecision, EtcdPlaces, Refusal, Remedy, WantedCluster,
 };
 use super::diagnosis::diagnosis;
 use super::etcd_view::EtcdView;
 use super::goal::{Goal, Removal};
-use super::kube::decision::KubeDecision;
 use super::status::ClusterStatus;
 use indexmap::IndexMap;
-
-/// What brings a cluster back, whatever broke it.
-pub(super) const PLAY: &str = "rrecover play recover-control-plane";
 
 /// Decides from what was seen and what is wanted. Pure: no clock, no chance, no host is asked.
 ///
@@ -84,17 +84,7 @@ pub fn decide(wanted: &WantedCluster, status: &ClusterStatus) -> Result<Decision
         return Ok(decision);
     }
     let diagnosis = diagnose(&view);
-    let way = if view.split_brain() {
-        Err(two_quorums::split_brain(&view))
-    } else if let Err(refusal) = refuse::etcd_alone(&view)
-        .and_then(|()| unsafe_settings::refuse_restarts(&view))
-        .and_then(|()| refuse::unsupported(&view))
-    {
-        Err(refusal)
-    } else {
-        toward_goal(&view)
-    };
-    match possible(&view, way).and_then(|draft| refuse::outside_limit(&view, draft)) {
+    match guarded(&view) {
         Ok(mut draft) => {
             draft.etcd.stacked = view.stacked();
             let place = |host: &String| wanted.hosts.iter().position(|one| one.host == *host);
@@ -114,12 +104,39 @@ pub fn decide(wanted: &WantedCluster, status: &ClusterStatus) -> Result<Decision
             let distribution = view.distribution.name().to_owned();
             Ok(Decision { distribution, layout, ..draft.decision(diagnosis) })
         }
-        Err(refusal) => Err(Box::new(refusal.refusal(diagnosis))),
+        Err(refusal) => {
+            let mut way_out: Vec<String> =
+                last_resort::ways_out(&view, &refusal).iter().map(ToString::to_string).collect();
+            if refusal.only_unattended {
+                way_out.push("or leave out `--yes`, and answer the question".to_owned());
+            }
+            let RefusalBuilder { rule, reason, evidence, .. } = refusal;
+            Err(Box::new(Refusal { diagnosis, rule: rule.to_owned(), reason, evidence, way_out }))
+        }
     }
 }
 
+/// Why the decision would be refused with `--yes`, and the ways out that need no terminal; `None` if it would not be.
+pub(crate) fn refused_unattended(
+    wanted: &WantedCluster,
+    status: &ClusterStatus,
+) -> Option<(String, Vec<Remedy>)> {
+    let mut wanted = WantedCluster { unattended: true, ..wanted.clone() };
+    if rebuild::superseded(&EtcdView::new(&wanted, status)).is_some() {
+        wanted.snapshot = None;
+    }
+    let refusal = guarded(&EtcdView::new(&wanted, status)).err()?;
+    Some((refusal.reason, refusal.way_out))
+}
+
+/// Plans the goal between the first guards and the last.
+fn guarded(view: &EtcdView<'_>) -> Outcome {
+    let outcome = guards::before(Stage::Goal, view).and_then(|()| toward_goal(view));
+    guards::after(Stage::Decided, view, outcome)
+}
+
 /// What the run is for.
-fn toward_goal(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuilder> {
+fn toward_goal(view: &EtcdView<'_>) -> Outcome {
     match &view.wanted.goal {
         Goal::Remove(removal) => {
             remove::decide(view, removal, DecisionBuilder::new(Action::Nothing))
@@ -148,10 +165,9 @@ fn toward_goal(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuilder> {
         Goal::RetireAuthority => authority::retire(view),
         Goal::Tidy => tidy::decide(view),
         Goal::CheckUpgrade => upgrade::decide(view),
-        Goal::RollBack if view.wanted.snapshot.is_none() => Err(refuse::no_snapshot()),
-        Goal::Recover | Goal::RollBack => recovery(view),
+        Goal::Recover | Goal::RollBack => recovery::decide(view),
         Goal::Bootstrap => match rebuild::decide(view) {
-            Ok(None) => recovery(view),
+            Ok(None) => recovery::decide(view),
             Ok(Some(draft)) => Ok(draft),
             Err(refusal) => Err(refusal),
         },
@@ -179,136 +195,4 @@ fn places(view: &EtcdView<'_>, etcd: &EtcdDecision) -> IndexMap<String, EtcdPlac
         Some((host.clone(), EtcdPlaces::of(etcd)))
     });
     seen.collect()
-}
-
-/// Refuses what does not fit how etcd is laid out on its hosts.
-fn possible(
-    view: &EtcdView<'_>,
-    way: Result<DecisionBuilder, RefusalBuilder>,
-) -> Result<DecisionBuilder, RefusalBuilder> {
-    let way = match way {
-        // A recovery has looked at that before it refused; what it starts is left to be looked at.
-        Err(refusal) if view.wanted.goal == Goal::Recover => Err(refusal),
-        way => refuse::another_installer(view, way),
-    };
-    let draft = refuse::data_elsewhere(view, way?)?;
-    // "No changes needed" rests on what was seen.
-    if draft.action == Action::Nothing {
-        refuse::nothing_seen(view)?;
-    }
-    Ok(draft)
-}
-
-/// Brings etcd back, then the control planes.
-fn recovery(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuilder> {
-    let draft = etcd_recovery(view)?;
-    refuse::removed_unseen(view, &draft)?;
-    join::control_planes(view, draft)
-}
-
-/// What a recovery does about etcd.
-fn etcd_recovery(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuilder> {
-    two_quorums::rival_leaders(view)?;
-    let by_quorum = if view.quorum.present { quorum_kept::decide } else { quorum_lost::decide };
-    let way = unfinished::restore(view).or_else(|| restore::as_named(view));
-    unsafe_settings::remove_first(view, way.unwrap_or_else(|| by_quorum(view)))
-}
-
-/// What a recovery would decide if the operator wished otherwise.
-fn wished(
-    view: &EtcdView<'_>,
-    change: impl FnOnce(&mut WantedCluster),
-) -> Result<DecisionBuilder, RefusalBuilder> {
-    let mut wanted = view.wanted.clone();
-    wanted.unattended = false;
-    change(&mut wanted);
-    recovery(&EtcdView::new(&wanted, view.status))
-}
-
-/// A decision in the making.
-struct DecisionBuilder {
-    action: Action,
-    etcd: EtcdDecision,
-    kube: Option<KubeDecision>,
-    /// Members of kubeadm's own etcd that come with their control planes, when those join.
-    with_planes: Vec<JoiningMember>,
-    rebuild: Vec<Rebuilt>,
-    warnings: Vec<String>,
-    confirm: Vec<String>,
-}
-
-impl DecisionBuilder {
-    fn new(action: Action) -> Self {
-        let etcd = EtcdDecision::default();
-        Self {
-            action,
-            etcd,
-            kube: None,
-            with_planes: Vec::new(),
-            rebuild: Vec::new(),
-            warnings: Vec::new(),
-            confirm: Vec::new(),
-        }
-    }
-
-    fn warn(&mut self, text: impl Into<String>) {
-        self.warnings.push(text.into());
-    }
-
-    fn decision(mut self, diagnosis: Diagnosis) -> Decision {
-        self.etcd.action = Some(self.action);
-        self.etcd.quorum = diagnosis.quorum;
-        Decision {
-            diagnosis,
-            action: self.action,
-            distribution: String::new(),
-            etcd: self.etcd,
-            kube: self.kube,
-            rebuild: self.rebuild,
-            layout: IndexMap::new(),
-            warnings: self.warnings,
-            confirm: self.confirm,
-            losses: Vec::new(),
-            may_follow: Vec::new(),
-        }
-    }
-}
-
-/// A refusal in the making.
-struct RefusalBuilder {
-    rule: &'static str,
-    reason: String,
-    evidence: Vec<String>,
-    way_out: Vec<Remedy>,
-}
-
-impl RefusalBuilder {
-    fn new(rule: &'static str, reason: impl Into<String>) -> Self {
-        Self { rule, reason: reason.into(), evidence: Vec::new(), way_out: Vec::new() }
-    }
-
-    fn seen(mut self, evidence: impl IntoIterator<Item = String>) -> Self {
-        self.evidence.extend(evidence);
-        self
-    }
-
-    fn remedy(mut self, way: impl Into<Remedy>) -> Self {
-        self.way_out.push(way.into());
-        self
-    }
-
-    fn ways(mut self, ways: impl IntoIterator<Item = Remedy>) -> Self {
-        self.way_out.extend(ways);
-        self
-    }
-
-    fn refusal(self, diagnosis: Diagnosis) -> Refusal {
-        Refusal {
-            diagnosis,
-            rule: self.rule.to_owned(),
-            reason: self.reason,
-            evidence: self.evidence,
-            way_out: self.way_out.iter().map(ToString::to_string).collect(),
-        }
-    }
 }

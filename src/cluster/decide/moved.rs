@@ -1,13 +1,13 @@
 //! Hosts got other addresses than those by which the cluster knows them.
 
 use super::super::decision::{Action, JoiningMember};
-use super::super::etcd_view::{EtcdNode, EtcdView};
+use super::super::etcd_view::{EtcdNode, EtcdView, names as names_of, seen};
 use super::super::kube::decision::{ApiServer, KubeDecision, Moved};
-use super::super::kube::judge::KubeView;
+use super::super::kube_view::KubeView;
 use super::super::status::{HostStatus, Reach};
 use super::super::url;
-use super::super::words::{names as names_of, seen};
-use super::{DecisionBuilder, RefusalBuilder, endpoints, names, readdress};
+use super::draft::{DecisionBuilder, RefusalBuilder};
+use super::{endpoints, names, readdress};
 use indexmap::{IndexMap, IndexSet};
 use std::net::IpAddr;
 

@@ -3,7 +3,7 @@
 use super::super::decision::JoiningMember;
 use super::super::etcd_view::{EtcdNode, EtcdView};
 use super::super::wanted::{CLIENT_PORT, PEER_PORT, url_at};
-use super::RefusalBuilder;
+use super::draft::RefusalBuilder;
 
 /// What a member on this host is called and where it is reached. The name that the member list or
 /// the host's own configuration has wins over the inventory's; the inventory's address wins over

@@ -5,13 +5,14 @@ use super::super::decision::{Action, InstallerRestore, WantedNode};
 use super::super::etcd_view::{EtcdNode, EtcdView};
 use super::super::kube::certificates::Issuer;
 use super::super::kube::decision::KubeDecision;
-use super::super::kube::judge::KubeView;
 use super::super::kube::status::{Certificate, KubeHost};
+use super::super::kube_view::KubeView;
 use super::super::status::{HostStatus, Reach, Unit};
 use super::super::words::{are, listed};
-use super::restore::{confirm, confirm_unseen, usable_snapshot};
-use super::{DecisionBuilder, RefusalBuilder, approve as requests, names as identities, seed};
-use crate::distribution::{Distribution, Manager};
+use super::draft::{DecisionBuilder, RefusalBuilder};
+use super::restore_checks::usable_snapshot;
+use super::restore_consent::{confirm, confirm_unseen};
+use super::{approve as requests, names as identities, seed};
 use indexmap::IndexMap;
 
 /// The way out of a lost quorum, or back to a snapshot; `None` on other clusters.
@@ -32,7 +33,8 @@ fn of_one_host(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuilder> {
     }
     draft.etcd.coordinator = Some(identity.host.clone());
     // A new machine has nothing to stop.
-    let others = view.nodes.iter().filter(|one| is_its_own(one) && one.label() != identity.host);
+    let others =
+        view.nodes.iter().filter(|one| seed::is_its_own(one) && one.label() != identity.host);
     draft.etcd.by_installer = Some(InstallerRestore {
         host: identity.host.clone(),
         snapshot: view.snapshot.map(|snapshot| snapshot.path.clone()),
@@ -42,12 +44,6 @@ fn of_one_host(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuilder> {
     confirm(view, node, &survivors, &mut draft);
     confirm_unseen(view, &mut draft);
     Ok(draft)
-}
-
-/// Whether a host is a control plane of the distribution, and not a new machine.
-pub(super) fn is_its_own(node: &EtcdNode<'_>) -> bool {
-    let found = node.etcd().and_then(Distribution::recognized);
-    found.is_some_and(|one| one.strategy().manager == Manager::Operator)
 }
 
 /// Lets nodes in that have no valid certificate, and deletes those whose hosts are gone for good.

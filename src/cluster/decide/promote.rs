@@ -3,8 +3,9 @@
 use super::super::decision::Action;
 use super::super::etcd_view::EtcdView;
 use super::super::goal::Removal;
-use super::super::kube::judge::KubeView;
-use super::{DecisionBuilder, RefusalBuilder, grow, remove};
+use super::super::kube_view::KubeView;
+use super::draft::{DecisionBuilder, RefusalBuilder};
+use super::{grow, remove};
 
 /// Whoever was sent to another control plane is sent to this one. What holds is looked up on the way.
 pub(super) fn decide(view: &EtcdView<'_>, host: &str) -> Result<DecisionBuilder, RefusalBuilder> {

@@ -2,11 +2,11 @@
 
 use super::super::decision::Action;
 use super::super::etcd_view::EtcdView;
-use super::super::goal::Goal;
-use super::super::quorum_options::QuorumOptions;
-use super::super::replica::newest_restore;
 use super::super::status::{Leftover, LeftoverKind};
-use super::{DecisionBuilder, RefusalBuilder, refuse, repair, restore, start};
+use super::draft::{DecisionBuilder, RefusalBuilder};
+use super::guards::{self, Stage};
+use super::repair::finishes;
+use super::{repair, restore, start};
 use crate::distribution::Topic;
 
 pub(super) fn decide(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuilder> {
@@ -14,17 +14,12 @@ pub(super) fn decide(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuil
     if view.wanted.snapshot.is_some() && continued.is_none() {
         return roll_back(view);
     }
-    refuse::partition(view)?;
-    refuse::denied_members(view)?;
-    refuse::declared_but_healthy(view)?;
+    guards::before(Stage::Quorum, view)?;
     if let Some(draft) = start::stopped_members(view) {
         return Ok(draft);
     }
-    refuse::unhealthy(view)?;
-    let mut draft = refuse::another_installer(view, repair::repair(view))?;
-    if draft.action == Action::Repair {
-        refuse::denied(view)?;
-    }
+    guards::before(Stage::Repair, view)?;
+    let mut draft = guards::after(Stage::MembersPlanned, view, repair::repair(view))?;
     match continued {
         None => {}
         Some(run) if draft.action == Action::Repair => draft.confirm.push(format!(
@@ -46,26 +41,10 @@ pub(super) fn decide(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuil
     Ok(draft)
 }
 
-/// Whether a restore that is found is that of the run which died. Who goes back to a snapshot may have done so before,
-/// so there the marks have to name the same run.
-pub(super) fn finishes(view: &EtcdView<'_>) -> bool {
-    let restored_by = newest_restore(view.status).map(|run| run.trim_end_matches("-alone"));
-    let interrupted = view.wanted.interrupted_run.as_deref();
-    view.wanted.resumes
-        && (view.wanted.goal != Goal::RollBack
-            || (interrupted.is_some() && interrupted == restored_by))
-}
-
 /// Goes back to the snapshot, where that is what the run is for. Every member is looked at first: one
 /// that lives on unseen would be a second cluster.
 fn roll_back(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuilder> {
-    if view.wanted.goal != Goal::RollBack {
-        return Err(refuse::rollback(view));
-    }
-    refuse::partition(view)?;
-    refuse::denied(view)?;
-    refuse::unseen(view, &QuorumOptions::of(view))?;
-    refuse::alive_without_ssh(view)?;
+    guards::before(Stage::RollBack, view)?;
     restore::restore(view)
 }
 

@@ -2,7 +2,9 @@
 
 use super::super::etcd_view::EtcdView;
 use super::super::quorum_options::QuorumOptions;
-use super::{DecisionBuilder, RefusalBuilder, rebuild, refuse, restore, start};
+use super::draft::{DecisionBuilder, RefusalBuilder};
+use super::guards::{self, Stage};
+use super::{rebuild, restore, start};
 
 pub(super) fn decide(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuilder> {
     let options = QuorumOptions::of(view);
@@ -10,14 +12,9 @@ pub(super) fn decide(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuil
     if starts && let Some(draft) = start::back_to_quorum(view, &options) {
         return Ok(draft);
     }
-    refuse::nothing_seen(view)?;
-    refuse::denied(view)?;
-    refuse::led(view, &options)?;
-    refuse::fixable(view, &options)?;
-    refuse::unseen(view, &options)?;
-    refuse::alive_without_ssh(view)?;
+    guards::before(Stage::Restore, view)?;
     if starts && let Some(draft) = start::put_in_place(view, &options) {
         return Ok(draft);
     }
-    refuse::another_installer(view, restore::restore(view))
+    guards::after(Stage::MembersPlanned, view, restore::restore(view))
 }

@@ -5,8 +5,9 @@ use super::super::decision::{Action, ReaddressedMember};
 use super::super::etcd_view::{EtcdNode, EtcdView};
 use super::super::status::{Member, Reach};
 use super::super::url::same_url;
+use super::draft::{DecisionBuilder, RefusalBuilder};
+use super::names;
 use super::names::coordinator;
-use super::{DecisionBuilder, RefusalBuilder, names};
 
 pub(super) fn decide(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuilder> {
     if !view.quorum.present {

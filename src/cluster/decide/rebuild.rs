@@ -6,17 +6,19 @@
 use super::super::decision::{
     Action, OpenedBackup, OpenedHost, Rebuilt, SnapshotFile, WantedHost, WantedNode,
 };
-use super::super::etcd_view::{EtcdNode, EtcdView};
+use super::super::etcd_view::{EtcdNode, EtcdView, names};
 use super::super::goal::Goal;
-use super::super::kube::judge::KubeView;
 use super::super::kube::status::KubeHost;
+use super::super::kube_view::KubeView;
 use super::super::paths::Deployment;
 use super::super::quorum_options::survivors;
 use super::super::status::{EtcdHost, HostStatus, Reach, Unit};
 use super::super::url;
-use super::super::words::{are, listed, names};
-use super::restore::highest;
-use super::{DecisionBuilder, RefusalBuilder, refuse, seed, unfinished};
+use super::super::words::{are, listed};
+use super::draft::{DecisionBuilder, RefusalBuilder};
+use super::guards::{self, Stage};
+use super::restore_consent::highest;
+use super::{refuse, seed, unfinished};
 use indexmap::{IndexMap, IndexSet};
 
 /// Why the snapshot is not restored: it was already, or what the hosts have is at least as new. One that the
@@ -117,8 +119,7 @@ pub(super) fn decide(view: &EtcdView<'_>) -> Result<Option<DecisionBuilder>, Ref
     if hosts.is_empty() {
         return compared(view).map(|()| None);
     }
-    refuse::nothing_seen(view)?;
-    refuse::denied(view)?;
+    guards::before(Stage::Rebuild, view)?;
     let has_server = |host: &&str| {
         let etcd = view.status.hosts.get(*host).and_then(|seen| seen.etcd.as_ref());
         etcd.is_some_and(|etcd| etcd.unit != Unit::Absent)

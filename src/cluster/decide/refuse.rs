@@ -1,14 +1,14 @@
-//! The safety rules that stop a run before it changes anything.
+//! The safety rules that stop a run before it changes anything. `guards` has their order.
 
 use super::super::decision::{Action, DeadMember, MemberVerdict, Remedy};
-use super::super::etcd_view::{EtcdNode, EtcdView};
+use super::super::etcd_view::{EtcdNode, EtcdView, names, option, seen};
 use super::super::goal::Goal;
 use super::super::paths::Deployment;
 use super::super::quorum_options::{QuorumOptions, fenced};
 use super::super::status::LeftoverKind;
-use super::super::words::{are, listed, names, option, seen};
-use super::remedy::remedies;
-use super::{DecisionBuilder, RefusalBuilder, loose_ends, wished};
+use super::super::words::{are, listed};
+use super::draft::{DecisionBuilder, LastResort, RefusalBuilder};
+use super::remedy::{last_resort, remedies, unmark};
 use crate::distribution::Distribution;
 
 /// A goal that the cluster's distribution does not support.
@@ -56,9 +56,17 @@ pub(super) fn rollback(view: &EtcdView<'_>) -> RefusalBuilder {
 }
 
 /// Going back needs somewhere to go.
-pub(super) fn no_snapshot() -> RefusalBuilder {
-    RefusalBuilder::new("P11", "no snapshot was given to go back to")
-        .remedy(Remedy::from("name one").by("-e etcd_snapshot=FILE"))
+pub(super) fn no_snapshot(view: &EtcdView<'_>) -> Result<(), RefusalBuilder> {
+    if view.wanted.goal != Goal::RollBack || view.wanted.snapshot.is_some() {
+        return Ok(());
+    }
+    Err(RefusalBuilder::new("P11", "no snapshot was given to go back to")
+        .remedy(Remedy::from("name one").by("-e etcd_snapshot=FILE")))
+}
+
+/// Only the playbook for it rolls a cluster with quorum back.
+pub(super) fn unasked_rollback(view: &EtcdView<'_>) -> Result<(), RefusalBuilder> {
+    if view.wanted.goal == Goal::RollBack { Ok(()) } else { Err(rollback(view)) }
 }
 
 /// A member that runs but does not see the quorum next to it is cut off, not broken.
@@ -95,7 +103,15 @@ pub(super) fn denied(view: &EtcdView<'_>) -> Result<(), RefusalBuilder> {
     if denied.is_empty() { Ok(()) } else { Err(no_access(&denied)) }
 }
 
-/// The same, for members that nobody hears.
+/// A repair changes the configuration of every host, so it has to reach all that answer.
+pub(super) fn denied_in_repair(
+    view: &EtcdView<'_>,
+    draft: &DecisionBuilder,
+) -> Result<(), RefusalBuilder> {
+    if draft.action == Action::Repair { denied(view) } else { Ok(()) }
+}
+
+/// A member that no other member hears has to be probed.
 pub(super) fn denied_members(view: &EtcdView<'_>) -> Result<(), RefusalBuilder> {
     let denied: Vec<&EtcdNode<'_>> = view
         .nodes
@@ -119,7 +135,7 @@ pub(super) fn declared_but_healthy(view: &EtcdView<'_>) -> Result<(), RefusalBui
     let all_the_same = format!("only to replace {list} all the same");
     Err(RefusalBuilder::new("P07", format!("{list} {are} marked broken, but healthy"))
         .seen(seen(&healthy))
-        .remedy(loose_ends::unmark(view, &healthy))
+        .remedy(unmark(view, &healthy))
         .remedy(Remedy::from(all_the_same).by("-e trust_declared=true")))
 }
 
@@ -139,7 +155,6 @@ pub(super) fn is_replaced(view: &EtcdView<'_>, node: &EtcdNode<'_>) -> bool {
 
 /// No change while a voter that stays is not healthy.
 pub(super) fn unhealthy(view: &EtcdView<'_>) -> Result<(), RefusalBuilder> {
-    super::divergence::undecided(view)?;
     let unwell: Vec<&EtcdNode<'_>> = view
         .voters()
         .filter(|node| !node.declared() && !node.healthy() && !is_dead(node.verdict))
@@ -150,7 +165,10 @@ pub(super) fn unhealthy(view: &EtcdView<'_>) -> Result<(), RefusalBuilder> {
     let (list, are) = (names(&unwell), are(unwell.len(), "is", "are"));
     let reason =
         format!("{list} {are} not healthy, and etcd's members can't change before that is fixed");
-    Err(RefusalBuilder::new("I-05", reason).seen(seen(&unwell)).ways(remedies(view, &unwell)))
+    Err(RefusalBuilder::new("I-05", reason)
+        .seen(seen(&unwell))
+        .ways(remedies(view, &unwell))
+        .or_else(last_resort(&unwell)))
 }
 
 /// Whether a member with this verdict cannot come back by itself.
@@ -184,11 +202,17 @@ pub(super) fn nothing_seen(view: &EtcdView<'_>) -> Result<(), RefusalBuilder> {
         ))
 }
 
-/// Quorum may be there, it was only not proved: never the time for a restore.
-pub(super) fn led(
+/// "No changes needed" has to rest on a probe.
+pub(super) fn nothing_to_do_unseen(
     view: &EtcdView<'_>,
-    options: &QuorumOptions<'_, '_>,
+    draft: &DecisionBuilder,
 ) -> Result<(), RefusalBuilder> {
+    if draft.action == Action::Nothing { nothing_seen(view) } else { Ok(()) }
+}
+
+/// Quorum may be there, it was only not proved: never the time for a restore.
+pub(super) fn led(view: &EtcdView<'_>) -> Result<(), RefusalBuilder> {
+    let options = QuorumOptions::of(view);
     let follows: Vec<&EtcdNode<'_>> =
         view.members().filter(|node| node.view.is_some_and(|view| view.leader.is_some())).collect();
     if !follows.is_empty() {
@@ -216,10 +240,8 @@ pub(super) fn led(
 }
 
 /// Members whose data is intact are fixed, not restored from.
-pub(super) fn fixable(
-    view: &EtcdView<'_>,
-    options: &QuorumOptions<'_, '_>,
-) -> Result<(), RefusalBuilder> {
+pub(super) fn fixable(view: &EtcdView<'_>) -> Result<(), RefusalBuilder> {
+    let options = QuorumOptions::of(view);
     if !options.fixing_suffices(view) {
         return Ok(());
     }
@@ -228,20 +250,29 @@ pub(super) fn fixable(
     let reason =
         format!("the data on {list} is still there, and quorum is back once {they} can join again");
     let ways = remedies(view, &options.fixable);
-    Err(RefusalBuilder::new("I-03", reason).seen(seen(&options.fixable)).ways(ways))
+    Err(RefusalBuilder::new("I-03", reason)
+        .seen(seen(&options.fixable))
+        .ways(ways)
+        .or_else(last_resort(&options.fixable)))
 }
 
-/// An unreachable host may still have its data: it is not taken for lost.
-pub(super) fn unseen(
-    view: &EtcdView<'_>,
-    options: &QuorumOptions<'_, '_>,
-) -> Result<(), RefusalBuilder> {
+/// An unreachable member may still have its data: it is not taken for lost.
+pub(super) fn unseen_members(view: &EtcdView<'_>) -> Result<(), RefusalBuilder> {
+    unseen(view, &QuorumOptions::of(view))
+}
+
+/// The same for every unreachable host: the member list may be that of the side which is given up.
+pub(super) fn unseen_hosts(view: &EtcdView<'_>) -> Result<(), RefusalBuilder> {
+    let down = view.nodes.iter().filter(|node| node.verdict == MemberVerdict::HostDown).collect();
+    unseen(view, &QuorumOptions { unseen: down, ..QuorumOptions::of(view) })
+}
+
+fn unseen(view: &EtcdView<'_>, options: &QuorumOptions<'_, '_>) -> Result<(), RefusalBuilder> {
     let unknown = options.unknown(view);
     if unknown.is_empty() {
         return Ok(());
     }
-    let certify: Vec<&EtcdNode<'_>> =
-        options.unseen.iter().copied().filter(|node| !node.declared()).collect();
+    let certify = options.unseen.iter().filter(|node| !node.declared()).map(|node| node.label());
     let (are, its) = (are(unknown.len(), "is", "are"), are(unknown.len(), "its", "their"));
     let reason =
         format!("{} {are} unreachable, which doesn't mean {its} data is lost", names(&unknown));
@@ -252,26 +283,7 @@ pub(super) fn unseen(
     Err(RefusalBuilder::new("I-02", reason)
         .seen(seen(&unknown))
         .remedy(back)
-        .remedy(gone(view, &certify)))
-}
-
-/// What is left when hosts that nobody sees never come back, with what it loses.
-fn gone(view: &EtcdView<'_>, hosts: &[&EtcdNode<'_>]) -> Remedy {
-    let (list, are) = (names(hosts), are(hosts.len(), "is", "are"));
-    let way =
-        Remedy::from(format!("only if {list} {are} gone for good, or certain to stay powered off"));
-    let command = format!("-e rr_fence_confirmed={}", option(hosts));
-    let named = hosts.iter().map(|node| node.label()).collect();
-    match wished(view, |wanted| wanted.fenced = named) {
-        Ok(draft) => {
-            let loss = draft.etcd.restore.map(|restore| restore.expected_loss);
-            way.by(command).losing(loss.unwrap_or_default())
-        }
-        Err(refusal) if refusal.rule == "P10" => way
-            .by(format!("{command} -e etcd_snapshot=FILE"))
-            .losing("everything written after that snapshot"),
-        Err(_) => way.by(command).losing("writes that no other host has, if any"),
-    }
+        .or_else(Some(LastResort::Fence(certify.collect()))))
 }
 
 /// A silent host may only be restarting. Who reads the question can tell; `--yes` cannot, so then
@@ -288,7 +300,8 @@ pub(super) fn removed_unseen(
     let reason = format!(
         "{list} {are} unreachable, and `--yes` alone doesn't confirm that {list} can be removed"
     );
-    Err(RefusalBuilder::new("I-02", reason)
+    let refusal = RefusalBuilder { only_unattended: true, ..RefusalBuilder::new("I-02", reason) };
+    Err(refusal
         .seen(seen(&unseen))
         .remedy(format!(
             "bring {list} back online, or wait until a restart is over, then try again"
@@ -298,8 +311,7 @@ pub(super) fn removed_unseen(
                 "only if {list} {are} gone for good, or certain to stay powered off"
             ))
             .by(format!("-e rr_fence_confirmed={}", option(&unseen))),
-        )
-        .remedy("or leave out `--yes`, and answer the question"))
+        ))
 }
 
 /// Members that are to be removed, and are only known to be unreachable: nobody has given them up.
@@ -344,11 +356,11 @@ pub(super) fn alive_without_ssh(view: &EtcdView<'_>) -> Result<(), RefusalBuilde
 /// it has written down about its members would be wrong after a change of ours.
 pub(super) fn another_installer(
     view: &EtcdView<'_>,
-    way: Result<DecisionBuilder, RefusalBuilder>,
-) -> Result<DecisionBuilder, RefusalBuilder> {
-    let action = way.as_ref().ok().map(|draft| draft.action);
+    draft: Option<&DecisionBuilder>,
+) -> Result<(), RefusalBuilder> {
+    let action = draft.map(|draft| draft.action);
     if view.operated() || matches!(action, Some(Action::Nothing | Action::Approve | Action::Tidy)) {
-        return way;
+        return Ok(());
     }
     for (host, status) in &view.status.hosts {
         let Some(etcd) = &status.etcd else { continue };
@@ -364,15 +376,15 @@ pub(super) fn another_installer(
         );
         return Err(RefusalBuilder::new("P07", reason).remedy(other.guide));
     }
-    way
+    Ok(())
 }
 
 /// What is looked at, saved and moved must be what etcd runs on: a data directory elsewhere would be
 /// taken for lost.
 pub(super) fn data_elsewhere(
     view: &EtcdView<'_>,
-    draft: DecisionBuilder,
-) -> Result<DecisionBuilder, RefusalBuilder> {
+    draft: &DecisionBuilder,
+) -> Result<(), RefusalBuilder> {
     // Nothing that these do is about data.
     if matches!(
         draft.action,
@@ -383,7 +395,7 @@ pub(super) fn data_elsewhere(
             | Action::Approve
             | Action::Tidy
     ) {
-        return Ok(draft);
+        return Ok(());
     }
     for (host, status) in &view.status.hosts {
         let (Some(etcd), Some(config)) = (&status.etcd, status.config()) else { continue };
@@ -416,17 +428,17 @@ pub(super) fn data_elsewhere(
                 )));
         }
     }
-    Ok(draft)
+    Ok(())
 }
 
 /// `--limit` never narrows a recovery silently.
 pub(super) fn outside_limit(
     view: &EtcdView<'_>,
-    draft: DecisionBuilder,
-) -> Result<DecisionBuilder, RefusalBuilder> {
-    let Some(limit) = &view.wanted.limit else { return Ok(draft) };
+    draft: &DecisionBuilder,
+) -> Result<(), RefusalBuilder> {
+    let Some(limit) = &view.wanted.limit else { return Ok(()) };
     if draft.action == Action::Nothing {
-        return Ok(draft);
+        return Ok(());
     }
     let etcd = &draft.etcd;
     let joining = etcd.joining.iter().map(|member| &member.host);
@@ -447,7 +459,7 @@ pub(super) fn outside_limit(
         }
     }
     if outside.is_empty() {
-        return Ok(draft);
+        return Ok(());
     }
     let more: Vec<&str> = limit.iter().map(String::as_str).chain(outside.iter().copied()).collect();
     let outside: Vec<String> = outside.into_iter().map(str::to_owned).collect();

@@ -1,24 +1,22 @@
 //! What mends a member that is not healthy, and neither dead nor marked broken.
 
 use super::super::decision::{MemberVerdict, Remedy};
-use super::super::etcd_view::{EtcdNode, EtcdView};
+use super::super::etcd_view::{EtcdNode, EtcdView, names};
 use super::super::paths::Deployment;
-use super::super::quorum_options::QuorumOptions;
-use super::super::words::{are, names};
-use super::{PLAY, space, wished};
+use super::super::words::{PLAY, are, listed};
+use super::draft::LastResort;
+use super::space;
 
 /// What mends each of them. None is removed that has good data, unless nobody knows what is wrong with it.
 pub(super) fn remedies(view: &EtcdView<'_>, unwell: &[&EtcdNode<'_>]) -> Vec<Remedy> {
     let full = unwell.iter().any(|node| space::is_used_up(node));
     let mut ways: Vec<Remedy> = full.then(|| space::make_room(view)).into_iter().collect();
     let others = unwell.iter().filter(|node| !space::is_used_up(node));
-    ways.extend(others.clone().map(|node| remedy(view, node)));
+    ways.extend(others.map(|node| remedy(view, node)));
     // A member that waits for quorum can't tell whether the others are off or cut off.
     if !view.quorum.present && unwell.iter().any(|node| node.verdict == MemberVerdict::Unknown) {
         ways.push("restore the network between the etcd hosts (port 2380), if they can't reach each other".into());
     }
-    let unclear: Vec<&EtcdNode<'_>> = others.copied().filter(|node| is_unclear(node)).collect();
-    ways.extend(last_resort(view, &unclear));
     ways.dedup();
     ways
 }
@@ -31,38 +29,12 @@ fn is_unclear(node: &EtcdNode<'_>) -> bool {
     )
 }
 
-/// Marked broken, a member is replaced: by one with the others' data where there is quorum, else in a restore.
-fn last_resort(view: &EtcdView<'_>, unwell: &[&EtcdNode<'_>]) -> Option<Remedy> {
-    let listed = unwell.iter().filter(|node| node.wanted.is_some());
-    let hosts: Vec<&str> = listed.filter_map(|node| node.host).collect();
-    if hosts.is_empty() || hosts.len() < unwell.len() {
-        return None;
-    }
-    let unseen = QuorumOptions::of(view).unknown(view);
-    let draft = wished(view, |wanted| {
-        // That command asks for these by itself.
-        wanted.fenced.extend(unseen.iter().map(|node| node.label()));
-        for host in &mut wanted.hosts {
-            host.declared_broken |= hosts.contains(&host.host.as_str());
-        }
-    });
-    let draft = draft.ok()?;
-    let marks = hosts.iter().map(|host| format!("`rrecover inventory mark-broken {host}`"));
-    let marks = marks.collect::<Vec<_>>().join(", ");
-    let list = names(unwell);
-    let way = match draft.etcd.restore {
-        None => {
-            let gets =
-                are(hosts.len(), "it then joins anew and gets", "they then join anew and get");
-            format!(
-                "only if that doesn't help, replace the member on {list}: {marks}, then `{PLAY}`; {gets} the \
-                 others' data"
-            )
-        }
-        Some(_) => format!("only if {list} can't be mended: {marks}, then `{PLAY}`"),
-    };
-    let loss = draft.etcd.restore.map(|restore| restore.expected_loss).unwrap_or_default();
-    Some(Remedy::from(way).losing(loss))
+/// Members whose trouble is unclear can be replaced, if the inventory has all of them.
+pub(super) fn last_resort(unwell: &[&EtcdNode<'_>]) -> Option<LastResort> {
+    let unclear = unwell.iter().filter(|node| !space::is_used_up(node) && is_unclear(node));
+    let hosts: Option<Box<[String]>> =
+        unclear.map(|node| Some(node.wanted?.host.clone())).collect();
+    hosts.filter(|hosts| !hosts.is_empty()).map(LastResort::Replace)
 }
 
 fn remedy(view: &EtcdView<'_>, node: &EtcdNode<'_>) -> Remedy {
@@ -103,4 +75,25 @@ pub(super) fn log(view: &EtcdView<'_>, node: &EtcdNode<'_>) -> String {
         _ => format!("journalctl -u {} -n 50 --no-pager", server.or(found).unwrap_or("etcd")),
     };
     format!("rrecover exec -b {} -- {log}", node.label())
+}
+
+/// What is healthy and marked broken would be taken for broken the next time.
+pub(super) fn unmark(view: &EtcdView<'_>, nodes: &[&EtcdNode<'_>]) -> Remedy {
+    let (list, are) = (names(nodes), are(nodes.len(), "is", "are"));
+    let group = view.broken_group();
+    let unmark = |node: &EtcdNode<'_>| format!("rrecover inventory unmark {}", node.label());
+    if let [one] = nodes
+        && one.in_etcd()
+    {
+        return Remedy::from(format!("take {list}, which {are} healthy, out of `{group}`"))
+            .by(unmark(one));
+    }
+    let mut commands = Vec::new();
+    for node in nodes {
+        if !node.in_etcd() {
+            commands.push(format!("`rrecover inventory add {} --group etcd`", node.label()));
+        }
+        commands.push(format!("`{}`", unmark(node)));
+    }
+    format!("keep {list}, which {are} healthy: {}", listed(&commands, "and")).into()
 }

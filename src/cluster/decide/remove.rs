@@ -1,17 +1,18 @@
 //! Nodes leave the cluster for good: workers, control planes, etcd members.
 
 use super::super::decision::{Action, EmbeddedEtcd, JoiningMember, WantedNode};
-use super::super::etcd_view::{EtcdNode, EtcdView};
+use super::super::etcd_view::{EtcdNode, EtcdView, names as names_of, seen};
 use super::super::goal::Removal;
 use super::super::kube::decision::{KubeDecision, LeavingNode};
-use super::super::kube::judge::KubeView;
 use super::super::kube::status::KubeHost;
+use super::super::kube_view::KubeView;
 use super::super::quorum::keeps_quorum;
 use super::super::status::{EtcdHost, HostStatus, Reach, Unit};
-use super::super::words::{are, names as names_of, seen};
+use super::super::words::are;
+use super::draft::{DecisionBuilder, RefusalBuilder};
 use super::names::coordinator;
 use super::repair::{dead_member, is_converged};
-use super::{DecisionBuilder, RefusalBuilder, endpoints, grow, names};
+use super::{endpoints, grow, names};
 
 /// Who leaves, after those have joined that `draft` lets join.
 pub(super) fn decide(

@@ -1,15 +1,16 @@
 //! Quorum is there: remove what is dead, set aside what is left of it, grow back.
 
 use super::super::decision::{Action, DeadMember, JoiningMember, MemberVerdict, Remedy};
-use super::super::etcd_view::{EtcdNode, EtcdView};
+use super::super::etcd_view::{EtcdNode, EtcdView, names as names_of, seen};
+use super::super::goal::Goal;
 use super::super::paths::Deployment;
 use super::super::quorum::keeps_quorum;
+use super::super::replica::newest_restore;
 use super::super::status::Reach;
 use super::super::url::same_urls;
-use super::super::words::{names as names_of, seen};
+use super::draft::{DecisionBuilder, RefusalBuilder};
 use super::grow::{self, Base};
-use super::quorum_kept::finishes;
-use super::{DecisionBuilder, RefusalBuilder, divergence, loose_ends, names, refuse, space};
+use super::{divergence, names, refuse, remedy, space};
 use crate::distribution::Manager;
 
 pub(super) fn repair(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuilder> {
@@ -126,7 +127,7 @@ fn removable(view: &EtcdView<'_>, dead: &[&EtcdNode<'_>]) -> Result<(), RefusalB
 fn keep(view: &EtcdView<'_>, working: &[&EtcdNode<'_>]) -> Vec<Remedy> {
     let full = working.iter().any(|node| space::is_used_up(node));
     let room = full.then(|| space::make_room(view));
-    room.into_iter().chain([loose_ends::unmark(view, working)]).collect()
+    room.into_iter().chain([remedy::unmark(view, working)]).collect()
 }
 
 /// Those that are to be removed, and count for quorum.
@@ -176,7 +177,7 @@ fn warn_of_staying(view: &EtcdView<'_>, stays: &[&EtcdNode<'_>], draft: &mut Dec
             let by = run.map_or("a recovery".to_owned(), |run| format!("run {run}"));
             draft.warn(format!(
                 "{label} is marked broken, but {by} made it healthy: it stays; {}",
-                loose_ends::unmark(view, &[node])
+                remedy::unmark(view, &[node])
             ));
         } else if !node.in_etcd() {
             draft.warn(format!(
@@ -281,4 +282,14 @@ pub(super) fn is_converged(view: &EtcdView<'_>, promised: &[JoiningMember]) -> b
                 written.is_empty() || same_urls(&written, &urls)
             })
         })
+}
+
+/// Whether a restore that is found is that of the run which died. Who goes back to a snapshot may have done so before,
+/// so there the marks have to name the same run.
+pub(super) fn finishes(view: &EtcdView<'_>) -> bool {
+    let restored_by = newest_restore(view.status).map(|run| run.trim_end_matches("-alone"));
+    let interrupted = view.wanted.interrupted_run.as_deref();
+    view.wanted.resumes
+        && (view.wanted.goal != Goal::RollBack
+            || (interrupted.is_some() && interrupted == restored_by))
 }

@@ -1,15 +1,15 @@
 //! Which host a lost cluster is restored on: the most advanced one, wherever it is listed.
 
-use std::cmp::Reverse;
-
 use super::super::decision::{Remedy, ToolSource};
-use super::super::etcd_view::{EtcdNode, EtcdView, rank};
+use super::super::etcd_view::{EtcdNode, EtcdView, rank, seen};
 use super::super::quorum_options::{QuorumOptions, is_survivor, survivors};
 use super::super::status::{DataContent, EtcdHost, LeftoverKind, Unit};
 use super::super::version::Version;
-use super::super::words::seen;
+use super::draft::RefusalBuilder;
+use super::no_data;
 use super::start::is_outdated;
-use super::{RefusalBuilder, no_data, operator};
+use crate::distribution::{Distribution, Manager};
+use std::cmp::Reverse;
 
 /// Where the data of a seed is, best source first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -87,7 +87,7 @@ fn named<'p, 'a>(view: &'p EtcdView<'a>, host: &str) -> Result<&'p EtcdNode<'a>,
 pub(super) fn any<'p, 'a>(view: &'p EtcdView<'a>) -> Result<&'p EtcdNode<'a>, RefusalBuilder> {
     let hosts = view.nodes.iter().filter(|node| node.in_etcd() && node.reached());
     let is_new = |node: &EtcdNode<'_>| node.etcd().is_none_or(|etcd| etcd.unit == Unit::Absent);
-    let host = hosts.min_by_key(|node| (!operator::is_its_own(node), is_new(node)));
+    let host = hosts.min_by_key(|node| (!is_its_own(node), is_new(node)));
     survivors(view).into_iter().next().or(host).ok_or_else(|| {
         RefusalBuilder::new("I-02", "no host of etcd can be reached, so none can be restored")
             .remedy("restore SSH access to one of them")
@@ -111,7 +111,7 @@ fn nothing_left(view: &EtcdView<'_>) -> RefusalBuilder {
     } else if let Some((node, etcd)) =
         view.nodes.iter().find(versioned).and_then(|node| Some((node, node.etcd()?)))
     {
-        let (tools, host) = (missing_tools(etcd), node.label());
+        let ((tools, _), host) = (missing_tools(etcd), node.label());
         format!("install {tools} on {host}, then restore a snapshot there").into()
     } else {
         "install etcd and etcdutl on a host of `etcd`, to restore a snapshot there".into()
@@ -216,11 +216,12 @@ pub(super) fn tool(etcd: &EtcdHost) -> Result<(&'static str, Version), String> {
 }
 
 /// What a host needs to restore a snapshot and hasn't, with the server's version.
-pub(super) fn missing_tools(etcd: &EtcdHost) -> String {
+/// The second value is the pronoun for them.
+pub(super) fn missing_tools(etcd: &EtcdHost) -> (String, &'static str) {
     let version = etcd.tools.etcd.as_deref().unwrap_or("of the server's version");
     match etcd.tools.etcdctl {
-        Some(_) => format!("`etcdutl` {version}"),
-        None => format!("`etcdctl` and `etcdutl` {version}"),
+        Some(_) => (format!("`etcdutl` {version}"), "it"),
+        None => (format!("`etcdctl` and `etcdutl` {version}"), "them"),
     }
 }
 
@@ -240,4 +241,10 @@ pub(super) fn tool_elsewhere(
 
 fn can_restore(etcd: &EtcdHost) -> bool {
     tool(etcd).is_ok() && !etcd.data.read_only
+}
+
+/// Whether a host is a control plane of the distribution, and not a new machine.
+pub(super) fn is_its_own(node: &EtcdNode<'_>) -> bool {
+    let found = node.etcd().and_then(Distribution::recognized);
+    found.is_some_and(|one| one.strategy().manager == Manager::Operator)
 }

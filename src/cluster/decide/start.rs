@@ -1,12 +1,11 @@
 //! Starting what is merely stopped: nothing can be lost by it, and it may be all that is needed.
 
 use super::super::decision::{Action, MemberVerdict};
-use super::super::etcd_view::{EtcdNode, EtcdView};
+use super::super::etcd_view::{EtcdNode, EtcdView, names};
 use super::super::quorum_options::{QuorumOptions, can_start, survivors};
 use super::super::replica::{Replica, newest_restore};
 use super::super::status::{EtcdHost, LeftoverKind};
-use super::super::words::names;
-use super::DecisionBuilder;
+use super::draft::DecisionBuilder;
 
 /// With quorum: members that are stopped and not declared broken are started, not removed.
 pub(super) fn stopped_members(view: &EtcdView<'_>) -> Option<DecisionBuilder> {

@@ -4,9 +4,10 @@
 use super::super::decision::Action;
 use super::super::etcd_view::EtcdView;
 use super::super::kube::decision::KubeDecision;
-use super::super::kube::judge::{KubeView, NodeVerdict, judge};
+use super::super::kube_view::{KubeView, NodeVerdict, judge};
 use super::super::status::Unit;
-use super::{DecisionBuilder, RefusalBuilder, approve, endpoints};
+use super::draft::{DecisionBuilder, RefusalBuilder};
+use super::{approve, endpoints};
 
 /// Looks at every host whose kubelet runs. Nodes that no host has are deleted when the operator says that they are off.
 pub(super) fn decide(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuilder> {

@@ -2,20 +2,23 @@
 
 use super::super::decision::Remedy;
 use super::super::etcd_view::{Cluster, EtcdView};
-use super::super::words::listed;
-use super::{PLAY, RefusalBuilder};
+use super::super::words::{PLAY, listed};
+use super::draft::RefusalBuilder;
 
 /// Two quorums with different cluster IDs.
-pub(super) fn split_brain(view: &EtcdView<'_>) -> RefusalBuilder {
+pub(super) fn split_brain(view: &EtcdView<'_>) -> Result<(), RefusalBuilder> {
+    if !view.split_brain() {
+        return Ok(());
+    }
     let refusal = RefusalBuilder::new(
         "I-03",
         "two etcd clusters have quorum side by side, and only you can say which is right",
     );
     let clusters = view.clusters.iter().filter(|cluster| cluster.count.quorum.present);
-    clusters.fold(refusal, |refusal, cluster| {
+    Err(clusters.fold(refusal, |refusal, cluster| {
         let (seen, stop) = one_of_two(view, cluster);
         refusal.seen([seen]).remedy(stop)
-    })
+    }))
 }
 
 /// Two quorums with one cluster ID, unless the operator has named the data to go on with.

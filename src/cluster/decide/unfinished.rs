@@ -6,8 +6,10 @@ use super::super::goal::Goal;
 use super::super::replica::{Replica, newest_restore};
 use super::super::status::{ClusterStatus, Leftover, LeftoverKind, RestoreRecord, RunState};
 use super::super::url::same_url;
+use super::super::words::PLAY;
+use super::draft::{DecisionBuilder, RefusalBuilder};
 use super::grow::{self, Base};
-use super::{DecisionBuilder, PLAY, RefusalBuilder, repair, seed};
+use super::{repair, seed};
 
 /// A restore of several members together that no member has served with yet.
 struct InPlace<'a> {
@@ -113,7 +115,7 @@ pub(super) fn restore(view: &EtcdView<'_>) -> Option<Result<DecisionBuilder, Ref
         in_place,
         ..Restore::default()
     });
-    super::restore::warn_of_caches(view, source.etcd, &mut draft);
+    super::restore_consent::warn_of_caches(view, source.etcd, &mut draft);
     Some(Ok(draft))
 }
 

@@ -1,12 +1,12 @@
 //! Settings that would break up the cluster: a recovery removes them first, and nothing else restarts etcd with them.
 
 use super::super::decision::{Action, Remedy};
-use super::super::etcd_view::{EtcdNode, EtcdView};
+use super::super::etcd_view::{EtcdNode, EtcdView, names, seen};
 use super::super::goal::Goal;
 use super::super::status::{EtcdHost, UnsafeSetting};
 use super::super::unsafe_settings::FORCE;
-use super::super::words::{names, seen};
-use super::{DecisionBuilder, PLAY, RefusalBuilder};
+use super::super::words::PLAY;
+use super::draft::{DecisionBuilder, RefusalBuilder};
 
 /// The settings on a host that have to go. `initial-cluster-state=new` is how a cluster is first started, so it counts only
 /// next to a live one.

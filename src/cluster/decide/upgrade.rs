@@ -1,12 +1,13 @@
 //! Whatever would stand in the way of an upgrade of etcd or Kubernetes.
 
 use super::super::decision::{Action, Remedy};
-use super::super::etcd_view::{EtcdNode, EtcdView};
-use super::super::kube::judge::{KubeView, judge};
+use super::super::etcd_view::{EtcdNode, EtcdView, names};
 use super::super::kube::status::NodeView;
+use super::super::kube_view::{KubeView, judge};
 use super::super::version::Version;
-use super::super::words::{listed, names};
-use super::{DecisionBuilder, RefusalBuilder, advice};
+use super::super::words::listed;
+use super::draft::{DecisionBuilder, RefusalBuilder};
+use super::{advice, loose_ends};
 
 /// In seconds.
 const DAY: i64 = 86_400;
@@ -15,7 +16,7 @@ const DAY: i64 = 86_400;
 pub(super) fn decide(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuilder> {
     let mut ways = advice::ways_out(view);
     ways.extend(learners(view));
-    ways.extend(versions(view).filter(|way| !ways.contains(way)));
+    ways.extend(loose_ends::versions(view).filter(|way| !ways.contains(way)));
     let kubernetes = judge(view.wanted, view.status).map(|judged| judged.next);
     ways.extend(kubernetes.filter(|next| !next.is_empty()).map(Remedy::from));
     ways.extend(kubernetes_versions(view).into_iter().map(Remedy::from));
@@ -43,16 +44,6 @@ fn learners(view: &EtcdView<'_>) -> Option<Remedy> {
     let learners: Vec<&EtcdNode<'_>> = view.members().filter(is_learner).collect();
     let what = format!("have {} finish joining: it is a learner", names(&learners));
     (!learners.is_empty()).then(|| Remedy::from(what).by("rrecover play recover-control-plane"))
-}
-
-/// An upgrade that was begun is finished first: etcd allows for one minor version between its members.
-pub(super) fn versions(view: &EtcdView<'_>) -> Option<Remedy> {
-    let version = |node: &EtcdNode<'_>| node.view.map(|view| view.version.clone());
-    let newest = view.members().filter_map(version).max_by_key(|version| numbers(version))?;
-    let older = |node: &&EtcdNode<'_>| version(node).is_some_and(|version| version != newest);
-    let older: Vec<&EtcdNode<'_>> = view.members().filter(older).collect();
-    let what = format!("update etcd on {} to {newest}, as on the others", names(&older));
-    (!older.is_empty()).then(|| what.into())
 }
 
 /// Kubernetes goes up by one minor version at a time, on all control planes before the next one. A kubelet is never newer
@@ -118,8 +109,4 @@ fn backup(view: &EtcdView<'_>) -> Option<Remedy> {
         }
     };
     Some(format!("take a backup with `backup create`: {why}").into())
-}
-
-fn numbers(version: &str) -> Vec<u32> {
-    version.split('.').map_while(|part| part.parse().ok()).collect()
 }

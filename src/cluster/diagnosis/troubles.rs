@@ -1,8 +1,8 @@
 //! What is wrong with members and hosts, in words: those with the same trouble in one part.
 
 use super::super::decision::MemberVerdict;
-use super::super::etcd_view::{EtcdNode, EtcdView};
-use super::super::words::{are, names};
+use super::super::etcd_view::{EtcdNode, EtcdView, names};
+use super::super::words::are;
 
 /// What is not well, in the order of the nodes: `node2 and node3 are unreachable; etcd is stopped on node4`.
 pub(super) fn troubles(view: &EtcdView<'_>, nodes: &[&EtcdNode<'_>]) -> String {

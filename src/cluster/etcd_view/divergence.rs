@@ -2,8 +2,8 @@
 
 use super::super::decision::MemberVerdict;
 use super::super::status::DataSample;
-use super::super::words::{listed, names};
-use super::{EtcdNode, EtcdView};
+use super::super::words::listed;
+use super::{EtcdNode, EtcdView, names};
 
 /// A voter that was sampled, by its position among the nodes.
 type Sampled<'a> = (usize, &'a DataSample);

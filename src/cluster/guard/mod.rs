@@ -10,13 +10,12 @@ mod loss;
 pub(crate) use self::loss::Loss;
 
 use self::compare::{Relation, Remaining};
-use super::decide::PLAY;
 use super::decision::{EtcdDecision, Remedy, WantedCluster};
 use super::goal::Goal;
 use super::quorum::needed;
 use super::replica::Replica;
 use super::status::ClusterStatus;
-use super::words::listed;
+use super::words::{PLAY, listed};
 use indexmap::IndexMap;
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,15 +1,10 @@
-//! Kubernetes on the hosts and behind its API: what was seen, and what it means.
+//! Kubernetes on the hosts and behind its API: what was seen, and what is to be done.
 //!
-//! `crate::probe` fills the status.
+//! `crate::probe` fills the status, and `kube_view` judges it.
 
 pub mod certificates;
 pub mod decision;
-pub mod judge;
 pub mod paths;
-mod signs;
 pub mod status;
 
 pub use crate::old_paths::kube::*;
-
-#[cfg(test)]
-pub(in crate::cluster) mod tests;

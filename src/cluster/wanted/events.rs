@@ -4,8 +4,9 @@
 //! of a host reads about this one.
 
 use super::{Lookup, Members, WantedHost, address_of, text_of, truth, url_at, wanted};
+use crate::cluster::goal::{Goal, Removal};
 use crate::error::Problem;
-use crate::inventory::{Inventory, Variable, Variables};
+use rrecover_playbook::inventory::{Inventory, Variable, Variables};
 use serde_json::{Map, Value, json};
 
 /// Its client port.
@@ -80,4 +81,38 @@ fn second(first: WantedHost, lookup: &Lookup<'_>) -> Result<WantedHost, Problem>
 /// A value that each host has its own of.
 fn by_host(values: Map<String, Value>) -> Value {
     json!(format!("{{{{ {}[inventory_hostname] | default('') }}}}", Value::Object(values)))
+}
+
+impl Goal {
+    /// What it means for a second etcd on the hosts of the first; `None` when nothing.
+    #[must_use]
+    pub fn for_events(self, members: &[WantedHost]) -> Option<Self> {
+        let of_members = |removal: Removal| {
+            let is_member = |host: &String| members.iter().any(|member| member.host == *host);
+            let hosts = removal.hosts.into_iter().filter(is_member).collect();
+            Removal { hosts, only_etcd: true, ..removal }
+        };
+        match self {
+            Self::Recover | Self::GrowEtcd | Self::RepairPeerUrls | Self::Follow => Some(self),
+            // The first member is there by then, and holds nothing: events are kept for an hour.
+            Self::Bootstrap => Some(Self::Recover),
+            Self::AddControlPlane => Some(Self::GrowEtcd),
+            Self::Replace(removal) => Some(Self::Replace(of_members(removal))),
+            Self::Remove(removal) => {
+                Some(of_members(removal)).filter(|one| !one.hosts.is_empty()).map(Self::Remove)
+            }
+            // A snapshot is one of the first etcd, and both have the same certificates. Members move with their hosts.
+            Self::RollBack
+            | Self::Move
+            | Self::Renew { .. }
+            | Self::Scale
+            | Self::Promote(_)
+            | Self::RestartProxies
+            | Self::ReplaceAuthority
+            | Self::RetireAuthority
+            | Self::Approve
+            | Self::Tidy
+            | Self::CheckUpgrade => None,
+        }
+    }
 }

@@ -3,7 +3,7 @@
 use super::super::super::kube::certificates::{Issuer, day};
 use super::super::super::kube::status::Certificate;
 use super::super::super::status::Reach;
-use super::super::{DecisionBuilder, RefusalBuilder};
+use super::super::draft::{DecisionBuilder, RefusalBuilder};
 use super::Ending;
 
 /// A clock that is off by more would make a good certificate look ended, or an ended one good.

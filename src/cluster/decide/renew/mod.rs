@@ -3,14 +3,15 @@
 mod doubts;
 
 use super::super::decision::{Action, MemberVerdict, Remedy, WantedNode};
-use super::super::etcd_view::{EtcdNode, EtcdView};
+use super::super::etcd_view::{EtcdNode, EtcdView, names};
 use super::super::kube::certificates::{Issuer, day, due};
 use super::super::kube::decision::{CopiedCertificate, KubeDecision, Renewal};
-use super::super::kube::judge::KubeView;
 use super::super::kube::status::{Certificate, KubeHost};
+use super::super::kube_view::KubeView;
 use super::super::paths::Deployment;
-use super::super::words::{listed, names};
-use super::{DecisionBuilder, RefusalBuilder, approve, grow};
+use super::super::words::listed;
+use super::draft::{DecisionBuilder, RefusalBuilder};
+use super::{approve, grow};
 use crate::distribution::{Conventions, Distribution, Topic};
 use indexmap::IndexMap;
 

@@ -7,7 +7,7 @@ use crate::cluster::decision::{Action, Decision, WantedCluster};
 use crate::cluster::goal::{Goal, Removal};
 use crate::cluster::kube::decision::{JoiningNode, KubeDecision};
 use crate::cluster::kube::status::{KubeHost, PodLog};
-use crate::cluster::kube::tests::bare;
+use crate::cluster::kube_view::tests::bare;
 use crate::cluster::status::{Reach, RestoreRecord, Unit};
 use crate::cluster::verify;
 

@@ -7,7 +7,7 @@ use super::remove::Case;
 use crate::cluster::decision::{Action, OpenedBackup, OpenedHost};
 use crate::cluster::goal::Goal;
 use crate::cluster::kube::status::KubeHost;
-use crate::cluster::kube::tests::{bare, kube};
+use crate::cluster::kube_view::tests::{bare, kube};
 use crate::cluster::paths::Deployment;
 use crate::cluster::status::{EtcdHost, HostStatus, Reach, Tools, Unit};
 

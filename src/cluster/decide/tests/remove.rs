@@ -5,8 +5,8 @@ use super::lab::{Lab, five, lab, three};
 use crate::cluster::decide;
 use crate::cluster::decision::{Action, Decision, Refusal, WantedCluster, WantedNode};
 use crate::cluster::goal::{Goal, Removal};
-use crate::cluster::kube::judge::{apis_to_come, maybe_off};
-use crate::cluster::kube::tests::{kube, whole_api};
+use crate::cluster::kube_view::tests::{kube, whole_api};
+use crate::cluster::kube_view::{apis_to_come, maybe_off};
 use crate::cluster::status::{ClusterStatus, HostStatus, Reach};
 use crate::cluster::verify;
 
@@ -74,7 +74,7 @@ impl Case {
         }
         let seen = &mut self.status.hosts[name];
         if seen.reach == Reach::Reached {
-            seen.kube = Some(Ok(crate::cluster::kube::tests::bare()));
+            seen.kube = Some(Ok(crate::cluster::kube_view::tests::bare()));
         }
         self
     }

@@ -1,6 +1,6 @@
 //! The judgement on Kubernetes in words, and what to do.
 
-use super::super::super::words::{are, listed};
+use super::super::words::{are, listed};
 use super::{KubeFinding, KubeVerdict, KubeView, NodeVerdict};
 
 /// Every verdict that is told in the sentence, what is said of its hosts (`WHO`, and `ARE` for the verb), and

@@ -1,8 +1,10 @@
 //! One failure after another, and the verdict that names it.
 
-use super::judge::{KubeDiagnosis, KubeVerdict, NodeVerdict, judge};
-use super::status::{ApiView, Certificate, Disk, KubeHost, Manifest, NodeView, PodLog};
+use super::{KubeDiagnosis, KubeVerdict, NodeVerdict, judge};
 use crate::cluster::decision::{WantedCluster, WantedNode};
+use crate::cluster::kube::status::{
+    ApiView, Certificate, Disk, KubeHost, Manifest, NodeView, PodLog,
+};
 use crate::cluster::status::{ClusterStatus, HostStatus, Reach, Unit};
 use indexmap::IndexMap;
 

@@ -1,15 +1,18 @@
 //! The state of Kubernetes on each host, and as a whole.
 
+mod signs;
+#[cfg(test)]
+pub(super) mod tests;
 mod words;
 
+use self::signs::ApiSign;
 use self::words::{fill, next, sentence};
-use super::super::decision::{Severity, WantedCluster, WantedNode};
-use super::super::goal::Goal;
-use super::super::paths::Deployment;
-use super::super::status::{ClusterStatus, HostStatus, Reach, Unit};
-use super::certificates::{Issuer, day, due};
-use super::signs::{self, ApiSign};
-use super::status::{ApiView, Certificate, Disk, KubeHost, NodeView};
+use super::decision::{Severity, WantedCluster, WantedNode};
+use super::goal::Goal;
+use super::kube::certificates::{Issuer, day, due};
+use super::kube::status::{ApiView, Certificate, Disk, KubeHost, NodeView};
+use super::paths::Deployment;
+use super::status::{ClusterStatus, HostStatus, Reach, Unit};
 use crate::distribution::{Distribution, Manager};
 use serde::{Deserialize, Serialize};
 use std::collections::{HashMap, HashSet};
@@ -173,7 +176,7 @@ pub fn apis_to_come(wanted: &WantedCluster, status: &ClusterStatus) -> Vec<Strin
 }
 
 /// All that was seen of Kubernetes, put together.
-pub(in crate::cluster) struct KubeView<'a> {
+pub(super) struct KubeView<'a> {
     wanted: &'a WantedCluster,
     status: &'a ClusterStatus,
     /// The API servers that answer, by their hosts.
@@ -189,7 +192,7 @@ pub(in crate::cluster) struct KubeView<'a> {
 }
 
 impl<'a> KubeView<'a> {
-    pub(in crate::cluster) fn new(wanted: &'a WantedCluster, status: &'a ClusterStatus) -> Self {
+    pub(super) fn new(wanted: &'a WantedCluster, status: &'a ClusterStatus) -> Self {
         let mut apis: Vec<(&str, &ApiView)> = Vec::new();
         for (name, host) in &status.hosts {
             if let Some(Ok(api)) = host.kube().and_then(|kube| kube.api.as_ref()) {
@@ -207,43 +210,43 @@ impl<'a> KubeView<'a> {
     }
 
     /// When the observation began, in seconds since 1970.
-    pub(in crate::cluster) fn now(&self) -> i64 {
+    pub(super) fn now(&self) -> i64 {
         self.now
     }
 
     /// What the API server of a host answers.
-    pub(in crate::cluster) fn api(&self, host: &str) -> Option<&'a ApiView> {
+    pub(super) fn api(&self, host: &str) -> Option<&'a ApiView> {
         self.apis.iter().find(|(name, _)| *name == host).map(|(_, api)| *api)
     }
 
     /// The hosts whose API server answers and is ready.
-    pub(in crate::cluster) fn ready_apis(&self) -> impl Iterator<Item = &'a str> {
+    pub(super) fn ready_apis(&self) -> impl Iterator<Item = &'a str> {
         self.apis.iter().filter(|(_, api)| api.failing.is_empty()).map(|(host, _)| *host)
     }
 
     /// The name of a host's node: the kubelet's own certificate has it, else the inventory.
-    pub(in crate::cluster) fn name(&self, wanted: &WantedNode) -> String {
+    pub(super) fn name(&self, wanted: &WantedNode) -> String {
         let kube = self.status.hosts.get(&wanted.host).and_then(HostStatus::kube);
         kube.and_then(|kube| kube.node.clone()).unwrap_or_else(|| wanted.node.clone())
     }
 
     /// The node of that name, where an API server lists it.
-    pub(in crate::cluster) fn node(&self, name: &str) -> Option<&'a NodeView> {
+    pub(super) fn node(&self, name: &str) -> Option<&'a NodeView> {
         self.named.get(name).copied()
     }
 
     /// Whether an API server lists the node of that name as ready.
-    pub(in crate::cluster) fn is_ready(&self, name: &str) -> bool {
+    pub(super) fn is_ready(&self, name: &str) -> bool {
         self.node(name).is_some_and(|node| node.ready == "True")
     }
 
     /// Whether any API server says which nodes there are.
-    pub(in crate::cluster) fn lists_nodes(&self) -> bool {
+    pub(super) fn lists_nodes(&self) -> bool {
         self.nodes.is_some()
     }
 
     /// The UID of the namespace `kube-system`, the cluster's identity.
-    pub(in crate::cluster) fn cluster_uid(&self) -> Option<String> {
+    pub(super) fn cluster_uid(&self) -> Option<String> {
         self.apis.iter().find_map(|(_, api)| api.cluster_uid.clone())
     }
 
@@ -262,7 +265,7 @@ impl<'a> KubeView<'a> {
     }
 
     /// The state of a wanted host, and the evidence.
-    pub(in crate::cluster) fn judged(&self, wanted: &WantedNode) -> (NodeVerdict, Vec<String>) {
+    pub(super) fn judged(&self, wanted: &WantedNode) -> (NodeVerdict, Vec<String>) {
         let seen = self.status.hosts.get(&wanted.host);
         let node = self.node(&self.name(wanted));
         match seen.map(|seen| (&seen.reach, &seen.kube)) {

@@ -1,0 +1,29 @@
+//! Whether all members are restored at once, or one that the others then join.
+
+use super::super::decision::{JoiningMember, Restore};
+use super::super::etcd_view::EtcdView;
+
+/// Whether all members can begin together from the snapshot: then nothing else stands between the restore and
+/// the quorum.
+pub(super) fn is_possible(
+    view: &EtcdView<'_>,
+    restore: &Restore,
+    joining: &[JoiningMember],
+) -> bool {
+    !joining.is_empty() && joining.iter().all(|member| begins_with_it(view, restore, &member.host))
+}
+
+/// Whether a host's member can begin together with the restored one.
+pub(super) fn begins_with_it(view: &EtcdView<'_>, restore: &Restore, host: &str) -> bool {
+    let etcd = view.status.hosts.get(host).and_then(|host| host.etcd.as_ref());
+    restore.tool_from.is_none()
+        && !is_second_attempt(view)
+        && etcd.is_some_and(|etcd| etcd.data.free_bytes >= restore.needs_free_bytes)
+}
+
+/// Whether this run has taken a restore back, or was cut off in one.
+pub(super) fn is_second_attempt(view: &EtcdView<'_>) -> bool {
+    let run = Some(view.wanted.run_id.as_str());
+    let mut hosts = view.status.hosts.values().filter_map(|host| host.etcd.as_ref());
+    hosts.any(|etcd| [etcd.undone_by.as_deref(), etcd.cut_off_run(), etcd.lineage()].contains(&run))
+}

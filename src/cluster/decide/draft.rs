@@ -1,0 +1,114 @@
+//! A decision or a refusal while it is worked out.
+
+use super::super::decision::{
+    Action, Decision, Diagnosis, EtcdDecision, JoiningMember, Rebuilt, Remedy,
+};
+use super::super::kube::decision::KubeDecision;
+use indexmap::IndexMap;
+
+/// What a planner comes to.
+pub(super) type Outcome = Result<DecisionBuilder, RefusalBuilder>;
+
+/// A decision in the making.
+pub(super) struct DecisionBuilder {
+    pub(super) action: Action,
+    pub(super) etcd: EtcdDecision,
+    pub(super) kube: Option<KubeDecision>,
+    /// Members of kubeadm's own etcd that come with their control planes, when those join.
+    pub(super) with_planes: Vec<JoiningMember>,
+    pub(super) rebuild: Vec<Rebuilt>,
+    pub(super) warnings: Vec<String>,
+    pub(super) confirm: Vec<String>,
+    pub(super) afterwards: Vec<String>,
+}
+
+impl DecisionBuilder {
+    pub(super) fn new(action: Action) -> Self {
+        let etcd = EtcdDecision::default();
+        Self {
+            action,
+            etcd,
+            kube: None,
+            with_planes: Vec::new(),
+            rebuild: Vec::new(),
+            warnings: Vec::new(),
+            confirm: Vec::new(),
+            afterwards: Vec::new(),
+        }
+    }
+
+    pub(super) fn warn(&mut self, text: impl Into<String>) {
+        self.warnings.push(text.into());
+    }
+
+    pub(super) fn decision(mut self, diagnosis: Diagnosis) -> Decision {
+        self.etcd.action = Some(self.action);
+        self.etcd.quorum = diagnosis.quorum;
+        Decision {
+            diagnosis,
+            action: self.action,
+            distribution: String::new(),
+            etcd: self.etcd,
+            kube: self.kube,
+            rebuild: self.rebuild,
+            layout: IndexMap::new(),
+            warnings: self.warnings,
+            confirm: self.confirm,
+            losses: Vec::new(),
+            may_follow: Vec::new(),
+            afterwards: self.afterwards,
+        }
+    }
+}
+
+/// A refusal in the making.
+pub(super) struct RefusalBuilder {
+    pub(super) rule: &'static str,
+    pub(super) reason: String,
+    pub(super) evidence: Vec<String>,
+    pub(super) way_out: Vec<Remedy>,
+    /// A way out after all others. `last_resort::ways_out` words it.
+    pub(super) last_resort: Option<LastResort>,
+    /// Whether it is only for `--yes`: an operator who reads the question may agree.
+    pub(super) only_unattended: bool,
+}
+
+/// A way out that gives hosts up. What it loses depends on the decision that would follow.
+pub(super) enum LastResort {
+    /// The operator confirms that these unreachable hosts are powered off.
+    Fence(Box<[String]>),
+    /// The operator marks these hosts as broken.
+    Replace(Box<[String]>),
+}
+
+impl RefusalBuilder {
+    pub(super) fn new(rule: &'static str, reason: impl Into<String>) -> Self {
+        Self {
+            rule,
+            reason: reason.into(),
+            evidence: Vec::new(),
+            way_out: Vec::new(),
+            last_resort: None,
+            only_unattended: false,
+        }
+    }
+
+    pub(super) fn seen(mut self, evidence: impl IntoIterator<Item = String>) -> Self {
+        self.evidence.extend(evidence);
+        self
+    }
+
+    pub(super) fn remedy(mut self, way: impl Into<Remedy>) -> Self {
+        self.way_out.push(way.into());
+        self
+    }
+
+    pub(super) fn ways(mut self, ways: impl IntoIterator<Item = Remedy>) -> Self {
+        self.way_out.extend(ways);
+        self
+    }
+
+    pub(super) fn or_else(self, last_resort: Option<LastResort>) -> Self {
+        Self { last_resort, ..self }
+    }
+}

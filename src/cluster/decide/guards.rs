@@ -1,0 +1,105 @@
+//! The safety rules that can refuse a run, in the order in which they are checked.
+//!
+//! A decision passes through some [`Stage`]s. At each, the guards that name it are checked from top to bottom, and the
+//! first refusal is the answer. A planner refuses by itself only what it cannot plan, such as a restore without a source.
+
+use self::Check::{Outcome, Plan, State};
+use self::Stage::{
+    Decided, EtcdRecovered, Goal, MembersPlanned, NamedRestore, Quorum, Rebuild, Recovery, Repair,
+    Restore, RollBack,
+};
+use super::super::etcd_view::EtcdView;
+use super::draft::{self, DecisionBuilder, RefusalBuilder};
+use super::{divergence, refuse, two_quorums, unsafe_settings};
+
+/// Every guard, with the stages at which it applies. `docs/reference/rules.md` explains the codes that they refuse with.
+const GUARDS: &[(Check, &[Stage])] = &[
+    (State(two_quorums::split_brain), &[Goal]),
+    (State(refuse::etcd_alone), &[Goal]),
+    (State(unsafe_settings::refuse_restarts), &[Goal]),
+    (State(refuse::unsupported), &[Goal]),
+    (State(refuse::no_snapshot), &[Goal]),
+    (State(two_quorums::rival_leaders), &[Recovery]),
+    (State(refuse::unasked_rollback), &[RollBack]),
+    (State(refuse::partition), &[Quorum, RollBack]),
+    (State(refuse::denied_members), &[Quorum]),
+    (State(refuse::declared_but_healthy), &[Quorum]),
+    (State(divergence::undecided), &[Repair]),
+    (State(refuse::unhealthy), &[Repair]),
+    (State(refuse::nothing_seen), &[Restore, Rebuild]),
+    (State(refuse::denied), &[Restore, NamedRestore, RollBack, Rebuild]),
+    (State(refuse::led), &[Restore]),
+    (State(refuse::fixable), &[Restore]),
+    (State(refuse::unseen_members), &[Restore, RollBack]),
+    (State(refuse::unseen_hosts), &[NamedRestore]),
+    (State(refuse::alive_without_ssh), &[Restore, NamedRestore, RollBack]),
+    (Outcome(refuse::another_installer), &[MembersPlanned, Decided]),
+    (Plan(refuse::denied_in_repair), &[MembersPlanned]),
+    (Plan(refuse::removed_unseen), &[EtcdRecovered]),
+    (Plan(refuse::data_elsewhere), &[Decided]),
+    (Plan(refuse::nothing_to_do_unseen), &[Decided]),
+    (Plan(refuse::outside_limit), &[Decided]),
+];
+
+/// A point in a decision at which guards are checked.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Stage {
+    /// Before any goal is planned.
+    Goal,
+    /// Before hosts are rebuilt from a backup.
+    Rebuild,
+    /// Before a recovery of etcd.
+    Recovery,
+    /// With quorum, before stopped members are started.
+    Quorum,
+    /// With quorum and nothing to start, before members are removed or added.
+    Repair,
+    /// With quorum, before a snapshot is restored.
+    RollBack,
+    /// Without quorum, and starting members does not bring it back.
+    Restore,
+    /// Before a restore from the host that `rr_restore_from` names.
+    NamedRestore,
+    /// After a repair or a restore is planned.
+    MembersPlanned,
+    /// After etcd's part of a recovery is planned.
+    EtcdRecovered,
+    /// After everything is planned, whatever the goal.
+    Decided,
+}
+
+type Passed = Result<(), RefusalBuilder>;
+
+/// What a guard looks at.
+enum Check {
+    /// The cluster.
+    State(fn(&EtcdView<'_>) -> Passed),
+    /// The plan, if there is one.
+    Plan(fn(&EtcdView<'_>, &DecisionBuilder) -> Passed),
+    /// The plan, or `None` if the planner has refused. The guard's refusal then replaces the planner's.
+    Outcome(fn(&EtcdView<'_>, Option<&DecisionBuilder>) -> Passed),
+}
+
+/// Checks the guards of a stage that comes before planning.
+pub(super) fn before(stage: Stage, view: &EtcdView<'_>) -> Passed {
+    check(stage, view, None)
+}
+
+/// Checks the guards of a stage that comes after planning, and passes the outcome on if none refuses.
+pub(super) fn after(stage: Stage, view: &EtcdView<'_>, outcome: draft::Outcome) -> draft::Outcome {
+    // A recovery is refused at an earlier stage, with a reason that fits that stage.
+    if stage == Decided && outcome.is_err() && view.wanted.goal == super::super::goal::Goal::Recover
+    {
+        return outcome;
+    }
+    check(stage, view, outcome.as_ref().ok()).and(outcome)
+}
+
+fn check(stage: Stage, view: &EtcdView<'_>, plan: Option<&DecisionBuilder>) -> Passed {
+    let mut guards = GUARDS.iter().filter(|(_, stages)| stages.contains(&stage));
+    guards.try_for_each(|(check, _)| match check {
+        State(guard) => guard(view),
+        Plan(guard) => plan.map_or(Ok(()), |plan| guard(view, plan)),
+        Outcome(guard) => guard(view, plan),
+    })
+}

@@ -1,0 +1,64 @@
+//! The way out of a refusal that gives hosts up. To say what it loses, the recovery is decided again as if it were taken.
+
+use super::super::decision::{Remedy, WantedCluster};
+use super::super::etcd_view::EtcdView;
+use super::super::quorum_options::QuorumOptions;
+use super::super::words::{PLAY, are, listed};
+use super::draft::{LastResort, Outcome, RefusalBuilder};
+use super::recovery;
+
+/// Every way out of a refusal, its last resort last.
+pub(super) fn ways_out(view: &EtcdView<'_>, refusal: &RefusalBuilder) -> Vec<Remedy> {
+    let last = refusal.last_resort.as_ref().and_then(|last| match last {
+        LastResort::Fence(hosts) => Some(fence(view, hosts)),
+        LastResort::Replace(hosts) => replace(view, hosts),
+    });
+    refusal.way_out.iter().cloned().chain(last).collect()
+}
+
+/// Goes on without unreachable hosts.
+fn fence(view: &EtcdView<'_>, hosts: &[String]) -> Remedy {
+    let (list, are) = (listed(hosts, "and"), are(hosts.len(), "is", "are"));
+    let way =
+        Remedy::from(format!("only if {list} {are} gone for good, or certain to stay powered off"));
+    let command = format!("-e rr_fence_confirmed={}", hosts.join(","));
+    match what_if(view, |wanted| wanted.fenced = hosts.to_vec()) {
+        Ok(draft) => {
+            let loss = draft.etcd.restore.map(|restore| restore.expected_loss);
+            way.by(command).losing(loss.unwrap_or_default())
+        }
+        Err(refusal) if refusal.rule == "P10" => way
+            .by(format!("{command} -e etcd_snapshot=FILE"))
+            .losing("everything written after that snapshot"),
+        Err(_) => way.by(command).losing("writes that no other host has, if any"),
+    }
+}
+
+/// Replaces members: with the others' data if there is quorum, else in a restore. `None` if that would be refused.
+fn replace(view: &EtcdView<'_>, hosts: &[String]) -> Option<Remedy> {
+    let unseen = QuorumOptions::of(view).unknown(view);
+    let draft = what_if(view, |wanted| {
+        // The recovery asks about these by itself.
+        wanted.fenced.extend(unseen.iter().map(|node| node.label()));
+        for host in &mut wanted.hosts {
+            host.declared_broken |= hosts.contains(&host.host);
+        }
+    });
+    let marks = hosts.iter().map(|host| format!("`rrecover inventory mark-broken {host}`"));
+    let (marks, list) = (marks.collect::<Vec<_>>().join(", "), listed(hosts, "and"));
+    if let Some(restore) = draft.ok()?.etcd.restore {
+        let way = format!("only if {list} can't be mended: {marks}, then `{PLAY}`");
+        return Some(Remedy::from(way).losing(restore.expected_loss));
+    }
+    let gets = are(hosts.len(), "it then joins anew and gets", "they then join anew and get");
+    Some(Remedy::from(format!(
+        "only if that doesn't help, replace the member on {list}: {marks}, then `{PLAY}`; {gets} the others' data"
+    )))
+}
+
+/// What a recovery would decide after this change to the operator's choices.
+fn what_if(view: &EtcdView<'_>, change: impl FnOnce(&mut WantedCluster)) -> Outcome {
+    let mut wanted = WantedCluster { unattended: false, ..view.wanted.clone() };
+    change(&mut wanted);
+    recovery::decide(&EtcdView::new(&wanted, view.status))
+}

@@ -1,0 +1,81 @@
+//! What every kind of restore needs: a usable snapshot, and disk space.
+
+use super::super::decision::{Remedy, SnapshotFile};
+use super::super::etcd_view::{EtcdNode, EtcdView};
+use super::super::status::EtcdHost;
+use super::super::version::Version;
+use super::draft::{DecisionBuilder, RefusalBuilder};
+use super::seed::db_bytes;
+
+/// A snapshot must be whole, and of the version that will open it.
+pub(super) fn usable_snapshot(
+    view: &EtcdView<'_>,
+    snapshot: &SnapshotFile,
+    etcd: &EtcdHost,
+    draft: &mut DecisionBuilder,
+) -> Result<(), RefusalBuilder> {
+    let path = &snapshot.path;
+    if !snapshot.has_digest {
+        let wanted = view.wanted;
+        if wanted.unattended && !wanted.without_digest {
+            return Err(RefusalBuilder::new("I-14", snapshot.without_digest())
+                .remedy("restore a file that `etcdctl snapshot save` wrote, if there is one")
+                .remedy(
+                    Remedy::from("if this copy is all there is")
+                        .by("-e etcd_snapshot_without_digest=true"),
+                ));
+        }
+        draft.confirm.push(snapshot.without_digest());
+    }
+    let server = etcd.tools.etcd.as_deref().and_then(Version::parse);
+    let held = snapshot.cluster_version.as_deref().and_then(Version::parse);
+    match (held, server) {
+        (Some(held), Some(server)) if !held.same_minor(server) => {
+            let (held, server) = (held.short(), server.short());
+            let reason = format!("`{path}` is from etcd {held}, but etcd {server} is installed");
+            Err(RefusalBuilder::new("I-11", reason)
+                .remedy(format!("install etcd {held} first, or use a snapshot from etcd {server}")))
+        }
+        (None, _) => {
+            let text =
+                format!("restore `{path}`, although it doesn't say which etcd version it is from");
+            draft.confirm.push(text);
+            Ok(())
+        }
+        _ => Ok(()),
+    }
+}
+
+/// Old data, restored data and snapshot must fit beside each other before anything is stopped.
+pub(super) fn room(
+    view: &EtcdView<'_>,
+    node: &EtcdNode<'_>,
+    etcd: &EtcdHost,
+) -> Result<u64, RefusalBuilder> {
+    let (host, data) = (node.label(), &etcd.data);
+    if data.read_only {
+        return Err(RefusalBuilder::new(
+            "I-10",
+            format!("`{}` on {host} is mounted read-only", data.path),
+        )
+        .remedy(format!("see `dmesg` on {host} for why, remount it read-write, then try again")));
+    }
+    let external = snapshot_bytes(view);
+    let database = db_bytes(node).max(external);
+    let snapshot = if external > 0 { external } else { database };
+    let needs = database.saturating_mul(2).saturating_add(snapshot);
+    if data.free_bytes < needs {
+        let reason = format!(
+            "`{}` on {host} has {} bytes free, the restore needs {needs}",
+            data.path, data.free_bytes
+        );
+        return Err(RefusalBuilder::new("I-10", reason)
+            .seen([format!("twice the database ({database} bytes) and the snapshot ({snapshot})")])
+            .remedy(format!("free up disk space on {host}, then try again")));
+    }
+    Ok(needs)
+}
+
+pub(super) fn snapshot_bytes(view: &EtcdView<'_>) -> u64 {
+    view.snapshot.map_or(0, |snapshot| snapshot.bytes)
+}

@@ -1,0 +1,179 @@
+//! What the operator is told before a restore, and has to confirm.
+
+use super::super::etcd_view::{EtcdNode, EtcdView, names, rank};
+use super::super::paths::Deployment;
+use super::super::quorum_options::{QuorumOptions, fenced, only_unstarted, survivors};
+use super::super::status::EtcdHost;
+use super::draft::DecisionBuilder;
+use super::seed::{Source, source};
+
+/// What is left to do after a restore where the inventory has no Kubernetes.
+pub const RESTART_CONTROL_PLANE: &str = "if a Kubernetes uses this etcd, restart kube-apiserver, \
+    kube-controller-manager and kube-scheduler on its control planes: they still cache data from before the restore";
+
+/// What the operator has to agree to before the restore.
+pub(super) fn confirm(
+    view: &EtcdView<'_>,
+    node: &EtcdNode<'_>,
+    others: &[&EtcdNode<'_>],
+    draft: &mut DecisionBuilder,
+) {
+    let host = node.label();
+    let loss = match expected_loss(view, node) {
+        none if none.is_empty() => "; nothing is lost, as it has every write".to_owned(),
+        loss => format!(", which loses {loss}"),
+    };
+    let unchecked = view.snapshot.map_or_else(String::new, |snapshot| {
+        let older = highest(view).filter(|revision| *revision < snapshot.revision);
+        let older = older.map(|revision| {
+            format!("; the data on the hosts, at revision {revision}, is older and is kept aside")
+        });
+        let path = &snapshot.path;
+        let older = older.unwrap_or_default();
+        format!("{older}; it was not checked that `{path}` is a snapshot of this cluster")
+    });
+    draft.confirm.insert(0, format!("restore etcd on {host} as a new cluster{loss}{unchecked}"));
+    if let Some(back) = QuorumOptions::of(view).comeback(view).filter(|_| !view.quorum.present) {
+        draft.warn(format!("if you still can, answer no and {}", back.advice()));
+    }
+    if let Some(snapshot) = view.snapshot {
+        let ahead = highest(view).map_or(0, |highest| highest - snapshot.revision);
+        if ahead > 0 && !view.quorum.present {
+            draft.confirm.push(format!(
+                "the snapshot is older than the data on the hosts, which is {ahead} revisions ahead; leave out \
+                 `-e etcd_snapshot` to restore that data"
+            ));
+        }
+    } else if node.declared() {
+        draft
+            .confirm
+            .push(format!("use the data of {host}, which is marked broken: no other host has any"));
+    }
+    if source(node) == Source::Aside && view.snapshot.is_none() {
+        draft.confirm.push(format!(
+            "use data that an earlier run moved aside on {host}: nothing else is left"
+        ));
+    }
+    compare(view, node, others, draft);
+    let fenced: Vec<&EtcdNode<'_>> = view.nodes.iter().filter(|node| fenced(view, node)).collect();
+    if !fenced.is_empty() {
+        let back = match fenced.len() {
+            1 => {
+                "back online only afterwards, and run this command again then: it moves the old data aside"
+            }
+            _ => {
+                "back online only afterwards, one at a time, each followed by this command: together they \
+                 would form the old cluster again"
+            }
+        };
+        draft.warn(format!("if you restore, bring {} {back}", names(&fenced)));
+    }
+}
+
+/// Nobody saw that hosts in `broken_etcd` are off. If one still runs, there will be two clusters.
+pub(super) fn confirm_unseen(view: &EtcdView<'_>, draft: &mut DecisionBuilder) {
+    let unseen: Vec<&EtcdNode<'_>> = view
+        .nodes
+        .iter()
+        .filter(|node| node.declared() && node.etcd().is_none() && !fenced(view, node))
+        .collect();
+    if unseen.is_empty() {
+        return;
+    }
+    let (list, group) = (names(&unseen), view.broken_group());
+    let (are, they, serve) = match unseen.len() {
+        1 => ("is", "it", "serves"),
+        _ => ("are", "they", "serve"),
+    };
+    draft.confirm.push(format!(
+        "assume that {list} {are} powered off: unreachable, and in `{group}`; if {they} still {serve} clients, \
+         there will be two clusters"
+    ));
+}
+
+/// Says what is left to restart where the run does not.
+pub(super) fn warn_of_caches(view: &EtcdView<'_>, etcd: &EtcdHost, draft: &mut DecisionBuilder) {
+    // RKE's control planes are restarted by the run, and MicroShift's with its etcd.
+    let restarted = matches!(etcd.deployment, Some(Deployment::Container | Deployment::Server));
+    if view.wanted.nodes.is_empty() && !restarted {
+        draft.warn(format!("afterwards, {RESTART_CONTROL_PLANE}"));
+        draft.afterwards.push(RESTART_CONTROL_PLANE.to_owned());
+    }
+}
+
+/// The highest revision that was seen, of members that answer and of survivors that do not.
+pub(super) fn highest(view: &EtcdView<'_>) -> Option<i64> {
+    let stopped = survivors(view).into_iter().filter_map(EtcdNode::revision).max();
+    view.revision().max(stopped)
+}
+
+/// What may be lost; empty where nothing can be.
+pub(super) fn expected_loss(view: &EtcdView<'_>, node: &EtcdNode<'_>) -> String {
+    let host = node.label();
+    match (view.snapshot, node.view) {
+        (Some(snapshot), _) => {
+            format!(
+                "everything written after revision {} of `{}`",
+                snapshot.revision, snapshot.path
+            )
+        }
+        (None, Some(_)) if has_all(view, node) => String::new(),
+        (None, Some(view)) => format!("writes after revision {} of {host}, if any", view.revision),
+        (None, None) => match node.revision() {
+            Some(revision) => {
+                format!("writes after revision {revision}, which the data on {host} has, if any")
+            }
+            None => format!("writes that the data on {host} doesn't have, if any"),
+        },
+    }
+}
+
+/// Whether a member has everything that was ever acknowledged: enough of those that ever started answer, and
+/// it is behind none of them in anything.
+fn has_all(view: &EtcdView<'_>, node: &EtcdNode<'_>) -> bool {
+    let Some((term, index, revision)) = node.view.map(rank) else { return false };
+    let mut others = view.voters().filter_map(|node| node.view.map(rank));
+    only_unstarted(view).is_some()
+        && others.all(|other| other.0 <= term && other.1 <= index && other.2 <= revision)
+}
+
+/// Says how far the data that is not restored from is ahead or behind.
+fn compare(
+    view: &EtcdView<'_>,
+    node: &EtcdNode<'_>,
+    others: &[&EtcdNode<'_>],
+    draft: &mut DecisionBuilder,
+) {
+    let host = node.label();
+    for other in others {
+        let label = other.label();
+        match (node.revision(), other.revision()) {
+            (Some(chosen), Some(revision)) if revision > chosen => draft.confirm.push(format!(
+                "{label} is at revision {revision}, {} revisions ahead of {host} at {chosen}{}",
+                revision - chosen,
+                if other.declared() {
+                    format!("; to restore from it, take it out of `{}`", view.broken_group())
+                } else {
+                    String::new()
+                }
+            )),
+            (Some(chosen), Some(revision)) if revision < chosen => {
+                let text = format!(
+                    "{label} is at revision {revision}, {} revisions behind {host} at {chosen}: \
+                     restoring from it would lose them",
+                    chosen - revision
+                );
+                // Rather the data of one that is stopped than of one that lives: that is asked.
+                if other.view.is_some() && node.view.is_none() && view.snapshot.is_none() {
+                    draft.confirm.push(format!("etcd answers on {label} and not on {host}, but {text}"));
+                } else {
+                    draft.warn(text);
+                }
+            }
+            (_, None) if other.etcd().is_some_and(EtcdHost::has_data) => draft.confirm.push(format!(
+                "the data on {label} can't be compared, as etcd doesn't answer there; it is kept aside"
+            )),
+            _ => {}
+        }
+    }
+}
