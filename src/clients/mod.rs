@@ -2,6 +2,7 @@
 //!
 //! Nothing here is a step, and nothing here imports one.
 
+pub(crate) mod data_dir;
 pub(crate) mod etcdctl;
 pub(crate) mod kube_paths;
 pub(crate) mod kubectl;

@@ -4,12 +4,6 @@
 use crate::probe::progress_of;
 use crate::steps::{Args, Context, ModuleError};
 
-/// Whether an interrupted run has put the restore in place here that this run completes.
-pub(in crate::steps) fn is_in_place(context: &Context) -> bool {
-    let in_place = "inventory_hostname in cluster.etcd.restore.in_place";
-    context.templates.condition(in_place).unwrap_or(false)
-}
-
 /// Refuses to move data that has got further than the plan was made for: a quorum has come back meanwhile.
 pub(super) async fn must_not_be_newer(context: &Context, args: &Args) -> Result<(), ModuleError> {
     let limit = context.templates.expression("cluster.etcd.revision_limits[inventory_hostname]");

@@ -7,7 +7,7 @@
 //! scripts beside this file say how.
 
 mod decided;
-pub(super) mod place;
+mod place;
 #[cfg(test)]
 mod tests;
 
@@ -15,13 +15,13 @@ use super::args::whole_number;
 use super::etcd_snapshot::{SCRATCH, commit_script};
 use super::host_script::{HostScript, absolute, given, path_or, remote_directory, text_or};
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter};
+use crate::clients::data_dir::{self, is_in_place};
 use crate::clients::etcdctl::{self, BIN_DIR};
 use crate::cluster::paths::EtcdPaths;
 use crate::distribution::{Distribution, RESTORE_TOOLS};
 use crate::transport::files::SHA256;
 use crate::transport::quote;
 use async_trait::async_trait;
-pub(super) use decided::is_in_place;
 use place::Planned;
 
 /// The module.
@@ -107,7 +107,7 @@ async fn data_script(context: &Context, args: &Args) -> Result<HostScript, Modul
         data_dir.clone_from(&layout.data_dir);
     }
     let on_host = etcdctl::script_of(&layout, context, args)?;
-    Ok(on_host.set("data_dir", &data_dir).set("run", &context.run_id).then(&place::script()))
+    Ok(on_host.set("data_dir", &data_dir).set("run", &context.run_id).then(&data_dir::script()))
 }
 
 async fn move_aside(context: &Context, args: &Args) -> Result<Outcome, ModuleError> {

@@ -1,35 +1,10 @@
-//! Where a run puts data: in the plan's words, and in the names that the scripts use.
+//! Where a run puts data, in the plan's words.
 
 use crate::cluster::status::beside_data;
-use crate::steps::{Args, SYNC_DISKS};
+use crate::steps::Args;
 
 /// What the plan writes for the run's id.
 const RUN: &str = "(run)";
-
-/// The scripts' variables, and the words in the names that they hold.
-const NAMES: [(&str, &str); 5] = [
-    ("aside", "rrecover"),
-    ("new", "new"),
-    ("trial", "trial"),
-    ("scratch", "scratch"),
-    ("undone", "undone"),
-];
-
-/// `place.sh` behind the function that sets its names.
-pub(in crate::steps) fn script() -> String {
-    let names = |mount_point| {
-        let line = |(variable, word)| {
-            format!("{variable}=\"{}\"\n", beside_data("$data_dir", mount_point, word, "$run"))
-        };
-        NAMES.map(line).concat()
-    };
-    format!(
-        "set_names() {{\nif [ \"$mounted\" = yes ]; then\n{}else\n{}fi\n}}\n{SYNC_DISKS}{}",
-        names(true),
-        names(false),
-        include_str!("place.sh")
-    )
-}
 
 /// The data directory as the plan knows it.
 pub(super) struct Planned {

@@ -3,8 +3,8 @@ mod log;
 mod plan;
 mod undo;
 
-use super::place::script;
 use super::{RESTORE, SHA256, TOOL};
+use crate::clients::data_dir::script;
 use crate::clients::etcdctl::testing::{Cluster, context, task};
 use crate::formats::snapshot_file::bolt::Database;
 use crate::steps::ModuleError;

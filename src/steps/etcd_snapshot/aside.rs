@@ -1,7 +1,8 @@
 //! A snapshot of a data directory that a run has set aside.
 
 use super::super::host_script::HostScript;
-use super::{SAVE, SCRATCH, SERVICE, TAKE, commit_script, place};
+use super::{SAVE, SCRATCH, SERVICE, TAKE, commit_script};
+use crate::clients::data_dir;
 use crate::cluster::layout::Layout;
 use crate::cluster::paths::EtcdPaths;
 use crate::transport::Output;
@@ -27,7 +28,7 @@ pub(crate) async fn snapshot_of_aside<E, F: Future<Output = Result<Output, E>>>(
         .then(&layout.script(paths, host))
         .set("data_dir", &layout.data_dir)
         .set("run", run)
-        .then(&place::script())
+        .then(&data_dir::script())
         .then(SERVICE)
         .set("seconds", SECONDS)
         .then(SCRATCH)

@@ -19,10 +19,10 @@ mod tests;
 pub(crate) use aside::snapshot_of_aside;
 pub(super) use commit::commit_script;
 
-use super::etcd_restore::{is_in_place, place};
 use super::etcd_service::SERVICE;
 use super::host_script::{given, path_or, run_directory, text_or};
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter};
+use crate::clients::data_dir::{self, is_in_place};
 use crate::clients::etcdctl::{self, Etcdctl, LISTENER};
 use crate::clients::file_error;
 use crate::transport::files::{self, Place, SHA256};
@@ -147,7 +147,7 @@ impl<'a> Task<'a> {
             .then(LISTENER)
             .set("data_dir", &data_dir)
             .set("run", &context.run_id)
-            .then(&place::script())
+            .then(&data_dir::script())
             .then(SERVICE)
             .set("seconds", &context.deadline.as_secs().max(1).to_string())
             .set("directory", &self.directory)
