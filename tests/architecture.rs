@@ -16,10 +16,9 @@ const RECOVERY: &Table = &[
     ("cli", &["*"]),
     ("clients", &["cluster", "formats", "modules", "probe", "template", "transport"]),
     // Of `formats` it uses `env_file`, which imports nothing.
-    ("cluster", &["error", "formats", "inventory", "redact", "yaml"]),
+    ("cluster", &["error", "formats", "redact", "yaml"]),
     (DISTRIBUTION, &["cluster", "error", "inventory", "transport"]),
     ("formats", &["cluster", "transport"]),
-    // `cluster` uses the re-exported items of the crate, and `Edit` uses `cluster::groups`.
     ("inventory", &["cluster", "error"]),
     ("lab", &["error", "redact", "template", "transport"]),
     ("modules", &["steps"]),

@@ -166,11 +166,7 @@ fn toward_goal(view: &EtcdView<'_>) -> Outcome {
         Goal::Tidy => tidy::decide(view),
         Goal::CheckUpgrade => upgrade::decide(view),
         Goal::Recover | Goal::RollBack => recovery::decide(view),
-        Goal::Bootstrap => match rebuild::decide(view) {
-            Ok(None) => recovery::decide(view),
-            Ok(Some(draft)) => Ok(draft),
-            Err(refusal) => Err(refusal),
-        },
+        Goal::Bootstrap => rebuild::decide(view)?.map_or_else(|| recovery::decide(view), Ok),
     }
 }
 

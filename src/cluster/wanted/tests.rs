@@ -1,5 +1,5 @@
 use super::*;
-use crate::inventory::Sources;
+use rrecover_playbook::inventory::Sources;
 
 /// What an inventory wants of etcd: `host name peer-URL`, with `!` in front where it is declared broken.
 fn of(text: &str) -> Result<Vec<String>, Problem> {
