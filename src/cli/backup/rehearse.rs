@@ -36,7 +36,7 @@ pub(super) async fn run(args: RehearseArgs, screen: &Screen) -> Result<ExitCode,
         let store = args.signed.store.open(screen)?;
         let identities = Identities::read(&args.identity)?;
         let backup = args.signed.backup(&store, screen).await?;
-        rehearsal.of(&backup, &identities, args.place.reach(), screen).await?;
+        Box::pin(rehearsal.of(&backup, &identities, args.place.reach(), screen)).await?;
         Ok::<_, Failure>(store)
     };
     // Every failure is a result, so that an alert sees it.
