@@ -38,6 +38,7 @@ mod remedy;
 mod remove;
 mod renew;
 mod repair;
+mod replace;
 mod restore;
 mod restore_checks;
 mod restore_consent;
@@ -144,11 +145,7 @@ fn toward_goal(view: &EtcdView<'_>) -> Outcome {
         Goal::Scale => join::workers(view),
         Goal::AddControlPlane => join::more_control_planes(view),
         Goal::GrowEtcd => join::more_members(view),
-        Goal::Replace(removal) => {
-            let more =
-                if removal.only_etcd { join::more_members } else { join::more_control_planes };
-            more(view).and_then(|draft| remove::decide(view, removal, draft))
-        }
+        Goal::Replace(removal) => replace::decide(view, removal),
         Goal::Follow => {
             remove::decide(view, &Removal::default(), DecisionBuilder::new(Action::Nothing))
         }

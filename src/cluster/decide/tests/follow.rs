@@ -50,6 +50,14 @@ fn a_member_that_was_replaced_does_not_join_again() {
 }
 
 #[test]
+fn no_member_leaves_while_its_replacement_cannot_join() {
+    let refusal =
+        wanting(Goal::Replace(member("node3")), &three().fresh("node4").dead("node4")).refused();
+    assert_eq!(refusal.rule, "I-20");
+    assert!(refusal.reason.starts_with("node4 cannot join"), "{}", refusal.reason);
+}
+
+#[test]
 fn where_no_host_was_seen_nothing_is_called_done() {
     let nobody = three().dead("node1").dead("node2").dead("node3");
     for goal in [Goal::Remove(member("node3")), Goal::Follow, Goal::Scale] {

@@ -1,0 +1,38 @@
+//! A replacement: new hosts join, then old ones leave.
+
+use super::super::etcd_view::{EtcdNode, EtcdView, names};
+use super::super::goal::Removal;
+use super::draft::{Outcome, RefusalBuilder};
+use super::{grow, join, remove};
+
+/// Adds the new members or control planes, then removes those of `removal`.
+///
+/// # Errors
+/// Also if a member would leave and none of the new hosts can join: etcd would only shrink.
+pub(super) fn decide(view: &EtcdView<'_>, removal: &Removal) -> Outcome {
+    let add = if removal.only_etcd { join::more_members } else { join::more_control_planes };
+    let draft = remove::decide(view, removal, add(view)?)?;
+    let etcd = &draft.etcd;
+    let adds = !etcd.joining.is_empty()
+        || !draft.with_planes.is_empty()
+        || etcd.operator.as_ref().is_some_and(|operator| !operator.adds.is_empty());
+    let waits = |node: &&EtcdNode<'_>| {
+        node.member.is_none() && node.in_etcd() && !removal.hosts.contains(&node.label())
+    };
+    let waiting: Vec<&EtcdNode<'_>> = view.nodes.iter().filter(waits).collect();
+    let Some(first) = waiting.first().filter(|_| !adds && !etcd.dead.is_empty()) else {
+        return Ok(draft);
+    };
+    let how = grow::left_to_installer(view, first).unwrap_or_else(|| "bring it online".to_owned());
+    let (hosts, first) = (names(&waiting), first.label());
+    let play = if removal.only_etcd { "remove-etcd" } else { "remove-node" };
+    Err(RefusalBuilder::new(
+        "I-20",
+        format!("{hosts} cannot join etcd now, so no member would be replaced"),
+    )
+    .remedy(format!("{first}: {how}, then run the same command again"))
+    .remedy(format!(
+        "or remove without a replacement: `rrecover play {play} -e node={}`",
+        removal.hosts.join(",")
+    )))
+}
