@@ -52,8 +52,8 @@ impl Moves {
         origin: Origin,
     ) -> Result<String, ModuleError> {
         let lines: Vec<String> = self.0.iter().map(|(old, new)| format!("{old} {new}")).collect();
-        let script = unpack.set("addresses", &lines.join("\n")).then(PEM);
-        let script = script.then(include_str!("readdress.sh"));
+        let script = HostScript::default().set("addresses", &lines.join("\n"));
+        let script = script.then(unpack.text()).then(PEM).then(include_str!("readdress.sh"));
         let output = script.run_with(context, "changing addresses in files", "tar -x", archive);
         let output = output.await?.stdout_text();
         let work = output.lines().find_map(|line| line.strip_prefix("work "));

@@ -2,12 +2,19 @@
 # Unpacks the tar that the function `archive` prints into $work/tree, with owners, modes and SELinux contexts, and goes
 # there. Only its owner may enter $work, which is removed on exit.
 # With `check` set to yes, no accounts are created.
-: inputs "${check-}"
+: inputs "${addresses-} ${check-} ${directory-}"
 : outputs "${work-}"
 
 set -eu
 umask 022
-work=$(TMPDIR=/var/tmp mktemp -d)
+if [ -n "${addresses-}" ] && [ "$check" != yes ]; then
+	# The files outlive this script, and have keys. If the run is killed, `resume` or `runs clean` removes them from here.
+	work=$directory/unpacked
+	rm -rf "$work"
+	(umask 077 && mkdir -p "$work")
+else
+	work=$(TMPDIR=/var/tmp mktemp -d)
+fi
 trap 'rm -rf "$work"' EXIT
 trap 'exit 1' HUP INT TERM
 archive >"$work/archive.tar"
