@@ -163,7 +163,7 @@ impl Taking<'_> {
             }
         }
         // Control planes that the distribution installs as services have no images.
-        let installs_nodes = Distribution::detect(wanted, &self.status).strategy().installs_nodes;
+        let installs_nodes = Distribution::detect(wanted, self.status).strategy().installs_nodes;
         let is_master = |host: &&ProbeHost| {
             let mut masters = wanted.others.iter().filter(|node| node.control_plane);
             installs_nodes && masters.any(|node| node.host == host.name)

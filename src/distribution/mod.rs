@@ -104,10 +104,9 @@ impl Distribution {
     }
 
     /// One list of all distributions together, for code that works on a host without knowing which it has.
-    pub(crate) fn all<T: Copy>(list: fn(&Conventions) -> &'static [T]) -> impl Iterator<Item = T>
-    where
-        T: 'static,
-    {
+    pub(crate) fn all<T: Copy + 'static>(
+        list: fn(&Conventions) -> &'static [T],
+    ) -> impl Iterator<Item = T> {
         Self::OTHERS.into_iter().flat_map(move |one| list(one.conventions()).iter().copied())
     }
 

@@ -45,6 +45,8 @@ pub(crate) enum Topic<'a> {
     ThirdMember,
     /// The inventory lacks these variables, so the distribution would change etcd's configuration.
     MissingVariables { lines: &'a str },
+    /// Its scripts restore etcd on this host, from a backup or from the host's data: the advice names the step.
+    Restore { host: &'a str, from_backup: bool },
     /// A restore was interrupted after etcd had started.
     InterruptedRestore,
     /// No host has the key of the CA of the certificate at this path.

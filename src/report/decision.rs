@@ -7,6 +7,7 @@ use crate::cluster::decision::{
 };
 use crate::cluster::kube::decision::KubeDecision;
 use crate::cluster::quorum::needed;
+use crate::distribution::Topic;
 
 /// The decision as text, with a newline at its end.
 pub fn decision(decision: &Decision, style: Style) -> String {
@@ -222,7 +223,7 @@ fn source(decision: &Decision, restore: &Restore) -> String {
 
 /// What will be done, in its order.
 fn steps(decision: &Decision) -> Vec<String> {
-    let etcd = &decision.etcd;
+    let (etcd, distribution) = (&decision.etcd, decision.distribution());
     let mut steps = Vec::new();
     let leaving = decision.kube.iter().flat_map(|kube| &kube.remove);
     steps.extend(leaving.filter(|node| node.registered).map(|node| {
@@ -249,14 +250,10 @@ fn steps(decision: &Decision) -> Vec<String> {
             .map(|host| format!("stop etcd on {host} and move its data aside (kept)")),
     );
     steps.extend(etcd.restore.iter().map(|restore| restores(decision, restore)));
-    steps.extend(etcd.by_installer.iter().map(|restore| {
-        let script = if restore.snapshot.is_some() { "cluster" } else { "quorum" };
-        let host = &restore.host;
-        let title = decision.distribution().conventions().title;
-        format!(
-            "run {title}'s {script}-restore.sh on {host}: its etcd operator adds the other members"
-        )
-    }));
+    if let Some(restore) = &etcd.by_installer {
+        let topic = Topic::Restore { host: &restore.host, from_backup: restore.snapshot.is_some() };
+        steps.extend((distribution.strategy().advice)(topic).map(|step| step.what));
+    }
     if let Some(embedded) = &etcd.embedded {
         let from = embedded.snapshot.as_ref().or(embedded.aside.as_ref());
         let from = from.map_or("its own data", String::as_str);
@@ -275,12 +272,8 @@ fn steps(decision: &Decision) -> Vec<String> {
     let reset = decision.kube.iter().flat_map(|kube| &kube.reset);
     steps.extend(reset.map(|host| format!("reset {host}: remove Kubernetes from it")));
     let stop = decision.kube.iter().flat_map(|kube| &kube.stop);
-    steps.extend(stop.map(|host| {
-        format!(
-            "stop and disable {}'s services on {host}",
-            decision.distribution().conventions().title
-        )
-    }));
+    let title = distribution.conventions().title;
+    steps.extend(stop.map(|host| format!("stop and disable {title}'s services on {host}")));
     if !etcd.converge.is_empty() {
         steps.push(format!("update the etcd config on {}", etcd.converge.join(", ")));
     }

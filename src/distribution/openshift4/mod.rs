@@ -56,10 +56,15 @@ fn unsupported(goal: &Goal) -> Option<(&'static str, &'static str)> {
 }
 
 fn advice(topic: Topic<'_>) -> Option<Advice> {
-    matches!(topic, Topic::NoUndo).then(|| {
-        Advice::new(
+    Some(match topic {
+        Topic::Restore { host, from_backup } => Advice::new(format!(
+            "run OpenShift's {}-restore.sh on {host}: its etcd operator adds the other members",
+            if from_backup { "cluster" } else { "quorum" }
+        )),
+        Topic::NoUndo => Advice::new(
             "OpenShift's scripts restored etcd, and they need the static pod resources of the same moment, which were \
              not saved",
-        )
+        ),
+        _ => return None,
     })
 }
