@@ -11,8 +11,7 @@ use std::sync::Arc;
 /// Like the real one, it exits unless it can write to etcd without credentials.
 const API_SERVER: &str = r#"#!/bin/sh
 [ "$1" != --version ] || exit 0
-etcdctl put started yes && exec etcd --data-dir other --listen-client-urls http://127.0.0.1:6443 \
-    --advertise-client-urls http://127.0.0.1:6443 --listen-peer-urls http://127.0.0.1:6444
+etcdctl put started yes && exec busybox httpd -f -p 127.0.0.1:6443
 "#;
 
 async fn opens(version: &str, authentication: bool) {
