@@ -137,7 +137,14 @@ async fn a_new_machine_begins_with_the_backup(lab: Rehearsal) {
     assert!(kill_at(&lab, &["resume"], "restore-etcd-on-this-host"));
     // The run starts a kubelet. What stands for it here has another name.
     lab.exec("node1", "systemctl start lab-pods").await.unwrap();
-    lab.here(&["resume"]).exits(0).says("VERIFIED");
+    // If the killed run's script had got far enough, etcd's data appears while this run probes. The run then refuses to
+    // replace data that its plan did not show, and the next one sees it.
+    let mut resumed = lab.here(&["resume"]);
+    if resumed.code == 3 {
+        resumed.says("(I-30)").says("run the same command again");
+        resumed = lab.here(&["resume"]);
+    }
+    resumed.exits(0).says("VERIFIED");
     assert_eq!(lab.members("node1").await.len(), 1);
     lab.assert_keys("node1").await;
 }
