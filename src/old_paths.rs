@@ -9,12 +9,27 @@ pub(crate) mod cluster {
         pub use crate::distribution::inventory::{
             group_missing, nodes, several_clusters, understood, variables, with_nodes,
         };
-        pub use crate::distribution::{Conventions as Distribution, OPENSHIFT4, is_openshift3};
+        pub use crate::distribution::{OPENSHIFT4, is_openshift3};
+        use std::sync::LazyLock;
 
-        /// The layout of that name.
+        /// A distribution other than Kubespray.
+        #[derive(Debug, PartialEq, Eq)]
+        #[non_exhaustive]
+        pub struct Distribution {
+            /// Its name in messages.
+            pub name: &'static str,
+            /// What to do where its hosts are recognized, but the inventory is not its own.
+            pub guide: &'static str,
+        }
+
+        /// The distribution with that name.
         pub fn named(name: &str) -> Option<&'static Distribution> {
-            crate::distribution::Distribution::named(name)
-                .map(crate::distribution::Distribution::conventions)
+            static ALL: LazyLock<Vec<Distribution>> = LazyLock::new(|| {
+                let all = crate::distribution::Distribution::OTHERS.iter();
+                all.map(|one| Distribution { name: one.name(), guide: one.conventions().guide })
+                    .collect()
+            });
+            ALL.iter().find(|one| one.name == name)
         }
     }
 

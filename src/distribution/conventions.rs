@@ -4,12 +4,12 @@ use crate::cluster::groups::ETCD;
 use crate::cluster::paths::Deployment;
 
 /// Where a distribution differs from Kubespray and kubeadm, whose paths and groups are the defaults.
-#[derive(Debug, PartialEq, Eq)]
-pub struct Conventions {
+#[derive(Debug)]
+pub(crate) struct Conventions {
     /// Its name in messages.
-    pub name: &'static str,
+    pub(crate) name: &'static str,
     /// What to do where its hosts are recognized, but the inventory is not its own.
-    pub guide: &'static str,
+    pub(crate) guide: &'static str,
     /// The product's name.
     pub(crate) title: &'static str,
 
@@ -51,7 +51,7 @@ pub struct Conventions {
 }
 
 /// A service that runs etcd itself.
-#[derive(Debug, PartialEq, Eq)]
+#[derive(Debug)]
 pub(crate) struct Server {
     /// Its systemd unit.
     pub(crate) unit: &'static str,
@@ -60,7 +60,7 @@ pub(crate) struct Server {
 }
 
 /// A distribution's scripts. The first three run on the hosts of every distribution, and test whether they apply.
-#[derive(Debug, PartialEq, Eq)]
+#[derive(Debug)]
 pub(crate) struct Shell {
     /// Adapts how etcd is found on a host.
     pub(crate) etcd: Option<&'static str>,

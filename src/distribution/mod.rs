@@ -18,7 +18,7 @@ mod strategy;
 #[cfg(test)]
 mod tests;
 
-pub use conventions::Conventions;
+pub(crate) use conventions::Conventions;
 pub use openshift4::NAME as OPENSHIFT4;
 pub(crate) use strategy::{Advice, Manager, Strategy, Topic};
 
@@ -55,7 +55,7 @@ pub(crate) enum Distribution {
 
 impl Distribution {
     /// All but the default, in the order in which they are looked for.
-    const OTHERS: [Self; 7] = [
+    pub(crate) const OTHERS: [Self; 7] = [
         Self::OpenShift4,
         Self::Okd3,
         Self::Rke1,
