@@ -101,7 +101,7 @@ fn scope(etcd: &EtcdDecision, host: &str) -> Scope {
     Scope::default()
         .with(
             "cluster",
-            json!({"etcd": etcd, "kube": KubeDecision::default(), "layout": layout::usual(HOSTS)}),
+            json!({"distribution": "kubespray", "etcd": etcd, "kube": KubeDecision::default(), "layout": layout::usual(HOSTS)}),
         )
         .with("inventory_hostname", host)
         .with("run_id", "01RUN")
@@ -278,7 +278,7 @@ fn joins_with_its_member() -> Scope {
         ..KubeDecision::default()
     };
     scope(&etcd, "node3")
-        .with("cluster", json!({"etcd": etcd, "kube": kube, "layout": layout::usual(HOSTS)}))
+        .with("cluster", json!({"distribution": "kubespray", "etcd": etcd, "kube": kube, "layout": layout::usual(HOSTS)}))
 }
 
 #[test]
