@@ -37,14 +37,14 @@ test-peers: setup
 		--test template_differential --test inventory_differential --test facts_differential -- --skip needs_checkout_of_
 
 # Times recoveries beside the same by hand, and the engine beside other tools, which it installs outside of this tree, and
-# writes docs/performance.md. An hour on a machine that does nothing else, and 60 GB of disk.
+# writes docs/evidence/performance.md. An hour on a machine that does nothing else, and 60 GB of disk.
 bench: setup
 	cargo build --release --locked --bin rrecover --example floor
 	./benches/recovery.py $${CARGO_TARGET_DIR:-target}/release/rrecover
 	./benches/large.py $${CARGO_TARGET_DIR:-target}/release/rrecover
 	./benches/speed.py $${CARGO_TARGET_DIR:-target}/release/rrecover $${CARGO_TARGET_DIR:-target}/release/examples/floor
 
-# The crash matrix and all other tests that docs/reliability.md names; it gets their results. `ONLY=WORD` runs some.
+# The crash matrix and all other tests that docs/evidence/reliability.md names; it gets their results. `ONLY=WORD` runs some.
 reliability: setup
 	./tools/reliability.py $(ONLY)
 

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Times snapshot, restore and a new member of a large etcd, and writes them into docs/performance.md.
+"""Times snapshot, restore and a new member of a large etcd, and writes them into docs/evidence/performance.md.
 
     benches/large.py RRECOVER [MEBIBYTES]
 

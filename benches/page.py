@@ -1,10 +1,10 @@
-"""docs/performance.md, of which each benchmark writes its own section."""
+"""docs/evidence/performance.md, of which each benchmark writes its own section."""
 
 import re
 import statistics
 from pathlib import Path
 
-PAGE = Path(__file__).resolve().parent.parent / "docs/performance.md"
+PAGE = Path(__file__).resolve().parent.parent / "docs/evidence/performance.md"
 
 
 def write(title, text):

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Times recoveries beside the same work done by hand, and writes them into docs/performance.md.
+"""Times recoveries beside the same work done by hand, and writes them into docs/evidence/performance.md.
 
     benches/recovery.py RRECOVER
 

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Times the engine beside its peers and beside SSH itself, and writes docs/performance.md.
+"""Times the engine beside its peers and beside SSH itself, and writes docs/evidence/performance.md.
 
     benches/speed.py RRECOVER FLOOR            all peers, in turns
     benches/speed.py --short RRECOVER FLOOR    only SSH itself, once; writes nothing

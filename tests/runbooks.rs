@@ -1,5 +1,5 @@
 //! Every procedure of the runbooks that rrecover replaces, with its command and the test that runs it. The page
-//! `docs/runbooks.md` is made from this: `RRECOVER_WRITE=1 cargo test --test runbooks`.
+//! `docs/evidence/procedures.md` is made from this: `RRECOVER_WRITE=1 cargo test --test runbooks`.
 
 use std::path::{Path, PathBuf};
 
@@ -333,7 +333,7 @@ fn root(path: &str) -> PathBuf {
 
 #[test]
 fn the_page_is_what_the_tables_say() {
-    let place = root("docs/runbooks.md");
+    let place = root("docs/evidence/procedures.md");
     if std::env::var_os("RRECOVER_WRITE").is_some() {
         std::fs::write(&place, page()).unwrap();
     }
@@ -343,7 +343,7 @@ fn the_page_is_what_the_tables_say() {
 #[test]
 fn the_tests_that_pages_name_are_there() {
     let tests = ["tests", "src", "crates"].map(|folder| text_below(&root(folder))).concat();
-    for page in ["docs/reliability.md", "docs/security.md"] {
+    for page in ["docs/evidence/reliability.md", "docs/evidence/security.md"] {
         let text = std::fs::read_to_string(root(page)).unwrap();
         let column = text.lines().filter_map(|line| line.strip_suffix(" |")?.rsplit("| ").next());
         let names: Vec<&str> = column.flat_map(|cell| cell.split('`').skip(1).step_by(2)).collect();

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Runs the tests that docs/reliability.md names, and writes what came of each into its row.
+"""Runs the tests that docs/evidence/reliability.md names, and writes what came of each into its row.
 
     tools/reliability.py            all of them
     tools/reliability.py WORD...    those with one of these words in their name or their file's path
@@ -15,7 +15,7 @@ import threading
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-PAGE = Path("docs/reliability.md")
+PAGE = Path("docs/evidence/reliability.md")
 LOGS = Path("target/reliability")
 # The last two cells of a row are the result and the test.
 TEST = r"\|[^|\n]*\| `({})` \|$"

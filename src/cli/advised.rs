@@ -61,7 +61,8 @@ fn shown(page: &Path) -> Vec<String> {
 
 #[test]
 fn every_command_in_the_docs_can_be_typed() {
-    let pages = ["docs", "docs/reference"].map(|dir| std::fs::read_dir(dir).unwrap());
+    let pages = ["docs", "docs/concepts", "docs/evidence", "docs/guides", "docs/reference"]
+        .map(|dir| std::fs::read_dir(dir).unwrap());
     let pages = pages.into_iter().flatten().map(|entry| entry.unwrap().path());
     let pages = pages.filter(|path| path.extension().is_some_and(|end| end == "md"));
     let (mut count, mut wrong) = (0, Vec::new());

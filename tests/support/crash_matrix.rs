@@ -100,7 +100,7 @@ impl CrashMatrix {
         self.undisturbed = Some(undisturbed);
     }
 
-    #[expect(clippy::print_stdout, reason = "the result is for docs/reliability.md")]
+    #[expect(clippy::print_stdout, reason = "the result is for docs/evidence/reliability.md")]
     fn report(&self, play: &[&str]) {
         assert!(self.kills > 3, "only {} runs were killed", self.kills);
         let points = self.covered.len();

@@ -40,7 +40,7 @@ impl Witness {
 
     /// Fails unless etcd takes writes, the history is linearizable, and the member on `host` lacks exactly the
     /// acknowledged keys whose loss was announced. Gives how many these are.
-    #[expect(clippy::print_stdout, reason = "the result is for docs/reliability.md")]
+    #[expect(clippy::print_stdout, reason = "the result is for docs/evidence/reliability.md")]
     pub(crate) async fn check(self, lab: &Lab, host: &str) -> usize {
         self.writes().await;
         let history = self.writer.history().unwrap();
