@@ -126,9 +126,11 @@ impl<'a> Remaining<'a> {
             return false;
         }
         let (members, ids, theirs) = (own.members(true), other.ids(), other.members(true));
-        if ids.is_empty() || members.is_empty() {
+        let urls = other.etcd.config.as_ref().map_or(&[][..], |config| &config.peer_urls);
+        // Where only the process shows the configuration, a stopped member has neither a name nor an address.
+        let anonymous = ids.is_empty() && urls.is_empty() && !theirs.is_empty();
+        if (ids.is_empty() && !anonymous) || members.is_empty() {
             // Only its address is known.
-            let urls = other.etcd.config.as_ref().map_or(&[][..], |config| &config.peer_urls);
             let listed = own.view().and_then(|view| view.members.as_ref());
             return listed.is_none_or(|all| all.iter().any(|one| share_url(&one.peer_urls, urls)));
         }
@@ -140,7 +142,10 @@ impl<'a> Remaining<'a> {
         } else {
             current.iter().any(|id| removed.contains(id) && !theirs.contains(id))
         };
-        ids.iter().any(|id| members.contains(id)) && !has_left
+        // Those of its members that are not listed here cannot have had a quorum.
+        let shared = theirs.iter().filter(|id| members.contains(id)).count();
+        let mostly_listed = anonymous && shared >= needed(theirs.len());
+        (mostly_listed || ids.iter().any(|id| members.contains(id))) && !has_left
     }
 
     /// Whether data that is no member's here may have been a cluster of its own: it is one now, its hosts are a quorum of

@@ -5,7 +5,9 @@ use super::lab::{Lab, three};
 use super::remove::leave;
 use crate::cluster::decide;
 use crate::cluster::goal::Goal;
+use crate::cluster::guard::{Change, Guard};
 use crate::cluster::paths::Deployment;
+use crate::cluster::status::StoredMember;
 use crate::distribution::OPENSHIFT4;
 
 fn planes() -> Lab {
@@ -45,4 +47,22 @@ fn kubelets_without_a_certificate_that_holds_are_let_in() {
     let kube = decide(&case.wanted, &case.status).unwrap().kube.unwrap();
     assert_eq!(kube.kubelets.keys().collect::<Vec<_>>(), ["worker2"]);
     assert!(kube.renew.hosts.is_empty(), "nobody else issues it");
+}
+
+/// The configuration is read from the process, so that of a stopped member is empty.
+#[test]
+fn a_stopped_member_is_recognized_by_the_members_in_its_database() {
+    let may_start = |stored: [u64; 3], revision: i64| {
+        let member =
+            |id| StoredMember { id, name: format!("{id:x}"), learner: false, removed: false };
+        let lab = planes().stopped_at("node2", revision).etcd("node2", |etcd| {
+            etcd.config = None;
+            etcd.stored_members = Some(stored.map(member).to_vec());
+        });
+        let (wanted, status) = (lab.wanted(), lab.status());
+        let change = Change { starts: vec!["node2".into()], ..Change::default() };
+        Guard::default().check(&wanted, &status, &change).is_ok()
+    };
+    assert!(may_start([0xe1, 0xe2, 0xe3], 1));
+    assert!(!may_start([0xe1, 0xf2, 0xf3], i64::MAX), "two of them may have gone on alone");
 }
