@@ -22,7 +22,7 @@ ROUNDS = 3
 # Of etcd, in MiB.
 LARGE = 1024
 SECTION = """\
-Hosts of etcd are lost for good, and empty ones have taken their places; all are behind a bastion. "By hand" is a script that
+Hosts of etcd are permanently lost, and empty ones have taken their places; all are behind a bastion. "By hand" is a script that
 knows what was lost and has copies of all its files, keys included: it looks at nothing, proves nothing, and keeps nothing of
 what it replaces. Both begin when etcd has noticed the loss, which takes it one or two election timeouts. They run in turns,
 three times, and all members have to have the same keys afterwards. Seconds: the median, the least and the most. The last two

@@ -19,6 +19,7 @@
   become: true
   any_errors_fatal: true
   vars:
+    rr_phase: Rebuild a control plane
     me: "{{ cluster.rebuild | selectattr('host', 'equalto', inventory_hostname) | first }}"
   tasks:
     # What is half made is not taken for a control plane that works.
@@ -35,7 +36,7 @@
       register: image
 
     # They may be of another host. Older backups have its settings among them: this host's own come after them.
-    - name: Restore programs
+    - name: Restore the binaries
       restore_files:
         src: "{{ item }}"
         except: "{{ ['/var/lib/kubelet', '/etc/kubernetes'] + (['/usr/bin', '/usr/lib', '/usr/libexec', '/usr/sbin'] if image.stat.exists else []) }}"
@@ -44,7 +45,7 @@
       timeout: 1800
 
     # Where names are looked up is a matter of the new host's own network.
-    - name: Restore certificates, settings and manifests
+    - name: Restore certificates, configuration and manifests
       restore_files:
         src: "{{ me.files }}"
         addresses: "{{ me.addresses }}"
@@ -61,6 +62,7 @@
   become: true
   any_errors_fatal: true
   vars:
+    rr_phase: Rebuild a control plane
     me: "{{ cluster.rebuild | selectattr('host', 'equalto', inventory_hostname) | first }}"
     units: "{{ brought.results | map(attribute='units') | flatten | unique }}"
   tasks:
@@ -133,6 +135,8 @@
   gather_facts: false
   become: true
   any_errors_fatal: true
+  vars:
+    rr_phase: Rebuild a control plane
   tasks:
     - name: Remove the marks
       file:

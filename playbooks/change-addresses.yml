@@ -17,7 +17,7 @@
   become: true
   any_errors_fatal: true
   tasks:
-    - name: Add the old addresses and the ways to them
+    - name: Add the old addresses and their routes
       shell: |
         has() { [ -n "$(ip -o address show to "$1")" ]; }
         {% for old, new in cluster.kube.moved.addresses.items() %}
@@ -65,7 +65,7 @@
   vars:
     address: "{{ cluster.kube.moved.hosts[inventory_hostname] }}"
   tasks:
-    - name: Look for its new address
+    - name: Check for its new address
       command: ip -o address show to {{ address }}
       register: found
       changed_when: false
@@ -219,7 +219,7 @@
 - import_playbook: parts/api-proxies.yml
 
 # 4. What kubeadm, kube-proxy and the pod network keep in the cluster.
-- name: Update settings in the cluster
+- name: Update the configuration in the cluster
   hosts: "{{ [cluster.kube.coordinator] if cluster.kube.coordinator else [] }}"
   gather_facts: false
   become: true

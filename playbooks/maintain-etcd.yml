@@ -5,7 +5,7 @@
 # Members are defragmented one at a time, where it pays, the leader last; never while one is unwell. When etcd has
 # reached its quota, old revisions go first: every key stays. What fills the database is named. If that is still needed,
 # the quota is doubled, up to 8 GiB.
-- name: Make room in etcd's database
+- name: Free up space in etcd's database
   # Where kubeadm runs etcd, inventories may have no group of its own for it.
   hosts: "{{ 'etcd' if groups.etcd | default([]) else 'kube_control_plane:kube-master' }}"
   gather_facts: false

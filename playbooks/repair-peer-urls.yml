@@ -20,7 +20,7 @@
         label: "{{ item.host }}"
       timeout: 300
 
-- name: Update the settings for the next start
+- name: Update the configuration for the next start
   hosts: "{{ cluster.etcd.readdress | map(attribute='host') | select('in', cluster.etcd.converge) | list }}"
   gather_facts: false
   become: true

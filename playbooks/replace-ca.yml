@@ -28,7 +28,7 @@
         creates: "{{ kept }}/kubelet-pki"
 
 # 1. `next-…` are the successors of the files without it. What is there already was made by a run that was cut off.
-- name: Make the new authority
+- name: Create the new CA
   hosts: "{{ [cluster.kube.coordinator] if cluster.kube.authority.nodes else [] }}"
   gather_facts: false
   become: true
@@ -74,7 +74,7 @@
         chdir: "{{ directory }}"
         creates: "{{ directory }}/next-sa.pub"
 
-- name: Hand out the new authority
+- name: Distribute the new CA
   hosts: "{{ cluster.kube.authority.nodes | list | difference([cluster.kube.coordinator]) }}"
   gather_facts: false
   become: true
@@ -95,7 +95,7 @@
 
 # 2. Everybody trusts both, and the old one still signs. The controller manager doesn't start if the file that it signs with
 #    has two.
-- name: Keep the authority that signs apart
+- name: Keep a copy of the signing CA
   hosts: >-
     {{ cluster.kube.control_plane if cluster.kube.authority.trust_first and cluster.kube.authority.signs else [] }}
   serial: 1

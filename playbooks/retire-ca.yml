@@ -50,7 +50,7 @@
       grep -rlF -e '{{ hostvars[cluster.kube.coordinator].old_key.stdout }}'
       /var/lib/kubelet/pods/*/volumes/kubernetes.io~[ps]* /etc/cni/net.d || true
   tasks:
-    - name: Look for old tokens of pods and network plugins
+    - name: Search for old tokens of pods and network plugins
       shell: "{{ find_old }}"
       register: tokens
       changed_when: false
@@ -81,7 +81,7 @@
   gather_facts: false
   become: true
   tasks:
-    - name: Remove the copy of the authority that signs
+    - name: Remove the copy of the signing CA
       file:
         path: "{{ cluster.kube.authority.nodes[inventory_hostname].directory }}/signing-ca.crt"
         state: absent

@@ -46,11 +46,11 @@
       undo: none; what created the pods can create them again
 
 # The provider's side is known to nobody here.
-- name: Say how to find load balancers and volumes that nobody knows
+- name: Say how to find load balancers and volumes that the cluster no longer knows
   hosts: "{{ [cluster.kube.coordinator] }}"
   gather_facts: false
   tasks:
-    - name: Name the way
+    - name: Show the commands
       debug:
         msg: >-
           Load balancers and volumes that were made after the snapshot still exist at their provider. To see their Services

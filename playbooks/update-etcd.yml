@@ -55,7 +55,7 @@
         new is version(old, '<')
         or (new.split('.')[1] != old.split('.')[1] and [old.split('.')[1], new.split('.')[1]] != ['4', '5'])
 
-    - name: Copy the programs
+    - name: Copy the binaries
       copy:
         src: "{{ release }}/{{ item }}"
         dest: "{{ programs }}/{{ item }}"
@@ -65,10 +65,10 @@
       when: (release ~ '/' ~ item) is exists
       timeout: 600
       destructive: true
-      undo: copy the old ones back, which are kept beside them, then restart etcd
+      undo: copy the old ones back, which are kept next to them, then restart etcd
 
     # Also after a run that was interrupted before it.
-    - name: Check whether an old program still runs
+    - name: Check whether an old binary still runs
       shell: readlink "/proc/$(systemctl show --property MainPID --value {{ item }})/exe"
       register: runs
       changed_when: false

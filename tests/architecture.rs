@@ -47,7 +47,7 @@ const RECOVERY: &Table = &[
             "vault",
         ],
     ),
-    ("report", &["cluster", "error", "event", "plan", "redact"]),
+    ("report", &["cluster", "error", "event", "plan", "redact", "transport"]),
     (
         "steps",
         &[

@@ -141,6 +141,7 @@ fn restore(snapshot: Option<SnapshotFile>) -> EtcdDecision {
             at_once,
             initial_cluster: initial_cluster.join(","),
             in_place: Vec::new(),
+            time: None,
             expected_loss: "nothing that the survivor had".to_owned(),
         }),
         joining: vec![member(1, true), member(2, true)],
@@ -162,6 +163,7 @@ fn snapshot() -> SnapshotFile {
         revision: 4000,
         total_keys: 900,
         cluster_version: Some("3.5.0".to_owned()),
+        time: None,
     }
 }
 
@@ -289,7 +291,7 @@ node2
     }
     let cluster = json!({ "distribution": "rke1", "etcd": EtcdDecision::default(), "kube": kube });
     let plan = plan_for(hosts, &built_in("recover-certificates"), Some(cluster));
-    let restart = plan.plays.iter().find(|play| play.name == "Restart the control planes of RKE");
+    let restart = plan.plays.iter().find(|play| play.name == "Restart the RKE control planes");
     assert_eq!(restart.unwrap().batches, [["node1"], ["node2"]]);
 }
 

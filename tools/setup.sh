@@ -37,6 +37,7 @@ want skopeo skopeo
 want openssl openssl
 want python3 python3
 want shellcheck shellcheck
+want tmux tmux
 python3 -c 'import ensurepip, venv' 2>/dev/null || need="$need python3-venv"
 
 if command -v docker >/dev/null 2>&1 && answers; then

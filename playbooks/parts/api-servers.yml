@@ -12,6 +12,8 @@
   become: true
   any_errors_fatal: true
   vars:
+    rr_phase: Update the control planes
+    rr_brings_back: the API
     members: "{{ cluster.kube.etcd_servers | join(',') }}"
     overrides: "{{ cluster.kube.etcd_overrides }}"
     anew: "{{ inventory_hostname in cluster.kube.restart }}"

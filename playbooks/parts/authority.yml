@@ -52,7 +52,7 @@
       loop_control:
         label: "{{ item.path }}"
 
-    - name: Update certificates of authorities
+    - name: Update the CA certificates
       copy:
         dest: "{{ me.directory }}/{{ files[at] }}"
         content: "{{ text }}"
@@ -71,7 +71,7 @@
       loop: [ca.crt, ca.key, front-proxy-ca.key, sa.key]
       when: me.control_plane and trust == 'new and old' and not ansible_check_mode
 
-    - name: Sign certificates again
+    - name: Reissue the certificates
       certificate_renewal:
         paths: "{{ cluster.kube.renew.again[inventory_hostname] }}"
         authorities: "{{ cluster.kube.renew.authorities }}"

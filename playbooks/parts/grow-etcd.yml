@@ -4,6 +4,8 @@
   gather_facts: false
   become: true
   any_errors_fatal: true
+  vars:
+    rr_phase: Set up etcd members
   tasks:
     - name: Copy Docker from an existing member
       kube_install:
@@ -51,6 +53,7 @@
     at_once: "{{ cluster.etcd.restore is not none and cluster.etcd.restore.at_once }}"
     started: "{{ member.started | default(false) }}"
     pods: "{{ (cluster.etcd.places[cluster.etcd.programs_from] | default({})).manifest_dir | default('', true) }}"
+    rr_phase: Set up etcd members
   tasks:
     - name: Prepare
       block:
@@ -165,7 +168,7 @@
 
       # Others can join all the same, so it is told when its turn comes.
       rescue:
-        - name: Note what is in the way
+        - name: Record why it cannot join
           set_fact:
             unprepared: "{{ ansible_failed_result.msg | default('see above') }}"
 
@@ -179,6 +182,7 @@
   become: true
   vars:
     <<: *member
+    rr_brings_back: etcd
     me: "{{ cluster.etcd.promised | selectattr('host', 'equalto', inventory_hostname) | first }}"
     restore: "{{ cluster.etcd.restore }}"
     snapshot: /var/lib/rrecover/{{ run_id }}/etcd-snapshot{{ '-given' if restore.snapshot else '' }}.db
@@ -276,7 +280,7 @@
           fail:
             msg: "{{ inventory_hostname }} did not start with the others: {{ ansible_failed_result.msg }}"
 
-    - name: Name the new cluster in its settings
+    - name: Write the new cluster's token
       etcd_config:
         shown_as: "{{ (layout if layout.files else peer).members_file }}"
         set:

@@ -4,9 +4,10 @@
   gather_facts: false
   become: true
   vars:
+    rr_phase: Join the nodes
     me: "{{ cluster.kube.joining | selectattr('host', 'equalto', inventory_hostname) | first }}"
   tasks:
-    - name: Copy programs, units and settings from an existing node
+    - name: Copy binaries, units and configuration from an existing node
       kube_install:
         from: "{{ me.from }}"
         node: "{{ me.node }}"

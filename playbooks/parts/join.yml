@@ -7,6 +7,8 @@
   gather_facts: false
   become: true
   any_errors_fatal: true
+  vars:
+    rr_phase: Join the nodes
   tasks:
     - name: Delete the node
       kube_node:
@@ -25,6 +27,7 @@
   gather_facts: false
   become: true
   vars:
+    rr_phase: Join the nodes
     me: "{{ cluster.kube.joining | selectattr('host', 'equalto', inventory_hostname) | first }}"
   tasks:
     # It has no certificate from the cluster, so it never was a node.
@@ -46,6 +49,7 @@
   gather_facts: false
   become: true
   vars:
+    rr_phase: Join the nodes
     me: "{{ cluster.kube.joining | selectattr('host', 'equalto', inventory_hostname) | first }}"
     coordinator: "{{ cluster.kube.api_servers | selectattr('name', 'equalto', cluster.kube.coordinator) | first }}"
     default_address: "{{ (ansible_default_ipv4 | default({})).address | default('') }}"
@@ -132,7 +136,7 @@
               destructive: true
               undo: none; the next run adds it again
 
-            - name: Take back what kubeadm did on its host
+            - name: Revert what kubeadm did on its host
               when: back.changed
               block:
                 - name: Stop etcd

@@ -5,6 +5,7 @@
   become: true
   any_errors_fatal: true
   vars:
+    rr_phase: Update the control planes
     config: "{{ kube_config_dir | default('/etc/kubernetes') }}"
     kubectl: >-
       {{ cluster.layout[inventory_hostname].binaries.kubectl }} --kubeconfig {{ config }}/admin.conf
@@ -53,6 +54,7 @@
   gather_facts: false
   become: true
   vars:
+    rr_phase: Update the control planes
     stay: "{{ cluster.kube.api_servers | map(attribute='address') | list }}"
     gone: "{{ cluster.kube.gone | difference(stay) | map('regex_escape') | join('|') }}"
     own: "{{ (cluster.kube.api_servers | selectattr('name', 'equalto', inventory_hostname) | first).address }}"

@@ -5,6 +5,8 @@
   hosts: "{{ [cluster.etcd.coordinator] if cluster.etcd.dead and not cluster.etcd.embedded else [] }}"
   gather_facts: false
   become: true
+  vars:
+    rr_phase: Back up etcd
   tasks:
     - name: Save a snapshot
       etcd_snapshot:
@@ -71,6 +73,7 @@
   gather_facts: false
   become: true
   vars:
+    rr_phase: Remove etcd members
     place: "{{ cluster.etcd.places[inventory_hostname] | default({}) }}"
   tasks:
     - name: Stop and disable etcd
@@ -96,6 +99,8 @@
   hosts: "{{ cluster.etcd.converge }}"
   gather_facts: false
   become: true
+  vars:
+    rr_phase: Remove etcd members
   tasks:
     # Exactly the six files of each host (node1 is not node10), except those an API server still uses.
     - name: Remove certificates of the removed hosts

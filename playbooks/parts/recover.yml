@@ -13,6 +13,9 @@
 #            (if the members don't find a quorum together, the old data is put back, and one is restored alone)
 #   join     etcd is healthy, but nodes are missing          -> 10
 #
+# On the screen, consecutive plays with the same `rr_phase` are one phase. After a play with `rr_brings_back`, the outage
+# of what it names is over.
+#
 # Data is never deleted: it is moved to <data directory>.rrecover-<run>, or if the data directory is a mount
 # point, to <data directory>/rrecover-<run>. Both are on the same disk.
 
@@ -34,6 +37,9 @@
   hosts: "{{ cluster.etcd.start }}"
   gather_facts: false
   become: true
+  vars:
+    rr_phase: Start etcd
+    rr_brings_back: etcd
   tasks:
     # Doesn't wait for the service: without quorum, etcd never reports that it has started.
     - name: Start etcd
@@ -61,6 +67,8 @@
     {{ [cluster.etcd.coordinator] if cluster.etcd.action == 'repair' and not cluster.etcd.embedded else [] }}
   gather_facts: false
   become: true
+  vars:
+    rr_phase: Back up etcd
   tasks:
     - name: Save a snapshot
       etcd_snapshot:
@@ -76,6 +84,8 @@
   gather_facts: false
   become: true
   any_errors_fatal: true
+  vars:
+    rr_phase: Back up etcd
   tasks:
     - name: Create its directory
       file:
@@ -90,14 +100,16 @@
         path: /var/lib/rrecover/etcd/etcdutl
       timeout: 600
 
-- name: Back up the surviving member
+- name: Back up the current data
   hosts: "{{ [cluster.etcd.survivor] if cluster.etcd.restore and cluster.etcd.survivor else [] }}"
   gather_facts: false
   become: true
+  vars:
+    rr_phase: Back up etcd
   tasks:
     # If you gave a snapshot, this one is only a precaution and may fail. But when a cluster with quorum is
     # rolled back, its current state must be saved first.
-    - name: Save a snapshot of the surviving member
+    - name: Save a snapshot of the current data
       etcd_snapshot:
         source: auto
         data_dir: "{{ cluster.etcd.restore.source_dir }}"
@@ -127,6 +139,7 @@
   become: true
   any_errors_fatal: true
   vars:
+    rr_phase: Back up etcd
     restore: "{{ cluster.etcd.restore }}"
     place: "{{ cluster.etcd.places[inventory_hostname] | default({}) }}"
     snapshot: >-
@@ -169,6 +182,8 @@
   gather_facts: false
   become: true
   any_errors_fatal: true
+  vars:
+    rr_phase: Stop etcd
   tasks:
     - name: Remove the member while it still runs
       etcd_member:
@@ -193,6 +208,7 @@
   become: true
   any_errors_fatal: true
   vars:
+    rr_phase: Stop etcd
     place: "{{ cluster.etcd.places[inventory_hostname] | default({}) }}"
   tasks:
     # The last check before the point of no return: with quorum, nothing is restored, unless you asked for a
@@ -232,6 +248,8 @@
   become: true
   any_errors_fatal: true
   vars:
+    rr_phase: Restore etcd
+    rr_brings_back: etcd
     restore: "{{ cluster.etcd.restore }}"
     place: "{{ cluster.etcd.places[inventory_hostname] | default({}) }}"
     snapshot: >-
@@ -305,6 +323,8 @@
   hosts: "{{ cluster.etcd.converge if cluster.etcd.forget_certificates_of else [] }}"
   gather_facts: false
   become: true
+  vars:
+    rr_phase: Remove etcd members
   tasks:
     - name: Remove their certificates
       pki:

@@ -2,12 +2,14 @@
 
 # Every member's settings list all members. etcd reads them only when it starts with an empty data
 # directory, so nothing is restarted.
-- name: Finalize etcd settings
+- name: Finalize etcd's configuration
   hosts: "{{ cluster.etcd.converge }}"
   gather_facts: false
   become: true
+  vars:
+    rr_phase: Set up etcd members
   tasks:
-    - name: List all members in etcd's settings
+    - name: List all members in etcd's configuration
       etcd_config:
         shown_as: "{{ cluster.layout[inventory_hostname].members_file }}"
         set:

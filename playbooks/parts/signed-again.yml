@@ -3,13 +3,13 @@
 
 - import_playbook: rke1/state-file.yml
 
-- name: Renew certificates of other installers
+- name: Renew the distribution's certificates
   hosts: "{{ cluster.kube.renew.again | list }}"
   gather_facts: false
   become: true
   any_errors_fatal: true
   tasks:
-    - name: Sign them again
+    - name: Reissue them
       certificate_renewal:
         paths: "{{ cluster.kube.renew.again[inventory_hostname] }}"
         authorities: "{{ cluster.kube.renew.authorities }}"

@@ -92,5 +92,5 @@ async fn create(path: &Path) -> std::io::Result<File> {
 
 fn unusable(path: &Path, error: &std::io::Error) -> Failure {
     Failure::new(Kind::Usage, format!("cannot write `{}`: {error}", path.display()))
-        .hint("`--into` takes a new directory, on a disk with enough room")
+        .hint("`--into` takes a new directory, on a disk with enough free space")
 }

@@ -25,7 +25,7 @@ impl From<BackupError> for Failure {
             }
             BackupError::Unwritten { reason, .. } if is_out_of_space(reason) => (
                 Kind::Usage,
-                "make room on the disk: `fetch` writes to `--into`, `verify` to the directory in TMPDIR",
+                "free up space on the disk: `fetch` writes to `--into`, `verify` to the directory in TMPDIR",
             ),
             BackupError::Unwritten { .. } => (
                 Kind::Usage,

@@ -96,7 +96,7 @@ impl Rehearsal {
         let (id, taken) = (self.backup.as_deref().unwrap_or_default(), self.taken_at.as_deref());
         format!(
             "backup {id}, taken at {}, would save the cluster: Kubernetes reads all its {count} objects, {:.0} seconds \
-             after the restore began",
+             after the restore started",
             taken.unwrap_or_default(),
             self.seconds
         )

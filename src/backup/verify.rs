@@ -70,7 +70,7 @@ impl Verification<'_> {
         let name = host.connection.host();
         let keys = host.trial(&paths, &path).await.map_err(|error| {
             let but = match error {
-                TrialError::NoBinary(_) => format!("was not tested: `{name}` has no etcd programs"),
+                TrialError::NoBinary(_) => format!("was not tested: `{name}` has no etcd binaries"),
                 TrialError::Failed(reason) => format!("could not be tested on `{name}`: {reason}"),
             };
             let message =
@@ -94,5 +94,5 @@ fn no_copy(error: &std::io::Error) -> Failure {
         Kind::Unverified,
         format!("cannot write a temporary copy of the snapshot: {error}"),
     )
-    .hint("set TMPDIR to a directory with room for etcd's database")
+    .hint("set TMPDIR to a directory with free space for etcd's database")
 }

@@ -8,9 +8,9 @@ use crate::error::Failure;
 use crate::event::Event;
 use crate::exec::EventSink;
 use crate::plan::{self, Plan};
-use crate::recovery::{Answer, Operator};
+use crate::recovery::{Answer, Operator, RunOptions};
 use crate::redact::Redactor;
-use crate::report::{self, Human, Json, Reporter, Results, Style, Terminal};
+use crate::report::{self, Human, Json, Progress, Reporter, Results, Style, Terminal};
 use async_trait::async_trait;
 use std::io::{BufRead, IsTerminal, Write};
 use std::process::ExitCode;
@@ -24,6 +24,10 @@ pub struct Screen {
     terminal: Mutex<Terminal>,
     reporter: Mutex<Box<dyn Reporter>>,
     form: OutputForm,
+    /// Whether a summary and phases are shown in place of every step.
+    brief: AtomicBool,
+    /// What is shown the events in place of `reporter`, from the first summary until the run has finished.
+    progress: Mutex<Option<Progress>>,
     /// Whether a question waits for its answer, or was left with Ctrl-C.
     asking: AtomicBool,
 }
@@ -42,7 +46,8 @@ impl Screen {
             OutputForm::Json => Box::new(Json::new(process_terminal())),
         };
         let (terminal, reporter) = (Mutex::new(process_terminal()), Mutex::new(reporter));
-        Self { terminal, reporter, form, asking: AtomicBool::default() }
+        let (brief, asking) = (AtomicBool::default(), AtomicBool::default());
+        Self { terminal, reporter, form, brief, progress: Mutex::default(), asking }
     }
 
     /// The process's own, for the results of a single command: they are what stdout is for.
@@ -113,6 +118,7 @@ impl Screen {
 
     /// Says why the command did not end well, and gives its exit code.
     pub fn fail(&self, failure: &Failure) -> ExitCode {
+        self.idle();
         self.talk(&typed::failure(failure));
         ExitCode::from(failure.kind.exit_code())
     }
@@ -131,14 +137,28 @@ impl Screen {
     }
 
     fn terminal(&self) -> MutexGuard<'_, Terminal> {
-        self.terminal.lock().unwrap_or_else(PoisonError::into_inner)
+        locked(&self.terminal)
     }
+
+    fn report(&self, what: impl FnOnce(&mut dyn Reporter)) {
+        match &mut *locked(&self.progress) {
+            Some(progress) => what(progress),
+            None => what(&mut **locked(&self.reporter)),
+        }
+    }
+}
+
+fn locked<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 impl EventSink for Screen {
     fn send(&self, event: Event) {
         let event = typed::event(event);
-        self.reporter.lock().unwrap_or_else(PoisonError::into_inner).event(&event);
+        self.report(|reporter| reporter.event(&event));
+        if matches!(event, Event::RunFinished { .. }) {
+            *locked(&self.progress) = None;
+        }
     }
 }
 
@@ -151,7 +171,35 @@ impl Operator for Screen {
         }
     }
 
+    fn built_in(&self, options: RunOptions) {
+        if self.is_human() && options.verbosity == 0 {
+            *locked(&self.reporter) = Box::new(Human::without_skipped(process_terminal()));
+            self.brief.store(!options.check && !options.diff, Ordering::Relaxed);
+        }
+    }
+
+    fn propose(&self, plan: &Plan, decision: Option<&Decision>, first: bool) {
+        let brief = self.brief.load(Ordering::Relaxed);
+        if first && !brief {
+            self.plan(plan);
+        }
+        let Some(decision) = decision else { return };
+        if !brief {
+            return self.decision(decision, first);
+        }
+        self.idle();
+        let mut progress = locked(&self.progress);
+        progress.get_or_insert_with(|| Progress::new(process_terminal())).round(decision, plan);
+        let (gap, columns) = (if first { "" } else { "\n" }, self.terminal().columns());
+        self.talk(&format!("{gap}{}", report::summary(decision, plan, self.style(), columns)));
+    }
+
+    fn busy(&self, with: &str) {
+        self.report(|reporter| reporter.busy(with));
+    }
+
     fn decision(&self, decision: &Decision, planned: bool) {
+        self.idle();
         if planned {
             self.talk_to_people("");
         }
@@ -216,7 +264,7 @@ impl Operator for Screen {
     async fn watch(&self) {
         loop {
             tokio::time::sleep(Duration::from_secs(1)).await;
-            self.reporter.lock().unwrap_or_else(PoisonError::into_inner).tick();
+            self.report(|reporter| reporter.tick());
         }
     }
 }

@@ -89,8 +89,11 @@ pub(super) fn event(mut event: Event) -> Event {
     match &mut event {
         Event::Notice { message } => *message = complete(message),
         Event::Verified { findings, .. } => {
-            for finding in findings {
-                *finding = complete(finding);
+            // What is left may be on the very hosts that `--limit` has kept the run from.
+            if let Some(typed) = TYPED.get().map(Typed::without_limit) {
+                for finding in findings {
+                    *finding = typed.text(finding, false);
+                }
             }
         }
         // A task that stops the run may name the option that lets it go on.
@@ -106,6 +109,12 @@ pub(super) fn event(mut event: Event) -> Event {
 }
 
 impl Typed {
+    fn without_limit(&self) -> Self {
+        let mut line = self.line.clone();
+        line.given.remove("limit");
+        Self { grammar: self.grammar.clone(), line, unread: self.unread.clone() }
+    }
+
     /// `options`: whether hints may name options of the same command, as warnings do.
     fn text(&self, text: &str, options: bool) -> String {
         let names_options =

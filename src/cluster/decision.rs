@@ -257,6 +257,12 @@ pub struct Decision {
     /// What is left to the operator after the run. Each is among the `warnings` too.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub afterwards: Vec<String>,
+    /// A way that needs no run and loses nothing, if there may be one. It is among the `warnings` or in `confirm` too.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub alternative: Option<String>,
+    /// For lines of `warnings` and `confirm`, what is left to say below the hosts, phases and losses of a summary.
+    #[serde(default, skip_serializing_if = "IndexMap::is_empty")]
+    pub abridged: IndexMap<String, String>,
 }
 
 impl Decision {

@@ -188,10 +188,10 @@ fn sentence(view: &EtcdView<'_>, options: &QuorumOptions<'_, '_>, verdict: Verdi
         ),
         Verdict::QuorumLostSurvivor => lost(view, options),
         Verdict::QuorumLostNoData if !view.status.all_copies().is_empty() => {
-            "quorum is lost for good, and no member has data; there are only copies".to_owned()
+            "quorum is permanently lost, and no member has data; there are only copies".to_owned()
         }
         Verdict::QuorumLostNoData => {
-            "quorum is lost for good, and there is no data on any host".to_owned()
+            "quorum is permanently lost, and there is no data on any host".to_owned()
         }
         Verdict::SplitPartition if quorum.present => format!(
             "etcd has quorum, but {} can't reach the other members: the network is split",
@@ -236,7 +236,7 @@ fn lost(view: &EtcdView<'_>, options: &QuorumOptions<'_, '_>) -> String {
             let come = if back.is_one() { "comes" } else { "come" };
             format!("quorum is lost unless {} {come} back; there is data on {data}", back.who())
         }
-        None => format!("quorum is lost for good; there is data on {data}"),
+        None => format!("quorum is permanently lost; there is data on {data}"),
     }
 }
 

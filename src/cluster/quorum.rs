@@ -192,7 +192,7 @@ mod tests {
     fn a_member_may_hear_of_the_leader_later_than_those_that_elected_it() {
         let late = |id| seen(&[(id, None, false), (2, Some(2), true), (3, Some(2), true)]);
         assert_eq!(unsettled_for(&late(1)), ELECTION_SECONDS);
-        assert_eq!(unsettled_for(&late(4)), 0, "it is no member");
+        assert_eq!(unsettled_for(&late(4)), 0, "it is not a member");
     }
 
     #[test]

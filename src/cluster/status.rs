@@ -11,7 +11,7 @@ mod member;
 mod sample;
 
 pub use super::unit::Unit;
-pub use history::{DataCopy, Progress, RunMark, RunState, UnsafeSetting};
+pub use history::{DataCopy, DataTime, Progress, RunMark, RunState, UnsafeSetting};
 use indexmap::IndexMap;
 pub use member::{Alarm, Directory, Member, MemberView, PeerAnswer, PeerList};
 pub use sample::{DataSample, HashSample, RevisionSample};
@@ -201,6 +201,9 @@ pub struct EtcdHost {
     /// The last run that changed this host.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub last_run: Option<RunMark>,
+    /// When its database was last written to; only read where its member has no quorum.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub data_time: Option<DataTime>,
     /// How etcd is set up here.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub layout: Option<Box<Layout>>,
@@ -239,6 +242,7 @@ impl Default for EtcdHost {
             copies: Vec::new(),
             unsafe_settings: Vec::new(),
             last_run: None,
+            data_time: None,
             layout: None,
         }
     }

@@ -208,7 +208,7 @@ fn converged(decision: &Decision, view: &EtcdView<'_>, findings: &mut Vec<String
     for host in &decision.etcd.converge {
         let status = view.status.hosts.get(host);
         let Some(status) = status.filter(|status| status.reach == Reach::Reached) else {
-            findings.push(format!("{host} can't be looked at any more"));
+            findings.push(format!("{host} can't be probed any more"));
             continue;
         };
         let Some(config) = status.config() else { continue };

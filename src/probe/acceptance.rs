@@ -23,7 +23,7 @@ const SCRIPT: &str = include_str!("acceptance.sh");
 /// Starting a process for each question takes a while on a loaded host.
 const FOR_PROCESSES: Duration = Duration::from_secs(2);
 
-const UNKNOWN_AUTHORITY: &str = "it is signed by an authority that is not trusted there";
+const UNKNOWN_AUTHORITY: &str = "it is signed by a CA that is not trusted there";
 
 /// Asks the member behind a peer URL for its version, as the member with these credentials. `Err` is why
 /// nothing is known.

@@ -148,6 +148,7 @@ pub(super) fn read(text: &str, data_dir: &str, our_ms: i64) -> Result<Look, Look
         copies: history::copies(sections.lines("copies")),
         unsafe_settings: history::unsafe_settings(&sections),
         last_run: history::last_run(&sections),
+        data_time: None,
         layout: None,
     };
     // Both times stand equally far from that middle, however long the script took.

@@ -5,7 +5,7 @@
 )]
 
 use super::access::EtcdAccess;
-use crate::cluster::status::{DataContent, EtcdHost, Progress, StoredMember};
+use crate::cluster::status::{DataContent, DataTime, EtcdHost, Progress, StoredMember};
 use crate::cluster::version::Version;
 use crate::formats::snapshot_file::bolt::{BoltError, Bytes, Database};
 use crate::transport::{Command, Connection, RunAs, quote};
@@ -83,6 +83,12 @@ pub(super) async fn read_idle_data(
             (etcd.progress, etcd.stored_members) = (Some(progress), Some(members));
         }
     }
+    let has_quorum = etcd.own_view.as_ref().is_ok_and(|view| view.linearizable_read);
+    if let (DataContent::Present { db_bytes, .. }, false) = (&etcd.data.content, has_quorum) {
+        let path = format!("{}/member/snap/db", etcd.data.path);
+        let file = File::of(access, &path, *db_bytes);
+        etcd.data_time = tokio::time::timeout(deadline, file.time()).await.ok().flatten();
+    }
     // Newest first: the oldest are the ones without a revision if time runs out.
     etcd.copies.sort_by_key(|copy| std::cmp::Reverse(copy.at));
     let end = tokio::time::Instant::now() + deadline;
@@ -117,6 +123,16 @@ struct File<'a> {
 impl<'a> File<'a> {
     fn of(access: &'a EtcdAccess, path: &'a str, bytes: u64) -> Self {
         Self { connection: &*access.connection, run_as: access.run_as.clone(), path, bytes }
+    }
+
+    /// When it was last written to: by its content, else by its modification time.
+    async fn time(&self) -> Option<DataTime> {
+        if let Some(at) = self.read(|database| database.last_renewal()).await.flatten() {
+            return Some(DataTime { at, from_content: true });
+        }
+        let command = Command::new(format!("stat -c %Y -- {}", quote(self.path)));
+        let output = self.connection.run(command.run_as(self.run_as.clone())).await.ok()?;
+        Some(DataTime { at: output.stdout_text().trim().parse().ok()?, from_content: false })
     }
 
     /// etcd may be writing: what is read twice the same is taken for true.

@@ -124,7 +124,7 @@ pub(super) fn question(
     changed: bool,
 ) -> Question {
     Question {
-        about: vec![format!("{}?", report::in_short(decision))],
+        about: vec![report::question(decision)],
         changed,
         unattended: refused_unattended(wanted, status),
     }

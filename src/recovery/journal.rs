@@ -65,12 +65,12 @@ pub(super) fn unwritable(error: JournalError) -> Failure {
     let failure = Failure::new(Kind::Interrupted, "the run's journal cannot be written");
     let failure = match &error {
         JournalError::Io { action: "share", .. } => failure
-            .hint("no further step was begun; `rrecover resume` continues, unless another run has")
+            .hint("no further step was started; `rrecover resume` continues, unless another run has")
             .hint(WITHOUT),
         JournalError::Io { reason, .. } if is_out_of_space(reason) => failure
-            .hint("no further step was begun; free up space under XDG_STATE_HOME, then run again"),
+            .hint("no further step was started; free up space under XDG_STATE_HOME, then run again"),
         _ => failure.hint(
-            "no further step was begun; set XDG_STATE_HOME to a directory that you can write to, then run again",
+            "no further step was started; set XDG_STATE_HOME to a directory that you can write to, then run again",
         ),
     };
     failure.cause(error)

@@ -8,7 +8,7 @@ use super::run::Run;
 use super::wanted::agreed;
 use crate::cluster::assess;
 use crate::cluster::decision::{Action, Decision, Refusal, Verdict, Verification, WantedCluster};
-use crate::cluster::kube_view::judge;
+use crate::cluster::kube_view::{KubeVerdict, judge};
 use crate::cluster::status::ClusterStatus;
 use crate::error::{Failure, Kind};
 use crate::event::Event;
@@ -108,6 +108,7 @@ impl Environment for Live<'_> {
     }
 
     async fn observe(&mut self, wanted: &WantedCluster) -> Result<ClusterStatus, Failure> {
+        self.run.operator.busy("Probing the hosts again");
         self.run.session.observe(self.pool, wanted).await
     }
 
@@ -116,6 +117,7 @@ impl Environment for Live<'_> {
         wanted: &WantedCluster,
         holds: impl Fn(&ClusterStatus) -> bool,
     ) -> Result<ClusterStatus, Failure> {
+        self.run.operator.busy("Verifying the cluster");
         self.run.session.observe_result(self.pool, wanted, holds).await
     }
 
@@ -132,18 +134,16 @@ impl Environment for Live<'_> {
     }
 
     async fn show(&mut self, status: &ClusterStatus, decision: &Decision) -> Result<(), Failure> {
-        let planned = decision.action != Action::Nothing && !self.has_begun();
-        if decision.action != Action::Nothing {
-            let plan = &self.run.compile(Some(decision))?;
-            if planned && needs_a_yes(decision) {
-                self.run.not_locked(self.pool, &reached(status)).await?;
-            }
-            self.run.preflight(self.pool, Planned { plan, decision, status }, !planned).await?;
-            if planned {
-                self.run.operator.plan(plan);
-            }
+        if decision.action == Action::Nothing {
+            self.run.operator.decision(decision, false);
+            return Ok(());
         }
-        self.run.operator.decision(decision, planned);
+        let (plan, first) = (&self.run.compile(Some(decision))?, !self.has_begun());
+        if first && needs_a_yes(decision) {
+            self.run.not_locked(self.pool, &reached(status)).await?;
+        }
+        self.run.preflight(self.pool, Planned { plan, decision, status }, !first).await?;
+        self.run.operator.propose(plan, Some(decision), first);
         Ok(())
     }
 
@@ -170,7 +170,7 @@ impl Environment for Live<'_> {
     async fn act(&mut self, decision: &Decision) -> Result<Acted, Failure> {
         let plan = self.run.compile(Some(decision))?;
         let Some(active) = &mut self.active else {
-            return Err(Failure::new(Kind::Usage, "the run did not begin"));
+            return Err(Failure::new(Kind::Usage, "the run did not start"));
         };
         active.decided(decision, &self.run.session)?;
         let outcome = active.run(&plan).await?;
@@ -206,21 +206,24 @@ impl Environment for Live<'_> {
                 .for_each(|etcd| etcd.last_run = None);
             let diagnosis = assess(wanted, &status);
             findings.push(diagnosis.sentence.clone());
-            findings.extend(judge(wanted, &status).map(|kubernetes| kubernetes.sentence));
+            let kubernetes = judge(wanted, &status);
+            findings.extend(kubernetes.iter().map(|kubernetes| kubernetes.sentence.clone()));
             // The plan may leave something that only the operator can do.
             if diagnosis.verdict != Verdict::Ok || !diagnosis.ways.is_empty() {
                 findings.push(format!("next: {}", diagnosis.next));
+            } else if let Some(left) = kubernetes.filter(|one| one.verdict != KubeVerdict::Ok) {
+                findings.extend((!left.next.is_empty()).then(|| format!("next: {}", left.next)));
             }
             findings.extend(decision.afterwards.iter().map(|what| format!("next: {what}")));
+        } else {
+            findings
+                .push("next: `rrecover diagnose` says what is wrong, and what to do".to_owned());
         }
         let event = Event::Verified { holds, findings };
         if let Some(active) = &self.active {
             active.note(&event);
         }
         self.run.operator.send(event);
-        if !holds {
-            self.notice("`rrecover diagnose` says what is wrong, and what to do next");
-        }
     }
 }
 

@@ -1,5 +1,6 @@
 //! Who started a run and watches it.
 
+use super::run::RunOptions;
 use crate::cluster::decision::{Decision, Diagnosis};
 use crate::exec::EventSink;
 use crate::plan::Plan;
@@ -13,6 +14,22 @@ pub trait Operator: EventSink {
 
     /// Shows what was decided, right above the question about it; `planned` says that the plan stands above.
     fn decision(&self, decision: &Decision, planned: bool);
+
+    /// Is told beforehand that all playbooks are built in, so that people need not be shown every step.
+    fn built_in(&self, _options: RunOptions) {}
+
+    /// Shows what a round is about to do, and the decision that it rests on; `first` is the run's first round.
+    fn propose(&self, plan: &Plan, decision: Option<&Decision>, first: bool) {
+        if first {
+            self.plan(plan);
+        }
+        if let Some(decision) = decision {
+            self.decision(decision, first);
+        }
+    }
+
+    /// Shows people what the run is doing between its tasks.
+    fn busy(&self, _with: &str) {}
 
     /// Shows what a refusal rests on.
     fn diagnosis(&self, diagnosis: &Diagnosis);

@@ -8,6 +8,7 @@ use super::run::Run;
 use crate::cluster::decision::WantedCluster;
 use crate::cluster::guard::Guard;
 use crate::error::Failure;
+use crate::report::may_run;
 use crate::transport::Pool;
 use std::sync::Arc;
 
@@ -88,14 +89,14 @@ impl Run {
             .iter()
             .filter(|play| !play.batches.is_empty() || play.undecided_hosts.is_some())
             .flat_map(|play| play.tasks().into_iter().chain(&play.handlers))
-            .filter(|task| task.destructive)
+            .filter(|task| task.destructive && may_run(task))
             .map(|task| task.name.clone())
             .collect::<Vec<_>>();
         let lock_hosts =
             if destructive.is_empty() { Vec::new() } else { self.session.control_plane() };
         if !destructive.is_empty() {
             self.not_locked(pool, &lock_hosts).await?;
-            self.operator.plan(&plan);
+            self.operator.propose(&plan, None, true);
             self.remarks.iter().for_each(|remark| self.notice(remark));
             let mut about = vec!["Run these destructive tasks?".to_owned()];
             about.extend(destructive.iter().map(|task| format!("  - {task}")));

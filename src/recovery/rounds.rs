@@ -191,7 +191,7 @@ impl<'e, E: Environment> Rounds<'e, E> {
         if self.options.check {
             if decision.action.looks_again() {
                 let message =
-                    "the run would then look at the cluster again, and decide what is left to do";
+                    "the run would then probe the cluster again, and decide what is left to do";
                 self.environment.notice(message);
             }
             return Ok(Some(0));
@@ -217,7 +217,7 @@ impl<'e, E: Environment> Rounds<'e, E> {
         if undone {
             self.environment.forget_failure();
             self.environment
-                .notice("not all members started together, so the run looks at the cluster again");
+                .notice("not all members started together, so the run probes the cluster again");
         }
         Ok(undone)
     }

@@ -71,6 +71,9 @@ impl Run {
             session.for_its_cluster()?;
             selection.must_be_all()?;
         }
+        if playbooks.iter().all(|playbook| playbook.directory.is_none()) {
+            operator.built_in(options);
+        }
         let (journals, begun) = (None, Arc::default());
         Ok(Self {
             session,

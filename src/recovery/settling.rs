@@ -24,6 +24,7 @@ impl Run {
         pool: &Pool,
         wanted: &WantedCluster,
     ) -> Result<ClusterStatus, Failure> {
+        self.operator.busy("Probing the hosts");
         let status = self.look_after_joins(pool, wanted).await?;
         let silent = maybe_off(wanted, &status);
         if silent.is_empty() {

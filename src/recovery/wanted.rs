@@ -101,7 +101,7 @@ fn warn_of_unknown(wanted: &WantedCluster) {
     for name in wanted.fenced.iter().filter(unknown) {
         if let Some(hint) = did_you_mean(&near_matches(name, hosts.iter().copied())) {
             tracing::warn!(
-                "warning: `rr_fence_confirmed` names `{name}`, which is no host of etcd; {hint}"
+                "warning: `rr_fence_confirmed` names `{name}`, which is not an etcd host; {hint}"
             );
         }
     }

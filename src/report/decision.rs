@@ -2,6 +2,7 @@
 //! be confirmed.
 
 use super::style::{Style, harmless};
+use super::time::of_data;
 use crate::cluster::decision::{
     Action, DeadMember, Decision, Diagnosis, JoiningMember, MemberVerdict, Restore,
 };
@@ -17,9 +18,17 @@ pub fn decision(decision: &Decision, style: Style) -> String {
     for line in steps(decision) {
         text.push_str(&format!("  {}\n", harmless(&line)));
     }
-    let (before, after) = (&diagnosis.quorum, decision.etcd.promised.len());
+    text += &(quorum(decision, style) + &cost(decision, style));
+    list(&mut text, &style.notable("warning:"), &decision.warnings);
+    list(&mut text, &style.bad("requires confirmation:"), &decision.confirm);
+    text
+}
+
+/// The line about the quorum before and after.
+pub(super) fn quorum(decision: &Decision, style: Style) -> String {
+    let (before, after) = (&decision.diagnosis.quorum, decision.etcd.promised.len());
     let present = if before.present { "yes" } else { "lost" };
-    text.push_str(&format!("{} {present}", style.bold("quorum:")));
+    let mut text = format!("{} {present}", style.bold("quorum:"));
     // Without a member list nobody knows how many there are.
     if before.voters > 0 {
         text.push_str(&format!(
@@ -31,14 +40,17 @@ pub fn decision(decision: &Decision, style: Style) -> String {
         let voters = if after == 1 { "voter" } else { "voters" };
         text.push_str(&format!("; afterwards {after} {voters}, {} needed", needed(after)));
     }
-    text.push('\n');
+    text + "\n"
+}
+
+/// The lines about what may be lost and what stops working.
+pub(super) fn cost(decision: &Decision, style: Style) -> String {
+    let mut text = String::new();
     list(&mut text, &style.bold("data loss:"), &losses(decision));
     list(&mut text, &style.bold("may follow:"), &decision.may_follow);
     if let Some(interrupted) = interrupted(decision) {
         text.push_str(&format!("{} {interrupted}\n", style.bold("outage:")));
     }
-    list(&mut text, &style.notable("warning:"), &decision.warnings);
-    list(&mut text, &style.bad("requires confirmation:"), &decision.confirm);
     text
 }
 
@@ -135,11 +147,11 @@ fn action(decision: &Decision) -> String {
     let text = match decision.action {
         Action::Nothing => "no changes needed",
         Action::Start if decision.etcd.start.is_empty() => {
-            "remove unsafe settings, then look again"
+            "remove unsafe settings, then probe again"
         }
-        Action::Start => "start stopped members, then look again",
+        Action::Start => "start stopped members, then probe again",
         Action::Rebuild => {
-            "no host is left to recover from: rebuild one from the backup, then look again"
+            "no host is left to recover from: rebuild one from the backup, then probe again"
         }
         Action::Repair => match (decision.etcd.dead.is_empty(), decision.etcd.joining.is_empty()) {
             (false, false) => "quorum is intact: remove lost members and add replacements",
@@ -157,23 +169,23 @@ fn action(decision: &Decision) -> String {
             "give up the cluster that has quorum: restore from the host that was named"
         }
         Action::Restore if decision.etcd.quorum.present && at_once => {
-            "go back to the snapshot: restore all members together"
+            "roll back to the snapshot: restore all members together"
         }
         Action::Restore if decision.etcd.quorum.present => {
-            "go back to the snapshot: restore one member, then add the others"
+            "roll back to the snapshot: restore one member, then add the others"
         }
         Action::Restore if at_once => "quorum is lost: restore all members together",
         Action::Restore => "quorum is lost: restore one member, then add the others",
-        Action::Remove => "remove nodes or members for good",
+        Action::Remove => "remove nodes or members permanently",
         Action::Follow => {
             "membership stays the same: update etcd and API server endpoints on their clients"
         }
         Action::Join => "etcd stays as it is: bring Kubernetes in line with the inventory",
         Action::Renew => "renew certificates that have expired, expire soon or are refused",
         Action::ReplaceAuthority => {
-            "make a new authority (CA), have it trusted beside the old one, then sign all certificates with it"
+            "make a new CA, have it trusted alongside the old one, then sign all certificates with it"
         }
-        Action::RetireAuthority => "stop trusting the old authority (CA)",
+        Action::RetireAuthority => "stop trusting the old CA",
         Action::Approve => "approve certificate requests from nodes in the inventory",
         Action::Tidy => "bring what runs on the nodes in line with what etcd has",
     };
@@ -181,10 +193,13 @@ fn action(decision: &Decision) -> String {
 }
 
 /// What may be lost. Removing a dead member while there is quorum loses nothing.
-fn losses(decision: &Decision) -> Vec<String> {
-    let expected = decision.etcd.restore.iter().map(|restore| &restore.expected_loss);
-    let losses: Vec<String> =
-        expected.chain(&decision.losses).filter(|loss| !loss.is_empty()).cloned().collect();
+pub(super) fn losses(decision: &Decision) -> Vec<String> {
+    let expected = decision.etcd.restore.iter().map(|restore| match &*restore.expected_loss {
+        "" => "none".to_owned(),
+        loss => restore.time.map_or(loss.to_owned(), |time| format!("{loss} ({})", of_data(time))),
+    });
+    let mut losses: Vec<String> = expected.chain(decision.losses.iter().cloned()).collect();
+    losses.retain(|loss| loss != "none" || decision.losses.is_empty());
     if losses.is_empty() && decision.action == Action::Repair && decision.diagnosis.quorum.present {
         return vec!["none expected".to_owned()];
     }
@@ -235,7 +250,7 @@ fn steps(decision: &Decision) -> Vec<String> {
         }
     }));
     let rebuild = decision.rebuild.iter();
-    steps.extend(rebuild.map(|one| format!("restore files, programs and images on {}", one.host)));
+    steps.extend(rebuild.map(|one| format!("restore files, binaries and images on {}", one.host)));
     for (host, settings) in &etcd.unsafe_settings {
         steps.extend(
             settings
@@ -321,7 +336,7 @@ fn joins(kube: &KubeDecision) -> Vec<String> {
             return format!("finish setting up {}, which has joined already", one.host);
         }
         let kind = if one.control_plane { "a control plane" } else { "a worker" };
-        let from = one.from.as_ref().map(|from| format!(", with programs copied from {from}"));
+        let from = one.from.as_ref().map(|from| format!(", with binaries copied from {from}"));
         let first = if one.leftovers { ", after clearing what an earlier join left" } else { "" };
         format!("join {} as {kind}{}{first}", one.host, from.unwrap_or_default())
     }));

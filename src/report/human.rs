@@ -20,7 +20,7 @@ const HIDDEN: &str = "the output has been hidden";
 /// Shows events to people, on stderr.
 #[derive(Debug)]
 pub struct Human {
-    terminal: Terminal,
+    pub(super) terminal: Terminal,
     /// 0: failures with their output; from 1 on every output.
     verbosity: u8,
     /// The task that goes on.
@@ -29,12 +29,41 @@ pub struct Human {
     check: bool,
     /// Whether a task changed something all the same, as playbooks may say.
     changed: bool,
+    /// Where skipped tasks are left out: the headings that wait for a result to show.
+    held: Option<Headings>,
+}
+
+/// The headings of a play and a task that have shown nothing yet.
+#[derive(Debug, Default)]
+struct Headings {
+    play: Option<String>,
+    task: Option<String>,
 }
 
 impl Human {
     /// A reporter that writes to `terminal`.
     pub fn new(terminal: Terminal, verbosity: u8) -> Self {
-        Self { terminal, verbosity, waiting: None, check: false, changed: false }
+        Self { terminal, verbosity, waiting: None, check: false, changed: false, held: None }
+    }
+
+    /// One that leaves out skipped tasks, and plays that have no others.
+    pub(crate) fn without_skipped(terminal: Terminal) -> Self {
+        Self { held: Some(Headings::default()), ..Self::new(terminal, 0) }
+    }
+
+    /// Notes the task that begins.
+    pub(super) fn wait_for(&mut self, task: &str, hosts: &[String], deadline_ms: Option<u64>) {
+        let task = harmless(task);
+        self.waiting = Some(Waiting::begin(&task, hosts, deadline_ms, Instant::now()));
+        self.terminal.busy(&task);
+    }
+
+    /// Notes that a result came.
+    pub(super) fn heard(&mut self, result: &HostResult) {
+        self.changed |= result.status == Status::Changed && !result.check;
+        if let Some(waiting) = &mut self.waiting {
+            waiting.heard(result, Instant::now());
+        }
     }
 
     fn say(&mut self, line: &str) {
@@ -46,7 +75,16 @@ impl Human {
         self.say(&text);
     }
 
-    fn result(&mut self, result: &HostResult) {
+    fn headings(&mut self, Headings { play, task }: Headings) {
+        if let Some(play) = play {
+            self.say("");
+            self.heading(&play);
+        }
+        task.iter().for_each(|task| self.heading(task));
+    }
+
+    /// Shows a result, a failed one with its output.
+    pub(super) fn result(&mut self, result: &HostResult) {
         let style = self.terminal.style();
         let status = style.status_of(result.status, result.ignored, result.check);
         let mut line = format!("  {status} {}", result.host);
@@ -57,11 +95,7 @@ impl Human {
         if let Some(rc) = result.rc.filter(|rc| *rc != 0) {
             line.push_str(&format!(" (rc {rc})"));
         }
-        // A check that may fail says so by its exit code alone.
-        let expected = result.status == Status::Ok && result.msg == NOT_ZERO;
-        let msg = if expected { String::new() } else { harmless(&result.msg) };
-        let msg =
-            if msg.starts_with(HIDDEN) { "not shown: it may hold secrets".to_owned() } else { msg };
+        let msg = message(result);
         let (first, rest) = msg.split_once('\n').unwrap_or((&msg, ""));
         if !first.is_empty() {
             line.push_str(&format!(": {first}"));
@@ -134,18 +168,32 @@ impl Human {
         }
     }
 
-    fn verified(&mut self, holds: bool, findings: &[String]) {
+    /// Shows the outcome of a verification, its findings, these further lines, and last what to do next.
+    pub(super) fn verified(&mut self, holds: bool, findings: &[String], more: &[String]) {
         let style = self.terminal.style();
+        let (next, findings): (Vec<_>, Vec<_>) =
+            findings.iter().partition(|finding| finding.starts_with("next: "));
         self.say("");
-        let text = if holds {
-            style.good("VERIFIED: the cluster matches the plan")
-        } else {
-            style.bad("NOT VERIFIED: the cluster does not match the plan")
-        };
-        self.say(&text);
-        for finding in findings {
-            self.say(&format!("  {}", harmless(finding)));
+        self.say(&match (holds, next.is_empty()) {
+            (true, true) => style.good("VERIFIED: the cluster matches the plan"),
+            (true, false) => {
+                style.notable("VERIFIED: the cluster matches the plan, but something is left to do")
+            }
+            (false, _) => style.bad("NOT VERIFIED: the cluster does not match the plan"),
+        });
+        for line in findings.into_iter().chain(more).chain(next) {
+            self.say(&format!("  {}", harmless(line)));
         }
+    }
+}
+
+/// What a result says, fit to be shown.
+pub(super) fn message(result: &HostResult) -> String {
+    match &*result.msg {
+        // A check that may fail says so by its exit code alone.
+        NOT_ZERO if result.status == Status::Ok => String::new(),
+        hidden if hidden.starts_with(HIDDEN) => "not shown: it may hold secrets".to_owned(),
+        message => harmless(message),
     }
 }
 
@@ -165,21 +213,28 @@ impl Reporter for Human {
             // Shown as text of their own, by whoever asks for the operator's yes.
             Event::Observed { .. } | Event::Decided { .. } | Event::Plan { .. } => {}
             Event::PlayStarted { play, hosts } => {
-                self.say("");
-                self.heading(&format!("PLAY {play} ({})", hosts.join(", ")));
+                let play = Some(format!("PLAY {play} ({})", hosts.join(", ")));
+                match &mut self.held {
+                    Some(held) => held.play = play,
+                    None => self.headings(Headings { play, task: None }),
+                }
             }
             Event::TaskStarted { task, destructive, hosts, deadline_ms, .. } => {
-                self.waiting = Some(Waiting::begin(hosts, *deadline_ms, Instant::now()));
                 let mark = if *destructive { " [destructive]" } else { "" };
-                self.heading(&format!("TASK {task}{mark}"));
-                self.terminal.busy(&harmless(task));
+                let heading = Some(format!("TASK {task}{mark}"));
+                match &mut self.held {
+                    Some(held) => held.task = heading,
+                    None => self.headings(Headings { play: None, task: heading }),
+                }
+                self.wait_for(task, hosts, *deadline_ms);
             }
             Event::HostResult(result) => {
-                self.changed |= result.status == Status::Changed && !result.check;
-                if let Some(waiting) = &mut self.waiting {
-                    waiting.heard(result, Instant::now());
+                self.heard(result);
+                if self.held.is_none() || result.status != Status::Skipped {
+                    let held = self.held.as_mut().map(std::mem::take);
+                    self.headings(held.unwrap_or_default());
+                    self.result(result);
                 }
-                self.result(result);
             }
             Event::Notice { message } => {
                 let text = self.terminal.style().notable(&format!("note: {}", harmless(message)));
@@ -187,7 +242,7 @@ impl Reporter for Human {
             }
             Event::Verified { holds, findings } => {
                 self.terminal.idle();
-                self.verified(*holds, findings);
+                self.verified(*holds, findings, &[]);
             }
             Event::RunFinished { stats, .. } => {
                 self.waiting = None;
@@ -199,10 +254,19 @@ impl Reporter for Human {
     }
 
     fn tick(&mut self) {
-        let late = self.waiting.as_mut().and_then(|waiting| waiting.late(Instant::now()));
-        if let Some(text) = late {
+        let Some(waiting) = &mut self.waiting else { return };
+        self.terminal.rename(&waiting.status(Instant::now()));
+        if let Some(text) = waiting.late(Instant::now()) {
             let text = self.terminal.style().notable(&format!("  {}", harmless(&text)));
             self.say(&text);
+        }
+    }
+
+    fn busy(&mut self, with: &str) {
+        self.waiting = None;
+        match self.terminal.columns() {
+            Some(_) => self.terminal.busy(with),
+            None => self.say(&format!("{} {with}", jiff::Zoned::now().strftime("%H:%M:%S"))),
         }
     }
 }

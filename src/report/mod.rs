@@ -10,11 +10,16 @@ mod human;
 mod json;
 mod kubernetes;
 mod layout;
+pub(crate) mod members;
+mod phases;
+mod progress;
 mod results;
 mod space;
 mod style;
+mod summary;
 mod table;
 mod terminal;
+mod time;
 mod waiting;
 mod wrap;
 
@@ -25,9 +30,13 @@ pub use human::Human;
 pub use json::Json;
 pub use kubernetes::kubernetes;
 pub(crate) use layout::{disagreements, layouts};
+pub(crate) use phases::may_run;
+pub(crate) use progress::Progress;
 pub use results::Results;
 pub(crate) use space::{is_out_of_space, mebibytes};
 pub use style::Style;
+pub(crate) use summary::question;
+pub use summary::summary;
 pub use table::table;
 pub use terminal::Terminal;
 pub use waiting::spoken;
@@ -41,6 +50,9 @@ pub trait Reporter: Send {
 
     /// Says what has taken long, if anything has; called every second.
     fn tick(&mut self) {}
+
+    /// Says what the run is doing between its tasks.
+    fn busy(&mut self, _with: &str) {}
 }
 
 #[cfg(test)]

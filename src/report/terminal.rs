@@ -74,6 +74,18 @@ impl Terminal {
         }
     }
 
+    /// How wide stderr is; `None` if it is not a terminal.
+    pub(crate) fn columns(&self) -> Option<usize> {
+        self.spinner.as_ref().map(|_| columns().unwrap_or(80))
+    }
+
+    /// Changes what goes on, without starting its time again.
+    pub(super) fn rename(&mut self, with: &str) {
+        if let Some(spinner) = &self.spinner {
+            spinner.set_message(self.redactor.clean(with));
+        }
+    }
+
     /// How text on stderr is painted.
     pub fn style(&self) -> Style {
         self.style

@@ -100,7 +100,7 @@ fn story() -> Vec<Event> {
             ..result("etcd4", Status::Unreachable)
         })),
         Event::Notice { message: "the run stops".into() },
-        Event::Verified { holds: false, findings: vec!["etcd3 is no member".into()] },
+        Event::Verified { holds: false, findings: vec!["etcd3 is not a member".into()] },
         Event::RunFinished { stats: stats.into(), exit_code: 2 },
     ]
 }
@@ -110,6 +110,17 @@ fn people_see_plays_tasks_failures_and_a_recap_on_stderr() {
     let (out, err) = shown(&story(), |terminal| Box::new(Human::new(terminal, 0)));
     assert_eq!(out, "");
     insta::assert_snapshot!(err);
+}
+
+#[test]
+fn a_task_that_all_hosts_skip_leaves_no_line_in_a_built_in_playbook() {
+    let mut events = story();
+    events
+        .retain(|event| !matches!(event, Event::HostResult(one) if one.status != Status::Skipped));
+    let (_, err) = shown(&events, |terminal| Box::new(Human::without_skipped(terminal)));
+    assert!(!["PLAY", "TASK", "etcd2"].iter().any(|word| err.contains(word)), "{err}");
+    let (_, err) = shown(&story(), |terminal| Box::new(Human::without_skipped(terminal)));
+    assert!(err.contains("\nPLAY repair (etcd1, etcd3)\nTASK stop etcd"), "{err}");
 }
 
 #[test]
@@ -238,6 +249,8 @@ pub(crate) fn example_decision() -> Decision {
         confirm: vec!["remove the member etcd3".into()],
         losses: Vec::new(),
         afterwards: Vec::new(),
+        alternative: None,
+        abridged: indexmap::IndexMap::new(),
         may_follow: Vec::new(),
     }
 }

@@ -1,6 +1,8 @@
 //! A task that takes long: since when, for whom it waits, and when it gives up.
 
+use super::mebibytes;
 use crate::event::HostResult;
+use crate::transport::bytes_transferred;
 use std::time::{Duration, Instant};
 
 /// For so long nothing is said; after each time that something was, twice as long.
@@ -9,7 +11,10 @@ const PATIENCE: Duration = Duration::from_secs(30);
 /// The task that goes on.
 #[derive(Debug)]
 pub(super) struct Waiting {
+    task: String,
     began: Instant,
+    /// How many bytes the process had transferred by then.
+    bytes_before: u64,
     /// When to speak next.
     next: Instant,
     /// Hosts that have no result yet.
@@ -19,9 +24,31 @@ pub(super) struct Waiting {
 
 impl Waiting {
     /// A task that begins `now`.
-    pub(super) fn begin(hosts: &[String], deadline_ms: Option<u64>, now: Instant) -> Self {
-        let deadline = deadline_ms.map(Duration::from_millis);
-        Self { began: now, next: now + PATIENCE, hosts: hosts.to_vec(), deadline }
+    pub(super) fn begin(
+        task: &str,
+        hosts: &[String],
+        deadline_ms: Option<u64>,
+        now: Instant,
+    ) -> Self {
+        Self {
+            task: task.to_owned(),
+            began: now,
+            bytes_before: bytes_transferred(),
+            next: now + PATIENCE,
+            hosts: hosts.to_vec(),
+            deadline: deadline_ms.map(Duration::from_millis),
+        }
+    }
+
+    /// The task, with bytes and rate if it transfers more than scripts and their answers.
+    pub(super) fn status(&self, now: Instant) -> String {
+        let bytes = bytes_transferred() - self.bytes_before;
+        if bytes < 1 << 20 {
+            return self.task.clone();
+        }
+        let millis = u64::try_from((now - self.began).as_millis()).unwrap_or(u64::MAX);
+        let rate = bytes.saturating_mul(1000) / millis.max(1);
+        format!("{} ({}, {}/s)", self.task, mebibytes(bytes), mebibytes(rate))
     }
 
     /// A result came: that is progress.
@@ -39,7 +66,7 @@ impl Waiting {
         }
         let since = now - self.began;
         self.next = now + since;
-        let mut text = format!("still running after {}", spoken(since));
+        let mut text = format!("{}: still running after {}", self.status(now), spoken(since));
         text.push_str(&format!(", waiting for {}", self.hosts.join(", ")));
         if let Some(left) = self.deadline.and_then(|most| most.checked_sub(since)) {
             let end = jiff::Zoned::now().saturating_add(left);
@@ -69,13 +96,13 @@ mod tests {
         let start = Instant::now();
         let at = |seconds| start + Duration::from_secs(seconds);
         let hosts = ["node1".to_owned(), "node2".to_owned()];
-        let mut waiting = Waiting::begin(&hosts, Some(600_000), start);
+        let mut waiting = Waiting::begin("Join", &hosts, Some(600_000), start);
         assert_eq!(waiting.late(at(29)), None);
         waiting.heard(&super::super::tests::result("node1", Status::Ok), at(20));
         assert_eq!(waiting.late(at(49)), None, "a result is progress");
         let text = waiting.late(at(50)).unwrap();
         assert!(
-            text.starts_with("still running after 50s, waiting for node2; it gives up at "),
+            text.contains(": still running after 50s, waiting for node2; it gives up at "),
             "{text}"
         );
         assert_eq!(waiting.late(at(99)), None, "not every second");

@@ -229,7 +229,7 @@ fn a_step_of_a_recovery_cannot_be_left_out() {
     for options in [
         &["--tags", "x"][..],
         &["--skip-tags", "x"],
-        &["--start-at-task", "Finalize etcd settings"],
+        &["--start-at-task", "Finalize etcd's configuration"],
     ] {
         let arguments = ["play", "recover-control-plane", "-i", "hosts.ini"];
         rrecover(&home, &[&arguments[..], options].concat())

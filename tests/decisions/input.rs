@@ -130,6 +130,7 @@ pub(crate) fn snapshot() -> SnapshotFile {
         revision: 5,
         total_keys: 900,
         cluster_version: Some("3.6.0".to_owned()),
+        time: None,
     }
 }
 

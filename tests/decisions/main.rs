@@ -5,6 +5,7 @@
 
 mod input;
 mod kubernetes;
+mod screens;
 mod summary;
 
 use clap::Parser;
@@ -13,8 +14,10 @@ use rrecover::cli::options::{OutputForm, TargetOptions};
 use rrecover::cli::screen::Screen;
 use rrecover::cli::session::{Opening, Session};
 use rrecover::cluster::decide;
+use rrecover::cluster::decision::{Decision, Refusal};
 use rrecover::cluster::goal::{Goal, NAMES};
 use rrecover::error::Failure;
+use rrecover::plan::Plan;
 use rrecover::playbook::load;
 use rrecover::recovery::{Run, RunOptions, Selection};
 use std::sync::Arc;
@@ -97,10 +100,17 @@ fn summary(input: &Input) -> String {
     for (state, playbook, variables) in CASES {
         let (state, last) = input.state_and_last_host(state);
         let variables = variables.replace("$last", last);
-        if summary.case(format!("{state}: {playbook} {variables}").trim_end())
-            && let Err(failure) = plan(input, (state, playbook, &variables), &mut summary)
-        {
-            summary.line("error", &failure.message);
+        if !summary.case(format!("{state}: {playbook} {variables}").trim_end()) {
+            continue;
+        }
+        match plan(input, (state, playbook, &variables)) {
+            Err(failure) => summary.line("error", &failure.message),
+            Ok(Err(refusal)) => summary.refusal(&refusal),
+            Ok(Ok((decision, plan))) if summary.decision(&decision) => {
+                screens::assert_fits(&decision, &plan);
+                summary.plan(&plan);
+            }
+            Ok(Ok(_)) => {}
         }
     }
     summary.into_text()
@@ -116,8 +126,7 @@ struct Arguments {
 fn plan(
     input: &Input,
     (state, name, variables): (&str, &str, &str),
-    summary: &mut Summary,
-) -> Result<(), Failure> {
+) -> Result<Result<(Decision, Plan), Box<Refusal>>, Failure> {
     let session = |variables: &str| {
         let inventories = input.inventories(state).into_iter();
         let mut words = vec!["plan".to_owned()];
@@ -140,18 +149,15 @@ fn plan(
     };
     wanted.snapshot = (variables == SNAPSHOT || wanted.backup.is_some()).then(input::snapshot);
 
-    match decide(&wanted, &input.status(state)) {
-        Err(refusal) => summary.refusal(&refusal),
-        Ok(decision) => {
-            if summary.decision(&decision) {
-                let playbooks = vec![load(name, &rrecover::cli::catalog::Modules)?];
-                let selection = Selection { playbooks: vec![name.into()], ..Selection::default() };
-                let screen = Arc::new(Screen::new(OutputForm::Json, 0));
-                let options = RunOptions::default();
-                let run = Run::through(session(variables)?, playbooks, selection, options, screen)?;
-                summary.plan(&run.compile(Some(&decision))?);
-            }
-        }
-    }
-    Ok(())
+    let decision = match decide(&wanted, &input.status(state)) {
+        Ok(decision) => decision,
+        Err(refusal) => return Ok(Err(refusal)),
+    };
+    let playbooks = vec![load(name, &rrecover::cli::catalog::Modules)?];
+    let selection = Selection { playbooks: vec![name.into()], ..Selection::default() };
+    let screen = Arc::new(Screen::new(OutputForm::Json, 0));
+    let run =
+        Run::through(session(variables)?, playbooks, selection, RunOptions::default(), screen)?;
+    let plan = run.compile(Some(&decision))?;
+    Ok(Ok((decision, plan)))
 }

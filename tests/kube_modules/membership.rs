@@ -44,7 +44,7 @@ impl Servers {
 async fn what_kubeadm_keeps_follows_the_members() {
     let servers = Servers::start();
     let said = servers.not_configured(json!({"forget_nodes": ["n2"]})).await;
-    assert!(said.contains("cannot look at ConfigMap kube-system/kubeadm-config"), "{said}");
+    assert!(said.contains("cannot inspect ConfigMap kube-system/kubeadm-config"), "{said}");
     let absent = servers.configured(json!({"cluster_info_server": "https://10.0.0.2:6443"})).await;
     assert!(!absent.changed, "{absent:?}");
 

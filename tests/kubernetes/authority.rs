@@ -128,7 +128,7 @@ async fn small(tag: &str) -> Rehearsal {
 /// Steps at which runs die, each later than the one before.
 const REPLACING: [&str; 7] = [
     "make-one-for-kubernetes",
-    "update-certificates-of-authorities",
+    "update-the-ca-certificates",
     r#"restart-the-api-server","host":"node2"#,
     "restart-the-kubelet",
     "put-the-new-keys-in-place",
@@ -136,7 +136,7 @@ const REPLACING: [&str; 7] = [
     "remove-what-has-its-place-now",
 ];
 const RETIRING: [&str; 3] = [
-    "update-certificates-of-authorities",
+    "update-the-ca-certificates",
     r#"restart-the-controller-manager","host":"node2"#,
     "restart-the-kubelet",
 ];
@@ -186,7 +186,7 @@ async fn a_cluster_comes_back_after_its_authority_expired() {
     renew.says("rrecover play replace-ca");
     // Between these, a host has the new key and certificates of the old authority.
     assert!(kill_at(&cluster, &["replace-ca"], "put-the-new-keys-in-place"));
-    assert!(kill_at(&cluster, &["resume"], "sign-certificates-again"));
+    assert!(kill_at(&cluster, &["resume"], "reissue-the-certificates"));
     cluster.here(&["resume"]).exits(0).says("VERIFIED");
     cluster.wait_ready(&SMALL).await.unwrap();
     assert_eq!(cluster.kubectl("node1", CONTAINERS).await.unwrap(), before);

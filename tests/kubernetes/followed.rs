@@ -78,7 +78,7 @@ async fn whoever_counts_on_others_follows_them() {
     cluster.on("node2", &format!("! grep {old} /etc/etcd.env")).await;
 
     // A proxy does not read its file again by itself.
-    let restart = ["play", "restart-api-proxy"];
+    let restart = ["play", "restart-api-proxy", "-v"];
     cluster.rrecover(&restart).exits(0).says("changed=0");
     cluster.on("node3", "touch -d '+5 seconds' /etc/nginx/nginx.conf").await;
     cluster.rrecover(&restart).exits(0).says("changed=1");
@@ -103,7 +103,7 @@ async fn whoever_counts_on_others_follows_them() {
     cluster.play_twice(&["repair-peer-urls"]);
     cluster.assert_members(&["node1", "node2", "node4"]).await;
 
-    let first = ["play", "promote-first-control-plane", "--yes", "-e", "node=node2"];
+    let first = ["play", "promote-first-control-plane", "-v", "--yes", "-e", "node=node2"];
     cluster.rrecover(&first).exits(0).says("move node2 to the top");
     let info = "get configmap cluster-info -n kube-public -o yaml";
     let info = cluster.kubectl("node1", info).await.unwrap();

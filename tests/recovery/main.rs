@@ -60,6 +60,7 @@ mod released;
 mod replayed;
 mod rke1;
 mod rolled_back;
+mod screen;
 mod second_etcd;
 mod servers;
 mod shared;

@@ -116,7 +116,7 @@ async fn a_lost_quorum_and_a_backup_are_restored(mut lab: Rehearsal) {
     lab.etcdctl("node1", "put /late again").await.unwrap();
     lab.kill("node2").await.unwrap();
     lab.groups(&["node1"], &["node2"]);
-    lab.recover(&["-e", &snapshot]).exits(0).says("cluster-restore.sh on node1");
+    lab.recover(&["-v", "-e", &snapshot]).exits(0).says("cluster-restore.sh on node1");
     lab.assert_keys("node1").await;
     assert!(lab.keys("node1", "/late").await.unwrap().is_empty());
 }

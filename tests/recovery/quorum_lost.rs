@@ -49,7 +49,7 @@ async fn one_is_restored_alone_where_the_others_cannot_start(version: EtcdVersio
         lab.exec(host, takes).await.unwrap();
     }
     lab.groups(&["node1", "node2", "node3"], &["node2", "node3"]);
-    let ran = lab.recover(&[]).says("the run looks at the cluster again");
+    let ran = lab.recover(&[]).says("the run probes the cluster again");
     assert_ne!(ran.code, 0, "nobody could join");
     assert_eq!(lab.members("node1").await.len(), 1);
     lab.assert_keys("node1").await;

@@ -21,6 +21,7 @@ mod ssh;
 mod ssh_config;
 mod streams;
 pub mod text;
+mod traffic;
 
 pub use connection::{
     BoxStream, Command, Connection, Duplex, Input, Output, RunAs, RunAsMethod, Sink,
@@ -31,6 +32,7 @@ pub use local::LocalConnection;
 pub use pool::Pool;
 pub use settings::{Defaults, HostKeyPolicy, Target};
 pub use ssh::private_key;
+pub use traffic::bytes_transferred;
 
 /// `text` as one word for `sh`.
 pub fn quote(text: &str) -> String {

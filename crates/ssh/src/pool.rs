@@ -296,6 +296,6 @@ fn behind(name: &str, endpoint: &Endpoint, error: TransportError) -> TransportEr
 fn unknown_reach() -> TransportError {
     TransportError::Local {
         what: "connection".into(),
-        reason: "there is no way to the host".into(),
+        reason: "there is no route to the host".into(),
     }
 }

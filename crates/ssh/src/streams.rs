@@ -108,7 +108,7 @@ impl Collected {
         }
         Err(TransportError::Local {
             what: "output of a command".into(),
-            reason: format!("it is more than {} MiB; the command was cut off", CAPTURED_MOST >> 20),
+            reason: format!("it is more than {} MiB; the command was stopped", CAPTURED_MOST >> 20),
         })
     }
 

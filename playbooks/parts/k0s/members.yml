@@ -2,7 +2,7 @@
 # is made with k0s's own commands. Its hosts have no etcdctl.
 
 # Nothing is stopped before that.
-- name: Prepare a new cluster of k0s
+- name: Prepare a new k0s cluster
   hosts: "{{ [cluster.etcd.embedded.reset] if cluster.distribution == 'k0s' and cluster.etcd.embedded and cluster.etcd.embedded.reset else [] }}"
   gather_facts: false
   become: true
@@ -10,6 +10,7 @@
   environment:
     PATH: /usr/local/bin:/usr/bin:/bin
   vars:
+    rr_phase: Back up etcd
     me: "{{ cluster.etcd.promised | selectattr('host', 'equalto', inventory_hostname) | first }}"
   tasks:
     # It lists members only with a quorum.
@@ -55,7 +56,7 @@
         state: directory
         mode: "0700"
 
-    - name: Save etcd, certificates and settings
+    - name: Save etcd, certificates and configuration
       command: k0s backup --save-path /var/lib/rrecover/{{ run_id }}
       timeout: 1800
 
@@ -73,11 +74,13 @@
       undo: none; its controller joins again when it starts without data
 
 # Old members would go on beside a new cluster. Pods keep running.
-- name: Stop controllers of k0s that must not run
+- name: Stop k0s controllers that must not run
   hosts: "{{ cluster.etcd.retire if cluster.distribution == 'k0s' else [] }}"
   gather_facts: false
   become: true
   any_errors_fatal: true
+  vars:
+    rr_phase: Stop etcd
   tasks:
     - name: Stop and disable the controller
       etcd_service:
@@ -101,6 +104,8 @@
   environment:
     PATH: /usr/local/bin:/usr/bin:/bin
   vars:
+    rr_phase: Restore etcd
+    rr_brings_back: etcd
     me: "{{ cluster.etcd.promised | selectattr('host', 'equalto', inventory_hostname) | first }}"
   tasks:
     - name: Give it other data
@@ -139,7 +144,7 @@
       delay: 1
       changed_when: false
 
-- name: Let the other controllers of k0s join
+- name: Let the other k0s controllers join
   hosts: "{{ cluster.etcd.embedded.join if cluster.distribution == 'k0s' and cluster.etcd.embedded else [] }}"
   serial: 1
   gather_facts: false
@@ -148,6 +153,7 @@
   environment:
     PATH: /usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
   vars:
+    rr_phase: Set up etcd members
     members: "{{ cluster.etcd.promised | items2dict(key_name='host', value_name='peer_url') }}"
     near: "{{ members[cluster.etcd.coordinator] | urlsplit('hostname') }}"
     me: "{{ members[inventory_hostname] | urlsplit('hostname') }}"
@@ -163,12 +169,12 @@
     - name: Install k0s on a new host
       when: service.rc != 0
       block:
-        - name: Create a directory for its settings
+        - name: Create a directory for its configuration
           file:
             path: /etc/k0s
             state: directory
 
-        - name: Copy k0s and its settings
+        - name: Copy k0s and its configuration
           peer_copy:
             from: "{{ cluster.etcd.coordinator }}"
             path: "{{ item }}"

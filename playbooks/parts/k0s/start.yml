@@ -3,6 +3,9 @@
   hosts: "{{ cluster.etcd.start if cluster.distribution == 'k0s' else [] }}"
   gather_facts: false
   become: true
+  vars:
+    rr_phase: Start etcd
+    rr_brings_back: etcd
   tasks:
     - name: Wait for quorum
       command: timeout 5 k0s etcd member-list

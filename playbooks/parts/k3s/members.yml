@@ -7,6 +7,8 @@
   gather_facts: false
   become: true
   any_errors_fatal: true
+  vars:
+    rr_phase: Back up etcd
   tasks:
     - name: Check that etcd still has no quorum
       uri:
@@ -31,11 +33,13 @@
       when: cluster.etcd.embedded.snapshot is not none
 
 # With a quorum, a snapshot is the way back. The server keeps it in its own place.
-- name: Back up etcd of k3s first
+- name: Back up the embedded etcd first
   hosts: "{{ [cluster.etcd.coordinator] if cluster.distribution in ['k3s', 'rke2'] and cluster.etcd.embedded and not cluster.etcd.embedded.reset else [] }}"
   gather_facts: false
   become: true
   any_errors_fatal: true
+  vars:
+    rr_phase: Back up etcd
   tasks:
     - name: Save a snapshot
       command: "{{ etcd_unit | default('k3s') | regex_replace('-server$', '') }} etcd-snapshot save --name rrecover-{{ run_id }}"
@@ -52,6 +56,8 @@
   gather_facts: false
   become: true
   any_errors_fatal: true
+  vars:
+    rr_phase: Stop etcd
   tasks:
     - name: Stop and disable the server
       etcd_service:
@@ -72,6 +78,9 @@
   gather_facts: false
   become: true
   any_errors_fatal: true
+  vars:
+    rr_phase: Restore etcd
+    rr_brings_back: etcd
   tasks:
     - name: Reset its etcd
       embedded_etcd:
@@ -99,6 +108,7 @@
   become: true
   any_errors_fatal: true
   vars:
+    rr_phase: Remove etcd members
     kubectl: >-
       {{ 'k3s kubectl' if etcd_unit | default('k3s') == 'k3s'
          else '/var/lib/rancher/rke2/bin/kubectl --kubeconfig /etc/rancher/rke2/rke2.yaml' }}
@@ -126,6 +136,7 @@
   become: true
   any_errors_fatal: true
   vars:
+    rr_phase: Set up etcd members
     near: "{{ cluster.etcd.promised | selectattr('host', 'equalto', cluster.etcd.coordinator) | first }}"
     me: "{{ cluster.etcd.promised | selectattr('host', 'equalto', inventory_hostname) | first }}"
     server: "{{ etcd_unit | default('k3s') | regex_replace('-server$', '') }}"
@@ -142,7 +153,7 @@
     - name: Install the server on a new host
       when: service.rc != 0
       block:
-        - name: Create directories for its settings and its token
+        - name: Create directories for its configuration and its token
           file:
             path: "{{ item[0] }}"
             state: directory
@@ -152,7 +163,7 @@
             - ["{{ etcd_data_dir | dirname | dirname | dirname }}", "0755"]
             - ["{{ etcd_data_dir | dirname | dirname }}", "0700"]
 
-        - name: Copy the server, its settings and its token
+        - name: Copy the server, its configuration and its token
           peer_copy:
             from: "{{ cluster.etcd.coordinator }}"
             path: "{{ item }}"

@@ -6,6 +6,7 @@
   become: true
   any_errors_fatal: true
   vars:
+    rr_phase: Restore etcd
     snapshot: "{{ (cluster.etcd.restore.snapshot or {}).path | default('') }}"
     files: "{{ snapshot | regex_replace('\\.etcd\\.db$', '.files.tar') }}"
   tasks:

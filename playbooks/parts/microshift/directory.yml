@@ -4,6 +4,8 @@
   gather_facts: false
   become: true
   any_errors_fatal: true
+  vars:
+    rr_phase: Back up etcd
   tasks:
     - name: Create its data directory
       file:

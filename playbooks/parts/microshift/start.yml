@@ -3,6 +3,9 @@
   hosts: "{{ cluster.etcd.start if cluster.distribution == 'microshift' else [] }}"
   gather_facts: false
   become: true
+  vars:
+    rr_phase: Start etcd
+    rr_brings_back: etcd
   tasks:
     - name: Wait for its service
       command: systemctl start microshift

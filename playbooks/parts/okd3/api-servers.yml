@@ -1,5 +1,5 @@
 # The URLs are written as openshift-ansible writes them, by the hosts' names, so that its next run changes nothing.
-- name: Update the API servers of OpenShift 3
+- name: Update the OpenShift 3 API servers
   hosts: >-
     {{ groups.masters | default([]) | difference(cluster.kube.remove | map(attribute='host') | list)
        if cluster.distribution == 'okd3' and (cluster.etcd.promised or cluster.kube.renew.again) else [] }}
@@ -8,6 +8,8 @@
   become: true
   ignore_unreachable: true
   vars:
+    rr_phase: Update the control planes
+    rr_brings_back: the API
     config: /etc/origin/master/master-config.yaml
     known: "{{ (read.content | b64decode | from_yaml).etcdClientInfo.urls }}"
     urls: &urls >-
@@ -37,7 +39,7 @@
 
         # The copy is put into place by the script that restarts: after a run that died in between, nothing would tell
         # that the API server still has the old list.
-        - name: Copy its settings
+        - name: Copy its configuration
           command: cp -p {{ config }} {{ config }}.new
           when: differs
 
@@ -67,7 +69,7 @@
           delay: 2
           when: not ansible_check_mode
 
-- name: Update Flannel of OpenShift 3
+- name: Update Flannel on OpenShift 3
   hosts: >-
     {{ (groups.masters | default([]) + groups.nodes | default([])) | unique
        | difference(cluster.kube.remove | map(attribute='host') | list)
@@ -77,6 +79,7 @@
   become: true
   ignore_unreachable: true
   vars:
+    rr_phase: Update the control planes
     config: /etc/sysconfig/flanneld
     known: "{{ flannel.stdout.split(',') }}"
     urls: *urls

@@ -26,7 +26,7 @@
       register: changed
 
     # Also where a run that was cut off has removed the lines. Connections that are open go on with the old process.
-    - name: Let haproxy read its settings
+    - name: Reload haproxy
       shell: "! systemctl is-active --quiet haproxy || systemctl reload haproxy || systemctl restart haproxy"
       changed_when: changed is changed
       when: (haproxy.stat | default({})).exists | default(false)

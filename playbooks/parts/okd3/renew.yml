@@ -1,5 +1,5 @@
 # etcd reads its certificates for every connection; whoever else has read them goes on with the old ones.
-- name: Restart the nodes of OpenShift 3
+- name: Restart the OpenShift 3 nodes
   hosts: "{{ cluster.kube.renew.again | list if cluster.distribution == 'okd3' else [] }}"
   gather_facts: false
   become: true

@@ -5,10 +5,11 @@
   become: true
   any_errors_fatal: true
   vars:
+    rr_phase: Rebuild a control plane
     units: "{{ brought.results | map(attribute='units') | flatten | unique }}"
   tasks:
     # Nothing waits for them: an API server tries again until etcd is back.
-    - name: Start the services of OpenShift 3
+    - name: Start the OpenShift 3 services
       shell: |
         for unit in {{ units | join(' ') }}; do
           case $unit in

@@ -5,6 +5,8 @@
        if cluster.distribution == 'okd3' and cluster.etcd.ca_host else [] }}
   gather_facts: false
   become: true
+  vars:
+    rr_phase: Set up etcd members
   tasks:
     - name: Create its directory
       file:

@@ -6,6 +6,7 @@
   gather_facts: false
   become: true
   vars:
+    rr_phase: Set up etcd members
     me: "{{ cluster.etcd.joining | selectattr('host', 'equalto', inventory_hostname) | first }}"
     pods: "{{ cluster.etcd.places[cluster.etcd.programs_from].manifest_dir }}"
   tasks:
@@ -14,7 +15,7 @@
         path: "{{ pods }}"
       register: kubelet
 
-    - name: Note what is in the way
+    - name: Record why it cannot join
       set_fact:
         unprepared: "there is no {{ pods }}: let openshift-ansible make it a master first"
       when: not kubelet.stat.exists

@@ -14,7 +14,7 @@
       destructive: true
       undo: mv /etc/origin/node/pods-stopped/* /etc/origin/node/pods/
 
-    - name: Wait until its API server has ended
+    - name: Wait until its API server has stopped
       wait_for:
         port: "{{ openshift_master_api_port | default(8443) }}"
         state: stopped

@@ -72,6 +72,7 @@
   become: true
   any_errors_fatal: true
   vars:
+    rr_phase: Set up etcd members
     kubeconfig: *kubeconfig
     override: oc patch etcd cluster --type=merge --patch
     few: useUnsupportedUnsafeNonHANonProductionUnstableEtcd
@@ -100,7 +101,7 @@
     - name: Have the operator add them
       block:
         # It must not stay, not even when this run dies. One that died before may have left its timer.
-        - name: Have the next step taken back after 45 minutes at the latest
+        - name: Have the next step reverted after 45 minutes at the latest
           shell: |
             systemctl stop rrecover-override.timer 2>/dev/null
             systemd-run --collect --unit rrecover-override --on-active 45min --property Type=oneshot \
@@ -125,7 +126,7 @@
           when: not allowed
 
 # They may have come while nobody watched.
-- name: Take back what a run that died told OpenShift
+- name: Remove the override that an interrupted run left
   hosts: >-
     {{ cluster.etcd.promised | map(attribute='host') | list
        if cluster.etcd.operator and not cluster.etcd.operator.adds else [] }}

@@ -72,13 +72,15 @@
           when: ours
 
 # Old members would go on beside a restored backup.
-- name: Stop etcd on the other hosts of OpenShift
+- name: Stop etcd on the other OpenShift hosts
   hosts: "{{ cluster.etcd.by_installer.stop if cluster.etcd.by_installer | default(none) else [] }}"
   gather_facts: false
   become: true
   any_errors_fatal: true
+  vars:
+    rr_phase: Stop etcd
   tasks:
-    - name: Move its pod away and wait until it has ended
+    - name: Move its pod away and wait until it has stopped
       command: /usr/local/bin/disable-etcd.sh
       timeout: 600
       destructive: true
@@ -90,6 +92,8 @@
   become: true
   any_errors_fatal: true
   vars:
+    rr_phase: Restore etcd
+    rr_brings_back: etcd
     with_backup: "{{ cluster.etcd.by_installer.snapshot is not none }}"
     settled: oc adm wait-for-stable-cluster --minimum-stable-period=1m --timeout=20m
     recovery:

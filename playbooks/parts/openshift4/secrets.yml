@@ -4,6 +4,8 @@
   gather_facts: false
   become: true
   any_errors_fatal: true
+  vars:
+    rr_phase: Remove etcd members
   tasks:
     - name: Delete their Secrets
       command: >-

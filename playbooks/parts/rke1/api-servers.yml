@@ -1,6 +1,6 @@
 # RKE's API servers are containers. They know etcd's members from `cluster.yml`. After a restore none of them is usable, so
 # all restart at once.
-- name: Restart the control planes of RKE
+- name: Restart the RKE control planes
   hosts: >-
     {{ groups.controlplane | default([])
        if cluster.distribution == 'rke1' and (cluster.etcd.restore is not none or cluster.kube.renew.again) else [] }}
@@ -8,6 +8,9 @@
   gather_facts: false
   become: true
   ignore_unreachable: true
+  vars:
+    rr_phase: Update the control planes
+    rr_brings_back: the API
   tasks:
     - name: Check whether it is a control plane
       command: docker container inspect kube-apiserver

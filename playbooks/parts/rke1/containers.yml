@@ -5,6 +5,7 @@
   become: true
   any_errors_fatal: true
   vars:
+    rr_phase: Set up etcd members
     me: "{{ cluster.rebuild | selectattr('host', 'equalto', inventory_hostname) | first }}"
   tasks:
     # They name secrets: the file is removed again.

@@ -1,5 +1,5 @@
 # The kubelet and the proxy read their certificates only when they start.
-- name: Restart the nodes of RKE
+- name: Restart the RKE nodes
   hosts: "{{ cluster.kube.renew.again | list | difference(groups.controlplane | default([])) if cluster.distribution == 'rke1' else [] }}"
   gather_facts: false
   become: true

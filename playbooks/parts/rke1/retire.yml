@@ -6,6 +6,8 @@
   gather_facts: false
   become: true
   any_errors_fatal: true
+  vars:
+    rr_phase: Stop etcd
   tasks:
     - name: Move the old container aside
       shell: |

@@ -203,7 +203,7 @@ fn is_over(item: &Value) -> Option<&'static str> {
         && conditions.into_iter().any(|one| one["type"] == "Failed" && one["status"] == "True");
     let is_pod = item["spec"].get("containers").is_some();
     let over = completed || failed || (is_pod && ["Failed", "Succeeded"].contains(&phase));
-    over.then_some("it has ended, and would run again")
+    over.then_some("it has finished, and would run again")
 }
 
 /// Takes out what belonged to the object's former life, and what a new one is given by the cluster.

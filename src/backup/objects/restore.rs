@@ -100,7 +100,7 @@ impl Return {
         if request.check {
             return Ok(format!("{} would be restored; nothing was changed", objects(count)));
         }
-        let question = format!("Create or change {} in the living cluster?", objects(count));
+        let question = format!("Create or change {} in the live cluster?", objects(count));
         if !request.yes {
             agreed(console, question, "--yes").await?;
         }
@@ -186,7 +186,10 @@ async fn agreed(console: &dyn Console, question: String, option: &str) -> Result
     let (message, hint) = match console.confirm(&question).await {
         Some(true) => return Ok(()),
         Some(false) => ("you said no", "nothing was restored".to_owned()),
-        None => ("this needs a yes, and nobody can be asked", format!("add `{option}`")),
+        None => (
+            "this needs confirmation, and there is no terminal to ask on",
+            format!("add `{option}`"),
+        ),
     };
     Err(Failure::new(Kind::Refused, message).cause(question).hint(hint))
 }

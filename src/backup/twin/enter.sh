@@ -12,7 +12,7 @@ export PATH HOME TMPDIR KUBECONFIG KUBERC
 unset http_proxy https_proxy all_proxy HTTP_PROXY HTTPS_PROXY ALL_PROXY
 # Another process may have its number by now.
 [ -e "/proc/$process/root/mnt/kubeconfig" ] || {
-	echo 'the twin has ended' >&2
+	echo 'the sandbox has stopped' >&2
 	exit 1
 }
 exec nsenter --target "$process" --mount --net --ipc --pid sh -c "cd /mnt || exit; $inside"

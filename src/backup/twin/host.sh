@@ -90,11 +90,11 @@ disk=
 if [ "$free" -lt "$needed" ]; then
 	# Too large for the memory: a file that has no name, which is gone with the twin, too.
 	disk=/var/tmp needed=$programs
-	[ "$free" -ge "$needed" ] || refuse "the twin needs $((needed / 1024)) MiB of memory, and $((free / 1024)) can be spared"
+	[ "$free" -ge "$needed" ] || refuse "the sandbox needs $((needed / 1024)) MiB of memory, and $((free / 1024)) can be spared"
 	left=$(df -Pk "$disk" | awk 'NR == 2 { print $4 }')
 	# etcd may live on the same disk, and kubelets remove pods from a full one.
 	[ "$left" -ge $((room * 2)) ] ||
-		refuse "the twin needs $((room / 1024)) MiB of memory or of $disk, which has $((left / 1024)) MiB free"
+		refuse "the sandbox needs $((room / 1024)) MiB of memory or of $disk, which has $((left / 1024)) MiB free"
 fi
 
 # A limit of its own where there is systemd: older ones have another name for it.

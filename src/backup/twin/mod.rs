@@ -156,7 +156,7 @@ impl Twin {
         self.beats.abort();
         let host = self.host.connection.host().to_owned();
         let Ok(ended) = timeout(FAREWELL, &mut self.running).await else {
-            let reason = format!("the twin did not end within {FAREWELL:?}");
+            let reason = format!("the sandbox did not stop within {FAREWELL:?}");
             return Err(TwinError::Host { host, reason });
         };
         match ended {

@@ -31,6 +31,16 @@ fn commands_in_messages_reach_the_cluster_that_was_reached() {
 }
 
 #[test]
+fn what_is_left_after_a_run_is_advised_without_its_limit() {
+    let typed =
+        typed("rrecover play recover-control-plane -i hosts.ini --limit etcd").without_limit();
+    assert_eq!(
+        typed.text("next: rrecover play recover-control-plane", false),
+        "next: rrecover play recover-control-plane -i hosts.ini"
+    );
+}
+
+#[test]
 fn an_option_in_a_hint_is_added_to_the_command_that_was_typed() {
     let line = "rrecover play recover-control-plane.yml -i hosts.ini -e rr_fence_confirmed=node2 -l node1 --yes";
     assert_eq!(

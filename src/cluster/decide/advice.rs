@@ -27,6 +27,8 @@ pub(super) fn ways_out(view: &EtcdView<'_>) -> Vec<Remedy> {
         limit: None,
         restore_from: None,
         unattended: false,
+        // No command that is advised has it.
+        trust_declared: false,
         ..view.wanted.clone()
     };
     let view = EtcdView::new(&wanted, view.status);
@@ -117,11 +119,17 @@ fn acting(view: &EtcdView<'_>, draft: DecisionBuilder) -> Vec<Remedy> {
     };
     let alone = etcd.dead.len() == silent.len() && etcd.joining.is_empty();
     let back = if alone { "that is all it takes" } else { "nothing of it has to be replaced then" };
-    vec![
-        format!("bring {list} back online: {back}").into(),
-        Remedy::from(format!("only if {list} {are} gone for good, and {members} to be removed"))
-            .by(PLAY),
-    ]
+    let replace = |node: &&EtcdNode<'_>| {
+        let add = loose_ends::add_in_place_of(view, node)?;
+        Some(format!("`rrecover inventory mark-broken {}`, `{add}`", node.label()))
+    };
+    let replace: Option<Vec<String>> = silent.iter().map(replace).collect();
+    let replace = replace.filter(|_| alone).map(|commands| {
+        format!("if another host takes the place of {list}: {}, then `{PLAY}`", commands.join(", "))
+    });
+    let remove = format!("only if {list} {are} permanently gone, and {members} to be removed");
+    let ways = [format!("bring {list} back online: {back}")].into_iter().chain(replace);
+    ways.map(Remedy::from).chain([Remedy::from(remove).by(PLAY)]).collect()
 }
 
 /// Quorum is lost, and nobody else can give it back.

@@ -20,8 +20,8 @@ pub(super) fn replace(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBui
     if begun.is_none() && cluster.trusts_two() {
         let mut draft = DecisionBuilder::new(Action::Nothing);
         draft.warn(
-            "the new authority (CA) has signed all certificates, and the old one is still trusted: when nobody needs \
-             it any more, run `rrecover play retire-ca`",
+            "the new CA has signed all certificates, and the old one is still trusted: when no client \
+             needs it any more, run `rrecover play retire-ca`",
         );
         return Ok(draft);
     }
@@ -29,7 +29,7 @@ pub(super) fn replace(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBui
     if ended && cluster.has_ended("etcd/ca.crt") {
         return Err(RefusalBuilder::new(
             "I-19",
-            "etcd's authority (CA) has expired, too, and only that of Kubernetes can be replaced",
+            "etcd's CA has expired, too, and only that of Kubernetes can be replaced",
         )
         .remedy("sign etcd's again with its old key and subject, copy it to every member, then try again"));
     }
@@ -38,14 +38,12 @@ pub(super) fn replace(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBui
         None => cluster.beginning(ended)?,
     };
     let mut draft = DecisionBuilder::new(Action::ReplaceAuthority);
-    draft.confirm.push(
-        "replace the authority (CA) of Kubernetes and the key of service accounts".to_owned(),
-    );
+    draft.confirm.push("replace the CA of Kubernetes and the key of service accounts".to_owned());
     draft.kube = Some(cluster.replacement(host, ended));
     let signs = draft.kube.as_ref().is_some_and(|kube| kube.authority.signs);
     if ended || !signs {
         draft.warn(
-            "the old authority can't vouch for the new one: afterwards, restart pods that use the API, so that they \
+            "the old CA cannot cross-sign the new one: afterwards, restart pods that use the API, so that they \
              trust it",
         );
     }
@@ -56,11 +54,8 @@ pub(super) fn replace(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBui
 pub(super) fn retire(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuilder> {
     let cluster = Cluster::seen(view)?;
     if cluster.planes().any(|(_, kube)| has_key(kube, "next-ca.crt")) {
-        return Err(RefusalBuilder::new(
-            "I-19",
-            "the new authority (CA) hasn't signed all certificates yet",
-        )
-        .remedy("finish that first: `rrecover play replace-ca`"));
+        return Err(RefusalBuilder::new("I-19", "the new CA hasn't signed all certificates yet")
+            .remedy("finish that first: `rrecover play replace-ca`"));
     }
     if !cluster.trusts_two() {
         return Ok(DecisionBuilder::new(Action::Nothing));
@@ -69,7 +64,7 @@ pub(super) fn retire(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuil
     let Some(host) = ready.first() else { return Err(no_control_plane()) };
     let mut draft = DecisionBuilder::new(Action::RetireAuthority);
     draft.confirm.push(
-        "refuse all that the old authority (CA) has signed, and tokens of the old key: kubeconfigs and tokens that \
+        "refuse all that the old CA has signed, and tokens of the old key: kubeconfigs and tokens that \
          were handed out before stop working"
             .to_owned(),
     );
@@ -112,16 +107,16 @@ impl<'a> Cluster<'a> {
             }
         }
         if !unseen.is_empty() {
-            return Err(RefusalBuilder::new("I-02", "not every node can be looked at, and all have to trust the same authority (CA)")
+            return Err(RefusalBuilder::new("I-02", "not every node can be probed, and all have to trust the same CA")
                 .seen(unseen)
                 .remedy("bring these hosts back online, or restore SSH access to them")
-                .remedy("if one is gone for good: `rrecover play remove-node -e node=NAME`, and take it out of the inventory"));
+                .remedy("if one is permanently gone: `rrecover play remove-node -e node=NAME`, and take it out of the inventory"));
         }
         let limit = view.wanted.limit.as_ref();
         if limit.is_some_and(|limit| nodes.iter().any(|(node, _)| !limit.contains(&node.host))) {
             return Err(RefusalBuilder::new(
                 "limit",
-                "`--limit` excludes nodes, and all have to trust the same authority (CA)",
+                "`--limit` excludes nodes, and all have to trust the same CA",
             )
             .remedy("leave out `--limit`"));
         }

@@ -20,6 +20,8 @@ pub(super) struct DecisionBuilder {
     pub(super) warnings: Vec<String>,
     pub(super) confirm: Vec<String>,
     pub(super) afterwards: Vec<String>,
+    pub(super) alternative: Option<String>,
+    pub(super) abridged: IndexMap<String, String>,
 }
 
 impl DecisionBuilder {
@@ -34,11 +36,19 @@ impl DecisionBuilder {
             warnings: Vec::new(),
             confirm: Vec::new(),
             afterwards: Vec::new(),
+            alternative: None,
+            abridged: IndexMap::new(),
         }
     }
 
     pub(super) fn warn(&mut self, text: impl Into<String>) {
         self.warnings.push(text.into());
+    }
+
+    /// A warning that the summary leaves out, as it says the same in another place.
+    pub(super) fn warn_in_plan(&mut self, text: String) {
+        self.abridged.insert(text.clone(), String::new());
+        self.warn(text);
     }
 
     pub(super) fn decision(mut self, diagnosis: Diagnosis) -> Decision {
@@ -57,6 +67,8 @@ impl DecisionBuilder {
             losses: Vec::new(),
             may_follow: Vec::new(),
             afterwards: self.afterwards,
+            alternative: self.alternative,
+            abridged: self.abridged,
         }
     }
 }

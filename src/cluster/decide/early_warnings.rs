@@ -70,7 +70,7 @@ fn disks(view: &EtcdView<'_>) -> Option<Remedy> {
     if !full.is_empty() {
         let list = names(&full);
         let what = format!(
-            "free up disk space on {list}: etcd has no room for its next log file, and will stop"
+            "free up disk space on {list}: etcd has no space for its next log file, and will stop"
         );
         return Some(what.into());
     }

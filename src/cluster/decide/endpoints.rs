@@ -44,7 +44,7 @@ pub(super) fn unseen_balancers(view: &EtcdView<'_>, draft: &mut DecisionBuilder)
     let unseen = |host: &&String| kube(view.status, host).is_none();
     for host in view.wanted.balancers.iter().filter(unseen) {
         draft.warn(format!(
-            "the load balancer on {host} can't be looked at: check yourself which API servers it sends to"
+            "the load balancer on {host} can't be probed: check yourself which API servers it sends to"
         ));
     }
 }
@@ -127,7 +127,7 @@ pub(super) fn warn_untold<'a>(
     let hosts: Vec<&str> = hosts.map(String::as_str).collect();
     if !hosts.is_empty() {
         draft.warn(format!(
-            "the API server on {} is not ready, so its settings stay as they are: fix it, then run this again",
+            "the API server on {} is not ready, so its configuration stays as it is: fix it, then run this again",
             hosts.join(", ")
         ));
     }

@@ -125,13 +125,13 @@ fn joiners<'p, 'a>(
             continue;
         }
         if !node.reached() {
-            draft.warn(format!("{host} is unreachable, so it doesn't join"));
+            draft.warn_in_plan(format!("{host} is unreachable, so it doesn't join"));
             continue;
         }
         if let Some(how) =
             left_to_installer(view, node).filter(|_| !keeps_container(view, node, draft))
         {
-            draft.warn(format!("{host} is no member: {how}"));
+            draft.warn(format!("{host} is not a member: {how}"));
             continue;
         }
         match (unfit(node, base), node.declared()) {

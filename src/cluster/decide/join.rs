@@ -255,7 +255,7 @@ impl<'p, 'a> Joining<'p, 'a> {
                 }
                 Some(_) => hosts.push(node),
                 None if ready || limited => {}
-                None => draft.warn(format!("{host} can't be checked and does not join")),
+                None => draft.warn_in_plan(format!("{host} can't be checked and does not join")),
             }
         }
         hosts.sort_by_key(|node| !node.control_plane);
@@ -420,7 +420,7 @@ impl<'p, 'a> Joining<'p, 'a> {
             let reason = format!("no running {kind} is `{machine}` like {host}");
             RefusalBuilder::new(
                 "P21",
-                format!("{host} has no host to copy its programs from: {reason}"),
+                format!("{host} has no host to copy its binaries from: {reason}"),
             )
             .remedy("install them with a playbook of your own: `-e node_bootstrap=PLAYBOOK`")
         })

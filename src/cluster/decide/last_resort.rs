@@ -19,8 +19,9 @@ pub(super) fn ways_out(view: &EtcdView<'_>, refusal: &RefusalBuilder) -> Vec<Rem
 /// Goes on without unreachable hosts.
 fn fence(view: &EtcdView<'_>, hosts: &[String]) -> Remedy {
     let (list, are) = (listed(hosts, "and"), are(hosts.len(), "is", "are"));
-    let way =
-        Remedy::from(format!("only if {list} {are} gone for good, or certain to stay powered off"));
+    let way = Remedy::from(format!(
+        "only if {list} {are} permanently gone, or certain to stay powered off"
+    ));
     let command = format!("-e rr_fence_confirmed={}", hosts.join(","));
     match what_if(view, |wanted| wanted.fenced = hosts.to_vec()) {
         Ok(draft) => {
@@ -47,10 +48,10 @@ fn replace(view: &EtcdView<'_>, hosts: &[String]) -> Option<Remedy> {
     let marks = hosts.iter().map(|host| format!("`rrecover inventory mark-broken {host}`"));
     let (marks, list) = (marks.collect::<Vec<_>>().join(", "), listed(hosts, "and"));
     if let Some(restore) = draft.ok()?.etcd.restore {
-        let way = format!("only if {list} can't be mended: {marks}, then `{PLAY}`");
+        let way = format!("only if {list} can't be repaired: {marks}, then `{PLAY}`");
         return Some(Remedy::from(way).losing(restore.expected_loss));
     }
-    let gets = are(hosts.len(), "it then joins anew and gets", "they then join anew and get");
+    let gets = are(hosts.len(), "it then joins again and gets", "they then join again and get");
     Some(Remedy::from(format!(
         "only if that doesn't help, replace the member on {list}: {marks}, then `{PLAY}`; {gets} the others' data"
     )))

@@ -8,7 +8,7 @@ use super::super::words::{PLAY, are, listed};
 use super::grow::left_to_installer;
 use super::seed::{missing_tools, tool};
 use super::{early_warnings, remedy};
-use crate::distribution::Topic;
+use crate::distribution::{Manager, Topic};
 
 /// Everything that keeps a cluster from being all well, what weighs most first.
 pub(super) fn of(view: &EtcdView<'_>) -> Vec<Remedy> {
@@ -16,7 +16,9 @@ pub(super) fn of(view: &EtcdView<'_>) -> Vec<Remedy> {
         view.nodes.iter().filter(|node| test(node)).collect()
     };
     let mut ends = Vec::new();
-    ends.extend(missing(view, &nodes(&|node| node.member.is_none() && node.in_etcd())));
+    let outside = nodes(&|node| node.member.is_none() && node.in_etcd());
+    ends.extend(replaced(view, &outside));
+    ends.extend(missing(view, &outside));
     ends.extend(too_few(view));
     ends.extend(crashing(view));
     let marked = nodes(&|node| node.declared() && node.healthy());
@@ -41,7 +43,7 @@ fn crashing(view: &EtcdView<'_>) -> Option<Remedy> {
     let node = view.nodes.iter().find(|node| view.crash(node).is_some())?;
     let (host, line) = (node.label(), view.crash(node)?);
     let what =
-        format!("its server ends whenever it is started; the last log line on {host}: {line}");
+        format!("its server exits whenever it is started; the last log line on {host}: {line}");
     Some(Remedy::from(what).by(remedy::log(view, node)))
 }
 
@@ -123,6 +125,26 @@ fn without_tool(view: &EtcdView<'_>) -> Option<Remedy> {
     )
 }
 
+/// Unreachable hosts of `etcd` without which the cluster has enough members, as it has after they were replaced.
+fn replaced(view: &EtcdView<'_>, hosts: &[&EtcdNode<'_>]) -> Option<Remedy> {
+    let voters = view.quorum.voters;
+    let enough = voters >= 3 && voters % 2 == 1 && view.strategy().manager == Manager::Rrecover;
+    if !enough || hosts.is_empty() || hosts.iter().any(|node| node.reached()) {
+        return None;
+    }
+    let (list, them) = (names(hosts), are(hosts.len(), "it", "them"));
+    let remove = |node: &&EtcdNode<'_>| format!("`rrecover inventory remove {}`", node.label());
+    let commands = listed(&hosts.iter().map(remove).collect::<Vec<_>>(), "and");
+    let mut way = format!(
+        "etcd has {voters} members without {list}, so take {them} out of the inventory: {commands}"
+    );
+    if together_they_return(view, hosts) {
+        way +=
+            "; wipe them before they come back, as together they would form the old cluster again";
+    }
+    Some(way.into())
+}
+
 /// Hosts of `etcd` that are no members, and could not join.
 fn missing(view: &EtcdView<'_>, hosts: &[&EtcdNode<'_>]) -> Option<Remedy> {
     if hosts.is_empty() {
@@ -139,6 +161,7 @@ fn missing(view: &EtcdView<'_>, hosts: &[&EtcdNode<'_>]) -> Option<Remedy> {
         0 => "; until then, one more failure takes quorum away",
         _ => "",
     };
+    let add = add_in_place_of(view, hosts[0]).map(|add| format!(" (`{add}`)")).unwrap_or_default();
     let way = if together_they_return(view, hosts) {
         format!(
             "bring {list} back online one at a time, each followed by `{PLAY}`: at the same time they would form \
@@ -146,11 +169,23 @@ fn missing(view: &EtcdView<'_>, hosts: &[&EtcdNode<'_>]) -> Option<Remedy> {
         )
     } else {
         format!(
-            "bring {list} back online, or put another host into `{group}` in place of {them}, then \
+            "bring {list} back online, or put another host into `{group}` in place of {them}{add}, then \
              `{PLAY}`{until}"
         )
     };
     Some(way.into())
+}
+
+/// The command that adds a host to the groups that this one is in; `None` where the distribution adds hosts.
+pub(super) fn add_in_place_of(view: &EtcdView<'_>, old: &EtcdNode<'_>) -> Option<String> {
+    let host = &old.wanted.filter(|_| view.strategy().manager == Manager::Rrecover)?.host;
+    let node = view.wanted.nodes.iter().find(|node| node.host == *host);
+    let groups = [
+        (" -g kube_control_plane", node.is_some_and(|node| node.control_plane)),
+        (" -g kube_node", node.is_some_and(|node| node.worker)),
+    ];
+    let groups: String = groups.iter().filter(|(_, is_in)| *is_in).map(|(name, _)| *name).collect();
+    Some(format!("rrecover inventory add NEWHOST -g etcd{groups} --set ansible_host=ADDRESS"))
 }
 
 /// The group of etcd's hosts, as the distribution's inventories call it.
@@ -220,7 +255,7 @@ fn rewritten(view: &EtcdView<'_>) -> Option<Remedy> {
 
 fn without_ssh(hosts: &[&EtcdNode<'_>]) -> Option<Remedy> {
     let first = hosts.first()?;
-    let heard = "the other members hear etcd there, but nobody can look";
+    let heard = "the other members hear etcd there, but the host can't be probed";
     Some(match first.status.and_then(|status| status.remedy.as_ref()) {
         Some(remedy) => format!("{remedy} ({}: {heard})", first.label()).into(),
         None => format!("restore SSH access to {}: {heard}", names(hosts)).into(),

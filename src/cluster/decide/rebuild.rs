@@ -127,7 +127,7 @@ pub(super) fn decide(view: &EtcdView<'_>) -> Result<Option<DecisionBuilder>, Ref
     if view.embedded() && backup.programs.is_empty() && !hosts.iter().all(has_server) {
         return Err(RefusalBuilder::new(
             "P12",
-            "the backup has no programs, and the new hosts have no server that could run etcd",
+            "the backup has no binaries, and the new hosts have no server that could run etcd",
         )
         .remedy("fetch a backup that was taken with the tag `programs`")
         .remedy(
@@ -151,11 +151,14 @@ pub(super) fn decide(view: &EtcdView<'_>) -> Result<Option<DecisionBuilder>, Ref
         return Err(in_vain(view, backup, host));
     }
     let mut draft = DecisionBuilder::new(Action::Rebuild);
+    let taken_at = backup.taken_at.parse::<jiff::Timestamp>();
+    let taken_at =
+        taken_at.map_or(backup.taken_at.clone(), |at| at.strftime("%F %T UTC").to_string());
     for host in hosts {
         draft.confirm.push(format!(
-            "make {host} what it was at {}, from backup {}; old hosts of this cluster that are only powered \
-             off must never come back",
-            backup.taken_at, backup.id
+            "rebuild {host} from backup {} of {taken_at}; old hosts of this cluster that are only powered off must \
+             never come back",
+            backup.id
         ));
         draft.rebuild.extend(saved(view, backup, host).map(|old| rebuilt(view, backup, host, old)));
     }
@@ -189,7 +192,7 @@ fn has_binaries(view: &EtcdView<'_>, hosts: &[&str]) -> Result<(), RefusalBuilde
 /// The backup was too small for a host that had nothing.
 fn in_vain(view: &EtcdView<'_>, backup: &OpenedBackup, host: &str) -> RefusalBuilder {
     let etcd = view.status.hosts.get(host).and_then(|seen| seen.etcd.as_ref());
-    let programs = if backup.programs.is_empty() { "; it has no programs" } else { "" };
+    let programs = if backup.programs.is_empty() { "; it has no binaries" } else { "" };
     let reason = format!(
         "{host} now has what the backup has of it, and still can't take the old one's place{programs}"
     );
@@ -278,7 +281,7 @@ fn gone(unseen: &[&str]) -> Result<(), RefusalBuilder> {
         format!("{list} {are} unreachable, which doesn't mean that nothing is left there"),
     )
     .remedy(format!("bring {list} back online, or restore SSH access, then try again"))
-    .remedy(format!("only if {list} {are} gone for good, take {list} out of the inventory")))
+    .remedy(format!("only if {list} {are} permanently gone, take {list} out of the inventory")))
 }
 
 /// Whether no host of `etcd` runs it or could: none has its programs, and nobody answers.

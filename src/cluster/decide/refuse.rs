@@ -43,13 +43,13 @@ pub(super) fn rollback(view: &EtcdView<'_>) -> RefusalBuilder {
         "I-03",
         "etcd has quorum: restoring a snapshot now would roll the cluster back",
     )
-    .seen(["quorum was proved by a linearizable read".to_owned()])
+    .seen(["quorum was verified by a linearizable read".to_owned()])
     // A lone member that answers needs no repair: who names a snapshot wants to go back to it.
     .ways((view.quorum.voters > 1).then(|| {
         "leave out `-e etcd_snapshot`: members are repaired without it, and nothing is lost".into()
     }))
     .remedy(
-        Remedy::from("only to go back on purpose")
+        Remedy::from("only to roll back on purpose")
             .by(format!("rrecover play restore-cluster-state -e etcd_snapshot={snapshot}"))
             .losing("everything written after the snapshot"),
     )
@@ -60,7 +60,7 @@ pub(super) fn no_snapshot(view: &EtcdView<'_>) -> Result<(), RefusalBuilder> {
     if view.wanted.goal != Goal::RollBack || view.wanted.snapshot.is_some() {
         return Ok(());
     }
-    Err(RefusalBuilder::new("P11", "no snapshot was given to go back to")
+    Err(RefusalBuilder::new("P11", "no snapshot was given to roll back to")
         .remedy(Remedy::from("name one").by("-e etcd_snapshot=FILE")))
 }
 
@@ -82,7 +82,7 @@ pub(super) fn partition(view: &EtcdView<'_>) -> Result<(), RefusalBuilder> {
 }
 
 fn no_access(denied: &[&EtcdNode<'_>]) -> RefusalBuilder {
-    let reason = format!("{} can't be looked at", names(denied));
+    let reason = format!("{} can't be probed", names(denied));
     let mut refusal = RefusalBuilder::new("I-02", reason);
     for node in denied {
         let why = node.denied().unwrap_or_default();
@@ -192,11 +192,11 @@ pub(super) fn nothing_seen(view: &EtcdView<'_>) -> Result<(), RefusalBuilder> {
     if all.iter().all(|node| node.denied().is_some()) {
         return Err(no_access(&all));
     }
-    Err(RefusalBuilder::new("I-02", "no etcd host can be looked at, so nothing is known")
+    Err(RefusalBuilder::new("I-02", "no etcd host can be probed, so nothing is known")
         .seen(seen(&all))
         .remedy("bring the etcd hosts back online, or restore SSH access to them, then try again")
         .remedy(
-            Remedy::from("only if all are gone for good, put new hosts into the inventory, then rebuild from a backup")
+            Remedy::from("only if all are permanently gone, put new hosts into the inventory, then rebuild from a backup")
                 .by("rrecover play bootstrap-from-backup -e backup=DIRECTORY")
                 .losing("everything written after that backup"),
         ))
@@ -308,7 +308,7 @@ pub(super) fn removed_unseen(
         ))
         .remedy(
             Remedy::from(format!(
-                "only if {list} {are} gone for good, or certain to stay powered off"
+                "only if {list} {are} permanently gone, or certain to stay powered off"
             ))
             .by(format!("-e rr_fence_confirmed={}", option(&unseen))),
         ))
@@ -331,7 +331,7 @@ pub(super) fn alive_without_ssh(view: &EtcdView<'_>) -> Result<(), RefusalBuilde
     if !alive.is_empty() {
         let list = names(&alive);
         let reason = format!(
-            "etcd runs on {list}, but SSH doesn't get there: it would go on beside a restored one"
+            "etcd runs on {list}, but SSH doesn't get there: it would keep running next to a restored one"
         );
         return Err(RefusalBuilder::new("I-16", reason)
             .seen(seen(&alive))
@@ -371,7 +371,7 @@ pub(super) fn another_installer(
             continue;
         }
         let reason = format!(
-            "etcd on {host} is laid out as `{}`, and can only be looked at here",
+            "etcd on {host} is laid out as `{}`, and can only be diagnosed here",
             other.name
         );
         return Err(RefusalBuilder::new("P07", reason).remedy(other.guide));

@@ -89,7 +89,7 @@ impl<'a> Leaving<'_, 'a> {
             let Some((Reach::Denied { reason }, _) | (_, Some(Err(reason)))) = seen else {
                 continue;
             };
-            let text = format!("{host} can't be looked at");
+            let text = format!("{host} can't be probed");
             return Err(RefusalBuilder::new("P20", text)
                 .seen([reason.clone()])
                 .remedy(format!("fix the access to {host}, or try again if it was only slow"))
@@ -309,7 +309,7 @@ impl<'a> Leaving<'_, 'a> {
             .flatten()
             .collect();
             if !what.is_empty() {
-                draft.confirm.push(format!("remove {host} for good: {}", what.join(", ")));
+                draft.confirm.push(format!("remove {host} permanently: {}", what.join(", ")));
             }
             if !self.reached(host) && self.seen(host).is_some() {
                 draft.warn(match node {

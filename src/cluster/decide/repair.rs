@@ -140,11 +140,17 @@ fn confirm_removals(view: &EtcdView<'_>, dead: &[&EtcdNode<'_>], draft: &mut Dec
         let Some(member) = &node.member else { continue };
         let (label, id) = (node.label(), member.hex_id());
         if node.verdict == MemberVerdict::HostDown && !node.declared() {
-            draft.confirm.push(format!(
-                "if {label} can come back, answer no and bring it back online, which is all it takes; a yes removes \
-                 its member {id} ({})",
-                node.reasons.join("; ")
-            ));
+            let way = format!(
+                "if {label} can come back, answer no and bring it back online, which is all it takes"
+            );
+            let reasons = node.reasons.join("; ");
+            let whole = format!("{way}; a yes removes its member {id} ({reasons})");
+            draft.abridged.insert(whole.clone(), format!("{label} is taken for lost: {reasons}"));
+            draft.confirm.push(whole);
+            draft.alternative = Some(match draft.alternative.take() {
+                Some(other) => format!("{other}; the same goes for {label}"),
+                None => way,
+            });
         } else if !node.differs_from.is_empty() {
             draft.confirm.push(format!(
                 "remove the member {id} of {label}, which loses what only it has: {}",
@@ -186,7 +192,7 @@ fn warn_of_staying(view: &EtcdView<'_>, stays: &[&EtcdNode<'_>], draft: &mut Dec
         }
         if !node.reached() {
             draft.warn(format!(
-                "there is no SSH access to {label}, whose etcd is healthy: its settings stay as they are"
+                "there is no SSH access to {label}, whose etcd is healthy: its configuration stays as it is"
             ));
         }
     }

@@ -37,7 +37,7 @@ pub(super) fn restore(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBui
     let Some(etcd) = node.etcd() else {
         return Err(RefusalBuilder::new(
             "I-02",
-            format!("etcd on {} was not looked at", node.label()),
+            format!("etcd on {} was not probed", node.label()),
         ));
     };
     let mut draft = DecisionBuilder::new(Action::Restore);
@@ -66,6 +66,7 @@ pub(super) fn restore(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBui
         at_once: false,
         initial_cluster: format!("{}={}", identity.name, identity.peer_url),
         expected_loss: expected_loss(view, node),
+        time: view.snapshot.map_or(etcd.data_time, |snapshot| snapshot.time),
         in_place: Vec::new(),
     });
     draft.etcd.coordinator = Some(identity.host.clone());

@@ -32,9 +32,13 @@ pub(super) fn confirm(
         let older = older.unwrap_or_default();
         format!("{older}; it was not checked that `{path}` is a snapshot of this cluster")
     });
-    draft.confirm.insert(0, format!("restore etcd on {host} as a new cluster{loss}{unchecked}"));
+    let whole = format!("restore etcd on {host} as a new cluster{loss}{unchecked}");
+    draft.abridged.insert(whole.clone(), unchecked.trim_start_matches("; ").to_owned());
+    draft.confirm.insert(0, whole);
     if let Some(back) = QuorumOptions::of(view).comeback(view).filter(|_| !view.quorum.present) {
-        draft.warn(format!("if you still can, answer no and {}", back.advice()));
+        let way = format!("if you still can, answer no and {}", back.advice());
+        draft.alternative = Some(way.clone());
+        draft.warn_in_plan(way);
     }
     if let Some(snapshot) = view.snapshot {
         let ahead = highest(view).map_or(0, |highest| highest - snapshot.revision);
@@ -96,7 +100,7 @@ pub(super) fn warn_of_caches(view: &EtcdView<'_>, etcd: &EtcdHost, draft: &mut D
     // RKE's control planes are restarted by the run, and MicroShift's with its etcd.
     let restarted = matches!(etcd.deployment, Some(Deployment::Container | Deployment::Server));
     if view.wanted.nodes.is_empty() && !restarted {
-        draft.warn(format!("afterwards, {RESTART_CONTROL_PLANE}"));
+        draft.warn_in_plan(format!("afterwards, {RESTART_CONTROL_PLANE}"));
         draft.afterwards.push(RESTART_CONTROL_PLANE.to_owned());
     }
 }
@@ -121,7 +125,7 @@ pub(super) fn expected_loss(view: &EtcdView<'_>, node: &EtcdNode<'_>) -> String 
         (None, Some(view)) => format!("writes after revision {} of {host}, if any", view.revision),
         (None, None) => match node.revision() {
             Some(revision) => {
-                format!("writes after revision {revision}, which the data on {host} has, if any")
+                format!("writes after revision {revision} of {host}, if any")
             }
             None => format!("writes that the data on {host} doesn't have, if any"),
         },

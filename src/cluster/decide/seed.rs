@@ -89,7 +89,7 @@ pub(super) fn any<'p, 'a>(view: &'p EtcdView<'a>) -> Result<&'p EtcdNode<'a>, Re
     let is_new = |node: &EtcdNode<'_>| node.etcd().is_none_or(|etcd| etcd.unit == Unit::Absent);
     let host = hosts.min_by_key(|node| (!is_its_own(node), is_new(node)));
     survivors(view).into_iter().next().or(host).ok_or_else(|| {
-        RefusalBuilder::new("I-02", "no host of etcd can be reached, so none can be restored")
+        RefusalBuilder::new("I-02", "no etcd host can be reached, so none can be restored")
             .remedy("restore SSH access to one of them")
     })
 }
@@ -191,10 +191,10 @@ pub(super) fn db_bytes(node: &EtcdNode<'_>) -> u64 {
 /// the server that opens the data.
 pub(super) fn tool(etcd: &EtcdHost) -> Result<(&'static str, Version), String> {
     let version = |text: &Option<String>| text.as_deref().and_then(Version::parse);
-    let server = version(&etcd.tools.etcd).ok_or("there is no `etcd` program")?;
+    let server = version(&etcd.tools.etcd).ok_or("there is no `etcd` binary")?;
     // It is what the restored member is asked with.
     if etcd.tools.etcdctl.is_none() {
-        return Err("there is no `etcdctl` program".to_owned());
+        return Err("there is no `etcdctl` binary".to_owned());
     }
     let fits = |tool: &Version| tool.same_minor(server);
     if let Some(tool) = version(&etcd.tools.etcdutl).filter(fits) {

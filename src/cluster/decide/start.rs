@@ -125,8 +125,8 @@ fn start(view: &EtcdView<'_>, nodes: &[&EtcdNode<'_>]) -> Option<DecisionBuilder
     let outside = |host: &&str| view.wanted.hosts.iter().all(|wanted| wanted.host != *host);
     let more = nodes.iter().filter_map(|node| node.host).filter(outside);
     draft.etcd.start.extend(more.map(str::to_owned));
-    draft.warn(format!(
-        "etcd will be started on {}, and the cluster then looked at again",
+    draft.warn_in_plan(format!(
+        "etcd will be started on {}, and the cluster then probed again",
         names(&nodes)
     ));
     Some(draft)

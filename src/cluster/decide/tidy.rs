@@ -20,12 +20,12 @@ pub(super) fn decide(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuil
         let limit = view.wanted.limit.as_ref();
         let host = endpoints::kube(view.status, &node.host);
         if limit.is_some_and(|limit| !limit.contains(&node.host)) {
-            draft.warn(format!("{} is not looked at, because `--limit` excludes it", node.host));
+            draft.warn(format!("{} is not probed, because `--limit` excludes it", node.host));
         } else if host.is_some_and(|kube| kube.is_node() && kube.kubelet == Unit::Active) {
             kube.tidy.insert(node.host.clone(), kube_view.name(node));
         } else {
             let (_, reasons) = kube_view.judged(node);
-            draft.warn(format!("{} is not looked at: {}", node.host, reasons.join("; ")));
+            draft.warn(format!("{} is not probed: {}", node.host, reasons.join("; ")));
         }
     }
     let findings = judge(view.wanted, view.status).map(|judged| judged.findings);
@@ -40,7 +40,7 @@ pub(super) fn decide(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuil
             kube.forget.push(node);
         } else {
             draft.warn(format!(
-                "node {node} is not ready, and no host of the inventory: if its machine is off for good, add \
+                "node {node} is not ready, and not in the inventory: if its machine is permanently off, add \
                  `-e rr_fence_confirmed={node}`, and it is deleted"
             ));
         }

@@ -135,7 +135,7 @@ pub(super) fn advise(view: &EtcdView<'_>, ways: &mut Vec<Remedy>) {
         }
         Remedy::from("finish that run").by(format!("rrecover resume {run}"))
     } else if mark.state == RunState::Locked {
-        let what = "wait until that run has ended; only if it is definitely dead, finish it with its own command \
+        let what = "wait until that run has finished; only if it is definitely dead, finish it with its own command \
                     and `--take-over`";
         Remedy::from(what).by(if recovers { format!("{PLAY} --take-over") } else { String::new() })
     } else if !recovers && ways.is_empty() {

@@ -28,11 +28,11 @@ pub(super) fn decide(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuil
     let mut draft = DecisionBuilder::new(Action::Nothing);
     if view.status.backup.is_none() {
         draft.warn(
-            "no backup was looked at: `RRECOVER_BACKUP_STORE` and `RRECOVER_BACKUP_CLUSTER` say where they are",
+            "no backup was checked: `RRECOVER_BACKUP_STORE` and `RRECOVER_BACKUP_CLUSTER` say where they are",
         );
     }
     draft.warn(
-        "the cluster is ready for an upgrade; take a backup right before it, since the way back is the old \
+        "the cluster is ready for an upgrade; take a backup right before it, since a rollback needs the old \
          version, then `rrecover play restore-cluster-state -e etcd_snapshot=FILE`",
     );
     Ok(draft)
@@ -104,7 +104,7 @@ fn backup(view: &EtcdView<'_>) -> Option<Remedy> {
         }
         Ok(backup) if backup.rehearsed => return None,
         Ok(backup) => {
-            let way = "prove with `backup rehearse` that it would save the cluster";
+            let way = "verify with `backup rehearse` that it would save the cluster";
             return Some(format!("{way}: backup {} was never rehearsed", backup.id).into());
         }
     };

@@ -1,7 +1,7 @@
 //! How a lost etcd is restored, and where its files are.
 
 use super::SnapshotFile;
-use crate::cluster::status::EtcdHost;
+use crate::cluster::status::{DataTime, EtcdHost};
 use serde::{Deserialize, Serialize};
 
 /// How etcd is restored.
@@ -48,6 +48,9 @@ pub struct Restore {
     /// What may be lost, `writes after revision 7 of node1, if any`; empty where
     /// nothing can be.
     pub expected_loss: String,
+    /// When the data that is restored was last written to.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub time: Option<DataTime>,
     /// Hosts on which an interrupted run has put this restore in place. It is not made again there.
     #[serde(default)]
     pub in_place: Vec<String>,

@@ -172,6 +172,9 @@ pub struct SnapshotFile {
     pub total_keys: u64,
     /// The `clusterVersion` that it carries, `3.5.0`.
     pub cluster_version: Option<String>,
+    /// When it was last written to.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub time: Option<crate::cluster::status::DataTime>,
 }
 
 impl SnapshotFile {

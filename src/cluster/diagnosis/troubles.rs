@@ -54,7 +54,7 @@ fn trouble(view: &EtcdView<'_>, node: &EtcdNode<'_>) -> &'static str {
         MemberVerdict::HostDown if member => "WHO ARE unreachable",
         MemberVerdict::HostDown => "WHO ARE unreachable and not in etcd's member list",
         MemberVerdict::Denied if node.slow() => "the probe of WHO timed out",
-        MemberVerdict::Denied => "WHO can't be looked at",
+        MemberVerdict::Denied => "WHO can't be probed",
         MemberVerdict::NotAMember => "WHO ARE in the inventory, but not an etcd member yet",
         MemberVerdict::Unknown if !node.differs_from.is_empty() => {
             "WHO have different data, and no majority shows which is right"

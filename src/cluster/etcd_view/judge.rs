@@ -48,7 +48,7 @@ fn unsafe_setting(UnsafeSetting { name, source }: &UnsafeSetting) -> String {
     let effect = if name == FORCE {
         "at its next start, this member removes all others and goes on alone"
     } else {
-        "started without data, this member may begin an empty cluster"
+        "started without data, this member may bootstrap an empty cluster"
     };
     format!("`{name}` is set in {source}: {effect}")
 }
@@ -249,7 +249,7 @@ fn stopped(
     }
     let (verdict, mut reasons) = running_or_not(view, host, etcd);
     if let Some(line) = etcd.crash.as_ref().filter(|_| view.quorum.voters == 1) {
-        reasons = vec![format!("it ends whenever it is started; its last log line: {line}")];
+        reasons = vec![format!("it exits whenever it is started; its last log line: {line}")];
     }
     if let Some((MemberVerdict::Corrupt | MemberVerdict::StorageLost, history)) = signs(logged) {
         reasons.extend(history.iter().map(|sign| format!("it may not start: {sign}")));

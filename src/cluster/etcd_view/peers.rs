@@ -32,7 +32,8 @@ pub(super) fn judge(nodes: &mut [EtcdNode<'_>]) {
         let reasons: Vec<String> = reasons.collect();
         let node = &mut nodes[at];
         if node.healthy() {
-            let text = "its open connections still work, but it will be cut off when it restarts";
+            let text =
+                "its open connections still work, but it will be partitioned when it restarts";
             node.reasons = reasons;
             node.reasons.push(text.to_owned());
         } else {

@@ -271,16 +271,16 @@ impl<'a> KubeView<'a> {
         match seen.map(|seen| (&seen.reach, &seen.kube)) {
             Some((Reach::Unreachable { reason }, _)) => silent(reason, node),
             Some((Reach::Denied { reason }, _)) => (NodeVerdict::Denied, vec![reason.clone()]),
-            Some((Reach::Reached, Some(Ok(kube)))) => match seen
-                .and_then(|seen| Distribution::recognized(seen.etcd.as_ref()?))
-            {
-                Some(other) if other.strategy().manager != Manager::Operator => {
-                    let name = other.name();
-                    let reason = format!("`{name}` has installed it: only its etcd is looked at");
-                    (NodeVerdict::Unknown, vec![reason])
+            Some((Reach::Reached, Some(Ok(kube)))) => {
+                match seen.and_then(|seen| Distribution::recognized(seen.etcd.as_ref()?)) {
+                    Some(other) if other.strategy().manager != Manager::Operator => {
+                        let name = other.name();
+                        let reason = format!("`{name}` has installed it: only its etcd is probed");
+                        (NodeVerdict::Unknown, vec![reason])
+                    }
+                    _ => self.look(wanted, kube, node),
                 }
-                _ => self.look(wanted, kube, node),
-            },
+            }
             Some((Reach::Reached, Some(Err(reason)))) => {
                 (NodeVerdict::Unknown, vec![reason.clone()])
             }

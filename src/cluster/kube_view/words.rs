@@ -46,7 +46,7 @@ const TOLD: &[(NodeVerdict, &str, &str)] = &[
     (NodeVerdict::NotReady, "WHO ARE not ready", "see why with `kubectl describe node NODES`"),
     (
         NodeVerdict::Denied,
-        "WHO can't be looked at",
+        "WHO can't be probed",
         "fix the access to WHO, or try again if it was only slow",
     ),
     (
@@ -99,7 +99,7 @@ pub(super) fn sentence(
             let declared: Vec<&KubeFinding> =
                 findings.iter().filter(|finding| finding.declared_broken).collect();
             if declared.is_empty() {
-                return format!("Kubernetes works ({count}), but some hosts can't be looked at");
+                return format!("Kubernetes works ({count}), but some hosts can't be probed");
             }
             let but = fill("but WHO ARE still marked broken", &declared);
             format!("Kubernetes is healthy: {count}, {but}")
@@ -107,7 +107,7 @@ pub(super) fn sentence(
         KubeVerdict::Degraded => format!("Kubernetes works ({count}), but is degraded: {told}"),
         KubeVerdict::ApiDown => format!("the Kubernetes API is down ({count}): {told}"),
         KubeVerdict::Unknown => {
-            "can't tell how Kubernetes is: no control-plane host can be looked at".to_owned()
+            "can't tell how Kubernetes is: no control-plane host can be probed".to_owned()
         }
     }
 }

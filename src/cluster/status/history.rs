@@ -18,6 +18,15 @@ pub struct Progress {
     pub removed: Vec<u64>,
 }
 
+/// When etcd's data was last written to.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct DataTime {
+    /// The time in Unix seconds.
+    pub at: i64,
+    /// Whether Kubernetes wrote that time into the data. If not, it is the time of the file, which may be later.
+    pub from_content: bool,
+}
+
 /// A copy of etcd's data that no member runs on.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DataCopy {

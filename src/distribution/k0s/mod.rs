@@ -50,7 +50,7 @@ fn unsupported(goal: &Goal) -> Option<(&'static str, &'static str)> {
             "restart the controller or worker of a node that is not ready",
         ),
         Goal::ReplaceAuthority | Goal::RetireAuthority => {
-            ("k0s manages its own CAs", "see the documentation of k0s on how to replace them")
+            ("k0s manages its own CAs", "see the k0s documentation on how to replace them")
         }
         Goal::Tidy => (
             "k0s starts its kubelets itself",

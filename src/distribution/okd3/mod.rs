@@ -74,7 +74,7 @@ fn advice(topic: Topic<'_>) -> Option<Advice> {
         // A member that then loses its data could form another cluster with these values.
         Topic::MissingVariables { lines } => Advice::new(format!(
             "put {lines} under `[OSEv3:vars]` in the inventory: without that, the next run of openshift-ansible changes \
-             etcd's settings and restarts all members at once"
+             etcd's configuration and restarts all members at once"
         )),
         Topic::InterruptedRestore => Advice::new(
             "a restore that was interrupted may not have put back the data of etcd's version 2, where Flannel keeps \

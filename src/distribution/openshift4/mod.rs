@@ -36,7 +36,7 @@ pub(super) const STRATEGY: Strategy = Strategy {
 fn unsupported(goal: &Goal) -> Option<(&'static str, &'static str)> {
     Some(match goal {
         Goal::Promote(_) => (
-            "no control plane of OpenShift is the first one",
+            "no OpenShift control plane is the first one",
             "remove any of them: `rrecover play remove-node -e node=NAME`",
         ),
         Goal::Follow | Goal::RestartProxies => (
@@ -48,7 +48,7 @@ fn unsupported(goal: &Goal) -> Option<(&'static str, &'static str)> {
             "see OpenShift's documentation on how each of them is replaced",
         ),
         Goal::Move => (
-            "control planes of OpenShift keep their addresses",
+            "OpenShift control planes keep their addresses",
             "replace them one after the other: `rrecover play remove-node -e node=NAME`, then a new machine",
         ),
         _ => return None,

@@ -7,6 +7,7 @@
 //! visits no more pages than there are, and nothing is kept but one window of bytes.
 
 mod progress;
+mod time;
 
 use crate::cluster::status::StoredMember;
 use serde::Deserialize;

@@ -14,8 +14,10 @@ pub use crate::cluster::decision::SnapshotFile;
 pub(crate) use passing::Digests;
 pub use passing::PassingDigest;
 
+use crate::cluster::status::DataTime;
 use std::fs::File;
 use std::io::{ErrorKind, Read};
+use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 
 /// SHA-256's length: what `etcdctl snapshot save` appends to the database.
@@ -149,7 +151,11 @@ pub fn inspect(path: &Path) -> Result<SnapshotFile, SnapshotError> {
         let torn = |error| format!("it is a damaged copy of etcd's database: {error}");
         database.check().map_err(|error| not_a_snapshot(torn(error)))?;
     }
+    let renewed = database.last_renewal().ok().flatten();
+    let time =
+        DataTime { at: renewed.unwrap_or(metadata.mtime()), from_content: renewed.is_some() };
     Ok(SnapshotFile {
+        time: Some(time),
         path: name,
         bytes,
         sha256: digests.whole,

@@ -195,7 +195,7 @@ async fn a_check_changes_nothing_and_takes_no_lock() {
 async fn a_check_says_when_another_round_would_follow() {
     let ran = recover(Cluster::new().stopped(3)).options(|it| it.check = true).run().await;
     assert_eq!(ran.code(), 0, "{:?}", ran.result);
-    assert!(ran.operator.heard("would then look at the cluster again"));
+    assert!(ran.operator.heard("would then probe the cluster again"));
     assert_eq!(ran.done(), Vec::<String>::new());
 }
 

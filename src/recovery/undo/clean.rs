@@ -49,7 +49,7 @@ impl Cleaning {
         }
         let unseen: Vec<String> = kept.unseen.values().cloned().collect();
         if unseen.len() == hosts.len() {
-            let message = "no host of etcd or Kubernetes could be listed";
+            let message = "no etcd or Kubernetes host could be listed";
             return Err(Failure { causes: unseen, ..Failure::new(Kind::Unreachable, message) });
         }
         let locked = locked(session, pool, history, &kept).await;

@@ -192,7 +192,7 @@ fn local_snapshots(main: &Attempt) -> Vec<PathBuf> {
 fn nothing_left(operation: &Operation, problems: Vec<String>, kept: &Kept) -> Failure {
     let message = format!("no copy of the data from before {} was found", operation.label());
     let mut failure = refused(message).hint(
-        "to go back to a backup: `rrecover play restore-cluster-state -e etcd_snapshot=FILE`",
+        "to roll back to a backup: `rrecover play restore-cluster-state -e etcd_snapshot=FILE`",
     );
     failure.causes = problems;
     failure.causes.extend(kept.unseen.values().cloned());

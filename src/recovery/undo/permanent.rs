@@ -38,11 +38,11 @@ fn by_distribution(decision: &Decision, run: &str) -> Reason {
     let why = why.map_or_else(|| "the distribution restored etcd".to_owned(), |why| why.what);
     let nearest = if decision.etcd.embedded.is_some() {
         format!(
-            "the old data is next to etcd's data directory, with the suffix `.rrecover-{run}`; to go back to a snapshot \
+            "the old data is next to etcd's data directory, with the suffix `.rrecover-{run}`; to roll back to a snapshot \
              that the server saved"
         )
     } else {
-        "to go back to a backup from before the run".to_owned()
+        "to roll back to a backup from before the run".to_owned()
     };
     (why, format!("{nearest}: `rrecover play restore-cluster-state -e etcd_snapshot=FILE`"))
 }

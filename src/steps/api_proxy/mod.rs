@@ -71,7 +71,7 @@ impl Module for ApiProxy {
             return Ok(Outcome::ok(format!("{path} is up to date")).with("found", true));
         }
         let would = if context.check { "would start" } else { "started" };
-        let message = format!("{would} {} anew", proxy.pod());
+        let message = format!("{would} {} again", proxy.pod());
         let mut outcome = Outcome::changed(message).with("found", true);
         if context.diff {
             outcome.diff = super::diff::lines(&path, &before, &after);
@@ -84,7 +84,7 @@ impl Module for ApiProxy {
         if after != before {
             replace(context, args, &path, &after, service).await?;
         } else if service {
-            context.must("letting haproxy read its settings", RELOAD).await?;
+            context.must("reloading haproxy", RELOAD).await?;
         }
         if service {
             return Ok(outcome);
@@ -134,7 +134,7 @@ impl Pod {
     async fn restart(&self, context: &Context) -> Result<(), ModuleError> {
         let stays =
             "running=$(mains); sleep 2; [ -n \"$running\" ] && [ \"$(mains)\" = \"$running\" ]";
-        let what = format!("starting {} anew", self.proxy.pod());
+        let what = format!("starting {} again", self.proxy.pod());
         let script = self.script().then("restart || exit 1").then(stays);
         script.run(context, &what, "kill -TERM").await.map(drop)
     }
@@ -165,7 +165,7 @@ async fn look(context: &Context, args: &Args) -> Result<Option<Found>, ModuleErr
             format!("[ -f {manifest}.yml ] || [ -f {manifest}.yaml ]")
         };
         let script = format!("if {is_there}; then echo there; cat {}; fi", quote(&path));
-        let output = context.must("reading the API proxy's settings", script).await?;
+        let output = context.must("reading the API proxy's configuration", script).await?;
         if let Some(text) = output.stdout_text().strip_prefix("there\n") {
             return Ok(Some(Found { proxy, service, path, text: text.to_owned() }));
         }
@@ -181,7 +181,7 @@ async fn is_outdated(context: &Context, proxy: Proxy, path: &str) -> Result<bool
         .set("CONFIG", path)
         .then(CONTAINER)
         .then("if started_before \"$CONFIG\"; then echo outdated; fi");
-    let output = script.run(context, "looking at the API proxy's process", "cat").await?;
+    let output = script.run(context, "inspecting the API proxy's process", "cat").await?;
     Ok(output.stdout_text().contains("outdated"))
 }
 

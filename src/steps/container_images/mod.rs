@@ -110,7 +110,7 @@ impl Runtime {
             .set("bin_dir", &bin_dir(context, args)?)
             .set("manifest_dir", &manifests);
         let look = script.clone().set("client", client).then(IMAGES).then("look");
-        let output = look.run(context, "looking at images", "images list").await?;
+        let output = look.run(context, "inspecting images", "images list").await?;
         let text = output.stdout_text();
         let lines = |word: &str| -> Vec<String> {
             let lines = text.lines().filter_map(|line| line.split_once(' '));
@@ -206,7 +206,7 @@ async fn bring(
     images: &[String],
 ) -> Result<(), ModuleError> {
     let local =
-        |error: std::io::Error| ModuleError::Failed(format!("no room for an image here: {error}"));
+        |error: std::io::Error| ModuleError::Failed(format!("no space for an image here: {error}"));
     let resting = tempfile::tempdir().map_err(local)?;
     let archive = resting.path().join("image.tar");
     export(from, runtime, images, &archive).await?;

@@ -129,7 +129,7 @@ impl<'a> Proof<'a> {
     /// Looks where the member is to listen, and whether the host has that address.
     async fn look(&self) -> Result<Own, ModuleError> {
         let script = etcdctl::on_host(self.context, self.args).await?.then(include_str!("look.sh"));
-        let output = script.run(self.context, "looking at the host's addresses", "cat").await?;
+        let output = script.run(self.context, "inspecting the host's addresses", "cat").await?;
         let own = Own::read(&output.stdout_text(), &self.url, given(self.args, "listen_address")?);
         let Some(strange) = own.strange() else { return Ok(own) };
         let host = self.host();

@@ -93,7 +93,7 @@ fn rebound(urls: &str, address: &str) -> Result<String, String> {
 
 /// A URL as scheme, host (an IPv6 address keeps its brackets) and what follows, `:2380`.
 pub(in crate::steps) fn split(url: &str) -> Result<(&str, &str, &str), String> {
-    let (scheme, rest) = url.split_once("://").ok_or_else(|| format!("`{url}` is no URL"))?;
+    let (scheme, rest) = url.split_once("://").ok_or_else(|| format!("`{url}` is not a URL"))?;
     let end = match rest.strip_prefix('[') {
         Some(inside) => inside.find(']').map(|at| at + 2),
         None => Some(rest.find([':', '/']).unwrap_or(rest.len())),

@@ -118,7 +118,7 @@ fn settings(args: &Args) -> Result<Vec<(String, String)>, ModuleError> {
     for (key, value) in map {
         let name = |c: char| c.is_ascii_uppercase() || c.is_ascii_digit() || c == '_';
         if key.is_empty() || !key.chars().all(name) {
-            return Err(wrong(format!("has `{key}`, which is no name of a setting")));
+            return Err(wrong(format!("has `{key}`, which is not the name of a setting")));
         }
         let value = match value {
             Value::String(text) => text.clone(),

@@ -133,7 +133,7 @@ impl WantedHealth {
         }
         if view.revision() < self.min_revision {
             return Err(format!(
-                "the revision is {}, at least {} is wanted",
+                "the revision is {}, at least {} is required",
                 view.revision(),
                 self.min_revision
             ));
@@ -176,7 +176,7 @@ async fn no_quorum(
         .output(context)
         .await?;
     if listener.success() && listener.stdout_text().trim() == "none" {
-        return Ok(Outcome::ok("etcd does not run here: nobody listens on its client port"));
+        return Ok(Outcome::ok("etcd does not run here: no process listens on its client port"));
     }
     let leader = etcdctl.script(LEADERLESS).output(context).await?;
     if leader.stdout_text().trim() == "none" {
@@ -187,7 +187,7 @@ async fn no_quorum(
     if read.success() {
         return Err(ModuleError::Refused {
             reason: "a linearizable read succeeded: the cluster has quorum again (I-03)".to_owned(),
-            hint: "run the command again: it will look and decide anew".to_owned(),
+            hint: "run the command again: it will probe the cluster and decide again".to_owned(),
         });
     }
     let doubt = match evidence(&read.stderr_text()) {

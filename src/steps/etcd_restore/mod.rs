@@ -290,7 +290,7 @@ impl Restore {
             .set("follows", if args.boolean("follows", false)? { "yes" } else { "no" })
             .then(SHA256)
             .then(RESTORE)
-            .run(context, "restoring the snapshot", &self.command("(beside the data)"))
+            .run(context, "restoring the snapshot", &self.command("(next to the data)"))
             .await?;
         let text = output.stdout_text();
         let mut words = text.split_whitespace();

@@ -23,7 +23,7 @@ mkdir -p "$remote_dir"
 if command -v flock >/dev/null 2>&1; then
 	exec 9>"$remote_dir/restore.lock"
 	# A run that was killed leaves its restore going on here: it is waited for, not raced.
-	flock -w 300 9 || refuse "another restore runs on this host" "wait until it has ended"
+	flock -w 300 9 || refuse "another restore runs on this host" "wait until it has stopped"
 fi
 
 # The operator may give another file when the run is resumed. The host's own snapshot is taken

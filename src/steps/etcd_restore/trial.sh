@@ -15,7 +15,7 @@ bytes=$(stat -L -c %s "$snapshot")
 [ "$needs_free" != 0 ] || needs_free=$((2 * bytes + 2 * 67108864))
 free=$(free_bytes "$parent")
 [ "$free" -ge "$needs_free" ] || refuse \
-	"$free bytes are free beside $data_dir, $needs_free are needed" "free some space there"
+	"$free bytes are free next to $data_dir, $needs_free are needed" "free some space there"
 
 rm -rf "$trial"
 trap 'rm -rf "$trial"' EXIT

@@ -107,7 +107,7 @@ async fn start_or_stop(
     let script = on_host
         .clone()
         .then("by=${pod:-$deployment}; echo \"$by\"; [ \"$by\" = host ] || service_state")
-        .run(context, "looking how etcd is run", "systemctl show etcd")
+        .run(context, "checking how etcd is run", "systemctl show etcd")
         .await?;
     let seen = script.stdout_text();
     let Some(what @ ("pod" | "container")) = seen.lines().next() else {

@@ -66,7 +66,9 @@ impl Module for EtcdSnapshot {
 
     fn preview(&self, args: &Args) -> Vec<String> {
         let text = |name| args.text(name).ok().flatten().unwrap_or_default();
-        let file = "/var/lib/rrecover/(run)/etcd-snapshot.db";
+        let is_given = text("source") == "file" || args.boolean("given", false).unwrap_or(false);
+        let given = if is_given { "-given" } else { "" };
+        let file = format!("/var/lib/rrecover/(run)/etcd-snapshot{given}.db");
         let status = format!("etcdutl snapshot status {file}");
         let first = match text("source").as_str() {
             "file" => format!("upload {} to {file}", quote(&text("src"))),

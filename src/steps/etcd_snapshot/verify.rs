@@ -55,7 +55,7 @@ impl Verified {
             None if may_lack => Ok(()),
             None => Err(refused(
                 &self.file,
-                "it carries no digest: cut off, or a plain copy of a database",
+                "it carries no digest: truncated, or a plain copy of a database",
             )),
         }
     }

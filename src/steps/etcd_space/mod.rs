@@ -136,7 +136,7 @@ impl Space<'_> {
     }
 
     async fn look(&self) -> Result<View, ModuleError> {
-        self.etcdctl.view().await?.map_err(|answer| answer.error("cannot look at etcd"))
+        self.etcdctl.view().await?.map_err(|answer| answer.error("cannot inspect etcd"))
     }
 
     /// The quota in bytes. Members before 3.6 don't tell: theirs is in the host's settings.

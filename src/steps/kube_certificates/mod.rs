@@ -118,7 +118,7 @@ impl Host<'_> {
     async fn look(&self) -> Result<Vec<Certificate>, ModuleError> {
         let script = self.script.clone().then(CERTIFICATES);
         let script = script.then("echo '== certificates'; certificates; echo '== end'");
-        let output = script.run(self.context, "looking at the certificates", "sed").await?;
+        let output = script.run(self.context, "inspecting the certificates", "sed").await?;
         read_certificates(&output.stdout_text())
             .map_err(|error| ModuleError::Failed(error.to_string()))
     }
@@ -155,7 +155,7 @@ impl Host<'_> {
             return Ok(Outcome::changed(format!("renewed {all}")));
         }
         Err(ModuleError::Failed(format!(
-            "{} ends soon although it was to be renewed: is its authority's key on this host, and the \
+            "{} expires soon although it was to be renewed: is its CA key on this host, and the \
              clock right?",
             still.join(", ")
         )))
@@ -206,7 +206,7 @@ fn told(mut found: Vec<Certificate>, seconds: i64) -> Outcome {
     };
     for one in &found {
         let note = match one {
-            _ if !one.counts() => "  (the kubelet's own signature: nobody checks it)",
+            _ if !one.counts() => "  (self-signed by the kubelet, and not verified by clients)",
             _ if !one.is_due(now, seconds) => "",
             _ if one.not_after < now => "  has expired",
             _ => "  expires soon",
@@ -214,8 +214,8 @@ fn told(mut found: Vec<Certificate>, seconds: i64) -> Outcome {
         // What recover-certificates leaves alone.
         let by = match one.issuer() {
             _ if note.is_empty() || !one.counts() => "",
-            Issuer::Nobody => ": an authority, which everything trusts",
-            Issuer::Other => ": whoever issued it has to renew it",
+            Issuer::Nobody => ": a CA, which everything trusts",
+            Issuer::Other => ": its issuer has to renew it",
             Issuer::Kubeadm | Issuer::Kubelet | Issuer::Etcd | Issuer::Installer => "",
         };
         msg.push_str(&format!("\n{}  {}{note}{by}", day(one.not_after), one.path));

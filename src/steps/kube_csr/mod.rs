@@ -96,7 +96,7 @@ impl Task<'_> {
                 Err(answer) if self.wanted.waits() && answer.passes() => {
                     (Look::default(), vec![answer.to_string()])
                 }
-                Err(answer) => return Err(answer.error("cannot look at certificate requests")),
+                Err(answer) => return Err(answer.error("cannot inspect certificate requests")),
             };
             if missing.is_empty() || self.check {
                 return Ok(self.outcome(look, &missing));

@@ -58,7 +58,7 @@ impl Request {
     /// Reads a request as openssl prints it.
     pub(in crate::steps) fn of_pem(pem: &[u8]) -> Result<Self, String> {
         let request = CertReq::from_pem(pem)
-            .map_err(|error| format!("the request is no PKCS#10 in PEM: {error}"))?;
+            .map_err(|error| format!("the request is not PKCS#10 in PEM: {error}"))?;
         let mut read = Self { organizations: vec![], common_names: vec![], names: vec![] };
         for part in request.info.subject.iter() {
             let value = text(&part.value)?;

@@ -213,7 +213,7 @@ fn subject(request: &Request) -> Result<String, String> {
     };
     let node = name.strip_prefix("system:node:").filter(|node| !node.is_empty());
     node.map(str::to_owned)
-        .ok_or_else(|| format!("its common name is `{name}`, which is no node's"))
+        .ok_or_else(|| format!("its common name is `{name}`, which is not a node's"))
 }
 
 /// Each name is the node's own name or one of its addresses.

@@ -25,7 +25,7 @@ pub(super) fn adapted(text: &str, theirs: &Identity, ours: &Identity) -> Result<
         }
         let Some(own) = ours.addresses.get(index) else {
             return Err(format!(
-                "the settings name the address {address}, and no `address` is given"
+                "the configuration names the address {address}, and no `address` is given"
             ));
         };
         text = replaced(&text, address, own);

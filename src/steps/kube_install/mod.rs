@@ -101,7 +101,7 @@ impl Survey {
             script = script.set(name, if args.boolean(name, false)? { "yes" } else { "no" });
         }
         let script = script.then(NODE_PARTS);
-        let what = format!("looking at what makes `{}` a node", peer.connection.host());
+        let what = format!("inspecting what makes `{}` a node", peer.connection.host());
         let output = script.run(peer, &what, "systemctl show kubelet").await?;
         Ok(Self { text: output.stdout_text() })
     }
@@ -235,7 +235,8 @@ impl Install<'_> {
                 }
                 continue;
             }
-            let text = self.peer.must("reading settings", format!("cat {}", quote(path))).await?;
+            let text =
+                self.peer.must("reading the configuration", format!("cat {}", quote(path))).await?;
             let text = adapted(&text.stdout_text(), &theirs, &self.ours).map_err(|reason| {
                 ModuleError::Failed(format!(
                     "{path} of `{}` cannot be used here: {reason}",
@@ -301,7 +302,7 @@ impl Install<'_> {
         let programs = self.survey.values("program").join("\n") + "\n";
         let script = HostScript::default().then(include_str!("libraries.sh"));
         let input = Input::Bytes(programs.into_bytes().into());
-        let output = script.run_with(self.context, "looking for libraries", "ldd", input).await?;
+        let output = script.run_with(self.context, "searching for libraries", "ldd", input).await?;
         let text = output.stdout_text();
         let missing = text.lines().filter_map(|line| line.split_once('\t'));
         let missing: Vec<String> =
@@ -310,7 +311,7 @@ impl Install<'_> {
             return Ok(());
         }
         Err(ModuleError::Failed(format!(
-            "`{}` lacks libraries that the programs of `{}` are linked with: {}; install the packages \
+            "`{}` lacks libraries that the binaries of `{}` are linked with: {}; install the packages \
              that hold them, then run again",
             self.context.connection.host(),
             self.from,

@@ -174,7 +174,7 @@ fn reason(pod: &Pod) -> String {
 
 fn advice(blocking: &[String]) -> &'static str {
     if blocking.is_empty() {
-        "; when the machine is off for good, make sure of that and use `state: evicted_by_force`"
+        "; when the machine is permanently off, make sure of that and use `state: evicted_by_force`"
     } else {
         "; give the pods that a budget is about another place, raise their number or change the \
          budget, then run it again"

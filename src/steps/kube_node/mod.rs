@@ -145,7 +145,7 @@ impl<'a> Task<'a> {
     async fn blind(&self, state: &str) -> Result<Option<Outcome>, ModuleError> {
         let Err(answer) = self.kubectl.node(&self.name).await? else { return Ok(None) };
         if !answer.passes() {
-            return Err(answer.error(&format!("cannot look at node `{}`", self.name)));
+            return Err(answer.error(&format!("cannot inspect node `{}`", self.name)));
         }
         let text = "not known until the earlier steps have run";
         let outcome = Outcome::ok(format!("{text}: {answer}"));
@@ -157,7 +157,7 @@ impl<'a> Task<'a> {
     /// The node, if it is there.
     async fn node(&self) -> Result<Option<Node>, ModuleError> {
         let node = self.kubectl.node(&self.name).await?;
-        node.map_err(|answer| answer.error(&format!("cannot look at node `{}`", self.name)))
+        node.map_err(|answer| answer.error(&format!("cannot inspect node `{}`", self.name)))
     }
 
     /// The node, which has to be there.

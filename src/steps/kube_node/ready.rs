@@ -29,7 +29,7 @@ impl Task<'_> {
                 Ok(None) => "there is no such node in the cluster yet".to_owned(),
                 Err(answer) if answer.passes() => answer.to_string(),
                 Err(answer) => {
-                    return Err(answer.error(&format!("cannot look at node `{}`", self.name)));
+                    return Err(answer.error(&format!("cannot inspect node `{}`", self.name)));
                 }
             };
             if self.check {

@@ -132,7 +132,7 @@ impl<'a> Host<'a> {
             .set("config_dir", &self.config_dir)
             .set("manifest_dir", &self.manifest_dir)
             .then(IDENTITY);
-        let output = script.run(self.context, "looking whose kubelet it is", "sed").await?;
+        let output = script.run(self.context, "checking whose kubelet it is", "sed").await?;
         Identity::read(&output.stdout_text()).prove(Claim {
             host: self.context.connection.host(),
             node: &node,
@@ -177,7 +177,7 @@ impl<'a> Host<'a> {
         } else {
             msg.push_str(&format!("; done before: {}", summary(done)));
         }
-        msg.push_str("; the steps after it were not begun: see to it, and run it again");
+        msg.push_str("; the steps after it were not started: fix it, and run it again");
         let outcome = self.told(msg, done, left);
         Outcome { failed: true, stderr: stderr.to_owned(), ..outcome }
     }

@@ -94,7 +94,7 @@ impl Look<'_> {
         }
         let left = if found.unregistered { found } else { self.settle(PATIENCE).await? };
         if left.is_none() {
-            let text = format!("the kubelet has ended them by itself: {words}");
+            let text = format!("the kubelet has stopped them by itself: {words}");
             return Ok(told(Outcome::ok(text), &left));
         }
         let words = left.words(&self.node);
@@ -128,7 +128,7 @@ impl Look<'_> {
 
     /// First what runs: a pod that is made in between is known by then.
     async fn strays(&self) -> Result<Result<Strays, Answer>, ModuleError> {
-        let output = self.context.must("looking for pods that run", RUNNING).await?;
+        let output = self.context.must("searching for pods that run", RUNNING).await?;
         let pods = match self.kubectl.pods(&self.node).await? {
             Ok(pods) => pods,
             Err(answer) => return Ok(Err(answer)),

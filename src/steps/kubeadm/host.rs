@@ -18,7 +18,7 @@ impl Host {
         context: &Context,
     ) -> Result<Self, ModuleError> {
         let script = script.clone().then(include_str!("look.sh"));
-        let output = script.run(context, "looking whether it is a node", "sed").await?;
+        let output = script.run(context, "checking whether it is a node", "sed").await?;
         Ok(Self { text: output.stdout_text() })
     }
 

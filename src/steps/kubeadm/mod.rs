@@ -334,7 +334,7 @@ impl Join {
     async fn heartbeat(&self, kubectl: &Kubectl<'_>) -> Result<Option<Timestamp>, ModuleError> {
         let node = kubectl.node(&self.node).await?;
         let failed =
-            |answer: kubectl::Answer| answer.error(&format!("cannot look at node `{}`", self.node));
+            |answer: kubectl::Answer| answer.error(&format!("cannot inspect node `{}`", self.node));
         Ok(node.map_err(failed)?.and_then(|node| node.heartbeat))
     }
 }

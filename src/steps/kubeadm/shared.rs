@@ -36,7 +36,7 @@ impl Shared {
     ) -> Result<Self, ModuleError> {
         let plane = if control_plane { "yes" } else { "no" };
         let script = paths.clone().set("control_plane", plane).then(SHARED_FILES);
-        let output = script.run(api, "looking what control planes share", "sed").await?;
+        let output = script.run(api, "checking what control planes share", "sed").await?;
         let text = output.stdout_text();
         let mut lines = text.lines().map(str::to_owned);
         let first = lines.next().unwrap_or_default();

@@ -96,7 +96,7 @@ impl Module for KubeadmConfig {
                     let text = "not known until the earlier steps have run";
                     return Ok(Outcome::changed(format!("{text}: {answer}")));
                 }
-                Err(answer) => return Err(answer.error(&format!("cannot look at {map}"))),
+                Err(answer) => return Err(answer.error(&format!("cannot inspect {map}"))),
             }
         }
         task.converge(seen).await

@@ -131,7 +131,7 @@ pub(super) async fn look(context: &Context, path: &str) -> Result<Option<Seen>, 
         "{SHA256}[ -f {0} ] || exit 0; stat -L -c '%a %U %G' {0} && sha256 <{0}",
         quote(path)
     );
-    let output = context.must("looking at a file", script).await?;
+    let output = context.must("inspecting a file", script).await?;
     Ok(Seen::read(&output.stdout_text()))
 }
 
@@ -163,7 +163,7 @@ pub(super) async fn place(target: &Context, path: &str, file: &Seen) -> Result<P
     );
     let output = match (file.owner.as_str(), file.group.as_str()) {
         ("root", "root") => "root\nroot".to_owned(),
-        _ => target.must("looking for the file's owner", known).await?.stdout_text(),
+        _ => target.must("searching for the file's owner", known).await?.stdout_text(),
     };
     let mut names = output.lines().map(str::to_owned);
     Ok(Place {

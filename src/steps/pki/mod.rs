@@ -87,7 +87,7 @@ async fn forget(context: &Context, args: &Args) -> Result<Outcome, ModuleError> 
     if let Some(strange) = hosts.iter().find(|host| !names::is_host(host)) {
         return Err(ModuleError::Argument {
             name: "hosts".to_owned(),
-            reason: format!("has `{strange}`, which is no host's name"),
+            reason: format!("has `{strange}`, which is not a host name"),
         });
     }
     let cert_dir = cert_dir(context, args)?;

@@ -17,7 +17,9 @@ pub(super) fn hosts_of(addresses: &[String]) -> Result<Vec<String>, ModuleError>
         let host = host.map_err(|reason| wrong(format!("has {reason}")))?;
         let host = host.trim_start_matches('[').trim_end_matches(']').to_owned();
         if host.parse::<IpAddr>().is_err() && !is_host(&host) {
-            return Err(wrong(format!("has `{address}`, which is no address and no host's name")));
+            return Err(wrong(format!(
+                "has `{address}`, which is neither an address nor a host name"
+            )));
         }
         if !hosts.contains(&host) {
             hosts.push(host);

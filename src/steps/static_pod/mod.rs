@@ -317,7 +317,9 @@ fn wanted_arguments(args: &Args) -> Result<Vec<(String, Option<String>)>, Module
     for (name, value) in map {
         let usable = |c: char| c.is_ascii_alphanumeric() || c == '-';
         if name.is_empty() || name.starts_with('-') || !name.chars().all(usable) {
-            return Err(wrong(format!("has `{name}`, which is no argument without its dashes")));
+            return Err(wrong(format!(
+                "has `{name}`, which is not an argument without its dashes"
+            )));
         }
         let value = match value {
             Value::Null => None,

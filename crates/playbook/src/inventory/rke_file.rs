@@ -29,7 +29,7 @@ pub(super) fn read(
     let mut problems = Problems::default();
     if nodes.is_empty() {
         let at = top.get("nodes").map_or(&top.location, |nodes| &nodes.location);
-        problems.push(Problem::at(at.clone(), "this file of RKE has no nodes").hint(
+        problems.push(Problem::at(at.clone(), "this RKE file has no nodes").hint(
             "list the cluster's hosts below `nodes`, each with `address`, `user` and `role`",
         ));
     }

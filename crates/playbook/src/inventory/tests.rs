@@ -413,7 +413,7 @@ fn mistakes_that_rke_would_refuse_are_named() {
     assert_eq!(said("One", "192.0.2.2"), ["8:3 two nodes are called `192.0.2.2`"]);
     let key = "8:12 the SSH key of `192.0.2.2` stands in this file, and is not read from it";
     assert_eq!(said("- address: 192.0.2.2", "- ssh_key: a\n  address: 192.0.2.2"), [key]);
-    assert_eq!(problems("cluster.yml", "nodes: []\n"), ["1:8 this file of RKE has no nodes"]);
+    assert_eq!(problems("cluster.yml", "nodes: []\n"), ["1:8 this RKE file has no nodes"]);
 }
 
 const OF_K0SCTL: &str = "apiVersion: k0sctl.k0sproject.io/v1beta1

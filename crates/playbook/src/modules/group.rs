@@ -36,7 +36,7 @@ impl Module for Group {
 
     async fn run(&self, context: &Context, args: &Args) -> Result<Outcome, ModuleError> {
         let wanted = WantedGroup::read(args)?;
-        let output = wanted.look().run(context, "looking at a group", "getent group").await?;
+        let output = wanted.look().run(context, "inspecting a group", "getent group").await?;
         let seen = Seen::parse(&output.stdout_text());
         let before = seen.lines("group").find_map(GroupLine::parse);
         let Some(command) = wanted.command(&seen, before.as_ref())? else {

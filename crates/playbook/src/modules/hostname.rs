@@ -36,7 +36,7 @@ impl Module for Hostname {
             .set("use", &args.text("use")?.unwrap_or_default())
             .then(include_str!("hostname.sh"));
         let look = script.clone().then("look");
-        let output = look.run(context, "looking at the host's name", "hostname").await?;
+        let output = look.run(context, "inspecting the host's name", "hostname").await?;
         let seen = Seen::parse(&output.stdout_text());
         let (now, later) = (seen.text("now"), seen.text("later"));
         let generic = seen.text("way") == Some("generic");

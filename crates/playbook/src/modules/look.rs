@@ -127,7 +127,7 @@ pub(super) async fn look(
     path: &str,
     how: Look<'_>,
 ) -> Result<Seen, ModuleError> {
-    let output = context.must("looking at a path", script(path, how)).await?;
+    let output = context.must("inspecting a path", script(path, how)).await?;
     read(path, &output.stdout_text())
 }
 

@@ -39,7 +39,7 @@ impl Module for Modprobe {
         let wanted = WantedModule::read(args)?;
         let look = HostScript::default().set("name", &wanted.name);
         let look = look.then(include_str!("modprobe.sh"));
-        let output = look.run(context, "looking at a kernel module", "modprobe").await?;
+        let output = look.run(context, "inspecting a kernel module", "modprobe").await?;
         let seen = Seen::parse(&output.stdout_text());
         let (mut commands, writes) = (wanted.now(&seen, context.check), wanted.later(&seen));
         let changed = !commands.is_empty() || !writes.is_empty();

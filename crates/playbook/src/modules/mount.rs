@@ -54,7 +54,7 @@ impl Module for Mount {
         let wanted = WantedMount::read(args)?;
         let script = HostScript::default().set("place", &wanted.place).set("fstab", &wanted.fstab);
         let look = script.clone().then(include_str!("mount.sh"));
-        let output = look.run(context, "looking at a mount", "cat /proc/self/mounts").await?;
+        let output = look.run(context, "inspecting a mount", "cat /proc/self/mounts").await?;
         let seen = Seen::parse(&output.stdout_text());
         let table = seen.raw("fstab").unwrap_or_default();
         let after = wanted.table(table);

@@ -114,7 +114,7 @@ impl WantedPackages {
 async fn installer(context: &Context) -> Result<String, ModuleError> {
     let script = "PATH=$PATH:/sbin:/usr/sbin\nfor name in apt-get dnf5 dnf yum zypper apk; do\n\
                   if command -v $name >/dev/null; then echo $name; exit; fi; done";
-    let output = context.must("looking for a package manager", script).await?;
+    let output = context.must("searching for a package manager", script).await?;
     match output.stdout_text().trim() {
         "" => Err(ModuleError::Refused {
             reason: "the host has none of apt, dnf, yum, zypper and apk".to_owned(),

@@ -70,7 +70,7 @@ impl Module for Service {
             return Ok(Outcome::default().with("name", json!(null)).with("status", json!({})));
         }
         let script = format!("{}{manager}{}", wanted.need(), wanted.look());
-        let output = context.must("looking at a unit", script).await?;
+        let output = context.must("inspecting a unit", script).await?;
         let before = Unit::parse(&output.stdout_text());
         if before.missing() {
             return wanted.without_unit(context.check);

@@ -44,7 +44,7 @@ impl Module for Stat {
         let script = look::script(&path, how).replace("|| exit; else echo; fi\n", UNREADABLE);
         let script =
             script + ACCESS + if mime { MIME } else { "" } + if attributes { FLAGS } else { "" };
-        let output = context.must("looking at a path", script).await?;
+        let output = context.must("inspecting a path", script).await?;
         let said = output.stdout_text();
         let mut lines = said.lines();
         let seen = look::parse(&mut lines).ok_or_else(|| {

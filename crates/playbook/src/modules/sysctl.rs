@@ -40,7 +40,7 @@ impl Module for Sysctl {
 
     async fn run(&self, context: &Context, args: &Args) -> Result<Outcome, ModuleError> {
         let wanted = WantedSetting::read(args)?;
-        let output = wanted.look().run(context, "looking at a setting", "sysctl -n").await?;
+        let output = wanted.look().run(context, "inspecting a setting", "sysctl -n").await?;
         let seen = Seen::parse(&output.stdout_text());
         let before = seen.raw("file").unwrap_or_default();
         let now = seen.text("now").unwrap_or_default();

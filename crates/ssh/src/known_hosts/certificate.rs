@@ -21,7 +21,7 @@ impl KnownHost {
         let Some(signed_by) = signed_by else { return self.check(&key) };
         let invalid = |what: String| Distrust {
             reason: format!(
-                "its certificate `{}`, signed by the authority at {}, {what}",
+                "its certificate `{}`, signed by the CA at {}, {what}",
                 certificate.key_id(),
                 signed_by.place()
             ),

@@ -100,7 +100,7 @@ pub(super) fn parse_line(line: &str, name: &str) -> Result<Option<(Mark, HostKey
     let (mark, hosts) = match first {
         "@revoked" => (Mark::Revoked, words.next()),
         "@cert-authority" => (Mark::Authority, words.next()),
-        other if other.starts_with('@') => return Err(format!("`{other}` is no known marker")),
+        other if other.starts_with('@') => return Err(format!("`{other}` is not a known marker")),
         other => (Mark::Plain, Some(other)),
     };
     let Some(hosts) = hosts else { return Ok(None) };

@@ -92,7 +92,7 @@ pub(super) fn prepare(
     if let Some(run_as) = run_as
         && (run_as.user.is_empty() || run_as.user.starts_with('-'))
     {
-        return Err(local("become user", format!("`{}` is no user name", run_as.user)));
+        return Err(local("become user", format!("`{}` is not a user name", run_as.user)));
     }
     let mut random = [0_u8; 24];
     getrandom::fill(&mut random).map_err(|error| local("random numbers", error.to_string()))?;

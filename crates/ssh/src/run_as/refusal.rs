@@ -77,7 +77,7 @@ impl Talk {
             RunAsMethod::Doas if words.contains("uthenti") || words.contains("password") => {
                 format!("it needs a password: -K{said}")
             }
-            _ if words.is_empty() => "it ended without a word".into(),
+            _ if words.is_empty() => "it exited without a message".into(),
             _ => words.to_owned(),
         }
     }

@@ -76,6 +76,9 @@ impl Exchange<'_> {
     }
 
     async fn take(&mut self, message: ChannelMsg) -> Result<(), TransportError> {
+        if let ChannelMsg::Data { data } = &message {
+            crate::traffic::count(data.len());
+        }
         match message {
             ChannelMsg::Data { data } if self.on_terminal => {
                 let (own, step) = self.talk.hear_terminal(&data);

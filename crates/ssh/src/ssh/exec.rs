@@ -187,6 +187,7 @@ async fn feed(
         return Ok(());
     }
     while let Some(piece) = source.next().await? {
+        crate::traffic::count(piece.len());
         // The command may end without reading everything: its exit code says how it went.
         if write.data_bytes(piece).await.is_err() {
             return Ok(());

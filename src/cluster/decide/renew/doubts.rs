@@ -23,7 +23,7 @@ impl Ending<'_, '_> {
                 (Reach::Reached, _) => continue,
             };
             if self.within_limit(host) {
-                return Err(RefusalBuilder::new("I-02", format!("{host} can't be looked at"))
+                return Err(RefusalBuilder::new("I-02", format!("{host} can't be probed"))
                     .seen([reason.clone()])
                     .remedy(format!("fix the access to {host}, or try again if it was only slow"))
                     .remedy(format!("or leave it out: `--limit 'all:!{host}'`")));
@@ -35,7 +35,7 @@ impl Ending<'_, '_> {
         {
             return Ok(());
         }
-        Err(RefusalBuilder::new("I-02", "no control plane can be looked at, so nothing is known")
+        Err(RefusalBuilder::new("I-02", "no control plane can be probed, so nothing is known")
             .remedy("restore SSH access to one, then try again"))
     }
 
@@ -78,12 +78,12 @@ impl Ending<'_, '_> {
         if ended.is_empty() {
             return Ok(());
         }
-        Err(RefusalBuilder::new("I-19", "the certificate of an authority (CA) itself isn't valid now, so nothing that it signs is accepted")
+        Err(RefusalBuilder::new("I-19", "a CA certificate is expired or not yet valid, so certificates that it signed are rejected")
             .seen(ended)
             .remedy("check that the date is right, here and on the hosts")
-            .remedy("if it is, and the authority is that of Kubernetes: `rrecover play replace-ca`")
+            .remedy("if it is, and the CA is that of Kubernetes: `rrecover play replace-ca`")
             .remedy(
-                "or sign the authority's certificate again with its old key and subject, copy it to every host and \
+                "or reissue the CA certificate with its old key and subject, copy it to every host and \
                  kubeconfig, then try again",
             ))
     }

@@ -210,7 +210,7 @@ impl<'a> Ending<'_, 'a> {
             let mut here = kube.certificates.iter().filter(|it| it.issuer() == Issuer::Nobody);
             if !here.any(|it| it.authority() == one.authority() && it.has_key) {
                 let reason = format!(
-                    "{host} lacks the key of the authority `{}`, which signs the new certificate",
+                    "{host} lacks the key of the CA `{}`, which signs the new certificate",
                     one.authority()
                 );
                 return Err(RefusalBuilder::new("P18", reason)
@@ -242,7 +242,7 @@ impl<'a> Ending<'_, 'a> {
         }
         let list = names(&at_odds);
         Err(RefusalBuilder::new("P18", format!(
-            "{list} refuse each other's certificates, and it can't be seen whose authority is the cluster's own"
+            "{list} refuse each other's certificates, and it can't be seen whose CA is the cluster's own"
         ))
         .seen(at_odds.iter().flat_map(|node| node.reasons.clone()))
         .remedy(
@@ -315,7 +315,7 @@ fn authority(node: &EtcdNode<'_>) -> Option<(i64, i64)> {
 }
 
 fn no_key(file: &str) -> RefusalBuilder {
-    RefusalBuilder::new("I-19", format!("no reachable host has the authority's key `{file}`"))
+    RefusalBuilder::new("I-19", format!("no reachable host has the CA key `{file}`"))
         .remedy("put it back on one host, from a backup or from a host that is powered off")
 }
 

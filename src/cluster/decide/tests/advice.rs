@@ -15,7 +15,7 @@ use crate::cluster::status::{Alarm, Directory, EtcdHost, PeerAnswer, StoredMembe
 const PLAY: &str = "rrecover play recover-control-plane";
 
 /// As `diagnose` looks: nobody has named a snapshot or a limit.
-fn every_lab() -> Vec<(&'static str, Lab)> {
+pub(super) fn every_lab() -> Vec<(&'static str, Lab)> {
     let tables = [
         embedded::labs(),
         openshift4::labs(),
@@ -29,17 +29,17 @@ fn every_lab() -> Vec<(&'static str, Lab)> {
     let mut labs = tables.concat();
     for (_, lab) in &mut labs {
         (lab.wanted.snapshot, lab.wanted.limit, lab.wanted.unattended) = (None, None, false);
-        lab.wanted.goal = Goal::Recover;
+        (lab.wanted.goal, lab.wanted.trust_declared) = (Goal::Recover, false);
     }
     labs
 }
 
-fn diagnosis(lab: &Lab) -> Diagnosis {
+pub(super) fn diagnosis(lab: &Lab) -> Diagnosis {
     assess(&lab.wanted(), &lab.status())
 }
 
 /// Everything in a way that can be typed, in its order.
-fn commands(way: &Remedy) -> Vec<String> {
+pub(super) fn commands(way: &Remedy) -> Vec<String> {
     let text = way.to_string();
     if way.what.is_empty() && way.loses.is_empty() {
         return vec![text];
@@ -62,7 +62,7 @@ fn back_online(text: &str) -> Option<Vec<String>> {
 }
 
 /// What the lab is after somebody did as they were told; `None` where that is not for a table to say.
-fn followed(lab: &Lab, way: &Remedy) -> Option<Lab> {
+pub(super) fn followed(lab: &Lab, way: &Remedy) -> Option<Lab> {
     let mut lab = lab.clone();
     if let Some(hosts) = back_online(&way.what).filter(|_| way.loses.is_empty()) {
         let known = lab.names();
@@ -79,6 +79,7 @@ fn followed(lab: &Lab, way: &Remedy) -> Option<Lab> {
         lab = match words.as_slice() {
             ["rrecover", "inventory", "mark-broken", host] => lab.declared(host),
             ["rrecover", "inventory", "unmark", host] => lab.unmarked(host),
+            ["rrecover", "inventory", "remove", host] => lab.unlisted(host),
             ["rrecover", "inventory", "add", host, "--group", "etcd"] => lab.added(host),
             ["rrecover", "play", "recover-control-plane", options @ ..] => options
                 .iter()
@@ -163,7 +164,7 @@ fn whoever_can_switch_a_host_on_is_told_that_first() {
         ways,
         [
             "bring node1 back online: with node3, there are enough members for quorum, and nothing is lost",
-            "only if node1 is gone for good, or certain to stay powered off: `rrecover play \
+            "only if node1 is permanently gone, or certain to stay powered off: `rrecover play \
              recover-control-plane -e rr_fence_confirmed=node1`, which loses writes after revision 1234 of \
              node3, if any",
         ]
@@ -276,7 +277,7 @@ fn what_is_due_soon_is_no_all_clear() {
     let disk = next(|etcd| etcd.data.size_bytes = 1 << 40);
     assert!(disk.contains("free up disk space on node2"), "{disk}");
     let full = next(|etcd| (etcd.data.size_bytes, etcd.data.free_bytes) = (1 << 40, 0));
-    assert!(full.contains("on node2: etcd has no room for its next log file"), "{full}");
+    assert!(full.contains("on node2: etcd has no space for its next log file"), "{full}");
     let loose = next(|etcd| {
         sized(etcd, 90);
         let fullest = Directory { path: "/registry/events/".to_owned(), keys: 7, bytes: 9 << 20 };

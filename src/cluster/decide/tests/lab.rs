@@ -3,6 +3,7 @@
 //! Hosts are `node1`, `node2`, …; their members `etcd1`, `etcd2`, …; 3 hosts are 3 healthy voters
 //! until something is done to them. What is running and connected elects a leader, as etcd would.
 
+mod after;
 mod seen;
 mod wanted;
 

@@ -305,6 +305,8 @@ fn sorted(lab: &Lab) -> Result<Decision, String> {
     etcd.promised.sort_by(|one, other| one.host.cmp(&other.host));
     decision.warnings.clear();
     decision.confirm.clear();
+    decision.abridged.clear();
+    decision.alternative = None;
     let diagnosis = &mut decision.diagnosis;
     diagnosis.findings.sort_by(|one, other| one.host.cmp(&other.host));
     diagnosis.sentence.clear();

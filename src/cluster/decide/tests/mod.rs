@@ -10,6 +10,7 @@
 //! exact names in `pki`. A prefix such as `i_05_` or `s_02_` only groups tests.
 
 mod advice;
+mod advice_ends;
 mod at_once;
 mod authority;
 mod embedded;

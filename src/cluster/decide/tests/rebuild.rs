@@ -97,14 +97,14 @@ fn a_host_that_has_all_of_a_backup_and_lacks_programs_is_not_made_again() {
     case.wanted.rebuilt.push("node1".to_owned());
     let refusal = case.refused();
     assert!(refusal.reason.contains("node1 now has"), "{refusal:?}");
-    assert!(refusal.evidence.contains(&"there is no `etcd` program".to_owned()), "{refusal:?}");
+    assert!(refusal.evidence.contains(&"there is no `etcd` binary".to_owned()), "{refusal:?}");
 }
 
 #[test]
 fn a_backup_without_binaries_is_refused_before_a_host_is_changed() {
     let mut case = lost();
     case.wanted.backup.as_mut().unwrap().programs.clear();
-    assert_eq!(case.refused().evidence, ["node1: there is no `etcd` program"]);
+    assert_eq!(case.refused().evidence, ["node1: there is no `etcd` binary"]);
 }
 
 #[test]

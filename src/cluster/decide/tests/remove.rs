@@ -126,7 +126,7 @@ fn an_online_worker_leaves_and_nothing_else_is_touched() {
     assert!(kube.etcd_servers.is_empty());
     let etcd = &decision.etcd;
     assert!(etcd.dead.is_empty() && etcd.retire.is_empty() && etcd.converge.is_empty());
-    assert_eq!(decision.confirm, ["remove worker1 for good: node worker1"]);
+    assert_eq!(decision.confirm, ["remove worker1 permanently: node worker1"]);
 }
 
 #[test]
@@ -265,7 +265,7 @@ fn a_host_that_lets_nobody_in_is_not_taken_for_off() {
     let mut case = leave(&three(), &["worker1"]);
     let reach = Reach::Denied { reason: "permission denied".to_owned() };
     case.status.hosts["worker1"] = HostStatus::unseen(reach);
-    assert!(case.refused().reason.contains("can't be looked at"));
+    assert!(case.refused().reason.contains("can't be probed"));
     let Goal::Remove(removal) = &mut case.wanted.goal else { unreachable!() };
     removal.reset = false;
     assert_eq!(case.decided().action, Action::Remove);

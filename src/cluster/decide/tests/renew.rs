@@ -270,7 +270,7 @@ fn what_was_not_seen_is_not_called_well() {
     case.status.hosts["node2"].kube = Some(Err("no exit code after 8s".to_owned()));
     let refusal = case.refused();
     assert_eq!(refusal.rule, "I-02");
-    assert!(refusal.reason.contains("node2 can't be looked at"), "{refusal:?}");
+    assert!(refusal.reason.contains("node2 can't be probed"), "{refusal:?}");
     case.wanted.limit = Some(vec!["node1".to_owned()]);
     assert_eq!(case.decided().action, Action::Nothing);
     let dark = PLANES.iter().fold(healthy(), |case, host| case.off(host));

@@ -31,7 +31,7 @@ fn every_host_whose_kubelet_runs_is_looked_at() {
     assert!(kube.forget.is_empty(), "the node is ready");
     let warnings = decision.warnings.join("\n");
     assert!(
-        warnings.contains("worker1 is not looked at") && warnings.contains("worker2"),
+        warnings.contains("worker1 is not probed") && warnings.contains("worker2"),
         "{warnings}"
     );
 }

@@ -16,7 +16,7 @@ fn a_cluster_that_is_well_is_told_how_to_get_back() {
     let decision = wanting(Goal::CheckUpgrade, &three()).decided();
     assert_eq!(decision.action, Action::Nothing);
     let [backup, ready] = decision.warnings.as_slice() else { panic!("{:?}", decision.warnings) };
-    assert!(backup.contains("no backup was looked at") && ready.contains("ready for an upgrade"));
+    assert!(backup.contains("no backup was checked") && ready.contains("ready for an upgrade"));
 }
 
 #[test]

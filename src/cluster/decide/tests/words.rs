@@ -97,7 +97,7 @@ fn the_sentence_says_it_all() {
         ),
         (
             three().each(&["node1", "node2", "node3"], Lab::wiped),
-            "quorum is lost for good, and there is no data on any host",
+            "quorum is permanently lost, and there is no data on any host",
         ),
         (
             three().dead("node2").dead("node3"),
@@ -107,7 +107,10 @@ fn the_sentence_says_it_all() {
             three().dead("node1").wiped("node2"),
             "etcd has no quorum: node1 is unreachable; the etcd data on node2 is lost",
         ),
-        (three().wiped("node1").wiped("node2"), "quorum is lost for good; there is data on node3"),
+        (
+            three().wiped("node1").wiped("node2"),
+            "quorum is permanently lost; there is data on node3",
+        ),
         (
             three().cut_off("node1"),
             "etcd has quorum, but node1 can't reach the other members: the network is split",

@@ -38,7 +38,7 @@ impl Database<'_> {
     }
 
     /// The root node of the bucket with this name.
-    fn named(&mut self, name: &str) -> Result<Option<Node>, BoltError> {
+    pub(super) fn named(&mut self, name: &str) -> Result<Option<Node>, BoltError> {
         let (root, mut found) = (self.page(self.root)?, None);
         self.walk(root, |_, entry| {
             if entry.is_bucket && entry.key == name.as_bytes() {

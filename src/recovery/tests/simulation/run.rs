@@ -93,6 +93,7 @@ fn wanted(world: &World, options: &str) -> WantedCluster {
         has_digest: true,
         revision: world.backup.revision,
         cluster_version: Some("3.6.0".into()),
+        time: None,
         ..SnapshotFile::default()
     };
     WantedCluster {

@@ -78,7 +78,7 @@ impl WantedPackages {
             .set("names", &names.join(" "))
             .set("deb", self.deb.as_deref().unwrap_or_default())
             .then(include_str!("look.sh"));
-        let output = script.run(context, "looking at packages", "apt-get update").await?;
+        let output = script.run(context, "inspecting packages", "apt-get update").await?;
         Ok(Seen::parse(&output.stdout_text()))
     }
 

@@ -53,7 +53,7 @@ impl Both {
         let script = format!(
             "(\n{from}) || exit\n(\n{to}) || exit\n[ ! -f {src} ] || md5sum < {src} 2>/dev/null || :\n"
         );
-        let output = context.must("looking at two paths", script).await?;
+        let output = context.must("inspecting two paths", script).await?;
         let said = output.stdout_text();
         let mut lines = said.lines();
         let mut next = || {

@@ -126,7 +126,7 @@ async fn exists(context: &Context, path: &str) -> Result<bool, ModuleError> {
 }
 
 async fn is_empty(context: &Context, path: &str) -> Result<bool, ModuleError> {
-    let output = context.must("looking into a directory", format!("ls -A {}", quote(path))).await?;
+    let output = context.must("inspecting a directory", format!("ls -A {}", quote(path))).await?;
     Ok(output.stdout.is_empty())
 }
 

@@ -24,7 +24,7 @@ pub(super) async fn step(context: &Context, task: &Task, seen: &Seen) -> Result<
     if script.is_empty() {
         return Ok(step);
     }
-    let output = context.must("looking at a directory", script).await?;
+    let output = context.must("inspecting a directory", script).await?;
     let said = output.stdout_text();
     for (name, find, change) in &owners {
         if said.lines().any(|line| line == *name) {

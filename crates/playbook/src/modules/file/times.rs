@@ -100,7 +100,7 @@ fn time(
     let format = args.text(format)?.unwrap_or_else(|| FORMAT.to_owned());
     let parsed = strtime::parse(&format, &text).and_then(|time| time.to_datetime());
     let time =
-        parsed.map_err(|e| wrong(name, format!("is no time of the form `{format}`: {e}")))?;
+        parsed.map_err(|e| wrong(name, format!("is not a time of the form `{format}`: {e}")))?;
     let at = strtime::format(FORMAT, time).map_err(|e| wrong(name, e.to_string()))?;
     Ok(Time::At(at))
 }

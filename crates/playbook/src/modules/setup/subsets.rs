@@ -223,7 +223,7 @@ fn glob(pattern: &str) -> Result<Regex, ModuleError> {
     text.push('$');
     Regex::new(&text).map_err(|_| ModuleError::Argument {
         name: "filter".to_owned(),
-        reason: format!("is no pattern: `{pattern}`"),
+        reason: format!("is not a pattern: `{pattern}`"),
     })
 }
 

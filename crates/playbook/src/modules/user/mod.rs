@@ -40,7 +40,7 @@ impl Module for User {
             .then(include_str!("look.sh"));
         let stdin = Input::Bytes(format!("{}\n", wanted.bare_password()).into());
         let output =
-            look.run_with(context, "looking at an account", "getent passwd", stdin).await?;
+            look.run_with(context, "inspecting an account", "getent passwd", stdin).await?;
         let found = Found::read(&Seen::parse(&output.stdout_text()), &wanted)?;
         let commands = commands(&wanted, &found)?;
         let mut outcome = Outcome { changed: !commands.is_empty(), ..Outcome::default() };

@@ -1,0 +1,84 @@
+//! When a database was last written to, by its content.
+//!
+//! etcd keeps no times. Kubernetes renews a Lease every few seconds, so one is among the last keys of its database.
+
+use super::{BoltError, Database, ELEMENT, Entry, IS_BRANCH, PAGE_HEADER};
+use prost::Message;
+
+/// How many pages are read at the most, from the root down and from the last key back.
+const MOST_PAGES: usize = 12;
+const LEASES: &[u8] = b"/registry/leases/";
+/// What Kubernetes puts before an object in its protobuf encoding.
+const MAGIC: &[u8] = b"k8s\0";
+
+/// A record of etcd's bucket `key`.
+#[derive(Message)]
+struct KeyValue {
+    #[prost(bytes, tag = "1")]
+    key: Vec<u8>,
+    #[prost(bytes, tag = "5")]
+    value: Vec<u8>,
+}
+
+/// The envelope of a Lease, the Lease, and its spec: in each, one field leads on to the time.
+#[derive(Message)]
+struct Nested {
+    #[prost(bytes, tag = "2")]
+    inner: Vec<u8>,
+}
+
+#[derive(Message)]
+struct LeaseSpec {
+    #[prost(message, optional, tag = "4")]
+    renew_time: Option<Time>,
+}
+
+#[derive(Message)]
+struct Time {
+    #[prost(int64, tag = "1")]
+    seconds: i64,
+}
+
+impl Database<'_> {
+    /// When the last Lease was renewed, in Unix seconds; `None` if there is none among the last keys.
+    pub(crate) fn last_renewal(&mut self) -> Result<Option<i64>, BoltError> {
+        let Some(keys) = self.named("key")? else { return Ok(None) };
+        let (mut next, mut pages) = (Some(keys), Vec::new());
+        for _ in 0..MOST_PAGES {
+            let Some(node) = next else { break };
+            let within = node.offset..node.end;
+            let count = self.window.u16(node.offset + 10, &within, node.page)?;
+            let elements = (0..count).map(|at| node.offset + PAGE_HEADER + ELEMENT * u64::from(at));
+            if self.window.u16(node.offset + 8, &within, node.page)? == IS_BRANCH {
+                for element in elements {
+                    pages.push(self.window.u64(element + 8, &within, node.page)?);
+                }
+            } else {
+                for element in elements.rev() {
+                    let entry = self.entry(element, &within, node.page)?;
+                    if let Some(time) = self.renewal(&entry)? {
+                        return Ok(Some(time));
+                    }
+                }
+            }
+            next = pages.pop().map(|page| self.page(page)).transpose()?;
+        }
+        Ok(None)
+    }
+
+    fn renewal(&mut self, entry: &Entry) -> Result<Option<i64>, BoltError> {
+        let bytes = entry.value.end - entry.value.start;
+        // No Lease is that large.
+        if bytes > super::WINDOW / 2 {
+            return Ok(None);
+        }
+        Ok(renewed_at(self.window.get(entry.value.start, bytes, &entry.value, entry.page)?))
+    }
+}
+
+fn renewed_at(record: &[u8]) -> Option<i64> {
+    let record = KeyValue::decode(record).ok().filter(|record| record.key.starts_with(LEASES))?;
+    let lease = Nested::decode(record.value.strip_prefix(MAGIC)?).ok()?.inner;
+    let spec = Nested::decode(&*lease).ok()?.inner;
+    Some(LeaseSpec::decode(&*spec).ok()?.renew_time?.seconds)
+}

@@ -1,0 +1,66 @@
+//! The few phases that the plays of a built-in playbook make up.
+
+use crate::plan::{Plan, PlannedPlay, PlannedTask, Settled};
+use serde_json::Value;
+
+/// The variable of a play that names its phase. Without it, the play's name does.
+const PHASE: &str = "rr_phase";
+/// The variable of a play that names what serves again once the play's first batch is done.
+const BRINGS_BACK: &str = "rr_brings_back";
+
+/// Consecutive plays with one purpose.
+#[derive(Debug)]
+pub(super) struct Phase {
+    pub(super) name: String,
+    /// The hosts of each of its plays, as far as they are known beforehand.
+    pub(super) hosts: Vec<String>,
+    pub(super) plays: Vec<Play>,
+}
+
+/// What is needed of a play to show it while it runs.
+#[derive(Debug)]
+pub(super) struct Play {
+    pub(super) name: String,
+    /// What serves again after it, as the subject of a sentence.
+    pub(super) brings_back: Option<String>,
+    /// Its tasks whose purpose is their message.
+    pub(super) messages: Vec<String>,
+}
+
+/// The phases of a plan in order, without the plays that have nothing to do.
+pub(super) fn of(plan: &Plan) -> Vec<Phase> {
+    let mut phases: Vec<Phase> = Vec::new();
+    for play in plan.plays.iter().filter(|play| has_work(play)) {
+        let variable = |name| play.play.vars.get(name).and_then(Value::as_str).map(str::to_owned);
+        let name = variable(PHASE).unwrap_or_else(|| play.name.clone());
+        if phases.last().is_none_or(|last| last.name != name) {
+            phases.push(Phase { name, hosts: Vec::new(), plays: Vec::new() });
+        }
+        let Some(phase) = phases.last_mut() else { continue };
+        phase.hosts.extend(play.hosts().map(str::to_owned));
+        let messages = play.tasks().into_iter().filter(|task| task.module == "debug");
+        phase.plays.push(Play {
+            name: play.name.clone(),
+            brings_back: variable(BRINGS_BACK),
+            messages: messages.map(|task| task.name.clone()).collect(),
+        });
+    }
+    phases
+}
+
+fn has_work(play: &PlannedPlay) -> bool {
+    play.undecided_hosts.is_some()
+        || (!play.batches.is_empty() && play.tasks().into_iter().any(may_run))
+}
+
+/// Whether it is not known beforehand that every host skips the task.
+pub(crate) fn may_run(task: &PlannedTask) -> bool {
+    let runs = |items: &Option<Vec<Value>>| items.as_ref().is_none_or(|items| !items.is_empty());
+    task.hosts.is_empty()
+        || task.hosts.iter().any(|on| on.condition != Settled::Now(false) && runs(&on.items))
+}
+
+/// `3/6 Restore etcd`, for the phase with this index.
+pub(super) fn title(phases: &[Phase], index: usize) -> String {
+    format!("{}/{} {}", index + 1, phases.len(), phases[index].name)
+}

@@ -1,0 +1,226 @@
+//! A built-in recovery for people: numbered phases, a line for each change, and the result last.
+
+use super::decision::losses;
+use super::human::{Human, message};
+use super::phases::{self, Phase};
+use super::style::harmless;
+use super::summary::some;
+use super::{Reporter, Terminal, spoken};
+use crate::cluster::decision::{Action, Decision};
+use crate::error::Kind;
+use crate::event::{Event, HostResult, Status};
+use crate::plan::Plan;
+use std::time::{Duration, Instant};
+
+/// Shows the rounds of one recovery, on stderr.
+#[derive(Debug)]
+pub(crate) struct Progress {
+    /// Shows failures, notices and waits.
+    human: Human,
+    phases: Vec<Phase>,
+    /// The indices of the phase and of its play that run.
+    at: Option<(usize, usize)>,
+    /// On a terminal, the changes of the task that runs: they share a line.
+    changes: Vec<HostResult>,
+    /// Whether a task failed in this round.
+    failed: bool,
+    /// What the last round has decided.
+    decision: Option<Decision>,
+    outage: Option<Outage>,
+    /// It is held back until nothing else is left to say.
+    verification: Option<(bool, Vec<String>)>,
+}
+
+/// The time for which etcd or the API did not serve during the run.
+#[derive(Debug)]
+struct Outage {
+    /// Whether it began before the run.
+    found: bool,
+    since: Option<Instant>,
+    /// What serves again once the batch that runs is done.
+    coming: Option<String>,
+    /// The last thing that came back, and after how long.
+    back: Option<(String, Duration)>,
+}
+
+impl Progress {
+    /// A reporter that writes to `terminal`.
+    pub(crate) fn new(terminal: Terminal) -> Self {
+        Self {
+            human: Human::new(terminal, 0),
+            phases: Vec::new(),
+            at: None,
+            changes: Vec::new(),
+            failed: false,
+            decision: None,
+            outage: None,
+            verification: None,
+        }
+    }
+
+    /// Begins a round, with what it is going to do.
+    pub(crate) fn round(&mut self, decision: &Decision, plan: &Plan) {
+        self.end_batch();
+        (self.phases, self.at, self.failed) = (phases::of(plan), None, false);
+        self.decision = Some(decision.clone());
+        let found = !decision.diagnosis.quorum.present;
+        if found || decision.action == Action::Restore {
+            self.outage.get_or_insert(Outage { found, since: None, coming: None, back: None });
+        }
+    }
+
+    /// Ends the line of the task that ran last, before something else is written.
+    fn flush(&mut self) {
+        let changes = std::mem::take(&mut self.changes);
+        let Some(first) = changes.first() else { return };
+        let hosts: Vec<String> = changes.iter().map(|one| one.host.clone()).collect();
+        let line = format!("  {} ({})", first.task, some(&hosts));
+        let with_message = format!("{line}: {}", first.msg);
+        let columns = self.human.terminal.columns().unwrap_or_default();
+        let telling = changes.iter().all(|one| message(one) == first.msg)
+            && !first.msg.is_empty()
+            && !first.msg.contains('\n')
+            && with_message.chars().count() <= columns;
+        self.human.terminal.talk(&harmless(if telling { &with_message } else { &line }));
+    }
+
+    /// Writes a line; in a log, with the time.
+    fn say(&mut self, line: &str) {
+        self.flush();
+        let time = jiff::Zoned::now().strftime("%H:%M:%S ").to_string();
+        let time = if self.human.terminal.columns().is_some() { "" } else { &time };
+        self.human.terminal.talk(&format!("{time}{line}"));
+    }
+
+    fn end_batch(&mut self) {
+        self.flush();
+        if let Some(outage) = self.outage.as_mut().filter(|_| !self.failed) {
+            let after = outage.since.map(|since| since.elapsed());
+            outage.back = outage.coming.take().zip(after).or(outage.back.take());
+        }
+    }
+
+    fn start_play(&mut self, name: &str) {
+        self.end_batch();
+        let plays = self.phases.iter().enumerate().flat_map(|(index, phase)| {
+            phase.plays.iter().enumerate().map(move |(at, play)| ((index, at), play))
+        });
+        let mut ahead = plays.filter(|(at, _)| Some(*at) >= self.at);
+        let Some((at, play)) = ahead.find(|(_, play)| play.name == name) else { return };
+        let before = self.at.replace(at);
+        if let Some(outage) = self.outage.as_mut().filter(|_| before != Some(at)) {
+            outage.coming.clone_from(&play.brings_back);
+        }
+        if before.is_none_or(|(phase, _)| phase != at.0) {
+            let title = harmless(&phases::title(&self.phases, at.0));
+            self.say(&self.human.terminal.style().bold(&title));
+        }
+    }
+
+    fn result(&mut self, result: &HostResult) {
+        let play = self.at.map(|(phase, play)| &self.phases[phase].plays[play]);
+        let is_message = play.is_some_and(|play| play.messages.contains(&result.task));
+        let (text, seen) = (message(result), self.human.terminal.columns().is_some());
+        match result.status {
+            Status::Skipped => {}
+            Status::Ok if is_message => {
+                text.lines().for_each(|line| self.say(&format!("  {line}")));
+            }
+            Status::Ok if seen || text.is_empty() => {}
+            Status::Changed if seen => {
+                if self.changes.first().is_some_and(|first| first.task != result.task) {
+                    self.flush();
+                }
+                self.changes.push(result.clone());
+            }
+            Status::Ok | Status::Changed => {
+                let word = if result.status == Status::Ok { "ok     " } else { "changed" };
+                let what = harmless(&format!("{}: {}", result.host, result.task));
+                self.say(format!("  {word} {what}: {text}").trim_end_matches(": "));
+            }
+            Status::Failed | Status::Unreachable | Status::Unknown => {
+                self.failed |= !result.ignored;
+                self.say(&format!("  {}", harmless(&result.task)));
+                self.human.result(result);
+            }
+        }
+    }
+
+    /// The last lines: the outcome, the outage, the loss, and what to do next.
+    fn finish(&mut self, exit_code: u8) {
+        let style = self.human.terminal.style();
+        let Some((holds, findings)) = self.verification.take() else {
+            let interrupted = exit_code == Kind::Interrupted.exit_code();
+            if let Some((phase, _)) = self.at.filter(|_| self.failed || interrupted) {
+                let word = if interrupted { "INTERRUPTED" } else { "FAILED" };
+                let phase = harmless(&phases::title(&self.phases, phase));
+                self.human
+                    .terminal
+                    .talk(&format!("\n{}", style.bad(&format!("{word} in {phase}"))));
+            }
+            return;
+        };
+        let outage = self.outage.take().and_then(|outage| {
+            let (what, after) = outage.back?;
+            let after = spoken(after + Duration::from_secs(1));
+            Some(if outage.found {
+                format!(
+                    "outage: {what} was down before this run, and back within {after} of its start"
+                )
+            } else {
+                format!("outage: {what} was down for at most {after}")
+            })
+        });
+        let losses = self.decision.iter().flat_map(losses).map(|loss| format!("data loss: {loss}"));
+        self.human.verified(
+            holds,
+            &findings,
+            &outage.into_iter().chain(losses).collect::<Vec<_>>(),
+        );
+    }
+}
+
+impl Reporter for Progress {
+    fn event(&mut self, event: &Event) {
+        match event {
+            Event::RunStarted { run, .. } => {
+                self.human.terminal.talk("");
+                self.say(&format!("RUN {run}"));
+            }
+            Event::PlayStarted { play, .. } => self.start_play(play),
+            Event::TaskStarted { task, hosts, destructive, deadline_ms, .. } => {
+                self.flush();
+                if let Some(outage) = self.outage.as_mut().filter(|one| one.found || *destructive) {
+                    outage.since.get_or_insert_with(Instant::now);
+                }
+                self.human.wait_for(task, hosts, *deadline_ms);
+            }
+            Event::HostResult(result) => {
+                self.human.heard(result);
+                self.result(result);
+            }
+            Event::Verified { holds, findings } => {
+                self.verification = Some((*holds, findings.clone()));
+            }
+            Event::RunFinished { exit_code, .. } => {
+                self.flush();
+                self.human.terminal.idle();
+                self.finish(*exit_code);
+            }
+            Event::Notice { .. } => {
+                self.flush();
+                self.human.event(event);
+            }
+            Event::Observed { .. } | Event::Decided { .. } | Event::Plan { .. } => {}
+        }
+    }
+
+    fn tick(&mut self) {
+        self.human.tick();
+    }
+
+    fn busy(&mut self, with: &str) {
+        self.end_batch();
+        self.human.busy(with);
+    }
+}
