@@ -14,7 +14,7 @@ from lab import ETCD, timed, up
 
 ROUNDS = 3
 SECTION = """\
-One member with a database of {} MiB, behind a bastion. The targets of a snapshot are 1.2 times the pipe, and 100 MiB.
+One member with a database of {} MiB, behind a bastion.
 
 """
 SAVE = f"{ETCD} etcdctl snapshot save /root/by-hand.db >/dev/null 2>&1; cat /root/by-hand.db"

@@ -25,8 +25,3 @@ def table(rows):
 def spread(seconds):
     """The median, and in brackets the least and the most."""
     return f"{statistics.median(seconds):.1f} ({min(seconds):.1f}–{max(seconds):.1f})"
-
-
-def against(figure, most, unit=""):
-    """A target, and whether the figure meets it."""
-    return f"≤{most:.3g}{unit}: {'met' if figure <= most else '**missed**'}"

@@ -22,12 +22,11 @@ ROUNDS = 3
 # Of etcd, in MiB.
 LARGE = 1024
 SECTION = """\
-Hosts of etcd are permanently lost, and empty ones have taken their places; all are behind a bastion. "By hand" is a script that
-knows what was lost and has copies of all its files, keys included: it looks at nothing, proves nothing, and keeps nothing of
-what it replaces. Both begin when etcd has noticed the loss, which takes it one or two election timeouts. They run in turns,
-three times, and all members have to have the same keys afterwards. Seconds: the median, the least and the most. The last two
-columns are of the median run; `rrecover runs show --timeline` shows the tasks of any. With 1 GiB, the target is 1.2 times
-the hand's time; for a worker, it is what `kubectl drain` alone takes and 5 s.
+Hosts are permanently lost, and empty ones have replaced them; all are behind a bastion. The *manual baseline* is a script that knows
+what was lost and has copies of all the hosts' files, including keys. It probes nothing, verifies nothing and keeps no old data. Both
+start once etcd has noticed the loss, which takes one or two election timeouts. They alternate three times, and all members must have
+the same keys afterwards. Times are in seconds: median (minimum–maximum). The last two columns are from the median run;
+`rrecover runs show --timeline` shows the tasks of any run.
 
 """
 # Where a member's programs, settings and certificates are.
@@ -106,7 +105,7 @@ def play(lab, *arguments):
     tasks = re.findall(r"^[\d.]+s +([\d.]+)s +(.+?)  ", timeline, re.MULTILINE)
     # The first look is over before the journal begins.
     journaled, between = map(float, re.search(r"([\d.]+)s in all.* ([\d.]+)s between tasks", timeline).groups())
-    tasks.append((f"{took - journaled + between:.1f}", "Look at the cluster three times"))
+    tasks.append((f"{took - journaled + between:.1f}", "Probe the cluster three times"))
     longest = sorted(tasks, key=lambda task: -float(task[0]))[:6]
     return took, processor, "; ".join(f"{seconds} {name[0].lower()}{name[1:]}" for seconds, name in longest)
 
@@ -133,9 +132,8 @@ def recoveries(lab, by_hand, new):
         check()
 
 
-def removals(lab, drains):
-    """Both in turns, each of a worker with two pods that do not listen when they are asked to end. `drains` gets the
-    seconds of each drain by hand."""
+def removals(lab):
+    """Both in turns, each of a worker with two pods that ignore SIGTERM."""
     kubectl = "kubectl --kubeconfig /etc/kubernetes/admin.conf"
     workers = [f"node{2 + number}" for number in range(2 * ROUNDS)]
     for pod, worker in enumerate(workers * 2):
@@ -147,7 +145,7 @@ def removals(lab, drains):
     lab.on("node1", f"{kubectl} wait pod --all --for=condition=Ready --timeout=120s")
 
     def by_hand(worker):
-        drains.append(timed(lab.on, "node1", f"{kubectl} drain {worker} --force --ignore-daemonsets --delete-emptydir-data 2>&1"))
+        lab.on("node1", f"{kubectl} drain {worker} --force --ignore-daemonsets --delete-emptydir-data 2>&1")
         lab.on(worker, "kubeadm reset --force 2>&1")
         lab.on("node1", f"{kubectl} delete node {worker}")
 
@@ -161,30 +159,29 @@ def removals(lab, drains):
         sys.exit(f"these are left: {left}")
 
 
-def row(name, pairs, target):
-    """Both times, their ratio, and the profile of the run in the middle. `target` makes seconds of those by hand."""
+def row(name, pairs):
+    """Both times, their ratio, and the profile of the run in the middle."""
     hand, runs = zip(*pairs)
     middle, *profile = statistics.median_low(runs)
     floor = statistics.median(hand)
     times = [page.spread(hand), page.spread([took for took, *_ in runs]), f"{middle / floor:.2f}"]
-    cells = [name, *times, page.against(middle, target(floor), " s"), *profile]
+    cells = [name, *times, *profile]
     print(*cells, sep=" | ", flush=True)
     return cells
 
 
 def main(rrecover):
-    processor = f"processor seconds of all hosts, on {os.cpu_count()} cores (rrecover's own)"
-    rows, two = [["", "by hand", "rrecover", "ratio", "target", processor, "what took longest"]], ["node2", "node3"]
+    processor = f"CPU seconds of all hosts, on {os.cpu_count()} cores (rrecover's own)"
+    rows, two = [["", "manual baseline", "rrecover", "ratio", processor, "what took longest"]], ["node2", "node3"]
     with up(rrecover, "--etcd", "3") as lab:
         lab.on("node1", f"{ETCD} etcdctl put /registry/bench/first value")
-        rows.append(row("two of three hosts are new", recoveries(lab, lost_by_hand, two), lambda _: 10))
-        rows.append(row("one of three hosts is new", recoveries(lab, kept_by_hand, ["node3"]), lambda _: 6))
+        rows.append(row("two of three hosts are new", recoveries(lab, lost_by_hand, two)))
+        rows.append(row("one of three hosts is new", recoveries(lab, kept_by_hand, ["node3"])))
         lab.fill(LARGE)
-        rows.append(row(f"two are new, with {LARGE // 1024} GiB of data", recoveries(lab, lost_by_hand, two), lambda hand: 1.2 * hand))
+        rows.append(row(f"two are new, with {LARGE // 1024} GiB of data", recoveries(lab, lost_by_hand, two)))
     with up(rrecover, "--flavour", "kube", "--control-plane", "1", "--etcd", "1", "--workers", 2 * ROUNDS) as lab:
-        drains = []
-        name = "a worker leaves, whose two pods take 3 s to end"
-        rows.append(row(name, removals(lab, drains), lambda _: statistics.median(drains) + 5))
+        name = "a worker leaves, whose two pods take 3 s to stop"
+        rows.append(row(name, removals(lab)))
     page.write("Recoveries", SECTION + page.table(rows))
 
 

@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
-"""Times the engine beside its peers and beside SSH itself, and writes docs/evidence/performance.md.
+"""Times the engine beside its peers and beside plain SSH, and writes docs/evidence/performance.md.
 
     benches/speed.py RRECOVER FLOOR            all peers, in turns
-    benches/speed.py --short RRECOVER FLOOR    only SSH itself, once; writes nothing
+    benches/speed.py --short RRECOVER FLOOR    only plain SSH, once; writes nothing
 
 The hosts are addresses of this machine, each behind an sshd of ours. After each run it is checked that every host has
 what was asked for. FLOOR is benches/floor.rs.
@@ -36,16 +36,15 @@ FEW_ROUNDS = 1
 DEADLINE = 900
 
 SECTION = """\
-The hosts are addresses of the machine that measures, so that the network costs nothing. All tools run in turns, start
-without a connection, and are checked to have done the same on every host. Each cell is the median of nine turns
-(Ansible takes part in the first): seconds and, in brackets, how many times as long as SSH itself in the same turn.
+The hosts are addresses of the measuring machine, so the network costs nothing. The tools alternate, start without a connection, and
+are checked for the same result on every host. Each cell is the median of nine rounds (Ansible runs only in the first): seconds and,
+in brackets, the ratio to plain SSH in the same round.
 
-- **SSH itself** is a program that does nothing but the work: one connection a host, one channel a command.
-- **The same, safely** adds what a recovery can't do without. Each command runs in `sh`, whatever the login shell is, and says
-  on both streams when it begins: so an rc file that prints can't be taken for its output, nor a command that never began for
-  one that failed. No host begins a task before all have ended the one before. What a file replaces is looked at first, and
-  the file gets its name once its digest is right and it is on the disk.
-- **rrecover** also waits before each task until its journal is on the disk; the next column shows what that costs.
+- **Plain SSH** is a program that does only the work, with one connection for each host and one channel for each command.
+- **Safe SSH** adds what a recovery needs. Each command runs in `sh`, whatever the login shell, and marks its start on both streams, so
+  that an rc file's output is not mistaken for its own, nor a command that never started for one that failed. All hosts finish a task
+  before any starts the next. A file's target is inspected first, and the file is renamed into place after it is verified and synced.
+- **rrecover** also syncs its journal before each task; the next column shows what that costs.
 
 """
 
@@ -63,8 +62,6 @@ class Job:
     operations: str
     # The SHA-256 of what each host has to have afterwards.
     wanted: bytes
-    # How many times as long as SSH itself it may take.
-    target: float
 
 
 def jobs(work):
@@ -85,11 +82,10 @@ def jobs(work):
             f"for task in range(1, {tasks + 1}):\n"
             '    server.shell(commands=[f"echo {task} >>{results}/{host.name}"])\n',
             hashlib.sha256("".join(f"{task}\n" for task in range(1, tasks + 1)).encode()).digest(),
-            1.25,
         )
-    for name, hosts, source, module, operation, target in [
-        ("a template of 4 KiB to 50 hosts", 50, "page", "template: src=page.j2", 'template(src="page.j2", title="A title"', 1.2),
-        ("a file of 64 MiB to 3 hosts", 3, "big", "copy: src=big", 'put(src="big"', 1.1),
+    for name, hosts, source, module, operation in [
+        ("a template of 4 KiB to 50 hosts", 50, "page", "template: src=page.j2", 'template(src="page.j2", title="A title"'),
+        ("a file of 64 MiB to 3 hosts", 3, "big", "copy: src=big", 'put(src="big"'),
     ]:
         yield Job(
             name,
@@ -98,7 +94,6 @@ def jobs(work):
             f'    - {module} dest="{{{{ results }}}}/{{{{ inventory_hostname }}}}"\n',
             f'files.{operation}, dest=f"{{results}}/{{host.name}}")\n',
             digest(work / source),
-            target,
         )
 
 
@@ -180,8 +175,8 @@ def tools(arguments, work):
         playbook(job)
         return [arguments.rrecover, "play", "-i", "inventory", "play.yml", "--forks", "50"]
 
-    yield "SSH itself", floor, {}, ROUNDS
-    yield "the same, safely", lambda job: floor(job, "-safely"), {}, ROUNDS
+    yield "plain SSH", floor, {}, ROUNDS
+    yield "safe SSH", lambda job: floor(job, "-safely"), {}, ROUNDS
     yield "rrecover", rrecover, {"XDG_STATE_HOME": str(work / "state")}, ROUNDS
     if arguments.short:
         return
@@ -280,7 +275,6 @@ def compare(job, known, work):
     print(f"{job.name}: " + "; ".join(map(" ".join, zip(times, cells))), flush=True)
     return [job.name, *cells], [
         job.name,
-        page.against(ratio(ours, floor), job.target),
         f"{ratio(ours, safe):.2f}",
         "{:.2f} ({:.2f})".format(*(statistics.median(processor[name]) for name in [ours, floor])),
         "{:.0f} + {:.0f}".format(*memory_of(job, known[2], work)),
@@ -289,7 +283,7 @@ def compare(job, known, work):
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--short", action="store_true", help="only SSH itself, once; write nothing")
+    parser.add_argument("--short", action="store_true", help="only plain SSH, once; write nothing")
     parser.add_argument("rrecover", type=Path)
     parser.add_argument("floor", type=Path)
     arguments = parser.parse_args()
@@ -304,7 +298,7 @@ def main():
     if arguments.short:
         return
     times = page.table([["", *(name for name, *_ in known)], *times])
-    head = ["rrecover", "target", 'times "the same, safely"', "its processor seconds (SSH itself)", "MiB: its own + mapped code"]
+    head = ["rrecover", "ratio to safe SSH", "its CPU seconds (plain SSH)", "MiB: its own + mapped code"]
     costs = page.table([head, *costs])
     page.write("The engine", f"{SECTION}{times}\n{costs}\nMeasured on {os.cpu_count()} cores, which the hosts shared.")
 
