@@ -20,9 +20,10 @@ test-all: setup
 test-kube: setup
 	./tools/test.py --all --test=kube_lab --test=kube_modules --test=kubernetes $(MINUTES:%=--minutes=%) $(ONLY)
 
-# Accepts changed decisions and plans as the new snapshots; review them with `git diff`.
+# Accepts changed decisions, plans, help texts and the reference of playbooks; review them with `git diff`.
 snapshots:
-	INSTA_UPDATE=always cargo test --locked --test decisions --test playbooks
+	INSTA_UPDATE=always cargo test --locked --test decisions --test playbooks --test cli
+	INSTA_UPDATE=always cargo test --locked --lib playbook_help
 
 # Records their input again in real labs, or some of it: `ONLY='okd3 rke1'`.
 recordings: setup

@@ -1,9 +1,9 @@
 # Adds the new hosts in `kube_control_plane` as control planes.
 #
-#   rrecover play add-control-plane [--limit NEW]
+#   rrecover play add-control-plane -i inventory/mycluster --limit node4
 #
 # A host that is also in `etcd` becomes an etcd member first. If a control plane is broken, use
-# recover-control-plane instead.
+# `recover-control-plane` instead.
 - decide: add-control-plane
 - import_playbook: parts/grow-etcd.yml
 - import_playbook: parts/settle-etcd.yml

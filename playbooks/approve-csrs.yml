@@ -1,6 +1,6 @@
-# Approves certificate requests from nodes in the inventory. Any other request is listed and left alone.
+# Approves certificate signing requests from nodes in the inventory. Any other request is listed and left alone.
 #
-#   rrecover play approve-csrs
+#   rrecover play approve-csrs -i inventory/mycluster
 #
 # Runs on any control plane that is ready, not just the first in the group.
 - decide: approve-csrs

@@ -1,16 +1,16 @@
-# Rebuilds a cluster from a backup after every control plane is lost: etcd, certificates and settings.
+# Rebuilds a cluster from a backup after every control plane is lost: etcd, certificates and configuration.
 #
-#   rrecover backup fetch --signer KEY --identity KEY --into opened
-#   rrecover play bootstrap-from-backup -e backup=opened
+#   rrecover backup fetch --signer signing.pub --identity age.key --into opened
+#   rrecover play bootstrap-from-backup -i inventory/mycluster -e backup=opened
 #
-# One of the new hosts must have the name of an old one and takes its place: etcd is restored on it from the
-# backup's snapshot, and the other new hosts join it. Workers reconnect by themselves. Never power an old control
-# plane on again: it would be a second cluster.
+# One of the new hosts must have the name of an old one and takes its place: etcd is restored on it from the backup's
+# snapshot, and the other new hosts join it. Workers reconnect by themselves. Never power an old control plane on
+# again: it would be a second cluster.
 #
-# On OpenShift 4, the first new machine needs the cluster's version of its system, and nothing else. Once it runs, others
-# can be installed as always; then run `recover-control-plane`.
+# On OpenShift 4, the first new machine needs the cluster's version of its operating system, and nothing else. Once it
+# runs, install the others as usual; then run `recover-control-plane`.
 #
-# On OpenShift 3, each new host must have the name of an old one, and becomes that one.
+# On OpenShift 3, each new host must have the name of an old one, and takes its place.
 - decide: bootstrap-from-backup
 
 - name: Rebuild a control plane from the backup

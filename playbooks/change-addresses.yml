@@ -1,12 +1,12 @@
-# Moves the hosts of a cluster to new addresses, one after the other, while it keeps running.
+# Moves the hosts of a cluster to new addresses, one at a time, while it keeps running.
 #
-#   rrecover play change-addresses
+#   rrecover play change-addresses -i inventory/mycluster
 #
-# First add the new addresses to the hosts, beside the old ones, and change the inventory (`ansible_host`, `ip`,
-# `access_ip`). Then run this, take the old addresses off the hosts, and run it again: a host's certificates name its
-# old address for as long as it has it.
+# First add the new addresses to the hosts, next to the old ones, and change the inventory (`ansible_host`, `ip`,
+# `access_ip`). Then run this, remove the old addresses from the hosts, and run it again: a host's certificates name
+# its old address for as long as the host has it.
 #
-# Replaced files are kept on their host, in /var/lib/rrecover/<run>/replaced.
+# Replaced files are kept on their host, in `/var/lib/rrecover/RUN/replaced`.
 - decide: change-addresses
 
 # 0. Where the old addresses are gone already, etcd's members have lost each other: their data has the old ones. So these

@@ -1,6 +1,6 @@
-# Retires control planes. OKD's name for remove-node: they leave the load balancer, are drained, leave etcd, and
-# are reset and deleted.
+# Retires control planes. OKD's name for `remove-node`: they leave the load balancer, are drained, leave etcd, and are
+# reset and deleted.
 #
-#   rrecover play deprecate-master -e node=NAME[,NAME…]
+#   rrecover play deprecate-master -i inventory/mycluster -e node=master3
 - decide: remove-node
 - import_playbook: parts/leave.yml

@@ -1,8 +1,8 @@
 # Gathers facts from every host. Changes nothing.
 #
-#   rrecover play facts
+#   rrecover play facts -i inventory/mycluster
 #
-# Kubespray needs this before a run with `--limit`; the built-in playbooks always look at every host.
+# Kubespray needs this before a run with `--limit`; the built-in playbooks always probe every host.
 - name: Gather facts
   hosts: all
   gather_facts: false

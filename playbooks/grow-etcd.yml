@@ -1,9 +1,9 @@
 # Adds the new hosts in `etcd` as etcd members, one at a time.
 #
-#   rrecover play grow-etcd
+#   rrecover play grow-etcd -i inventory/mycluster
 #
-# Programs, settings and certificates come from an existing member. If a member is broken, use
-# recover-control-plane instead.
+# Binaries, configuration and certificates come from an existing member. If a member is broken, use
+# `recover-control-plane` instead.
 - decide: grow-etcd
 - import_playbook: parts/grow-etcd.yml
 - import_playbook: parts/settle-etcd.yml

@@ -1,10 +1,10 @@
-# Gives back the space that etcd's database doesn't need, and has a full etcd take writes again.
+# Reclaims unused space in etcd's database, and makes a full etcd accept writes again.
 #
-#   rrecover play maintain-etcd
+#   rrecover play maintain-etcd -i inventory/mycluster
 #
-# Members are defragmented one at a time, where it pays, the leader last; never while one is unwell. When etcd has
-# reached its quota, old revisions go first: every key stays. What fills the database is named. If that is still needed,
-# the quota is doubled, up to 8 GiB.
+# Members are defragmented one at a time, where it frees enough space, the leader last; never while one is unhealthy.
+# When etcd has reached its quota, old revisions are compacted first: every key stays. The run names what fills the
+# database. If etcd is still full, the quota is doubled, up to 8 GiB.
 - name: Free up space in etcd's database
   # Where kubeadm runs etcd, inventories may have no group of its own for it.
   hosts: "{{ 'etcd' if groups.etcd | default([]) else 'kube_control_plane:kube-master' }}"

@@ -1,7 +1,7 @@
-# Prepares a control plane to be the first in its group, as Kubespray needs it. Afterwards move it to the top of
-# the inventory; then the old first one can be removed.
+# Prepares a control plane to be the first in its group, as Kubespray needs it. Afterwards move it to the top of the
+# inventory; then the old first one can be removed.
 #
-#   rrecover play promote-first-control-plane -e node=NAME
+#   rrecover play promote-first-control-plane -i inventory/mycluster -e node=node2
 #
 # The built-in playbooks don't depend on a first host: they use any healthy one.
 - decide: promote-first-control-plane

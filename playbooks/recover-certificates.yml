@@ -1,15 +1,13 @@
-# Renews certificates of etcd, control planes and kubelets that have expired, expire soon or are refused.
-# A control plane that is down because of them comes back.
+# Renews certificates of etcd, control planes and kubelets that have expired, expire soon or are refused. A control
+# plane that is down because of them comes back.
 #
-#   rrecover play recover-certificates
+#   rrecover play recover-certificates -i inventory/mycluster
 #
-# renew_before (30): certificates that expire within this many days are renewed. Wrong clocks and missing CA keys
-# are found before anything is changed. A CA itself is never renewed: everything trusts the old one.
+# Wrong clocks and missing CA keys are found before anything is changed. A CA itself is not renewed: that is
+# `replace-ca`. Replaced certificates are kept on their host, in `/var/lib/rrecover/RUN/certificates`.
 #
-# Replaced certificates are kept on their host, in /var/lib/rrecover/<run>/certificates.
-#
-# On OpenShift 3 and RKE 1, they keep their keys and names: their installers' next run changes nothing. Servers of k3s, RKE2
-# and k0s are restarted, one after the other.
+# On OpenShift 3 and RKE 1, certificates keep their keys and names, so the installer's next run changes nothing. k3s,
+# RKE2 and k0s servers are restarted, one at a time.
 - decide: recover-certificates
 - import_playbook: parts/openshift4/nodes.yml
 - import_playbook: parts/signed-again.yml

@@ -1,7 +1,7 @@
-# Updates etcd's peer URLs from the inventory. They are wrong after `--force-new-cluster`, which leaves
-# `localhost` behind, or when a host got a new address.
+# Updates etcd's peer URLs from the inventory. They are wrong after `--force-new-cluster`, which leaves `localhost`
+# behind, or when a host got a new address.
 #
-#   rrecover play repair-peer-urls
+#   rrecover play repair-peer-urls -i inventory/mycluster
 - decide: repair-peer-urls
 - name: Update peer URLs
   hosts: "{{ [cluster.etcd.coordinator] if cluster.etcd.readdress else [] }}"

@@ -1,12 +1,12 @@
-# Replaces the authority (CA) of Kubernetes and the key of service accounts.
+# Replaces the Kubernetes CA and the service account signing key.
 #
-#   rrecover play replace-ca
+#   rrecover play replace-ca -i inventory/mycluster
 #
 # For a CA of kubeadm or Kubespray that has leaked, lost its key, or expires. Pods keep running. The new CA is trusted
-# everywhere before it signs anything, and the old one stays trusted until `rrecover play retire-ca`. A CA that has expired
-# is replaced at once.
+# everywhere before it signs anything, and the old one stays trusted until `rrecover play retire-ca`. A CA that has
+# expired is replaced at once.
 #
-# What was there is kept on each host, in /var/lib/rrecover/<run>/authority. etcd's own CA stays as it is.
+# Replaced files are kept on each host, in `/var/lib/rrecover/RUN/authority`. etcd's own CA is not changed.
 - decide: replace-ca
 
 - name: Keep a copy of all certificates and kubeconfigs

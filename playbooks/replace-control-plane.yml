@@ -1,9 +1,9 @@
 # Replaces control planes: the new ones join, then the old ones are removed.
 #
-#   rrecover play replace-control-plane -e node=OLD
+#   rrecover play replace-control-plane -i inventory/mycluster -e node=node1
 #
-# Add the new hosts to `kube_control_plane` (and `etcd`) first, and keep the old ones there. Takes the variables
-# of remove-node. If an old one is already dead, use recover-control-plane instead.
+# Add the new hosts to `kube_control_plane` (and `etcd`) first, and keep the old ones there. If an old one is already
+# dead, use `recover-control-plane` instead.
 - decide: replace-control-plane
 - import_playbook: parts/grow-etcd.yml
 - import_playbook: parts/kubeadm.yml

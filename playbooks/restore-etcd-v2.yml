@@ -1,9 +1,8 @@
-# Puts back from a backup what etcd keeps for its old API. Keys that the backup doesn't have stay.
+# Restores the keys of etcd's v2 API from a backup. Keys that the backup doesn't have stay.
 #
-#   rrecover play restore-etcd-v2 -e backup=opened
+#   rrecover play restore-etcd-v2 -i inventory/mycluster -e backup=opened
 #
-# `opened` is the directory made by `rrecover backup fetch`. etcd runs on. It needs `ETCD_ENABLE_V2: true`, which was
-# the default before 3.4, and 3.6 no longer has that API.
+# etcd keeps running. It needs `ETCD_ENABLE_V2: true`, which was the default before 3.4; 3.6 no longer has that API.
 - name: Put back data of etcd's version 2
   hosts: etcd
   serial: 1

@@ -1,10 +1,9 @@
 # Restores configuration files from a backup.
 #
-#   rrecover play restore-files -e backup=opened -e files=/etc/kubernetes/ssl,/etc/etcd.env --limit node1
+#   rrecover play restore-files -i inventory/mycluster -e backup=opened -e files=/etc/etcd.env --limit node1
 #
-# `opened` is the directory made by `rrecover backup fetch`. Without `files`, everything the backup has for the
-# host is restored. Replaced files are kept in /var/lib/rrecover/<run>/replaced. Hosts are done one at a time:
-# services that use the files are restarted, and etcd must have quorum before the next host.
+# Replaced files are kept in `/var/lib/rrecover/RUN/replaced`. Hosts are done one at a time: services that use the
+# files are restarted, and etcd must have quorum before the next host.
 - name: Restore files
   hosts: all
   serial: 1

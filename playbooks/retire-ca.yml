@@ -1,8 +1,8 @@
-# Ends the trust in the old authority (CA) and the old key of service accounts, after `replace-ca`.
+# Stops trusting the old CA and the old service account signing key, after `replace-ca`.
 #
-#   rrecover play retire-ca
+#   rrecover play retire-ca -i inventory/mycluster
 #
-# From then on, kubeconfigs and tokens that were handed out before `replace-ca` are refused: hand out new ones first. Pods
+# From then on, kubeconfigs and tokens that were issued before `replace-ca` are refused: hand out new ones first. Pods
 # get new tokens by themselves, and the run waits until all have one.
 - decide: retire-ca
 

@@ -1,9 +1,8 @@
 # Adds the new hosts in `kube_node` as worker nodes.
 #
-#   rrecover play scale [--limit NEW]
+#   rrecover play scale -i inventory/mycluster --limit node4
 #
-# Existing nodes are left alone; programs, settings and images are copied from one of them. Labels and taints
-# come from Kubespray's node_labels and node_taints. `-e node_images=all` copies the workloads' images too.
+# Existing nodes are left alone; binaries, configuration and images are copied from one of them.
 - decide: scale
 - import_playbook: parts/kubeadm.yml
 - import_playbook: parts/join.yml

@@ -1,12 +1,10 @@
-# Clears what a restored snapshot doesn't know: the world went on after it was taken.
+# Cleans up pods and nodes that have changed since a restored snapshot was taken.
 #
-#   rrecover play tidy-after-restore
+#   rrecover play tidy-after-restore -i inventory/mycluster --check
 #
-# Pods that run on nodes but aren't in etcd any more are ended, and hosts whose node is missing register again: both by a
-# restart of their kubelet, which leaves all other pods running. Nodes that are back although their machines are gone are
-# named, and deleted if you say that they are off: -e rr_fence_confirmed=NODE[,NODE…]
-#
-# --check only shows what would be done.
+# Pods that run on nodes but aren't in etcd any more are stopped, and hosts whose node is missing register again: both
+# by a restart of their kubelet, which leaves all other pods running. Nodes that are back although their machines are
+# gone are listed, and deleted if you name them in `rr_fence_confirmed`.
 - decide: tidy-after-restore
 
 - name: Delete nodes whose machines are gone

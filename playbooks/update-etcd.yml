@@ -1,12 +1,11 @@
 # Updates etcd to another patch release, or from 3.4 to 3.5, one member at a time.
 #
-#   rrecover play update-etcd -e etcd_programs=DIRECTORY
+#   rrecover play update-etcd -i inventory/mycluster -e etcd_programs=etcd-v3.5.26-linux-amd64
 #
-# DIRECTORY is on this machine and has `etcd`, `etcdctl` and `etcdutl`, as a release archive of etcd unpacks them.
 # Every member must be healthy before the next one is restarted.
 #
-# From 3.5.26 on, etcd removes members at its start that only its database still has, and that 3.6 would take for
-# members. Run `rrecover diagnose` afterwards, and before you update to 3.6 by other means.
+# From 3.5.26 on, etcd removes stale members from its database when it starts; 3.6 would load them as members. Run
+# `rrecover diagnose` afterwards, and before you update to 3.6 by other means.
 - name: Update etcd
   hosts: etcd
   serial: 1

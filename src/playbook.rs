@@ -1,5 +1,7 @@
 //! The playbooks that are built in, and the language that all are written in.
 
+pub(crate) mod reference;
+
 pub use rrecover_playbook::playbook::*;
 
 use crate::distribution::MOVED_PARTS;

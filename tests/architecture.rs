@@ -23,7 +23,7 @@ const RECOVERY: &Table = &[
     ("lab", &["error", "redact", "template", "transport"]),
     ("modules", &["steps"]),
     (OLD_PATHS, &["*"]),
-    ("playbook", &["modules", "template"]),
+    ("playbook", &["modules", "template", "yaml"]),
     ("probe", &["cluster", "formats", "redact", "transport"]),
     (
         "recovery",
@@ -115,8 +115,10 @@ const FAMILIES: [(&[&str], &[&str]); 5] = [
     (&["rke", "rke1"], &["rke1"]),
 ];
 
-/// Where every distribution may be named: the registries of distributions and steps, the released paths, and the lab.
-const REGISTRIES: [&str; 5] = [
+/// Where every distribution may be named: the registries of distributions, steps and variables, the released paths, and the
+/// lab.
+const REGISTRIES: [&str; 6] = [
+    "src/playbook/variables.yml",
     "src/distribution/mod.rs",
     "src/steps/mod.rs",
     "src/old_paths.rs",

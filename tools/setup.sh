@@ -31,6 +31,8 @@ want doas doas
 want dropbear dropbear-bin
 want busybox busybox
 want fish fish
+want zsh zsh
+want groff groff-base
 want tcsh tcsh
 want curl curl
 want skopeo skopeo

@@ -5,6 +5,7 @@
 mod advised;
 pub mod backup;
 pub mod catalog;
+mod completion;
 pub mod configuration;
 pub mod cycle;
 pub mod diagnose;
@@ -12,11 +13,13 @@ pub mod exec;
 pub mod inventory;
 pub mod inventory_change;
 pub mod lab;
+mod manual;
 pub mod meta;
 mod misplaced;
 pub mod options;
 pub mod plan;
 pub mod play;
+mod playbook_help;
 pub mod playbooks;
 pub mod resume;
 pub mod run;
@@ -77,13 +80,17 @@ enum Command {
     Lab(lab::LabArgs),
     /// Print the completion script for a shell.
     Completions(meta::CompletionsArgs),
-    /// Print the manual page, or that of a command: `rrecover man play`.
+    /// Print the manual page of rrecover, of a command or of a playbook: `rrecover man remove-node`.
     Man(meta::ManArgs),
 }
 
 /// Runs the command line of this process.
 pub fn main() -> ExitCode {
     let screen = Screen::new(OutputForm::Human, 0);
+    if let Ok(line) = std::env::var(completion::LINE) {
+        screen.result(&completion::complete(Cli::command(), &line));
+        return ExitCode::SUCCESS;
+    }
     let cli = match Cli::try_parse() {
         Ok(cli) => cli,
         Err(error) => return usage(&error, &screen),
@@ -131,6 +138,10 @@ fn show_progress() {
 /// Help and version end well; anything else is a usage error.
 fn usage(error: &clap::Error, screen: &Screen) -> ExitCode {
     let words: Vec<String> = std::env::args().collect();
+    if let Some(help) = playbook_help::requested(error, &words) {
+        screen.page(&help);
+        return ExitCode::SUCCESS;
+    }
     let meant = playbooks::meant(error, &words).or_else(|| misplaced::meant(error, &words));
     if let Some(failure) = meant {
         return screen.fail(&failure);
@@ -167,6 +178,10 @@ async fn run(command: Command, screen: &Screen) -> Result<ExitCode, Failure> {
         Command::Lab(args) => lab::run(args).await?,
         Command::Completions(args) => meta::completions(&args, &mut Cli::command()),
         Command::Man(args) => {
+            if let Some(summary) = meta::install(&args, Cli::command())? {
+                screen.result(&summary);
+                return Ok(ExitCode::SUCCESS);
+            }
             let page = meta::page(&args, Cli::command())?;
             if std::io::stdout().is_terminal() {
                 if !meta::read_with_man(&page) {

@@ -57,7 +57,8 @@ pub struct TargetOptions {
 /// What of the playbooks is run, and where.
 #[derive(Debug, Clone, Args)]
 pub struct Selection {
-    /// Built-in playbooks (see `rrecover playbooks`) or paths to your own.
+    /// Built-in playbooks (see `rrecover playbooks`) or paths to your own. After the name of a built-in one,
+    /// `--help` shows its purpose, variables and examples.
     #[arg(required = true, value_name = "PLAYBOOK")]
     pub playbooks: Vec<String>,
     /// Change only these hosts. All others are still checked and counted.

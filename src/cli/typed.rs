@@ -46,8 +46,13 @@ pub(super) fn leave_out(variables: Vec<String>) {
 
 /// The inventories that a command line names, as they were typed.
 pub(super) fn inventories(grammar: &Command, arguments: &[String]) -> Vec<String> {
+    values(grammar, arguments, "inventory")
+}
+
+/// The values that a command line gives to the argument with this ID, as they were typed.
+pub(super) fn values(grammar: &Command, arguments: &[String], id: &str) -> Vec<String> {
     let line = Line::read(grammar, arguments.to_vec()).unwrap_or_default();
-    line.given.get("inventory").cloned().unwrap_or_default().concat()
+    line.given.get(id).cloned().unwrap_or_default().concat()
 }
 
 /// The arguments of this process for the undo of `run`, with the inventory, variables and connection options of that

@@ -42,6 +42,7 @@ pub(super) const INITIAL_CLUSTER: [&str; 2] =
     ["etcd_initial_cluster_state", "etcd_initial_cluster_token"];
 
 /// The variables that this file reads, beside those of [`super::paths`].
+#[deprecated(note = "it is no longer updated; the help of each playbook lists its variables")]
 pub const VARIABLES: [&str; 26] = [
     "access_ip",
     "access_ip6",

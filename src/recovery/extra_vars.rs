@@ -5,14 +5,10 @@
 
 use super::session::Session;
 use super::wanted::{MARKS, groups_as_variables};
-use crate::cluster::kube::paths::KubePaths;
-use crate::cluster::paths::EtcdPaths;
-use crate::cluster::wanted;
 use crate::error::{Problem, Problems, did_you_mean, near_matches};
 use crate::inventory::{Inventory, mentions};
-use crate::playbook::{Entry, Playbook, built_in_texts};
+use crate::playbook::{Entry, Playbook, reference};
 use crate::transport::Target;
-use regex::Regex;
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
@@ -117,12 +113,10 @@ fn unread(session: &Session, playbooks: &[Playbook], typed: &[String]) -> Vec<Un
     if given.is_empty() {
         return Vec::new();
     }
-    let built_in = built_in_texts();
     let ours = variables();
     let is_read = |name: &str| {
         ours.contains(name)
             || MARKS.contains(&name)
-            || built_in.iter().any(|text| mentions(text, name))
             || inventory.sets(name)
             || inventory.may_read(name)
     };
@@ -132,7 +126,7 @@ fn unread(session: &Session, playbooks: &[Playbook], typed: &[String]) -> Vec<Un
     }
     let Some(own) = own_texts(session, playbooks, typed) else { return Vec::new() };
     unread.retain(|(name, _)| !own.iter().any(|text| mentions(text, name)));
-    let known = known(&ours, &built_in, inventory);
+    let known = known(&ours, inventory);
     let unread = unread.into_iter().map(|(name, variable)| {
         let shared = variable.location.is_some() || name.starts_with(ANSIBLE);
         Unread { name: name.clone(), near: near(name, &known, shared), shared }
@@ -151,26 +145,17 @@ fn near(name: &str, known: &BTreeSet<String>, strict: bool) -> Vec<String> {
     near_matches(tail, tails).iter().map(|tail| format!("{prefix}{tail}")).collect()
 }
 
-/// The variables that the program itself reads.
+/// The variables that built-in playbooks and connections read.
 fn variables() -> BTreeSet<&'static str> {
-    let cluster = wanted::VARIABLES.into_iter().chain(super::wanted::VARIABLES);
-    let cluster = cluster.chain([wanted::RESTORE_FROM]);
-    let paths = EtcdPaths::VARIABLES.into_iter().chain(KubePaths::VARIABLES);
-    let events = wanted::events::VARIABLES;
-    cluster.chain(paths).chain(events).chain(Target::variables()).collect()
+    let declared = reference::variables().map(|variable| variable.name.as_str());
+    declared.chain(Target::variables()).collect()
 }
 
 /// What a misspelt name may have been meant to be.
-fn known(ours: &BTreeSet<&str>, built_in: &[&str], inventory: &Inventory) -> BTreeSet<String> {
+fn known(ours: &BTreeSet<&str>, inventory: &Inventory) -> BTreeSet<String> {
     // The groups are refused as variables, with the command that marks hosts.
     let mut known: BTreeSet<String> = ours.iter().chain(&MARKS).map(ToString::to_string).collect();
     known.extend(inventory.names().map(str::to_owned));
-    // What playbooks read and do without: their options.
-    if let Ok(options) = Regex::new(r"\b([a-z]\w*) *\| *default\(") {
-        for text in built_in {
-            known.extend(options.captures_iter(text).map(|found| found[1].to_owned()));
-        }
-    }
     known
 }
 
@@ -228,8 +213,7 @@ mod tests {
 
     #[test]
     fn variables_of_other_tools_are_no_misspelt_ones_of_ours() {
-        let known =
-            known(&variables(), &built_in_texts(), &Inventory::load(&Sources::default()).unwrap());
+        let known = known(&variables(), &Inventory::load(&Sources::default()).unwrap());
         for (name, strict, found) in [
             ("etcd_snapshto", false, "etcd_snapshot"),
             ("etcd_snapshto", true, "etcd_snapshot"),

@@ -126,10 +126,6 @@ pub(super) fn groups_as_variables(inventory: &Inventory) -> Vec<Problem> {
     given.map(problem).collect()
 }
 
-/// The variables that this file reads.
-pub(super) const VARIABLES: [&str; 5] =
-    ["backup", "etcd_signing_dir", "etcd_snapshot", "etcd_snapshot_sha256", "skip_confirmation"];
-
 /// Checks the operator's snapshot here, before any host is asked for anything.
 fn snapshot(path: &Path, digest: Option<&Value>) -> Result<SnapshotFile, Failure> {
     let file = snapshot_file::inspect(path)

@@ -1,7 +1,9 @@
 //! The command line as a user meets it: its whole reference, its exit codes, its first words.
 #![expect(clippy::expect_used, reason = "a test says what failed by failing")]
 
+mod completion;
 mod inventory;
+mod manual;
 mod vault;
 
 use assert_cmd::Command;
@@ -145,6 +147,8 @@ fn a_variable_that_nothing_reads_is_named() {
     said("recover-control-plane", "surprise=x").stderr(contains("`-e surprise=…` has no effect"));
     // Kubespray's own looks like one of ours, and stops nobody.
     said("remove-node", "drain_fallback_grace_period=300").stderr(contains("has no effect"));
+    // A word that only occurs in a playbook's text is not a variable.
+    said("remove-node", "nodes=x").stderr(contains("did you mean `node`"));
     said("own/site.yml", "wrod=x").stderr(contains("`-e wrod=…` has no effect"));
     rrecover(&home, &["diagnose", "-i", "hosts.ini", "-e", "broken_etdc=node1"])
         .assert()
@@ -248,27 +252,6 @@ fn the_manual_and_completions_are_generated() {
     }
     rrecover(&home, &["playbooks"]).assert().success().stdout(contains("recover-control-plane"));
     rrecover(&home, &["runs"]).assert().success().stdout(contains("no runs"));
-}
-
-#[test]
-fn every_page_that_the_manual_names_can_be_had() {
-    let home = home();
-    let page = |command: &[&str]| {
-        let output = rrecover(&home, &[&["man"], command].concat()).assert().success();
-        String::from_utf8_lossy(&output.get_output().stdout).into_owned()
-    };
-    let named = |page: &str| -> Vec<String> {
-        let pages = page.lines().filter_map(|line| line.strip_suffix("(1)"));
-        pages.map(|name| name.replace('\\', "")).collect()
-    };
-    let all = named(&page(&[]));
-    assert!(all.contains(&"rrecover-play".to_owned()), "{all:?}");
-    for name in &all {
-        let command = name.trim_start_matches("rrecover-");
-        assert!(page(&[command]).contains(".TH"), "{name}");
-    }
-    assert!(page(&["backup", "create"]).contains("recipient"));
-    rrecover(&home, &["man", "pley"]).assert().code(1).stderr(contains("did you mean `play`"));
 }
 
 #[test]

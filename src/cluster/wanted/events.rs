@@ -17,6 +17,7 @@ const PEER_PORT: u16 = 2382;
 const UNIT: &str = "etcd-events";
 
 /// The variables that this file reads.
+#[deprecated(note = "it is no longer updated; the help of each playbook lists its variables")]
 pub const VARIABLES: [&str; 5] = [
     "etcd_events_access_address",
     "etcd_events_client_url",

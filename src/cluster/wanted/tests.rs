@@ -90,42 +90,6 @@ fn a_node_has_an_address_of_each_family_of_its_cluster() {
     }
 }
 
-/// Who misspells one of them is told, and whoever writes it right is not.
-#[test]
-fn every_variable_that_is_read_is_in_the_list() {
-    let source = include_str!("../wanted.rs");
-    let (_, code) = source.split_once("/// A variable of a host, rendered").unwrap();
-    let literals = regex::Regex::new(r#""([a-z]+(?:_[a-z]+)*)""#).unwrap();
-    let groups_and_words = [
-        "all",
-        "etcd",
-        "lb",
-        "host",
-        "kubeadm",
-        "true",
-        "yes",
-        "on",
-        "false",
-        "no",
-        "off",
-        "broken_etcd",
-        "kube_control_plane",
-        "broken_kube_control_plane",
-        "kube_node",
-        "ansible_host",
-        "ansible_ssh_host",
-        "scale",
-    ];
-    let read: Vec<&str> =
-        literals.captures_iter(code).map(|found| found.extract::<1>().1[0]).collect();
-    let missing: Vec<_> = read
-        .iter()
-        .filter(|name| !VARIABLES.contains(name) && !groups_and_words.contains(name))
-        .collect();
-    assert!(missing.is_empty(), "{missing:?}");
-    assert!(read.len() > 20, "the pattern finds nothing any more");
-}
-
 #[test]
 fn hosts_of_microshift_are_no_members_of_one_cluster() {
     let one = "[etcd]\nn1 ip=10.0.0.1\n[microshift]\nn1\n";
