@@ -17,6 +17,7 @@ mod formats;
 pub mod inventory;
 pub mod lab;
 pub mod modules;
+mod monitoring;
 mod old_paths;
 pub mod playbook;
 mod probe;

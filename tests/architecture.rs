@@ -11,7 +11,17 @@ type Table = [(&'static str, &'static [&'static str])];
 const RECOVERY: &Table = &[
     (
         "backup",
-        &["clients", "cluster", "error", "formats", "probe", "redact", "report", "transport"],
+        &[
+            "clients",
+            "cluster",
+            "error",
+            "formats",
+            "monitoring",
+            "probe",
+            "redact",
+            "report",
+            "transport",
+        ],
     ),
     ("cli", &["*"]),
     ("clients", &["cluster", "formats", "modules", "probe", "template", "transport"]),
@@ -22,6 +32,7 @@ const RECOVERY: &Table = &[
     ("inventory", &["cluster", "error"]),
     ("lab", &["error", "redact", "template", "transport"]),
     ("modules", &["steps"]),
+    ("monitoring", &["cluster", "inventory", "journal", "playbook", "redact"]),
     (OLD_PATHS, &["*"]),
     ("playbook", &["modules", "template", "yaml"]),
     ("probe", &["cluster", "formats", "redact", "transport"]),

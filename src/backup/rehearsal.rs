@@ -2,6 +2,7 @@
 
 use super::{Api, Backup, Console, ControlPlane, Identities, Inventory, REHEARSED, Store, Twin};
 use crate::error::{Failure, Kind};
+use crate::monitoring::Exposition;
 use jiff::Timestamp;
 use serde::Serialize;
 use std::collections::BTreeMap;
@@ -104,42 +105,27 @@ impl Rehearsal {
 
     /// The result in Prometheus' text format.
     pub(crate) fn metrics(&self) -> String {
-        let cluster = self.cluster.replace('\\', "\\\\").replace('"', "\\\"");
-        let mut text = String::new();
-        let mut metric = |name: &str, help: &str, value: String| {
-            text.push_str(&format!(
-                "# HELP rrecover_{name} {help}\n# TYPE rrecover_{name} gauge\n\
-                 rrecover_{name}{{cluster=\"{cluster}\"}} {value}\n"
-            ));
-        };
-        let seconds =
-            |at: &str| at.parse::<Timestamp>().map_or(0, Timestamp::as_second).to_string();
-        let success = u8::from(self.problems.is_empty()).to_string();
-        metric("rehearsal_success", "Whether the newest backup would save the cluster.", success);
-        let at = seconds(&self.rehearsed_at);
-        metric("rehearsal_timestamp_seconds", "When that was tried.", at);
+        let mut metrics = Exposition::new(Some(&self.cluster));
+        let seconds = |at: &str| at.parse::<Timestamp>().map_or(0, Timestamp::as_second);
+        let gauge = ("rehearsal_success", "Whether the newest backup would save the cluster.");
+        metrics.set(gauge, &[], u8::from(self.problems.is_empty()));
+        let gauge = ("rehearsal_timestamp_seconds", "When that was tried.");
+        metrics.set(gauge, &[], seconds(&self.rehearsed_at));
         if let Some(at) = &self.taken_at {
-            metric("backup_timestamp_seconds", "When that backup was taken.", seconds(at));
+            let gauge = ("backup_timestamp_seconds", "When that backup was taken.");
+            metrics.set(gauge, &[], seconds(at));
         }
         if self.problems.is_empty() {
-            let took = format!("{:.1}", self.seconds);
-            metric("rehearsal_duration_seconds", "How long the restore took.", took);
+            let gauge = ("rehearsal_duration_seconds", "How long the restore took.");
+            metrics.set(gauge, &[], format!("{:.1}", self.seconds));
         }
         if let Some(revision) = self.revision {
-            metric(
-                "backup_etcd_revision",
-                "The revision of etcd in that backup.",
-                revision.to_string(),
-            );
-        }
-        if !self.objects.is_empty() {
-            let name = "rrecover_backup_objects";
-            text.push_str(&format!("# HELP {name} Objects in that backup.\n# TYPE {name} gauge\n"));
+            let gauge = ("backup_etcd_revision", "The revision of etcd in that backup.");
+            metrics.set(gauge, &[], revision);
         }
         for (kind, count) in &self.objects {
-            let labels = format!("cluster=\"{cluster}\",kind=\"{kind}\"");
-            text.push_str(&format!("rrecover_backup_objects{{{labels}}} {count}\n"));
+            metrics.set(("backup_objects", "Objects in that backup."), &[("kind", kind)], count);
         }
-        text
+        metrics.to_string()
     }
 }

@@ -10,6 +10,7 @@ pub mod configuration;
 pub mod cycle;
 pub mod diagnose;
 pub mod exec;
+mod files;
 pub mod inventory;
 pub mod inventory_change;
 pub mod lab;
@@ -46,7 +47,7 @@ use std::process::ExitCode;
 /// contacted); 2 a host failed; 3 refused by a safety rule or by you, or a snapshot cannot be used (nothing was
 /// changed); 4 a host was unreachable (for `diagnose`: all were); 5 interrupted: `rrecover resume` goes on, if
 /// anything was begun; 6 not verified: the cluster does not match the plan, or a backup's restore could not be
-/// tested.
+/// tested; 10 warning, 11 critical, 12 unknown (only `diagnose --exit-code`).
 #[derive(Debug, Parser)]
 #[command(name = "rrecover", version, max_term_width = 100)]
 struct Cli {
@@ -155,11 +156,12 @@ async fn run(command: Command, screen: &Screen) -> Result<ExitCode, Failure> {
     let text = match command {
         Command::Play(args) => return play::run(args).await,
         Command::Plan(args) => return Box::pin(plan::run(args)).await,
-        Command::Diagnose(args) => return diagnose::run(args).await,
+        Command::Diagnose(args) => return Box::pin(diagnose::run(args)).await,
         Command::Backup(args) => return Box::pin(backup::run(args)).await,
         Command::Exec(args) => return exec::run(args).await,
         Command::Resume(args) => return Err(resume::run_shared(&args, screen).await),
         Command::Undo(args) => return Box::pin(undo::run(args)).await,
+        Command::Runs(args) if args.is_json() => runs::run(&args).await?,
         Command::Runs(args) => {
             screen.page(&runs::run(&args).await?);
             return Ok(ExitCode::SUCCESS);

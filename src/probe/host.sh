@@ -208,14 +208,7 @@ if [ ! -s "$db" ]; then
 fi
 
 section log
-if [ -n "$pod" ]; then
-	last=$(pod_log)
-	[ -z "$last" ] || tail -n 200 "$last" 2>/dev/null | lines
-elif [ "$deployment" = container ]; then
-	timeout 2 docker logs --tail 200 etcd 2>&1 | lines
-elif command -v journalctl >/dev/null 2>&1; then
-	timeout 2 journalctl -u "$unit" -n 200 --no-pager -o cat 2>/dev/null | lines
-fi
+etcd_log 2 | lines
 
 # What the settings name for TLS, as NAME=PATH.
 own='' ca='' peer_certificate='' peer_key='' peer_ca=''

@@ -39,6 +39,7 @@ mod variables;
 mod wanted;
 
 pub use events::EVENTS;
+pub(crate) use newest_backup::newest_backup_in;
 pub(crate) use observe::Patience;
 pub use operator::{Answer, Operator};
 pub(crate) use overruled::Given;

@@ -10,10 +10,14 @@ use std::env;
 pub(super) async fn newest_backup() -> Option<Result<SeenBackup, String>> {
     let place = env::var("RRECOVER_BACKUP_STORE").ok()?;
     let cluster = env::var("RRECOVER_BACKUP_CLUSTER").ok()?;
-    Some(newest_in(&place, &cluster).await.map_err(|error| error.to_string()))
+    Some(newest_backup_in(&place, &cluster).await.map_err(|error| error.to_string()))
 }
 
-async fn newest_in(place: &str, cluster: &str) -> Result<SeenBackup, BackupError> {
+/// The newest usable backup of a cluster in a store, whoever signed it.
+pub(crate) async fn newest_backup_in(
+    place: &str,
+    cluster: &str,
+) -> Result<SeenBackup, BackupError> {
     let store = Store::open(place, cluster)?;
     let backup = Backup::newest(&store, None, |_, _| ()).await?;
     let taken_at = backup.manifest.taken_at.parse::<Timestamp>();

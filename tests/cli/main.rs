@@ -4,6 +4,10 @@
 mod completion;
 mod inventory;
 mod manual;
+mod monitoring;
+#[path = "../support/promtool.rs"]
+#[expect(clippy::unwrap_used, reason = "a test says what failed by failing")]
+mod promtool;
 mod vault;
 
 use assert_cmd::Command;

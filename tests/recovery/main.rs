@@ -26,6 +26,9 @@ mod cut_off;
 #[path = "../support/crash_matrix.rs"]
 mod crash_matrix;
 
+#[path = "../support/promtool.rs"]
+mod promtool;
+
 #[path = "../support/witness.rs"]
 mod witness;
 
@@ -46,6 +49,7 @@ mod k3s;
 mod killed;
 mod layouts;
 mod microshift;
+mod monitored;
 mod newer_data;
 mod openshift3;
 mod openshift4;

@@ -2,11 +2,14 @@
 
 use super::{SignerArgs, StoreArgs, complete};
 use crate::backup::{Backup, Listed, list as list_backups, newest, prune as prune_backups};
+use crate::cli::options::OutputForm;
 use crate::cli::runs::times::whole;
 use crate::cli::screen::Screen;
 use crate::error::Failure;
 use crate::report::{mebibytes, table};
 use clap::Args;
+use serde_json::{Value, json};
+use std::collections::BTreeSet;
 use std::num::NonZeroUsize;
 use std::process::ExitCode;
 
@@ -15,6 +18,9 @@ use std::process::ExitCode;
 pub(super) struct ListArgs {
     #[command(flatten)]
     store: StoreArgs,
+    /// Output format.
+    #[arg(long, short, value_enum, default_value = "human")]
+    output: OutputForm,
 }
 
 /// What `rrecover backup show` takes.
@@ -42,14 +48,43 @@ pub(super) struct PruneArgs {
 pub(super) async fn list(args: &ListArgs, screen: &Screen) -> Result<ExitCode, Failure> {
     let store = args.store.open(screen)?;
     let listed = list_backups(&store).await?;
-    if listed.is_empty() {
-        screen.page(&format!("there are no backups of {} yet", store.cluster()));
-        return Ok(ExitCode::SUCCESS);
+    match args.output {
+        OutputForm::Json => listed.iter().for_each(|one| screen.result(&event(one).to_string())),
+        OutputForm::Human if listed.is_empty() => {
+            screen.page(&format!("there are no backups of {} yet", store.cluster()));
+        }
+        OutputForm::Human => {
+            let header = ["BACKUP", "TAKEN", "SIZE", "CONTENTS"].map(str::to_owned).to_vec();
+            let rows: Vec<_> = std::iter::once(header).chain(listed.iter().map(row)).collect();
+            screen.page(&table(&rows));
+        }
     }
-    let header = ["BACKUP", "TAKEN", "SIZE", "CONTENTS"].map(str::to_owned).to_vec();
-    let rows: Vec<_> = std::iter::once(header).chain(listed.iter().map(row)).collect();
-    screen.page(&table(&rows));
     complete(listed.iter().flat_map(|one| &one.backup).map(|backup| &backup.manifest))
+}
+
+/// One backup as `--output json` prints it.
+fn event(listed: &Listed<'_>) -> Value {
+    let manifest = listed.backup.as_ref().map(|backup| &backup.manifest);
+    let state = match manifest {
+        Ok(manifest) if manifest.missing.is_empty() => "complete",
+        Ok(_) => "incomplete",
+        Err(_) => "unusable",
+    };
+    let (error, manifest) = (manifest.err().map(ToString::to_string), manifest.ok());
+    let parts = manifest.iter().flat_map(|manifest| &manifest.parts);
+    json!({
+        "event": "backup",
+        "version": crate::event::VERSION,
+        "id": listed.id,
+        "state": state,
+        "error": error,
+        "taken_at": manifest.map(|manifest| &manifest.taken_at),
+        "stored_bytes": parts.clone().map(|part| part.stored_bytes).sum::<u64>(),
+        "contents": parts.map(|part| part.content).collect::<BTreeSet<_>>(),
+        "etcd": manifest.map(|manifest| &manifest.etcd),
+        "missing": manifest.map(|manifest| &manifest.missing),
+        "rehearsed": listed.backup.as_ref().is_ok_and(Backup::is_rehearsed),
+    })
 }
 
 fn row(listed: &Listed<'_>) -> Vec<String> {

@@ -3,12 +3,11 @@
 use super::SignedArgs;
 use super::place::PlaceArgs;
 use crate::backup::{Identities, Rehearsal};
+use crate::cli::files;
 use crate::cli::screen::Screen;
 use crate::error::{Failure, Kind};
 use clap::Args;
-use std::io::Write as _;
-use std::os::unix::fs::PermissionsExt as _;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::process::ExitCode;
 
 /// What `rrecover backup rehearse` takes.
@@ -42,10 +41,10 @@ pub(super) async fn run(args: RehearseArgs, screen: &Screen) -> Result<ExitCode,
     // Every failure is a result, so that an alert sees it.
     let store = rehearsed.await.map_err(|failure| rehearsal.problems.push(failure.message));
     if let Some(path) = &args.report {
-        write(path, &rehearsal.text()?)?;
+        files::replace(path, rehearsal.text()?.as_bytes(), files::PUBLIC)?;
     }
     if let Some(path) = &args.metrics {
-        write(path, &rehearsal.metrics())?;
+        files::replace(path, rehearsal.metrics().as_bytes(), files::PUBLIC)?;
     }
     if let Ok(store) = store
         && rehearsal.problems.is_empty()
@@ -63,19 +62,4 @@ pub(super) async fn run(args: RehearseArgs, screen: &Screen) -> Result<ExitCode,
     Err(Failure::new(Kind::Unverified, message).hint(
         "take one with `rrecover backup create`, which saves etcd and the control planes' files",
     ))
-}
-
-/// Replaces a file as a whole: others read it at any time.
-fn write(path: &Path, text: &str) -> Result<(), Failure> {
-    let directory = path.parent().filter(|parent| !parent.as_os_str().is_empty());
-    let written = tempfile::NamedTempFile::new_in(directory.unwrap_or(Path::new("."))).and_then(
-        |mut file| {
-            file.write_all(text.as_bytes())?;
-            file.as_file().set_permissions(std::fs::Permissions::from_mode(0o644))?;
-            Ok(file.persist(path)?)
-        },
-    );
-    written.map(drop).map_err(|error| {
-        Failure::new(Kind::Usage, format!("cannot write `{}`: {error}", path.display()))
-    })
 }

@@ -7,6 +7,7 @@ mod timeline;
 pub(super) mod times;
 mod verify;
 
+use super::options::OutputForm;
 use super::state::{StateOption, unknown};
 use super::{Cli, typed};
 use crate::error::{Failure, Kind};
@@ -15,6 +16,7 @@ use crate::journal::{Invocation, JournalError, Run, Step, StepState, TaskNames};
 use crate::recovery::undo::History;
 use crate::report::table;
 use clap::{Args, CommandFactory as _, Subcommand};
+use serde_json::{Value, json};
 use std::path::{Path, PathBuf};
 
 pub use crate::recovery::journal::directory;
@@ -26,13 +28,35 @@ pub struct RunsArgs {
     #[command(subcommand)]
     what: Option<RunsCommand>,
     #[command(flatten)]
+    list: ListArgs,
+    #[command(flatten)]
     shared: StateOption,
+}
+
+/// What `rrecover runs list` takes; it is the default subcommand.
+#[derive(Debug, Args)]
+struct ListArgs {
+    /// Output format of the list.
+    #[arg(long, short, value_enum, default_value = "human")]
+    output: OutputForm,
+}
+
+impl RunsArgs {
+    /// Whether the result is JSON, which must not be wrapped.
+    pub(super) fn is_json(&self) -> bool {
+        let json = |list: &ListArgs| list.output == OutputForm::Json;
+        match &self.what {
+            None => json(&self.list),
+            Some(RunsCommand::List(list)) => json(list) || json(&self.list),
+            Some(_) => false,
+        }
+    }
 }
 
 #[derive(Debug, Subcommand)]
 enum RunsCommand {
     /// List all runs, newest first.
-    List,
+    List(ListArgs),
     /// Show the steps of a run.
     Show {
         /// The run's ID, or its first characters [default: the latest run].
@@ -59,8 +83,12 @@ enum RunsCommand {
 pub async fn run(args: &RunsArgs) -> Result<String, Failure> {
     let known = args.shared.runs().await?;
     match &args.what {
-        None | Some(RunsCommand::List) => {
+        None | Some(RunsCommand::List(_)) => {
             let runs = known.list()?;
+            if args.is_json() {
+                let lines: Vec<String> = runs.iter().map(|run| event(run).to_string()).collect();
+                return Ok(lines.join("\n"));
+            }
             if runs.is_empty() {
                 return Ok(format!("there are no runs in `{}`", known.root.display()));
             }
@@ -109,6 +137,25 @@ fn row(run: &Run) -> Vec<String> {
         playbooks,
         call.map(|call| inventories(call).join(" ")).unwrap_or_default(),
     ]
+}
+
+/// One run as `--output json` prints it.
+fn event(run: &Run) -> Value {
+    let (call, state) = (run.invocation.as_ref(), run.state.as_ref().ok());
+    let exit_code = state.and_then(|state| state.finished.as_ref()).map(|(_, code)| code);
+    json!({
+        "event": "run",
+        "version": crate::event::VERSION,
+        "run": run.id,
+        "state": Standing::of(run).word(),
+        "exit_code": exit_code,
+        "started_at": state.map(|state| &state.started_at),
+        "finished_at": exit_code.and(state).map(|state| &state.last_at),
+        "playbooks": call.map(|call| &call.playbooks),
+        "inventories": call.map(inventories),
+        "user": call.map(|call| &call.user),
+        "directory": run.directory.to_string_lossy(),
+    })
 }
 
 /// Which cluster a run was on: the inventories that were named, or else the one that was found.

@@ -34,17 +34,25 @@ impl Standing {
             None => Self::Interrupted,
         }
     }
+
+    /// The state in one word. Scripts read it.
+    pub(super) fn word(self) -> &'static str {
+        match self {
+            Self::Running => "running",
+            Self::Interrupted => "interrupted",
+            Self::Refused => "refused",
+            Self::Failed(_) => "failed",
+            Self::Succeeded => "succeeded",
+            Self::Unreadable => "unreadable",
+        }
+    }
 }
 
 impl fmt::Display for Standing {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Running => f.write_str("running"),
-            Self::Interrupted => f.write_str("interrupted"),
-            Self::Refused => f.write_str("refused"),
             Self::Failed(code) => write!(f, "failed (exit code {code})"),
-            Self::Succeeded => f.write_str("succeeded"),
-            Self::Unreadable => f.write_str("unreadable"),
+            other => f.write_str(other.word()),
         }
     }
 }

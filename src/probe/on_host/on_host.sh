@@ -265,6 +265,18 @@ pod_log() {
 	ls -t $pod_logs 2>/dev/null | head -n 1
 }
 
+# etcd_log SECONDS: the last lines of etcd's log, as far as they can be read in that time.
+etcd_log() {
+	if [ -n "$pod" ]; then
+		last=$(pod_log)
+		[ -z "$last" ] || tail -n 200 "$last" 2>/dev/null
+	elif [ "$deployment" = container ]; then
+		timeout "$1" docker logs --tail 200 etcd 2>&1
+	elif command -v journalctl >/dev/null 2>&1; then
+		timeout "$1" journalctl -u "$unit" -n 200 --no-pager -o cat 2>/dev/null
+	fi
+}
+
 # The directory of the container's programs: in it while it runs, else kept, else where a runtime has
 # unpacked its image.
 pod_programs() {

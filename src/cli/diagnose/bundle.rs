@@ -1,0 +1,103 @@
+//! `rrecover diagnose --bundle`: collects what the bundle holds besides the diagnosis.
+
+use super::Diagnosed;
+use crate::cli::files;
+use crate::cli::screen::Screen;
+use crate::cli::session::Session;
+use crate::cli::state::Runs;
+use crate::cluster::status::HostStatus;
+use crate::error::{Failure, Kind};
+use crate::journal::Run;
+use crate::monitoring::Bundle;
+use crate::report::Style;
+use crate::transport::{Command, Pool};
+use futures_util::future::join_all;
+use std::fmt::Display;
+use std::path::Path;
+use std::time::Duration;
+
+/// How many runs a bundle has at most.
+const RUNS: usize = 5;
+/// How long a host may take to print one log.
+const DEADLINE: Duration = Duration::from_secs(20);
+
+/// Writes the bundle. A log that cannot be read is replaced by the reason.
+pub(super) async fn write(
+    path: &Path,
+    session: &Session,
+    pool: &Pool,
+    diagnosed: &Diagnosed,
+    screen: &Screen,
+) -> Result<(), Failure> {
+    let status = &diagnosed.status;
+    let mut bundle =
+        Bundle::new(session.redactor.clone(), &session.inventory, status).map_err(failed)?;
+    let lines = [diagnosed.notes(), vec![diagnosed.findings().text(Style::Plain)]].concat();
+    bundle.text("diagnosis.txt", &lines.join("\n"));
+    bundle.json("diagnosis.json", diagnosed.json());
+
+    let mut logs = Vec::new();
+    for host in session.control_plane() {
+        let Some(seen) = status.hosts.get(&host) else { continue };
+        let scripts = log_scripts(session, &host, seen)?.into_iter();
+        logs.extend(scripts.map(|(service, script)| (host.clone(), service, script)));
+    }
+    let texts = join_all(logs.iter().map(|(host, _, script)| output(pool, host, script))).await;
+    for ((host, service, _), text) in logs.iter().zip(texts) {
+        bundle.log(host, service, &text.unwrap_or_else(|reason| format!("not read: {reason}\n")));
+    }
+
+    let runs = Runs::here().and_then(|runs| runs.list()).unwrap_or_default();
+    for run in runs.iter().filter(|run| is_recovery_of(run, session)).take(RUNS) {
+        bundle.run(run);
+    }
+    let archive =
+        bundle.archive(jiff::Timestamp::now().as_second().unsigned_abs()).map_err(failed)?;
+    files::replace(path, &archive, files::PRIVATE)?;
+    screen.talk(&format!(
+        "wrote the bundle to `{}`; secrets are redacted, host names and addresses are not",
+        path.display()
+    ));
+    Ok(())
+}
+
+fn failed(error: impl Display) -> Failure {
+    Failure::new(Kind::Usage, format!("cannot make the bundle: {error}"))
+}
+
+/// The services of a host, each with the script that prints the end of its log.
+fn log_scripts(
+    session: &Session,
+    host: &str,
+    seen: &HostStatus,
+) -> Result<Vec<(&'static str, String)>, Failure> {
+    let mut scripts = Vec::new();
+    if let Some(etcd) = &seen.etcd {
+        let paths = session.paths(host)?;
+        let found =
+            etcd.layout.as_ref().map_or_else(|| paths.script(host), |it| it.script(&paths, host));
+        scripts.push(("etcd", found + "\netcd_log 15"));
+    }
+    if seen.kube().is_some() {
+        scripts.push(("kubelet", "journalctl -u kubelet -n 200 --no-pager -o cat".to_owned()));
+    }
+    Ok(scripts)
+}
+
+async fn output(pool: &Pool, host: &str, script: &str) -> Result<String, String> {
+    let command = Command::new(script).run_as(pool.run_as(host)).deadline(DEADLINE);
+    let connection = pool.connect(host).await.map_err(|error| error.to_string())?;
+    let output = connection.run(command).await.map_err(|error| error.to_string())?;
+    Ok(format!("{}{}", output.stdout_text(), output.stderr_text()))
+}
+
+/// Whether a run decided something about this cluster. Other playbooks may have printed anything.
+fn is_recovery_of(run: &Run, session: &Session) -> bool {
+    let inventory =
+        |directory: &str, file: &Path| Path::new(directory).join(file).canonicalize().ok();
+    let ours = session.inventory.sources().first().and_then(|file| inventory(".", file));
+    let call = run.invocation.as_ref();
+    let its =
+        call.and_then(|call| inventory(&call.directory, Path::new(call.inventories.first()?)));
+    its.is_some() && its == ours && run.state.as_ref().is_ok_and(|state| state.decision.is_some())
+}

@@ -1,0 +1,174 @@
+//! `rrecover diagnose`: probe and evaluate; strictly read-only.
+
+mod bundle;
+mod metrics;
+
+use super::options::{OutputForm, TargetOptions};
+use super::screen::Screen;
+use super::session::{Opening, Session};
+use super::typed;
+use crate::cluster::assess::assess;
+use crate::cluster::decision::Diagnosis;
+use crate::cluster::kube_view::{KubeDiagnosis, judge};
+use crate::cluster::status::ClusterStatus;
+use crate::distribution::{Distribution, Topic};
+use crate::error::{Failure, Kind};
+use crate::monitoring;
+use crate::recovery::EVENTS;
+use crate::report::{Findings, disagreements, layouts};
+use crate::transport::Pool;
+use clap::Args;
+use futures_util::future::try_join;
+use serde_json::{Value, json};
+use std::path::PathBuf;
+use std::process::ExitCode;
+
+/// What `rrecover diagnose` takes.
+#[derive(Debug, Args)]
+pub struct DiagnoseArgs {
+    /// First show how each host is set up, and which file sets each value of etcd's configuration.
+    #[arg(long)]
+    layout: bool,
+    /// Output format.
+    #[arg(long, short, value_enum, default_value = "human")]
+    output: OutputForm,
+    /// Also write a support bundle, a `.tar.gz` with the diagnosis, logs, inventory and latest runs, without secrets.
+    #[arg(long, value_name = "FILE")]
+    bundle: Option<PathBuf>,
+    /// Exit with 10 for a warning, 11 if the state is critical, and 12 if it is unknown.
+    #[arg(long, help_heading = metrics::HEADING)]
+    exit_code: bool,
+    #[command(flatten)]
+    metrics: metrics::MetricsArgs,
+    #[command(flatten)]
+    target: TargetOptions,
+}
+
+/// All that a diagnosis has observed and concluded.
+struct Diagnosed {
+    diagnosis: Diagnosis,
+    status: ClusterStatus,
+    /// The same for the separate etcd for events.
+    events: Option<(Diagnosis, ClusterStatus)>,
+    kubernetes: Option<KubeDiagnosis>,
+    /// What could not be read or probed, a sentence each.
+    not_checked: Vec<String>,
+}
+
+/// Probes every host and says what is broken.
+///
+/// Exits with 0 when there is a result, whatever it says, and with 4 when no host could be probed. With `--exit-code`,
+/// the severity decides instead.
+pub async fn run(args: DiagnoseArgs) -> Result<ExitCode, Failure> {
+    let screen = Screen::new(args.output, 0);
+    let (session, pool, diagnosed) = match Box::pin(diagnose(&args.target)).await {
+        Ok(result) => result,
+        Err(failure) => {
+            // Otherwise the last good result would stay in the file.
+            if let Err(also) = args.metrics.write(None, &screen).await {
+                screen.fail(&also);
+            }
+            return Err(failure);
+        }
+    };
+    diagnosed.print(&args, &screen);
+    let bundled = match &args.bundle {
+        Some(path) => bundle::write(path, &session, &pool, &diagnosed, &screen).await,
+        None => Ok(()),
+    };
+    pool.close().await;
+    args.metrics.write(Some(&diagnosed), &screen).await.and(bundled)?;
+    let mut hosts = diagnosed.status.hosts.values();
+    Ok(ExitCode::from(if args.exit_code {
+        monitoring::exit_code(diagnosed.findings().severity())
+    } else if hosts.any(|host| host.etcd.is_some() || host.kube.is_some()) {
+        0
+    } else {
+        Kind::Unreachable.exit_code()
+    }))
+}
+
+async fn diagnose(target: &TargetOptions) -> Result<(Session, Pool, Diagnosed), Failure> {
+    let mut session = Session::load(Opening::for_diagnosis(target)?, target, Vec::new())?;
+    session.for_its_cluster()?;
+    session.warn_of_unread_variables();
+    typed::leave_out(session.unread_variables());
+    let wanted = session.wanted("recover-control-plane", None)?;
+    let pool = session.pool()?;
+    let of_main = session.observe_promptly(&pool, &wanted);
+    let (status, events) = try_join(of_main, of_events(&session, &pool)).await?;
+    let diagnosis = assess(&wanted, &status);
+    let kubernetes = judge(&wanted, &status);
+    let mut not_checked = session.not_read();
+    not_checked.extend(not_probed(&status).filter(|_| kubernetes.is_none()));
+    Ok((session, pool, Diagnosed { diagnosis, status, events, kubernetes, not_checked }))
+}
+
+impl Diagnosed {
+    fn findings(&self) -> Findings<'_> {
+        Findings {
+            etcd: (&self.diagnosis, &self.status),
+            events: self.events.as_ref().map(|(diagnosis, status)| (EVENTS, diagnosis, status)),
+            kubernetes: self.kubernetes.as_ref(),
+            complete: self.not_checked.is_empty(),
+        }
+    }
+
+    /// The lines that come before the findings.
+    fn notes(&self) -> Vec<String> {
+        let not_checked = self.not_checked.iter().map(|problem| format!("not checked: {problem}"));
+        not_checked.chain(disagreements(&self.status)).collect()
+    }
+
+    /// The event of `--output json`.
+    fn json(&self) -> Value {
+        let mut event = json!({
+            "event": "diagnosis",
+            "version": crate::event::VERSION,
+            "severity": self.findings().severity(),
+            "status": self.status,
+            "diagnosis": self.diagnosis,
+            "kubernetes": self.kubernetes,
+            "not_checked": self.not_checked,
+        });
+        if let Some((diagnosis, status)) = &self.events {
+            event["events"] = json!({ "status": status, "diagnosis": diagnosis });
+        }
+        event
+    }
+
+    fn print(&self, args: &DiagnoseArgs, screen: &Screen) {
+        match args.output {
+            OutputForm::Human => {
+                self.notes().iter().for_each(|note| screen.talk(note));
+                let layouts = if args.layout { layouts(&self.status) } else { String::new() };
+                let text = layouts + &self.findings().text(screen.result_style());
+                screen.page(&typed::complete(&text));
+            }
+            OutputForm::Json => {
+                let mut event = self.json();
+                typed::complete_value(&mut event);
+                screen.result(&event.to_string());
+            }
+        }
+    }
+}
+
+/// What a distribution has besides etcd, and was not probed.
+fn not_probed(status: &ClusterStatus) -> Option<String> {
+    let hosts = status.hosts.values().filter_map(|host| host.etcd.as_ref());
+    let advice = |found: Distribution| (found.strategy().advice)(Topic::NotProbed);
+    Some(hosts.filter_map(Distribution::recognized).find_map(advice)?.what)
+}
+
+/// The same of the second etcd, where there is one.
+async fn of_events(
+    session: &Session,
+    pool: &Pool,
+) -> Result<Option<(Diagnosis, ClusterStatus)>, Failure> {
+    let Some(session) = session.for_events()? else { return Ok(None) };
+    let wanted = session.wanted("recover-control-plane", None)?.for_events();
+    let Some(wanted) = wanted else { return Ok(None) };
+    let status = session.observe_promptly(pool, &wanted).await?;
+    Ok(Some((assess(&wanted, &status), status)))
+}

@@ -1,0 +1,22 @@
+//! A diagnosis for those who are not at the terminal: an exit code and metrics for monitoring, and a support bundle.
+
+mod bundle;
+mod exposition;
+mod metrics;
+mod scrubber;
+
+pub(crate) use bundle::Bundle;
+pub(crate) use exposition::Exposition;
+pub(crate) use metrics::Metrics;
+
+use crate::cluster::decision::Severity;
+
+/// The exit code of `diagnose --exit-code`. No other outcome of any command uses 10, 11 or 12.
+pub(crate) fn exit_code(severity: Severity) -> u8 {
+    match severity {
+        Severity::Ok => 0,
+        Severity::Warning => 10,
+        Severity::Critical => 11,
+        Severity::Unknown => 12,
+    }
+}

@@ -1,0 +1,161 @@
+//! Redacts what leaves the operator's hands. It errs on the side of redacting too much.
+//!
+//! The process knows only the secrets that it uses itself. Logs may have any, so these are also found by their form.
+
+use crate::journal::{STRUCK_OUT, clean_variables};
+use crate::redact::{Redactor, Secret};
+use regex::{Captures, Regex};
+use serde_json::{Map, Value};
+
+/// Shorter values of secret variables, such as `true` or `etcd`, would be found everywhere.
+const SHORTEST: usize = 6;
+
+/// A name that suggests a secret.
+const NAME: &str = r"(?i:[\w.-]*(?:pass|secret|token|credential|auth|key|discovery)[\w.-]*)";
+/// A value, with its quotes if it has any.
+const VALUE: &str = r#"\\".*?\\"|"(?:[^"\\]|\\.)*"|'[^']*'|[^\s"']+"#;
+
+/// Redacts text and JSON.
+pub(super) struct Scrubber {
+    /// The secrets of this process, and those learned here. They are separate so that the screen is not affected.
+    known: [Redactor; 2],
+    /// Each has the group `secret`.
+    forms: Vec<Regex>,
+}
+
+impl Scrubber {
+    /// Starts with the secrets that `redactor` knows.
+    pub(super) fn new(redactor: Redactor) -> Result<Self, regex::Error> {
+        let forms = [
+            r"(?i)\b(?:bearer|basic) +(?<secret>[\w.+/=-]{8,})".to_owned(),
+            r"://(?<secret>[^/\s]+)@".to_owned(),
+            format!(r#"{NAME}\\?["']?[ \t]*[=:][ \t]*(?<secret>{VALUE})"#),
+            format!(r"--{NAME} +(?<secret>{VALUE})"),
+            // etcd logs its environment when it starts, in one of these forms.
+            format!(r#"variable-value":(?<secret>{VALUE})"#),
+            r#"variable\W+ETCD_\w+=(?<secret>(?:[^"\\\n]|\\.)+)"#.to_owned(),
+            // A JSON web token, a bootstrap token, a server's join token, an age key.
+            r"\b(?<secret>eyJ[\w-]{8,}\.[\w.-]+|[a-z0-9]{6}\.[a-z0-9]{16}\b|K10\w+::\S+|AGE-SECRET-\S+)".to_owned(),
+            // Base64, such as the rest of a key whose first line was cut off. Digests have no capitals.
+            r"(?<secret>[A-Za-z0-9+/]*[A-Z][A-Za-z0-9+/]{40,}=*)".to_owned(),
+        ];
+        let forms = forms.iter().map(|form| Regex::new(form)).collect::<Result<_, _>>()?;
+        Ok(Self { known: [redactor, Redactor::default()], forms })
+    }
+
+    /// Learns the texts in `value` that are secrets by `name`, or by a key on the way to them.
+    pub(super) fn learn(&self, name: &str, value: &Value) {
+        match value {
+            Value::String(text) if is_secret(name) && text.len() >= SHORTEST && !is_path(text) => {
+                self.known[1].add(&Secret::new(text));
+            }
+            Value::Array(items) => items.iter().for_each(|item| self.learn(name, item)),
+            Value::Object(fields) => {
+                for (key, value) in fields {
+                    self.learn(if is_secret(name) { name } else { key }, value);
+                }
+            }
+            _ => {}
+        }
+    }
+
+    /// `text` without secrets.
+    pub(super) fn text(&self, text: &str) -> String {
+        let redact = |found: &Captures<'_>| match (found.get(0), found.name("secret")) {
+            (Some(whole), Some(secret)) if !is_path(secret.as_str().trim_matches(['"', '\\'])) => {
+                let (text, start) = (whole.as_str(), whole.start());
+                [&text[..secret.start() - start], STRUCK_OUT, &text[secret.end() - start..]]
+                    .concat()
+            }
+            _ => found[0].to_owned(),
+        };
+        let text = self.known.iter().fold(text.to_owned(), |text, known| known.clean(&text));
+        self.forms.iter().fold(text, |text, form| form.replace_all(&text, redact).into_owned())
+    }
+
+    /// `value` without secrets; `name` is its key.
+    pub(super) fn json(&self, name: &str, value: Value) -> Value {
+        match value {
+            Value::String(text) if is_secret(name) && !is_path(&text) => STRUCK_OUT.into(),
+            Value::String(text) => self.text(&text).into(),
+            Value::Array(items) => items.into_iter().map(|item| self.json(name, item)).collect(),
+            Value::Object(fields) => {
+                let field = |(key, value): (String, Value)| {
+                    // A setting of etcd is `NAME: {value, source}`.
+                    let value = self.json(if key == "value" { name } else { &key }, value);
+                    (self.text(&key), value)
+                };
+                Value::Object(fields.into_iter().map(field).collect())
+            }
+            other => other,
+        }
+    }
+}
+
+/// Whether a journal would redact a variable of this name.
+fn is_secret(name: &str) -> bool {
+    clean_variables(&Map::from_iter([(name.to_owned(), Value::Null)]))
+        .values()
+        .any(Value::is_string)
+}
+
+/// The path of a key is not a secret, and often the clue. Base64 can start with a slash, but has capitals.
+fn is_path(text: &str) -> bool {
+    text.strip_prefix('/')
+        .is_some_and(|rest| rest.contains('/') && !rest.contains(char::is_uppercase))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use serde_json::json;
+
+    #[test]
+    fn secrets_are_found_by_their_form() {
+        let scrubber = Scrubber::new(Redactor::default()).unwrap();
+        for line in [
+            "db_password=hunter2 user=x",
+            "PASSWORD: 'a hunter2'",
+            r#"{"secret-access-key":"a \" hunter2"}"#,
+            r#"{"msg":"{\"token\":\"a hunter2\"}"}"#,
+            "server --token hunter2",
+            "Authorization: Bearer hunter2hunter2",
+            "mysql://root:a@hunter2@tcp(db)/x",
+            r#""variable-name":"ETCD_X","variable-value":"hunter2""#,
+            r#""environment-variable":"ETCD_X=a hunter2""#,
+            "unrecognized environment variable ETCD_X=a hunter2",
+            "join with abcdef.hunter2hunter2ab now",
+            "eyJhbGciOiJSUzI1NiJ9.hunter2.c2ln",
+            "K10abc::server:hunter2",
+            "/IIEvQIBADANBgkqhkiG9w0BAQEFAASCBKcwggSj/hunter2AgEAAoIBAQC7VJTUt9",
+            "-----BEGIN EC PRIVATE KEY-----\nhunter2\n-----END EC PRIVATE KEY-----",
+        ] {
+            assert!(!scrubber.text(line).contains("hunter2"), "{}", scrubber.text(line));
+        }
+    }
+
+    #[test]
+    fn evidence_stays() {
+        let scrubber = Scrubber::new(Redactor::default()).unwrap();
+        for line in [
+            "open key-file=/etc/ssl/etcd/ssl/member-node1-key.pem: permission denied",
+            "authentication handshake failed: x509: certificate has expired",
+            "etcd2=https://10.0.0.2:2380 in run 01MACACMH22T9XFWFPD64BAW6W",
+            &format!("sha256 {}", "0a".repeat(32)),
+        ] {
+            assert_eq!(scrubber.text(line), line);
+        }
+    }
+
+    #[test]
+    fn values_of_secret_variables_are_redacted_wherever_they_occur() {
+        let scrubber = Scrubber::new(Redactor::default()).unwrap();
+        scrubber.learn("users", &json!([{"name": "someone", "password": "hunter2"}]));
+        scrubber.learn("kube_token_auth", &json!("true"));
+        let value =
+            json!({"log": ["someone hunter2 true"], "A_TOKEN": {"value": "x", "source": "f:1"}});
+        let clean =
+            json!({"log": ["someone *** true"], "A_TOKEN": {"value": "***", "source": "f:1"}});
+        assert_eq!(scrubber.json("", value), clean);
+    }
+}
