@@ -13,7 +13,8 @@ test: setup
 
 # Every tier, which takes hours: it skips what has passed at this commit, starts no test after `MINUTES=`, and writes
 # the table in docs/versions.md.
-test-all: setup
+test-all:
+	./tools/setup.sh --all
 	./tools/test.py --all $(MINUTES:%=--minutes=%) $(ONLY)
 
 # The same for the tests on a real Kubernetes. The first time they build it, which takes a quarter of an hour.

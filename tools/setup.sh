@@ -39,6 +39,8 @@ want skopeo skopeo
 want openssl openssl
 want python3 python3
 want shellcheck shellcheck
+# Only a slow test needs a browser.
+[ "${1-}" != --all ] || want chromium chromium
 want tmux tmux
 python3 -c 'import ensurepip, venv' 2>/dev/null || need="$need python3-venv"
 

@@ -8,6 +8,7 @@ mod monitoring;
 #[path = "../support/promtool.rs"]
 #[expect(clippy::unwrap_used, reason = "a test says what failed by failing")]
 mod promtool;
+mod report;
 mod vault;
 
 use assert_cmd::Command;

@@ -1,6 +1,8 @@
 //! `rrecover runs`: past runs, from their journals.
 
 mod clean;
+mod course;
+mod drawing;
 mod page;
 mod standing;
 mod timeline;
@@ -61,7 +63,7 @@ enum RunsCommand {
     Show {
         /// The run's ID, or its first characters [default: the latest run].
         run: Option<String>,
-        /// Show when each task began and how long it took, and where the time went.
+        /// Show when each task started and how long it took, with a bar for each host.
         #[arg(long)]
         timeline: bool,
     },
@@ -69,7 +71,7 @@ enum RunsCommand {
     Verify(Box<verify::VerifyArgs>),
     /// Show what runs keep on hosts (data set aside, snapshots, replaced files), ask, and remove it.
     Clean(Box<clean::CleanArgs>),
-    /// Write a report of a run: what was seen, decided and done, and when.
+    /// Write a post-mortem of a run: outage, data loss, cause, members before and after, and timeline.
     Report {
         /// The run's ID, or its first characters [default: the latest run].
         run: Option<String>,
@@ -105,7 +107,8 @@ pub async fn run(args: &RunsArgs) -> Result<String, Failure> {
         Some(RunsCommand::Clean(args)) => Box::pin(clean::run(args, &known)).await,
         Some(RunsCommand::Report { run, html }) => {
             let run = known.latest(run.as_deref())?;
-            std::fs::write(html, page::page(&run)?).map_err(|error| {
+            let undo = History::of(known.list()?).advice(&run.id);
+            std::fs::write(html, page::page(&run, undo.as_deref())?).map_err(|error| {
                 Failure::new(Kind::Usage, format!("cannot write `{}`", html.display())).cause(error)
             })?;
             Ok(format!("wrote the report of run {} to `{}`", run.id, html.display()))
@@ -182,14 +185,14 @@ fn steps(run: &Run) -> Result<String, JournalError> {
             StepState::InFlight => "unknown",
             StepState::Finished { status, .. } => word(*status),
         };
-        format!("  {how:11}  {}", told(&names, step))
+        format!("  {how:11}  {}: {}", step.host, task(&names, step))
     };
     Ok(state.steps.iter().map(line).collect::<Vec<_>>().join("\n"))
 }
 
-/// `node1: Stop and disable etcd`.
-fn told(names: &TaskNames, step: &Step) -> String {
-    let mut text = format!("{}: {}", step.host, names.of(step));
+/// The name of a step's task, with its item and attempt.
+fn task(names: &TaskNames, step: &Step) -> String {
+    let mut text = names.of(step);
     if let Some(item) = step.item {
         text.push_str(&format!(", item {}", item + 1));
     }

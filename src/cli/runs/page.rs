@@ -1,96 +1,169 @@
-//! `rrecover runs report`: one run as a page that needs nothing else, for whoever asks the next day.
+//! `rrecover runs report`: the post-mortem of one run, as a page that needs no other file.
 
-use super::times;
-use crate::cluster::decision::Decision;
+use super::course::{Course, Outage};
+use super::{Standing, drawing, times};
+use crate::cluster::decision::{Action, Decision, Diagnosis, MemberVerdict, Verdict};
 use crate::error::{Failure, Kind};
-use crate::event::Stats;
+use crate::event::Status;
 use crate::journal::{Line, Record, Run, State, TaskNames};
-use crate::report::in_short;
-use minijinja::{Environment, Value, context};
+use crate::report::{in_short, spoken};
+use crate::transport::quote;
+use minijinja::Environment;
+use serde_json::{Value, json};
+use std::collections::BTreeMap;
+use std::time::Duration;
 
-const PAGE: &str = include_str!("page.html");
-
-/// The page of a run. Texts are escaped: hosts may have said anything.
-pub(super) fn page(run: &Run) -> Result<String, Failure> {
-    let (mut rows, names) = (Vec::new(), run.task_names());
-    let state = State::read_with(&run.directory, |line| rows.extend(row(line, &names)));
+/// The page of a run; `undo` is the advice on how to undo it. The template escapes every text: hosts may print anything.
+pub(super) fn page(run: &Run, undo: Option<&str>) -> Result<String, Failure> {
+    let (mut lines, names) = (Vec::new(), run.task_names());
+    let state = State::read_with(&run.directory, |line| lines.push(line.clone()));
     let state = state.map_err(|error| Failure::new(Kind::Usage, error.to_string()))?;
-    let call = run.invocation.as_ref();
-    let command = call.map(|call| call.arguments.join(" ")).unwrap_or_default();
+    let course = Course::of(&lines);
+    let outage = course.outage(&names);
+    let call = run.invocation.clone().unwrap_or_default();
+    let first = course.decisions.first().map(|(_, decision)| decision);
+    let main = course.main_decision().map(|(_, decision)| decision);
     let (holds, findings) = state.verified.clone().unzip();
-    let mut pages = Environment::new();
-    let hosts = state.finished.iter().flat_map(|(stats, _)| stats);
-    let hosts: Vec<Value> = hosts
-        .map(|(host, stats)| {
-            let Stats { ok, changed, unreachable, failures, skipped, .. } = *stats;
-            context! { host, ok, changed, unreachable, failures, skipped }
-        })
-        .collect();
-    let made = pages.add_template("page.html", PAGE).and_then(|()| {
-        pages.get_template("page.html")?.render(context! {
-            run => &run.id,
-            command,
-            user => call.map(|call| call.user.as_str()),
-            version => call.map(|call| call.version.as_str()),
-            began => state.started_at.as_deref().map(times::whole),
-            ended => state.last_at.as_deref().map(times::whole),
-            ending => super::Standing::of(run).to_string(),
-            holds,
-            findings,
-            hosts,
-            rows,
-        })
+    let context = json!({
+        "run": run.id,
+        "playbooks": call.playbooks.join(" "),
+        "command": call.arguments.iter().map(|word| quote(word)).collect::<Vec<_>>().join(" "),
+        "directory": call.directory,
+        "user": call.user,
+        "version": call.version,
+        "resumes": call.resumes,
+        "began": state.started_at.as_deref().map(times::whole),
+        "took": duration(course.seconds.floor()),
+        "state": Standing::of(run).word(),
+        "ending": Standing::of(run).to_string(),
+        "outage": first.map(|_| outage_card(outage.as_ref())),
+        "loss": loss_card(&course, &names),
+        "cause": first.map(cause),
+        "action": main.map(in_short),
+        "warnings": main.map(|decision| &decision.warnings),
+        "members": first.zip(main).map(|(first, main)| drawing::members(first, main)),
+        "timeline": drawing::timeline(&course, outage.as_ref(), &names),
+        "holds": holds,
+        "findings": findings,
+        "undo": undo,
+        "rows": lines.iter().filter_map(|line| row(line, &names)).collect::<Value>(),
+        "hosts": state.finished.map(|(stats, _)| stats),
     });
-    made.map_err(|error| Failure::new(Kind::Usage, "the page cannot be made").cause(error))
+    let mut templates = Environment::new();
+    let page = (templates.add_template("page.html", include_str!("page.html")))
+        .and_then(|()| templates.get_template("page.html")?.render(for_template(context)));
+    page.map_err(|error| Failure::new(Kind::Usage, "cannot render the report").cause(error))
 }
 
-/// What of a record is told; its time, its kind as a class of style, and its words.
-fn row(line: &Line, names: &TaskNames) -> Option<Value> {
-    let told = |class: &str, what: &str, text: String| {
-        Some(context! { at => times::clock(&line.at), class, what, text })
-    };
-    match &line.record {
-        Record::Decided { decision } => {
-            let seen = decision["diagnosis"]["sentence"].as_str().unwrap_or_default().to_owned();
-            let what = serde_json::from_value::<Decision>(decision.clone());
-            let what = what.map_or_else(|_| "decided".to_owned(), |what| in_short(&what));
-            told("decided", &what, seen)
+/// JSON as the template reads it: null is undefined.
+fn for_template(value: Value) -> minijinja::Value {
+    match value {
+        Value::Null => minijinja::Value::UNDEFINED,
+        Value::Bool(value) => value.into(),
+        Value::Number(number) => number.as_i64().map_or_else(|| number.as_f64().into(), Into::into),
+        Value::String(text) => text.into(),
+        Value::Array(items) => items.into_iter().map(for_template).collect::<Vec<_>>().into(),
+        Value::Object(fields) => {
+            let fields = fields.into_iter().map(|(key, value)| (key, for_template(value)));
+            fields.collect::<BTreeMap<_, _>>().into()
         }
-        Record::StepFinished { step, status, msg, duration_ms, .. } => {
-            let seconds = std::time::Duration::from_millis(*duration_ms).as_secs_f32();
-            let what =
-                format!("{}: {}, {seconds:.1} s", super::told(names, step), super::word(*status));
-            told(super::word(*status), &what, msg.clone())
-        }
-        Record::Notice { message } => told("notice", "", message.clone()),
-        Record::Resumed { .. } => {
-            told("notice", "", "the run continued in another process".to_owned())
-        }
-        _ => None,
     }
 }
 
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::journal::{Invocation, Journal, new_id};
-    use crate::report::tests::example_decision;
+/// Rounded up, so that an upper bound stays one.
+fn duration(seconds: f64) -> String {
+    spoken(Duration::try_from_secs_f64(seconds.ceil()).unwrap_or_default())
+}
 
-    #[test]
-    fn what_hosts_say_is_text_on_the_page() {
-        let root = tempfile::tempdir().unwrap();
-        let invocation = Invocation { run: new_id(), ..Invocation::default() };
-        let journal = Journal::create(root.path(), &invocation, std::sync::Arc::default()).unwrap();
-        let message = "<script>alert(1)</script>".to_owned();
-        journal.append(Record::Notice { message }).unwrap();
-        let decision = serde_json::json!(example_decision());
-        journal.append(Record::Decided { decision }).unwrap();
-        let findings = vec!["node2 & node3 are well".to_owned()];
-        journal.append(Record::Verified { holds: false, findings }).unwrap();
-        let page = page(&Run::read(journal.directory())).unwrap();
-        assert!(!page.contains("<script>") && page.contains("alert(1)"), "{page}");
-        assert!(page.contains("does not match") && page.contains("node2 &amp; node3"), "{page}");
-        assert!(page.contains(": running</h1>"), "{page}");
-        assert!(page.contains("<td>Remove etcd3 (etcd3), add etcd3 (etcd3)</td>"), "{page}");
+/// A figure at the top of the page. `tone` is a CSS class.
+fn card(tone: &str, headline: &str, detail: &str) -> Value {
+    json!({"tone": tone, "headline": headline, "detail": detail})
+}
+
+fn outage_card(outage: Option<&Outage>) -> Value {
+    match outage {
+        None => card(
+            "good",
+            "None in etcd",
+            "etcd had quorum, and the run did not stop it for a restore.",
+        ),
+        Some(Outage { end: None, .. }) => {
+            card("bad", "Not over", "The run did not see etcd serve again.")
+        }
+        Some(Outage { start: None, end: Some(end) }) => card(
+            "notable",
+            &format!("Over after {}", duration(*end)),
+            "Counted from the start of the run. etcd was down before that; the journal does not say since when.",
+        ),
+        Some(Outage { start: Some(start), end: Some(end) }) => card(
+            "notable",
+            &format!("At most {}", duration(end - start)),
+            "From the run's first change until etcd served again.",
+        ),
+    }
+}
+
+/// What the run has given up; `None` if it decided nothing.
+fn loss_card(course: &Course, names: &TaskNames) -> Option<Value> {
+    let (decided, decision) = course.main_decision()?;
+    let restore = decision.etcd.restore.as_ref();
+    let expected = restore.map(|restore| &restore.expected_loss).filter(|loss| !loss.is_empty());
+    let mut losses: Vec<String> = expected.into_iter().chain(&decision.losses).cloned().collect();
+    // A distribution that restores etcd itself names the loss only in its question.
+    if restore.is_none() && decision.action == Action::Restore && losses.is_empty() {
+        losses.clone_from(&decision.confirm);
+    }
+    Some(if losses.is_empty() {
+        card("good", "None", "No acknowledged write was given up.")
+    } else if course.first_change(*decided, names).is_none() {
+        card("good", "None", "The run stopped before it changed etcd.")
+    } else {
+        let time = restore.and_then(|restore| restore.time).filter(|time| time.from_content);
+        let time = time.and_then(|time| jiff::Timestamp::from_second(time.at).ok());
+        losses.extend(
+            time.map(|at| format!("the restored data is from {}", times::whole(&at.to_string()))),
+        );
+        card("notable", "Possible", &losses.join("; "))
+    })
+}
+
+/// Why there was a run, with the evidence for each member that was not healthy.
+fn cause(decision: &Decision) -> Value {
+    let Diagnosis { verdict, sentence, findings, .. } = &decision.diagnosis;
+    let unhealthy = findings.iter().filter(|finding| finding.verdict != MemberVerdict::Healthy);
+    let evidence = unhealthy.flat_map(|finding| {
+        let who = finding.host.as_ref().unwrap_or(&finding.name);
+        finding.reasons.iter().map(move |reason| format!("{who}: {reason}"))
+    });
+    if *verdict == Verdict::Ok {
+        return json!({"sentence": "Not a failure of etcd", "evidence": [sentence]});
+    }
+    json!({"sentence": sentence, "evidence": evidence.collect::<Value>()})
+}
+
+/// A record as a row of the table of steps; `None` for one that says nothing to a reader.
+fn row(line: &Line, names: &TaskNames) -> Option<Value> {
+    let note = |status: &str, task: &str, message: &str| {
+        Some(
+            json!({"at": times::clock(&line.at), "status": status, "task": task, "message": message}),
+        )
+    };
+    match &line.record {
+        Record::Decided { decision } => {
+            let seen = decision["diagnosis"]["sentence"].as_str().unwrap_or_default();
+            let decision = serde_json::from_value::<Decision>(decision.clone());
+            note("decided", &decision.map(|it| in_short(&it)).unwrap_or_default(), seen)
+        }
+        Record::StepFinished { status: Status::Skipped, .. } => None,
+        Record::StepFinished { step, status, msg, duration_ms, .. } => {
+            let mut row = note(super::word(*status), &super::task(names, step), msg)?;
+            row["host"] = json!(step.host);
+            row["took"] =
+                json!(format!("{:.1}s", Duration::from_millis(*duration_ms).as_secs_f32()));
+            Some(row)
+        }
+        Record::Notice { message } => note("notice", "", message),
+        Record::Resumed { .. } => note("notice", "", "the run continued in another process"),
+        _ => None,
     }
 }

@@ -1,5 +1,7 @@
 //! `rrecover runs show --timeline`: where the time of a run went.
 
+use super::course::{Course, Span};
+use crate::event::Status;
 use crate::journal::{JournalError, Line, Record, Run, State, Step, TaskNames};
 use crate::report::table;
 use jiff::Timestamp;
@@ -7,6 +9,9 @@ use std::collections::BTreeSet;
 
 /// Tasks that took less, in seconds, are only counted.
 const SHORT: f64 = 0.1;
+
+/// How many characters a host's bar has. With a host's name, it fits into 80 columns.
+const CELLS: u32 = 56;
 
 /// What a task of a run spends its time on.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -81,10 +86,41 @@ fn told(lines: &[Line], names: &TaskNames) -> String {
     let all = since(*ended);
     let rest = (all - etcd - copying - hosts).max(0.0);
     format!(
-        "{}\n\n{all:.1}s in all: {etcd:.1}s for etcd, {copying:.1}s for copies, {hosts:.1}s for other work on \
-         hosts, {rest:.1}s between tasks (looking at the cluster, deciding, the journal)",
-        table(&rows)
+        "{}\n{}\n{all:.1}s in all: {etcd:.1}s for etcd, {copying:.1}s for copies, {hosts:.1}s for other work on \
+         hosts, {rest:.1}s between tasks (probing, deciding, the journal)",
+        table(&rows),
+        bars(&Course::of(lines))
     )
+}
+
+/// A bar for each host over the whole run, with a legend; empty if no step ran.
+fn bars(course: &Course) -> String {
+    // Of several steps in one cell, the most notable is shown.
+    const MARKS: [char; 4] = ['·', '░', '█', 'X'];
+    let rank = |span: &&Span| match span.status {
+        Status::Ok | Status::Skipped => 1,
+        Status::Changed => 2,
+        Status::Failed | Status::Unreachable | Status::Unknown => 3,
+    };
+    if course.spans.is_empty() {
+        return String::new();
+    }
+    let at = |cell: u32| course.seconds * f64::from(cell) / f64::from(CELLS);
+    let end = format!("{:.1}s", course.seconds);
+    let mut rows =
+        vec![vec![String::new(), format!("0s{end:>width$}", width = CELLS as usize - 2)]];
+    for (host, spans) in course.lanes() {
+        let mark = |cell: u32| {
+            let during = spans.iter().filter(|it| it.start <= at(cell + 1) && it.end >= at(cell));
+            MARKS[during.map(rank).max().unwrap_or(0)]
+        };
+        rows.push(vec![host.to_owned(), (0..CELLS).map(mark).collect()]);
+    }
+    rows.push(vec![
+        String::new(),
+        "█ changed  ░ checked or waited  X failed, or no result".to_owned(),
+    ]);
+    table(&rows)
 }
 
 /// Steps of one task on several hosts, and its items, are one.
@@ -139,6 +175,9 @@ mod tests {
         let told = told(&lines, &TaskNames::default());
         assert!(told.contains("0.0s   2.5s  copy it  node1, node2"), "{told}");
         assert!(!told.contains("  look  "), "a short one is only counted: {told}");
+        let bar = |host| told.lines().find(|line| line.starts_with(host)).unwrap();
+        assert_eq!(bar("node1"), format!("node1  {}{}░", "░".repeat(35), "·".repeat(20)));
+        assert_eq!(bar("node2"), format!("node2  ··{}{}", "░".repeat(26), "·".repeat(28)));
         assert!(told.contains("4.0s in all: 0.0s for etcd"), "{told}");
         assert!(told.contains("1.5s between tasks"), "{told}");
     }
