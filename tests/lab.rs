@@ -127,7 +127,11 @@ async fn hosts_break_and_heal_as_they_were_told() {
     .await;
     assert!(!lab.host_status("node1").await.unwrap().etcd_healthy);
 
+    let inventory = lab.inventory_path().join("inventory.ini");
+    let edited = std::fs::read_to_string(&inventory).unwrap() + "\n[edited]\nnode1\n";
+    std::fs::write(&inventory, &edited).unwrap();
     lab.inflict("node1", Fault::Replace).await.unwrap();
+    assert_eq!(std::fs::read_to_string(&inventory).unwrap(), edited);
     assert_eq!(lab.host_status("node1").await.unwrap().etcd_unit, "absent");
     assert_eq!(lab.run("node1", "ls /usr/local/bin").await.unwrap().stdout, "");
     let keys_after = std::fs::read_to_string(lab.directory().join("known_hosts")).unwrap();
@@ -139,6 +143,8 @@ async fn hosts_break_and_heal_as_they_were_told() {
 
     assert_eq!(lab.add().await.unwrap(), "node4");
     assert!(ssh(&lab, "node4", "true").0);
+    let text = std::fs::read_to_string(&inventory).unwrap();
+    assert!(text.contains("\nnode4 ansible_host=") && text.contains("[edited]"), "{text}");
     let groups = Groups {
         etcd: ["node2", "node3", "node4"].map(str::to_owned).to_vec(),
         broken_etcd: vec!["node1".to_owned()],

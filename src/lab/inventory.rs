@@ -30,22 +30,53 @@ pub(super) fn write_all(directory: &Path, state: &State) -> Result<(), LabError>
             write(&path, &super::kube::inventory_variables(&state.spec, kubernetes))?;
         }
     }
+    write_ssh_files(directory, state)
+}
+
+/// Writes what OpenSSH needs. The inventories are left alone: the operator may have edited them.
+pub(super) fn write_ssh_files(directory: &Path, state: &State) -> Result<(), LabError> {
     write(&directory.join("known_hosts"), &known_hosts(state))?;
     write(&directory.join("ssh_config"), &ssh_config(directory, state))
+}
+
+/// Adds a host to the group `all` of both inventories, and keeps every other line. The files of RKE and k0sctl have no
+/// place for a host without a role.
+pub(super) fn add_host(directory: &Path, spec: &Spec, host: &Host) -> Result<(), LabError> {
+    for name in ["inventory", "inventory-direct"] {
+        let path = directory.join(name).join("inventory.ini");
+        if path.exists() {
+            let text = std::fs::read_to_string(&path).map_err(LabError::file("read", &path))?;
+            write(&path, &with_host(&text, &host_line(spec, host)))?;
+        }
+    }
+    Ok(())
+}
+
+/// The text of an INI inventory with one more line at the end of `[all]`, or in a new such section.
+fn with_host(text: &str, line: &str) -> String {
+    match text.find("[all]\n").map(|at| text.split_at(at)) {
+        Some((before, all)) if all.contains("\n\n[") && all.find("\n\n[") < all.find("\n[") => {
+            before.to_owned() + &all.replacen("\n\n[", &format!("\n{line}\n["), 1)
+        }
+        _ => format!("{text}\n[all]\n{line}"),
+    }
+}
+
+fn host_line(spec: &Spec, host: &Host) -> String {
+    let Host { name, address, .. } = host;
+    let six = if spec.ipv6 { "6" } else { "" };
+    let line = format!("{name} ansible_host={address} ip{six}={address} access_ip{six}={address}");
+    if spec.layout.is_foreign() {
+        return line + "\n";
+    }
+    format!("{line} etcd_member_name={}\n", host.member_name())
 }
 
 /// `inventory.ini`, with the bastion in front or reaching every host directly.
 fn hosts_file(state: &State, bastion: bool) -> String {
     let mut text = String::from("[all]\n");
     for host in state.hosts.iter().filter(|host| !host.role.is_in_front()) {
-        let Host { name, address, .. } = host;
-        let six = if state.spec.ipv6 { "6" } else { "" };
-        text +=
-            &format!("{name} ansible_host={address} ip{six}={address} access_ip{six}={address}");
-        if !state.spec.layout.is_foreign() {
-            text += &format!(" etcd_member_name={}", host.member_name());
-        }
-        text += "\n";
+        text += &host_line(&state.spec, host);
     }
     for host in state.hosts.iter().filter(|host| bastion && host.role == Role::Bastion) {
         text += &format!("\n[bastion]\n{} ansible_host={}\n", host.name, host.address);
@@ -239,6 +270,14 @@ mod tests {
         kube_control_plane
         kube_node
         ");
+    }
+
+    #[test]
+    fn a_new_host_goes_into_no_other_group() {
+        assert_eq!(with_host("[all]\na\n\n[etcd]\na\n", "b\n"), "[all]\na\nb\n\n[etcd]\na\n");
+        for edited in ["[etcd]\na\n", "[all]\na\n[etcd]\na\n\n[kube_node]\n"] {
+            assert_eq!(with_host(edited, "b\n"), format!("{edited}\n[all]\nb\n"));
+        }
     }
 
     #[test]

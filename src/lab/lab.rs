@@ -1,7 +1,7 @@
 //! A running lab in hand.
 
 use super::boot::{public_key, saved_password};
-use super::inventory::write_all;
+use super::inventory::{add_host, write_all, write_ssh_files};
 use super::member::ETCDCTL;
 use super::network::{self, Subnet};
 use super::process::Finished;
@@ -79,7 +79,8 @@ impl Lab {
     pub fn set_groups(&mut self, groups: Groups) -> Result<(), LabError> {
         groups.check(&self.state.hosts)?;
         self.state.groups = groups;
-        self.save()
+        write_all(&self.directory, &self.state)?;
+        self.state.save(&self.directory)
     }
 
     /// Runs a script as root on a host, whatever its network; the exit status is the caller's.
@@ -153,6 +154,7 @@ impl Lab {
         };
         let name = new.name.clone();
         self.boot_fresh(&new).await?;
+        add_host(&self.directory, &self.state.spec, &new)?;
         self.state.hosts.push(new);
         self.save()?;
         Ok(name)
@@ -177,7 +179,7 @@ impl Lab {
     }
 
     fn save(&self) -> Result<(), LabError> {
-        write_all(&self.directory, &self.state)?;
+        write_ssh_files(&self.directory, &self.state)?;
         self.state.save(&self.directory)
     }
 }
