@@ -5,9 +5,9 @@ use super::sources::SourceArgs;
 use super::typed;
 use crate::cluster::groups::CONTROL_PLANE;
 use crate::error::Failure;
-use crate::inventory::{Change as FileChange, Inventory};
-use crate::modules::diff;
+use crate::inventory::Inventory;
 use crate::redact::Redactor;
+use similar::{ChangeTag, TextDiff};
 
 pub use crate::inventory::Edit;
 
@@ -92,7 +92,9 @@ impl Change {
             if !args.check {
                 change.write()?;
             }
-            text.push_str(&lines(change));
+            let path = change.path.display();
+            text.push_str(&format!("--- {path} (before)\n+++ {path} (after)\n"));
+            text.push_str(&changed_lines(&change.before, &change.after));
         }
         for note in notes(&before, &after, &edit) {
             text.push_str(&typed::complete(&note));
@@ -105,8 +107,33 @@ impl Change {
     }
 }
 
-fn lines(change: &FileChange) -> String {
-    diff::lines(&change.path.display().to_string(), &change.before, &change.after)
+/// The lines that go (`-`) and come (`+`), each under its INI section or its YAML parents.
+fn changed_lines(before: &str, after: &str) -> String {
+    let indent = |line: &str| line.len() - line.trim_start().len();
+    // The lines that enclose the current one, and whether each has been shown.
+    let mut enclosing: Vec<(&str, bool)> = Vec::new();
+    let mut text = String::new();
+    for change in TextDiff::from_lines(before, after).iter_all_changes() {
+        let (line, changed) = (change.value().trim_end(), change.tag() != ChangeTag::Equal);
+        let is_content = !line.is_empty() && !line.trim_start().starts_with(['#', ';']);
+        let is_section = line.starts_with('[');
+        if is_content {
+            let encloses = |outer: &str| outer.starts_with('[') || indent(outer) < indent(line);
+            enclosing.retain(|(outer, _)| !is_section && encloses(outer));
+        }
+        for (outer, shown) in enclosing.iter_mut().filter(|_| changed && is_content) {
+            if !std::mem::replace(shown, true) {
+                text.push_str(&format!(" {outer}\n"));
+            }
+        }
+        if changed {
+            text.push_str(&format!("{}{line}\n", change.tag()));
+        }
+        if is_content {
+            enclosing.push((line, changed));
+        }
+    }
+    text
 }
 
 /// The groups that the host came to or left, and what that means for the next recovery.
@@ -196,5 +223,22 @@ fn quoted(groups: &[String]) -> String {
     match quoted.split_last() {
         Some((last, before)) if !before.is_empty() => format!("{} and {last}", before.join(", ")),
         _ => quoted.join(""),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::changed_lines;
+
+    #[test]
+    fn a_changed_line_is_shown_with_its_section_or_its_parents() {
+        let ini = changed_lines("[all]\na\n\n[etcd]\na\n", "[all]\na\nb x=1\n\n[etcd]\na\nb\n");
+        assert_eq!(ini, " [all]\n+b x=1\n [etcd]\n+b\n");
+        let yaml = "all:\n  hosts:\n    a:\n  children:\n    etcd:\n      hosts:\n        a:\n";
+        let shown = changed_lines(yaml, &yaml.replace("        a:", "        b:"));
+        assert_eq!(
+            shown,
+            " all:\n   children:\n     etcd:\n       hosts:\n-        a:\n+        b:\n"
+        );
     }
 }

@@ -7,6 +7,9 @@ use crate::redact::Secret;
 use clap::{Args, ValueEnum};
 use std::path::PathBuf;
 
+/// The heading of the connection options in the help.
+const CONNECTION: &str = "Connection";
+
 /// Which hosts, and how they are reached.
 #[derive(Debug, Clone, Args)]
 pub struct TargetOptions {
@@ -14,43 +17,43 @@ pub struct TargetOptions {
     #[command(flatten)]
     pub sources: SourceArgs,
     /// Log in as this user.
-    #[arg(short, long)]
+    #[arg(short, long, help_heading = CONNECTION)]
     pub user: Option<String>,
     /// Private key file to log in with.
-    #[arg(long, alias = "key-file", value_name = "FILE")]
+    #[arg(long, alias = "key-file", value_name = "FILE", help_heading = CONNECTION)]
     pub private_key: Option<PathBuf>,
     /// Ask for the login password.
-    #[arg(short = 'k', long)]
+    #[arg(short = 'k', long, help_heading = CONNECTION)]
     pub ask_pass: bool,
     /// Connect through these jump hosts: `[user@]host[:port]`, separated by commas.
-    #[arg(short = 'J', long, value_name = "HOSTS")]
+    #[arg(short = 'J', long, value_name = "HOSTS", help_heading = CONNECTION)]
     pub jump: Option<String>,
     /// Run commands as root, or as `--become-user`. Recoveries always do.
-    #[arg(short, long)]
+    #[arg(short, long, help_heading = CONNECTION)]
     pub r#become: bool,
     /// Run commands as this user instead of root.
-    #[arg(long, value_name = "USER")]
+    #[arg(long, value_name = "USER", help_heading = CONNECTION)]
     pub become_user: Option<String>,
     /// How to switch to that user.
-    #[arg(long, value_name = "METHOD", value_enum)]
+    #[arg(long, value_name = "METHOD", value_enum, help_heading = CONNECTION)]
     pub become_method: Option<BecomeMethod>,
     /// Ask for the sudo, su or doas password.
-    #[arg(short = 'K', long)]
+    #[arg(short = 'K', long, help_heading = CONNECTION)]
     pub ask_become_pass: bool,
     /// Read the sudo, su or doas password from the first line of this file.
-    #[arg(long, value_name = "FILE", conflicts_with = "ask_become_pass")]
+    #[arg(long, value_name = "FILE", conflicts_with = "ask_become_pass", help_heading = CONNECTION)]
     pub become_password_file: Option<PathBuf>,
     /// Which host keys to accept [default: `StrictHostKeyChecking` of `ssh_config`, or strict].
-    #[arg(long, value_name = "POLICY", value_enum)]
+    #[arg(long, value_name = "POLICY", value_enum, help_heading = CONNECTION)]
     pub host_keys: Option<HostKeys>,
     /// Seconds to wait for a connection [default: `ConnectTimeout` of `ssh_config`, or 10].
-    #[arg(short = 'T', long = "timeout", value_name = "SECONDS")]
+    #[arg(short = 'T', long = "timeout", value_name = "SECONDS", help_heading = CONNECTION)]
     pub connect_timeout: Option<u64>,
     /// Seconds to wait for the probe of a slow host [default: 120, but only while it makes progress].
-    #[arg(long, value_name = "SECONDS", value_parser = clap::value_parser!(u64).range(1..=86_400))]
+    #[arg(long, value_name = "SECONDS", value_parser = clap::value_parser!(u64).range(1..=86_400), help_heading = CONNECTION)]
     pub probe_timeout: Option<u64>,
     /// How many hosts to work on at the same time [default: 50].
-    #[arg(short, long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..))]
+    #[arg(short, long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..), help_heading = CONNECTION)]
     pub forks: Option<u16>,
 }
 

@@ -108,7 +108,7 @@ fn row(host: &str, seen: Option<&HostStatus>, finding: Option<&Finding>) -> Vec<
         // A service that was not seen in time is not an absent one.
         etcd.filter(|etcd| !slow || etcd.unit != Unit::Absent)
             .map_or_else(unknown, |etcd| service(etcd.unit, etcd.enabled)),
-        etcd.map_or_else(unknown, |etcd| data(&etcd.data.content)),
+        etcd.map_or_else(unknown, data),
         finding.map_or_else(unknown, |finding| match finding.name.as_str() {
             "" => unknown(),
             name => harmless(name),
@@ -182,22 +182,17 @@ fn reach(host: &HostStatus) -> &'static str {
     }
 }
 
-fn data(content: &DataContent) -> String {
-    match content {
+fn data(etcd: &EtcdHost) -> String {
+    match &etcd.data.content {
         DataContent::Missing => "missing".to_owned(),
         DataContent::Empty => "empty".to_owned(),
-        // A small database is not an empty one.
-        DataContent::Present { db_bytes, .. } if *db_bytes < 1 << 20 => {
-            format!("{} KiB", db_bytes >> 10)
+        DataContent::Present { db_bytes, .. } => {
+            // The file grows in steps of 16 MiB, so its size differs between members with the same data.
+            let reported = etcd.own_view.as_ref().map_or(0, |view| view.db_size.unsigned_abs());
+            super::mebibytes(if reported > 0 { reported } else { *db_bytes })
         }
-        DataContent::Present { db_bytes, .. } => format!("{:.1} MiB", mebibytes(*db_bytes)),
         DataContent::Damaged { .. } => "damaged".to_owned(),
     }
-}
-
-#[expect(clippy::cast_precision_loss, reason = "one decimal is shown")]
-fn mebibytes(bytes: u64) -> f64 {
-    bytes as f64 / 1_048_576.0
 }
 
 fn clock(offset_ms: i64) -> String {

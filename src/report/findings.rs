@@ -54,7 +54,7 @@ mod tests {
     use super::super::tests::example_diagnosis;
     use super::*;
     use crate::cluster::kube_view::KubeVerdict;
-    use crate::cluster::status::{EtcdHost, HostStatus, Reach, Tools};
+    use crate::cluster::status::{DataContent, EtcdHost, HostStatus, MemberView, Reach, Tools};
 
     fn well() -> Diagnosis {
         Diagnosis { severity: Severity::Ok, ..example_diagnosis() }
@@ -95,6 +95,19 @@ mod tests {
         let text = printed(&well(), ["3.4.30", "3.5.9"], Severity::Ok);
         assert!(["VERSION", "3.4.30", "3.5.9"].iter().all(|cell| text.contains(cell)), "{text}");
         assert!(!printed(&well(), ["3.5.9"; 2], Severity::Ok).contains("VERSION"));
+    }
+
+    #[test]
+    fn a_running_member_has_the_size_that_it_reports() {
+        let mut etcd = EtcdHost::default();
+        etcd.data.content = DataContent::Present { db_bytes: 16 << 20, revision: None };
+        etcd.own_view = Ok(MemberView { db_size: 20 << 10, ..MemberView::default() });
+        let host = HostStatus { etcd: Some(etcd), ..HostStatus::unseen(Reach::Reached) };
+        let status = ClusterStatus {
+            hosts: [("etcd1".to_owned(), host)].into(),
+            ..ClusterStatus::default()
+        };
+        assert!(super::super::diagnosis(&well(), &status, Style::Plain).contains("20 KiB"));
     }
 
     #[test]

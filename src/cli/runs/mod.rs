@@ -19,10 +19,14 @@ use crate::recovery::undo::History;
 use crate::report::table;
 use clap::{Args, CommandFactory as _, Subcommand};
 use serde_json::{Value, json};
+use std::io::IsTerminal as _;
 use std::path::{Path, PathBuf};
 
 pub use crate::recovery::journal::directory;
 pub use standing::Standing;
+
+/// How many characters of a run's ID a terminal shows at least: those that hold its time in milliseconds.
+const SHORT_ID: usize = 10;
 
 /// What `rrecover runs` takes.
 #[derive(Debug, Args)]
@@ -94,7 +98,7 @@ pub async fn run(args: &RunsArgs) -> Result<String, Failure> {
             if runs.is_empty() {
                 return Ok(format!("there are no runs in `{}`", known.root.display()));
             }
-            Ok(listed(&runs))
+            Ok(if std::io::stdout().is_terminal() { compact(&runs) } else { listed(&runs) })
         }
         Some(RunsCommand::Show { run, timeline }) => {
             let run = known.latest(run.as_deref())?;
@@ -122,6 +126,29 @@ fn listed(runs: &[Run]) -> String {
     let mut rows = vec![header.map(str::to_owned).to_vec()];
     rows.extend(runs.iter().map(row));
     table(&rows)
+}
+
+/// The same for 80 columns: IDs are shortened, times have no seconds, and the inventory is a heading.
+fn compact(runs: &[Run]) -> String {
+    let inventory = |run: &Run| run.invocation.as_ref().map(inventories).unwrap_or_default();
+    let shared = |pair: &[Run]| {
+        pair[0].id.bytes().zip(pair[1].id.bytes()).take_while(|(a, b)| a == b).count()
+    };
+    let length = runs.windows(2).map(|pair| shared(pair) + 1).fold(SHORT_ID, usize::max);
+    let short = |run: &Run| {
+        let mut row = row(run);
+        row[0].truncate(length);
+        row[1].truncate("2026-12-21 04:09".len());
+        Standing::of(run).word().clone_into(&mut row[3]);
+        row.truncate(5);
+        row
+    };
+    let section = |runs: &[Run]| {
+        let header = ["RUN", "START", "DURATION", "STATE", "PLAYBOOK"].map(str::to_owned).to_vec();
+        let rows: Vec<_> = std::iter::once(header).chain(runs.iter().map(short)).collect();
+        format!("inventory {}\n{}", inventory(&runs[0]).join(" "), table(&rows))
+    };
+    runs.chunk_by(|a, b| inventory(a) == inventory(b)).map(section).collect::<Vec<_>>().join("\n")
 }
 
 /// One run in a line.
@@ -210,5 +237,26 @@ fn word(status: Status) -> &'static str {
         Status::Failed => "failed",
         Status::Unreachable => "unreachable",
         Status::Unknown => "unknown",
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::journal::Journal;
+
+    #[test]
+    fn on_a_terminal_a_row_fits_80_columns_and_its_id_is_unique() {
+        let root = tempfile::tempdir().unwrap();
+        for run in ["01MACACMH22T9XFWFPD64BAW6W", "01MACACMH23T9XFWFPD64BAW6W"] {
+            let playbooks = vec!["recover-control-plane".to_owned()];
+            let inventories = vec!["/srv/kubespray/inventory/production".to_owned()];
+            let call =
+                Invocation { run: run.to_owned(), playbooks, inventories, ..Invocation::default() };
+            Journal::create(root.path(), &call, std::sync::Arc::default()).unwrap();
+        }
+        let text = compact(&crate::journal::list(root.path()).unwrap());
+        assert!(text.lines().all(|line| line.len() <= 80) && text.lines().count() == 4, "{text}");
+        assert!(text.contains("\n01MACACMH23  ") && text.contains("/production\n"), "{text}");
     }
 }
