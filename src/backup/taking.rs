@@ -28,11 +28,11 @@ const SILENCE: Duration = Duration::from_secs(60);
 pub(crate) enum Tag {
     /// A snapshot of etcd's data.
     Etcd,
-    /// Certificates, manifests, settings and package lists of etcd hosts and control planes.
+    /// Certificates, manifests, configuration and package lists of etcd hosts and control planes.
     ControlPlane,
-    /// Programs and container images, to rebuild a control plane without the internet.
+    /// Binaries and container images, to rebuild a control plane without the internet.
     Programs,
-    /// Settings and package lists of worker nodes.
+    /// Configuration and package lists of worker nodes.
     Nodes,
 }
 

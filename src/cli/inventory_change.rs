@@ -190,7 +190,7 @@ fn stays(after: &Inventory, host: &str) -> Option<String> {
     let out: String = own.iter().flat_map(|group| [" --group ", group]).collect();
     (!own.is_empty()).then(|| {
         format!(
-            "{host} also stays in {}, so the next recovery makes it anew if it is broken; if it is healthy, the \
+            "{host} also stays in {}, so the next recovery rebuilds it if it is broken; if it is healthy, the \
              recovery leaves it alone and says so\n\
              to replace it with another host instead:\n  \
              rrecover inventory remove {host}{out}\n  \

@@ -81,15 +81,15 @@ pub enum Flavour {
     Kube,
     /// etcd and masters as openshift-ansible lays them out
     Okd3,
-    /// etcd as the operator of OpenShift 4 lays it out
+    /// etcd as the OpenShift 4 operator lays it out
     Openshift4,
     /// etcd as RKE 1 lays it out
     Rke1,
-    /// etcd in the servers of k3s
+    /// etcd in k3s servers
     K3s,
     /// etcd as MicroShift runs it, on one node
     Microshift,
-    /// etcd as controllers of k0s run it
+    /// etcd as k0s controllers run it
     K0s,
 }
 
@@ -99,7 +99,7 @@ pub struct KubeArgs {
     /// What runs on the hosts
     #[arg(long, value_enum, default_value = "etcd")]
     pub flavour: Flavour,
-    /// Version of Kubernetes, with `--flavour kube` [default: 1.36, or the newest that can be had here]
+    /// Version of Kubernetes, with `--flavour kube` [default: 1.36, or the newest available here]
     #[arg(long, value_enum, value_name = "VERSION")]
     pub kubernetes: Option<KubernetesVersion>,
     /// What runs its containers, with `--flavour kube` [default: containerd]
@@ -170,7 +170,7 @@ pub struct UpArgs {
     /// Number of additional empty hosts, to replace or add members
     #[arg(long, value_name = "N", default_value_t = 0)]
     pub spare: usize,
-    /// Version of etcd [default: 3.6, or the newest that can be had here]
+    /// Version of etcd [default: 3.6, or the newest available here]
     #[arg(long, value_enum, value_name = "VERSION")]
     pub etcd_version: Option<EtcdVersion>,
     /// Make /var/lib/etcd a mount point, like a dedicated disk
@@ -213,7 +213,7 @@ impl UpArgs {
             | Flavour::K0s
                 if self.in_docker =>
             {
-                let reason = "that installer runs etcd in its own way; leave `--in-docker` out";
+                let reason = "that distribution runs etcd itself; leave `--in-docker` out";
                 return Err(LabError::Invalid { reason: reason.to_owned() });
             }
             Flavour::Okd3 => Layout::Openshift3,
@@ -286,7 +286,7 @@ async fn exec(lab: &Lab, host: &str, script: &str) -> Result<String, Failure> {
     if finished.success() {
         return Ok(finished.stdout);
     }
-    let message = format!("the script ended on `{host}` with {}", finished.status);
+    let message = format!("the script failed on `{host}` with {}", finished.status);
     let said = [finished.stdout.trim(), finished.stderr.trim()];
     let said = said.into_iter().filter(|text| !text.is_empty());
     Err(said.fold(Failure::new(Kind::HostFailed, message), Failure::cause))

@@ -22,11 +22,11 @@ pub(super) fn meant(error: &clap::Error, words: &[String]) -> Option<Failure> {
         let place = words.iter().position(|word| cli.find_subcommand(word).is_some())?;
         let command = words.remove(place);
         words.insert(0, command);
-        format!("`{stranger}` belongs to a command, and stands after it")
+        format!("`{stranger}` belongs to a command, and goes after it")
     } else if !stranger.starts_with('-') && Path::new(stranger).exists() {
         let place = words.iter().position(|word| word == stranger)?;
         words.insert(place, "-i".to_owned());
-        format!("`{stranger}` stands without an option; an inventory is given with `-i`")
+        format!("`{stranger}` is an unexpected argument; an inventory needs `-i`")
     } else {
         return None;
     };

@@ -45,8 +45,8 @@ use std::process::ExitCode;
 ///
 /// Exit codes: 0 done (for `diagnose`: there is a result, whatever it says); 1 usage or load error (nothing was
 /// contacted); 2 a host failed; 3 refused by a safety rule or by you, or a snapshot cannot be used (nothing was
-/// changed); 4 a host was unreachable (for `diagnose`: all were); 5 interrupted: `rrecover resume` goes on, if
-/// anything was begun; 6 not verified: the cluster does not match the plan, or a backup's restore could not be
+/// changed); 4 a host was unreachable (for `diagnose`: all were); 5 interrupted: `rrecover resume` continues, if
+/// anything was started; 6 not verified: the cluster does not match the plan, or a backup's restore could not be
 /// tested; 10 warning, 11 critical, 12 unknown (only `diagnose --exit-code`).
 #[derive(Debug, Parser)]
 #[command(name = "rrecover", version, max_term_width = 100)]

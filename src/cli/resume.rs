@@ -94,7 +94,7 @@ fn invocation(args: &ResumeArgs, runs: &Runs) -> Result<Invocation, Failure> {
         Standing::Interrupted => {}
         Standing::Running => {
             let mut failure = Failure::new(Kind::Usage, format!("run {} is still running", run.id))
-                .hint("wait until it ends, or stop it with Ctrl-C in its own terminal");
+                .hint("wait until it finishes, or stop it with Ctrl-C in its own terminal");
             failure.hints.extend(run.leased_by.map(|machine| {
                 format!(
                     "if `{machine}` is dead, try again in {LEASE} s, when its lease has expired"

@@ -25,7 +25,7 @@ pub enum Fault {
     StopEtcd,
     /// Delete etcd's data, then restart etcd
     WipeData,
-    /// Delete etcd's programs, certificates, settings and data; SSH host keys stay
+    /// Delete etcd's binaries, certificates, configuration and data; SSH host keys stay
     Wipe,
     /// Damage etcd's database file, then restart etcd
     Corrupt,
@@ -41,7 +41,7 @@ pub enum Fault {
     FillDisk,
     /// Stop the kubelet; pods keep running
     StopKubelet,
-    /// Delete Kubernetes' programs, certificates, settings, pods and images; etcd's data stays
+    /// Delete Kubernetes' binaries, certificates, configuration, pods and images; etcd's data stays
     WipeKubernetes,
     /// Replace the node's Kubernetes certificates with expired ones
     ExpireCerts,
@@ -220,12 +220,12 @@ impl Lab {
     /// Does something to a node of Kubernetes.
     async fn to_node(&self, host: &str, script: &str) -> Result<(), LabError> {
         if self.state.spec.runtime != Runtime::Containerd && script != kube::STOP_KUBELET {
-            return Err(LabError::invalid("this can be done to nodes with containerd alone"));
+            return Err(LabError::invalid("this works only on nodes with containerd"));
         }
         if self.host(host)?.role.is_node() {
             return self.act(host, script).await;
         }
-        Err(LabError::invalid(format!("`{host}` was not booted as a node of Kubernetes")))
+        Err(LabError::invalid(format!("`{host}` was not booted as a Kubernetes node")))
     }
 
     /// The lab's Kubernetes, if the host was booted as a control plane of it.

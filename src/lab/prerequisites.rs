@@ -152,7 +152,7 @@ async fn wait_for_engine(started: &str, mut lives: impl FnMut() -> bool) -> Resu
             return Ok(());
         }
         let end = if !lives() {
-            "it ended before it answered".to_owned()
+            "it exited before it answered".to_owned()
         } else if start.elapsed() > ENGINE_START {
             format!("`docker info` still fails after {} s", start.elapsed().as_secs())
         } else {

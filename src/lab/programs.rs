@@ -26,7 +26,7 @@ async fn unpack(suite: &str, place: &Path) -> Result<(), LabError> {
     let programs = unpacked.join("usr/bin");
     for program in ["etcd", "etcdctl"] {
         if !programs.join(program).is_file() {
-            let reason = format!("the etcd packages of Debian {suite} hold no `{program}`");
+            let reason = format!("the etcd packages of Debian {suite} have no `{program}`");
             return Err(LabError::invalid(reason));
         }
     }

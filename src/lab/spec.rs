@@ -77,7 +77,7 @@ pub enum Runtime {
     /// What Kubespray installs by default.
     #[default]
     Containerd,
-    /// CRI-O, with skopeo beside it.
+    /// CRI-O, with skopeo.
     Crio,
     /// Docker, which kubelets reach through cri-dockerd.
     Docker,
@@ -255,7 +255,8 @@ impl Spec {
         }
         let kubernetes = self.kubernetes.as_ref();
         if kubernetes.is_some() && self.layout == Layout::Docker {
-            let reason = "beside Kubernetes etcd runs without Docker here; leave `--in-docker` out";
+            let reason =
+                "with Kubernetes, the lab runs etcd without Docker; leave `--in-docker` out";
             return Err(LabError::invalid(reason));
         }
         if self.runtime != Runtime::Containerd
@@ -278,7 +279,7 @@ impl Spec {
         let nodes = kubernetes.map_or(0, |one| one.control_plane.saturating_add(one.workers));
         if nodes.max(self.etcd).saturating_add(self.spare) > Self::MOST_HOSTS {
             let most = Self::MOST_HOSTS;
-            return Err(LabError::invalid(format!("a lab has room for {most} hosts at most")));
+            return Err(LabError::invalid(format!("a lab has at most {most} hosts")));
         }
         if let DataDirectory::Sized(size) = &self.data {
             check_size(size)?;

@@ -77,7 +77,7 @@ fn what_is_no_snapshot_is_refused_before_any_host_is_contacted() {
             ["backup", "open", what, "-i", "hosts.ini", "--", "kubectl", "get", "nodes"];
         rrecover(&home, &arguments).assert()
     };
-    open("junk.db").code(3).stderr(contains("`junk.db` is no snapshot"));
+    open("junk.db").code(3).stderr(contains("`junk.db` is not a snapshot"));
     open("nothing.db").code(1).stderr(contains("there is no file `nothing.db`"));
     rrecover(&home, &["backup", "open", "junk.db"]).assert().code(1);
     rrecover(&home, &["backup", "restore-objects", "junk.db"]).assert().code(1);

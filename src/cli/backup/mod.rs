@@ -37,13 +37,13 @@ enum BackupCommand {
     Verify(Box<verify::VerifyArgs>),
     /// Download and decrypt a backup, to restore from.
     Fetch(fetch::FetchArgs),
-    /// Read a snapshot or backup with `kubectl`: Kubernetes itself opens it on a control plane, sealed off and read-only.
+    /// Read a snapshot or backup with `kubectl`: an isolated, read-only API server opens it on a control plane.
     Open(Box<open::OpenArgs>),
     /// Show what a restore of a snapshot or backup would bring back, and what it would lose.
     Diff(Box<diff::DiffArgs>),
-    /// Put single objects or a namespace back into the living cluster; touch nothing else.
+    /// Put single objects or a namespace back into the live cluster; touch nothing else.
     RestoreObjects(Box<restore_objects::RestoreArgs>),
-    /// Prove that a backup would save the cluster: open it, count what it has, and measure how long that takes.
+    /// Verify that a backup would save the cluster: open it, count its objects, and measure how long that takes.
     Rehearse(Box<rehearse::RehearseArgs>),
     /// List all backups, oldest first.
     List(kept::ListArgs),

@@ -27,7 +27,7 @@ pub(super) struct RestoreArgs {
     /// Restore only objects with these labels, as in `kubectl get --selector`.
     #[arg(long, group = "chosen")]
     selector: Option<String>,
-    /// Restore the namespace under another name, beside the original.
+    /// Restore the namespace under another name, next to the original.
     #[arg(long, value_name = "NAME", requires = "namespace")]
     rename_namespace: Option<String>,
     /// Also set fields that others have changed and manage since.

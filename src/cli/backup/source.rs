@@ -40,7 +40,7 @@ impl StoredArgs {
                     Ok(_) => "it has no keys".to_owned(),
                     Err(reason) => reason,
                 };
-                let message = format!("`{}` is no snapshot to open: {message}", path.display());
+                let message = format!("`{}` is not a snapshot: {message}", path.display());
                 Err(Failure::new(Kind::Refused, message).hint("nothing was contacted"))
             }
             _ => self.stored(from, screen),

@@ -71,7 +71,7 @@ async fn place(args: &VerifyArgs) -> Result<(Host, EtcdPaths), Failure> {
     let pool = session.pool()?;
     let connection = pool.connect(name).await.map_err(|error| {
         Failure::new(Kind::Unreachable, error.to_string())
-            .hint("`--on` takes any host that has etcd's programs")
+            .hint("`--on` takes any host that has etcd's binaries")
     })?;
     Ok((Host { connection, run_as: pool.run_as(name) }, paths))
 }

@@ -111,7 +111,7 @@ pub(super) const SETTINGS: &[Setting] = &[
         &[("defaults", "playbook_vars_root")],
         &["ANSIBLE_PLAYBOOK_VARS_ROOT"],
         &["", "top"],
-        "variables are read from beside the playbook that you run, as with `top`",
+        "variables are read from the directory of the playbook that you run, as with `top`",
     ),
     refused(
         &[("defaults", "playbook_dir")],
@@ -308,7 +308,7 @@ pub(super) const SETTINGS: &[Setting] = &[
         &[("ssh_connection", "ssh_executable")],
         &["ANSIBLE_SSH_EXECUTABLE"],
         &["", "ssh", "/usr/bin/ssh"],
-        "the program `ssh` is not used; put its options into `~/.ssh/config` or `ssh_args`",
+        "the `ssh` binary is not used; put its options into `~/.ssh/config` or `ssh_args`",
     ),
     refused(
         &[("ssh_connection", "pkcs11_provider")],

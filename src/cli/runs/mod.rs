@@ -71,7 +71,7 @@ enum RunsCommand {
         #[arg(long)]
         timeline: bool,
     },
-    /// Check that a run's journal is the one that was written: nothing in it was changed, cut off or moved.
+    /// Check that a run's journal is the one that was written: nothing in it was changed, truncated or moved.
     Verify(Box<verify::VerifyArgs>),
     /// Show what runs keep on hosts (data set aside, snapshots, replaced files), ask, and remove it.
     Clean(Box<clean::CleanArgs>),

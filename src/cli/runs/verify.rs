@@ -21,7 +21,7 @@ const DEADLINE: Duration = Duration::from_secs(20);
 pub(super) struct VerifyArgs {
     /// The run's ID, or its first characters [default: the latest run].
     run: Option<String>,
-    /// Compare with this hash, which the run printed at its end, instead of asking the hosts.
+    /// Compare with this hash, which the run printed, instead of asking the hosts.
     #[arg(long, value_name = "HASH")]
     hash: Option<String>,
     /// The hosts to ask [default: those of the run's inventory].
@@ -58,7 +58,7 @@ pub(super) async fn run(args: &VerifyArgs, runs: &Runs) -> Result<String, Failur
     let Some(last) = known.iter().map(|(_, known)| known.record).max() else {
         let message = format!("{whole}, but no host has anything to compare them with{silent}");
         return Err(Failure::new(Kind::Unverified, message)
-            .hint("only runs that lock hosts leave their last hash there, and print it at their end; plain playbooks don't"));
+            .hint("only runs that lock hosts leave their last hash there; plain playbooks don't"));
     };
     let mut hosts: Vec<&str> = known.iter().map(|(host, _)| host.as_str()).collect();
     hosts.dedup();

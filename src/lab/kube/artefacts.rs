@@ -80,7 +80,7 @@ struct Making<'a> {
 
 impl Making<'_> {
     async fn make(&self, place: &Path) -> Result<(), LabError> {
-        tracing::info!("packing Kubernetes' programs and images");
+        tracing::info!("packing Kubernetes' binaries and images");
         let work = cache::workbench()?;
         let packages = debian::unpack(SUITE, &PACKAGES, &work.path().join("debian")).await?;
         let (configuration, out) = (work.path().join("configuration"), work.path().join("out"));
