@@ -13,6 +13,7 @@ pub mod cli;
 mod clients;
 pub mod cluster;
 mod distribution;
+mod etcd_api;
 mod formats;
 pub mod inventory;
 pub mod lab;

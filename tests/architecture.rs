@@ -28,6 +28,7 @@ const RECOVERY: &Table = &[
     // Of `formats` it uses `env_file`, which imports nothing.
     ("cluster", &["error", "formats", "redact", "yaml"]),
     (DISTRIBUTION, &["cluster", "error", "inventory", "transport"]),
+    ("etcd_api", &[]),
     ("formats", &["cluster", "transport"]),
     ("inventory", &["cluster", "error"]),
     ("lab", &["error", "redact", "template", "transport"]),
@@ -35,13 +36,14 @@ const RECOVERY: &Table = &[
     ("monitoring", &["cluster", "inventory", "journal", "playbook", "redact"]),
     (OLD_PATHS, &["*"]),
     ("playbook", &["modules", "template", "yaml"]),
-    ("probe", &["cluster", "formats", "redact", "transport"]),
+    ("probe", &["cluster", "etcd_api", "formats", "redact", "transport"]),
     (
         "recovery",
         &[
             "backup",
             "cluster",
             "error",
+            "etcd_api",
             "event",
             "exec",
             "formats",

@@ -34,7 +34,7 @@ pub mod typed;
 mod undo;
 
 use crate::error::{Failure, Kind};
-use clap::{CommandFactory, Parser, Subcommand};
+use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
 use options::OutputForm;
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use screen::Screen;
@@ -87,12 +87,19 @@ enum Command {
 
 /// Runs the command line of this process.
 pub fn main() -> ExitCode {
+    main_with_version(env!("CARGO_PKG_VERSION"))
+}
+
+/// Like [`main`], with the text that `--version` prints after the name. Public only for the binary.
+#[doc(hidden)]
+pub fn main_with_version(version: &'static str) -> ExitCode {
     let screen = Screen::new(OutputForm::Human, 0);
     if let Ok(line) = std::env::var(completion::LINE) {
         screen.result(&completion::complete(Cli::command(), &line));
         return ExitCode::SUCCESS;
     }
-    let cli = match Cli::try_parse() {
+    let matches = Cli::command().version(version).try_get_matches();
+    let cli = match matches.and_then(|matches| Cli::from_arg_matches(&matches)) {
         Ok(cli) => cli,
         Err(error) => return usage(&error, &screen),
     };

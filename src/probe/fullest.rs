@@ -3,7 +3,7 @@
 use super::access::EtcdAccess;
 use super::tunnel::connect;
 use crate::cluster::status::{Alarm, Directory, MemberView};
-use etcd_client::{Client, GetOptions};
+use crate::etcd_api::{Client, RangeRequest};
 use futures_util::stream::{self, StreamExt as _};
 use std::time::Duration;
 use tokio::time::{Instant, timeout_at};
@@ -38,40 +38,39 @@ pub(super) async fn fullest(
     let mut kinds: Vec<String> = Vec::new();
     loop {
         let from = kinds.last().map_or_else(|| ROOT.to_owned(), |kind| after(kind));
-        let options = GetOptions::new().with_range(after(ROOT)).with_limit(1).with_keys_only();
-        let mut asked = client.clone();
-        let asked = asked.get(from, Some(options.with_serializable()));
+        let next = RangeRequest::page(from, after(ROOT), 1);
+        let asked = client.range(RangeRequest { keys_only: true, serializable: true, ..next });
         let Ok(Ok(page)) = timeout_at(until, asked).await else { break };
-        let Some(key) = page.kvs().first().map(|one| text(one.key())) else { break };
+        let Some(key) = page.kvs.first().map(|one| text(&one.key)) else { break };
         let kind = key[ROOT.len()..].find('/').map_or(key.len(), |end| ROOT.len() + end + 1);
         kinds.push(key[..kind].to_owned());
     }
-    let walks = kinds.iter().map(|kind| heaviest(client.clone(), kind, until));
+    let walks = kinds.iter().map(|kind| heaviest(&client, kind, until));
     let found: Vec<_> = stream::iter(walks).buffer_unordered(KINDS).collect().await;
     found.into_iter().flatten().max_by_key(|directory| directory.bytes)
 }
 
 /// The largest directory of one kind, as far as it is looked through in time. Each takes one question, whatever is in it: how
 /// many keys it has shows in how many are left behind it.
-async fn heaviest(mut client: Client, kind: &str, until: Instant) -> Option<Directory> {
+async fn heaviest(client: &Client, kind: &str, until: Instant) -> Option<Directory> {
     let mut heaviest: Option<Directory> = None;
     let mut last: Option<(String, i64, u64)> = None;
     loop {
         let from = last.as_ref().map_or_else(|| kind.to_owned(), |(path, _, _)| after(path));
-        let options = GetOptions::new().with_range(after(kind)).with_limit(SAMPLE);
-        let asked = client.get(from, Some(options.with_serializable()));
+        let next = RangeRequest::page(from, after(kind), SAMPLE);
+        let asked = client.range(RangeRequest { serializable: true, ..next });
         let Ok(Ok(page)) = timeout_at(until, asked).await else { return heaviest };
         if let Some((path, left, size)) = last {
-            let keys = u64::try_from(left - page.count()).unwrap_or(0);
+            let keys = u64::try_from(left - page.count).unwrap_or(0);
             let seen = Directory { path, keys, bytes: keys * size };
             heaviest = heaviest.into_iter().chain([seen]).max_by_key(|one| one.bytes);
         }
-        let Some(key) = page.kvs().first().map(|one| text(one.key())) else { return heaviest };
+        let Some(key) = page.kvs.first().map(|one| text(&one.key)) else { return heaviest };
         let path = key[..=key.rfind('/')?].to_owned();
-        let inside = page.kvs().iter().filter(|one| one.key().starts_with(path.as_bytes()));
-        let sizes: Vec<usize> = inside.map(|one| one.key().len() + one.value().len()).collect();
+        let inside = page.kvs.iter().filter(|one| one.key.starts_with(path.as_bytes()));
+        let sizes: Vec<usize> = inside.map(|one| one.key.len() + one.value.len()).collect();
         let size = sizes.iter().sum::<usize>() / sizes.len().max(1);
-        last = Some((path, page.count(), size as u64));
+        last = Some((path, page.count, size as u64));
     }
 }
 

@@ -40,7 +40,7 @@ pub(crate) use host::LookError;
 pub(crate) use layout::{configuration, layout};
 pub use sections::FrameError;
 pub(crate) use stored::progress_of;
-pub(crate) use tunnel::etcd_said;
+pub(crate) use tunnel::with_causes;
 
 use crate::cluster::kube::paths::KubePaths;
 use crate::cluster::kube::status::KubeHost;

@@ -1,10 +1,10 @@
 //! Samples revisions and hashes of all voters together, so that their data can be compared.
 
 use super::access::{EtcdAccess, is_denied};
-use super::tunnel::{self, etcd_said};
+use super::tunnel;
 use super::{ProbeHost, own_urls};
 use crate::cluster::status::{DataSample, HashSample, HostStatus, MemberView, RevisionSample};
-use etcd_client::{Client, ResponseHeader};
+use crate::etcd_api::Client;
 use futures_util::future::join_all;
 use indexmap::IndexMap;
 use std::time::Duration;
@@ -146,7 +146,7 @@ impl Sampler<'_> {
     }
 
     async fn read_revision(&mut self) -> Option<RevisionSample> {
-        let status = match &mut self.client {
+        let status = match &self.client {
             Some(client) => {
                 tunnel::view(&timeout(self.access.deadline, client.status()).await.ok()?.ok()?)
             }
@@ -192,16 +192,16 @@ impl Sampler<'_> {
     }
 
     async fn hash(&self, revision: i64, deadline: Duration) -> Result<HashSample, String> {
-        let Some(mut client) = self.client.clone() else {
+        let Some(client) = &self.client else {
             let answer = self.access.etcdctl(deadline).hash(&self.url, revision).await?;
             let (revision, compact_revision) = (answer.revision, answer.compact_revision);
             return Ok(HashSample { revision, compact_revision, hash: answer.hash });
         };
-        let answer = client.hash_kv(revision).await.map_err(|error| etcd_said(&error))?;
+        let answer = client.hash_kv(revision).await.map_err(|error| error.message().to_owned())?;
         Ok(HashSample {
-            revision: answer.header().map_or(0, ResponseHeader::revision),
-            compact_revision: answer.compact_version(),
-            hash: answer.hash().into(),
+            revision: answer.header.revision,
+            compact_revision: answer.compact_revision,
+            hash: answer.hash.into(),
         })
     }
 }

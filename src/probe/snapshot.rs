@@ -38,15 +38,15 @@ impl EtcdAccess {
         let late = |_| AccessError::Deadline { url: url.to_owned(), deadline: silence };
         let refused = |error| tunnel::refused(url, &error);
         let connecting = tunnel::connect(&*self.connection, url, self.credentials.as_ref());
-        let mut client = timeout(silence, connecting).await.map_err(late)??;
+        let client = timeout(silence, connecting).await.map_err(late)??;
         let mut pieces =
             timeout(silence, client.snapshot()).await.map_err(late)?.map_err(refused)?;
         let mut digest = PassingDigest::default();
         while let Some(piece) =
             timeout(silence, pieces.message()).await.map_err(late)?.map_err(refused)?
         {
-            digest.add(piece.blob());
-            if into.send(Bytes::copy_from_slice(piece.blob())).await.is_err() {
+            digest.add(&piece.blob);
+            if into.send(piece.blob).await.is_err() {
                 // Whoever takes the pieces has failed, and says why.
                 break;
             }

@@ -3,9 +3,9 @@
 use super::credentials::Credentials;
 use super::error::AccessError;
 use crate::cluster::status::{Member, MemberView};
+use crate::etcd_api::{self, Client, RangeRequest, StatusResponse};
 use crate::formats::etcd_json::alarm_in_error;
 use crate::transport::{BoxStream, Connection};
-use etcd_client::{Channel, Client};
 use hyper_util::rt::TokioIo;
 use std::error::Error;
 use std::sync::{Arc, Mutex};
@@ -38,70 +38,66 @@ pub(super) async fn ask(
     let until = Instant::now() + deadline;
     let late = |_| AccessError::Deadline { url: url.to_owned(), deadline };
     let client = timeout_at(until, connect(connection, url, credentials)).await.map_err(late)??;
-    let mut asked = client.clone();
     let (status, members) = tokio::join!(
-        timeout_at(until, asked.status()),
-        members(client.clone(), questions != Questions::Status, until),
+        timeout_at(until, client.status()),
+        members(&client, questions != Questions::Status, until),
     );
     let status = status.map_err(late)?.map_err(|error| refused(url, &error))?;
     // Without a leader a read waits in vain until its time is up. Who expects an election looks again.
-    let reads = questions == Questions::All && status.leader() != 0;
-    let read = reads && linearizable_read(client, until).await;
+    let reads = questions == Questions::All && status.leader != 0;
+    let read = reads && linearizable_read(&client, until).await;
     Ok(MemberView { members, linearizable_read: read, ..view(&status) })
 }
 
 /// `member list` with `linearizable: false`, which etcd answers from its own memory.
-async fn members(mut client: Client, wanted: bool, until: Instant) -> Option<Vec<Member>> {
+async fn members(client: &Client, wanted: bool, until: Instant) -> Option<Vec<Member>> {
     if !wanted {
         return None;
     }
-    let list = timeout_at(until, client.member_list()).await.ok()?.ok()?;
-    Some(list.members().iter().map(member).collect())
+    let list = timeout_at(until, client.members()).await.ok()?.ok()?;
+    Some(list.into_iter().map(member).collect())
 }
 
-async fn linearizable_read(mut client: Client, until: Instant) -> bool {
-    match timeout_at(until, client.get(READ_KEY, None)).await {
+async fn linearizable_read(client: &Client, until: Instant) -> bool {
+    match timeout_at(until, client.range(RangeRequest::key(READ_KEY))).await {
         Ok(Ok(_)) => true,
         // Whether we may read is looked at after the quorum has answered; etcdctl sees it so too.
-        Ok(Err(etcd_client::Error::GRpcStatus(status))) => {
-            status.code() == tonic::Code::PermissionDenied
-        }
-        _ => false,
+        Ok(Err(status)) => status.code() == tonic::Code::PermissionDenied,
+        Err(_) => false,
     }
 }
 
-pub(super) fn view(status: &etcd_client::StatusResponse) -> MemberView {
-    let header = status.header();
+pub(super) fn view(status: &StatusResponse) -> MemberView {
     MemberView {
-        cluster_id: header.map_or(0, etcd_client::ResponseHeader::cluster_id),
-        member_id: header.map_or(0, etcd_client::ResponseHeader::member_id),
+        cluster_id: status.header.cluster_id,
+        member_id: status.header.member_id,
         members: None,
-        leader: Some(status.leader()).filter(|leader| *leader != 0),
-        raft_term: status.raft_term(),
-        raft_index: status.raft_index(),
-        raft_applied_index: status.raft_applied_index(),
-        revision: header.map_or(0, etcd_client::ResponseHeader::revision),
-        db_size: status.db_size(),
-        db_size_in_use: status.raft_used_db_size(),
-        db_size_quota: status.db_size_quota(),
+        leader: Some(status.leader).filter(|leader| *leader != 0),
+        raft_term: status.raft_term,
+        raft_index: status.raft_index,
+        raft_applied_index: status.raft_applied_index,
+        revision: status.header.revision,
+        db_size: status.db_size,
+        db_size_in_use: status.db_size_in_use,
+        db_size_quota: status.db_size_quota,
         fullest: None,
         sample: None,
-        version: status.version().to_owned(),
-        learner: status.is_learner(),
+        version: status.version.clone(),
+        learner: status.is_learner,
         linearizable_read: false,
         // `alarm list` would write to the raft log and wait for the quorum; status knows them too.
-        alarms: status.errors().iter().filter_map(|error| alarm_in_error(error)).collect(),
-        errors: status.errors().to_vec(),
+        alarms: status.errors.iter().filter_map(|error| alarm_in_error(error)).collect(),
+        errors: status.errors.clone(),
     }
 }
 
-fn member(member: &etcd_client::Member) -> Member {
+fn member(member: etcd_api::Member) -> Member {
     Member {
-        id: member.id(),
-        name: member.name().to_owned(),
-        peer_urls: member.peer_urls().to_vec(),
-        client_urls: member.client_urls().to_vec(),
-        learner: member.is_learner(),
+        id: member.id,
+        name: member.name,
+        peer_urls: member.peer_urls,
+        client_urls: member.client_urls,
+        learner: member.is_learner,
     }
 }
 
@@ -134,7 +130,7 @@ pub(super) async fn connect(
         .connect_with_connector(tower::service_fn(one_connection(stream)))
         .await
         .map_err(|error| handshake(&error))?;
-    Client::from_channel(Channel::Tonic(channel), None).await.map_err(|error| refused(url, &error))
+    Ok(Client(channel))
 }
 
 fn tls(credentials: &Credentials, address: &str) -> ClientTlsConfig {
@@ -156,20 +152,12 @@ fn one_connection(
     }
 }
 
-pub(super) fn refused(url: &str, error: &etcd_client::Error) -> AccessError {
-    AccessError::Refused { url: url.to_owned(), reason: etcd_said(error) }
-}
-
-/// Why a request failed, in one line.
-pub(crate) fn etcd_said(error: &etcd_client::Error) -> String {
-    match error {
-        etcd_client::Error::GRpcStatus(status) => status.message().to_owned(),
-        error => with_causes(error),
-    }
+pub(super) fn refused(url: &str, error: &tonic::Status) -> AccessError {
+    AccessError::Refused { url: url.to_owned(), reason: error.message().to_owned() }
 }
 
 /// An error and what lies behind it, in one line.
-fn with_causes(error: &dyn Error) -> String {
+pub(crate) fn with_causes(error: &dyn Error) -> String {
     let mut text = error.to_string();
     let mut cause = error.source();
     while let Some(error) = cause {

@@ -38,6 +38,19 @@ fn home() -> tempfile::TempDir {
 }
 
 #[test]
+fn the_version_names_the_commit_if_git_knows_it() {
+    let mut git = std::process::Command::new("git");
+    git.args(["-C", env!("CARGO_MANIFEST_DIR"), "rev-parse", "--short", "HEAD"]);
+    let commit = git.output().ok().filter(|output| output.status.success());
+    let rest = commit.map_or_else(
+        || "\n".to_owned(),
+        |output| format!(" ({}", String::from_utf8_lossy(&output.stdout).trim()),
+    );
+    let version = format!("rrecover {}{rest}", env!("CARGO_PKG_VERSION"));
+    rrecover(&home(), &["--version"]).assert().success().stdout(contains(version));
+}
+
+#[test]
 fn the_reference_is_what_it_was() {
     let home = home();
     let mut reference = String::new();

@@ -1,12 +1,12 @@
 //! Requests to the etcd that keeps shared state: each with a deadline, to whichever member answers.
 
 use super::address::Address;
-use crate::probe::etcd_said;
-use etcd_client::{
-    Certificate, Client, ConnectOptions, Error, GetOptions, Identity, ResponseHeader, TlsOptions,
-};
+use crate::etcd_api::{Client, RangeRequest};
+use crate::probe::with_causes;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
+use tonic::Status;
+use tonic::transport::{Certificate, ClientTlsConfig, Endpoint, Identity};
 
 /// How long a member has for one request.
 const DEADLINE: Duration = Duration::from_secs(3);
@@ -34,12 +34,18 @@ impl std::fmt::Debug for Etcd {
 
 impl Etcd {
     /// Reads the certificates; no member is contacted yet.
-    pub(super) async fn connect(address: Address) -> Result<Self, String> {
-        let options = if address.tls { Some(ConnectOptions::new().with_tls(tls()?)) } else { None };
+    pub(super) fn connect(address: Address) -> Result<Self, String> {
+        let tls = address.tls.then(tls).transpose()?;
         let mut clients = Vec::new();
         for member in &address.members {
-            let client = Client::connect([member], options.clone()).await;
-            clients.push(client.map_err(|error| format!("{member}: {}", etcd_said(&error)))?);
+            let endpoint = match tls.clone() {
+                Some(tls) => Endpoint::from_shared(format!("https://{member}"))
+                    .and_then(|endpoint| endpoint.tls_config(tls)),
+                None => Endpoint::from_shared(format!("http://{member}")),
+            };
+            let endpoint =
+                endpoint.map_err(|error| format!("{member}: {}", with_causes(&error)))?;
+            clients.push(Client(endpoint.connect_lazy()));
         }
         Ok(Self { address, clients, answered: AtomicUsize::new(0) })
     }
@@ -50,9 +56,12 @@ impl Etcd {
     }
 
     /// The first answer to a request that may be made twice; else what each member said last.
-    pub(super) async fn ask<T, F>(&self, request: impl Fn(Client) -> F) -> Result<T, String>
+    pub(super) async fn ask<'a, T, F>(
+        &'a self,
+        request: impl Fn(&'a Client) -> F,
+    ) -> Result<T, String>
     where
-        F: Future<Output = Result<T, Error>>,
+        F: Future<Output = Result<T, Status>>,
     {
         let (first, count) = (self.answered.load(Ordering::Relaxed), self.clients.len());
         let mut reasons = Vec::new();
@@ -62,13 +71,13 @@ impl Etcd {
             }
             reasons.clear();
             for at in (first..count).chain(0..first) {
-                let asked = tokio::time::timeout(DEADLINE, request(self.clients[at].clone()));
+                let asked = tokio::time::timeout(DEADLINE, request(&self.clients[at]));
                 let reason = match asked.await {
                     Ok(Ok(answer)) => {
                         self.answered.store(at, Ordering::Relaxed);
                         return Ok(answer);
                     }
-                    Ok(Err(error)) => etcd_said(&error),
+                    Ok(Err(error)) => error.message().to_owned(),
                     Err(_) => format!("no answer after {} s", DEADLINE.as_secs()),
                 };
                 reasons.push(format!("{}: {reason}", self.address.members[at]));
@@ -79,8 +88,8 @@ impl Etcd {
 
     /// Its id, from a read that needs its quorum.
     pub(super) async fn cluster_id(&self) -> Result<u64, String> {
-        let read = self.ask(|mut client| async move { client.get(self.key(""), None).await });
-        Ok(read.await?.header().map_or(0, ResponseHeader::cluster_id))
+        let read = self.ask(|client| client.range(RangeRequest::key(self.key(""))));
+        Ok(read.await?.header.cluster_id)
     }
 
     /// The first key behind all those in `directory`, which ends with a slash.
@@ -93,27 +102,24 @@ impl Etcd {
         let prefix = self.key(directory);
         let (mut found, mut from, mut revision) = (Vec::new(), prefix.clone().into_bytes(), 0);
         loop {
-            let options = GetOptions::new().with_range(self.end_of(directory)).with_limit(PAGE);
-            let read = |mut client: Client| {
-                let (from, options) = (from.clone(), options.clone().with_revision(revision));
-                async move { client.get(from, Some(options)).await }
-            };
-            let page = self.ask(read).await?;
-            for pair in page.kvs() {
-                let name = pair.key().get(prefix.len()..).unwrap_or_default();
-                found.push((String::from_utf8_lossy(name).into_owned(), pair.value().to_vec()));
+            let next = RangeRequest::page(from, self.end_of(directory), PAGE);
+            let page =
+                self.ask(|client| client.range(RangeRequest { revision, ..next.clone() })).await?;
+            for pair in &page.kvs {
+                let name = pair.key.get(prefix.len()..).unwrap_or_default();
+                found.push((String::from_utf8_lossy(name).into_owned(), pair.value.clone()));
             }
-            let Some(last) = page.kvs().last().filter(|_| page.more()) else { return Ok(found) };
-            from = [last.key(), &[0]].concat();
+            let Some(last) = page.kvs.last().filter(|_| page.more) else { return Ok(found) };
+            from = [last.key.as_slice(), &[0]].concat();
             if revision == 0 {
-                revision = page.header().map_or(0, ResponseHeader::revision);
+                revision = page.header.revision;
             }
         }
     }
 }
 
 /// Certificates are named by the environment: a command line is repeated on other machines, which have their own.
-fn tls() -> Result<TlsOptions, String> {
+fn tls() -> Result<ClientTlsConfig, String> {
     let read = |name: &str| {
         let path = std::env::var(name).ok().filter(|path| !path.is_empty());
         let read = |path| {
@@ -123,7 +129,7 @@ fn tls() -> Result<TlsOptions, String> {
     };
     let ca = read("RRECOVER_STATE_CACERT")?
         .ok_or("`etcds://` needs the file with its CA's certificate in `RRECOVER_STATE_CACERT`")?;
-    let tls = TlsOptions::new().ca_certificate(Certificate::from_pem(ca));
+    let tls = ClientTlsConfig::new().ca_certificate(Certificate::from_pem(ca));
     match (read("RRECOVER_STATE_CERT")?, read("RRECOVER_STATE_KEY")?) {
         (Some(certificate), Some(key)) => Ok(tls.identity(Identity::from_pem(certificate, key))),
         (None, None) => Ok(tls),

@@ -5,10 +5,10 @@ use super::address::Address;
 use super::etcd::{Etcd, PIECE};
 use super::{SharedState, fetch, unusable};
 use crate::error::{Failure, Kind};
+use crate::etcd_api::{Compare, RangeRequest, RequestOp, TxnRequest};
 use crate::exec::lock::Holder;
 use crate::journal::{FILE, Replica};
 use async_trait::async_trait;
-use etcd_client::{Client, Compare, CompareOp, DeleteOptions, PutOptions, Txn, TxnOp};
 use serde_json::json;
 use sha2::{Digest as _, Sha256};
 use std::io::{Read as _, Seek as _, SeekFrom};
@@ -53,8 +53,10 @@ impl SharedState {
         let sent = fetch::run(&self.etcd, root, &holder.run).await.map_err(unusable)?;
         // Pieces of a torn record would stand between those to come.
         let end = self.etcd.end_of(&format!("runs/{}/journal/", holder.run));
-        let torn = Some(DeleteOptions::new().with_range(end));
-        lease.write(TxnOp::delete(lease.piece("journal", sent), torn)).await.map_err(unusable)?;
+        lease
+            .write(RequestOp::delete(lease.piece("journal", sent), end))
+            .await
+            .map_err(unusable)?;
         lease.sent = Mutex::new(Ok(sent));
         Ok(lease)
     }
@@ -62,8 +64,7 @@ impl SharedState {
 
 impl Lease {
     async fn grant(etcd: &Arc<Etcd>, run: &str) -> Result<Self, String> {
-        let granted = etcd.ask(|mut client| async move { client.lease_grant(LEASE, None).await });
-        let id = granted.await?.id();
+        let id = etcd.ask(|client| client.grant_lease(LEASE)).await?;
         let renewal = renew(etcd.address.clone(), id)
             .map_err(|error| format!("cannot renew the lease: {error}"))?;
         let (etcd, run) = (Arc::clone(etcd), run.to_owned());
@@ -72,29 +73,27 @@ impl Lease {
 
     /// Makes it the run's lease; else says who works on the run.
     async fn claim(&self, holder: &Holder, take_over: bool) -> Result<Option<Holder>, String> {
-        let read = self.etcd.ask(|mut client| async move { client.get(self.key(), None).await });
-        let read = read.await?;
-        let known = read.kvs().first();
-        let other = known.and_then(|pair| serde_json::from_slice::<Holder>(pair.value()).ok());
+        let read = self.etcd.ask(|client| client.range(RangeRequest::key(self.key()))).await?;
+        let known = read.kvs.first();
+        let other = known.and_then(|pair| serde_json::from_slice::<Holder>(&pair.value).ok());
         if let Some(other) = other.filter(|other| !take_over && !other.has_ended_here()) {
             return Ok(Some(other));
         }
-        let revision = known.map_or(0, etcd_client::KeyValue::mod_revision);
+        let revision = known.map_or(0, |pair| pair.mod_revision);
         let text = json!(holder).to_string();
-        let unchanged = Compare::mod_revision(self.key(), CompareOp::Less, revision + 1);
-        let claim = Txn::new().when([unchanged]).and_then([
-            TxnOp::put(self.key(), text.clone(), Some(PutOptions::new().with_lease(self.id))),
-            TxnOp::put(format!("{}/{}", self.key(), holder.since), text, None),
-        ]);
+        let unchanged = Compare::unchanged_since(self.key(), revision);
+        let claim = vec![
+            RequestOp::put(self.key(), text.clone(), Some(self.id)),
+            RequestOp::put(format!("{}/{}", self.key(), holder.since), text, None),
+        ];
         // Who was quicker shows at the first write.
-        self.commit(&claim).await.map(|_| None)
+        self.commit(unchanged, claim).await.map(|_| None)
     }
 
     /// Ends it now. Where that fails, it expires.
     pub(in crate::recovery) async fn revoke(&self) {
         if self.sent.lock().await.is_ok() {
-            let revoke = |mut client: Client| async move { client.lease_revoke(self.id).await };
-            let _ = self.etcd.ask(revoke).await;
+            let _ = self.etcd.ask(|client| client.revoke_lease(self.id)).await;
         }
     }
 
@@ -106,15 +105,16 @@ impl Lease {
         self.etcd.key(&format!("runs/{}/{name}/{offset:012}", self.run))
     }
 
-    async fn commit(&self, txn: &Txn) -> Result<bool, String> {
-        let answer = self.etcd.ask(|mut client| async move { client.txn(txn.clone()).await });
-        Ok(answer.await?.succeeded())
+    /// Applies `writes` if `condition` holds, and returns whether it did.
+    async fn commit(&self, condition: Compare, writes: Vec<RequestOp>) -> Result<bool, String> {
+        let txn = TxnRequest { compare: vec![condition], success: writes };
+        self.etcd.ask(|client| client.txn(txn.clone())).await
     }
 
     /// Writes, if this is still the run's lease.
-    async fn write(&self, write: TxnOp) -> Result<(), String> {
-        let ours = Compare::lease(self.key(), CompareOp::Equal, self.id);
-        if self.commit(&Txn::new().when([ours]).and_then([write])).await? {
+    async fn write(&self, write: RequestOp) -> Result<(), String> {
+        let ours = Compare::has_lease(self.key(), self.id);
+        if self.commit(ours, vec![write]).await? {
             return Ok(());
         }
         Err("this run has lost its lease, and another one may have taken over".to_owned())
@@ -122,7 +122,7 @@ impl Lease {
 
     async fn send(&self, name: &str, offset: u64, content: &[u8]) -> Result<(), String> {
         for (offset, piece) in (offset..).step_by(PIECE).zip(content.chunks(PIECE)) {
-            self.write(TxnOp::put(self.piece(name, offset), piece, None)).await?;
+            self.write(RequestOp::put(self.piece(name, offset), piece, None)).await?;
         }
         Ok(())
     }
@@ -157,9 +157,9 @@ fn renew(address: Address, id: i64) -> std::io::Result<oneshot::Sender<()>> {
     let (renewal, dropped) = oneshot::channel();
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
     let renewing = async move {
-        let Ok(etcd) = Etcd::connect(address).await else { return };
+        let Ok(etcd) = Etcd::connect(address) else { return };
         loop {
-            let _ = etcd.ask(|mut client| async move { client.lease_keep_alive(id).await }).await;
+            let _ = etcd.ask(|client| client.renew_lease(id)).await;
             tokio::time::sleep(RENEWAL).await;
         }
     };

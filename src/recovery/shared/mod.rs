@@ -52,7 +52,7 @@ impl SharedState {
     /// Connects to the etcd that `url` names. Fails where it does not answer, or has no quorum.
     pub(crate) async fn open(url: &str) -> Result<Self, Failure> {
         let opened = async {
-            let etcd = Arc::new(Etcd::connect(Address::parse(url)?).await?);
+            let etcd = Arc::new(Etcd::connect(Address::parse(url)?)?);
             let cluster_id = etcd.cluster_id().await?;
             Ok(Self { etcd, cluster_id })
         };

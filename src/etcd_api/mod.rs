@@ -1,0 +1,118 @@
+//! A client for the few calls of etcd's gRPC API that rrecover makes.
+//!
+//! The crate `etcd-client` needs `protoc` to build, so only tests use it.
+
+mod messages;
+
+pub(crate) use messages::{Compare, Member, RangeRequest, RequestOp, StatusResponse, TxnRequest};
+
+use futures_util::{StreamExt as _, stream};
+use messages::{
+    HashKvRequest, HashKvResponse, LeaseGrantRequest, LeaseRequest, LeaseResponse,
+    MemberListResponse, RangeResponse, SnapshotResponse, TxnResponse,
+};
+use prost::Message;
+use tokio::sync::oneshot;
+use tonic::client::Grpc;
+use tonic::codegen::http::uri::PathAndQuery;
+use tonic::transport::Channel;
+use tonic::{Request, Status, Streaming};
+use tonic_prost::ProstCodec;
+
+/// A client of one member. Clones share the connection.
+///
+/// No call has a deadline or is retried: that is up to the caller. An error is etcd's own, or says why the connection
+/// failed. A response may have 4 MiB at most.
+#[derive(Debug, Clone)]
+pub(crate) struct Client(pub Channel);
+
+impl Client {
+    /// The member's own state. It needs no quorum.
+    pub(crate) async fn status(&self) -> Result<StatusResponse, Status> {
+        self.call("/etcdserverpb.Maintenance/Status", ()).await
+    }
+
+    /// The member list as this member knows it. The request is not linearizable, so it needs no quorum.
+    pub(crate) async fn members(&self) -> Result<Vec<Member>, Status> {
+        let list: MemberListResponse = self.call("/etcdserverpb.Cluster/MemberList", ()).await?;
+        Ok(list.members)
+    }
+
+    /// The hash of the member's keys up to `revision`, where 0 is the current one.
+    pub(crate) async fn hash_kv(&self, revision: i64) -> Result<HashKvResponse, Status> {
+        self.call("/etcdserverpb.Maintenance/HashKV", HashKvRequest { revision }).await
+    }
+
+    /// The member's database in chunks, followed by its SHA-256 digest.
+    pub(crate) async fn snapshot(&self) -> Result<Streaming<SnapshotResponse>, Status> {
+        self.open("/etcdserverpb.Maintenance/Snapshot", stream::iter([()])).await
+    }
+
+    /// Reads keys.
+    pub(crate) async fn range(&self, request: RangeRequest) -> Result<RangeResponse, Status> {
+        self.call("/etcdserverpb.KV/Range", request).await
+    }
+
+    /// Commits a transaction, and returns whether its comparisons held.
+    pub(crate) async fn txn(&self, request: TxnRequest) -> Result<bool, Status> {
+        let response: TxnResponse = self.call("/etcdserverpb.KV/Txn", request).await?;
+        Ok(response.succeeded)
+    }
+
+    /// Creates a lease that expires after `ttl` seconds, and returns its ID.
+    pub(crate) async fn grant_lease(&self, ttl: i64) -> Result<i64, Status> {
+        let lease: LeaseResponse =
+            self.call("/etcdserverpb.Lease/LeaseGrant", LeaseGrantRequest { ttl }).await?;
+        Ok(lease.id)
+    }
+
+    /// Renews a lease once. Fails if it has expired.
+    pub(crate) async fn renew_lease(&self, id: i64) -> Result<(), Status> {
+        // The request stream stays open until the response is here: a proxy may drop the requests of a closed one.
+        let (_open, closed) = oneshot::channel::<()>();
+        let requests =
+            stream::iter([LeaseRequest { id }]).chain(stream::pending()).take_until(closed);
+        let mut responses = self.open("/etcdserverpb.Lease/LeaseKeepAlive", requests).await?;
+        match responses.message().await? {
+            Some(LeaseResponse { ttl: 1.., .. }) => Ok(()),
+            _ => Err(Status::not_found("the lease was not renewed")),
+        }
+    }
+
+    /// Ends a lease, which deletes its keys.
+    pub(crate) async fn revoke_lease(&self, id: i64) -> Result<(), Status> {
+        self.call("/etcdserverpb.Lease/LeaseRevoke", LeaseRequest { id }).await
+    }
+
+    /// Sends one request, and waits for its response. `()` is a message without fields.
+    async fn call<Q, R>(&self, method: &'static str, request: Q) -> Result<R, Status>
+    where
+        Q: Message + 'static,
+        R: Message + Default + 'static,
+    {
+        let (mut grpc, path) = (self.ready().await?, PathAndQuery::from_static(method));
+        let response = grpc.unary(Request::new(request), path, ProstCodec::default());
+        Ok(Box::pin(response).await?.into_inner())
+    }
+
+    /// Sends a stream of requests, and returns the stream of responses.
+    async fn open<Q, R>(
+        &self,
+        method: &'static str,
+        requests: impl stream::Stream<Item = Q> + Send + 'static,
+    ) -> Result<Streaming<R>, Status>
+    where
+        Q: Message + 'static,
+        R: Message + Default + 'static,
+    {
+        let (mut grpc, path) = (self.ready().await?, PathAndQuery::from_static(method));
+        let responses = grpc.streaming(Request::new(requests), path, ProstCodec::default());
+        Ok(Box::pin(responses).await?.into_inner())
+    }
+
+    async fn ready(&self) -> Result<Grpc<Channel>, Status> {
+        let mut grpc = Grpc::new(self.0.clone());
+        grpc.ready().await.map_err(|error| Status::from_error(error.into()))?;
+        Ok(grpc)
+    }
+}
