@@ -46,7 +46,9 @@ impl Scrubber {
     /// Learns the texts in `value` that are secrets by `name`, or by a key on the way to them.
     pub(super) fn learn(&self, name: &str, value: &Value) {
         match value {
-            Value::String(text) if is_secret(name) && text.len() >= SHORTEST && !is_path(text) => {
+            Value::String(text)
+                if is_secret(name) && text.len() >= SHORTEST && may_be_secret(text) =>
+            {
                 self.known[1].add(&Secret::new(text));
             }
             Value::Array(items) => items.iter().for_each(|item| self.learn(name, item)),
@@ -62,7 +64,9 @@ impl Scrubber {
     /// `text` without secrets.
     pub(super) fn text(&self, text: &str) -> String {
         let redact = |found: &Captures<'_>| match (found.get(0), found.name("secret")) {
-            (Some(whole), Some(secret)) if !is_path(secret.as_str().trim_matches(['"', '\\'])) => {
+            (Some(whole), Some(secret))
+                if may_be_secret(secret.as_str().trim_matches(['"', '\\', ','])) =>
+            {
                 let (text, start) = (whole.as_str(), whole.start());
                 [&text[..secret.start() - start], STRUCK_OUT, &text[secret.end() - start..]]
                     .concat()
@@ -76,7 +80,7 @@ impl Scrubber {
     /// `value` without secrets; `name` is its key.
     pub(super) fn json(&self, name: &str, value: Value) -> Value {
         match value {
-            Value::String(text) if is_secret(name) && !is_path(&text) => STRUCK_OUT.into(),
+            Value::String(text) if is_secret(name) && may_be_secret(&text) => STRUCK_OUT.into(),
             Value::String(text) => self.text(&text).into(),
             Value::Array(items) => items.into_iter().map(|item| self.json(name, item)).collect(),
             Value::Object(fields) => {
@@ -99,10 +103,10 @@ fn is_secret(name: &str) -> bool {
         .any(Value::is_string)
 }
 
-/// The path of a key is not a secret, and often the clue. Base64 can start with a slash, but has capitals.
-fn is_path(text: &str) -> bool {
-    text.strip_prefix('/')
-        .is_some_and(|rest| rest.contains('/') && !rest.contains(char::is_uppercase))
+/// Switches and the paths of keys are not secrets, and often the clue. Base64 can start with a slash, but has capitals.
+fn may_be_secret(text: &str) -> bool {
+    let is_path = |rest: &str| rest.contains('/') && !rest.contains(char::is_uppercase);
+    !matches!(text, "" | "true" | "false") && !text.strip_prefix('/').is_some_and(is_path)
 }
 
 #[cfg(test)]
@@ -139,6 +143,7 @@ mod tests {
         let scrubber = Scrubber::new(Redactor::default()).unwrap();
         for line in [
             "open key-file=/etc/ssl/etcd/ssl/member-node1-key.pem: permission denied",
+            r#"client-cert-auth = true, "discovery-url":"""#,
             "authentication handshake failed: x509: certificate has expired",
             "etcd2=https://10.0.0.2:2380 in run 01MACACMH22T9XFWFPD64BAW6W",
             &format!("sha256 {}", "0a".repeat(32)),

@@ -18,17 +18,31 @@ pub(super) const HEADING: &str = "Monitoring";
 /// How long the backup store may take. Its own retries take longer than the period of a timer.
 const STORE_DEADLINE: Duration = Duration::from_secs(30);
 
-/// Where metrics go, and what else they cover.
+/// Where metrics go, and what else they cover. The IDs differ from those of `backup`, whose options would otherwise
+/// be added to the `rrecover diagnose` in its hints.
 #[derive(Debug, Args)]
 pub(super) struct MetricsArgs {
     /// Also write Prometheus metrics to this file, atomically, for the node exporter's textfile collector.
     #[arg(long, value_name = "FILE", help_heading = HEADING)]
     metrics: Option<PathBuf>,
     /// The `cluster` label of the metrics, and the cluster's name in the backup store.
-    #[arg(long, value_name = "NAME", env = "RRECOVER_BACKUP_CLUSTER", help_heading = HEADING)]
+    #[arg(
+        id = "metrics_cluster",
+        long = "cluster",
+        value_name = "NAME",
+        env = "RRECOVER_BACKUP_CLUSTER",
+        help_heading = HEADING
+    )]
     cluster: Option<String>,
     /// Add the age of the newest backup in this store to the metrics.
-    #[arg(long, value_name = "PLACE", env = "RRECOVER_BACKUP_STORE", hide_env_values = true, help_heading = HEADING)]
+    #[arg(
+        id = "metrics_store",
+        long = "store",
+        value_name = "PLACE",
+        env = "RRECOVER_BACKUP_STORE",
+        hide_env_values = true,
+        help_heading = HEADING
+    )]
     store: Option<String>,
 }
 

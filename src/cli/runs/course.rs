@@ -63,7 +63,7 @@ impl Course {
                     course.decisions.extend(decision.map(|decision| (now, decision)));
                 }
                 Record::Verified { holds: true, .. } => {
-                    course.verified = course.verified.or(Some(now))
+                    course.verified = course.verified.or(Some(now));
                 }
                 _ => {}
             }
