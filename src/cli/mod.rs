@@ -94,7 +94,9 @@ pub fn main() -> ExitCode {
 #[doc(hidden)]
 pub fn main_with_version(version: &'static str) -> ExitCode {
     let screen = Screen::new(OutputForm::Human, 0);
-    if let Ok(line) = std::env::var(completion::LINE) {
+    if let Ok(line) = std::env::var(completion::LINE)
+        && std::env::args_os().len() == 1
+    {
         screen.result(&completion::complete(Cli::command(), &line));
         return ExitCode::SUCCESS;
     }
@@ -180,9 +182,13 @@ async fn run(command: Command, screen: &Screen) -> Result<ExitCode, Failure> {
             let text = String::from_utf8_lossy(&text).into_owned();
             if args.is_list() {
                 screen.page(&text);
-                return Ok(ExitCode::SUCCESS);
+            } else {
+                screen.result(&text);
             }
-            text
+            if let Some(hint) = args.hint() {
+                screen.talk(&hint);
+            }
+            return Ok(ExitCode::SUCCESS);
         }
         Command::Lab(args) => lab::run(args).await?,
         Command::Completions(args) => meta::completions(&args, &mut Cli::command()),

@@ -2,6 +2,7 @@
 
 use crate::error::{Failure, Kind, did_you_mean, near_matches};
 use crate::journal::clean_arguments;
+use crate::playbook::reference::Reference;
 use crate::playbook::{built_in_names, built_in_text, built_in_title, export};
 use crate::transport::quote;
 use clap::error::{ContextKind, ContextValue};
@@ -36,6 +37,13 @@ impl PlaybooksArgs {
     /// Whether the result is a list for people, not the text of a file.
     pub fn is_list(&self) -> bool {
         matches!(self.action, None | Some(Action::List))
+    }
+
+    /// Where the variables of the playbook that is shown are explained: its file does not list them.
+    pub(super) fn hint(&self) -> Option<String> {
+        let Some(Action::Show { name }) = &self.action else { return None };
+        let name = Reference::of(name)?.name;
+        Some(format!("hint: `rrecover man {name}` explains its variables"))
     }
 
     /// Does what was asked; the result goes to `out`.

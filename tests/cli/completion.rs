@@ -85,6 +85,8 @@ fn completion_runs_no_inventory_script_and_offers_no_shell_syntax() {
     std::fs::write(&script, "#!/bin/sh\ntouch ran; echo '{}'\n").expect("a script");
     std::fs::set_permissions(&script, std::fs::Permissions::from_mode(0o755)).expect("a mode");
     candidates("rrecover exec ").stdout("");
+    let stray = rrecover(&home, &["diagnose", "-i", "none"]).env("RRECOVER_COMPLETE", "").assert();
+    stray.code(1);
     assert!(!home.path().join("ran").exists());
     std::fs::write(home.path().join("odd.yml"), "all: {hosts: {'n$(x)': {}, n1: {}}}")
         .expect("a file");

@@ -27,6 +27,8 @@ fn help_after_a_playbook_describes_that_playbook() {
         }
         help.stdout(contains("drain_timeout").not());
     }
+    let shown = rrecover(&home, &["playbooks", "show", "scale"]).assert().success();
+    shown.stderr(contains("`rrecover man scale`"));
     std::fs::write(home.path().join("scale.yml"), "[]").expect("a playbook");
     for words in [&["play", "--help"][..], &["play", "scale.yml", "--help"]] {
         rrecover(&home, words).assert().success().stdout(contains("--take-over"));
