@@ -298,7 +298,7 @@ pub struct Log;
 impl Write for Log {
     fn write(&mut self, bytes: &[u8]) -> std::io::Result<usize> {
         let clean = redactor().clean(&String::from_utf8_lossy(bytes));
-        std::io::stderr().write_all(clean.as_bytes())?;
+        report::without_spinner(|| std::io::stderr().write_all(clean.as_bytes()))?;
         Ok(bytes.len())
     }
 

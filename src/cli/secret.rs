@@ -1,12 +1,17 @@
 //! Asks for what must not be seen.
 
 use crate::redact::Secret;
+use crate::report::without_spinner;
 use rustix::termios::{LocalModes, OptionalActions, tcgetattr, tcsetattr};
 use std::fs::{File, OpenOptions};
 use std::io::{BufRead, BufReader, Write};
 
 /// Asks on the controlling terminal without showing what is typed.
 pub fn ask_secret(prompt: &str) -> std::io::Result<Secret> {
+    without_spinner(|| ask(prompt))
+}
+
+fn ask(prompt: &str) -> std::io::Result<Secret> {
     let mut tty = OpenOptions::new().read(true).write(true).open("/dev/tty")?;
     let before = tcgetattr(&tty)?;
     let mut silent = before.clone();

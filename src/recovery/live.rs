@@ -157,6 +157,7 @@ impl Environment for Live<'_> {
     }
 
     async fn begin(&mut self, status: &ClusterStatus, decision: &Decision) -> Result<(), Failure> {
+        self.run.operator.busy("Locking the cluster");
         let begin = Begin {
             run: self.run,
             pool: self.pool,

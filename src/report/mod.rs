@@ -39,6 +39,7 @@ pub(crate) use summary::question;
 pub use summary::summary;
 pub use table::table;
 pub use terminal::Terminal;
+pub(crate) use terminal::without_spinner;
 pub use waiting::spoken;
 
 use crate::event::Event;

@@ -94,7 +94,7 @@ impl Progress {
 
     fn end_batch(&mut self) {
         self.flush();
-        if let Some(outage) = self.outage.as_mut().filter(|_| !self.failed) {
+        if let Some(outage) = &mut self.outage {
             let after = outage.since.map(|since| since.elapsed());
             outage.back = outage.coming.take().zip(after).or(outage.back.take());
         }
@@ -140,6 +140,9 @@ impl Progress {
             }
             Status::Failed | Status::Unreachable | Status::Unknown => {
                 self.failed |= !result.ignored;
+                if let Some(outage) = &mut self.outage {
+                    outage.coming = None;
+                }
                 self.say(&format!("  {}", harmless(&result.task)));
                 self.human.result(result);
             }

@@ -179,6 +179,11 @@ impl Terminal {
     }
 }
 
+/// Does something with the terminal, such as asking for a password, while the spinner is out of the way.
+pub(crate) fn without_spinner<T>(what: impl FnOnce() -> T) -> T {
+    SPINNER.suspend(what)
+}
+
 /// How wide the operator's terminal is, where stderr is one.
 fn columns() -> Option<usize> {
     let size = tcgetwinsize(std::io::stderr()).ok()?;
