@@ -89,14 +89,10 @@ async fn a_host_that_hangs_goes_on() {
     lab.wait_healthy().await.unwrap();
 }
 
-#[tokio::test]
-async fn hosts_break_and_heal_as_they_were_told() {
-    let mut lab = boot("faults", Spec::new("")).await;
-    let keys_before = std::fs::read_to_string(lab.directory().join("known_hosts")).unwrap();
-
+async fn hosts_go_away_and_come_back(lab: &mut Lab) {
     lab.inflict("node1", Fault::Kill).await.unwrap();
     assert_eq!(lab.host_status("node1").await.unwrap().power, Power::Off);
-    assert!(!ssh(&lab, "node1", "true").0);
+    assert!(!ssh(lab, "node1", "true").0);
     wait_until("quorum of two", async || lab.host_status("node2").await.unwrap().etcd_healthy)
         .await;
     lab.inflict("node1", Fault::Start).await.unwrap();
@@ -104,11 +100,11 @@ async fn hosts_break_and_heal_as_they_were_told() {
 
     lab.inflict("node2", Fault::Partition).await.unwrap();
     assert_eq!(lab.host_status("node2").await.unwrap().power, Power::Partitioned);
-    assert!(!ssh(&lab, "node2", "true").0);
+    assert!(!ssh(lab, "node2", "true").0);
     assert!(!lab.host_status("node2").await.unwrap().etcd_healthy);
     lab.inflict("node2", Fault::Heal).await.unwrap();
     lab.wait_healthy().await.unwrap();
-    assert!(ssh(&lab, "node2", "true").0);
+    assert!(ssh(lab, "node2", "true").0);
 
     lab.inflict("node3", Fault::StopEtcd).await.unwrap();
     assert_eq!(lab.host_status("node3").await.unwrap().etcd_unit, "inactive");
@@ -118,6 +114,14 @@ async fn hosts_break_and_heal_as_they_were_told() {
     assert_eq!(lab.host_status("node3").await.unwrap().power, Power::Off);
     lab.inflict("node3", Fault::Start).await.unwrap();
     lab.wait_healthy().await.unwrap();
+}
+
+#[tokio::test]
+async fn hosts_break_and_heal_as_they_were_told() {
+    let mut lab = boot("faults", Spec::new("")).await;
+    let keys_before = std::fs::read_to_string(lab.directory().join("known_hosts")).unwrap();
+
+    hosts_go_away_and_come_back(&mut lab).await;
 
     lab.inflict("node1", Fault::Corrupt).await.unwrap();
     let log = "journalctl -u etcd -o cat --no-pager";

@@ -131,9 +131,6 @@ pub(super) fn read(text: &str, data_dir: &str, our_ms: i64) -> Result<Look, Look
         tools: tools(sections.lines("tools")),
         has_ca_key: sections.get("ca_key").is_some(),
         own_view: Err("not asked".to_owned()),
-        peer_views: IndexMap::new(),
-        peer_answers: IndexMap::new(),
-        peer_list: None,
         log_signs: log::signs(sections.lines("log")),
         leftovers: leftovers(sections.lines("leftovers")),
         restored: history::restored(sections.lines("restored")),
@@ -142,14 +139,11 @@ pub(super) fn read(text: &str, data_dir: &str, our_ms: i64) -> Result<Look, Look
         locked: sections.get("locked").is_some(),
         told_operator: sections.get("told").is_some(),
         moved: moved(sections.lines("moved")),
-        stored_members: None,
         certificates: certificates::read(sections.lines("certificates")).0,
-        progress: None,
         copies: history::copies(sections.lines("copies")),
         unsafe_settings: history::unsafe_settings(&sections),
         last_run: history::last_run(&sections),
-        data_time: None,
-        layout: None,
+        ..EtcdHost::default()
     };
     // Both times stand equally far from that middle, however long the script took.
     let times = [sections.lines("begin"), sections.lines("end")].map(clock_ms);

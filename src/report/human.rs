@@ -80,7 +80,9 @@ impl Human {
             self.say("");
             self.heading(&play);
         }
-        task.iter().for_each(|task| self.heading(task));
+        if let Some(task) = task {
+            self.heading(&task);
+        }
     }
 
     /// Shows a result, a failed one with its output.
