@@ -1,7 +1,7 @@
 # Two commands matter: `make demo` shows the main job on real hosts, `make test` runs the tests.
 # Both install what they need on a Debian machine with root and Rust.
 
-.PHONY: demo test test-all test-kube test-peers snapshots recordings bench reliability build lint setup ci advisories fuzz
+.PHONY: demo test test-all test-kube test-peers snapshots recordings bench reliability build dist test-dist lint setup ci advisories fuzz
 
 demo: setup
 	cargo build --release --locked
@@ -53,6 +53,16 @@ reliability: setup
 build: setup
 	cargo build --release --locked
 
+# The packages, in dist/: see docs/install.md. `ONLY=x86_64` leaves arm64 out.
+dist:
+	./tools/setup.sh dist
+	./tools/dist.sh $(ONLY)
+
+# Runs the packages in dist/ against a lab.
+test-dist:
+	./tools/setup.sh test-dist
+	./tests/packages.sh $(ONLY)
+
 lint: setup
 	cargo fmt --check
 	cargo clippy --locked --all-targets -- -D warnings
@@ -60,6 +70,7 @@ lint: setup
 	RUSTDOCFLAGS='-D warnings -A rustdoc::private-intra-doc-links' cargo doc --locked --no-deps --document-private-items
 	git ls-files -z '*.sh' | xargs -0 shellcheck --shell=sh
 	shellcheck .ci/run
+	actionlint=$$(./tools/go-tool.sh github.com/rhysd/actionlint/cmd/actionlint v1.7.12) && "$$actionlint"
 	./tools/python-lint.sh
 	./tools/deny.sh bans licenses sources
 	./tools/semver.py

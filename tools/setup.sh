@@ -1,7 +1,7 @@
 #!/bin/sh
 # Installs what the build, the lab and the tests need on a Debian machine, and starts a Docker engine where
 # none runs. Ends with an engine that answers, or says in one sentence what is missing. Run again, it does
-# nothing when all is there.
+# nothing when all is there. With the argument `dist` or `test-dist`, it sets up for that target of the Makefile.
 set -eu
 
 # How long an engine may take to answer, in seconds: on a slow disk its first start takes a minute or more.
@@ -19,10 +19,38 @@ answers() { timeout 20 docker info >/dev/null 2>&1; }
 need=''
 want() { command -v "$1" >/dev/null 2>&1 || need="$need $2"; }
 
-want protoc protobuf-compiler
-[ -e /usr/include/google/protobuf/descriptor.proto ] || need="$need libprotobuf-dev"
+install_missing() {
+    [ -n "$need" ] || return 0
+    if [ "$(id -u)" -ne 0 ] || ! command -v apt-get >/dev/null 2>&1; then
+        fail "these Debian packages are missing, and only root can install them:$need"
+    fi
+    echo "installing:$need"
+    apt-get update -qq || fail 'the package lists cannot be read: is there a network?'
+    # shellcheck disable=SC2086 # a list of package names
+    DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends $need >/dev/null ||
+        fail "these Debian packages cannot be installed:$need"
+}
+
 want cc gcc
 [ -e /usr/include/stdlib.h ] || need="$need libc6-dev"
+want skopeo skopeo
+want python3 python3
+python3 -c 'import ensurepip, venv' 2>/dev/null || need="$need python3-venv"
+
+if [ "${1:-}" = dist ]; then
+    want mmdebstrap mmdebstrap
+    want umoci umoci
+    install_missing
+    exit 0
+elif [ "${1:-}" = test-dist ]; then
+    want bsdtar libarchive-tools
+    want qemu-aarch64-static qemu-user-static
+    want umoci umoci
+fi
+
+# Not for rrecover itself: for the etcd client of the tests, and the older API that `make lint` compares with.
+want protoc protobuf-compiler
+[ -e /usr/include/google/protobuf/descriptor.proto ] || need="$need libprotobuf-dev"
 want debootstrap debootstrap
 want sshd openssh-server
 want ssh-keygen openssh-client
@@ -35,14 +63,11 @@ want zsh zsh
 want groff groff-base
 want tcsh tcsh
 want curl curl
-want skopeo skopeo
 want openssl openssl
-want python3 python3
 want shellcheck shellcheck
 # Only a slow test needs a browser.
 [ "${1-}" != --all ] || want chromium chromium
 want tmux tmux
-python3 -c 'import ensurepip, venv' 2>/dev/null || need="$need python3-venv"
 
 if command -v docker >/dev/null 2>&1 && answers; then
     engine=running
@@ -52,16 +77,7 @@ else
     [ -n "${DOCKER_HOST:-}" ] || want dockerd docker.io
 fi
 
-if [ -n "$need" ]; then
-    if [ "$(id -u)" -ne 0 ] || ! command -v apt-get >/dev/null 2>&1; then
-        fail "these Debian packages are missing, and only root can install them:$need"
-    fi
-    echo "installing:$need"
-    apt-get update -qq || fail 'the package lists cannot be read: is there a network?'
-    # shellcheck disable=SC2086 # a list of package names
-    DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends $need >/dev/null ||
-        fail "these Debian packages cannot be installed:$need"
-fi
+install_missing
 
 [ "$engine" = none ] || exit 0
 # Installing it may have started it.

@@ -28,11 +28,7 @@ spec:
           restartPolicy: Never
           containers:
             - name: backup
-              # An image of your own, from the binary and the authorities that vouch for the storage:
-              #   FROM scratch
-              #   COPY rrecover /rrecover
-              #   COPY ca-certificates.crt /etc/ssl/certs/ca-certificates.crt
-              # The second is /etc/ssl/certs/ca-certificates.crt of any Debian or Ubuntu.
+              # The image that `make dist` builds, pushed to your registry: see docs/install.md.
               image: registry.example.com/rrecover:latest
               imagePullPolicy: IfNotPresent
               command: [/rrecover, backup, create]

@@ -1,0 +1,39 @@
+name: Nightly
+
+on:
+  schedule:
+    - cron: "17 1 * * *"
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+jobs:
+  test-all:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 360
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          fetch-depth: 0 # The API is compared with an earlier commit.
+          persist-credentials: false
+      - uses: ./.github/actions/prepare
+      - name: Check out the projects that tests compare with
+        run: |
+          clone() {
+            git clone --quiet --depth 1 --branch "$3" "https://github.com/$2" "$RUNNER_TEMP/$1"
+            echo "$1=$RUNNER_TEMP/$1" >>"$GITHUB_ENV"
+          }
+          clone RRECOVER_KUBESPRAY kubernetes-sigs/kubespray v2.28.0
+          clone RRECOVER_ETCD_OPERATOR openshift/cluster-etcd-operator main
+          clone RRECOVER_OPENSHIFT_ANSIBLE openshift/openshift-ansible release-3.11
+      - run: as-root make test-all MINUTES=300
+      - if: always()
+        run: sudo chmod -R a+rX target/test-logs
+      - if: always()
+        uses: actions/upload-artifact@v4
+        with:
+          name: results
+          path: |
+            docs/versions.md
+            target/test-logs
