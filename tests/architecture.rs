@@ -128,11 +128,12 @@ const FAMILIES: [(&[&str], &[&str]); 5] = [
     (&["rke", "rke1"], &["rke1"]),
 ];
 
-/// Where every distribution may be named: the registries of distributions, steps and variables, the released paths, and the
-/// lab.
-const REGISTRIES: [&str; 6] = [
+/// Where every distribution may be named: the registries of distributions, steps and variables, the support matrix, the
+/// released paths, and the lab.
+const REGISTRIES: [&str; 7] = [
     "src/playbook/variables.yml",
     "src/distribution/mod.rs",
+    "src/distribution/support",
     "src/steps/mod.rs",
     "src/old_paths.rs",
     "src/lab",

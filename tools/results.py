@@ -10,6 +10,8 @@ from dataclasses import asdict, dataclass
 from pathlib import Path
 
 PAGE = Path("docs/versions.md")
+# Generated from the table by `make matrix`.
+MATRIX = ["docs/distributions/README.md", "src/distribution/support/caveats.tsv"]
 HEAD = "| test | tier | result | commit | date | etcd | Kubernetes |\n|---|---|---|---|---|---|---|\n"
 # In the cache, so that a run in another clone, such as CI's, counts too.
 RECORD = Path(os.environ.get("RRECOVER_CACHE", Path.home() / ".cache/rrecover")) / "test-results.jsonl"
@@ -37,8 +39,9 @@ class Row:
 
 
 def git(*arguments: str) -> bytes:
-    """What git prints about the whole tree except the table, which changes no result."""
-    return subprocess.check_output(["git", *arguments, "--", ".", f":!{PAGE}"], timeout=60)
+    """What git prints about the whole tree except the table and the support matrix, which follow from the results."""
+    excluded = [f":!{path}" for path in [PAGE, *MATRIX]]
+    return subprocess.check_output(["git", *arguments, "--", ".", *excluded], timeout=60)
 
 
 def current_commit() -> str:

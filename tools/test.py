@@ -204,7 +204,8 @@ def main() -> bool:
     finally:
         if options.all:
             results.write_table(rows, complete=not options.test)
-
+    if options.all:
+        subprocess.run(["make", "--silent", "matrix"], check=True, timeout=DEADLINE)
     passed = sum(map(results.has_passed, selected))
     # Last, where truncated output still has it.
     print(*failures, f"{time.monotonic() - start:5.0f} s  {passed} of {len(selected)} tests have passed", sep="\n")

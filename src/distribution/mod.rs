@@ -15,6 +15,7 @@ pub(crate) mod rke1;
 mod rke2;
 pub(crate) mod shell;
 mod strategy;
+mod support;
 #[cfg(test)]
 mod tests;
 
