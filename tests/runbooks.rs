@@ -3,7 +3,7 @@
 
 use std::path::{Path, PathBuf};
 
-/// What somebody has to do, the command that does it, and `FILE::TEST` that ran it on real hosts. Without a command it
+/// A procedure, the command that does it, and the `FILE::TEST` that covers it. Without a command it
 /// is not there yet, or never will be, and the reason stands in the place of the test.
 type Procedure = (&'static str, &'static str, &'static str);
 
@@ -24,12 +24,12 @@ const KUBESPRAY: &[Procedure] = &[
         "snapshot::a_snapshot_is_restored_and_bad_ones_are_refused",
     ),
     (
-        "back up what can be backed up",
+        "back up etcd and the control plane",
         "backup create",
         "backup::a_backup_is_taken_proved_and_gone_back_to_and_gives_no_secret_away",
     ),
     (
-        "come back when all control planes are lost",
+        "recover when all control planes are lost",
         "play bootstrap-from-backup -e backup=DIRECTORY",
         "bootstrapped::a_cluster_comes_back_from_its_backup_alone",
     ),
@@ -45,7 +45,7 @@ const KUBESPRAY: &[Procedure] = &[
         "scaled::a_cluster_recovers_grows_and_exchanges_a_control_plane",
     ),
     (
-        "remove a node, also one that is off",
+        "remove a node, even one that is off",
         "play remove-node -e node=NAME",
         "removed::nodes_leave_one_after_the_other_until_one_control_plane_is_left",
     ),
@@ -55,7 +55,7 @@ const KUBESPRAY: &[Procedure] = &[
         "scaled::a_cluster_recovers_grows_and_exchanges_a_control_plane",
     ),
     (
-        "replace the authority (CA) and the key of service accounts",
+        "replace the CA and the service account key",
         "play replace-ca",
         "authority::the_authority_is_replaced_and_pods_keep_running",
     ),
@@ -84,7 +84,7 @@ const OPENSHIFT4: &[Procedure] = &[
         SCRIPTS,
     ),
     (
-        "go back to an earlier state of the cluster",
+        "roll back to an earlier state of the cluster",
         "play restore-cluster-state -e etcd_snapshot=FILE",
         SCRIPTS,
     ),
@@ -95,10 +95,10 @@ const OPENSHIFT4: &[Procedure] = &[
     ),
     ("approve the certificates of new control planes", "play approve-csrs", MACHINES),
     ("add the other members", "play recover-control-plane", MACHINES),
-    ("remove a member that is lost for good", "play recover-control-plane", MACHINES),
+    ("remove a permanently lost member", "play recover-control-plane", MACHINES),
     ("correct DNS records and load balancers", "", "they are outside of the cluster's hosts"),
     (
-        "come back when all control planes are lost",
+        "recover when all control planes are lost",
         "play bootstrap-from-backup -e backup=DIRECTORY",
         "openshift4::all_machines_are_lost_with_stand_in_scripts",
     ),
@@ -107,24 +107,20 @@ const OPENSHIFT4: &[Procedure] = &[
     (
         "add members with a signer, on 4.1 to 4.3",
         "",
-        "out of scope: no release after 4.3 has one, and these ended in 2021",
+        "out of scope: no release after 4.3 has one, and these reached end of life in 2021",
     ),
 ];
 
 const CONTAINERS: &str = "rke1::members_in_containers_of_rke_come_back";
 
 const RKE1: &[Procedure] = &[
-    ("see how etcd is", "diagnose", CONTAINERS),
+    ("check the state of etcd", "diagnose", CONTAINERS),
     (
         "save how containers are started",
         "backup create",
         "containers::containers_are_started_anew_as_they_were",
     ),
-    (
-        "start a host anew from a backup",
-        "play bootstrap-from-backup -e backup=DIRECTORY",
-        CONTAINERS,
-    ),
+    ("rebuild a host from a backup", "play bootstrap-from-backup -e backup=DIRECTORY", CONTAINERS),
     (
         "recover from a lost quorum, with a new cluster of one member",
         "play recover-control-plane",
@@ -151,9 +147,13 @@ const MASTERS: &str = "other_installers::openshift_3_gets_its_members_back_and_i
 const FILES: &str = "other_installers::openshift_3_gets_its_files_back_and_lets_a_member_go";
 
 const OPENSHIFT3: &[Procedure] = &[
-    ("back up masters, nodes and etcd with their settings and packages", "backup create", FILES),
     (
-        "restore settings of a master or a node, and restart its services",
+        "back up masters, nodes and etcd with their configuration and packages",
+        "backup create",
+        FILES,
+    ),
+    (
+        "restore the configuration of a master or a node, and restart its services",
         "play restore-files -e backup=DIRECTORY -e files=PATHS",
         FILES,
     ),
@@ -165,7 +165,7 @@ const OPENSHIFT3: &[Procedure] = &[
     ("restore etcd's data on one host and add the others", "play recover-control-plane", MASTERS),
     ("replace an etcd host", "play recover-control-plane", MASTERS),
     ("issue the certificates of a new etcd host", "play recover-control-plane", MASTERS),
-    ("tell the masters who etcd's members are", "play sync-etcd-endpoints", MASTERS),
+    ("update the masters' etcd endpoints", "play sync-etcd-endpoints", MASTERS),
     ("remove an etcd host", "play remove-etcd -e node=NAME", FILES),
     (
         "the same where etcd is a static pod, on masters of 3.10 and 3.11",
@@ -178,7 +178,7 @@ const OPENSHIFT3: &[Procedure] = &[
         "other_installers::openshift_3_retires_a_node_and_its_first_master",
     ),
     (
-        "come back when all masters are lost",
+        "recover when all masters are lost",
         "play bootstrap-from-backup -e backup=DIRECTORY",
         "openshift3::all_masters_are_lost_and_come_back_from_a_backup",
     ),
@@ -188,12 +188,12 @@ const OPENSHIFT3: &[Procedure] = &[
         "openshift3::all_certificates_ended_and_are_signed_again",
     ),
     (
-        "tell Flannel who etcd's members are",
+        "update Flannel's etcd endpoints",
         "play sync-etcd-endpoints",
         "other_installers::openshift_3_tells_flannel_who_the_members_are",
     ),
     (
-        "back up and restore data of etcd's version 2",
+        "back up and restore etcd v2 data",
         "play restore-etcd-v2 -e backup=DIRECTORY",
         "other_installers::openshift_3_gets_data_of_etcds_version_2_back",
     ),
@@ -202,7 +202,7 @@ const OPENSHIFT3: &[Procedure] = &[
 ];
 
 const K3S: &[Procedure] = &[
-    ("see how etcd is", "diagnose", "k3s::servers_of_k3s_come_back"),
+    ("check the state of etcd", "diagnose", "k3s::servers_of_k3s_come_back"),
     (
         "back up etcd with the servers' token and certificates",
         "backup create",
@@ -218,14 +218,18 @@ const K3S: &[Procedure] = &[
         "play restore-cluster-state -e etcd_snapshot=FILE",
         "k3s::servers_of_k3s_come_back",
     ),
-    ("remove a server for good", "play remove-etcd -e node=NAME", "k3s::servers_of_k3s_come_back"),
+    (
+        "remove a server permanently",
+        "play remove-etcd -e node=NAME",
+        "k3s::servers_of_k3s_come_back",
+    ),
     (
         "recover from expired certificates",
         "play recover-certificates",
         "k3s::servers_of_k3s_come_back",
     ),
     (
-        "come back when all servers are lost",
+        "recover when all servers are lost",
         "play bootstrap-from-backup -e backup=DIRECTORY",
         "k3s::all_servers_of_k3s_are_lost",
     ),
@@ -243,11 +247,7 @@ const SINGLE: &[Procedure] = &[
         "play recover-single-node -e etcd_snapshot=FILE",
         "snapshot::a_snapshot_is_restored_and_bad_ones_are_refused",
     ),
-    (
-        "a host that the network cuts off",
-        "diagnose",
-        "diagnosed::each_failure_of_a_cluster_is_named",
-    ),
+    ("a partitioned host", "diagnose", "diagnosed::each_failure_of_a_cluster_is_named"),
     (
         "the same on MicroShift",
         "play recover-single-node -e etcd_snapshot=FILE",
@@ -256,7 +256,7 @@ const SINGLE: &[Procedure] = &[
 ];
 
 const K0S: &[Procedure] = &[
-    ("see how etcd is", "diagnose", "k0s::controllers_of_k0s_come_back"),
+    ("check the state of etcd", "diagnose", "k0s::controllers_of_k0s_come_back"),
     (
         "back up etcd with the controllers' certificates",
         "backup create",
@@ -268,7 +268,7 @@ const K0S: &[Procedure] = &[
         "k0s::controllers_of_k0s_come_back",
     ),
     (
-        "begin a new cluster with a controller that is left, and let the others join",
+        "start a new cluster from a surviving controller, and let the others join",
         "play recover-control-plane",
         "k0s::controllers_of_k0s_come_back",
     ),
@@ -278,7 +278,7 @@ const K0S: &[Procedure] = &[
         "k0s::controllers_of_k0s_come_back",
     ),
     (
-        "remove a member for good",
+        "remove a member permanently",
         "play remove-etcd -e node=NAME",
         "k0s::controllers_of_k0s_come_back",
     ),
@@ -288,38 +288,45 @@ const K0S: &[Procedure] = &[
         "k0s::controllers_of_k0s_come_back",
     ),
     (
-        "come back when all controllers are lost",
+        "recover when all controllers are lost",
         "play bootstrap-from-backup -e backup=DIRECTORY",
         "k0s::controllers_of_k0s_come_back",
     ),
 ];
 
-const INSTALLERS: [(&str, &[Procedure]); 7] = [
-    ("Kubespray and kubeadm", KUBESPRAY),
-    ("OpenShift 4", OPENSHIFT4),
-    ("OKD and OpenShift 3", OPENSHIFT3),
-    ("RKE 1", RKE1),
-    ("k3s and RKE2", K3S),
-    ("A single control plane", SINGLE),
-    ("k0s", K0S),
+/// The sections of the page: title, what its tests run on, and procedures.
+const SECTIONS: [(&str, &str, &[Procedure]); 7] = [
+    ("Kubespray and kubeadm", "real etcd and Kubernetes", KUBESPRAY),
+    ("OpenShift 4", "stand-ins", OPENSHIFT4),
+    ("OKD and OpenShift 3", "stand-ins", OPENSHIFT3),
+    ("RKE 1", "a stand-in", RKE1),
+    ("k3s and RKE2", "real k3s. None runs on RKE2", K3S),
+    (
+        "A single control plane",
+        "real etcd and Kubernetes, and on a stand-in for MicroShift",
+        SINGLE,
+    ),
+    ("k0s", "real k0s", K0S),
 ];
 
-const HEAD: &str = "# Runbooks
+const HEAD: &str = "# Procedures and their tests
 
-What operators do by hand or with other tools, and the command that does it here. The last column names the test that ran
-it on real hosts, or says why there is no command.
+Each row is a procedure that operators otherwise do by hand or with other tools, with the command that replaces it and the test that
+covers it. [Tested versions](../versions.md) has each test's latest result. In an outage, use [the guides](../guides/diagnose.md).
 ";
 
 fn page() -> String {
     let mut text = HEAD.to_owned();
     let mut number = 0;
-    for (installer, procedures) in INSTALLERS {
-        text += &format!("\n## {installer}\n\n| | | `rrecover …` | |\n|---|---|---|---|\n");
+    for (title, tested_on, procedures) in SECTIONS {
+        text += &format!("\n## {title}\n\nThese tests run on {tested_on}.\n\n");
+        text +=
+            "| no. | procedure | command | test, or why there is no command |\n|---|---|---|---|\n";
         for (what, command, test) in procedures {
             number += 1;
             let (command, test) = match *command {
                 "" => (String::new(), (*test).to_owned()),
-                command => (format!("`{command}`"), test.replace("::", ": ").replace('_', " ")),
+                command => (format!("`rrecover {command}`"), format!("`{test}`")),
             };
             text += &format!("| {number} | {what} | {command} | {test} |\n");
         }
@@ -368,7 +375,7 @@ fn text_below(folder: &Path) -> String {
 
 #[test]
 fn each_command_and_each_test_is_there() {
-    for (what, command, test) in INSTALLERS.iter().flat_map(|(_, procedures)| *procedures) {
+    for (what, command, test) in SECTIONS.iter().flat_map(|(_, _, procedures)| *procedures) {
         if command.is_empty() {
             continue;
         }

@@ -51,37 +51,6 @@ fn words(command: &str) -> Vec<String> {
     ["rrecover".to_owned()].into_iter().chain(words).chain(behind.into_iter().flatten()).collect()
 }
 
-/// What a page shows to be typed: lines of its own, without their comments.
-fn shown(page: &Path) -> Vec<String> {
-    let text = std::fs::read_to_string(page).unwrap();
-    let lines = text.lines().filter_map(|line| line.strip_prefix("    rrecover "));
-    let plain = lines.map(|line| line.split("  #").next().unwrap_or_default());
-    plain.map(|line| line.replace(['[', ']'], "").trim().to_owned()).collect()
-}
-
-#[test]
-fn every_command_in_the_docs_can_be_typed() {
-    let pages = ["docs", "docs/concepts", "docs/evidence", "docs/guides", "docs/reference"]
-        .map(|dir| std::fs::read_dir(dir).unwrap());
-    let pages = pages.into_iter().flatten().map(|entry| entry.unwrap().path());
-    let pages = pages.filter(|path| path.extension().is_some_and(|end| end == "md"));
-    let (mut count, mut wrong) = (0, Vec::new());
-    for page in pages.chain([Path::new("README.md").to_owned()]) {
-        for command in shown(&page) {
-            count += 1;
-            // Variables of the environment may say where backups are.
-            if let Err(error) = Cli::try_parse_from(words(&command))
-                && error.use_stderr()
-                && error.kind() != clap::error::ErrorKind::MissingRequiredArgument
-            {
-                wrong.push(format!("{}: `rrecover {command}`: {error}", page.display()));
-            }
-        }
-    }
-    assert!(count > 20, "only {count} commands were found");
-    assert!(wrong.is_empty(), "{}", wrong.join("\n"));
-}
-
 #[test]
 fn every_command_in_a_message_can_be_typed() {
     let mut found = Vec::new();

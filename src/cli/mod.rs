@@ -9,6 +9,8 @@ mod completion;
 pub mod configuration;
 pub mod cycle;
 pub mod diagnose;
+#[cfg(test)]
+mod documented;
 pub mod exec;
 mod files;
 pub mod inventory;

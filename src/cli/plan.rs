@@ -14,7 +14,7 @@ pub struct PlanArgs {
     #[command(flatten)]
     target: TargetOptions,
     #[command(flatten)]
-    selection: Selection,
+    pub(super) selection: Selection,
     /// Output format.
     #[arg(long, short, value_enum, default_value = "human")]
     output: OutputForm,

@@ -70,6 +70,7 @@ mod servers;
 mod shared;
 mod snapshot;
 mod stopped;
+mod tutorial;
 mod undone;
 mod unreadable_log;
 mod updated;
