@@ -2,6 +2,7 @@
 # Both install what they need on a Debian machine with root and Rust.
 
 .PHONY: demo test test-all test-kube test-peers snapshots recordings bench reliability build dist test-dist lint setup ci advisories fuzz
+.PHONY: docs matrix picture
 
 demo: setup
 	cargo build --release --locked
@@ -46,9 +47,22 @@ bench: setup
 	./benches/large.py $${CARGO_TARGET_DIR:-target}/release/rrecover
 	./benches/speed.py $${CARGO_TARGET_DIR:-target}/release/rrecover $${CARGO_TARGET_DIR:-target}/release/examples/floor
 
-# The crash matrix and all other tests that docs/evidence/reliability.md names; it gets their results. `ONLY=WORD` runs some.
+# Runs the tests that docs/evidence/reliability.md names, and writes their results there. `ONLY=WORD` runs some.
 reliability: setup
 	./tools/reliability.py $(ONLY)
+
+# The manual as a site with search, in target/site; `tools/docs.sh serve` shows it. Checks links and spelling.
+docs: setup
+	./tools/docs.sh
+
+# Generates the support matrix from the distributions and the table in docs/versions.md.
+matrix:
+	RRECOVER_WRITE=1 cargo test --locked --lib the_support_matrix_is_current
+
+# Records a recovery in a lab for the README; needs tmux.
+picture: setup
+	cargo build --locked
+	./tools/picture.py $${CARGO_TARGET_DIR:-target}/debug/rrecover
 
 build: setup
 	cargo build --release --locked
@@ -72,6 +86,7 @@ lint: setup
 	shellcheck .ci/run
 	actionlint=$$(./tools/go-tool.sh github.com/rhysd/actionlint/cmd/actionlint v1.7.12) && "$$actionlint"
 	./tools/python-lint.sh
+	./tools/docs.sh
 	./tools/deny.sh bans licenses sources
 	./tools/semver.py
 
