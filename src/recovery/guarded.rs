@@ -27,8 +27,11 @@ pub(super) fn guarded(
 ) -> Result<Guarded, Box<Refusal>> {
     let mut plan =
         Guarded { decision: decide(wanted, status)?, losses: Vec::new(), may_follow: Vec::new() };
-    let caveat = plan.decision.distribution().caveat(plan.decision.etcd.stacked, &wanted.goal);
-    plan.decision.warnings.extend(caveat.map(str::to_owned));
+    let distribution = plan.decision.distribution();
+    if let Some(caveat) = distribution.caveat(plan.decision.etcd.stacked, &wanted.goal) {
+        // First, because a full screen drops the last warnings.
+        plan.decision.warnings.insert(0, caveat.to_owned());
+    }
     let Some(guard) = guard else { return Ok(plan) };
     guard.observe(status);
     let decision = &mut plan.decision;

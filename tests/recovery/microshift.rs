@@ -25,7 +25,7 @@ async fn microshift_comes_back() {
     // Somebody stopped it.
     lab.exec("node1", "systemctl disable --now microshift").await.unwrap();
     lab.rrecover(&["diagnose"]).exits(0).says("etcd is down on node1");
-    lab.rrecover(&RECOVER).exits(0).says("VERIFIED");
+    lab.rrecover(&RECOVER).exits(0).says("warning: this operation").says("VERIFIED");
     lab.exec("node1", "systemctl is-active microshift && systemctl is-enabled microshift")
         .await
         .unwrap();
