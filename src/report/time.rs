@@ -29,8 +29,8 @@ fn of_data_at(time: DataTime, now: &Zoned) -> String {
         seconds => format!("{} days ago", seconds / 86_400),
     };
     // A copy or a restart changes the time of a file, but not its content.
-    let what = if time.from_content { "the data is from" } else { "its file was last written at" };
-    format!("{what} {}, {age}", moment_at(time.at, now))
+    let earlier = if time.from_content { "" } else { ", or earlier" };
+    format!("the data is from {}, {age}{earlier}", moment_at(time.at, now))
 }
 
 #[cfg(test)]
@@ -38,7 +38,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_time_of_a_file_is_not_called_the_time_of_its_data() {
+    fn the_time_of_a_file_is_only_an_upper_bound() {
         let now: Zoned = "2026-03-02T05:49:00[UTC]".parse().unwrap();
         let ago = |seconds, from_content| {
             of_data_at(DataTime { at: now.timestamp().as_second() - seconds, from_content }, &now)
@@ -46,7 +46,7 @@ mod tests {
         assert_eq!(ago(720, true), "the data is from 05:37:00 UTC, 12m ago");
         assert_eq!(
             ago(86_400, false),
-            "its file was last written at 2026-03-01 05:49:00 UTC, 24h ago"
+            "the data is from 2026-03-01 05:49:00 UTC, 24h ago, or earlier"
         );
     }
 }
