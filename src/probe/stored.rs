@@ -21,6 +21,8 @@ const STEP: u64 = 4096;
 const BEGINNING: u64 = 64 * 1024 + STEP;
 /// More pieces than the tree of buckets and the path to the last key take.
 const MOST_PIECES: usize = 24;
+/// About how many commands it takes to read how far a database goes. Each may take as long as a member's answer.
+const COMMANDS_PER_READ: u32 = 8;
 /// The end of such a file is found by reading.
 const UNKNOWN_SIZE: u64 = 1 << 62;
 
@@ -78,7 +80,8 @@ pub(super) async fn read_idle_data(
         let path = format!("{}/member/snap/db", etcd.data.path);
         let file = File::of(access, &path, *db_bytes);
         let read = file.read_twice(|database| Ok((database.progress()?, database.members()?)));
-        if let Ok(Some((progress, members))) = tokio::time::timeout(deadline, read).await {
+        let read = tokio::time::timeout(deadline * COMMANDS_PER_READ, read);
+        if let Ok(Some((progress, members))) = read.await {
             *revision = (*revision).max(Some(progress.revision));
             (etcd.progress, etcd.stored_members) = (Some(progress), Some(members));
         }
