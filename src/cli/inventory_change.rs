@@ -211,7 +211,7 @@ fn more_members(before: &Inventory, after: &Inventory, host: &str) -> Option<Str
     let out: String =
         after.named_in(first, "etcd").iter().flat_map(|group| [" --group ", group]).collect();
     Some(format!(
-        "etcd will have {} members: {} is marked as broken, but still in `etcd`, so it joins again\n\
+        "etcd will have {} members: {} is marked as broken, but still in `etcd`, so it joins again if it is reachable\n\
          to replace it with {host}:\n  rrecover inventory remove {first}{out}",
         members.len(),
         first

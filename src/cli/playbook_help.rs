@@ -34,11 +34,6 @@ pub(super) fn text(playbook: &Reference) -> String {
         Some(default) => format!("{}={default}", variable.name),
         None => variable.name.clone(),
     };
-    let inventory: Vec<String> = variables(true).map(with_default).collect();
-    if !inventory.is_empty() {
-        parts
-            .push(format!("Inventory variables, with their defaults:\n  {}", inventory.join(", ")));
-    }
     let option = |variable: &Variable| {
         format!("  -e {}={}\n      {}", variable.name, variable.value, meaning(variable))
     };
@@ -47,6 +42,11 @@ pub(super) fn text(playbook: &Reference) -> String {
         parts.push(format!("Variables:\n{}", options.join("\n")));
     }
     parts.push(format!("Examples:\n  {}", playbook.examples.join("\n  ")));
+    let inventory: Vec<String> = variables(true).map(with_default).collect();
+    if !inventory.is_empty() {
+        parts
+            .push(format!("Inventory variables, with their defaults:\n  {}", inventory.join(", ")));
+    }
     parts.push(format!("Options: rrecover play --help\nManual: rrecover man {name}\n"));
     parts.join("\n\n")
 }

@@ -40,7 +40,7 @@ pub(super) fn journal(run: &Run, root: &Path) -> Result<Journal, Failure> {
         arguments: clean_arguments(&arguments),
         directory: std::env::current_dir().unwrap_or_default().display().to_string(),
         version: env!("CARGO_PKG_VERSION").to_owned(),
-        user: std::env::var("USER").unwrap_or_default(),
+        user: crate::exec::lock::Holder::this_process(id).owner,
         inventories: sources(run.session.inventory.sources()),
         playbooks: run.selection.playbooks.clone(),
         variables: clean_variables(&variables),

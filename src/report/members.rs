@@ -1,7 +1,7 @@
 //! What a decision changes for each host.
 
 use super::diagnosis::member;
-use crate::cluster::decision::{Action, Decision, Finding};
+use crate::cluster::decision::{Action, Decision, Finding, MemberVerdict};
 use crate::cluster::kube::decision::KubeDecision;
 
 /// What stands for a member that stays as it is.
@@ -27,9 +27,14 @@ pub(crate) fn rows(decision: &Decision) -> Vec<Row> {
         let changes = [in_etcd(decision, finding, host), in_kubernetes(&kube, host)];
         let changes: Vec<String> = changes.into_iter().flatten().collect();
         let marked = if finding.declared_broken { ", marked broken" } else { "" };
+        let now = match finding.verdict {
+            // Without a member list, it is not known who is a member.
+            MemberVerdict::NotAMember if decision.diagnosis.quorum.voters == 0 => "not serving",
+            verdict => member(verdict),
+        };
         Row {
             host: host.clone(),
-            now: format!("{}{marked}", member(finding.verdict)),
+            now: format!("{now}{marked}"),
             afterwards: if changes.is_empty() { UNCHANGED.into() } else { changes.join("; ") },
         }
     };

@@ -139,8 +139,7 @@ fn replaced(view: &EtcdView<'_>, hosts: &[&EtcdNode<'_>]) -> Option<Remedy> {
         "etcd has {voters} members without {list}, so take {them} out of the inventory: {commands}"
     );
     if together_they_return(view, hosts) {
-        way +=
-            "; wipe them before they come back, as together they would form the old cluster again";
+        way += "; reinstall them before they come back, as together they would form the old cluster again";
     }
     Some(way.into())
 }
@@ -165,7 +164,7 @@ fn missing(view: &EtcdView<'_>, hosts: &[&EtcdNode<'_>]) -> Option<Remedy> {
     let way = if together_they_return(view, hosts) {
         format!(
             "bring {list} back online one at a time, each followed by `{PLAY}`: at the same time they would form \
-             the cluster from before the restore again; or put other hosts into `{group}` in place of them{until}"
+             the cluster from before the restore again; or put other hosts into `{group}` in place of them{add}{until}"
         )
     } else {
         format!(

@@ -145,5 +145,8 @@ pub(super) fn advise(view: &EtcdView<'_>, ways: &mut Vec<Remedy>) {
     } else {
         return;
     };
+    for other in ways.iter_mut().filter(|other| other.what.is_empty()) {
+        "only if that can't be done".clone_into(&mut other.what);
+    }
     ways.insert(0, way);
 }
