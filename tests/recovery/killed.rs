@@ -12,7 +12,7 @@ on_one_version!(
 
 /// Each run is killed as soon as its journal says that a step of this name was sent.
 const POINTS: &[&str] = &[
-    "save-a-snapshot-of-the-surviving-member",
+    "save-a-snapshot-of-the-current-data",
     "stop-and-disable-etcd",
     "restore-the-snapshot",
     "issue-its-certificates",

@@ -120,7 +120,7 @@ async fn all_certificates_ended_and_are_signed_again() {
         lab.inflict(host, Fault::ExpireCerts).await.unwrap();
     }
     lab.rrecover(&["diagnose"]).says("rrecover play recover-certificates");
-    assert!(kill_at(&lab, &["recover-certificates"], "sign-them-again"));
+    assert!(kill_at(&lab, &["recover-certificates"], "reissue-them"));
     lab.here(&["resume"]).exits(0).says("VERIFIED");
     lab.assert_masters().await;
 

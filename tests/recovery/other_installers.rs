@@ -194,7 +194,7 @@ async fn openshift_3_retires_a_node_and_its_first_master() {
         systemctl is-enabled origin-node origin-master-api origin-master-controllers etcd";
 
     // The lines are gone by then, and haproxy may not know it.
-    assert!(kill_at(&lab, &["deprecate-node", "-enode=node4"], "let-haproxy-read-its-settings"));
+    assert!(kill_at(&lab, &["deprecate-node", "-enode=node4"], "reload-haproxy"));
     let process = lab.exec("lb", "pgrep -nx haproxy").await.unwrap();
     lab.rrecover(&["play", "deprecate-node", "--yes", "-e", "node=node4"]).exits(0);
     assert_ne!(lab.exec("lb", "pgrep -nx haproxy").await.unwrap(), process);

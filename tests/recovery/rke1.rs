@@ -90,7 +90,7 @@ async fn its_certificates_ended_and_are_signed_again_in_its_state_file_too() {
     let file = lab.inventory_path().join("cluster.rkestate");
     std::fs::write(&file, state(&ended)).unwrap();
 
-    assert!(kill_at(&lab, &["recover-certificates"], "sign-them-again"));
+    assert!(kill_at(&lab, &["recover-certificates"], "reissue-them"));
     lab.here(&["resume"]).exits(0).says("VERIFIED");
     assert_eq!(lab.members("node1").await.len(), 2);
     lab.assert_keys("node2").await;
