@@ -53,8 +53,9 @@ said() {
     if program "$1"; then
         record "$*"
         "$@" 2>/dev/null
+        code=$?
         record "exit $*"
-        echo "$?"
+        echo "$code"
     fi
 }
 
