@@ -183,9 +183,9 @@ async fn kubernetes_over_an_external_etcd_boots_as_kubespray_lays_it_out_and_bre
     let replaced = lab.host_status("node2").await.unwrap();
     assert_eq!((replaced.kubelet_unit.as_str(), replaced.etcd_unit.as_str()), ("absent", "absent"));
     let error = lab.inflict("node5", Fault::StopKubelet).await.unwrap_err().to_string();
-    assert!(error.contains("not booted as a node"), "{error}");
+    assert!(error.contains("not booted as a Kubernetes node"), "{error}");
     let error = lab.inflict("node5", Fault::ExpireCerts).await.unwrap_err().to_string();
-    assert!(error.contains("not booted as a node"), "{error}");
+    assert!(error.contains("not booted as a Kubernetes node"), "{error}");
     lab.inflict("node4", Fault::ExpireCerts).await.unwrap();
     assert_eq!(ended(&lab, "node4", &[kubelet]).await, [kubelet]);
 

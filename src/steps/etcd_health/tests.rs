@@ -21,7 +21,7 @@ async fn what_does_not_hold_is_named_when_the_deadline_passes() {
     let id = healthy.values["cluster_id"].clone();
     for (args, reason) in [
         (json!({"cluster_id_not": id, "deadline": 1}), "cluster id is still"),
-        (json!({"min_revision": 1_000_000, "deadline": 1}), "at least 1000000 is wanted"),
+        (json!({"min_revision": 1_000_000, "deadline": 1}), "at least 1000000 is required"),
         (json!({"members": ["etcd1"], "deadline": 1}), "is a member too"),
         (json!({"members": ["etcd1", "etcd2", "etcd3", "etcd4"], "deadline": 1}), "not a member"),
     ] {
@@ -49,7 +49,7 @@ async fn no_quorum_is_proved(version: &str) {
     assert!(alone.msg.contains("etcd has no leader"), "{alone:?}");
     cluster.kill(0);
     let stopped = cluster.task(0, "etcd_health", state.clone()).await.unwrap();
-    assert!(stopped.msg.contains("nobody listens"), "{stopped:?}");
+    assert!(stopped.msg.contains("no process listens"), "{stopped:?}");
     let initial =
         format!("etcd1={},etcd2={}", cluster.members[0].peer_url, cluster.members[1].peer_url);
     cluster.run(0, &initial, "existing");

@@ -99,8 +99,8 @@ fn whoever_asks_for_somebody_else_or_is_unknown_is_refused() {
         ("may not ask", asks("system:serviceaccount:kube-system:node-bootstrapper")),
         ("may not ask", but(serving(NAMES), "username", "system:bootstrap:abcdef")),
         ("`w2` is none of", subject("/O=system:nodes/CN=system:node:w2")),
-        ("is no node's", subject("/O=system:nodes/CN=system:node:")),
-        ("is no node's", subject("/O=system:nodes/CN=kubernetes-admin")),
+        ("is not a node's", subject("/O=system:nodes/CN=system:node:")),
+        ("is not a node's", subject("/O=system:nodes/CN=kubernetes-admin")),
         ("one common name", subject("/O=system:nodes/CN=system:node:w1/CN=system:node:w10")),
         ("one common name", subject("/O=system:nodes")),
         ("organization is `system:masters`", subject("/O=system:masters/CN=system:node:w1")),
@@ -153,8 +153,8 @@ fn what_is_old_or_cannot_be_read_is_refused() {
     let encode = |text: &str| base64::engine::general_purpose::STANDARD.encode(text);
     refused(&[
         ("not base64", but(client(), "request", "%")),
-        ("no PKCS#10", but(client(), "request", encode("hello"))),
-        ("no PKCS#10", but(client(), "request", "")),
+        ("not PKCS#10", but(client(), "request", encode("hello"))),
+        ("not PKCS#10", but(client(), "request", "")),
     ]);
     let mut timeless = client();
     timeless["metadata"].as_object_mut().unwrap().remove("creationTimestamp");
