@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 /// The details of a decision. Every list is in the order in which it is to be worked through.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct EtcdDecision {
-    /// The way, as in [`Decision::action`].
+    /// The way, as in [`super::Decision::action`].
     pub action: Option<Action>,
     /// The count.
     pub quorum: Quorum,
