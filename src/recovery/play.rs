@@ -89,8 +89,7 @@ impl Run {
             .iter()
             .filter(|play| !play.batches.is_empty() || play.undecided_hosts.is_some())
             .flat_map(|play| play.tasks().into_iter().chain(&play.handlers))
-            .filter(|task| task.destructive && may_run(task))
-            .map(|task| task.name.clone())
+            .filter(|task| task.destructive)
             .collect::<Vec<_>>();
         let lock_hosts =
             if destructive.is_empty() { Vec::new() } else { self.session.control_plane() };
@@ -99,7 +98,10 @@ impl Run {
             self.operator.propose(&plan, None, true);
             self.remarks.iter().for_each(|remark| self.notice(remark));
             let mut about = vec!["Run these destructive tasks?".to_owned()];
-            about.extend(destructive.iter().map(|task| format!("  - {task}")));
+            // A built-in playbook has tasks for every distribution.
+            let built_in = self.playbooks.iter().all(|playbook| playbook.directory.is_none());
+            let named = destructive.iter().filter(|task| !built_in || may_run(task));
+            about.extend(named.map(|task| format!("  - {}", task.name)));
             self.confirm(Question { about, changed: false, unattended: None }).await?;
         }
         let begin = Begin { run: self, pool, lock_hosts, known: None };
