@@ -47,6 +47,8 @@ pub struct Session {
     pub(crate) not_read: Option<Mutex<Problems>>,
     /// Asks the operator for a secret, such as a key's passphrase.
     pub(crate) ask_secret: fn(&str) -> std::io::Result<Secret>,
+    /// What `etcd_snapshot` is, if it is known to be of this cluster.
+    pub(crate) snapshot_origin: Option<String>,
     /// How long probes wait for slow hosts.
     pub(crate) patience: super::Patience,
     /// How long a second of waiting for the cluster is: tests make it short.

@@ -56,6 +56,7 @@ impl Session {
         if wanted.goal == Goal::Bootstrap {
             wanted.backup = Some(self.backup(&first)?);
         }
+        wanted.snapshot_origin.clone_from(&self.snapshot_origin);
         let given = self.lookup(&first, "etcd_snapshot")?;
         // What the operator names takes the place of the backup's own, even where it is the same file.
         if let Some(backup) = wanted.backup.as_mut().filter(|_| given.is_some()) {

@@ -84,3 +84,17 @@ fn the_variables_of_kubesprays_dynamic_groups_count_and_unread_ones_are_named() 
         rrecover(&home, &arguments).assert().failure().stderr(unread.clone().and(read.clone()));
     }
 }
+
+#[test]
+fn a_known_host_is_added_to_a_group_with_the_values_that_it_has() {
+    let home = home();
+    let file = home.path().join("hosts.ini");
+    std::fs::write(&file, "[all]\nn1 ip=10.0.0.1 ansible_port=22\n[etcd]\n").expect("an inventory");
+    let add = |values: &[&str]| {
+        let command = ["inventory", "add", "n1", "-i", "hosts.ini", "-g", "etcd"];
+        rrecover(&home, &[&command[..], values].concat()).assert()
+    };
+    add(&["--set", "ip=10.0.0.2"]).code(1).stderr(contains("without this value of `ip`"));
+    add(&["--set", "ip=10.0.0.1", "--set", "ansible_port=22"]).success();
+    assert!(std::fs::read_to_string(&file).expect("the inventory").ends_with("[etcd]\nn1\n"));
+}

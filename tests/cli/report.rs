@@ -58,6 +58,7 @@ fn a_report_starts_with_outage_loss_operator_and_cause() {
         rest = rest.split_once(text).expect(text).1;
     }
     assert!(rolled_back.contains("At most ") && rolled_back.contains("restored from the snapshot"));
+    assert!(lost.contains("Possible") && !rolled_back.contains("Possible"));
     assert!(failed.contains("What failed") && failed.contains("&lt;script&gt;"), "{failed}");
     assert!(!failed.contains("<script") && !failed.contains("<img") && !failed.contains("Outage"));
     rrecover(&home, &["runs", "show", "--timeline"])

@@ -45,7 +45,11 @@ async fn resume_does_not_restore_again() {
     let diagnosis =
         lab.rrecover(&["diagnose"]).exits(0).says("next: finish that run: `rrecover resume 0");
     assert!(diagnosis.stdout.starts_with("run 0"), "{}", diagnosis.stdout);
+    assert!(!diagnosis.stdout.contains("permanently"), "{}", diagnosis.stdout);
     lab.here(&["resume"]).exits(0);
+    let steps = lab.here(&["runs", "show"]).exits(0).stdout;
+    let (first, _) = steps.split_once("resumed at").expect(&steps);
+    assert!(first.contains("changed      node1: Restore the snapshot"), "{steps}");
     assert_eq!(database(&lab, "node1").await, restored);
     lab.assert_cluster(&ALL).await;
     lab.assert_keys("node3").await;

@@ -67,7 +67,8 @@ async fn a_rollback_is_undone_with_its_last_writes_and_so_is_the_undo() {
     let before = lab.listing(&ALL).await;
     lab.here(&["undo", "--check"]).exits(0).says("the data from before it comes back");
     // The rollback's `--yes` does not count.
-    lab.here(&["undo"]).exits(3).says("needs confirmation");
+    let asked = lab.here(&["undo"]).exits(3).says("needs confirmation");
+    assert!(!asked.stderr.contains("was not checked"), "{}", asked.stderr);
     assert_eq!(lab.listing(&ALL).await, before);
 
     lab.here(&["undo", "--yes"]).exits(0).says("VERIFIED");

@@ -14,11 +14,12 @@ use super::state::{StateOption, unknown};
 use super::{Cli, typed};
 use crate::error::{Failure, Kind};
 use crate::event::Status;
-use crate::journal::{Invocation, JournalError, Run, Step, StepState, TaskNames};
+use crate::journal::{Invocation, JournalError, Record, Run, State, Step, TaskNames};
 use crate::recovery::undo::History;
 use crate::report::table;
 use clap::{Args, CommandFactory as _, Subcommand};
 use serde_json::{Value, json};
+use std::collections::HashMap;
 use std::io::IsTerminal as _;
 use std::path::{Path, PathBuf};
 
@@ -98,7 +99,7 @@ pub async fn run(args: &RunsArgs) -> Result<String, Failure> {
             if runs.is_empty() {
                 return Ok(format!("there are no runs in `{}`", known.root.display()));
             }
-            Ok(if std::io::stdout().is_terminal() { compact(&runs) } else { listed(&runs) })
+            Ok(listed(&runs))
         }
         Some(RunsCommand::Show { run, timeline }) => {
             let run = known.latest(run.as_deref())?;
@@ -122,6 +123,9 @@ pub async fn run(args: &RunsArgs) -> Result<String, Failure> {
 
 /// The runs as a table.
 fn listed(runs: &[Run]) -> String {
+    if std::io::stdout().is_terminal() {
+        return compact(runs);
+    }
     let header = ["RUN", "START", "DURATION", "STATE", "PLAYBOOK", "INVENTORY"];
     let mut rows = vec![header.map(str::to_owned).to_vec()];
     rows.extend(runs.iter().map(row));
@@ -201,20 +205,37 @@ fn inventories(call: &Invocation) -> Vec<String> {
     known.iter().map(whole).collect()
 }
 
-/// Each step in a line, in the order in which they were started.
+/// Each step in a line, in the order in which they were started. A resumed run has the steps of each of its parts.
 fn steps(run: &Run) -> Result<String, JournalError> {
-    let state = run.state.as_ref().map_err(Clone::clone)?;
     let names = run.task_names();
-    let running = run.is_running();
-    let line = |(step, how): (&Step, &StepState)| {
-        let how = match how {
-            StepState::InFlight if running => "running",
-            StepState::InFlight => "unknown",
-            StepState::Finished { status, .. } => word(*status),
-        };
-        format!("  {how:11}  {}: {}", step.host, task(&names, step))
-    };
-    Ok(state.steps.iter().map(line).collect::<Vec<_>>().join("\n"))
+    let line = |how: &str, step: &Step| format!("  {how:11}  {}: {}", step.host, task(&names, step));
+    let earlier = run.invocation.as_ref().and_then(|call| call.resumes.as_ref());
+    let earlier = earlier.filter(|earlier| **earlier != run.id);
+    let mut lines: Vec<String> = earlier.iter().map(|id| format!("resumes run {id}")).collect();
+    // The line of each step that has no result yet.
+    let mut open = HashMap::new();
+    State::read_with(&run.directory, |entry| match &entry.record {
+        Record::StepStarted { step } => {
+            open.insert(step.clone(), lines.len());
+            lines.push(line("unknown", step));
+        }
+        Record::StepFinished { step, status, .. } => match open.remove(step) {
+            Some(at) => lines[at] = line(word(*status), step),
+            None => lines.push(line(word(*status), step)),
+        },
+        Record::Resumed { .. } => {
+            open.clear();
+            lines.push(format!("interrupted, and resumed at {}", times::whole(&entry.at)));
+        }
+        _ => {}
+    })?;
+    if run.is_running() {
+        for (step, at) in open {
+            lines[at] = line("running", &step);
+        }
+    }
+    Ok(lines.join("
+"))
 }
 
 /// The name of a step's task, with its item and attempt.

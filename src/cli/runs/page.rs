@@ -81,6 +81,8 @@ fn card(tone: &str, headline: &str, detail: &str) -> Value {
 }
 
 fn outage_card(outage: Option<&Outage>) -> Value {
+    const UNTIL: &str = "It ends when etcd was first seen to serve. The result that the run printed counts on until \
+        the end of that phase, or until the API served.";
     match outage {
         None => card(
             "good",
@@ -93,12 +95,12 @@ fn outage_card(outage: Option<&Outage>) -> Value {
         Some(Outage { start: None, end: Some(end) }) => card(
             "notable",
             &format!("Over after {}", duration(*end)),
-            "Counted from the start of the run. etcd was down before that; the journal does not say since when.",
+            &format!("Counted from the start of the run; etcd was down before that. {UNTIL}"),
         ),
         Some(Outage { start: Some(start), end: Some(end) }) => card(
             "notable",
             &format!("At most {}", duration(end - start)),
-            "From the run's first change until etcd served again.",
+            &format!("Counted from the run's first change. {UNTIL}"),
         ),
     }
 }
@@ -123,7 +125,9 @@ fn loss_card(course: &Course, names: &TaskNames) -> Option<Value> {
         losses.extend(
             time.map(|at| format!("the restored data is from {}", times::whole(&at.to_string()))),
         );
-        card("notable", "Possible", &losses.join("; "))
+        let snapshot = restore.and_then(|restore| restore.snapshot.as_ref());
+        let certain = snapshot.is_some_and(|file| decision.diagnosis.revision > Some(file.revision));
+        card("notable", if certain { "Yes" } else { "Possible" }, &losses.join("; "))
     })
 }
 

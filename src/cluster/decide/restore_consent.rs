@@ -30,6 +30,9 @@ pub(super) fn confirm(
         });
         let path = &snapshot.path;
         let older = older.unwrap_or_default();
+        if view.wanted.snapshot_origin.is_some() {
+            return older;
+        }
         format!("{older}; it was not checked that `{path}` is a snapshot of this cluster")
     });
     let whole = format!("restore etcd on {host} as a new cluster{loss}{unchecked}");
@@ -116,10 +119,9 @@ pub(super) fn expected_loss(view: &EtcdView<'_>, node: &EtcdNode<'_>) -> String 
     let host = node.label();
     match (view.snapshot, node.view) {
         (Some(snapshot), _) => {
-            format!(
-                "everything written after revision {} of `{}`",
-                snapshot.revision, snapshot.path
-            )
+            let origin = view.wanted.snapshot_origin.clone();
+            let origin = origin.unwrap_or_else(|| format!("`{}`", snapshot.path));
+            format!("everything written after revision {} of {origin}", snapshot.revision)
         }
         (None, Some(_)) if has_all(view, node) => String::new(),
         (None, Some(view)) => format!("writes after revision {} of {host}, if any", view.revision),

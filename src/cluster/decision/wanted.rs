@@ -11,6 +11,9 @@ pub struct WantedCluster {
     pub hosts: Vec<WantedHost>,
     /// `-e etcd_snapshot=FILE`, already looked at here.
     pub snapshot: Option<SnapshotFile>,
+    /// What that snapshot is, if it is known to be of this cluster: `the data from before run 01J…`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub snapshot_origin: Option<String>,
     /// `-e backup=DIRECTORY`, as `rrecover backup fetch` has opened it.
     #[serde(default)]
     pub backup: Option<OpenedBackup>,

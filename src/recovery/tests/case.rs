@@ -154,6 +154,7 @@ impl Case {
             routes: OnceLock::new(),
             not_read: None,
             ask_secret: |_| Ok(Secret::new("")),
+            snapshot_origin: None,
             patience: crate::recovery::Patience::new(None, |_| ()),
             second: Duration::from_millis(20),
         }

@@ -167,6 +167,7 @@ impl Undo<'_> {
         let inventory = Inventory::clone(&session.inventory).with_extra_vars(variables.collect());
         session.inventory = Arc::new(inventory);
         session.scopes = HostScopes::new(&session.inventory, &session.run_id);
+        session.snapshot_origin = Some(format!("the data from before run {}", self.id()));
         let playbooks = vec![format!("{UNDO}{}", self.id())];
         let selection = Selection { playbooks, ..Selection::default() };
         let mut run = Run::through(session, vec![playbook], selection, options, operator)?;

@@ -4,6 +4,7 @@ use crate::error::{Problem, did_you_mean, near_matches};
 use crate::inventory::tree::{ALL, UNGROUPED};
 use crate::inventory::{Inventory, ini};
 use indexmap::{IndexMap, IndexSet};
+use serde_json::Value;
 
 /// One step of an edit.
 #[derive(Debug, Clone, PartialEq)]
@@ -56,9 +57,9 @@ impl Inventory {
         for group in groups {
             self.known_group(group)?;
         }
-        if self.contains(host) && !variables.is_empty() {
-            let message = format!("`{host}` is already in the inventory");
-            return Err(Problem::new(message).hint("change its variables in the inventory file"));
+        let mut variables = variables;
+        if self.contains(host) {
+            self.has_values(host, std::mem::take(&mut variables))?;
         }
         // Where `all` lists the hosts with their variables, so it stays.
         let lists_all = self.tree.groups.get(ALL).is_some_and(|all| !all.hosts.is_empty());
@@ -70,6 +71,18 @@ impl Inventory {
             own.extend(variables.iter().cloned());
         }
         Ok(steps)
+    }
+
+    /// Refuses a value that a known host does not have: only a new host gets variables.
+    fn has_values(&self, host: &str, variables: &[(String, String)]) -> Result<(), Problem> {
+        let own = self.variables(host);
+        let text = |value: &Value| value.as_str().map_or_else(|| value.to_string(), str::to_owned);
+        let differs = |(name, value): &&(String, String)| {
+            own.get(name).is_none_or(|own| text(&own.value) != *value)
+        };
+        let Some((name, _)) = variables.iter().find(differs) else { return Ok(()) };
+        Err(Problem::new(format!("`{host}` is already in the inventory, without this value of `{name}`"))
+            .hint("change its variables in the inventory file, or leave out `--set` to only add it to groups"))
     }
 
     /// Takes a host out of every group.
