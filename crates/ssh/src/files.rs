@@ -3,7 +3,8 @@
 //! Nothing but a POSIX shell and coreutils (or busybox) is needed on the host, not even sftp. The
 //! digest of what is sent is taken before it is sent, so that one command can write, compare and
 //! rename: what does not arrive whole never gets the target's name. A target that is a symbolic
-//! link is replaced, not followed. Extended attributes are not carried over.
+//! link is replaced, not followed. Extended attributes are not carried over; under SELinux the file gets
+//! the label that the policy has for its path.
 
 use super::{Command, Connection, Input, Output, RunAs, Sink, TransportError, quote};
 use bytes::Bytes;
@@ -120,6 +121,7 @@ const RENAME: &str = r#"
 sync "$tmp" 2>/dev/null || sync
 mv -f -- "$tmp" "$target" || exit 1
 trap - EXIT
+! command -v restorecon >/dev/null || restorecon "$target" >/dev/null 2>&1 || :
 sync "$dir" 2>/dev/null || :
 "#;
 

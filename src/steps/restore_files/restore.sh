@@ -28,6 +28,11 @@ same() {
 	fi
 }
 
+# What is unpacked has the SELinux label of temporary files, which systemd may neither read nor run.
+relabel() {
+	! command -v restorecon >/dev/null || restorecon "$1" >&2 || :
+}
+
 # make_directory PATH: as it was, where it is missing
 make_directory() {
 	[ -n "$1" ] && [ ! -d "$1" ] || return 0
@@ -35,6 +40,7 @@ make_directory() {
 	mkdir "$1"
 	chmod "$(stat -c %a ".$1")" "$1"
 	chown "$(stat -c %u:%g ".$1")" "$1"
+	relabel "$1"
 }
 
 # What is replaced is kept with its whole path, away from directories that somebody watches.
@@ -72,6 +78,7 @@ find . -type f -o -type l | sed 's/^\.//' | sort | only=$only except=$except awk
 		chmod 0700 "${directory%/*}" "$directory"
 		printf '%s\n' "$path" >>"$unread"
 		place "$path"
+		relabel "$path"
 	fi
 	printf 'file %s\n' "$path"
 done

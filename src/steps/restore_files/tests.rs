@@ -262,3 +262,18 @@ async fn a_link_in_the_place_of_a_file_is_replaced_and_not_followed() {
     assert_eq!(fs::read_to_string(etc.join("key")).unwrap(), "secret");
     assert_eq!(fs::read_to_string(other).unwrap(), "");
 }
+
+/// `restorecon` is a stand-in that records its calls.
+#[test]
+fn restored_files_and_directories_are_relabelled() {
+    let scratch = tempfile::tempdir().unwrap();
+    let root = scratch.path().display();
+    fs::write(scratch.path().join("restore.sh"), super::RESTORE).unwrap();
+    sh(&format!(
+        r#"cd {root}; mkdir -p bin work/tree{root}/new; echo unit >work/tree{root}/new/file
+        printf '#!/bin/sh\necho "$1" >>{root}/labelled\n' >bin/restorecon; chmod +x bin/restorecon
+        (PATH={root}/bin:$PATH work={root}/work directory={root}/kept/run check=no only= except=
+         sync_disks() {{ :; }}; . ./restore.sh)
+        [ "$(cat labelled)" = "$(printf '%s\n' {root}/new {root}/new/file)" ]"#
+    ));
+}
