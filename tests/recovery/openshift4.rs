@@ -70,6 +70,8 @@ async fn a_lost_quorum_and_a_backup_are_restored(mut lab: Rehearsal) {
 
     lab.kill("node2").await.unwrap();
     lab.groups(&["node1"], &["node2"]);
+    // After a power cut, the survivor has started without quorum, and answers nobody.
+    lab.exec("node1", "systemctl restart lab-pods").await.unwrap();
     assert!(kill_at(&lab, &[RECOVER], "restore-etcd-on-this-host"));
     lab.here(&["resume"]).exits(0).says("VERIFIED");
     assert_eq!(lab.members("node1").await.len(), 1);

@@ -35,13 +35,27 @@
           {{ '' if snapshot else 'It can only restore a backup: `-e etcd_snapshot=FILE`. ' }}Nothing was changed.
       when: not found.stat.exists
 
-    # Where quorum is lost and a backup is restored, this is only a precaution.
+    # A member that was started without quorum answers nobody. OpenShift's script needs only its data directory.
     - name: Save a snapshot of the current state
       etcd_snapshot:
         source: live
       timeout: 1800
       when: restores
-      ignore_errors: "{{ snapshot != '' and not cluster.etcd.quorum.present }}"
+      ignore_errors: "{{ not cluster.etcd.quorum.present }}"
+      register: precaution
+
+    - name: Keep a copy of its data instead
+      shell: |
+        set -e
+        umask 077
+        kept=/var/lib/rrecover/{{ run_id }}/etcd-member
+        mkdir -p "${kept%/*}"
+        [ ! -d "$kept" ] || exit 0
+        rm -rf "$kept.part"
+        cp -a --reflink=auto {{ cluster.layout[inventory_hostname].data_dir | quote }}/member "$kept.part"
+        mv "$kept.part" "$kept"
+      timeout: 1800
+      when: precaution is failed and snapshot == ''
 
     - name: Upload the backup
       when: restores and snapshot != ''
