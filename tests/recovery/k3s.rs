@@ -19,6 +19,12 @@ const BROUGHT: [&str; 6] = [
     "/var/lib/rancher/k3s/agent/etc/kubelet.conf.d/99-lab.conf",
 ];
 
+/// Configuration beyond `config.yaml`, with a file that it names, and S3 for snapshots.
+const DROP_IN: &str = "cd /etc/rancher/k3s && mkdir config.yaml.d && echo 'mirrors: {}' >registries.yaml
+    echo '{apiVersion: audit.k8s.io/v1, kind: Policy, rules: [{level: None}]}' >/etc/k3s-audit.yaml
+    printf '%s\\n' 'node-name: node1' 'write-kubeconfig-mode: \"0640\"' 'etcd-s3: true' 'etcd-s3-endpoint: 127.0.0.1:9' \
+        'kube-apiserver-arg: [audit-policy-file=/etc/k3s-audit.yaml]' >config.yaml.d/more.yaml";
+
 /// What a node says of its member, once it has one.
 const MEMBER: &str = "etcd.k3s.cattle.io/node-name:";
 
@@ -75,10 +81,16 @@ async fn servers_of_k3s_come_back() {
 async fn all_servers_of_k3s_are_lost() {
     let mut lab = Rehearsal::with("k3s-lost", Spec { layout: Layout::K3s, ..Spec::new("") }).await;
     lab.exec("node1", &format!("{KUBECTL} create configmap kept")).await.unwrap();
+    lab.exec("node1", DROP_IN).await.unwrap();
     let store = tempfile::tempdir().unwrap();
     let backup = lab.back_up("etcd,control-plane,programs", store.path());
     let brought = Brought::from(&lab, "node1", &BROUGHT);
     brought.all_are_lost(&mut lab, KUBECTL, &backup).await;
+    let same = "cd /etc/rancher/k3s; stat -c %a k3s.yaml; cat registries.yaml /etc/k3s-audit.yaml";
+    assert_eq!(lab.exec("node3", same).await.unwrap(), lab.exec("node1", same).await.unwrap());
+    lab.exec("node3", "grep -x 'node-name: node3' /etc/rancher/k3s/config.yaml.d/more.yaml")
+        .await
+        .unwrap();
 }
 
 /// The one that leaves counts for the quorum until it is no member any more.

@@ -44,7 +44,7 @@
     - name: Save a snapshot
       command: "{{ etcd_unit | default('k3s') | regex_replace('-server$', '') }} etcd-snapshot save --name rrecover-{{ run_id }}"
       environment:
-        PATH: /usr/local/bin:/usr/bin:/bin
+        PATH: /usr/local/bin:/usr/bin:/bin:/opt/bin:/opt/rke2/bin
       timeout: 1800
 
 # Old members would go on beside a new cluster. Pods keep running. One that leaves is stopped after its member is removed:
@@ -117,7 +117,7 @@
     - name: Delete its node
       command: "{{ kubectl }} delete node --ignore-not-found {{ item.name | regex_replace('-[^-]+$', '') }}"
       environment:
-        PATH: /usr/local/bin:/usr/bin:/bin
+        PATH: /usr/local/bin:/usr/bin:/bin:/opt/bin:/opt/rke2/bin
       loop: "{{ cluster.etcd.dead }}"
       loop_control:
         label: "{{ item.name }}"
@@ -140,10 +140,16 @@
     near: "{{ cluster.etcd.promised | selectattr('host', 'equalto', cluster.etcd.coordinator) | first }}"
     me: "{{ cluster.etcd.promised | selectattr('host', 'equalto', inventory_hostname) | first }}"
     server: "{{ etcd_unit | default('k3s') | regex_replace('-server$', '') }}"
-    unit_file: /etc/systemd/system/{{ etcd_unit | default('k3s') }}.service
+    unit: "{{ etcd_unit | default('k3s') }}"
+    state_dir: "{{ etcd_data_dir | dirname | dirname | dirname }}"
+    # As long as it is there, the host has only a part of the configuration.
+    mark: /var/lib/rrecover/installing
   tasks:
+    # A package of RKE2 brings a unit and no configuration. With its defaults, it would replace the cluster's network plugin.
     - name: Check whether it has a server
-      command: systemctl cat {{ etcd_unit | default('k3s') }}
+      shell: |
+        systemctl cat {{ unit }} >/dev/null && [ ! -e {{ mark }} ] || exit 1
+        [ {{ server }} = k3s ] || [ -d {{ state_dir }}/server/tls ] || ls /etc/rancher/{{ server }}/config.yaml*
       register: service
       failed_when: false
       changed_when: false
@@ -153,39 +159,62 @@
     - name: Install the server on a new host
       when: service.rc != 0
       block:
-        - name: Create directories for its configuration and its token
-          file:
-            path: "{{ item[0] }}"
-            state: directory
-            mode: "{{ item[1] }}"
-          loop:
-            - ["/etc/rancher/{{ server }}", "0755"]
-            - ["{{ etcd_data_dir | dirname | dirname | dirname }}", "0755"]
-            - ["{{ etcd_data_dir | dirname | dirname }}", "0700"]
+        - name: List the files of the server that it joins
+          shell: |
+            property() { systemctl show {{ unit }} --property="$1" | sed -n "s/^$1=//p"; }
+            config=/etc/rancher/{{ server }}
+            {
+              property FragmentPath
+              property DropInPaths | tr ' ' '\n'
+              property EnvironmentFiles | sed 's/ (.*//'
+              find -L $config -type f ! -name {{ server }}.yaml
+              echo {{ state_dir }}/server/token
+              find -L {{ state_dir }}/agent/images {{ state_dir }}/agent/etc/containerd/*.tmpl -type f
+              grep -ls -e vm.panic_on_oom -e kernel.panic_on_oops /etc/sysctl.d/*.conf
+              # The binary, and the files that its arguments and its configuration name.
+              { property ExecStart; cat $config/config.yaml $config/config.yaml.d/* $config/registries.yaml; } |
+                grep -oE "(^|[ =\"'[])/[^] \"',;]+" | sed 's,^[^/],,' | grep -v -e '^{{ state_dir }}/server/' -e /{{ server }}.yaml
+            } 2>/dev/null | sort -u | while IFS= read -r path; do
+              case $path in /run/* | /proc/* | /var/log/* | *.log | /etc/resolv.conf | /etc/hosts) continue ;; esac
+              [ ! -f "$path" ] || echo "$path"
+            done
+            ! id etcd >/dev/null 2>&1 || echo 'has the user etcd' >&2
+          delegate_to: "{{ cluster.etcd.coordinator }}"
+          register: listed
+          changed_when: false
+          check_mode: false
+
+        - name: Mark the host as being installed
+          shell: mkdir -p -m 0700 {{ mark | dirname }} && touch {{ mark }}
+
+        # The CIS profile runs etcd as this user.
+        - name: Create the user etcd
+          user:
+            name: etcd
+            system: true
+            create_home: false
+            shell: /sbin/nologin
+          when: "'has the user etcd' in listed.stderr"
 
         - name: Copy the server, its configuration and its token
           peer_copy:
             from: "{{ cluster.etcd.coordinator }}"
             path: "{{ item }}"
-            optional: true
-          loop:
-            - /usr/local/bin/{{ server }}
-            - /usr/bin/{{ server }}
-            - /etc/rancher/{{ server }}/config.yaml
-            - "{{ unit_file }}"
-            - "{{ unit_file }}.env"
-            - /usr/local/lib/systemd/system/{{ etcd_unit }}.service
-            - /usr/local/lib/systemd/system/{{ etcd_unit }}.env
-            - /usr/lib/systemd/system/{{ etcd_unit }}.service
-            - "{{ etcd_data_dir | dirname | dirname }}/token"
-          timeout: 600
+          loop: "{{ listed.stdout_lines }}"
+          timeout: 1800
 
-        - name: Set its own address
+        - name: Set its own address and name
           shell: |
-            for file in /etc/rancher/{{ server }}/config.yaml {{ unit_file }} {{ unit_file }}.env; do
-              [ ! -e "$file" ] || sed -i -E 's/(^|[^0-9.]){{ theirs | regex_escape }}([^0-9.]|$)/\1{{ mine }}\2/g' "$file"
+            set -e
+            for file in {{ listed.stdout_lines | select('search', '/config.yaml|/systemd/|/etc/(default|sysconfig)/') | map('quote') | join(' ') }}; do
+              sed -i -E -e 's/(^|[^0-9.]){{ theirs | regex_escape }}([^0-9.]|$)/\1{{ mine }}\2/g' \
+                -e "s/((node-name|_NODE_NAME)[\"']?[:= ] *[\"']?)[A-Za-z0-9.-]+/\1{{ inventory_hostname | lower }}/" "$file"
+            done
+            for file in {{ listed.stdout_lines | select('match', '/etc/sysctl.d/') | map('quote') | join(' ') }}; do
+              sysctl -q -e -p "$file" || :
             done
             systemctl daemon-reload
+            rm {{ mark }}
           vars:
             theirs: "{{ near.peer_url | urlsplit('hostname') }}"
             mine: "{{ me.peer_url | urlsplit('hostname') }}"

@@ -20,3 +20,17 @@
       when:
         - cluster.etcd.quorum.present or inventory_hostname == cluster.etcd.embedded.renew | last
         - not ansible_check_mode | default(false)
+
+# An agent gets its certificates only when it starts, and they expire in the same year as those of the servers.
+- name: Restart the agents
+  hosts: >-
+    {{ (groups.agent | default([]) + groups.rke2_agents | default([]))
+       if cluster.distribution in ['k3s', 'rke2'] and cluster.etcd.embedded and cluster.etcd.embedded.renew else [] }}
+  serial: "10%"
+  gather_facts: false
+  become: true
+  ignore_unreachable: true
+  tasks:
+    - name: Restart the agent
+      command: systemctl restart {{ cluster.distribution }}-agent
+      timeout: 600

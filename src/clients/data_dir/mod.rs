@@ -13,6 +13,9 @@ const NAMES: [(&str, &str); 5] = [
     ("undone", "undone"),
 ];
 
+/// Shell functions that find and stop the etcd that uses `$data_dir`.
+pub(crate) const PROCESS: &str = include_str!("process.sh");
+
 /// `place.sh` behind the function that sets its names.
 pub(crate) fn script() -> String {
     let names = |mount_point| {
@@ -22,7 +25,7 @@ pub(crate) fn script() -> String {
         NAMES.map(line).concat()
     };
     format!(
-        "set_names() {{\nif [ \"$mounted\" = yes ]; then\n{}else\n{}fi\n}}\n{SYNC_DISKS}{}",
+        "set_names() {{\nif [ \"$mounted\" = yes ]; then\n{}else\n{}fi\n}}\n{SYNC_DISKS}{PROCESS}{}",
         names(true),
         names(false),
         include_str!("place.sh")
@@ -33,4 +36,31 @@ pub(crate) fn script() -> String {
 pub(crate) fn is_in_place(context: &Context) -> bool {
     let in_place = "inventory_hostname in cluster.etcd.restore.in_place";
     context.templates.condition(in_place).unwrap_or(false)
+}
+
+#[cfg(test)]
+mod tests {
+    use std::process::Command;
+
+    /// The processes are stand-ins for etcd that hold a database open.
+    #[test]
+    fn only_the_etcd_of_the_data_directory_is_stopped_after_its_server() {
+        let directory = tempfile::tempdir().unwrap();
+        let setup =
+            "mkdir -p member/snap; touch member/snap/db other; cp \"$(command -v sleep)\" etcd";
+        let shell = |script: &str| {
+            let mut shell = Command::new("sh");
+            shell.args(["-ec", script]).current_dir(&directory).env("data_dir", directory.path());
+            assert!(shell.status().unwrap().success(), "{script}");
+        };
+        shell(setup);
+        let [mut own, mut other] = ["member/snap/db", "other"].map(|name| {
+            let database = std::fs::File::open(directory.path().join(name)).unwrap();
+            Command::new(directory.path().join("etcd")).arg("600").stdin(database).spawn().unwrap()
+        });
+        shell(&format!("{}stop_orphaned_etcd", super::PROCESS));
+        assert!(own.try_wait().unwrap().is_some() && other.try_wait().unwrap().is_none());
+        other.kill().unwrap();
+        other.wait().unwrap();
+    }
 }

@@ -5,7 +5,7 @@
 # A directory of its own is renamed as a whole. A mount point cannot be renamed: what is in it is
 # moved inside it. Both stay on one file system, so that every move is a rename.
 : inputs "${configured_data-} ${data_dir-} ${deployment-} ${manifest-} ${pod-} ${run-} ${server_etcd_unit-}"
-: inputs "${unit-} ${wal_dir-}"
+: inputs "${unit-} ${user-} ${wal_dir-}"
 
 set -eu
 umask 077
@@ -79,23 +79,11 @@ free_bytes() {
 	}
 }
 
-# The database is the same file from inside a container too, so its inode is what is looked for.
-etcd_uses_data() {
-	database=$(stat -c %d:%i "$data_dir/member/snap/db" 2>/dev/null) || return 1
-	for process in /proc/[0-9]*; do
-		{ read -r program <"$process/comm"; } 2>/dev/null || continue
-		case $program in etcd* | *-etcd) ;; *) continue ;; esac
-		stat -L -c %d:%i "$process"/fd/* 2>/dev/null | grep -qxF "$database" || continue
-		user=${process#/proc/}
-		return 0
-	done
-	return 1
-}
-
 must_be_stopped() {
 	# One with a unit of its own exits a moment after its server.
 	case $deployment$(systemctl is-active "$unit" 2>/dev/null || :) in
 	serverinactive | serverfailed) [ -z "$server_etcd_unit" ] || systemctl stop "$server_etcd_unit" 2>/dev/null || : ;;
+	embeddedinactive | embeddedfailed) stop_orphaned_etcd ;;
 	esac
 	if etcd_uses_data; then
 		refuse "etcd (process $user) runs with $data_dir" "stop it first: systemctl disable --now etcd"
@@ -171,5 +159,5 @@ move_data_to() {
 }
 
 label_for_selinux() {
-	[ "$(getenforce 2>/dev/null || :)" != Enforcing ] || restorecon -R "$1"
+	case $(getenforce 2>/dev/null || :) in Enforcing | Permissive) restorecon -R "$1" ;; esac
 }

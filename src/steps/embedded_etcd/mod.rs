@@ -6,7 +6,7 @@
 
 use super::host_script::{HostScript, absolute, given, path_or};
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter};
-use crate::clients::etcdctl;
+use crate::clients::{data_dir, etcdctl};
 use crate::distribution::Distribution;
 use async_trait::async_trait;
 
@@ -67,6 +67,7 @@ impl Module for EmbeddedEtcd {
             .set("state", &state)
             .set("token_file", &given(args, "token_file")?.unwrap_or_default())
             .set("arguments", &arguments)
+            .then(data_dir::PROCESS)
             .then(START)
             .run(context, "starting the server", &format!("systemctl start {}", paths.unit))
             .await?;
@@ -89,7 +90,11 @@ fn arguments(args: &Args) -> Result<String, ModuleError> {
     let reset = "--server= --cluster-reset".to_owned();
     Ok(match given(args, "snapshot")? {
         Some(path) => {
-            format!("{reset} --cluster-reset-restore-path={}", absolute("snapshot", &path)?)
+            // With S3 configured, the path would be the name of an object there.
+            format!(
+                "{reset} --etcd-s3=false --cluster-reset-restore-path={}",
+                absolute("snapshot", &path)?
+            )
         }
         None => reset,
     })

@@ -82,6 +82,7 @@ forget
 case $state in
 reset)
 	systemctl stop "$unit"
+	stop_orphaned_etcd
 	if [ -n "$aside" ] && [ ! -d "$data_dir/member" ]; then
 		[ ! -e "$data_dir" ] || mv "$data_dir" "$data_dir.empty-$run"
 		copy "$aside" "$data_dir"
@@ -93,8 +94,13 @@ reset)
 	rm -f "$flag"
 	trap forget EXIT
 	# It ends with an error also when it has done it.
+	since=$(date +%s)
 	start Type=oneshot Restart=no || :
+	# The flag is written before etcd starts, so it does not show that the reset has finished.
 	[ -e "$flag" ] || explain
+	journalctl --sync 2>/dev/null || :
+	logged=$(journalctl -u "$unit" --since "@$since" --no-pager -o cat | grep -e 'level=' || :)
+	[ -z "$logged" ] || printf '%s\n' "$logged" | grep -q 'membership has been reset' || explain
 	record
 	;;
 joined)
