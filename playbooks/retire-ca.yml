@@ -11,8 +11,8 @@
   gather_facts: false
   become: true
   vars:
-    kubectl: >-
-      {{ cluster.layout[inventory_hostname].binaries.kubectl }} --kubeconfig {{ kube_config_dir | default('/etc/kubernetes') }}/admin.conf
+    kubectl: &kubectl >-
+      {{ cluster.layout[cluster.kube.coordinator].binaries.kubectl }} --kubeconfig {{ kube_config_dir | default('/etc/kubernetes') }}/admin.conf
       --server https://127.0.0.1:{{ kube_apiserver_port | default(6443) }} --tls-server-name kubernetes
   tasks:
     # A token begins with the name of its key, which is the key's digest. `sa.pub` has the old one behind the new one.
@@ -46,6 +46,8 @@
   become: true
   any_errors_fatal: true
   vars:
+    kubectl: *kubectl
+    me: "{{ cluster.kube.authority.nodes[inventory_hostname] }}"
     find_old: >-
       grep -rlF -e '{{ hostvars[cluster.kube.coordinator].old_key.stdout }}'
       /var/lib/kubelet/pods/*/volumes/kubernetes.io~[ps]* /etc/cni/net.d || true
@@ -62,6 +64,18 @@
         name: kubelet
         state: restarted
       when: tokens.stdout != ''
+
+    # Calico copies its token there when it starts, and then only every few hours.
+    - name: Restart the pods that have written an old token into /etc/cni/net.d
+      shell: |
+        found=$({{ kubectl }} get pods --all-namespaces --field-selector spec.nodeName={{ me.node }} --output \
+          jsonpath='{range .items[*]}{.metadata.namespace} {.metadata.name} {.spec.volumes[*].hostPath.path} {"\n"}{end}') || exit
+        printf '%s\n' "$found" | grep -E ' /etc/cni/net.d/? ' | while read -r namespace name _; do
+          {{ kubectl }} delete pod --namespace "$namespace" "$name" </dev/null || exit
+        done
+      delegate_to: "{{ cluster.kube.coordinator }}"
+      throttle: 1
+      when: "'/etc/cni/net.d' in tokens.stdout"
 
     - name: Wait until there are none
       shell: "{{ find_old }}"

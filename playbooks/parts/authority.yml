@@ -175,3 +175,16 @@
       register: written
       until: written is success
       retries: 5
+
+    # Aggregated API servers trust what this ConfigMap has. API servers add their CAs to it, and remove only expired ones.
+    - name: Take the old CAs out of extension-apiserver-authentication
+      shell: |
+        trusted=$({{ kubectl }} create configmap trusted --dry-run=client --output json \
+          --from-file client-ca-file={{ directory }}/ca.crt \
+          --from-file requestheader-client-ca-file={{ directory }}/front-proxy-ca.crt | sed -n '/"data"/,/}/p') &&
+        {{ kubectl }} --namespace kube-system patch configmap extension-apiserver-authentication --patch "{${trusted%,}}"
+      when: trust == 'new'
+      register: retired
+      until: retired is success
+      retries: 5
+      changed_when: "'no change' not in retired.stdout"

@@ -104,6 +104,13 @@ async fn the_authority_is_replaced_and_pods_keep_running() {
     let retire = ["play", "retire-ca", "--yes"];
     cluster.rrecover(&retire).exits(0).says("VERIFIED");
     cluster.trusts_the_new_one("retired").await;
+    let aggregated = "--namespace kube-system get configmap extension-apiserver-authentication -o jsonpath='{.data}'";
+    let aggregated = cluster.kubectl("node1", aggregated).await.unwrap();
+    assert_eq!(
+        aggregated.matches("BEGIN CERTIFICATE").count(),
+        2,
+        "one CA in each key: {aggregated}"
+    );
     let refused =
         cluster.run("node1", "kubectl --kubeconfig /root/old.conf get nodes").await.unwrap();
     assert!(!refused.success() && refused.stderr.contains("Unauthorized"), "{}", refused.stderr);
