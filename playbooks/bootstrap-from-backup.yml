@@ -128,6 +128,14 @@
         enabled: true
       when: me.node
 
+    - name: Start the timer that renews certificates
+      service:
+        name: k8s-certs-renew.timer
+        state: started
+        enabled: true
+      when: "'k8s-certs-renew.service' in units"
+      ignore_errors: true
+
 - import_playbook: parts/okd3/services.yml
 
 - name: Finish the rebuild

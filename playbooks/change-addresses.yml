@@ -223,67 +223,15 @@
   hosts: "{{ [cluster.kube.coordinator] if cluster.kube.coordinator else [] }}"
   gather_facts: false
   become: true
-  vars:
-    addresses: "{{ cluster.kube.moved.addresses }}"
-    old: "(?<![0-9A-Fa-f.])({{ addresses | map('regex_escape') | join('|') }})(?![0-9A-Fa-f])"
-    kubectl: >-
-      {{ cluster.layout[inventory_hostname].binaries.kubectl }} --kubeconfig {{ kube_config_dir | default('/etc/kubernetes') }}/admin.conf
-      --server https://127.0.0.1:{{ kube_apiserver_port | default(6443) }} --tls-server-name kubernetes
-      --request-timeout 10s
-    mark:
-      spec:
-        template:
-          metadata:
-            annotations:
-              rrecover/moved: "{{ addresses | dictsort | to_json | hash('sha1') }}"
   tasks:
-    - name: Read the ConfigMaps
-      command: "{{ kubectl }} get configmaps --namespace {{ item }} --output json"
-      loop: [kube-public, kube-system]
-      register: read
-      until: read is success
-      retries: 5
-      changed_when: false
-      check_mode: false
-      no_log: true
-
-    - name: Change those that name an old address
-      command:
-        cmd: "{{ kubectl }} replace --filename -"
-        stdin: >-
-          {% set text = namespace(now=item | to_json) -%}
-          {% for from, to in addresses.items() -%}
-          {% set text.now = text.now | regex_replace('(?<![0-9A-Fa-f.])' ~ from | regex_escape ~ '(?![0-9A-Fa-f])', to) -%}
-          {% endfor -%}
-          {{ text.now }}
-      loop: "{{ read.results | map(attribute='stdout') | map('from_json') | map(attribute='items') | flatten }}"
-      loop_control:
-        label: "{{ item.metadata.name }}"
-      when: item | to_json is search(old)
+    # What runs on a node's own network is restarted, too: it reads its host's address when it starts.
+    - name: Change the objects that name an old address
+      kube_addresses:
+        moved: "{{ cluster.kube.moved.addresses }}"
       register: replaced
       until: replaced is success
       retries: 5
-
-    # They read their host's address when they start. One that has this annotation already stays as it is.
-    - name: List what runs on every node's own network
-      command: "{{ kubectl }} get daemonsets --namespace kube-system --output json"
-      register: daemons
-      until: daemons is success
-      retries: 5
-      changed_when: false
-      check_mode: false
-
-    - name: Restart it, one node after the other
-      command: >-
-        {{ kubectl }} patch daemonset {{ item.metadata.name }} --namespace kube-system --patch {{ mark | to_json | quote }}
-      loop: "{{ (daemons.stdout | from_json)['items'] }}"
-      loop_control:
-        label: "{{ item.metadata.name }}"
-      when: item.spec.template.spec.hostNetwork | default(false)
-      register: patched
-      until: patched is success
-      retries: 5
-      changed_when: "'no change' not in patched.stdout"
+      timeout: 900
 
 # 5. Certificates name a host's old address for as long as it has it.
 - name: Take old addresses out of certificates

@@ -42,6 +42,28 @@
   instead: node_bootstrap
   within: "{{ cluster.kube.joining | rejectattr('joined') | map(attribute='host') | list }}"
 
+# With Kubespray's `kubelet_systemd_hardening`, a kubelet accepts connections only from the addresses in its unit.
+- name: Let the kubelets accept the new control planes
+  hosts: >-
+    {{ cluster.kube.control_plane + cluster.kube.proxies + cluster.kube.joining | map(attribute='host') | list
+       if cluster.kube.joining | selectattr('control_plane') | list else [] }}
+  gather_facts: false
+  become: true
+  vars:
+    rr_phase: Join the nodes
+  tasks:
+    - name: Add their addresses to IPAddressAllow
+      shell: |
+        unit=/etc/systemd/system/kubelet.service
+        grep -qs '^IPAddressAllow=' $unit || exit 0
+        for address in {{ cluster.kube.joining | selectattr('control_plane') | map(attribute='address') | select | map('quote') | join(' ') }}; do
+          grep '^IPAddressAllow=' $unit | grep -qwF "$address" || { sed -i "/^IPAddressAllow=/s/\$/ $address/" $unit && echo "$address"; }
+        done
+        systemctl daemon-reload
+      register: newly_allowed
+      changed_when: newly_allowed.stdout != ''
+      when: kubelet_systemd_hardening | default(false) | bool
+
 # Control planes join one at a time: each may add an etcd member.
 - name: Join the cluster
   hosts: "{{ cluster.kube.joining | map(attribute='host') | list }}"
@@ -227,6 +249,58 @@
       delay: 2
       delegate_to: "{{ coordinator.name }}"
 
+    - name: Set it up like its peer
+      when: me.from is not none and node_bootstrap is not defined
+      block:
+        - name: Copy what the peer has for the cluster beyond its packages
+          kube_install:
+            from: "{{ me.from }}"
+            node: "{{ me.node }}"
+            address: "{{ address or omit }}"
+            proxy: "{{ not me.control_plane }}"
+            extras: true
+          register: extras
+          timeout: 600
+
+        # The node works without them.
+        - name: Make the same sysctl settings permanent
+          sysctl:
+            name: "{{ item.key }}"
+            value: "{{ item.value }}"
+            sysctl_file: /etc/sysctl.d/95-kubernetes.conf
+            ignoreerrors: true
+          loop: "{{ extras.sysctls | dict2items }}"
+          loop_control:
+            label: "{{ item.key }}"
+          ignore_errors: true
+
+        - name: Update the trust store
+          shell: update-ca-certificates || update-ca-trust extract
+          when: extras.files | select('search', '/ca-(certificates|trust)/') | list | length > 0
+          ignore_errors: true
+
+        - name: Start the timers that renew certificates
+          systemd:
+            name: "{{ item }}"
+            state: started
+            enabled: true
+            daemon_reload: true
+          loop: "{{ extras.timers }}"
+          when: not ansible_check_mode
+
+        - name: Name what was not copied
+          debug:
+            msg: "{{ me.from }} also has these, which were not copied: {{ extras.left_out | join(', ') }}"
+          when: extras.left_out | length > 0
+
+    - name: Give root a kubeconfig
+      shell: >-
+        [ -e /root/.kube/config ] || { mkdir -p -m 0700 /root/.kube &&
+        install -v -m 0600 {{ kube_config_dir | default('/etc/kubernetes') }}/admin.conf /root/.kube/config; }
+      register: installed_kubeconfig
+      changed_when: installed_kubeconfig.stdout != ''
+      when: me.control_plane
+
     - name: Wait until the node is ready
       kube_node:
         name: "{{ me.node }}"
@@ -265,6 +339,7 @@
             servers: "{{ cluster.kube.api_servers }}"
             type: "{{ type }}"
             like: "{{ coordinator.name }}"
+            declared: "{{ loadbalancer_apiserver_localhost is defined }}"
             image: "{{ images[type] }}"
             port: "{{ loadbalancer_apiserver_port | default(kube_apiserver_port | default(6443)) }}"
             healthcheck_port: "{{ loadbalancer_apiserver_healthcheck_port | default(8081) }}"
@@ -281,6 +356,7 @@
         api_host: "{{ coordinator.name }}"
         api_server: "{{ coordinator.address }}"
         like: "{{ coordinator.name }}"
+        proxy_port: "{{ loadbalancer_apiserver_port | default(kube_apiserver_port | default(6443)) }}"
       when: not me.control_plane and (written | default({}) is changed or (not me.from and api_proxy.found | default(false)))
 
     - name: Remove the mark

@@ -47,6 +47,19 @@
              else omit }}
         file: "{{ config }}/kubeadm-config.yaml"
 
+    # Such as kube-proxy and Cilium, which cannot use the Service `kubernetes`: they implement it.
+    - name: Update the objects that name an API server that is gone
+      kube_addresses:
+        gone: "{{ lost }}"
+        successor: "{{ successor }}"
+      vars:
+        lost: "{{ cluster.kube.gone | difference(cluster.kube.api_servers | map(attribute='address') | list) }}"
+      when: inventory_hostname == cluster.kube.coordinator and lost | length > 0
+      register: replaced
+      until: replaced is success
+      retries: 5
+      timeout: 900
+
 # Kubespray lets every admin.conf lead to the first control plane. Where that one is gone, `kubectl` on the others
 # would find no API server.
 - name: Update kubeconfigs

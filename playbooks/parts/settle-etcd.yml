@@ -8,13 +8,17 @@
   become: true
   vars:
     rr_phase: Set up etcd members
+    promised: "{{ cluster.etcd.promised | map(attribute='host') | list }}"
   tasks:
+    # In the inventory's order, as an installer's next run writes them: it restarts a member whose file changes.
     - name: List all members in etcd's configuration
       etcd_config:
         shown_as: "{{ cluster.layout[inventory_hostname].members_file }}"
         set:
           ETCD_INITIAL_CLUSTER: >-
-            {% for m in cluster.etcd.promised %}{{ m.name }}={{ m.peer_url }}{{ '' if loop.last else ',' }}{% endfor %}
+            {% for host in (groups.etcd | default([]) + promised) | unique if host in promised -%}
+            {% for m in cluster.etcd.promised if m.host == host %}{{ m.name }}={{ m.peer_url }}{% endfor -%}
+            {{ '' if loop.last else ',' }}{% endfor %}
           ETCD_INITIAL_CLUSTER_STATE: existing
           ETCD_INITIAL_CLUSTER_TOKEN: "{{ cluster.etcd.unwritten_token or omit }}"
       when: etcd_deployment_type | default('') != 'server'

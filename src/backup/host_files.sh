@@ -11,6 +11,9 @@ environment() {
 	systemctl show kubelet containerd crio docker --property=EnvironmentFiles 2>/dev/null |
 		sed -n 's/^EnvironmentFiles=//; /^\/run\//d; s/ (.*//p'
 }
+renewal_script() {
+	sed -n 's/^ExecStart=\([^ ]*\).*/\1/p' /etc/systemd/system/k8s-certs-renew.service 2>/dev/null
+}
 files='' temporary=''
 adapt_backup
 list() {
@@ -19,6 +22,7 @@ list() {
 		/var/lib/kubelet/*.yaml /var/lib/kubelet/kubeadm-flags.env /var/lib/kubelet/pki \
 		/etc/systemd/system/kubelet* /etc/systemd/system/etcd* /etc/systemd/system/containerd* \
 		/etc/systemd/system/crio* /etc/systemd/system/docker* /etc/systemd/system/k8s-certs-renew* \
+		/etc/systemd/system/*.wants/k8s-certs-renew* "$(renewal_script)" /etc/calico/certs /etc/cilium/certs \
 		/etc/default/kubelet /etc/sysconfig/kubelet \
 		/etc/sysconfig/iptables /etc/sysconfig/docker* /etc/sysconfig/flanneld /etc/dnsmasq.conf /etc/dnsmasq.d \
 		/etc/cni /etc/containerd /etc/crictl.yaml /etc/docker /etc/nginx /etc/haproxy /root/.kube/config \

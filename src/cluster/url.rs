@@ -48,6 +48,17 @@ fn parts(url: &str) -> (String, String, String) {
     (scheme.to_owned(), host, port.to_owned())
 }
 
+/// The host in a URL or in `host:port`, without brackets.
+pub(crate) fn host_of(url: &str) -> &str {
+    let rest = url.trim_matches('"').split_once("://").map_or(url, |(_, rest)| rest);
+    let authority = rest.split('/').next().unwrap_or(rest);
+    match authority.strip_prefix('[').and_then(|inner| inner.split_once(']')) {
+        Some((address, _)) => address,
+        None if authority.parse::<std::net::Ipv6Addr>().is_ok() => authority,
+        None => authority.rsplit_once(':').map_or(authority, |(host, _)| host),
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

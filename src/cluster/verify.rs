@@ -43,7 +43,23 @@ pub fn verify(decision: &Decision, after: &ClusterStatus, wanted: &WantedCluster
         nodes_joined(decision, &view, &mut findings);
         planes_ready(decision, &view, &mut findings);
     }
+    components(decision, &view, &mut findings);
     Verification { holds: findings.is_empty(), findings, diagnosis: diagnose(&view) }
+}
+
+/// What applications need works, unless it did not before the run, and none of it asks an API server that is gone.
+fn components(decision: &Decision, view: &EtcdView<'_>, findings: &mut Vec<String>) {
+    let Some(kube) = decision.kube.as_ref().filter(|_| decision.action != Action::Start) else {
+        return;
+    };
+    let kube_view = KubeView::new(view.wanted, view.status);
+    findings.extend(kube_view.new_outages());
+    if decision.action != Action::Nothing {
+        let stays = |address: &&String| kube.api_servers.iter().any(|one| one.address == **address);
+        findings.extend(
+            kube_view.clients_of(&kube.gone.iter().filter(|it| !stays(it)).collect::<Vec<_>>()),
+        );
+    }
 }
 
 /// Nothing is due any more, by the rule by which it was; who was started anew is ready.

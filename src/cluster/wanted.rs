@@ -185,6 +185,8 @@ pub fn wanted(
             nodes(&masters, &[], &workers, lookup)?
         },
         events: Vec::new(),
+        baseline: None,
+        snapshot_origin: None,
         balancers: inventory.group_hosts("lb"),
         distribution: distribution::distribution(inventory).map(|one| one.name().to_owned()),
         openshift3: crate::distribution::is_openshift3(inventory),

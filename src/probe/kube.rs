@@ -1,6 +1,7 @@
 //! What one host shows of Kubernetes: one script, and whether it reaches the API servers.
 
 use super::certificates::{self, CERTIFICATES};
+use super::components::{self, COMPONENTS};
 use super::sections::{FrameError, Sections};
 use super::{ProbeLimits, script, too_slow};
 use crate::cluster::kube::paths::KubePaths;
@@ -44,7 +45,7 @@ pub(super) async fn look(
     ];
     let words = parameters.map(|text| quote(text)).join(" ");
     let text = format!(
-        "set -- {words}\n{}{}{CERTIFICATES}{SCRIPT}",
+        "set -- {words}\n{}{}{CERTIFICATES}{COMPONENTS}{SCRIPT}",
         script::prelude(limits),
         shell::kubernetes()
     );
@@ -136,6 +137,7 @@ pub(super) fn read(text: &str) -> Result<KubeHost, FrameError> {
             .into_iter()
             .map(|(name, path)| (name.into(), path.into()))
             .collect(),
+        features: sections.lines("features").iter().map(ToString::to_string).collect(),
         api_server_version: sections.lines("version").concat(),
         runtime_clients: tools
             .iter()
@@ -240,11 +242,15 @@ fn api(lines: &[&str], sections: &Sections<'_>) -> Result<ApiView, String> {
         return Err(last.map_or("no answer in time", |line| line.trim()).to_owned());
     }
     let listed = |name: &str| sections.get(name).and_then(|lines| lines.split_first());
+    let nodes: Option<Vec<NodeView>> =
+        listed("nodes").map(|(_, lines)| lines.iter().filter_map(|line| node(line)).collect());
     Ok(ApiView {
         failing: checks("[-]"),
         cluster_uid: sections.lines("uid").first().map(ToString::to_string),
-        nodes: listed("nodes")
-            .map(|(_, lines)| lines.iter().filter_map(|line| node(line)).collect()),
+        components: nodes
+            .as_ref()
+            .and_then(|nodes| components::read(sections.lines("components"), nodes)),
+        nodes,
         pending_csrs: listed("csrs")
             .map(|(_, lines)| lines.iter().filter(|line| **line == "pending").count()),
     })

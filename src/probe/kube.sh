@@ -94,6 +94,12 @@ for manifest in "$manifests"/*.yaml "$manifests"/*.yml "$manifests"/*.json; do
 	printf '|%s %s\n' "${name%-pod}" "$(sed -n 's/.*--etcd-servers=\([^"]*\).*/\1/p' "$manifest" | head -n 1)"
 done
 
+# What every control plane should have alike.
+section features
+sed -n 's/^[ "'\''-]*\(--[a-z-]*\)=.*/|the API server argument \1/p' "$manifests"/kube-apiserver.y*ml 2>/dev/null
+[ ! -e /etc/systemd/system/timers.target.wants/k8s-certs-renew.timer ] &&
+	[ ! -e /etc/systemd/system/multi-user.target.wants/k8s-certs-renew.timer ] || echo '|k8s-certs-renew.timer'
+
 section overrides
 sed -n "s/.*--etcd-servers-overrides=\([^\"']*\).*/|\1/p" "$manifests"/kube-apiserver.y*ml 2>/dev/null | head -n 1
 
@@ -174,6 +180,8 @@ if [ -n "$found" ] && [ -n "$kubeconfig" ] && command -v kubectl >/dev/null 2>&1
 		section csrs
 		csrs=$(ask get csr -o go-template="$csr_template") &&
 			{ echo '|listed'; printf '%s\n' "$csrs" | lines; }
+		section components
+		[ -n "$old_client" ] || components | lines
 		;;
 	esac
 elif [ -n "$found" ]; then

@@ -9,6 +9,7 @@
 mod acceptance;
 mod access;
 mod certificates;
+mod components;
 mod credentials;
 mod error;
 mod etcdctl;
@@ -60,6 +61,10 @@ use std::time::Duration;
 
 /// Shell that lists the files and services that make a host a node. The file describes its inputs and output.
 pub const NODE_PARTS: &str = include_str!("node_parts.sh");
+/// Shell that lists what a node has besides, which no package has installed. It follows [`SYSCTLS`].
+pub(crate) const NODE_EXTRAS: &str = include_str!("node_extras.sh");
+/// The shell function `configured_sysctls`.
+pub(crate) const SYSCTLS: &str = include_str!("sysctls.sh");
 
 /// Shell that defines `print_unsafe_candidates`. It follows the script of `EtcdPaths`.
 pub(crate) const CANDIDATES: &str = include_str!("candidates.sh");

@@ -5,7 +5,7 @@
 #   program, file  a path that another node needs as it is
 #   own            a path whose text names this host
 #   link           a path and where it leads
-#   service, group, tool, module, sysctl, address, name, swap  what else is so here
+#   service, group, user, tool, module, sysctl, address, name, swap  what else is so here
 : inputs "${bin_dir-} ${config_dir-} ${manifest_dir-} ${proxy-}"
 
 PATH=$bin_dir:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
@@ -112,6 +112,11 @@ if [ "$proxy" = yes ]; then
 		done
 	done
 fi
+stat -L -c %U "$config_dir" /opt/cni/bin 2>/dev/null | sort -u | while read -r owner; do
+	case $owner in root | UNKNOWN) continue ;; esac
+	say group "$(id -gn "$owner")"
+	say user "$owner	$(id -gn "$owner")"
+done
 [ ! -L "$config_dir/pki" ] || say link "$config_dir/pki	$(readlink "$config_dir/pki")"
 
 # What kubeadm cannot do without; it comes with the system's packages.
@@ -123,7 +128,7 @@ for one in overlay br_netfilter nf_conntrack ip_vs ip_vs_rr ip_vs_wrr ip_vs_sh; 
 done
 for one in net/ipv4/ip_forward net/ipv6/conf/all/forwarding net/bridge/bridge-nf-call-iptables \
 	net/bridge/bridge-nf-call-ip6tables vm/overcommit_memory kernel/panic kernel/panic_on_oops \
-	net/ipv4/ip_local_reserved_ports; do
+	net/ipv4/ip_local_reserved_ports vm/panic_on_oom kernel/keys/root_maxkeys kernel/keys/root_maxbytes; do
 	[ ! -r "/proc/sys/$one" ] || say sysctl "$one=$(cat "/proc/sys/$one")"
 done
 [ "$(wc -l </proc/swaps)" -gt 1 ] || say swap off

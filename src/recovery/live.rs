@@ -8,7 +8,7 @@ use super::run::Run;
 use super::wanted::agreed;
 use crate::cluster::assess;
 use crate::cluster::decision::{Action, Decision, Refusal, Verdict, Verification, WantedCluster};
-use crate::cluster::kube_view::{KubeVerdict, judge};
+use crate::cluster::kube_view::{KubeVerdict, baseline, judge};
 use crate::cluster::status::ClusterStatus;
 use crate::error::{Failure, Kind};
 use crate::event::Event;
@@ -32,6 +32,7 @@ impl Run {
             state.must_be_outside(&status)?;
         }
         self.succeed_unfinished(&status, &mut wanted);
+        wanted.baseline = Some(baseline(&wanted, &status));
         let mut live = Live { run: self, pool, active: None };
         let rounds = Rounds::new(&mut live, self.options, wanted.clone(), status.clone());
         let result = Box::pin(rounds.run()).await;

@@ -328,8 +328,10 @@ fn joins(kube: &KubeDecision) -> Vec<String> {
         steps.push(format!("update the etcd endpoints of the API servers on {hosts}"));
     }
     let listed = kube.forget.iter();
+    // While the API is down, nobody knows which nodes there are.
+    let why = if kube.cluster_uid.is_some() { "" } else { ", if there is one" };
     steps.extend(
-        listed.map(|node| format!("delete node {node}, whose host is gone or reinstalled")),
+        listed.map(|node| format!("delete node {node}{why}: its host is gone or has no kubelet")),
     );
     steps.extend(kube.joining.iter().map(|one| {
         if one.joined {

@@ -14,6 +14,7 @@ mod etcd_service;
 mod etcd_snapshot;
 mod etcd_space;
 mod etcd_v2;
+mod kube_addresses;
 mod kube_certificates;
 mod kube_csr;
 mod kube_install;
@@ -59,6 +60,7 @@ pub(crate) static STEPS: &[&dyn Module] = &[
     &etcd_v2::EtcdV2,
     &restore_files::HostAddresses,
     &restore_files::KeptFiles,
+    &kube_addresses::KubeAddresses,
     &kube_certificates::KubeCertificates,
     &kube_csr::KubeCsr,
     &kube_install::KubeInstall,

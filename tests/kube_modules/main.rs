@@ -7,6 +7,8 @@
 mod tiers;
 
 #[cfg(test)]
+mod addresses;
+#[cfg(test)]
 mod draining;
 #[cfg(test)]
 mod leaving;

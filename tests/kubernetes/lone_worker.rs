@@ -17,14 +17,22 @@ async fn a_worker_gets_an_api_proxy_although_no_other_worker_is_left() {
     assert_eq!(cluster.add().await.unwrap(), "node3");
     let groups = Groups { kube_node: vec!["node3".to_owned()], ..cluster.groups().clone() };
     cluster.set_groups(groups).unwrap();
-    let scale =
-        [&["scale", "-e", "node_images=all"][..], &image.each_ref().map(|one| &one[..])].concat();
+    // As Kubespray leaves the first control plane.
+    let own = format!("https://{}:6443", cluster.host("node1").unwrap().address);
+    cluster
+        .on("node1", &format!("sed -i 's,server: .*,server: {own},' /etc/kubernetes/kubelet.conf"))
+        .await;
+    let scale = [
+        &["scale", "-enode_images=all", "-eloadbalancer_apiserver_localhost=true"][..],
+        &image.each_ref().map(|one| &one[..]),
+    ]
+    .concat();
     // The proxy runs by then, and nobody asks it yet.
     assert!(kill_at(&cluster, &scale, "let-its-kubelet-ask-the-proxy"));
     cluster.here(&["resume"]).exits(0).says("VERIFIED");
 
     cluster
-        .on("node3", "grep -q 'server: https://127.0.0.1:6443' /etc/kubernetes/kubelet.conf")
+        .on("node3", "grep -q 'server: https://localhost:6443' /etc/kubernetes/kubelet.conf")
         .await;
     let server = format!("grep -q 'server {}:6443;'", cluster.host("node1").unwrap().address);
     cluster.on("node3", &format!("{server} /etc/nginx/nginx.conf && pgrep -x nginx")).await;

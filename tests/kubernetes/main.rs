@@ -26,6 +26,7 @@ mod diagnosed;
 mod faults;
 mod followed;
 mod killed;
+mod like_peers;
 mod lone_control_plane;
 mod lone_worker;
 mod moved;

@@ -208,7 +208,8 @@ fn inventories(call: &Invocation) -> Vec<String> {
 /// Each step in a line, in the order in which they were started. A resumed run has the steps of each of its parts.
 fn steps(run: &Run) -> Result<String, JournalError> {
     let names = run.task_names();
-    let line = |how: &str, step: &Step| format!("  {how:11}  {}: {}", step.host, task(&names, step));
+    let line =
+        |how: &str, step: &Step| format!("  {how:11}  {}: {}", step.host, task(&names, step));
     let earlier = run.invocation.as_ref().and_then(|call| call.resumes.as_ref());
     let earlier = earlier.filter(|earlier| **earlier != run.id);
     let mut lines: Vec<String> = earlier.iter().map(|id| format!("resumes run {id}")).collect();
@@ -234,8 +235,10 @@ fn steps(run: &Run) -> Result<String, JournalError> {
             lines[at] = line("running", &step);
         }
     }
-    Ok(lines.join("
-"))
+    Ok(lines.join(
+        "
+",
+    ))
 }
 
 /// The name of a step's task, with its item and attempt.

@@ -126,7 +126,8 @@ fn loss_card(course: &Course, names: &TaskNames) -> Option<Value> {
             time.map(|at| format!("the restored data is from {}", times::whole(&at.to_string()))),
         );
         let snapshot = restore.and_then(|restore| restore.snapshot.as_ref());
-        let certain = snapshot.is_some_and(|file| decision.diagnosis.revision > Some(file.revision));
+        let certain =
+            snapshot.is_some_and(|file| decision.diagnosis.revision > Some(file.revision));
         card("notable", if certain { "Yes" } else { "Possible" }, &losses.join("; "))
     })
 }

@@ -57,6 +57,9 @@ pub struct WantedCluster {
     /// That run's ID, if it was interrupted and the hosts name it.
     #[serde(default)]
     pub interrupted_run: Option<String>,
+    /// What was out of order when the run started; `None` leaves the cluster's components out of its verification.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub baseline: Option<Baseline>,
     /// What the run is for.
     #[serde(default)]
     pub goal: Goal,
@@ -84,6 +87,16 @@ pub struct WantedCluster {
     /// where none does.
     #[serde(default)]
     pub initial_cluster: Option<[String; 2]>,
+}
+
+/// What was out of order in Kubernetes when a run started.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Baseline {
+    /// When it started, in seconds since 1970.
+    pub at: i64,
+    /// The names of the components that did not work.
+    pub outages: Vec<String>,
 }
 
 /// The name that [`WantedCluster`] had in version 0.1.

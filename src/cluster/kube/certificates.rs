@@ -41,10 +41,8 @@ const OF_KUBEADM: &[&str] = &[
 /// What each process of a control plane reads when it starts, and not again or not all of it. The
 /// kernel keeps fifteen letters of a name.
 const READ_AT_START: &[(&str, &[&str])] = &[
-    (
-        "kube-apiserver",
-        &["/apiserver.crt", "/apiserver-kubelet-client.crt", "/ssl/kube-apiserver.pem"],
-    ),
+    // It reloads `apiserver.crt`, which Kubespray replaces under it.
+    ("kube-apiserver", &["/apiserver-kubelet-client.crt", "/ssl/kube-apiserver.pem"]),
     ("kube-controller", &["/controller-manager.conf", "/ssl/kube-controller-manager.pem"]),
     ("kube-scheduler", &["/scheduler.conf", "/ssl/kube-scheduler.pem"]),
 ];

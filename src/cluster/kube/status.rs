@@ -55,6 +55,10 @@ pub struct KubeHost {
     pub api_server_version: String,
     /// The clients of container runtimes that are there, of `crictl`, `nerdctl`, `ctr`, `docker`.
     pub runtime_clients: Vec<String>,
+    /// What a control plane should have if another one has it: `k8s-certs-renew.timer`, and the names of its API server's
+    /// arguments.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub features: Vec<String>,
 }
 
 /// How far a process' start and a file's time may be from the truth together, in seconds.
@@ -145,6 +149,31 @@ pub struct ApiView {
     pub nodes: Option<Vec<NodeView>>,
     /// How many certificate signing requests wait for an answer.
     pub pending_csrs: Option<usize>,
+    /// What applications need besides; `None` when it would not say.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub components: Option<Components>,
+}
+
+/// The pod network, kube-proxy, DNS, aggregated APIs, the scheduler and the controller manager.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Components {
+    /// Those that do not work.
+    pub outages: Vec<Outage>,
+    /// Objects that name an API server, each with its URL or host.
+    pub api_clients: Vec<(String, String)>,
+}
+
+/// A component that does not work.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Outage {
+    /// Which one: `DaemonSet kube-system/kube-proxy on node3`.
+    pub name: String,
+    /// The rest of a sentence about it: `is not ready`.
+    pub reason: String,
+    /// Since when, in seconds since 1970, if the cluster has recorded that.
+    pub since: Option<i64>,
 }
 
 /// A Node object.

@@ -1,5 +1,6 @@
 //! The state of Kubernetes on each host, and as a whole.
 
+mod components;
 mod signs;
 #[cfg(test)]
 pub(super) mod tests;
@@ -7,7 +8,7 @@ mod words;
 
 use self::signs::ApiSign;
 use self::words::{fill, next, sentence};
-use super::decision::{Severity, WantedCluster, WantedNode};
+use super::decision::{Baseline, Severity, WantedCluster, WantedNode};
 use super::goal::Goal;
 use super::kube::certificates::{Issuer, day, due};
 use super::kube::status::{ApiView, Certificate, Disk, KubeHost, NodeView};
@@ -139,6 +140,11 @@ pub fn judge(wanted: &WantedCluster, status: &ClusterStatus) -> Option<KubeDiagn
         cluster_uid: kube_view.cluster_uid(),
         api_servers: kube_view.ready_apis().map(str::to_owned).collect(),
     })
+}
+
+/// What is out of order when a run starts.
+pub(crate) fn baseline(wanted: &WantedCluster, status: &ClusterStatus) -> Baseline {
+    KubeView::new(wanted, status).baseline()
 }
 
 /// Hosts that are to go or were given up, give no sign of life over SSH, and whose nodes are ready all
@@ -361,7 +367,7 @@ impl<'a> KubeView<'a> {
 
     /// What is worth saying of a node that is ready.
     fn remarks(&self, kube: &KubeHost, node: &NodeView) -> Vec<String> {
-        let mut remarks = Vec::new();
+        let mut remarks = self.lacks(kube);
         if node.unschedulable {
             remarks.push("it is cordoned".to_owned());
         }
@@ -412,7 +418,8 @@ impl<'a> KubeView<'a> {
             return if seen.next().is_some() { KubeVerdict::ApiDown } else { KubeVerdict::Unknown };
         }
         let well = |one: &KubeFinding| one.verdict == NodeVerdict::Healthy && !one.declared_broken;
-        if findings.iter().all(well) { KubeVerdict::Ok } else { KubeVerdict::Degraded }
+        let is_well = findings.iter().all(well) && self.outages().is_empty();
+        if is_well { KubeVerdict::Ok } else { KubeVerdict::Degraded }
     }
 }
 

@@ -13,12 +13,12 @@ const PLANES: [&str; 3] = ["c1", "c2", "c3"];
 const WORKERS: [&str; 2] = ["w1", "w2"];
 
 /// Three control planes and two workers, all well.
-struct Cluster {
-    wanted: WantedCluster,
-    status: ClusterStatus,
+pub(super) struct Cluster {
+    pub(super) wanted: WantedCluster,
+    pub(super) status: ClusterStatus,
 }
 
-fn whole() -> Cluster {
+pub(super) fn whole() -> Cluster {
     let mut wanted = WantedCluster::default();
     let mut status = ClusterStatus { observed_at: NOW.to_owned(), ..ClusterStatus::default() };
     for (number, host) in (1..).zip(PLANES.iter().chain(&WORKERS)) {
@@ -88,6 +88,7 @@ pub(in crate::cluster) fn kube(name: &str, control_plane: bool) -> KubeHost {
         binaries: IndexMap::new(),
         api_server_version: String::new(),
         runtime_clients: vec!["ctr".to_owned()],
+        features: Vec::new(),
     }
 }
 
@@ -121,11 +122,12 @@ pub(in crate::cluster) fn whole_api(names: &[&str]) -> ApiView {
         cluster_uid: Some("uid".to_owned()),
         nodes: Some(names.iter().map(node).collect()),
         pending_csrs: Some(0),
+        components: None,
     }
 }
 
 impl Cluster {
-    fn host(mut self, name: &str, change: impl FnOnce(&mut KubeHost)) -> Self {
+    pub(super) fn host(mut self, name: &str, change: impl FnOnce(&mut KubeHost)) -> Self {
         change(self.status.hosts[name].kube.as_mut().unwrap().as_mut().unwrap());
         self
     }
@@ -346,7 +348,10 @@ fn a_proxy_that_sends_to_a_host_that_is_gone_is_remarked() {
 fn a_certificate_that_ends_soon_or_is_not_in_use_yet_is_remarked() {
     let now = NOW.parse::<jiff::Timestamp>().unwrap().as_second();
     let soon = whole().host("c1", |kube| kube.certificates[0].not_after = now + 86_400);
-    let renewed = whole().host("c1", |kube| kube.certificates[0].written = now - 60);
+    let reloaded = whole().host("c1", |kube| kube.certificates[0].written = now - 60);
+    assert_eq!(reloaded.judged().next, "", "an API server reloads its serving certificate");
+    let client = "/etc/kubernetes/ssl/apiserver-kubelet-client.crt";
+    let renewed = reloaded.host("c1", |kube| client.clone_into(&mut kube.certificates[0].path));
     for (cluster, says) in
         [(soon, "apiserver.crt expires on 2026-11-22"), (renewed, "its old certificate")]
     {

@@ -1,6 +1,7 @@
 //! The judgement on Kubernetes in words, and what to do.
 
 use super::super::words::{are, listed};
+use super::components::in_short;
 use super::{KubeFinding, KubeVerdict, KubeView, NodeVerdict};
 
 /// Every verdict that is told in the sentence, what is said of its hosts (`WHO`, and `ARE` for the verb), and
@@ -91,6 +92,7 @@ pub(super) fn sentence(
         .map(|(verdict, words, _)| (with(findings, *verdict), *words))
         .filter(|(hosts, _)| !hosts.is_empty())
         .map(|(hosts, words)| fill(words, &hosts))
+        .chain(Some(in_short(kube_view.outages())).filter(|outages| !outages.is_empty()))
         .collect();
     let told = told.join("; ");
     match verdict {
@@ -135,7 +137,17 @@ pub(super) fn next(
     steps.extend(findings.iter().filter(well).map(|one| {
         fill("WHO is healthy, but still marked broken: `rrecover inventory unmark WHO`", &[one])
     }));
+    if steps.is_empty() && !kube_view.outages().is_empty() {
+        steps.push("see why with `kubectl get pods --all-namespaces -o wide`".to_owned());
+    }
     if verdict == KubeVerdict::Ok {
+        let differs = |one: &&KubeFinding| {
+            let seen = one.host.as_ref().and_then(|host| kube_view.status.hosts.get(host)?.kube());
+            seen.is_some_and(|kube| !kube_view.lacks(kube).is_empty())
+        };
+        let differ: Vec<&KubeFinding> = findings.iter().filter(differs).collect();
+        let step = "give WHO what the other control planes have, for example by running the installer again";
+        steps.extend((!differ.is_empty()).then(|| fill(step, &differ)));
         steps.extend(kube_view.renewal(findings));
     }
     steps.join("; ")

@@ -1,11 +1,12 @@
 //! A proxy for a worker that could copy none: no other worker is left that has one.
 
 use super::super::host_script::{HostScript, given};
-use super::super::kubeadm::host::{Host, host_of};
+use super::super::kubeadm::host::Host;
 use super::upstreams::{Proxy, Server};
 use super::{Args, Context, ModuleError, Outcome, Pod, whole_number};
 use crate::clients::kube_paths::{kubernetes_paths, manifest_dir};
 use crate::clients::templates::{API_PROXY, HAPROXY, HostFile, NGINX};
+use crate::cluster::url::host_of;
 use crate::transport::{Input, quote};
 use serde_json::{Map, Value, json};
 
@@ -73,10 +74,13 @@ impl Created {
 }
 
 /// The port at which the kubelet of that control plane asks its own host, as Kubespray lets it: then workers
-/// have a proxy. `None` where it asks a server by its address.
+/// have a proxy. `None` where it asks another host, or its own address and the inventory has not `declared` a proxy.
 async fn asked_at(context: &Context, args: &Args, like: &str) -> Result<Option<u64>, ModuleError> {
     let paths = kubernetes_paths(context, args)?;
     let host = Host::look(&paths, &context.on(like).await?).await?;
+    if host.asks_own_address() && args.boolean("declared", false)? {
+        return Ok(Some(whole_number(args, "port")?.unwrap_or(6443)));
+    }
     let url = host.value("kubelet").trim_matches('"');
     let server = host_of(url);
     let local = server == "localhost" || server.starts_with("127.") || server == "::1";

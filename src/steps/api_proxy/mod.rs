@@ -9,10 +9,11 @@ mod tests;
 mod upstreams;
 
 use super::args::whole_number;
-use super::host_script::{HostScript, given, path_or, run_directory};
+use super::host_script::{HostScript, given, run_directory};
 use super::static_pod::CONTAINER;
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter};
 use crate::clients::etcdctl;
+use crate::clients::kube_paths::manifest_dir;
 use crate::transport::{Input, quote};
 use async_trait::async_trait;
 use serde_json::Value;
@@ -33,6 +34,7 @@ const PARAMETERS: &[Parameter] = &[
     Parameter::optional("config"),
     Parameter::optional("type").one_of(&["nginx", "haproxy"]),
     Parameter::optional("like"),
+    Parameter::optional("declared"),
     Parameter::optional("image"),
     Parameter::optional("port"),
     Parameter::optional("healthcheck_port"),
@@ -90,7 +92,7 @@ impl Module for ApiProxy {
             return Ok(outcome);
         }
         match pod.restart(context).await {
-            Ok(()) => Ok(outcome),
+            Ok(()) => pod.update_checksum(context, args, &path).await.map(|()| outcome),
             // Whether it runs is not known then.
             Err(ModuleError::Transport(error)) => Err(error.into()),
             Err(error) if was_up => {
@@ -130,6 +132,20 @@ impl Pod {
         Ok(self.script().then("mains | grep -q .").output(context).await?.success())
     }
 
+    /// Kubespray keeps the configuration's SHA-1 in the manifest, and its next run would restart the proxy for an old one.
+    /// The kubelet replaces a pod only while it reaches an API server, so this follows the restart.
+    async fn update_checksum(
+        &self,
+        context: &Context,
+        args: &Args,
+        config: &str,
+    ) -> Result<(), ModuleError> {
+        let manifest = format!("{}/{}", manifest_dir(context, args)?, self.proxy.pod());
+        let script = self.script().set("CONFIG", config).set("MANIFEST", &manifest);
+        let script = script.then(include_str!("checksum.sh"));
+        script.run(context, "updating the API proxy's manifest", "sed").await.map(drop)
+    }
+
     /// One that does not like its settings ends again at once.
     async fn restart(&self, context: &Context) -> Result<(), ModuleError> {
         let stays =
@@ -152,8 +168,7 @@ struct Found {
 
 /// The proxy that this host's manifests run, else the load balancer that it is.
 async fn look(context: &Context, args: &Args) -> Result<Option<Found>, ModuleError> {
-    let manifests =
-        path_or(context, args, "manifest_dir", "kube_manifest_dir", "/etc/kubernetes/manifests")?;
+    let manifests = manifest_dir(context, args)?;
     let config = given(args, "config")?;
     for (proxy, service) in [(Proxy::Nginx, false), (Proxy::HaProxy, false), (Proxy::HaProxy, true)]
     {

@@ -12,8 +12,35 @@ pub(super) struct Identity {
 /// Arguments that are about one node alone; what ours gets is said by the inventory.
 const OF_ONE_NODE: [&str; 2] = ["--node-labels=", "--register-with-taints="];
 
+/// The document of kubeadm's configuration that is about one host.
+const INIT: &str = "kind: InitConfiguration";
+
 /// The text with our identity instead of theirs.
 pub(super) fn adapted(text: &str, theirs: &Identity, ours: &Identity) -> Result<String, String> {
+    if !text.lines().any(|line| line.trim_end() == INIT) {
+        return adapted_part(text, theirs, ours);
+    }
+    // The other documents of kubeadm's configuration list the addresses of all control planes.
+    let document = |text: &str| {
+        let named = |key: &str, name: &str| format!("{key} {name}");
+        let renamed = |text: &str, key: &str| {
+            let text = text.replace(
+                &named(key, &format!("\"{}\"", theirs.name)),
+                &named(key, &format!("\"{}\"", ours.name)),
+            );
+            replaced(&text, &named(key, &theirs.name), &named(key, &ours.name))
+        };
+        match (text.contains(INIT), theirs.name.is_empty()) {
+            (true, true) => adapted_part(text, theirs, ours),
+            (true, false) => adapted_part(&renamed(text, "name:"), theirs, ours),
+            (false, true) => Ok(text.to_owned()),
+            (false, false) => Ok(renamed(text, "hostnameOverride:")),
+        }
+    };
+    Ok(text.split("\n---").map(document).collect::<Result<Vec<_>, _>>()?.join("\n---"))
+}
+
+fn adapted_part(text: &str, theirs: &Identity, ours: &Identity) -> Result<String, String> {
     let mut text = OF_ONE_NODE.iter().fold(text.to_owned(), |text, flag| without(&text, flag));
     let hostname = |name: &str| format!("--hostname-override={name}");
     if !theirs.name.is_empty() {
@@ -88,6 +115,21 @@ mod tests {
         KUBELET_ARGS="--config=/etc/node1  --v=2 "
         OTHER=10.0.0.10,110.0.0.1,10.9.9.9:80
         "#);
+    }
+
+    #[test]
+    fn kubeadms_configuration_names_the_new_node_only_where_it_is_about_one_host() {
+        let text = |name: &str, address: &str| {
+            format!(
+                "kind: InitConfiguration\nadvertiseAddress: \"{address}\"\nname: \"{name}\"\n---\n\
+                 kind: ClusterConfiguration\ncertSANs: [node1, 10.0.0.1]\n---\nhostnameOverride: {name}\n"
+            )
+        };
+        let (theirs, ours) = (identity("node1", &["10.0.0.1"]), identity("c9", &["10.0.0.9"]));
+        assert_eq!(
+            adapted(&text("node1", "10.0.0.1"), &theirs, &ours).unwrap(),
+            text("c9", "10.0.0.9")
+        );
     }
 
     #[test]

@@ -1,11 +1,12 @@
 # shellcheck shell=sh
 # Says what this host has of what a node needs. Standard input: the lines of another one's survey.
-# The module sets: bin_dir, and gives the function sha256.
+# The module sets: bin_dir, and gives the functions sha256 and configured_sysctls.
 : inputs "${bin_dir-}"
 
 PATH=$bin_dir:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
 export PATH LC_ALL=C
 tab='	'
+configured=$(configured_sysctls)
 
 while IFS=$tab read -r word value more; do
 	case $word in
@@ -16,6 +17,13 @@ while IFS=$tab read -r word value more; do
 		;;
 	link) [ "$(readlink "$value")" = "$more" ] || [ -e "$value" ] || printf 'no link\t%s\n' "$value" ;;
 	group) [ -z "$value" ] || getent group "$value" >/dev/null || printf 'no group\t%s\n' "$value" ;;
+	user) id -u "$value" >/dev/null 2>&1 || printf 'no user\t%s\t%s\n' "$value" "$more" ;;
+	other) [ -e "$value" ] || printf 'left out\t%s\n' "$value" ;;
+	# A setting that lasts over a reboot there has to last here.
+	configured)
+		case $value in net/bridge/*) ;; *) [ -e "/proc/sys/${value%%=*}" ] || continue ;; esac
+		printf '%s\n' "$configured" | grep -qxF -e "$value" || printf 'other\t%s\n' "$value"
+		;;
 	tool) command -v "$value" >/dev/null 2>&1 || printf 'no tool\t%s\n' "$value" ;;
 	module)
 		[ -d "/sys/module/$value" ] || printf 'no module\t%s\n' "$value"

@@ -8,19 +8,19 @@
 mod adapt;
 
 use super::host_script::HostScript;
-use super::peer_copy::{Seen, carry, place};
+use super::peer_copy::{Seen, carry, directories, place};
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter};
 use crate::clients::etcdctl;
 use crate::clients::file_error;
 use crate::clients::kube_paths::kubernetes_paths;
 use crate::clients::kubectl::node_name;
-use crate::probe::NODE_PARTS;
+use crate::probe::{NODE_EXTRAS, NODE_PARTS, SYSCTLS};
 use crate::transport::{Input, files, quote};
 use adapt::{Identity, adapted};
 use async_trait::async_trait;
 use serde_json::{Map, Value};
 use sha2::{Digest as _, Sha256};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// The module.
 pub(super) struct KubeInstall;
@@ -31,6 +31,7 @@ const PARAMETERS: &[Parameter] = &[
     Parameter::optional("address"),
     Parameter::optional("proxy"),
     Parameter::optional("docker"),
+    Parameter::optional("extras"),
     Parameter::optional("kube_config_dir"),
     Parameter::optional("manifest_dir"),
     etcdctl::BIN_DIR,
@@ -76,7 +77,7 @@ impl Module for KubeInstall {
             outcome = Outcome::changed(format!("{would} {count} files from `{from}`"));
         }
         if !context.check {
-            install.groups(&here.groups).await?;
+            install.accounts(&here).await?;
             install.bring(&changes).await?;
             install.libraries().await?;
         }
@@ -84,12 +85,14 @@ impl Module for KubeInstall {
         Ok(outcome
             .with("files", files)
             .with("services", survey.values("service"))
+            .with("timers", survey.values("timer"))
+            .with("left_out", here.left_out)
             .with("kernel_modules", here.kernel_modules)
             .with("sysctls", here.sysctls))
     }
 }
 
-/// What [`NODE_PARTS`] says of a node.
+/// What [`NODE_PARTS`] or [`NODE_EXTRAS`] says of a node.
 struct Survey {
     text: String,
 }
@@ -100,7 +103,11 @@ impl Survey {
         for name in ["proxy", "docker"] {
             script = script.set(name, if args.boolean(name, false)? { "yes" } else { "no" });
         }
-        let script = script.then(NODE_PARTS);
+        let script = script.then(SYSCTLS).then(if args.boolean("extras", false)? {
+            NODE_EXTRAS
+        } else {
+            NODE_PARTS
+        });
         let what = format!("inspecting what makes `{}` a node", peer.connection.host());
         let output = script.run(peer, &what, "systemctl show kubelet").await?;
         Ok(Self { text: output.stdout_text() })
@@ -132,6 +139,10 @@ struct Looked {
     files: BTreeMap<String, Seen>,
     links: Vec<String>,
     groups: Vec<String>,
+    /// Each with its group.
+    users: Vec<(String, String)>,
+    /// What the other node has, and is not copied.
+    left_out: Vec<String>,
     tools: Vec<String>,
     swap: bool,
     kernel_modules: Vec<String>,
@@ -144,7 +155,7 @@ impl Looked {
         paths: &HostScript,
         survey: &Survey,
     ) -> Result<Self, ModuleError> {
-        let script = paths.clone().then(files::SHA256).then(include_str!("look.sh"));
+        let script = paths.clone().then(files::SHA256).then(SYSCTLS).then(include_str!("look.sh"));
         let input = Input::Bytes(survey.text.clone().into_bytes().into());
         let output =
             script.run_with(context, "comparing with another node", "sha256sum", input).await?;
@@ -158,6 +169,8 @@ impl Looked {
                 }
                 ("no link", _) => looked.links.push(value.to_owned()),
                 ("no group", _) => looked.groups.push(value.to_owned()),
+                ("no user", Some(group)) => looked.users.push((value.to_owned(), group.to_owned())),
+                ("left out", _) => looked.left_out.push(value.to_owned()),
                 ("no tool", _) => looked.tools.push(value.to_owned()),
                 ("no module", _) => looked.kernel_modules.push(value.to_owned()),
                 ("other", _) => {
@@ -257,23 +270,22 @@ impl Install<'_> {
         Ok(changes)
     }
 
-    async fn groups(&self, missing: &[String]) -> Result<(), ModuleError> {
-        for group in missing {
+    async fn accounts(&self, missing: &Looked) -> Result<(), ModuleError> {
+        for group in missing.groups.iter().collect::<BTreeSet<_>>() {
             let add = format!("groupadd --system -- {}", quote(group));
             self.context.must("adding a group", add).await?;
+        }
+        for (user, group) in &missing.users {
+            let (user, group) = (quote(user), quote(group));
+            let add = format!("useradd --system -M --shell /sbin/nologin --gid {group} -- {user}");
+            self.context.must("adding a user", add).await?;
         }
         Ok(())
     }
 
     async fn bring(&self, changes: &[Change]) -> Result<(), ModuleError> {
-        let directories = changes.iter().filter_map(|change| change.path().rsplit_once('/'));
-        let mut directories: Vec<String> = directories.map(|(path, _)| quote(path)).collect();
-        directories.dedup();
-        if directories.is_empty() {
-            return Ok(());
-        }
-        let make = format!("umask 022; mkdir -p -- {}", directories.join(" "));
-        self.context.must("making directories", make).await?;
+        directories(self.peer, self.context, &changes.iter().map(Change::path).collect::<Vec<_>>())
+            .await?;
         for change in changes {
             match change {
                 Change::Copy(path, seen) => {

@@ -18,6 +18,8 @@ pub(super) struct Joiner {
     pub(super) runtime: String,
     /// The directory of the cluster's certificates.
     pub(super) cert_dir: String,
+    /// The directory of kubeadm's patches.
+    pub(super) patches: Option<String>,
 }
 
 /// The newest form of the configuration that this kubeadm reads: a newer one is refused, an older one
@@ -43,6 +45,7 @@ impl Joiner {
         Map::from_iter([
             ("api_version".to_owned(), json!(api_version(kubeadm))),
             ("cert_dir".to_owned(), json!(self.cert_dir)),
+            ("patches".to_owned(), json!(self.patches)),
             ("discovery".to_owned(), json!(discovery)),
             ("token".to_owned(), json!(token)),
             ("api_port".to_owned(), json!(self.api_port)),

@@ -1,6 +1,7 @@
 //! How far a host is a node, and which API server it asks.
 
 use super::super::host_script::HostScript;
+use crate::cluster::url::host_of;
 use crate::cluster::version::Version;
 use crate::steps::{Context, ModuleError};
 use std::net::IpAddr;
@@ -78,15 +79,17 @@ impl Host {
         let written = self.value(conf);
         (!written.is_empty() && written != server).then_some(server)
     }
-}
 
-/// The host in a URL, without brackets.
-pub(in crate::steps) fn host_of(url: &str) -> &str {
-    let rest = url.trim_matches('"').split_once("://").map_or(url, |(_, rest)| rest);
-    let authority = rest.split('/').next().unwrap_or(rest);
-    match authority.strip_prefix('[').and_then(|inner| inner.split_once(']')) {
-        Some((address, _)) => address,
-        None => authority.rsplit_once(':').map_or(authority, |(host, _)| host),
+    /// Whether its kubelet asks the API server at an address of this very host.
+    pub(in crate::steps) fn asks_own_address(&self) -> bool {
+        self.values("own").any(|address| address == host_of(self.value("kubelet")))
+    }
+
+    /// This worker's API proxy, if its kubelet has yet to ask it, and `other` asks its own address.
+    pub(in crate::steps) fn own_proxy(&self, other: &Self, port: u64) -> Option<String> {
+        let server = format!("https://localhost:{port}");
+        let wanted = self.is("proxied") && other.asks_own_address();
+        (wanted && self.value("kubelet") != server).then_some(server)
     }
 }
 
@@ -138,6 +141,8 @@ mod tests {
         let ours = Some("https://10.0.0.9:6443".to_owned());
         assert_eq!(plane.server_like(&own, "kubelet", "10.0.0.9"), ours);
         assert_eq!(worker.server_like(&own, "kubelet", "10.0.0.9"), None);
+        assert_eq!(worker.own_proxy(&own, 6443), local);
+        assert_eq!(bare.own_proxy(&own, 6443), None);
         // A load balancer is what kubeadm wrote down already.
         let balanced = host("kubelet https://lb:6443\nown 10.0.0.7\n");
         assert_eq!(plane.server_like(&balanced, "kubelet", "10.0.0.9"), None);

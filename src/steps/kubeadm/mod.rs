@@ -19,10 +19,11 @@ use crate::clients::etcdctl;
 use crate::clients::kube_paths::kubernetes_paths;
 use crate::clients::kubectl::{self, Kubectl, POLL, Seen, node_name};
 use crate::clients::templates::{KUBEADM_DISCOVERY, KUBEADM_JOIN};
+use crate::cluster::url::host_of;
 use crate::transport::{Input, quote};
 use async_trait::async_trait;
 use configuration::{Joiner, discovery};
-use host::{Host, host_of};
+use host::Host;
 use jiff::Timestamp;
 use serde_json::{Map, Value};
 use shared::{Shared, Whole};
@@ -48,6 +49,7 @@ const PARAMETERS: &[Parameter] = &[
     Parameter::optional("worker"),
     Parameter::optional("address"),
     Parameter::optional("like"),
+    Parameter::optional("proxy_port"),
     Parameter::optional("deadline"),
     Parameter::optional("kube_config_dir"),
     Parameter::optional("manifest_dir"),
@@ -123,6 +125,8 @@ struct Join {
     port: u64,
     /// A node of the same kind.
     like: Option<String>,
+    /// The port of a worker's API proxy, for where `like` does not show it.
+    proxy_port: Option<u64>,
     limit: u64,
     /// The host's directories, which the scripts read.
     script: HostScript,
@@ -149,6 +153,7 @@ impl Join {
             address,
             port: whole_number(args, "kube_apiserver_port")?.unwrap_or(6443),
             like: args.text("like")?,
+            proxy_port: whole_number(args, "proxy_port")?,
             limit: whole_number(args, "deadline")?.unwrap_or(DEADLINE),
             script: kubernetes_paths(context, args)?,
             directory: format!("{}/join", run_directory(context, args)?),
@@ -168,7 +173,7 @@ impl Join {
         // kubeadm would make an authority that is missing anew, and the host would be of another
         // cluster.
         shared.bring(api, context, Whole::Same).await?;
-        let cert_dir = shared.cert_dir;
+        let Shared { cert_dir, patches, .. } = shared;
         let authority =
             api.must("reading the cluster's CA", format!("cat {}/ca.crt", quote(&cert_dir)));
         let authority = authority.await?.stdout_text();
@@ -183,6 +188,7 @@ impl Join {
             worker: self.worker,
             runtime: host.value("runtime").to_owned(),
             cert_dir,
+            patches,
         };
         let discovers = format!("{}/discovery.conf", self.directory);
         let variables = joiner.variables(version, &discovers, &token.text());
@@ -297,7 +303,8 @@ impl Join {
         let Some(like) = &self.like else { return Ok(false) };
         let other = Host::look(&self.script, &context.on(like).await?).await?;
         let server = |conf| host.server_like(&other, conf, &self.address);
-        let (kubelet, admin) = (server("kubelet"), server("admin"));
+        let proxy = self.proxy_port.and_then(|port| host.own_proxy(&other, port));
+        let (kubelet, admin) = (server("kubelet").or(proxy), server("admin"));
         let differs = kubelet.is_some() || admin.is_some();
         if differs && !context.check {
             let script = self.script.clone().set("kubelet", &kubelet.unwrap_or_default());

@@ -2,11 +2,10 @@
 //! the operator gave them to read.
 
 use super::super::host_script::HostScript;
-use super::super::peer_copy::{carry, look};
+use super::super::peer_copy::{carry, directories, look};
 use super::host::Host;
 use crate::clients::kube_paths::kubernetes_paths;
 use crate::steps::{Args, Context, ModuleError, Outcome};
-use crate::transport::quote;
 
 /// A script that lists those files on a control plane.
 pub(in crate::steps) const SHARED_FILES: &str = include_str!("shared.sh");
@@ -15,6 +14,8 @@ pub(in crate::steps) const SHARED_FILES: &str = include_str!("shared.sh");
 pub(super) struct Shared {
     /// The directory of the cluster's certificates.
     pub(super) cert_dir: String,
+    /// The directory of kubeadm's patches, if there are any.
+    pub(super) patches: Option<String>,
     paths: Vec<String>,
 }
 
@@ -28,7 +29,7 @@ pub(super) enum Whole {
 }
 
 impl Shared {
-    /// Looks on a control plane; for a worker no file is shared.
+    /// Looks on a control plane; a worker shares only kubeadm's patches.
     pub(super) async fn of(
         api: &Context,
         paths: &HostScript,
@@ -38,10 +39,13 @@ impl Shared {
         let script = paths.clone().set("control_plane", plane).then(SHARED_FILES);
         let output = script.run(api, "checking what control planes share", "sed").await?;
         let text = output.stdout_text();
-        let mut lines = text.lines().map(str::to_owned);
-        let first = lines.next().unwrap_or_default();
-        let cert_dir = first.strip_prefix("certs ").unwrap_or_default().to_owned();
-        Ok(Self { cert_dir, paths: lines.collect() })
+        let after = |word| text.lines().find_map(|line| line.strip_prefix(word)).map(str::to_owned);
+        let paths = text.lines().filter(|line| line.starts_with('/')).map(str::to_owned).collect();
+        Ok(Self {
+            cert_dir: after("certs ").unwrap_or_default(),
+            patches: after("patches "),
+            paths,
+        })
     }
 
     /// Brings what the host lacks, and gives the paths; under check mode it only looks.
@@ -69,9 +73,7 @@ impl Shared {
                 continue;
             }
             if !to.check {
-                let directory = path.rsplit_once('/').map_or("/", |(directory, _)| directory);
-                let make = format!("umask 022; mkdir -p -- {}", quote(directory));
-                to.must("making a directory", make).await?;
+                directories(from, to, &[path]).await?;
                 carry((from, path), to, path, &theirs).await?;
             }
             brought.push(path.clone());
@@ -94,4 +96,81 @@ pub(super) async fn supply(context: &Context, args: &Args) -> Result<Outcome, Mo
     }
     let would = if context.check { "would copy" } else { "copied" };
     Ok(Outcome::changed(format!("{would} {}", brought.join(", "))))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::SHARED_FILES;
+
+    /// An API server whose admission configuration is mounted over the directory of all configuration, with an external
+    /// etcd in kubeadm's layout.
+    const MANIFEST: &str = "\
+spec:
+  containers:
+  - command:
+    - kube-apiserver
+    - --admission-control-config-file=/inside/admission.yaml
+    - --audit-log-path=ROOT/audit.log
+    - --authorization-config=/inside/authorization.yaml
+    - --client-ca-file=ROOT/pki/ca.crt
+    - --etcd-cafile=ROOT/pki/etcd/ca.crt
+    - --etcd-keyfile=ROOT/pki/apiserver-etcd-client.key
+    - '--oidc-ca-file=ROOT/pki/oidc.crt'
+    - --tls-cert-file=ROOT/pki/apiserver.crt
+    name: kube-apiserver
+    volumeMounts:
+    - mountPath: /inside
+      name: admission
+    - name: authorization
+      mountPath: /inside/authorization.yaml
+    - mountPath: ROOT
+      name: same
+  volumes:
+  - hostPath:
+      path: ROOT/admission/
+      type: DirectoryOrCreate
+    name: admission
+  - name: authorization
+    hostPath:
+      path: ROOT/authorization-v1.yaml
+  - hostPath:
+      path: ROOT
+    name: same
+";
+
+    #[test]
+    fn files_are_found_through_volumes_and_through_the_files_that_name_them() {
+        let directory = tempfile::tempdir().unwrap();
+        let root = directory.path().display().to_string();
+        let shared = [
+            ("admission/admission.yaml", "- path: /inside/security.yaml\n- path: rate.yaml"),
+            ("admission/rate.yaml", ""),
+            ("admission/security.yaml", ""),
+            ("authorization-v1.yaml", "kubeConfigFile: \"ROOT/webhook.conf\"\n"),
+            ("patches/kube-apiserver0+strategic.yaml", ""),
+            ("pki/apiserver-etcd-client.key", ""),
+            ("pki/ca.crt", ""),
+            ("pki/etcd/ca.crt", ""),
+            ("pki/oidc.crt", ""),
+            ("pki/webhook.key", ""),
+            ("webhook.conf", "client-key: pki/webhook.key\nkubeconfig: ROOT/scheduler.conf"),
+        ];
+        let own =
+            ["audit.log", "kubelet.conf", "kubelet.env", "scheduler.conf", "pki/apiserver.crt"];
+        let others = own.map(|name| (name, "")).into_iter();
+        for (name, text) in others.chain(shared).chain([("kube-apiserver.yaml", MANIFEST)]) {
+            let path = directory.path().join(name);
+            std::fs::create_dir_all(path.parent().unwrap()).unwrap();
+            std::fs::write(path, text.replace("ROOT", &root)).unwrap();
+        }
+        let variables = [("config_dir", &*root), ("manifest_dir", &root), ("control_plane", "yes")];
+        let mut shell = std::process::Command::new("sh");
+        let output = shell.args(["-c", SHARED_FILES]).envs(variables).output().unwrap();
+        let text = String::from_utf8(output.stdout).unwrap();
+        assert!(text.starts_with(&format!("certs {root}/pki\npatches {root}/patches\n")), "{text}");
+        let listed = text.lines().filter(|path| std::path::Path::new(path).is_file());
+        let mut listed: Vec<&str> = listed.map(|path| &path[root.len() + 1..]).collect();
+        listed.sort_unstable();
+        assert_eq!(listed, shared.map(|(name, _)| name));
+    }
 }

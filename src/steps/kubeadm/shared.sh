@@ -1,39 +1,106 @@
 # shellcheck shell=sh
-# What a further control plane needs of this one and kubeadm does not make: `certs DIRECTORY`, then the
-# paths of files.
+# What a joining host needs of this control plane, and kubeadm does not create. Prints `certs DIRECTORY`, `patches DIRECTORY`
+# if there are any, then the paths of files.
 : inputs "${config_dir-} ${control_plane-} ${manifest_dir-}"
 
 LC_ALL=C
 export LC_ALL
 
+# arguments MANIFEST: `NAME PATH` of each argument that is a path
 arguments() {
-	for one in kube-apiserver kube-controller-manager kube-scheduler; do
-		sed -n "s,^ *- --\([a-z-]*\)=\(/.*\)\$,\1 \2,p" "$manifest_dir/$one.yaml"
-	done | tr -d "\"'" | sort -u
+	tr -d "\"'" <"$1" | sed -n 's,^ *- --\([a-z-]*\)=\(/.*\)$,\1 \2,p'
 }
 
-authority=$(arguments | sed -n 's/^client-ca-file //p' | head -n 1)
+# mounts MANIFEST: `CONTAINER-PATH<TAB>HOST-PATH` of each volume of the host, the longest first
+mounts() {
+	tr -d "\"'" <"$1" | awk '
+		function keep() {
+			if (mount != "") name_at[mount] = name
+			if (path != "") path_of[name] = path
+			name = mount = path = ""
+		}
+		sub(/^ *- /, "") { keep() }
+		{ key = $1; sub(/^ *[^ ]* */, ""); sub(/\/$/, "") }
+		key == "name:" && name == "" { name = $0 }
+		key == "mountPath:" { mount = $0 }
+		key == "path:" { path = $0 }
+		END {
+			keep()
+			for (mount in name_at) if (name_at[mount] in path_of) print mount "\t" path_of[name_at[mount]]
+		}' | sort -r
+}
+
+# on_host PATH: where a path of the container is on this host, by $volumes
+on_host() {
+	printf '%s\n' "$volumes" | {
+		while IFS='	' read -r inside outside; do
+			[ -n "$inside" ] || continue
+			case $1 in "$inside" | "$inside"/*) printf '%s\n' "$outside${1#"$inside"}" && exit ;; esac
+		done
+		printf '%s\n' "$1"
+	}
+}
+
+# Whether kubeadm creates this file for each host.
+is_generated() {
+	case ${1#"$config_dir"/} in
+	admin.conf | super-admin.conf | kubelet.conf | controller-manager.conf | scheduler.conf) return 0 ;;
+	esac
+	case ${1#"$certs"/} in
+	apiserver.* | apiserver-kubelet-client.* | front-proxy-client.*) return 0 ;;
+	apiserver-etcd-client.*) [ -n "$stacked" ] ;;
+	*) return 1 ;;
+	esac
+}
+
+# follow PATH DEPTH: the file that the container has at this path, and the files that it names as a configuration
+follow() (
+	file=$(on_host "$1")
+	[ -f "$file" ] && ! is_generated "$file" || exit 0
+	printf '%s\n' "$file"
+	[ "$2" -gt 0 ] || exit 0
+	grep -Eio '(path|file|config|certificate|authority|client-key)"?: *[^ ,}]+' "$file" 2>/dev/null |
+		sed 's/^[^:]*: *//' | tr -d "\"'\r" | while IFS= read -r named; do
+		case $named in /*) ;; *) named=${1%/*}/${named#./} ;; esac
+		follow "$named" $(($2 - 1))
+	done
+)
+
+server=$manifest_dir/kube-apiserver.yaml
+volumes=$(mounts "$server")
+authority=$(on_host "$(arguments "$server" | sed -n 's/^client-ca-file //p' | head -n 1)")
 if [ ! -f "$authority" ]; then
 	echo "the API server's manifest here names no \`--client-ca-file\` that is there" >&2
 	exit 1
 fi
 certs=${authority%/*}
 echo "certs $certs"
+
+patches=$(sed -n '/^patches:/{n;s/^ *directory: *//p;}' "$config_dir"/kubeadm-*.yaml 2>/dev/null | tr -d "\"'" | head -n 1)
+patches=${patches:-$config_dir/patches}
+if [ -n "$(ls "$patches" 2>/dev/null)" ]; then
+	echo "patches $patches"
+	find "$patches/" -maxdepth 1 -type f
+fi
 [ "$control_plane" = yes ] || exit 0
 
-for one in ca.crt ca.key sa.pub sa.key front-proxy-ca.crt front-proxy-ca.key; do
-	echo "$certs/$one"
-done
-# The authority of an etcd of kubeadm's own.
-for one in "$certs/etcd/ca.crt" "$certs/etcd/ca.key"; do
-	[ ! -f "$manifest_dir/etcd.yaml" ] || echo "$one"
-done
-# etcd's certificates where it is external, and what the operator gave the control plane to read.
-arguments | while read -r name path; do
-	case $name:$path in
-	*:"$certs"/*.crt | *:"$certs"/*.key | *:"$certs"/*.pub | *:"$config_dir"/*.conf | *log*:*) ;;
-	# It names others that lie beside it.
-	admission-control-config-file:*) find "${path%/*}" -maxdepth 1 -type f ;;
-	*) [ ! -f "$path" ] || echo "$path" ;;
-	esac
-done
+stacked=
+if [ -f "$manifest_dir/etcd.yaml" ]; then
+	stacked=yes
+elif [ -f "$certs/etcd/ca.key" ] && grep -Eq -e '--etcd-servers=https://(127\.0\.0\.1|\[::1\])' "$server"; then
+	# Its manifest is elsewhere while it is stopped.
+	stacked=yes
+fi
+{
+	for one in ca.crt ca.key sa.pub sa.key front-proxy-ca.crt front-proxy-ca.key ${stacked:+etcd/ca.crt etcd/ca.key}; do
+		echo "$certs/$one"
+	done
+	for one in kube-apiserver kube-controller-manager kube-scheduler; do
+		[ -f "$manifest_dir/$one.yaml" ] || continue
+		volumes=$(mounts "$manifest_dir/$one.yaml")
+		{
+			arguments "$manifest_dir/$one.yaml" | sed '/^[a-z-]*log-[a-z]* /d; s/^[^ ]* //'
+			printf '%s\n' "$volumes" | cut -f 1
+		} | sort -u | while IFS= read -r path; do follow "$path" 3; done
+	done
+} | sort -u

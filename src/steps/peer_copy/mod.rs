@@ -5,15 +5,15 @@
 #[cfg(test)]
 mod tests;
 
-use super::host_script::{absolute, given};
+use super::host_script::{HostScript, absolute, given};
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter};
 use crate::clients::file_error;
-use crate::cluster::layout::parent;
 use crate::transport::files::{self, Place, SHA256};
 use crate::transport::quote;
 use async_trait::async_trait;
 use futures_util::future::join_all;
 use serde_json::Value;
+use std::collections::BTreeSet;
 
 /// The module.
 pub(super) struct PeerCopy;
@@ -95,8 +95,7 @@ async fn copy(context: &Context, args: &Args, path: &str) -> Result<Outcome, Mod
         return Ok(Outcome { msg: format!("would copy {path} from `{from}`"), ..outcome });
     }
     if ours_is_missing {
-        let directory = quote(parent(&path));
-        context.must("creating its directory", format!("umask 022; mkdir -p {directory}")).await?;
+        directories(&source, context, &[&path]).await?;
     }
     carry((&source, &src), context, &path, &theirs).await?;
     Ok(outcome)
@@ -133,6 +132,29 @@ pub(super) async fn look(context: &Context, path: &str) -> Result<Option<Seen>, 
     );
     let output = context.must("inspecting a file", script).await?;
     Ok(Seen::read(&output.stdout_text()))
+}
+
+/// Creates the missing directories above these files, with the mode and the owner that they have on the source.
+pub(super) async fn directories(
+    source: &Context,
+    target: &Context,
+    files: &[&str],
+) -> Result<(), ModuleError> {
+    let above = files.iter().flat_map(|file| file.match_indices('/').map(|(at, _)| &file[..at]));
+    // In this order, each follows its parent.
+    let above: BTreeSet<&str> = above.filter(|directory| !directory.is_empty()).collect();
+    if above.is_empty() {
+        return Ok(());
+    }
+    let words = above.iter().map(|directory| quote(directory)).collect::<Vec<_>>().join(" ");
+    let list = format!("for one in {words}; do stat -L -c '%a %U %G' \"$one\" || echo; done");
+    let looks = source.must("inspecting directories", list).await?.stdout_text();
+    let script = HostScript::default().set("looks", &looks).then(&format!("set -- {words}"));
+    script
+        .then(include_str!("directories.sh"))
+        .run(target, "creating directories", "mkdir")
+        .await
+        .map(drop)
 }
 
 /// Carries the file over, whole or not at all.

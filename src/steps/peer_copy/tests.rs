@@ -33,6 +33,16 @@ async fn a_file_comes_over_with_mode_and_owner_and_only_once() {
     assert!(task(&context, "peer_copy", args).await.unwrap().changed);
     assert_eq!(std::fs::metadata(ours.join("etcd")).unwrap().len(), 1 << 20);
 
+    std::fs::create_dir(theirs.join("private")).unwrap();
+    std::fs::set_permissions(theirs.join("private"), std::fs::Permissions::from_mode(0o700))
+        .unwrap();
+    std::os::unix::fs::chown(theirs.join("private"), Some(65534), None).unwrap();
+    std::fs::write(theirs.join("private/key"), "key").unwrap();
+    let key = json!({"from": "node1", "path": ours.join("private/key")});
+    task(&context, "peer_copy", key).await.unwrap();
+    let found = std::fs::metadata(ours.join("private")).unwrap();
+    assert_eq!((found.mode() & 0o777, found.uid()), (0o700, 65534));
+
     let missing = json!({"from": "node1", "path": ours.join("etcdutl")});
     assert!(task(&context, "peer_copy", missing).await.is_err());
     let optional = json!({"from": "node1", "path": ours.join("etcdutl"), "optional": true});

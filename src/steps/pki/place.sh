@@ -31,6 +31,8 @@ openssl x509 -in "$certificate" -noout -checkend "${check_seconds?}" >/dev/null 
 id "$owner" >/dev/null 2>&1 || owner=root
 for parent in "${own_ca%/*}" "${own_certificate%/*}" "${own_key%/*}"; do
 	[ ! -d "$parent" ] || continue
+	# Kubespray closes the directory above it, too.
+	[ "$parent" != /etc/ssl/etcd/ssl ] || [ -d "${parent%/*}" ] || install -d -m 0700 -o "$owner" "${parent%/*}"
 	(umask 022 && mkdir -p "${parent%/*}")
 	mkdir -m 0700 "$parent"
 	chown "$owner" "$parent"

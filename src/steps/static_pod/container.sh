@@ -31,6 +31,13 @@ started_before() {
 	done | grep -q x
 }
 
+# The last line that the pod's newest container has logged, without the runtime's prefix.
+last_log_line() {
+	# shellcheck disable=SC2012 # their names are the kubelet's: no blanks, no line breaks
+	log=$(ls -t /var/log/pods/*_"$PROCESS"-*/*/*.log 2>/dev/null | head -n 1)
+	[ -z "$log" ] || tail -n 1 "$log" | sed 's/^[^ ]* std[a-z]* [FP] //; s/^/; its last log line: /' | cut -c 1-400
+}
+
 # Whether the process has every one of these words among its arguments.
 has_arguments() {
 	found=/proc/$1
@@ -79,7 +86,7 @@ restart() {
 	if [ -z "$old" ]; then
 		# It is down, perhaps in the kubelet's pause between two attempts.
 		wait_for_new '' || {
-			echo "the kubelet does not start $PROCESS within $WAIT s" >&2
+			echo "the kubelet does not start $PROCESS within $WAIT s$(last_log_line)" >&2
 			return 1
 		}
 		return 0
@@ -94,7 +101,7 @@ restart() {
 	done
 	signal KILL "$old"
 	wait_for_new "$old" || {
-		echo "$PROCESS was stopped, and the kubelet does not start it again within $WAIT s" >&2
+		echo "$PROCESS was stopped, and the kubelet does not start it again within $WAIT s$(last_log_line)" >&2
 		return 1
 	}
 }

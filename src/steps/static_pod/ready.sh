@@ -17,6 +17,6 @@ api_server_ready() {
 		sleep 1
 		tries=$((tries + 1))
 	done
-	printf 'the API server is not ready within %s s: %s\n' "$WAIT" "$said" >&2
+	printf 'the API server is not ready within %s s: %s\n' "$WAIT" "$said$(last_log_line)" >&2
 	return 1
 }

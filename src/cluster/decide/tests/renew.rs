@@ -188,6 +188,8 @@ fn a_host_is_no_other_node_than_the_inventory_says() {
 #[test]
 fn what_was_renewed_and_not_started_anew_is_started() {
     let mut case = healthy();
+    case.kube("node3").certificates[1].path =
+        "/etc/kubernetes/ssl/apiserver-kubelet-client.crt".into();
     for one in &mut case.kube("node3").certificates {
         one.written = NOW - DAY;
     }

@@ -18,7 +18,7 @@ systemctl daemon-reload
 rm -rf /etc/kubernetes /etc/containerd /etc/cni /etc/nginx /opt/cni /root/.kube /run/containerd \
     /var/lib/cni
 cd /usr/local/bin
-rm -f kubeadm kubelet kubectl containerd containerd-shim-runc-v2 ctr runc
+rm -f kubeadm kubelet kubectl containerd containerd-shim-runc-v2 crictl ctr runc
 for directory in /var/lib/kubelet /var/lib/containerd; do
     [ ! -d "$directory" ] || find "$directory" -mindepth 1 -delete
 done

@@ -1,0 +1,110 @@
+//! What applications need beyond nodes and API servers, and control planes that differ from each other.
+
+use super::KubeView;
+use crate::cluster::decision::Baseline;
+use crate::cluster::kube::status::{Components, KubeHost, Outage};
+use crate::cluster::status::HostStatus;
+use crate::cluster::url::host_of;
+
+/// How many outages a sentence names.
+const MOST_NAMED: usize = 3;
+
+impl<'a> KubeView<'a> {
+    fn components(&self) -> Option<&'a Components> {
+        self.apis.iter().find_map(|(_, api)| api.components.as_ref())
+    }
+
+    /// The components that do not work, as far as an API server says.
+    pub(super) fn outages(&self) -> &'a [Outage] {
+        self.components().map_or(&[], |components| &components.outages)
+    }
+
+    /// What a run that starts now is not held responsible for.
+    pub(in crate::cluster) fn baseline(&self) -> Baseline {
+        let outages = self.outages().iter().map(|outage| outage.name.clone()).collect();
+        Baseline { at: self.now, outages }
+    }
+
+    /// A sentence for each outage that was not there before the run.
+    pub(in crate::cluster) fn new_outages(&self) -> Vec<String> {
+        let Some(before) = &self.wanted.baseline else { return Vec::new() };
+        let is_old = |outage: &Outage| {
+            before.outages.contains(&outage.name)
+                || outage.since.is_some_and(|since| since < before.at)
+        };
+        let new = self.outages().iter().filter(|outage| !is_old(outage));
+        new.map(|outage| format!("{} {}", outage.name, outage.reason)).collect()
+    }
+
+    /// A sentence for each object that names one of these API servers, which are `host:port`.
+    pub(in crate::cluster) fn clients_of(&self, servers: &[&String]) -> Vec<String> {
+        let clients =
+            self.components().iter().flat_map(|it| it.api_clients.clone()).collect::<Vec<_>>();
+        let is_named = |named: &str| servers.iter().any(|server| host_of(server) == host_of(named));
+        let clients = clients.into_iter().filter(|(_, named)| is_named(named));
+        clients
+            .map(|(object, named)| format!("{object} still names the API server {named}"))
+            .collect()
+    }
+
+    /// What other control planes have and this one lacks, each with a host that has it.
+    pub(super) fn lacks(&self, own: &KubeHost) -> Vec<String> {
+        let mut lacks: Vec<(&String, &String)> = Vec::new();
+        let others = self.status.hosts.iter().filter(|_| !own.features.is_empty());
+        for (host, other) in others.filter_map(|(host, seen)| Some((host, HostStatus::kube(seen)?)))
+        {
+            for feature in other.features.iter().filter(|feature| !own.features.contains(feature)) {
+                if lacks.iter().all(|(known, _)| *known != feature) {
+                    lacks.push((feature, host));
+                }
+            }
+        }
+        lacks
+            .iter()
+            .map(|(feature, host)| format!("it lacks {feature}, which {host} has"))
+            .collect()
+    }
+}
+
+/// The first outages in a few words; empty if there is none.
+pub(super) fn in_short(outages: &[Outage]) -> String {
+    let named = outages.iter().take(MOST_NAMED).map(|it| format!("{} {}", it.name, it.reason));
+    let more = outages.len().checked_sub(MOST_NAMED).filter(|more| *more > 0);
+    named
+        .chain(more.map(|more| format!("{more} more components do not work")))
+        .collect::<Vec<_>>()
+        .join("; ")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::tests::whole;
+    use super::super::{KubeVerdict, judge};
+    use super::*;
+
+    #[test]
+    fn a_run_is_held_responsible_for_new_outages_only() {
+        let outage =
+            |name: &str, since| Outage { name: name.into(), reason: "is down".into(), since };
+        let outages = vec![outage("known", None), outage("old", Some(5)), outage("new", Some(15))];
+        let mut cluster = whole().host("c1", |kube| {
+            let api = kube.api.as_mut().unwrap().as_mut().unwrap();
+            api.components = Some(Components { outages: outages.clone(), api_clients: Vec::new() });
+        });
+        cluster.wanted.baseline = Some(Baseline { at: 10, outages: vec!["known".into()] });
+        assert_eq!(KubeView::new(&cluster.wanted, &cluster.status).new_outages(), ["new is down"]);
+        let judged = judge(&cluster.wanted, &cluster.status).unwrap();
+        assert_eq!(judged.verdict, KubeVerdict::Degraded);
+        assert!(judged.sentence.ends_with("known is down; old is down; new is down"), "{judged:?}");
+    }
+
+    #[test]
+    fn a_control_plane_that_lacks_what_another_has_is_named() {
+        let cluster = whole()
+            .host("c1", |kube| kube.features = vec!["a".into(), "k8s-certs-renew.timer".into()])
+            .host("c2", |kube| kube.features = vec!["a".into()]);
+        let judged = judge(&cluster.wanted, &cluster.status).unwrap();
+        assert_eq!(judged.findings[1].reasons, ["it lacks k8s-certs-renew.timer, which c1 has"]);
+        assert!(judged.next.contains("c2") && !judged.next.contains("c1"), "{}", judged.next);
+    }
+}

@@ -1,0 +1,130 @@
+//! What `components.sh` prints: the parts of a cluster that applications need, and that do not work.
+
+use crate::cluster::kube::status::{Components, NodeView, Outage};
+use jiff::Timestamp;
+
+/// The shell function `components`.
+pub(super) const COMPONENTS: &str = include_str!("components.sh");
+
+/// A pod of a workload that lacks ready ones.
+struct Pod<'a> {
+    /// Empty while it is not scheduled.
+    node: &'a str,
+    ready: bool,
+    since: Option<i64>,
+}
+
+/// Reads the section; `None` if the API server did not list everything.
+pub(super) fn read(lines: &[&str], nodes: &[NodeView]) -> Option<Components> {
+    lines.contains(&"listed").then_some(())?;
+    let rows: Vec<Vec<&str>> = lines.iter().map(|line| line.split('\t').collect()).collect();
+    let mut found = Components::default();
+    for (at, row) in rows.iter().enumerate() {
+        match row[..] {
+            ["short", kind, namespace, name, wanted, ready] => {
+                let pods = rows[at + 1..].iter().take_while(|row| row[0] == "pod");
+                let pods: Vec<Pod<'_>> = pods.map(|row| pod(row)).collect();
+                let counts = (wanted.parse().unwrap_or(0), ready.parse().unwrap_or(0));
+                found.outages.extend(workload(
+                    kind,
+                    &format!("{namespace}/{name}"),
+                    counts,
+                    &pods,
+                    nodes,
+                ));
+            }
+            ["apiservice", name, since, message, ..] => found.outages.push(Outage {
+                name: format!("APIService {name}"),
+                reason: format!("is not available: {message}"),
+                since: seconds(since),
+            }),
+            ["lease", name, renewed, duration, now] => {
+                let held_until = seconds(renewed).zip(duration.parse::<i64>().ok());
+                // Twice as long, as the clocks of hosts differ.
+                let held_until = held_until.map(|(renewed, duration)| renewed + 2 * duration);
+                if held_until.is_none_or(|until| until < now.parse().unwrap_or(0)) {
+                    let reason = "does not renew its lease".to_owned();
+                    found.outages.push(Outage { name: name.to_owned(), reason, since: None });
+                }
+            }
+            ["server", object, server, ..] => {
+                found.api_clients.push((object.to_owned(), server.to_owned()));
+            }
+            _ => {}
+        }
+    }
+    Some(found)
+}
+
+fn seconds(time: &str) -> Option<i64> {
+    time.parse().ok().map(Timestamp::as_second)
+}
+
+fn pod<'a>(row: &[&'a str]) -> Pod<'a> {
+    let field = |at: usize| row.get(at).copied().unwrap_or_default();
+    Pod { node: field(1), ready: field(2) == "True", since: seconds(field(3)) }
+}
+
+/// A pod on a node that is not ready is that node's problem. One replica of a Deployment is enough to serve, and others
+/// may wait for a node of their own.
+fn workload(
+    kind: &str,
+    name: &str,
+    (wanted, ready): (usize, usize),
+    pods: &[Pod<'_>],
+    nodes: &[NodeView],
+) -> Vec<Outage> {
+    let on_ready_node =
+        |pod: &&Pod<'_>| nodes.iter().any(|it| it.name == pod.node && it.ready == "True");
+    let unready = pods.iter().filter(|pod| !pod.ready).filter(on_ready_node);
+    let unready = unready.map(|pod| Outage {
+        name: format!("{kind} {name} on {}", pod.node),
+        reason: "is not ready".to_owned(),
+        since: pod.since,
+    });
+    let mut outages: Vec<Outage> = unready.collect();
+    let lacks_pods = if kind == "DaemonSet" { pods.len() < wanted } else { ready == 0 };
+    if outages.is_empty() && lacks_pods {
+        let since = pods.iter().filter_map(|pod| pod.since).max();
+        let reason = format!("has {ready} of {wanted} pods ready");
+        outages.push(Outage { name: format!("{kind} {name}"), reason, since });
+    }
+    outages
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn outages(text: &str) -> Vec<String> {
+        let node = |name: &str, ready: &str| NodeView {
+            name: name.into(),
+            ready: ready.into(),
+            ..NodeView::default()
+        };
+        let text = text.replace(' ', "\t") + "\nlisted";
+        let lines: Vec<&str> = text.lines().collect();
+        let found = read(&lines, &[node("up", "True"), node("down", "Unknown")]).unwrap();
+        found.outages.into_iter().map(|outage| outage.name).collect()
+    }
+
+    #[test]
+    fn only_what_applications_miss_is_an_outage() {
+        for (text, expected) in [
+            ("short DaemonSet s proxy 2 1\npod up True\npod down False", &[][..]),
+            (
+                "short DaemonSet s proxy 2 0\npod up False\npod down False",
+                &["DaemonSet s/proxy on up"],
+            ),
+            ("short DaemonSet s proxy 2 1\npod up True", &["DaemonSet s/proxy"]),
+            ("short Deployment s dns 2 1\npod up True\npod ", &[]),
+            ("short Deployment s dns 1 0\npod down False", &["Deployment s/dns"]),
+            ("lease kube-scheduler 1970-01-01T00:01:00.000000Z 15 89", &[]),
+            ("lease kube-scheduler 1970-01-01T00:01:00.000000Z 15 91", &["kube-scheduler"]),
+            ("apiservice v1.metrics x MissingEndpoints", &["APIService v1.metrics"]),
+        ] {
+            assert_eq!(outages(text), expected, "{text}");
+        }
+        assert_eq!(read(&["error: timed out"], &[]), None);
+    }
+}

@@ -1,0 +1,42 @@
+# shellcheck shell=sh
+# What applications need beyond nodes and API servers. `ask` is kubectl. Prints lines of fields between tabs:
+#
+#   short      KIND NAMESPACE NAME WANTED READY   a DaemonSet of the system, or the cluster's DNS, that lacks ready pods
+#   pod        NODE READY SINCE                   each of its pods
+#   apiservice NAME SINCE MESSAGE                 one that is not available
+#   lease      NAME RENEWED SECONDS NOW           of the scheduler and of the controller manager
+#   server     OBJECT HOST                        an API server that an object names
+
+# shellcheck disable=SC2016 # the templates' own variables
+components() {
+	t='{{"\t"}}' n='{{"\n"}}'
+	named='{{.kind}}'$t'{{.metadata.namespace}}'$t'{{.metadata.name}}'
+	selector='{{range $key, $value := .spec.selector.matchLabels}},{{$key}}={{$value}}{{end}}'
+	servers='{{$it := .}}{{range .spec.template.spec.containers}}{{range .env}}{{if eq .name "KUBERNETES_SERVICE_HOST"}}'
+	servers=$servers'server'$t'{{$it.kind}} {{$it.metadata.namespace}}/{{$it.metadata.name}}'$t'{{.value}}'$n'{{end}}{{end}}{{end}}'
+	everywhere=$(ask get daemonsets,apiservices --all-namespaces -o go-template='{{range .items}}
+{{- if eq .kind "DaemonSet"}}'"$servers"'{{if or .spec.template.spec.hostNetwork (eq .metadata.namespace "kube-system") -}}
+pods'"$t$named$t"'{{or .status.desiredNumberScheduled 0}}'"$t"'{{or .status.numberReady 0}}'"$t$selector$n"'{{end}}
+{{- else}}{{$name := .metadata.name}}{{range .status.conditions}}{{if ne .status "True" -}}
+apiservice'"$t"'{{$name}}'"$t"'{{.lastTransitionTime}}'"$t"'{{.message}}'"$n"'{{end}}{{end}}{{end}}{{end}}') || return
+	system=$(ask get deployments,leases,configmaps --namespace kube-system -o go-template='{{range .items}}
+{{- if eq .kind "Deployment"}}'"$servers"'{{if .metadata.labels}}{{if eq (or (index .metadata.labels "k8s-app") "") "kube-dns" -}}
+pods'"$t$named$t"'{{or .spec.replicas 1}}'"$t"'{{or .status.readyReplicas 0}}'"$t$selector$n"'{{end}}{{end}}
+{{- else if eq .kind "Lease"}}{{if eq .metadata.name "kube-scheduler" "kube-controller-manager" -}}
+lease'"$t"'{{.metadata.name}}'"$t"'{{.spec.renewTime}}'"$t"'{{.spec.leaseDurationSeconds}}'"$t$(date +%s)$n"'{{end}}
+{{- else if eq .metadata.name "kube-proxy"}}{{range .data}}{{.}}'"$n"'{{end}}{{end}}{{end}}') || return
+	printf '%s\n' "$everywhere" "$system" | while IFS='	' read -r word kind namespace name wanted ready selector; do
+		case $word in
+		server | apiservice | lease) printf '%s\t%s\t%s\t%s\t%s\n' "$word" "$kind" "$namespace" "$name" "$wanted" ;;
+		*' server: '*) printf 'server\tConfigMap kube-system/kube-proxy\t%s\n' "${word##* }" ;;
+		pods)
+			[ "$ready" -lt "$wanted" ] || continue
+			printf 'short\t%s\t%s\t%s\t%s\t%s\n' "$kind" "$namespace" "$name" "$wanted" "$ready"
+			[ -z "$selector" ] || ask get pods --namespace "$namespace" --selector "${selector#,}" -o go-template='{{range .items -}}
+pod'"$t"'{{or .spec.nodeName ""}}{{range .status.conditions}}{{if eq .type "Ready"}}'"$t"'{{.status}}'"$t"'{{.lastTransitionTime}}
+{{- end}}{{end}}'"$n"'{{end}}' </dev/null
+			;;
+		esac
+	done
+	echo listed
+}

@@ -1,0 +1,66 @@
+# shellcheck shell=sh
+# What this node has beyond its operating system's packages and beyond node_parts.sh, whose words it prints, and these:
+#
+#   timer       a timer that runs kubeadm
+#   configured  a sysctl setting of its own files
+#   other       a file that no package has installed, and that does not seem to belong to the cluster
+#
+# Follows sysctls.sh. `proxy` is `yes` if the list is for a worker.
+: inputs "${bin_dir-} ${config_dir-} ${proxy-}"
+
+PATH=$bin_dir:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
+export PATH LC_ALL=C
+cluster='kube|k8s|etcd|calico|cilium|flannel|containerd|crictl|nerdctl'
+
+say() { printf '%s\t%s\n' "$1" "$2"; }
+property() { systemctl show "$1" --property="$2" 2>/dev/null | sed -n "s/^$2=//p"; }
+
+# The paths on standard input that belong to no package.
+unpackaged() {
+	while IFS= read -r path; do
+		grep -qsxF -e "$path" /var/lib/dpkg/info/*.list || rpm --quiet -qf "$path" 2>/dev/null || printf '%s\n' "$path"
+	done
+}
+
+# What is in these directories has no effect of its own, or only configures the operating system.
+find "$bin_dir" /etc/modules-load.d /etc/modprobe.d /etc/bash_completion.d /etc/logrotate.d \
+	/etc/NetworkManager/conf.d /etc/systemd/resolved.conf.d /usr/local/share/ca-certificates \
+	/etc/pki/ca-trust/source/anchors -maxdepth 1 -type f ! -path '/usr/bin/*' 2>/dev/null | unpackaged |
+	while IFS= read -r path; do
+		case $proxy:${path##*/} in
+		# A member gets these itself, and a worker needs none.
+		*:etcd | *:etcdctl | *:etcdutl | *:etcd-events | yes:etcd* | yes:k8s-certs-renew*) continue ;;
+		esac
+		if printf '%s\n' "${path##*/}" | grep -Eiq "$cluster"; then
+			# A script may name this host.
+			if grep -Iq . "$path"; then say own "$path"; else say file "$path"; fi
+		else
+			say other "$path"
+		fi
+	done
+# The certificates with which a network plugin reaches etcd.
+find -L /etc/calico/certs /etc/cilium/certs -type f 2>/dev/null | sed 's/^/file	/'
+
+find /etc/systemd/system -maxdepth 1 -type f \( -name '*.timer' -o -name '*.service' \) | unpackaged |
+	while IFS= read -r path; do
+		unit=${path##*/}
+		systemctl is-enabled "$unit" 2>/dev/null | grep -qx enabled || continue
+		service=$(property "$unit" Unit)
+		commands=$(property "${service:-$unit}" ExecStart)
+		program=$(printf '%s\n' "$commands" | sed -n '1s/^{ path=\([^ ]*\).*/\1/p')
+		if [ -z "$service" ] || ! printf '%s\n' "$commands" | grep -Iqs kubeadm - "$program"; then
+			case $unit in etcd* | kubelet.*) ;; *) say other "$path" ;; esac
+		elif [ "$proxy" = no ]; then
+			say timer "$unit"
+			say file "$path"
+			say file "$(property "$service" FragmentPath)"
+			printf '%s\n' "$program" | unpackaged | sed 's/^/file	/'
+		fi
+	done
+[ "$(readlink /etc/systemd/system/swap.target)" != /dev/null ] || say link "/etc/systemd/system/swap.target	/dev/null"
+[ "$proxy" = yes ] || [ ! -f "$config_dir/kubeadm-config.yaml" ] || say own "$config_dir/kubeadm-config.yaml"
+configured_sysctls | sed 's/^/configured	/'
+
+arguments=$(tr '\0' '\n' 2>/dev/null <"/proc/$(property kubelet.service MainPID)/cmdline")
+say address "$(printf '%s\n' "$arguments" | sed -n 's/^--node-ip=//p' | tail -n 1)"
+say name "$(printf '%s\n' "$arguments" | sed -n 's/^--hostname-override=//p' | tail -n 1)"

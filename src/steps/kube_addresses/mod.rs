@@ -1,0 +1,130 @@
+//! `kube_addresses`: objects of any namespace stop naming hosts that have moved, and API servers that are gone.
+//!
+//! ConfigMaps are changed first, then the pod templates of workloads. A changed ConfigMap gets an annotation, and a
+//! workload that reads it gets the same one, which restarts its pods. So a run that died in between is finished by the
+//! next one.
+
+mod change;
+
+use super::args::wrong;
+use super::host_script::given;
+use super::{Args, Context, Module, ModuleError, Outcome, Parameter};
+use crate::clients::kubectl::{self, Answer, Kubectl};
+use async_trait::async_trait;
+use change::{Change, full_name};
+use serde_json::Value;
+
+/// The module.
+pub(super) struct KubeAddresses;
+
+const PARAMETERS: &[Parameter] = &[
+    Parameter::optional("moved"),
+    Parameter::optional("gone"),
+    Parameter::optional("successor"),
+    kubectl::KUBECONFIG,
+    kubectl::PORT,
+    kubectl::BIN_DIR,
+];
+
+/// The API's path, the resource and the kind, in the order in which they are changed.
+const KINDS: [(&str, &str, &str); 4] = [
+    ("/api/v1", "configmaps", "ConfigMap"),
+    ("/apis/apps/v1", "daemonsets", "DaemonSet"),
+    ("/apis/apps/v1", "deployments", "Deployment"),
+    ("/apis/apps/v1", "statefulsets", "StatefulSet"),
+];
+
+/// How many objects one request lists.
+const PAGE: usize = 250;
+/// How often an object is read again after somebody else has changed it.
+const CONFLICTS: usize = 5;
+
+#[async_trait]
+impl Module for KubeAddresses {
+    fn name(&self) -> &'static str {
+        "kube_addresses"
+    }
+
+    fn parameters(&self) -> &'static [Parameter] {
+        PARAMETERS
+    }
+
+    fn preview(&self, _: &Args) -> Vec<String> {
+        vec!["kubectl replace each ConfigMap and workload that names an old address".to_owned()]
+    }
+
+    async fn run(&self, context: &Context, args: &Args) -> Result<Outcome, ModuleError> {
+        let (kubectl, mut change) = (Kubectl::new(context, args)?, wanted(args)?);
+        let (mut changed, mut immutable) = (Vec::new(), Vec::new());
+        for (api, resource, kind) in KINDS {
+            let mut next = Some(String::new());
+            while let Some(token) = next {
+                let path = format!("{api}/{resource}?limit={PAGE}&continue={token}");
+                let list = kubectl.get(&path).await?;
+                let list =
+                    list.map_err(|answer| answer.error(&format!("cannot list {resource}")))?.value;
+                next = list["metadata"]["continue"]
+                    .as_str()
+                    .filter(|it| !it.is_empty())
+                    .map(str::to_owned);
+                for object in list["items"].as_array().into_iter().flatten() {
+                    let Some(new) = change.apply(object) else { continue };
+                    let name = format!("{kind} {}", full_name(object));
+                    if object["immutable"] == true {
+                        immutable.push(name);
+                        continue;
+                    }
+                    if !context.check {
+                        replace(&kubectl, (api, resource), new, &mut change).await?;
+                    }
+                    changed.push(name);
+                }
+            }
+        }
+        let verb = if context.check { "would change" } else { "changed" };
+        let mut outcome = match changed.as_slice() {
+            [] => Outcome::ok("nothing to change"),
+            names => Outcome::changed(format!("{verb} {}", names.join(", "))),
+        };
+        if !immutable.is_empty() {
+            outcome.msg +=
+                &format!("; immutable, and still with an old address: {}", immutable.join(", "));
+        }
+        Ok(outcome.with("changes", changed).with("immutable", immutable))
+    }
+}
+
+fn wanted(args: &Args) -> Result<Change, ModuleError> {
+    if let Some(moved) = args.0.get("moved").filter(|moved| !moved.is_null()) {
+        let pairs = serde_json::from_value(moved.clone());
+        return pairs
+            .map(Change::moved)
+            .map_err(|_| wrong("moved", "must map old addresses to new ones"));
+    }
+    let successor = given(args, "successor")?;
+    let successor = successor.ok_or_else(|| wrong("successor", "or `moved` has to be given"))?;
+    Ok(Change::gone(&args.words("gone")?, &successor))
+}
+
+/// Writes a changed object; one that somebody else has changed meanwhile is read and changed again.
+async fn replace(
+    kubectl: &Kubectl<'_>,
+    (api, resource): (&str, &str),
+    mut object: Value,
+    change: &mut Change,
+) -> Result<(), ModuleError> {
+    let name = full_name(&object);
+    let path = format!("{api}/namespaces/{}", name.replacen('/', &format!("/{resource}/"), 1));
+    let failed = |answer: Answer| answer.error(&format!("cannot change {resource} {name}"));
+    for _ in 0..CONFLICTS {
+        match kubectl.put(&path, &object).await? {
+            Ok(()) | Err(Answer::NotFound(_)) => return Ok(()),
+            Err(Answer::Conflict(_)) => {}
+            Err(answer) => return Err(failed(answer)),
+        }
+        let now = kubectl.get(&path).await?.map_err(failed)?.value;
+        let Some(again) = change.apply(&now) else { return Ok(()) };
+        object = again;
+    }
+    Err(failed(Answer::Conflict(format!("{CONFLICTS} times in a row"))))
+}
