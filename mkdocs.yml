@@ -48,6 +48,7 @@ nav:
       - docs/guides/undo.md
   - Other guides:
       - docs/guides/backups.md
+      - docs/guides/point-in-time.md
       - docs/guides/inspect-backup.md
       - docs/guides/monitoring.md
       - docs/guides/add-nodes.md

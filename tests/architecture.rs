@@ -15,6 +15,7 @@ const RECOVERY: &Table = &[
             "clients",
             "cluster",
             "error",
+            "etcd_api",
             "formats",
             "monitoring",
             "probe",

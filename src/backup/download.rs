@@ -57,13 +57,17 @@ async fn open(
         }
     }
     // Last: without it this is no backup.
-    let path = into.join(MANIFEST);
-    let text = backup.manifest.text()?;
-    std::fs::write(&path, text).map_err(|error| unusable(&path, &error))?;
+    rewrite(&backup.manifest, into)?;
     let value = quote(&format!("backup={}", into.display()));
     let play = "rrecover play bootstrap-from-backup -i INVENTORY -e";
     said.push(format!("to rebuild a lost control plane from it: {play} {value}"));
     Ok(said)
+}
+
+/// Writes the manifest of a fetched backup.
+pub(super) fn rewrite(manifest: &Manifest, into: &Path) -> Result<(), Failure> {
+    let path = into.join(MANIFEST);
+    std::fs::write(&path, manifest.text()?).map_err(|error| unusable(&path, &error))
 }
 
 /// Writes beside the definitions of containers a script that starts them, and says so. Without it the backup is as

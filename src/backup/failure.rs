@@ -18,7 +18,7 @@ impl From<BackupError> for Failure {
             ),
             BackupError::Key { .. } => (
                 Kind::Usage,
-                "`age-keygen` creates the keys for encryption, `ssh-keygen` the one for signatures",
+                "`rrecover backup init STORE` creates keys; so do `age-keygen` for encryption and `ssh-keygen` for signatures",
             ),
             BackupError::WrongKey { .. } => {
                 (Kind::Refused, "`--identity` takes the private key of one of the recipients")
@@ -34,10 +34,7 @@ impl From<BackupError> for Failure {
             BackupError::Source { .. } => {
                 (Kind::HostFailed, "`rrecover diagnose` says what is wrong with the host")
             }
-            _ => (
-                Kind::Refused,
-                "nothing was changed; `rrecover backup list --store PLACE --cluster NAME` shows every backup",
-            ),
+            _ => (Kind::Refused, "nothing was changed; `rrecover backup list` shows every backup"),
         };
         Self::new(kind, error.to_string()).hint(hint)
     }

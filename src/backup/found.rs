@@ -14,7 +14,7 @@ use tokio::io::{AsyncWrite, AsyncWriteExt as _};
 const PIECE: usize = 256 << 10;
 
 /// A backup with a manifest that somebody signed.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub struct Backup<'a> {
     store: &'a Store,
     /// What it holds.

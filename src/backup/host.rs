@@ -80,7 +80,7 @@ impl Host {
         ]);
         // It ends where no kubelet runs.
         let parts = format!("node_parts() (\n{NODE_PARTS})\n");
-        let path = "PATH=$bin_dir:/usr/local/bin:/usr/bin:/bin:$PATH:/opt/bin:/opt/rke2/bin\n";
+        let path = "PATH=$bin_dir:/usr/local/bin:/usr/bin:/bin:$PATH:/opt/bin\n";
         self.send(
             settings + &parts + path + &shell::backup() + include_str!("host_programs.sh"),
             into,

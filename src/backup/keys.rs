@@ -1,8 +1,14 @@
 //! Who can open a backup: `age` keys, public ones to encrypt and private ones to decrypt.
 
 use super::BackupError;
+use crate::redact::Secret;
+use age::secrecy::ExposeSecret as _;
 use age::{Identity, IdentityFile, Recipient};
+use russh::keys::PrivateKey;
+use russh::keys::ssh_key::LineEnding;
+use russh::keys::ssh_key::private::Ed25519Keypair;
 use std::path::Path;
+use zeroize::Zeroizing;
 
 /// The public keys that parts are encrypted to.
 pub struct Recipients(Vec<Box<dyn Recipient + Send + Sync>>);
@@ -32,6 +38,45 @@ fn recipient(key: &str) -> Result<Box<dyn Recipient + Send + Sync>, BackupError>
             reason: "it is a private key; give the public one, `age1…`".to_owned(),
         }),
         Err(reason) => Err(BackupError::Key { key: key.to_owned(), reason: reason.to_owned() }),
+    }
+}
+
+/// New keys for the backups of a cluster, as `age-keygen` and `ssh-keygen` write them.
+pub(crate) struct NewKeys {
+    /// The private key that decrypts, and its public key.
+    pub(crate) identity: Secret,
+    pub(crate) recipient: String,
+    /// The private key that signs, and its public key.
+    pub(crate) signing: Secret,
+    pub(crate) signer: String,
+}
+
+impl NewKeys {
+    /// # Errors
+    /// If the system has no random numbers.
+    #[expect(deprecated, reason = "the `age` of most distributions opens no newer kind")]
+    pub(crate) fn generate() -> Result<Self, BackupError> {
+        let failed = |error: &dyn std::error::Error| BackupError::Key {
+            key: "a new key".to_owned(),
+            reason: error.to_string(),
+        };
+        let mut seed = Zeroizing::new([0; 32]);
+        getrandom::fill(&mut *seed)
+            .map_err(|error| failed(&std::io::Error::other(error.to_string())))?;
+        let (signing, identity) =
+            (PrivateKey::from(Ed25519Keypair::from_seed(&seed)), age::x25519::Identity::generate());
+        let recipient = identity.to_public().to_string();
+        Ok(Self {
+            identity: Secret::new(format!(
+                "# public key: {recipient}\n{}\n",
+                identity.to_string().expose_secret()
+            )),
+            recipient,
+            signing: Secret::new(
+                signing.to_openssh(LineEnding::LF).map_err(|error| failed(&error))?.as_str(),
+            ),
+            signer: signing.public_key().to_openssh().map_err(|error| failed(&error))?,
+        })
     }
 }
 

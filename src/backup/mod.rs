@@ -6,6 +6,8 @@
 //! `age -d -i KEY PART | zstd -d`.
 
 mod archive;
+mod aws;
+mod changes;
 mod console;
 mod containers;
 mod download;
@@ -21,6 +23,7 @@ mod place;
 mod prune;
 mod rehearsal;
 mod seal;
+pub(crate) mod settings;
 mod signature;
 mod store;
 mod taking;
@@ -30,12 +33,14 @@ mod upload;
 mod verify;
 
 pub use archive::Archive;
+pub(crate) use changes::{Entry, Follower, Log, Point, Replay, moment, recorded};
 pub(crate) use console::{Console, newest};
 pub use containers::commands;
 pub(crate) use download::download;
 pub use error::BackupError;
 pub use found::Backup;
 pub use host::Host;
+pub(crate) use keys::NewKeys;
 pub use keys::{Identities, Recipients};
 pub use manifest::{
     Content, EtcdSource, MANIFEST, Manifest, Missing, Part, REHEARSED, SIGNATURE, SavedHost,
@@ -47,9 +52,12 @@ pub use objects::{
     kinds,
 };
 pub use opened::opened;
+pub(crate) use opened::{manifest_in, manifest_of};
 pub use place::Access;
 pub use prune::{Listed, Pruned, list, prune};
+pub(crate) use prune::{Retention, prune_by};
 pub(crate) use rehearsal::Rehearsal;
+pub(crate) use settings::Settings;
 pub use signature::{Signer, Trusted, sign};
 pub use store::Store;
 pub(crate) use taking::{Tag, Taking};

@@ -2,7 +2,7 @@
 
 use super::seal::Passed;
 use super::{BackupError, Content, MANIFEST, Manifest, Part};
-use crate::cluster::decision::{OpenedBackup, OpenedHost};
+use crate::cluster::decision::{OpenedBackup, OpenedHost, SnapshotFile};
 use std::fs::File;
 use std::io::{self, Read as _};
 use std::path::{Path, PathBuf};
@@ -19,10 +19,7 @@ impl Part {
 
 /// Reads what `rrecover backup fetch` has put into `directory`. Every file has to be what was saved.
 pub fn opened(directory: &Path) -> Result<OpenedBackup, BackupError> {
-    let id = directory.display().to_string();
-    let text = std::fs::read(directory.join(MANIFEST))
-        .map_err(|_| BackupError::NoManifest { id: id.clone() })?;
-    let manifest = Manifest::parse(&text, &id)?;
+    let manifest = manifest_in(directory)?;
     let mut backup = OpenedBackup {
         id: manifest.id.clone(),
         taken_at: manifest.taken_at.clone(),
@@ -48,6 +45,19 @@ pub fn opened(directory: &Path) -> Result<OpenedBackup, BackupError> {
         }
     }
     Ok(backup)
+}
+
+/// The manifest of a fetched backup.
+pub(crate) fn manifest_in(directory: &Path) -> Result<Manifest, BackupError> {
+    let id = directory.display().to_string();
+    let text = std::fs::read(directory.join(MANIFEST));
+    Manifest::parse(&text.map_err(|_| BackupError::NoManifest { id: id.clone() })?, &id)
+}
+
+/// The manifest beside a snapshot file, if that file is the one that `backup fetch` has verified and written.
+pub(crate) fn manifest_of(snapshot: &SnapshotFile) -> Option<Manifest> {
+    let manifest = manifest_in(Path::new(&snapshot.path).parent()?).ok()?;
+    manifest.parts.iter().any(|part| part.sha256 == snapshot.sha256).then_some(manifest)
 }
 
 /// The file of a part, when it is what the manifest says.

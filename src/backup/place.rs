@@ -1,6 +1,6 @@
 //! The way to an object storage: which one, with whose settings, and how long an outage may take.
 
-use super::BackupError;
+use super::{BackupError, aws};
 use object_store::aws::AmazonS3Builder;
 use object_store::azure::MicrosoftAzureBuilder;
 use object_store::gcp::GoogleCloudStorageBuilder;
@@ -37,6 +37,28 @@ impl Default for Access {
     }
 }
 
+/// What a storage's error means, and what to do about it.
+pub(super) fn cause(error: &str) -> Option<&'static str> {
+    let causes = [
+        (
+            "UnknownIssuer",
+            "its certificate is from an unknown CA; for S3, name that CA's file in `AWS_CA_BUNDLE`",
+        ),
+        ("not valid for name", "its certificate is for another name"),
+        ("NoSuchBucket", "the bucket does not exist"),
+        ("InvalidAccessKeyId", "it does not know the access key"),
+        ("SignatureDoesNotMatch", "the secret key is wrong"),
+        ("ExpiredToken", "the credentials have expired"),
+        ("RequestTimeTooSkewed", "the clock of this machine is wrong"),
+        ("AccessDenied", "the credentials do not allow this"),
+        (
+            "latest/api/token",
+            "there are no credentials; set `AWS_ACCESS_KEY_ID` and `AWS_SECRET_ACCESS_KEY`, or `AWS_PROFILE`",
+        ),
+    ];
+    causes.into_iter().find(|(sign, _)| error.contains(sign)).map(|(_, cause)| cause)
+}
+
 /// Other variables of the environment may be no text.
 fn texts(variables: impl Iterator<Item = (OsString, OsString)>) -> Vec<(String, String)> {
     let text = |(name, value): (OsString, OsString)| {
@@ -61,8 +83,11 @@ impl Access {
         let client = ClientOptions::new().with_timeout(REQUEST);
         let storage: Result<Arc<dyn ObjectStore>> = match scheme {
             ObjectStoreScheme::AmazonS3 => {
+                let access = aws::with_profile(self).map_err(unusable)?;
+                let cas = aws::certificates(&access).map_err(unusable)?;
+                let client = cas.into_iter().fold(client, ClientOptions::with_root_certificate);
                 let new = AmazonS3Builder::new().with_client_options(client).with_retry(retry);
-                let set = self.set(new, "AWS_", |new, key, value| new.with_config(key, value));
+                let set = access.set(new, "AWS_", |new, key, value| new.with_config(key, value));
                 set.with_url(url).build().map(|storage| Arc::new(storage) as _)
             }
             ObjectStoreScheme::GoogleCloudStorage => {

@@ -1,6 +1,8 @@
 //! Which backups have had their day.
 
+use super::changes::Timeline;
 use super::{Backup, BackupError, Content, Manifest, Part, Store, Trusted};
+use jiff::Timestamp;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// What is known of a backup without reading its parts.
@@ -17,6 +19,9 @@ pub async fn list(store: &Store) -> Result<Vec<Listed<'_>>, BackupError> {
     let mut listed = Vec::new();
     for id in store.backups().await? {
         let backup = Backup::read(store, &id).await;
+        if matches!(backup, Err(BackupError::NoManifest { .. })) && store.is_removed(&id).await? {
+            continue;
+        }
         let backup = backup.and_then(|backup| backup.whole().map(|()| backup));
         listed.push(Listed { id, backup });
     }
@@ -37,6 +42,44 @@ pub struct Pruned {
 /// plane's. What is damaged or was cut off does not count, so the last good one always stays. Nothing is removed
 /// while one cannot be read: it may be good.
 pub async fn prune(store: &Store, keep: usize, trusted: &Trusted) -> Result<Pruned, BackupError> {
+    Ok(prune_by(store, Retention { last: keep, daily: 0, weekly: 0 }, trusted).await?.0)
+}
+
+/// How many backups are kept: the newest, and one of each of the last days and weeks (UTC) that have any.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Retention {
+    pub(crate) last: usize,
+    pub(crate) daily: usize,
+    pub(crate) weekly: usize,
+}
+
+impl Retention {
+    /// The backups that stand for a day or a week: the newest of those that hold the most. Each is a name, the time at
+    /// which it was taken in seconds since 1970, and how much it holds.
+    fn by_age<'a>(self, backups: &[(&'a str, i64, usize)]) -> BTreeSet<&'a str> {
+        const DAY: i64 = 86_400;
+        // Weeks begin on Monday, and 1970 began on a Thursday.
+        let periods = [(self.daily, DAY, 0), (self.weekly, 7 * DAY, 3 * DAY)];
+        let of_period = |(count, length, offset): (usize, i64, i64)| {
+            let mut best: BTreeMap<i64, (usize, &str)> = BTreeMap::new();
+            for (id, at, held) in backups {
+                let known = best.entry((at + offset).div_euclid(length)).or_default();
+                *known = (*known).max((*held, id));
+            }
+            best.into_values().rev().take(count).map(|(_, id)| id)
+        };
+        periods.into_iter().flat_map(of_period).collect()
+    }
+}
+
+/// The same with backups kept by age. Also deletes the recorded changes that no backup is left for, and returns how many
+/// segments those were.
+pub(crate) async fn prune_by(
+    store: &Store,
+    retention: Retention,
+    trusted: &Trusted,
+) -> Result<(Pruned, usize), BackupError> {
+    let keep = retention.last;
     let (mut ids, mut backups, mut left) = (Vec::new(), Vec::new(), Vec::new());
     for Listed { id, backup } in list(store).await? {
         let backup = match backup {
@@ -55,11 +98,23 @@ pub async fn prune(store: &Store, keep: usize, trusted: &Trusted) -> Result<Prun
     }
     let held = held(&backups, keep);
     let states: Vec<_> = ids.iter().map(String::as_str).zip(held).collect();
-    let removed: Vec<String> = superseded(&states, keep).into_iter().map(str::to_owned).collect();
+    let dated = backups.iter().zip(&states).filter_map(|(manifest, (id, held))| {
+        Some((*id, manifest.as_ref()?.taken_at.parse::<Timestamp>().ok()?.as_second(), held.len()))
+    });
+    let by_age = retention.by_age(&dated.collect::<Vec<_>>());
+    let old = superseded(&states, keep).into_iter().filter(|id| !by_age.contains(id));
+    let removed: Vec<String> = old.map(str::to_owned).collect();
     for id in &removed {
         store.remove(id).await?;
     }
-    Ok(Pruned { removed, left })
+    let kept: Vec<&Manifest> =
+        backups.iter().flatten().filter(|one| !removed.contains(&one.id)).collect();
+    let (timelines, mut segments) = (Timeline::all(store).await?, 0);
+    // A backup that is not counted may need any of them.
+    for timeline in timelines.iter().filter(|_| left.is_empty()) {
+        segments += timeline.prune(store, &kept, timelines.last() == Some(timeline)).await?;
+    }
+    Ok((Pruned { removed, left }, segments))
 }
 
 /// What each of these backups holds: kinds of parts, and files by their host. A host that the newest `keep` no
@@ -100,7 +155,18 @@ fn superseded<'a, C: Ord + Copy>(backups: &[(&'a str, BTreeSet<C>)], keep: usize
 
 #[cfg(test)]
 mod tests {
-    use super::superseded;
+    use super::{Retention, superseded};
+
+    #[test]
+    fn a_day_and_a_week_keep_the_newest_of_their_fullest_backups() {
+        // Day 4 is a Monday.
+        let days = [("a", 2, 2), ("b", 3, 2), ("c", 4, 2), ("d", 4, 1), ("e", 9, 1), ("f", 9, 1)];
+        let backups = days.map(|(id, day, held)| (id, day * 86_400, held));
+        let kept =
+            |daily, weekly| Vec::from_iter(Retention { last: 1, daily, weekly }.by_age(&backups));
+        assert_eq!(kept(2, 0), ["c", "f"]);
+        assert_eq!(kept(0, 2), ["b", "c"]);
+    }
 
     /// `e` is etcd's data, `f` files; what is not whole holds nothing.
     fn old(backups: &[(&'static str, &str)], keep: usize) -> Vec<&'static str> {

@@ -1,6 +1,6 @@
 //! A rehearsal: the proof that a backup would save the cluster, as text, JSON and metrics.
 
-use super::{Api, Backup, Console, ControlPlane, Identities, Inventory, REHEARSED, Store, Twin};
+use super::{Api, Inventory, Manifest, REHEARSED, Store, Twin};
 use crate::error::{Failure, Kind};
 use crate::monitoring::Exposition;
 use jiff::Timestamp;
@@ -39,34 +39,29 @@ impl Rehearsal {
         }
     }
 
-    /// Opens `backup` on the control plane that `plane` connects to, and counts its objects.
+    /// Counts the objects of the backup with this manifest, in the twin that `open` starts on it.
     pub(crate) async fn of(
         &mut self,
-        backup: &Backup<'_>,
-        identities: &Identities,
-        plane: impl Future<Output = Result<ControlPlane, Failure>>,
-        console: &dyn Console,
+        manifest: &Manifest,
+        open: impl Future<Output = Result<Twin, Failure>>,
     ) -> Result<(), Failure> {
-        self.backup = Some(backup.manifest.id.clone());
-        self.taken_at = Some(backup.manifest.taken_at.clone());
-        self.problems
-            .extend(backup.manifest.gaps().map(|gaps| format!("it is incomplete: {gaps}")));
-        let place = plane.await?;
+        self.backup = Some(manifest.id.clone());
+        self.taken_at = Some(manifest.taken_at.clone());
+        self.problems.extend(manifest.gaps().map(|gaps| format!("it is incomplete: {gaps}")));
         let begun = Instant::now();
-        let twin = place.open_backup(backup, identities, false, console).await?;
+        let twin = open.await?;
         self.seconds = begun.elapsed().as_secs_f64();
-        let looked = self.look(&twin, backup).await;
+        let looked = self.look(&twin, manifest).await;
         let closed = twin.close().await;
-        place.pool.close().await;
         looked?;
         Ok(closed?)
     }
 
-    async fn look(&mut self, twin: &Twin, backup: &Backup<'_>) -> Result<(), Failure> {
+    async fn look(&mut self, twin: &Twin, manifest: &Manifest) -> Result<(), Failure> {
         let inventory = Inventory::of(&Api::Twin(twin)).await?;
         let counts = inventory.counts.iter();
         self.objects = counts.map(|(kind, count)| (kind.to_string(), *count)).collect();
-        self.revision = backup.manifest.etcd.as_ref().map(|etcd| etcd.revision);
+        self.revision = manifest.etcd.as_ref().map(|etcd| etcd.revision);
         if let Some(path) = &twin.lacks {
             self.problems.push(format!("it lacks `{path}`, the keys of what is encrypted"));
         }

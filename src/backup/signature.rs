@@ -28,6 +28,17 @@ impl Trusted {
     pub fn read(path: &Path) -> Result<Self, BackupError> {
         let wrong = |reason: String| BackupError::Key { key: path.display().to_string(), reason };
         let text = std::fs::read_to_string(path).map_err(|error| wrong(error.to_string()))?;
+        Self::parse(&text, path)
+    }
+
+    /// Whoever has this key.
+    pub(crate) fn of(key: &PrivateKey) -> Self {
+        Self(vec![key.public_key().clone()])
+    }
+
+    /// Reads public keys from the text of the file `path`.
+    pub(crate) fn parse(text: &str, path: &Path) -> Result<Self, BackupError> {
+        let wrong = |reason: String| BackupError::Key { key: path.display().to_string(), reason };
         let lines =
             text.lines().map(str::trim).filter(|line| !line.is_empty() && !line.starts_with('#'));
         let keys: Result<Vec<_>, _> = lines.map(PublicKey::from_openssh).collect();

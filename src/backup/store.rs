@@ -25,6 +25,9 @@ const DOWNLOADS: usize = 4;
 /// No manifest is longer; what is there may be anything.
 const MANIFEST_MOST: u64 = 16 << 20;
 
+/// The directory beside the backups that has the changes between them.
+const CHANGES: &str = "changes";
+
 /// The backups of one cluster.
 #[derive(Clone)]
 pub struct Store {
@@ -106,9 +109,39 @@ impl Store {
             .common_prefixes
             .iter()
             .filter_map(|path| Some(path.filename()?.to_owned()))
+            .filter(|name| name != CHANGES)
             .collect();
         ids.sort();
         Ok(ids)
+    }
+
+    /// Where the changes between backups are.
+    pub(super) fn changes(&self) -> impl ObjectStore + use<> {
+        PrefixStore::new(Arc::clone(&self.objects), CHANGES)
+    }
+
+    /// Writes, reads and deletes a small object.
+    pub(crate) async fn try_out(&self) -> Result<(), BackupError> {
+        let path = Path::from("write-test");
+        let tried = async {
+            self.objects.put(&path, PutPayload::from_static(b"rrecover")).await?;
+            self.objects.get(&path).await?.bytes().await?;
+            self.objects.delete(&path).await
+        };
+        tried.await.map_err(|error| self.failed(&error))
+    }
+
+    /// Opens a store to write to. An S3 bucket with Object Lock takes objects only with checksums, which some other
+    /// S3 servers refuse; so they are sent only where a write without one is refused for that reason.
+    pub(crate) async fn for_writing(place: &str, cluster: &str) -> Result<Self, BackupError> {
+        let (mut access, store) = (Access::default(), Self::open(place, cluster)?);
+        let needs_checksums =
+            |error: BackupError| error.to_string().to_lowercase().contains("object lock");
+        if !place.starts_with("s3") || !store.try_out().await.is_err_and(needs_checksums) {
+            return Ok(store);
+        }
+        access.settings.push(("AWS_CHECKSUM_ALGORITHM".to_owned(), "sha256".to_owned()));
+        Self::with(place, cluster, &access)
     }
 
     /// The objects of a backup, with their sizes.
@@ -140,6 +173,11 @@ impl Store {
     pub async fn write(&self, id: &str, name: &str, content: Vec<u8>) -> Result<(), BackupError> {
         let written = self.parts.put(&object(id, name), PutPayload::from(content)).await;
         written.map(|_| ()).map_err(|error| self.failed(&error))
+    }
+
+    /// Whether nothing but a name is left of a backup: some S3 servers go on listing it.
+    pub(super) async fn is_removed(&self, id: &str) -> Result<bool, BackupError> {
+        Ok(self.directory.is_none() && self.objects(id).await?.is_empty())
     }
 
     /// Removes a backup, its manifest first: what is half removed is none.
@@ -207,6 +245,9 @@ impl Store {
             _ => error.to_string(),
         };
         let transport = causes().find_map(|cause| cause.downcast_ref::<HttpError>());
+        if let Some(cause) = super::place::cause(&reason) {
+            return BackupError::Store { place, reason: format!("{cause}: {reason}") };
+        }
         // Of an unknown kind are the requests that were never sent.
         if transport.is_some_and(|error| error.kind() != HttpErrorKind::Unknown) {
             return BackupError::Away { place, reason };

@@ -1,5 +1,6 @@
 //! `rrecover plan`: observe, decide and print what would be done; change nothing.
 
+use super::backup::StoredArgs;
 use super::options::{OutputForm, Selection, TargetOptions};
 use super::screen::Screen;
 use crate::error::Failure;
@@ -15,14 +16,18 @@ pub struct PlanArgs {
     target: TargetOptions,
     #[command(flatten)]
     pub(super) selection: Selection,
+    #[command(flatten)]
+    backup: StoredArgs,
     /// Output format.
     #[arg(long, short, value_enum, default_value = "human")]
     output: OutputForm,
 }
 
 /// Exits 0 even when there is something to do, 3 when the decision is a refusal.
-pub async fn run(args: PlanArgs) -> Result<ExitCode, Failure> {
+pub async fn run(mut args: PlanArgs) -> Result<ExitCode, Failure> {
     let screen = Arc::new(Screen::new(args.output, 0));
+    let _fetched =
+        Box::pin(args.backup.fetch_for(&args.selection, &mut args.target, &screen)).await?;
     let mut run = Run::load(&args.target, &args.selection, RunOptions::default(), screen)?;
     run.plan().await?;
     Ok(ExitCode::SUCCESS)

@@ -1,5 +1,6 @@
 //! `rrecover play`: observe, decide, plan, act and verify.
 
+use super::backup::StoredArgs;
 use super::options::{OutputForm, Selection, TargetOptions};
 use super::screen::Screen;
 use super::state::StateOption;
@@ -34,6 +35,9 @@ pub struct PlayArgs {
     /// Where the run is shared.
     #[command(flatten)]
     pub shared: StateOption,
+    /// The backup that is restored.
+    #[command(flatten)]
+    pub backup: StoredArgs,
     /// List the hosts of each play and exit.
     #[arg(long, group = "only")]
     pub list_hosts: bool,
@@ -55,7 +59,7 @@ pub struct PlayArgs {
 }
 
 /// Runs playbooks.
-pub async fn run(args: PlayArgs) -> Result<ExitCode, Failure> {
+pub async fn run(mut args: PlayArgs) -> Result<ExitCode, Failure> {
     let options = RunOptions {
         check: args.check,
         diff: args.diff,
@@ -64,6 +68,8 @@ pub async fn run(args: PlayArgs) -> Result<ExitCode, Failure> {
         verbosity: args.verbose,
     };
     let screen = Arc::new(Screen::new(args.output, args.verbose));
+    let fetched =
+        Box::pin(args.backup.fetch_for(&args.selection, &mut args.target, &screen)).await?;
     let mut run = Run::load(&args.target, &args.selection, options, Arc::clone(&screen))?;
     let only = [args.list_hosts, args.list_tasks, args.list_tags, args.syntax_check];
     if only.contains(&true) {
@@ -79,5 +85,10 @@ pub async fn run(args: PlayArgs) -> Result<ExitCode, Failure> {
         return Ok(ExitCode::SUCCESS);
     }
     run.state = args.shared.open().await?;
-    run.play().await.map(ExitCode::from)
+    let ended = run.play().await;
+    fetched.keep_if_unfinished(
+        ended.as_ref().map_or_else(|failure| failure.kind.exit_code(), |code| *code),
+        &screen,
+    );
+    ended.map(ExitCode::from)
 }

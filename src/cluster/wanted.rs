@@ -157,6 +157,7 @@ pub fn wanted(
     }
     let first = hosts[0].host.clone();
     let option = |name: &str| lookup(&first, name);
+    let [state, token] = INITIAL_CLUSTER.map(|name| option(name).map(|value| text_of(&value?)));
     Ok(WantedCluster {
         snapshot: None,
         backup: None,
@@ -190,13 +191,7 @@ pub fn wanted(
         balancers: inventory.group_hosts("lb"),
         distribution: distribution::distribution(inventory).map(|one| one.name().to_owned()),
         openshift3: crate::distribution::is_openshift3(inventory),
-        initial_cluster: {
-            let text = |name: &str| -> Result<Option<String>, Problem> {
-                Ok(option(name)?.and_then(|value| text_of(&value)))
-            };
-            let [state, token] = INITIAL_CLUSTER.map(text);
-            state?.zip(token?).map(<[String; 2]>::from)
-        },
+        initial_cluster: state?.zip(token?).map(<[String; 2]>::from),
         hosts,
     })
 }

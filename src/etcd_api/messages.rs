@@ -139,15 +139,73 @@ pub(crate) struct RangeResponse {
     pub count: i64,
 }
 
-/// A key, the revision of its last change, and its value.
+/// A key, the revision of its last change, and its value. Segments of changes store it in this form.
 #[derive(Clone, Message)]
 pub(crate) struct KeyValue {
     #[prost(bytes, tag = "1")]
     pub key: Vec<u8>,
     #[prost(int64, tag = "3")]
     pub mod_revision: i64,
+    /// 1 for a key that has just been created.
+    #[prost(int64, tag = "4")]
+    pub version: i64,
     #[prost(bytes, tag = "5")]
     pub value: Vec<u8>,
+    /// 0 for none.
+    #[prost(int64, tag = "6")]
+    pub lease: i64,
+}
+
+/// A change of one key. Segments of changes store it in this form.
+#[derive(Clone, Message)]
+pub(crate) struct Event {
+    /// etcd's `EventType`, whose values are `PUT` and `DELETE`.
+    #[prost(bool, tag = "1")]
+    pub deleted: bool,
+    #[prost(message, required, tag = "2")]
+    pub kv: KeyValue,
+}
+
+#[derive(Clone, Message)]
+pub(super) struct WatchRequest {
+    #[prost(message, required, tag = "1")]
+    pub create: WatchCreateRequest,
+}
+
+#[derive(Clone, Message)]
+pub(super) struct WatchCreateRequest {
+    #[prost(bytes, tag = "1")]
+    pub key: Vec<u8>,
+    #[prost(bytes, tag = "2")]
+    pub range_end: Vec<u8>,
+    #[prost(int64, tag = "3")]
+    pub start_revision: i64,
+    /// Whether a large response may be split.
+    #[prost(bool, tag = "8")]
+    pub fragment: bool,
+}
+
+/// The events of one or more revisions, in order.
+#[derive(Clone, Message)]
+pub(crate) struct WatchResponse {
+    #[prost(bool, tag = "4")]
+    pub canceled: bool,
+    /// Not 0 if the watch has ended because its next revision was compacted.
+    #[prost(int64, tag = "5")]
+    pub compact_revision: i64,
+    #[prost(string, tag = "6")]
+    pub cancel_reason: String,
+    /// Whether the last revision may continue in the next response.
+    #[prost(bool, tag = "7")]
+    pub fragment: bool,
+    #[prost(message, repeated, tag = "11")]
+    pub events: Vec<Event>,
+}
+
+#[derive(Clone, Message)]
+pub(super) struct CompactionRequest {
+    #[prost(int64, tag = "1")]
+    pub revision: i64,
 }
 
 /// Writes that are applied together if all comparisons hold.
@@ -161,6 +219,8 @@ pub(crate) struct TxnRequest {
 
 #[derive(Clone, Message)]
 pub(super) struct TxnResponse {
+    #[prost(message, required, tag = "1")]
+    pub header: ResponseHeader,
     #[prost(bool, tag = "2")]
     pub succeeded: bool,
 }
@@ -254,6 +314,16 @@ impl RequestOp {
         Self { request: Some(Write::Put(put)) }
     }
 
+    /// The write that causes an event.
+    pub(crate) fn causing(Event { deleted, kv }: Event) -> Self {
+        let write = if deleted {
+            Write::DeleteRange(DeleteRangeRequest { key: kv.key, range_end: Vec::new() })
+        } else {
+            Write::Put(PutRequest { key: kv.key, value: kv.value, lease: Some(kv.lease) })
+        };
+        Self { request: Some(write) }
+    }
+
     /// Deletes the keys from `first` up to but not including `end`.
     pub(crate) fn delete(first: String, end: String) -> Self {
         let delete = DeleteRangeRequest { key: first.into(), range_end: end.into() };
@@ -266,6 +336,34 @@ pub(super) struct LeaseGrantRequest {
     /// Seconds.
     #[prost(int64, tag = "1")]
     pub ttl: i64,
+    /// 0 lets etcd choose.
+    #[prost(int64, tag = "2")]
+    pub id: i64,
+}
+
+#[derive(Clone, Message)]
+pub(super) struct LeaseTimeToLiveRequest {
+    #[prost(int64, tag = "1")]
+    pub id: i64,
+    #[prost(bool, tag = "2")]
+    pub keys: bool,
+}
+
+/// A lease as it is now.
+#[derive(Clone, Message)]
+pub(crate) struct Lease {
+    /// Seconds; 0 if it does not exist.
+    #[prost(int64, tag = "4")]
+    pub granted_ttl: i64,
+    /// Empty unless they were asked for.
+    #[prost(bytes, repeated, tag = "5")]
+    pub keys: Vec<Vec<u8>>,
+}
+
+#[derive(Clone, Message)]
+pub(super) struct LeaseLeasesResponse {
+    #[prost(message, repeated, tag = "2")]
+    pub leases: Vec<LeaseRequest>,
 }
 
 /// `LeaseRevokeRequest` and `LeaseKeepAliveRequest`, which have the same field.

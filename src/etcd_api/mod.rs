@@ -4,12 +4,15 @@
 
 mod messages;
 
-pub(crate) use messages::{Compare, Member, RangeRequest, RequestOp, StatusResponse, TxnRequest};
+pub(crate) use messages::{
+    Compare, Event, Member, RangeRequest, RequestOp, StatusResponse, TxnRequest, WatchResponse,
+};
 
 use futures_util::{StreamExt as _, stream};
 use messages::{
-    HashKvRequest, HashKvResponse, LeaseGrantRequest, LeaseRequest, LeaseResponse,
-    MemberListResponse, RangeResponse, SnapshotResponse, TxnResponse,
+    CompactionRequest, HashKvRequest, HashKvResponse, Lease, LeaseGrantRequest,
+    LeaseLeasesResponse, LeaseRequest, LeaseResponse, LeaseTimeToLiveRequest, MemberListResponse,
+    RangeResponse, SnapshotResponse, TxnResponse, WatchCreateRequest, WatchRequest,
 };
 use prost::Message;
 use tokio::sync::oneshot;
@@ -19,10 +22,13 @@ use tonic::transport::Channel;
 use tonic::{Request, Status, Streaming};
 use tonic_prost::ProstCodec;
 
+/// The size of the largest response, in bytes. etcd's own limit for a value is 1.5 MiB unless it is raised.
+const LARGEST: usize = 64 << 20;
+
 /// A client of one member. Clones share the connection.
 ///
 /// No call has a deadline or is retried: that is up to the caller. An error is etcd's own, or says why the connection
-/// failed. A response may have 4 MiB at most.
+/// failed.
 #[derive(Debug, Clone)]
 pub(crate) struct Client(pub Channel);
 
@@ -61,9 +67,49 @@ impl Client {
 
     /// Creates a lease that expires after `ttl` seconds, and returns its ID.
     pub(crate) async fn grant_lease(&self, ttl: i64) -> Result<i64, Status> {
+        self.grant_lease_as(0, ttl).await
+    }
+
+    /// The same with a given ID, where 0 lets etcd choose.
+    pub(crate) async fn grant_lease_as(&self, id: i64, ttl: i64) -> Result<i64, Status> {
         let lease: LeaseResponse =
-            self.call("/etcdserverpb.Lease/LeaseGrant", LeaseGrantRequest { ttl }).await?;
+            self.call("/etcdserverpb.Lease/LeaseGrant", LeaseGrantRequest { ttl, id }).await?;
         Ok(lease.id)
+    }
+
+    /// A lease, with or without its `keys`.
+    pub(crate) async fn lease(&self, id: i64, keys: bool) -> Result<Lease, Status> {
+        self.call("/etcdserverpb.Lease/LeaseTimeToLive", LeaseTimeToLiveRequest { id, keys }).await
+    }
+
+    /// The IDs of all leases.
+    pub(crate) async fn leases(&self) -> Result<Vec<i64>, Status> {
+        let list: LeaseLeasesResponse = self.call("/etcdserverpb.Lease/LeaseLeases", ()).await?;
+        Ok(list.leases.iter().map(|lease| lease.id).collect())
+    }
+
+    /// Commits writes together, and returns the revision after them.
+    pub(crate) async fn write(&self, success: Vec<RequestOp>) -> Result<i64, Status> {
+        let request = TxnRequest { compare: Vec::new(), success };
+        let response: TxnResponse = self.call("/etcdserverpb.KV/Txn", request).await?;
+        Ok(response.header.revision)
+    }
+
+    /// Discards the history before `revision`.
+    pub(crate) async fn compact(&self, revision: i64) -> Result<(), Status> {
+        self.call("/etcdserverpb.KV/Compact", CompactionRequest { revision }).await
+    }
+
+    /// The changes of all keys, from `start_revision` on.
+    pub(crate) async fn watch(
+        &self,
+        start_revision: i64,
+    ) -> Result<Streaming<WatchResponse>, Status> {
+        let create =
+            WatchCreateRequest { key: vec![0], range_end: vec![0], start_revision, fragment: true };
+        // etcd ends a watch whose request stream is closed.
+        let requests = stream::iter([WatchRequest { create }]).chain(stream::pending());
+        self.open("/etcdserverpb.Watch/Watch", requests).await
     }
 
     /// Renews a lease once. Fails if it has expired.
@@ -111,7 +157,7 @@ impl Client {
     }
 
     async fn ready(&self) -> Result<Grpc<Channel>, Status> {
-        let mut grpc = Grpc::new(self.0.clone());
+        let mut grpc = Grpc::new(self.0.clone()).max_decoding_message_size(LARGEST);
         grpc.ready().await.map_err(|error| Status::from_error(error.into()))?;
         Ok(grpc)
     }

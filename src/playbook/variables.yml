@@ -52,9 +52,16 @@
   playbooks: [bootstrap-from-backup, restore-etcd-v2, restore-files]
   variables:
     - name: backup
-      value: DIRECTORY
+      value: ID|latest|DIRECTORY
       required: true
-      about: The directory that `rrecover backup fetch --into` wrote.
+      about: A backup in the store, which needs `--identity`, or the directory that `rrecover backup fetch --into` wrote.
+
+- title: Backup of the snapshot
+  playbooks: [recover-control-plane, restore-cluster-state]
+  variables:
+    - name: backup
+      value: ID|latest|DIRECTORY
+      about: In place of `etcd_snapshot`, the snapshot of this backup. One in the store needs `--identity`.
 
 - title: Files to restore
   playbooks: [restore-files]

@@ -93,13 +93,10 @@ pub(super) fn read(text: &str) -> Result<KubeHost, FrameError> {
     let is = |name: &&&str| units.get(**name).is_some_and(|unit| *unit != Unit::Absent);
     let runtime = RUNTIMES.iter().find(is);
     let (certificates, kubeconfigs) = certificates::read(sections.lines("certificates"));
-    let kubelet_client = certificates
-        .iter()
-        .find_map(|one| one.common_name.strip_prefix("system:node:"))
-        .map(str::to_owned);
+    let node = certificates.iter().find_map(|one| one.common_name.strip_prefix("system:node:"));
     let tools = pairs("tools");
     Ok(KubeHost {
-        node: kubelet_client,
+        node: node.map(str::to_owned),
         rebuilding: !sections.lines("rebuilding").is_empty(),
         joining: !sections.lines("joining").is_empty(),
         machine: sections.lines("machine").concat(),

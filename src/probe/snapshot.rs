@@ -4,6 +4,7 @@
 use super::access::{EtcdAccess, is_denied};
 use super::error::AccessError;
 use super::tunnel;
+use crate::etcd_api::{Client, RangeRequest};
 use crate::formats::snapshot_file::PassingDigest;
 use bytes::Bytes;
 use std::time::Duration;
@@ -27,6 +28,25 @@ impl EtcdAccess {
             return Box::pin(root.stream(url, &into, silence)).await;
         }
         result
+    }
+
+    /// A client of the member at `url` that may read every key. It has read one through the quorum.
+    pub(crate) async fn client(&self, url: &str) -> Result<Client, AccessError> {
+        let connect = async |access: &Self| {
+            let client =
+                tunnel::connect(&*access.connection, url, access.credentials.as_ref()).await?;
+            let all =
+                RangeRequest { keys_only: true, ..RangeRequest::page([0], "\0".to_owned(), 1) };
+            client.range(all).await.map_err(|error| tunnel::refused(url, &error))?;
+            Ok::<_, AccessError>(client)
+        };
+        let client = connect(self).await;
+        if client.as_ref().is_err_and(|error| is_denied(&error.to_string()))
+            && let Some(root) = self.as_root().await
+        {
+            return connect(&root).await;
+        }
+        client
     }
 
     async fn stream(

@@ -2,12 +2,11 @@
 
 use super::journal::directory;
 use super::session::Session;
-use crate::backup::{Backup, Store};
+use crate::backup::{Backup, Settings};
 use crate::cluster::status::{ClusterStatus, DataContent, DataCopy};
 use crate::formats::snapshot_file::revision_of;
 use crate::journal::{Run, list};
 use jiff::Timestamp;
-use std::env;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -31,7 +30,9 @@ impl Session {
             status.hosts.keys().map(|host| run.directory.join(format!("etcd-snapshot-{host}.db")))
         });
         let mut copies: Vec<DataCopy> = files.filter_map(|file| snapshot(&file)).collect();
-        copies.extend(tokio::time::timeout(STORE_DEADLINE, newest_backup()).await.ok().flatten());
+        copies.extend(
+            tokio::time::timeout(STORE_DEADLINE, newest_backup(&self.sources)).await.ok().flatten(),
+        );
         copies
     }
 
@@ -57,11 +58,9 @@ fn snapshot(file: &Path) -> Option<DataCopy> {
     })
 }
 
-/// The newest backup in the store that the environment names, as it does for `rrecover backup`.
-async fn newest_backup() -> Option<DataCopy> {
-    let (place, cluster) =
-        (env::var("RRECOVER_BACKUP_STORE").ok()?, env::var("RRECOVER_BACKUP_CLUSTER").ok()?);
-    let store = Store::open(&place, &cluster).ok()?;
+/// The newest backup in the store of these inventories.
+async fn newest_backup(inventories: &[String]) -> Option<DataCopy> {
+    let store = Settings::of(inventories).ok()?.store()?.ok()?;
     let manifest = Backup::newest(&store, None, |_, _| ()).await.ok()?.manifest;
     Some(DataCopy {
         kind: "backup".to_owned(),

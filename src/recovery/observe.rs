@@ -155,7 +155,7 @@ impl Session {
             let slow = too_slow(&status);
             if !in_time || (!again && (looks > 1 || !slow)) {
                 let asks = wanted.goal == Goal::CheckUpgrade;
-                let backup = if asks { newest_backup().await } else { None };
+                let backup = if asks { newest_backup(&self.sources).await } else { None };
                 let mut status = ClusterStatus {
                     backup,
                     copies: Box::pin(self.copies(&status)).await,

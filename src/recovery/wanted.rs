@@ -2,10 +2,10 @@
 
 use super::session::Session;
 use crate::backup;
-use crate::cluster::decision::{OpenedBackup, SnapshotFile, WantedCluster};
+use crate::cluster::decision::{OpenedBackup, SnapshotFile, WantedCluster, WantedHost};
 use crate::cluster::goal::Goal;
 use crate::cluster::groups::{BROKEN_CONTROL_PLANE, BROKEN_ETCD};
-use crate::cluster::wanted;
+use crate::cluster::{url, wanted};
 use crate::distribution;
 use crate::error::{Failure, Kind, Problem, Problems, did_you_mean, near_matches};
 use crate::formats::snapshot_file;
@@ -56,7 +56,6 @@ impl Session {
         if wanted.goal == Goal::Bootstrap {
             wanted.backup = Some(self.backup(&first)?);
         }
-        wanted.snapshot_origin.clone_from(&self.snapshot_origin);
         let given = self.lookup(&first, "etcd_snapshot")?;
         // What the operator names takes the place of the backup's own, even where it is the same file.
         if let Some(backup) = wanted.backup.as_mut().filter(|_| given.is_some()) {
@@ -66,7 +65,11 @@ impl Session {
         if let Some(Value::String(path)) = given.or_else(saved) {
             let digest = self.lookup(&first, "etcd_snapshot_sha256")?;
             match snapshot(Path::new(&path), digest.as_ref()) {
-                Ok(file) => wanted.snapshot = Some(file),
+                Ok(file) => {
+                    wanted.snapshot_origin =
+                        self.snapshot_origin.clone().or_else(|| own_backup(&file, &wanted));
+                    wanted.snapshot = Some(file);
+                }
                 Err(failure) if self.only_looks() => {
                     self.go_on_without(Problem::new(failure.message))?;
                 }
@@ -92,6 +95,25 @@ impl Session {
         let given = self.lookup(&first.host, "skip_confirmation")?;
         wanted::truth("skip_confirmation", given.as_ref())
     }
+}
+
+/// The backup that a snapshot was fetched from, if it is of this cluster: the one that the cluster is rebuilt from, or
+/// one of a host that the inventory still has at the same address.
+fn own_backup(file: &SnapshotFile, wanted: &WantedCluster) -> Option<String> {
+    let manifest = backup::manifest_of(file)?;
+    let is_known = |saved: &backup::SavedHost| {
+        let same = |host: &&WantedHost| host.host == saved.host;
+        let node = wanted
+            .nodes
+            .iter()
+            .find(|node| node.host == saved.host)
+            .and_then(|node| node.address.clone());
+        let address = node.or_else(|| url::host(&wanted.hosts.iter().find(same)?.client_url));
+        address.is_some() && address == saved.address
+    };
+    let is_rebuilt_from = wanted.backup.as_ref().is_some_and(|backup| backup.id == manifest.id);
+    (is_rebuilt_from || manifest.hosts.iter().any(is_known))
+        .then(|| format!("backup {}", manifest.id))
 }
 
 /// A member that the inventory does not have is named by its own name or id; a mistyped host by nothing.

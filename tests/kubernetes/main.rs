@@ -20,6 +20,7 @@ mod crash_matrix;
 #[path = "../support/witness.rs"]
 mod witness;
 
+mod application;
 mod authority;
 mod bootstrapped;
 mod diagnosed;

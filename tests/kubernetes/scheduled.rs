@@ -1,4 +1,4 @@
-//! The `CronJob` of docs/examples takes a backup from inside the cluster.
+//! The workloads of docs/examples take backups from inside the cluster.
 
 use crate::keys::Keys;
 use crate::rehearsal::Rehearsal;
@@ -25,6 +25,27 @@ fn image(directory: &Path) -> String {
     let output = Command::new("sh").args(["-ec", &script]).output().unwrap();
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
     archive.to_string()
+}
+
+/// An example with directories of the worker as the store and the inventories, and with two clusters.
+fn example(name: &str) -> String {
+    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("docs/examples").join(name);
+    let line = |line: &str| match line.trim_start().split_once(':') {
+        Some(("volumeMounts", _)) => format!(
+            "{line}\n{}  - {{ name: store, mountPath: /store }}",
+            line.trim_end_matches("volumeMounts:")
+        ),
+        Some(("volumes", _)) => format!(
+            "{line}\n{}  - {{ name: store, hostPath: {{ path: /srv }} }}",
+            line.trim_end_matches("volumes:")
+        ),
+        _ => line.to_owned(),
+    };
+    let lines: Vec<String> = std::fs::read_to_string(path).unwrap().lines().map(line).collect();
+    lines
+        .join("\n")
+        .replace("completions: 100", "completions: 2")
+        .replace("persistentVolumeClaim: { claimName: clusters }", "hostPath: { path: /clusters }")
 }
 
 async fn a_cronjob_takes_a_backup() {
@@ -55,18 +76,9 @@ async fn a_cronjob_takes_a_backup() {
         keys.recipient("ours")
     );
     std::fs::write(scratch.path().join("backup.env"), environment).unwrap();
-    let example = Path::new(env!("CARGO_MANIFEST_DIR")).join("docs/examples/backup-cronjob.yml");
-    let example = std::fs::read_to_string(example).unwrap();
-    let manifest = example
-        .replace(
-            "volumeMounts:\n",
-            "volumeMounts:\n                - { name: store, mountPath: /store }\n",
-        )
-        .replace(
-            "  volumes:\n",
-            "  volumes:\n            - { name: store, hostPath: { path: /srv } }\n",
-        );
-    std::fs::write(scratch.path().join("cronjob.yml"), manifest).unwrap();
+    for name in ["backup-cronjob.yml", "backup-many-job.yml", "follow-deployment.yml"] {
+        std::fs::write(scratch.path().join(name), example(name)).unwrap();
+    }
     let copy = format!("src={}/ dest=/root/example/ mode=0600", scratch.path().display());
     std::fs::remove_dir_all(scratch.path().join("root")).unwrap();
     cluster.here(&["exec", "-i", &direct, "node1", "-m", "copy", "--", &copy]).exits(0);
@@ -75,7 +87,7 @@ async fn a_cronjob_takes_a_backup() {
         "create namespace rrecover",
         "-n rrecover create secret generic backup --from-env-file=/root/example/backup.env",
         "-n rrecover create secret generic files --from-file=/root/example/files",
-        "apply -f /root/example/cronjob.yml",
+        "apply -f /root/example/backup-cronjob.yml",
         "-n rrecover create job --from=cronjob/backup once",
     ] {
         cluster.kubectl("node1", command).await.unwrap();
@@ -87,4 +99,25 @@ async fn a_cronjob_takes_a_backup() {
     }
     let kept = cluster.on("node2", "ls /srv/lab/*/").await;
     assert!(kept.contains("manifest.json") && kept.contains("node1.etcd.db.zst.age"), "{kept}");
+
+    cluster.kubectl("node1", "apply -f /root/example/follow-deployment.yml").await.unwrap();
+    cluster
+        .on("node2", "timeout 120 sh -c 'until ls /srv/lab/changes/*/*.segment; do sleep 1; done'")
+        .await;
+    cluster.kubectl("node1", "-n rrecover delete deployment follow").await.unwrap();
+
+    // The lab stands for both clusters.
+    for number in 0..2 {
+        let copy = format!("src={}/inventory.yml dest=/clusters/{number}/", files.display());
+        cluster.on("node2", &format!("mkdir -p /clusters/{number}; echo RRECOVER_BACKUP_CLUSTER=shop-{number} >/clusters/{number}/rrecover-backup.cfg")).await;
+        cluster.here(&["exec", "-i", &direct, "node2", "-m", "copy", "--", &copy]).exits(0);
+    }
+    for command in [
+        r#"-n rrecover patch secret backup -p '{"data": {"RRECOVER_BACKUP_CLUSTER": null}}'"#,
+        "apply -f /root/example/backup-many-job.yml",
+        "-n rrecover wait --for=condition=complete --timeout=240s job/backup-many",
+    ] {
+        cluster.kubectl("node1", command).await.unwrap();
+    }
+    cluster.on("node2", "ls /srv/shop-0/*/manifest.json /srv/shop-1/*/manifest.json").await;
 }

@@ -59,6 +59,7 @@ mod preflight;
 mod quorum_kept;
 mod quorum_lost;
 mod read_only;
+mod recorded;
 mod rehearsal;
 mod released;
 mod replayed;

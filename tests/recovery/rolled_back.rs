@@ -13,7 +13,7 @@ slow!(a_cluster_goes_back_five_thousand_writes_and_watchers_hear_of_it);
 type Record = (Vec<u8>, Vec<u8>, i64, i64, i64);
 
 /// A client of the member on `host`, with the certificates that the lab made.
-async fn client(lab: &Rehearsal, host: &str) -> Client {
+pub(crate) async fn client(lab: &Rehearsal, host: &str) -> Client {
     let pki = |name: &str| std::fs::read(lab.directory().join("pki").join(name)).unwrap();
     let identity = Identity::from_pem(pki("admin-node1.pem"), pki("admin-node1-key.pem"));
     let authority = etcd_client::Certificate::from_pem(pki("ca.pem"));

@@ -24,6 +24,7 @@ pub(crate) fn rrecover(home: &Path, arguments: &[&str]) -> Command {
         .current_dir(home)
         .env("HOME", home)
         .env("XDG_STATE_HOME", home.join("state"))
+        .env_remove("XDG_CONFIG_HOME")
         .env_remove("SSH_AUTH_SOCK")
         .env_remove("RRECOVER_INVENTORY")
         .env_remove("ANSIBLE_INVENTORY")

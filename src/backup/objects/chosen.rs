@@ -4,7 +4,7 @@ use super::content::{digest, is_generated, strip};
 use super::read::Take;
 use super::{Api, Kind, Object, ReadError, text};
 use reqwest::Url;
-use serde_json::{Map, Value, json};
+use serde_json::{Map, Value};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Which objects are meant. What is not said does not matter.
@@ -31,6 +31,10 @@ pub struct Chosen {
     pub unread: BTreeMap<String, String>,
     /// The definitions that these objects need, by name.
     pub definitions: BTreeSet<String>,
+    /// The objects as the API server has them, with their owners and their status.
+    pub originals: BTreeMap<Object, Value>,
+    /// How many are left out because Kubernetes creates them again.
+    pub generated: usize,
 }
 
 impl Selection {
@@ -96,6 +100,8 @@ impl Chosen {
                 (object, value)
             });
         self.objects = objects.collect();
+        let moved = |(object, value)| (Object { namespace: namespace.to_owned(), ..object }, value);
+        self.originals = std::mem::take(&mut self.originals).into_iter().map(moved).collect();
     }
 
     /// Gives its namespaces another name.
@@ -124,9 +130,34 @@ impl Chosen {
     /// In an order in which each finds what it needs.
     pub fn in_order(&self) -> Vec<&Value> {
         let mut objects: Vec<_> = self.objects.iter().collect();
-        objects.sort_by_key(|(object, _)| rank(&object.kind));
+        // An operator starts its work when it sees its custom resource: what that owns has to be there by then.
+        let mut heights: BTreeMap<(&str, &str), u8> = BTreeMap::new();
+        for _ in 0..MOST_OWNERS {
+            for (object, original) in &self.originals {
+                let own =
+                    heights.get(&(text(original, "/kind"), &*object.name)).copied().unwrap_or(0);
+                for owner in
+                    owners(original).filter(|owner| text(owner, "/apiVersion").contains('.'))
+                {
+                    let height =
+                        heights.entry((text(owner, "/kind"), text(owner, "/name"))).or_default();
+                    *height = (own + 1).clamp(*height, MOST_OWNERS);
+                }
+            }
+        }
+        objects.sort_by_key(|(object, value)| {
+            (heights.get(&(text(value, "/kind"), &*object.name)).copied(), rank(&object.kind))
+        });
         objects.into_iter().map(|(_, value)| value).collect()
     }
+}
+
+/// How long a chain of owners is followed.
+const MOST_OWNERS: u8 = 5;
+
+/// The owner references of an object.
+pub(super) fn owners(object: &Value) -> impl Iterator<Item = &Value> {
+    object["metadata"]["ownerReferences"].as_array().into_iter().flatten()
 }
 
 /// First what others refer to, last what runs, and what judges new objects.
@@ -165,10 +196,11 @@ impl Take for Choosing {
             namespace: text(&item, "/metadata/namespace").to_owned(),
             name: text(&item, "/metadata/name").to_owned(),
         };
-        if is_generated(&item) {
+        if is_generated(&kind.name, &item) {
+            self.chosen.generated += 1;
             return;
         }
-        if let Some(reason) = is_over(&item) {
+        if let Some(reason) = is_over(&kind.name, &item) {
             self.chosen.left_out.push((object, reason));
             return;
         }
@@ -177,11 +209,16 @@ impl Take for Choosing {
             let group = group.trim_start_matches("/apis/").split('/').next().unwrap_or_default();
             self.chosen.definitions.insert(format!("{resource}.{group}"));
         }
-        prepare(&mut item);
         // Lists leave both out.
         let version = group.trim_start_matches("/apis/").trim_start_matches("/api/");
-        item["apiVersion"] = version.into();
-        item["kind"] = kind.name.split('.').next().into();
+        let name = |item: &mut Value| {
+            item["apiVersion"] = version.into();
+            item["kind"] = kind.name.split('.').next().into();
+        };
+        name(&mut item);
+        self.chosen.originals.insert(object.clone(), item.clone());
+        prepare(&kind.name, &mut item);
+        name(&mut item);
         self.chosen.objects.insert(object, item);
     }
 
@@ -192,22 +229,17 @@ impl Take for Choosing {
 }
 
 /// Why an object must not come back: it was about to go, or would do its work again.
-fn is_over(item: &Value) -> Option<&'static str> {
+fn is_over(kind: &str, item: &Value) -> Option<&'static str> {
     if !item["metadata"]["deletionTimestamp"].is_null() {
         return Some("it was being deleted");
     }
-    let phase = text(item, "/status/phase");
-    let completed = !item["status"]["completionTime"].is_null();
-    let conditions = item["status"]["conditions"].as_array().into_iter().flatten();
-    let failed = item["spec"].get("completions").is_some()
-        && conditions.into_iter().any(|one| one["type"] == "Failed" && one["status"] == "True");
-    let is_pod = item["spec"].get("containers").is_some();
-    let over = completed || failed || (is_pod && ["Failed", "Succeeded"].contains(&phase));
+    let over = kind == "Pod" && ["Failed", "Succeeded"].contains(&text(item, "/status/phase"));
     over.then_some("it has finished, and would run again")
 }
 
-/// Takes out what belonged to the object's former life, and what a new one is given by the cluster.
-fn prepare(item: &mut Value) {
+/// Takes out what belonged to the object's former life, and what a new one is given by the cluster. The plan
+/// puts back what of that can be kept.
+fn prepare(kind: &str, item: &mut Value) {
     let remove = |value: Option<&mut Value>, keys: &[&str]| {
         let map: Option<&mut Map<String, Value>> = value.and_then(Value::as_object_mut);
         if let Some(map) = map {
@@ -226,29 +258,33 @@ fn prepare(item: &mut Value) {
     ];
     remove(item.pointer_mut("/metadata/annotations"), &bound);
     strip(item, false);
-    if item["type"] == "kubernetes.io/service-account-token" {
-        // The tokens of an account that is gone; it gets new ones.
-        remove(Some(item), &["data"]);
-    }
-    if item["spec"]["clusterIP"] != "None" {
-        remove(item.get_mut("spec"), &["clusterIP", "clusterIPs"]);
-    }
-    // A claim for a volume that is gone would wait for it for ever.
-    remove(item.get_mut("spec"), &["nodeName", "volumeName"]);
-    if item["spec"]["finalizers"] == json!(["kubernetes"]) {
-        remove(item.get_mut("spec"), &["finalizers"]);
-    }
-    if item["spec"].get("completions").is_some() && item["spec"]["manualSelector"] != true {
-        let labels = ["controller-uid", "batch.kubernetes.io/controller-uid"];
-        remove(item.get_mut("spec"), &["selector"]);
-        remove(item.pointer_mut("/spec/template/metadata/labels"), &labels);
-        remove(item.pointer_mut("/metadata/labels"), &labels);
-    }
+    let of_spec: &[&str] = match kind {
+        "Secret" if item["type"] == "kubernetes.io/service-account-token" => {
+            // The tokens of an account that is gone; it gets new ones.
+            remove(Some(item), &["data"]);
+            &[]
+        }
+        "Service" if item["spec"]["clusterIP"] != "None" => &["clusterIP", "clusterIPs"],
+        "Pod" => &["nodeName", "ephemeralContainers"],
+        "PersistentVolumeClaim" => &["volumeName"],
+        // With the UID of a claim that is gone, the volume would be released and its disk deleted.
+        "PersistentVolume" => &["claimRef"],
+        "Namespace" => &["finalizers"],
+        "Job" if item["spec"]["manualSelector"] != true => {
+            let labels = ["controller-uid", "batch.kubernetes.io/controller-uid"];
+            remove(item.pointer_mut("/spec/template/metadata/labels"), &labels);
+            remove(item.pointer_mut("/metadata/labels"), &labels);
+            &["selector"]
+        }
+        _ => &[],
+    };
+    remove(item.get_mut("spec"), of_spec);
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use serde_json::json;
 
     #[test]
     fn what_belonged_to_a_former_life_is_taken_out() {
@@ -257,29 +293,28 @@ mod tests {
             "spec": {"clusterIP": "10.0.0.1", "clusterIPs": ["10.0.0.1"], "ports": [{"port": 80}]},
             "status": {"loadBalancer": {}},
         });
-        prepare(&mut service);
+        prepare("Service", &mut service);
         let left = json!({"metadata": {"name": "web"}, "spec": {"ports": [{"port": 80}]}});
         assert_eq!(service, left);
         let mut headless = json!({"metadata": {}, "spec": {"clusterIP": "None"}});
-        prepare(&mut headless);
+        prepare("Service", &mut headless);
         assert_eq!(headless["spec"]["clusterIP"], "None");
         let mut token = json!({"metadata": {}, "type": "kubernetes.io/service-account-token", "data": {"token": "x"}});
-        prepare(&mut token);
+        prepare("Secret", &mut token);
         assert_eq!(token.get("data"), None);
+        let custom =
+            json!({"metadata": {}, "spec": {"nodeName": "a", "volumeName": "b", "clusterIP": "c"}});
+        let mut prepared = custom.clone();
+        prepare("Widget.example.com", &mut prepared);
+        assert_eq!(prepared, custom);
     }
 
     #[test]
     fn what_has_ended_stays_ended() {
-        let job =
-            |status: Value| json!({"metadata": {}, "spec": {"completions": 1}, "status": status});
-        assert!(is_over(&job(json!({"completionTime": "now"}))).is_some());
-        let failed = json!({"conditions": [{"type": "Failed", "status": "True"}]});
-        assert!(is_over(&job(failed)).is_some());
-        assert_eq!(is_over(&job(json!({"active": 1}))), None);
-        let going = json!({"metadata": {"deletionTimestamp": "now"}});
-        assert!(is_over(&going).is_some());
-        let namespace = json!({"metadata": {}, "spec": {}, "status": {"phase": "Active"}});
-        assert_eq!(is_over(&namespace), None);
+        let ended = json!({"metadata": {}, "status": {"phase": "Succeeded"}});
+        assert!(is_over("Pod", &ended).is_some());
+        assert_eq!(is_over("Widget.example.com", &ended), None);
+        assert!(is_over("Secret", &json!({"metadata": {"deletionTimestamp": "now"}})).is_some());
     }
 
     #[test]

@@ -1,6 +1,6 @@
 //! What whole objects hold: of two that were written to at different times, whether that made them others.
 
-use super::inventory::{Key, all_of};
+use super::inventory::{Key, Metadata, all_of};
 use super::read::Take;
 use super::{Api, Kind, ReadError, Selection, text};
 use serde_json::Value;
@@ -75,7 +75,7 @@ impl Take for Reading {
             format!("{}/{}", text(&item, "/metadata/namespace"), text(&item, "/metadata/name"));
         let key = (Arc::clone(kind), place.into());
         if self.wanted.contains(&key) {
-            let counts = self.all || !is_generated(&item);
+            let counts = self.all || !is_generated(kind, &item);
             strip(&mut item, self.all);
             self.contents.digests.insert(key, counts.then(|| digest(&item)));
         }
@@ -88,19 +88,14 @@ impl Take for Reading {
     }
 }
 
-/// Whether a controller makes it anew: it has an owner that manages it, or every namespace has one.
-pub(super) fn is_generated(item: &Value) -> bool {
-    let owners = item["metadata"]["ownerReferences"].as_array();
-    let managed = owners.is_some_and(|all| all.iter().any(|owner| owner["controller"] == true));
+/// Whether Kubernetes creates it again by itself.
+pub(super) fn is_generated(kind: &str, item: &Value) -> bool {
     let said = ["apiVersion", "kind", "metadata"];
     let empty =
-        || item.as_object().is_some_and(|item| item.keys().all(|key| said.contains(&key.as_str())));
-    match text(item, "/metadata/name") {
-        OF_EVERY_NAMESPACE => true,
-        // A service account that nobody has changed.
-        MAYBE_UNCHANGED => managed || empty(),
-        _ => managed,
-    }
+        item.as_object().is_some_and(|item| item.keys().all(|key| said.contains(&key.as_str())));
+    let unchanged =
+        kind == "ServiceAccount" && text(item, "/metadata/name") == MAYBE_UNCHANGED && empty;
+    unchanged || Metadata::from(&item["metadata"]).is_generated(kind)
 }
 
 /// Takes out what differs between two objects that are the same to whoever wrote them.
@@ -174,12 +169,17 @@ mod tests {
 
     #[test]
     fn what_controllers_make_is_left_out() {
-        let owned = |controller: bool| json!({"metadata": {"name": "x", "ownerReferences": [{"controller": controller}]}});
-        assert!(is_generated(&owned(true)));
-        assert!(!is_generated(&owned(false)));
-        assert!(is_generated(&json!({"metadata": {"name": "default"}})));
-        assert!(!is_generated(&json!({"metadata": {"name": "default"}, "roleRef": {}})));
-        assert!(is_generated(&json!({"metadata": {"name": "kube-root-ca.crt"}, "data": {}})));
+        let owned = |by: &str| {
+            let owner = json!({"controller": true, "apiVersion": by});
+            json!({"metadata": {"name": "x", "ownerReferences": [owner]}})
+        };
+        assert!(is_generated("Pod", &owned("apps/v1")));
+        assert!(!is_generated("Pod", &owned("example.com/v1")));
+        assert!(!is_generated("Secret", &owned("apps/v1")));
+        assert!(is_generated("ServiceAccount", &json!({"metadata": {"name": "default"}})));
+        assert!(!is_generated("ConfigMap", &json!({"metadata": {"name": "default"}})));
+        let root = json!({"metadata": {"name": "kube-root-ca.crt"}, "data": {}});
+        assert!(is_generated("ConfigMap", &root));
     }
 
     #[test]

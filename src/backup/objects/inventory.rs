@@ -20,6 +20,8 @@ pub struct Inventory {
     pub counts: BTreeMap<Arc<str>, usize>,
     /// Kinds that could not be listed, and why.
     pub unread: BTreeMap<Arc<str>, String>,
+    /// How many were not counted because Kubernetes creates them itself.
+    pub generated: usize,
 }
 
 /// An object's kind, and its namespace and name with a `/` between.
@@ -120,9 +122,11 @@ impl<F: FnMut(Key, Seen) + Send + 'static> Take for Listing<F> {
 impl<F: FnMut(Key, Seen)> Listing<F> {
     fn add(&mut self, path: &str, metadata: &Metadata) {
         let Some(kind) = self.kinds.get(path) else { return };
-        if self.all || !metadata.is_generated() {
+        if self.all || !metadata.is_generated(kind) {
             *self.inventory.counts.entry(Arc::clone(kind)).or_default() += 1;
             (self.each)(metadata.key(kind), metadata.seen());
+        } else {
+            self.inventory.generated += 1;
         }
     }
 }
@@ -150,7 +154,7 @@ struct Listed {
 }
 
 #[derive(Clone, PartialEq, Message)]
-struct Metadata {
+pub(super) struct Metadata {
     #[prost(string, tag = "1")]
     name: String,
     #[prost(string, tag = "3")]
@@ -161,6 +165,8 @@ struct Metadata {
     version: String,
     #[prost(message, optional, tag = "8")]
     made: Option<Time>,
+    #[prost(btree_map = "string, string", tag = "11")]
+    labels: BTreeMap<String, String>,
     #[prost(message, repeated, tag = "13")]
     owners: Vec<Owner>,
     #[prost(message, repeated, tag = "17")]
@@ -174,15 +180,19 @@ struct Time {
     seconds: i64,
 }
 
-#[derive(Clone, Copy, PartialEq, Message)]
+#[derive(Clone, PartialEq, Message)]
 struct Owner {
+    #[prost(string, tag = "5")]
+    api_version: String,
     #[prost(bool, tag = "6")]
     controller: bool,
 }
 
 /// Somebody who has written to an object, and when they did so last.
-#[derive(Clone, Copy, PartialEq, Message)]
+#[derive(Clone, PartialEq, Message)]
 struct Writer {
+    #[prost(string, tag = "1")]
+    manager: String,
     #[prost(message, optional, tag = "4")]
     time: Option<Time>,
 }
@@ -201,20 +211,47 @@ impl From<&Value> for Metadata {
             uid: text("uid"),
             version: text("resourceVersion"),
             made: time(&value["creationTimestamp"]),
+            labels: serde_json::from_value(value["labels"].clone()).unwrap_or_default(),
             owners: list("ownerReferences")
-                .map(|owner| Owner { controller: owner["controller"] == true })
+                .map(|owner| Owner {
+                    api_version: super::text(owner, "/apiVersion").to_owned(),
+                    controller: owner["controller"] == true,
+                })
                 .collect(),
             writers: list("managedFields")
-                .map(|writer| Writer { time: time(&writer["time"]) })
+                .map(|writer| Writer {
+                    manager: super::text(writer, "/manager").to_owned(),
+                    time: time(&writer["time"]),
+                })
                 .collect(),
         }
     }
 }
 
 impl Metadata {
-    /// Whether a controller makes it anew.
-    fn is_generated(&self) -> bool {
-        self.name == OF_EVERY_NAMESPACE || self.owners.iter().any(|owner| owner.controller)
+    /// Whether one of Kubernetes' own controllers creates it again. An operator may create something only once, or
+    /// differently each time, such as a password.
+    pub(super) fn is_generated(&self, kind: &str) -> bool {
+        match kind {
+            "ConfigMap" => self.name == OF_EVERY_NAMESPACE,
+            "ControllerRevision" | "Job" | "Pod" | "ReplicaSet" | "ResourceClaim" => {
+                self.owners.iter().any(|owner| owner.controller && !owner.api_version.contains('.'))
+            }
+            "APIService" | "EndpointSlice" | "Endpoints" => {
+                let managed = |(name, value): (&String, &String)| {
+                    name == "kube-aggregator.kubernetes.io/automanaged"
+                        || name.ends_with(".kubernetes.io/managed-by")
+                            && (value.ends_with("-controller.k8s.io")
+                                || value == "endpoint-controller")
+                };
+                let is_own = |writer: &Writer| {
+                    ["kube-apiserver", "kube-controller-manager"].contains(&&*writer.manager)
+                };
+                self.labels.iter().any(managed)
+                    || !self.writers.is_empty() && self.writers.iter().all(is_own)
+            }
+            _ => false,
+        }
     }
 
     fn key(&self, kind: &Arc<str>) -> Key {
@@ -259,11 +296,24 @@ mod tests {
     }
 
     #[test]
-    fn what_controllers_make_is_left_out() {
-        let is_generated = |value: Value| Metadata::from(&value).is_generated();
-        let owned = |controller: bool| json!({"ownerReferences": [{"controller": controller}]});
-        assert!(is_generated(owned(true)) && !is_generated(owned(false)));
-        assert!(is_generated(json!({"name": "kube-root-ca.crt"})));
+    fn only_what_the_controllers_of_kubernetes_create_is_left_out() {
+        let owned = |version: &str| json!({"ownerReferences": [{"apiVersion": version, "controller": true}]});
+        let written = |manager: &str| json!({"managedFields": [{"manager": manager}]});
+        for (kind, metadata, generated) in [
+            ("Pod", owned("apps/v1"), true),
+            ("Pod", owned("example.com/v1"), false),
+            ("Secret", owned("example.com/v1"), false),
+            ("PersistentVolumeClaim", owned("apps/v1"), false),
+            ("ConfigMap", json!({"name": "kube-root-ca.crt"}), true),
+            ("Endpoints", written("kube-controller-manager"), true),
+            ("EndpointSlice", written("kubectl-create"), false),
+        ] {
+            assert_eq!(
+                Metadata::from(&metadata).is_generated(kind),
+                generated,
+                "{kind} {metadata}"
+            );
+        }
     }
 
     /// Lists one page, and gives what was counted and seen.

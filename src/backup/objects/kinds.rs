@@ -24,12 +24,9 @@ impl Kind {
 }
 
 /// What others make anew by themselves: of no use in a comparison.
-const GENERATED: [&str; 10] = [
-    "apiservices",
+const GENERATED: [&str; 7] = [
     "csinodes",
     "csistoragecapacities",
-    "endpoints",
-    "endpointslices",
     "events",
     "ipaddresses",
     "leases",

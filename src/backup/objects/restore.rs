@@ -1,8 +1,22 @@
 //! Restores chosen objects from a snapshot into the running cluster.
 
-use super::{Api, Chosen, Kind as ObjectKind, Living, Object, Selection, kinds};
+use super::chosen::owners;
+use super::plan::{NEEDED, Originals, hold_status, keep_addresses, needs};
+use super::readiness::{KINDS, unready};
+use super::sequel::Sequel;
+use super::volumes::{VOLUME, Volumes, bind};
+use super::{Api, Chosen, Kind as ObjectKind, Living, Object, Selection, kinds, text};
 use crate::backup::{Console, ControlPlane, Source};
 use crate::error::{Failure, Kind};
+use serde_json::Value;
+use std::collections::BTreeSet;
+use std::time::{Duration, Instant};
+
+/// The kinds without which other objects cannot even be tried.
+const GROUND: [&str; 2] = ["Namespace", "CustomResourceDefinition"];
+const BINDING: &str = "ClusterRoleBinding";
+/// Between two looks at what was restored.
+const POLL: Duration = Duration::from_secs(2);
 
 /// Which objects to restore, and how.
 pub(crate) struct ObjectRestore {
@@ -15,14 +29,20 @@ pub(crate) struct ObjectRestore {
     pub(crate) yes: bool,
     /// Only list what would be restored.
     pub(crate) check: bool,
+    /// How long claims and workloads may take to be ready; zero leaves them unchecked.
+    pub(crate) wait: Duration,
 }
 
 /// What goes back.
 struct Return {
     kinds: Vec<ObjectKind>,
-    /// Namespaces and definitions of custom resources, which the others need.
+    /// What is selected in the cluster, where the namespace may have another name.
+    selection: Selection,
+    /// Namespaces, definitions of custom resources and classes, which the others need.
     ground: Chosen,
     chosen: Chosen,
+    /// The snapshot's cluster-wide objects that namespaces refer to.
+    global: Chosen,
 }
 
 impl ObjectRestore {
@@ -56,27 +76,57 @@ impl Object {
 
 impl Return {
     async fn read(snapshot: &Api<'_>, request: &ObjectRestore) -> Result<Self, Failure> {
-        let kinds = kinds(snapshot, false).await?;
+        let mut kinds = kinds(snapshot, false).await?;
+        let mut ground =
+            Chosen::of(snapshot, &only(&kinds, &GROUND), &Selection::default()).await?;
+        in_stored_versions(&mut kinds, &ground);
         let mut chosen = Chosen::of(snapshot, &kinds, &request.selection).await?;
-        if let Some((kind, reason)) = chosen.unread.first_key_value() {
+        // A built-in kind that cannot be read is encrypted, and its absence would break the others.
+        let is_fatal = |kind: &&String| !kind.contains('.') || chosen.objects.is_empty();
+        if let Some((kind, reason)) = chosen.unread.iter().find(|(kind, _)| is_fatal(kind)) {
             let message = format!("{kind} cannot be read from the snapshot: {reason}");
             return Err(Failure::new(Kind::Refused, message)
                 .hint("nothing was changed; `--kind KIND` restores only one kind"));
         }
         if chosen.objects.is_empty() {
-            return Err(Failure::new(Kind::Refused, "the snapshot has no such objects")
-                .hint("`rrecover backup open SNAPSHOT -- kubectl get …` shows what it has"));
+            let mut failure =
+                Failure::new(Kind::Refused, "the snapshot has no such objects to restore");
+            failure.causes = left_out(&chosen);
+            return Err(
+                failure.hint("`rrecover backup open SNAPSHOT -- kubectl get …` shows what it has")
+            );
         }
-        let mut ground = Chosen::of(snapshot, &grounds(&kinds), &Selection::default()).await?;
+        let names: Vec<&str> =
+            NEEDED.iter().map(|(kind, _)| *kind).chain([VOLUME, BINDING]).collect();
+        let global = Chosen::of(snapshot, &only(&kinds, &names), &Selection::default()).await?;
         ground.objects.retain(|object, _| match object.kind.as_str() {
             "Namespace" => chosen.objects.keys().any(|one| one.namespace == object.name),
             _ => chosen.definitions.contains(&object.name),
         });
+        let mut needed = BTreeSet::new();
+        chosen
+            .objects
+            .iter()
+            .filter(|(object, _)| !object.kind.contains('.'))
+            .for_each(|(_, value)| needs(value, &mut needed));
+        needed.retain(|object| !chosen.objects.contains_key(object));
+        ground.objects.extend(
+            needed
+                .into_iter()
+                .filter_map(|object| Some((object.clone(), global.objects.get(&object)?.clone()))),
+        );
         if let Some(name) = &request.rename_namespace {
             chosen.move_to(name);
             ground.rename_namespace(name);
         }
-        Ok(Self { kinds, ground, chosen })
+        let selection = Selection {
+            namespace: request
+                .rename_namespace
+                .clone()
+                .or_else(|| request.selection.namespace.clone()),
+            ..request.selection.clone()
+        };
+        Ok(Self { kinds, selection, ground, chosen, global })
     }
 
     async fn restore(
@@ -85,77 +135,138 @@ impl Return {
         request: &ObjectRestore,
         console: &dyn Console,
     ) -> Result<String, Failure> {
-        let now = self.compare(living, request).await?;
-        for (object, reason) in &self.chosen.left_out {
-            console.talk(&format!("{} is left out: {reason}", object.label()));
+        let (now, volumes) = self.compare(living, request).await?;
+        for line in left_out(&self.chosen) {
+            console.talk(&line);
         }
         let count = self.ground.objects.len() + self.chosen.objects.len();
-        if count == 0 {
+        if count == 0 && self.sequel(living).await?.is_empty() {
             return Ok("the cluster has all of it, just as the snapshot has it".to_owned());
         }
         for object in self.ground.objects.keys().chain(self.chosen.objects.keys()) {
             let verb = if now.objects.contains_key(object) { "change" } else { "create" };
             console.talk(&format!("{verb}  {}", object.label()));
         }
+        for volume in &volumes.reserved {
+            console.talk(&format!(
+                "reserve {VOLUME} {} for its claim",
+                text(volume, "/metadata/name")
+            ));
+        }
+        volumes.notes.iter().for_each(|note| console.talk(&format!("warning: {note}")));
         if request.check {
             return Ok(format!("{} would be restored; nothing was changed", objects(count)));
         }
-        let question = format!("Create or change {} in the live cluster?", objects(count));
+        let question = match count {
+            0 => "Give the restored objects their owners and their status?".to_owned(),
+            _ => format!("Create or change {} in the live cluster?", objects(count)),
+        };
         if !request.yes {
             agreed(console, question, "--yes").await?;
         }
-        self.apply(living, request, console).await?;
-        Ok(format!("restored {}", objects(count)))
+        self.apply(living, &volumes, request, console).await?;
+        let sequel = self.sequel(living).await?;
+        sequel.orphans.iter().for_each(|line| console.talk(line));
+        let mut problems = sequel.write(living, &self.kinds).await?;
+        problems.extend(self.chosen.unread.keys().map(|kind| format!("{kind} was not restored")));
+        problems.extend(self.wait(living, request.wait, console).await?);
+        let restored = format!("restored {}", objects(count));
+        if problems.is_empty() {
+            return Ok(restored);
+        }
+        let failure =
+            Failure::new(Kind::Unverified, format!("{restored}, but not everything works"));
+        Err(Failure { causes: problems, ..failure }
+            .hint("`kubectl describe` and `kubectl get events` show why; the objects stay"))
     }
 
-    /// Leaves out what the cluster has; gives what is there of the rest.
+    /// Leaves out what the cluster has, and fits the rest to it. Returns what it has of the selection.
     async fn compare(
         &mut self,
         living: Living<'_>,
         request: &ObjectRestore,
-    ) -> Result<Chosen, Failure> {
+    ) -> Result<(Chosen, Volumes), Failure> {
         let api = Api::Living(living);
-        let there = Chosen::of(&api, &grounds(&self.kinds), &Selection::default()).await?;
-        let going = |object: &Object| there.left_out.iter().any(|(left, _)| left == object);
-        if let Some(object) = self.ground.objects.keys().find(|object| going(object)) {
+        let shared = [VOLUME, BINDING, "PersistentVolumeClaim", "Service"];
+        let names: Vec<&str> =
+            NEEDED.iter().map(|(kind, _)| *kind).chain(GROUND).chain(shared).collect();
+        let there = Chosen::of(&api, &only(&self.kinds, &names), &Selection::default()).await?;
+        // Without them, nothing is known of which volumes are free.
+        if let Some((kind, reason)) = there.unread.first_key_value() {
+            return Err(Failure::new(
+                Kind::HostFailed,
+                format!("the cluster does not list {kind}: {reason}"),
+            )
+            .hint("nothing was changed"));
+        }
+        let claimed = self
+            .chosen
+            .originals
+            .values()
+            .map(|claim| Object::global(VOLUME, text(claim, "/spec/volumeName")));
+        let needed: Vec<Object> = self
+            .ground
+            .objects
+            .keys()
+            .chain(self.chosen.objects.keys())
+            .cloned()
+            .chain(claimed)
+            .collect();
+        if let Some((object, _)) = there.left_out.iter().find(|(object, _)| needed.contains(object))
+        {
             let message = format!("{} is still being deleted", object.label());
             return Err(Failure::new(Kind::Refused, message)
                 .hint("nothing was changed; wait until it is gone, and run the command again"));
         }
         self.ground.objects.retain(|object, _| !there.objects.contains_key(object));
-        let selection = Selection {
-            namespace: request
-                .rename_namespace
-                .clone()
-                .or_else(|| request.selection.namespace.clone()),
-            ..request.selection.clone()
-        };
-        let now = Chosen::of(&api, &self.kinds, &selection).await?;
+        let now = Chosen::of(&api, &self.kinds, &self.selection).await?;
         self.chosen.without(&now);
-        Ok(now)
+        // Whether they are suspended is the sequel's affair.
+        self.chosen
+            .objects
+            .retain(|object, _| object.kind != "Job" || !now.objects.contains_key(object));
+        let is_copy = request.rename_namespace.is_some();
+        let mut volumes = bind(&mut self.chosen, &self.global, &there.originals, is_copy);
+        volumes.notes.extend(keep_addresses(&mut self.chosen, &there.originals, is_copy));
+        hold_status(&mut self.chosen, &now);
+        // A binding may have been deleted on purpose, and gives rights in the whole cluster.
+        let is_ours = |subject: &Value| {
+            self.selection.kind.is_none()
+                && self.selection.namespace.as_deref() == subject["namespace"].as_str().or(Some(""))
+        };
+        for (object, binding) in
+            self.global.objects.iter().filter(|(object, _)| !there.objects.contains_key(object))
+        {
+            if binding["subjects"].as_array().is_some_and(|subjects| subjects.iter().any(is_ours)) {
+                volumes.notes.push(format!(
+                    "{} is gone too; to restore it: `--kind {BINDING} --name {}`",
+                    object.label(),
+                    object.name
+                ));
+            }
+        }
+        Ok((now, volumes))
     }
 
     /// The ground first: without it, nothing else can even be tried.
     async fn apply(
         &self,
         living: Living<'_>,
+        volumes: &Volumes,
         request: &ObjectRestore,
         console: &dyn Console,
     ) -> Result<(), Failure> {
-        let ground = self.ground.in_order();
-        if !ground.is_empty() {
-            living
-                .apply(&ground, false, false)
-                .await?
-                .map_err(|words| refused(&words, "nothing"))?;
-        }
+        living
+            .apply(&self.ground.in_order(), false, false)
+            .await?
+            .map_err(|words| refused(&words, "nothing"))?;
         let names: Vec<String> = self.ground.objects.keys().map(Object::label).collect();
         let made = if names.is_empty() { "nothing".to_owned() } else { names.join(", ") };
         let (objects, mut force) = (self.chosen.in_order(), request.force_conflicts);
-        if objects.is_empty() {
-            return Ok(());
-        }
-        let mut tried = living.apply(&objects, true, force).await?;
+        // A pod is refused while its service account does not exist.
+        let others: Vec<&Value> =
+            objects.iter().copied().filter(|value| value["kind"] != "Pod").collect();
+        let mut tried = living.apply(&others, true, force).await?;
         if let Err(words) = &tried
             && words.contains("conflict")
             && !force
@@ -164,11 +275,111 @@ impl Return {
             let agreed = agreed(console, question, "--force-conflicts").await;
             agreed.map_err(|failure| failure.hint(format!("{made} was created")))?;
             force = true;
-            tried = living.apply(&objects, true, force).await?;
+            tried = living.apply(&others, true, force).await?;
         }
         tried.map_err(|words| refused(&words, &made))?;
+        for volume in &volumes.reserved {
+            let path = format!("/api/v1/persistentvolumes/{}", text(volume, "/metadata/name"));
+            living.replace(&path, volume).await?.map_err(|words| refused(&words, &made))?;
+        }
         let applied = living.apply(&objects, false, force).await?;
         applied.map_err(|words| refused(&words, "a part of them"))
+    }
+
+    /// What the cluster has of these kinds, in the selected namespace and outside of all.
+    async fn living(&self, living: Living<'_>, names: &[&str]) -> Result<Originals, Failure> {
+        let (api, kinds) = (Api::Living(living), only(&self.kinds, names));
+        let (inside, outside): (Vec<_>, Vec<_>) =
+            kinds.into_iter().partition(|kind| kind.namespaced);
+        let selection =
+            Selection { namespace: self.selection.namespace.clone(), ..Selection::default() };
+        let mut all = Chosen::of(&api, &inside, &selection).await?.originals;
+        all.extend(Chosen::of(&api, &outside, &Selection::default()).await?.originals);
+        Ok(all)
+    }
+
+    async fn sequel(&self, living: Living<'_>) -> Result<Sequel, Failure> {
+        let originals = &self.chosen.originals;
+        let has_more = |(object, value): &(&Object, &Value)| {
+            owners(value).next().is_some() || object.kind == "Job" || object.kind.contains('.')
+        };
+        let concerned = originals.iter().filter(has_more);
+        let of_owners = originals.values().flat_map(owners).map(|owner| text(owner, "/kind"));
+        let names: Vec<&str> =
+            concerned.map(|(_, value)| text(value, "/kind")).chain(of_owners).collect();
+        if names.is_empty() {
+            return Ok(Sequel::default());
+        }
+        Ok(Sequel::of(originals, &self.living(living, &names).await?))
+    }
+
+    /// Waits until what was restored is bound or ready, and returns a sentence for each object that is not.
+    async fn wait(
+        &self,
+        living: Living<'_>,
+        longest: Duration,
+        console: &dyn Console,
+    ) -> Result<Vec<String>, Failure> {
+        let end = Instant::now() + longest;
+        let mut said = false;
+        while !longest.is_zero()
+            && self.chosen.objects.keys().any(|object| KINDS.contains(&&*object.kind))
+        {
+            let now = self.living(living, &KINDS).await?;
+            let line =
+                |object: &Object| Some(format!("{}: {}", object.label(), unready(object, &now)?));
+            let left: Vec<String> = self.chosen.objects.keys().filter_map(line).collect();
+            if left.is_empty() || Instant::now() >= end {
+                return Ok(left);
+            }
+            if !std::mem::replace(&mut said, true) {
+                console.talk(&format!(
+                    "waiting up to {} s for claims and workloads",
+                    longest.as_secs()
+                ));
+            }
+            tokio::time::sleep(POLL).await;
+        }
+        Ok(Vec::new())
+    }
+}
+
+/// A sentence for everything of the selection that is not restored.
+fn left_out(chosen: &Chosen) -> Vec<String> {
+    let named = chosen
+        .left_out
+        .iter()
+        .map(|(object, reason)| format!("{} is left out: {reason}", object.label()));
+    let unread = chosen.unread.iter().map(|(kind, reason)| {
+        format!("warning: {kind} is left out, as it cannot be read: {reason}")
+    });
+    let generated = (chosen.generated > 0).then(|| {
+        format!(
+            "left out: {} that Kubernetes creates again, and events and leases",
+            objects(chosen.generated)
+        )
+    });
+    named.chain(unread).chain(generated).collect()
+}
+
+/// Has custom resources read in the version in which they are stored. Any other may need a conversion webhook, which
+/// the snapshot's API server cannot call.
+fn in_stored_versions(kinds: &mut [ObjectKind], definitions: &Chosen) {
+    for spec in definitions.objects.values().map(|definition| &definition["spec"]) {
+        let mut versions = spec["versions"].as_array().into_iter().flatten();
+        let Some(stored) =
+            versions.find(|version| version["storage"] == true && version["served"] == true)
+        else {
+            continue;
+        };
+        let (group, plural) =
+            (format!("/apis/{}/", text(spec, "/group")), text(spec, "/names/plural"));
+        for kind in kinds
+            .iter_mut()
+            .filter(|kind| kind.path.starts_with(&group) && kind.resource() == plural)
+        {
+            kind.path = format!("{group}{}/{plural}", text(stored, "/name"));
+        }
     }
 }
 
@@ -176,10 +387,11 @@ fn objects(count: usize) -> String {
     if count == 1 { "1 object".to_owned() } else { format!("{count} objects") }
 }
 
-/// The kinds that others need.
-fn grounds(kinds: &[ObjectKind]) -> Vec<ObjectKind> {
-    let names = ["Namespace", "CustomResourceDefinition"];
-    kinds.iter().filter(|kind| names.contains(&kind.name.as_str())).cloned().collect()
+/// The kinds with these names, which have no group.
+fn only(kinds: &[ObjectKind], names: &[&str]) -> Vec<ObjectKind> {
+    let is_named =
+        |kind: &&ObjectKind| names.contains(&kind.name.split('.').next().unwrap_or_default());
+    kinds.iter().filter(is_named).cloned().collect()
 }
 
 async fn agreed(console: &dyn Console, question: String, option: &str) -> Result<(), Failure> {

@@ -3,7 +3,8 @@
 use super::{Material, Twin, TwinError};
 use crate::backup::console::{Console, fetch, newest};
 use crate::backup::{
-    Api, Backup, Comparison, Content, Host, Identities, Living, Part, Store, Trusted,
+    Api, Backup, Comparison, Content, Host, Identities, Living, Manifest, Part, Replay, Store,
+    Trusted, manifest_in, opened,
 };
 use crate::cluster::decision::OpenedBackup;
 use crate::cluster::kube::paths::KubePaths;
@@ -11,6 +12,7 @@ use crate::cluster::paths::EtcdPaths;
 use crate::error::{Failure, Kind};
 use crate::transport::Pool;
 use std::path::{Path, PathBuf};
+use tempfile::TempDir;
 use tokio::io::{AsyncWriteExt as _, DuplexStream, duplex};
 
 /// What may wait between the store and the host.
@@ -22,8 +24,29 @@ pub(crate) enum Source {
     Snapshot(PathBuf),
     /// What `backup fetch` made of a backup.
     Fetched(OpenedBackup),
+    /// The same for a recorded moment, with its manifest and the temporary directory that it is in.
+    Replayed(OpenedBackup, Box<(Manifest, TempDir)>),
     /// A backup in the store, the newest one without an ID.
     Stored { store: Store, signers: Trusted, identities: Identities, id: Option<String> },
+}
+
+impl Source {
+    /// The cluster at the point that `replay` names.
+    pub(crate) async fn replayed(replay: Replay<'_>) -> Result<Self, Failure> {
+        let directory =
+            tempfile::Builder::new().prefix("rrecover-").tempdir().map_err(|error| {
+                Failure::new(Kind::Usage, format!("cannot create a temporary directory: {error}"))
+                    .hint(
+                        "set TMPDIR to a directory with free space for three times etcd's database",
+                    )
+            })?;
+        let into = directory.path().join("opened");
+        let said = Replay { contents: &[Content::EtcdSnapshot, Content::Files], ..replay }
+            .fetch(&into)
+            .await?;
+        replay.console.talk(said.lines().last().unwrap_or_default());
+        Ok(Self::Replayed(opened(&into)?, Box::new((manifest_in(&into)?, directory))))
+    }
 }
 
 /// A connected control plane host, which can run a twin.
@@ -49,12 +72,9 @@ impl ControlPlane {
         console: &dyn Console,
     ) -> Result<Twin, Failure> {
         let twin = match source {
-            Source::Snapshot(path) => self.open_files(None, path).await?,
-            Source::Fetched(backup) => {
-                let snapshot = backup.snapshot.as_ref().ok_or_else(|| without_etcd(&backup.id))?;
-                let files = self.of_plane(&backup.hosts, |host| &host.host);
-                let files = files.map(|host| Path::new(&host.files));
-                self.open_files(files, Path::new(snapshot)).await?
+            Source::Snapshot(path) => self.open_files(None, path, true).await?,
+            Source::Fetched(backup) | Source::Replayed(backup, _) => {
+                self.open_fetched(backup, true).await?
             }
             Source::Stored { store, signers, identities, id } => {
                 let backup = match id {
@@ -99,14 +119,31 @@ impl ControlPlane {
         Ok(comparison)
     }
 
-    async fn open_files(&self, files: Option<&Path>, snapshot: &Path) -> Result<Twin, Failure> {
+    /// Opens what was fetched of a backup; `host_keys` as for [`Self::open_backup`].
+    pub(crate) async fn open_fetched(
+        &self,
+        backup: &OpenedBackup,
+        host_keys: bool,
+    ) -> Result<Twin, Failure> {
+        let snapshot = backup.snapshot.as_ref().ok_or_else(|| without_etcd(&backup.id))?;
+        let files = self.of_plane(&backup.hosts, |host| &host.host);
+        self.open_files(files.map(|host| Path::new(&host.files)), Path::new(snapshot), host_keys)
+            .await
+    }
+
+    async fn open_files(
+        &self,
+        files: Option<&Path>,
+        snapshot: &Path,
+        host_keys: bool,
+    ) -> Result<Twin, Failure> {
         let size = |path: &Path| std::fs::metadata(path).map(|file| file.len());
         let unreadable = |path: &Path, error: &std::io::Error| {
             Failure::new(Kind::Usage, format!("cannot read `{}`: {error}", path.display()))
         };
         let sized = |path| size(path).map_err(|error| unreadable(path, &error));
         let size = files.map_or(Ok(0), sized)?;
-        let material = Material { files: size, snapshot: sized(snapshot)?, host_keys: true };
+        let material = Material { files: size, snapshot: sized(snapshot)?, host_keys };
         let fill = async |into: &mut DuplexStream| {
             for path in files.into_iter().chain([snapshot]) {
                 let mut file =

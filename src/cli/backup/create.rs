@@ -1,6 +1,8 @@
 //! `rrecover backup create`: a snapshot of etcd and what its hosts are made of.
 
-use super::{StoreArgs, session};
+use super::session;
+use super::store::{HEADING, Located, StoreArgs, lacks};
+use crate::backup::settings::{RECIPIENTS, SIGN_WITH};
 use crate::backup::{Archive, BackupError, Manifest, Recipients, Store, Tag, Taking};
 use crate::cli::options::TargetOptions;
 use crate::cli::screen::{Screen, ask_secret};
@@ -8,6 +10,8 @@ use crate::cluster::decision::WantedCluster;
 use crate::cluster::goal::Goal;
 use crate::cluster::status::ClusterStatus;
 use crate::error::{Failure, Kind};
+use crate::journal::new_id;
+use crate::recovery::Session;
 use crate::report::mebibytes;
 use crate::transport::private_key;
 use clap::Args;
@@ -19,42 +23,84 @@ use std::sync::Arc;
 /// What `rrecover backup create` takes.
 #[derive(Debug, Args)]
 pub(super) struct CreateArgs {
-    #[command(flatten)]
-    store: StoreArgs,
-    /// Encrypt for this `age` public key, which `age-keygen` makes; may be repeated. Keep the private key off the
-    /// cluster.
-    #[arg(short, long = "recipient", value_name = "KEY", required = true)]
-    recipients: Vec<String>,
-    /// Sign with this SSH private key, so that a forged backup is never restored.
-    #[arg(long, value_name = "FILE")]
-    sign_with: PathBuf,
     /// What to back up.
     #[arg(short, long, value_delimiter = ',', value_enum, default_values = ["etcd", "control-plane", "programs"])]
     tags: Vec<Tag>,
     #[command(flatten)]
-    target: TargetOptions,
+    store: StoreArgs,
+    /// Encrypt for this `age` public key, which `age-keygen` makes; may be repeated. Keep the private key off the
+    /// cluster.
+    #[arg(short, long = "recipient", value_name = "KEY", help_heading = HEADING)]
+    recipients: Vec<String>,
+    /// Sign with this SSH private key, so that a forged backup is never restored.
+    #[arg(long, value_name = "FILE", help_heading = HEADING)]
+    sign_with: Option<PathBuf>,
+    #[command(flatten)]
+    pub(super) target: TargetOptions,
+}
+
+/// A store with the keys to write to it.
+pub(super) struct Writer<'a> {
+    pub(super) store: Store,
+    pub(super) recipients: Recipients,
+    pub(super) key: Arc<PrivateKey>,
+    tags: &'a [Tag],
+}
+
+impl CreateArgs {
+    /// Reads the keys and tries the store, so that what is mistyped is said before any host is contacted.
+    pub(super) async fn writer(&self, screen: &Screen) -> Result<Writer<'_>, Failure> {
+        let Located { place, cluster, settings } =
+            self.store.locate(&self.target.sources.inventory)?;
+        let saved =
+            || Some(settings.get(RECIPIENTS)?.split_whitespace().map(str::to_owned).collect());
+        let recipients =
+            Some(self.recipients.clone()).filter(|given| !given.is_empty()).or_else(saved);
+        let recipients =
+            recipients.ok_or_else(|| lacks("the key to encrypt for", "`--recipient KEY`"))?;
+        let key = self.sign_with.clone().or_else(|| settings.get(SIGN_WITH).map(PathBuf::from));
+        let key = key.ok_or_else(|| lacks("the key to sign with", "`--sign-with FILE`"))?;
+        Store::open(&place, &cluster)?;
+        let (recipients, key) = (Recipients::parse(&recipients)?, signing_key(&key)?);
+        let store = Store::for_writing(&place, &cluster).await?.watched(screen.meter());
+        store.backups().await?;
+        Ok(Writer { store, recipients, key, tags: &self.tags })
+    }
+}
+
+/// Every host that can be rebuilt from a backup later.
+pub(super) fn wanted(session: &Session) -> Result<WantedCluster, Failure> {
+    Ok(WantedCluster { goal: Goal::Bootstrap, ..session.wanted("recover-control-plane", None)? })
+}
+
+impl Writer<'_> {
+    /// Takes a backup, and returns it with what was seen of the hosts.
+    pub(super) async fn take(
+        &self,
+        session: &mut Session,
+        screen: &Screen,
+    ) -> Result<(Manifest, ClusterStatus), Failure> {
+        let (wanted, pool, id) = (wanted(session)?, session.pool()?, new_id());
+        let taken = async {
+            let status = session.observe(&pool, &wanted).await?;
+            let archive = Archive { store: &self.store, id: &id, recipients: &self.recipients };
+            let hosts = session.probe_hosts(&wanted)?;
+            let taking = Taking { archive, pool: &pool, hosts, status: &status, console: screen };
+            let manifest = taking.take(self.tags, &wanted).await?;
+            taking.archive.finish(&manifest, &self.key).await?;
+            screen.result(&summary(&manifest, &self.store));
+            Ok((manifest, status))
+        };
+        let taken = Box::pin(taken).await;
+        pool.close().await;
+        taken
+    }
 }
 
 /// Takes a backup. Exits with 4 or 2 when it lacks hosts that were off or failed.
 pub(super) async fn run(args: CreateArgs, screen: &Screen) -> Result<ExitCode, Failure> {
-    // What is mistyped is said before any host is contacted.
-    let store = args.store.open(screen)?;
-    let recipients = Recipients::parse(&args.recipients)?;
-    let key = signing_key(&args.sign_with)?;
-    store.backups().await?;
-    let mut session = session(&args.target)?;
-    // Every host that can be made anew from it later.
-    let goal = Goal::Bootstrap;
-    let wanted = WantedCluster { goal, ..session.wanted("recover-control-plane", None)? };
-    let pool = session.pool()?;
-    let status = session.observe(&pool, &wanted).await?;
-    let archive = Archive { store: &store, id: &session.run_id, recipients: &recipients };
-    let hosts = session.probe_hosts(&wanted)?;
-    let taking = Taking { archive, pool: &pool, hosts, status: &status, console: screen };
-    let manifest = taking.take(&args.tags, &wanted).await?;
-    taking.archive.finish(&manifest, &key).await?;
-    pool.close().await;
-    screen.result(&summary(&manifest, &store));
+    let writer = args.writer(screen).await?;
+    let (manifest, status) = writer.take(&mut session(&args.target)?, screen).await?;
     Ok(exit_code(&manifest, &status))
 }
 

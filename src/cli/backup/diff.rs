@@ -20,7 +20,7 @@ pub(super) struct DiffArgs {
     /// What to compare it with: `live`, the cluster as it is now, or another snapshot or backup.
     #[arg(long, value_name = "SNAPSHOT|BACKUP", default_value = "live")]
     against: String,
-    /// Also compare what the cluster makes by itself: events, leases, endpoints, what controllers own, and the status of
+    /// Also compare what the cluster makes by itself: events, leases, what its own controllers create, and the status of
     /// every object.
     #[arg(long)]
     all: bool,
@@ -35,10 +35,16 @@ pub(super) struct DiffArgs {
 
 /// Lists both sides and names what differs.
 pub(super) async fn run(args: DiffArgs, screen: &Screen) -> Result<String, Failure> {
-    let source = args.stored.source(args.from.as_deref(), screen).await?;
+    let source = args
+        .stored
+        .source(args.from.as_deref(), &args.place.target.sources.inventory, screen)
+        .await?;
     let other = match args.against.as_str() {
         "live" => None,
-        other => Some(args.stored.source(Some(other), screen).await?),
+        other => {
+            let stored = StoredArgs { at: None, ..args.stored.clone() };
+            Some(stored.source(Some(other), &args.place.target.sources.inventory, screen).await?)
+        }
     };
     let place = args.place.reach().await?;
     let compared = place.compare(&source, other.as_ref(), args.all, screen).await;
@@ -51,6 +57,14 @@ pub(super) async fn run(args: DiffArgs, screen: &Screen) -> Result<String, Failu
         OutputForm::Human => {
             let other = if args.against == "live" { "now" } else { "in the other" };
             let head = format!("{} objects in the snapshot, {} {other}", snapshot.len(), now.len());
+            let head = match snapshot.generated + now.generated {
+                0 => head,
+                _ => format!(
+                    "{head}\nnot compared: {} and {} that Kubernetes creates itself, and all events and leases; `--all` \
+                     includes them",
+                    snapshot.generated, now.generated
+                ),
+            };
             format!("{head}\n{}", in_words(&difference))
         }
         OutputForm::Json => serde_json::to_string(&difference)

@@ -1,7 +1,7 @@
 //! `rrecover backup fetch`: the parts of a backup as files, to restore from.
 
-use super::SignedArgs;
-use crate::backup::{Identities, download};
+use super::source::StoredArgs;
+use super::store::InventoryArg;
 use crate::cli::screen::Screen;
 use crate::error::Failure;
 use clap::Args;
@@ -10,20 +10,19 @@ use std::path::PathBuf;
 /// What `rrecover backup fetch` takes.
 #[derive(Debug, Args)]
 pub(super) struct FetchArgs {
-    #[command(flatten)]
-    signed: SignedArgs,
-    /// Decrypt with this private key file of `age`.
-    #[arg(long, value_name = "FILE")]
-    identity: PathBuf,
+    /// The backup's ID [default: the newest usable backup that these keys signed].
+    id: Option<String>,
     /// A new directory for the files. It will contain every Secret of the cluster: delete it afterwards.
     #[arg(long, value_name = "DIRECTORY")]
     into: PathBuf,
+    #[command(flatten)]
+    of: InventoryArg,
+    #[command(flatten)]
+    stored: StoredArgs,
 }
 
 /// Opens every part into a file of its own, and names them.
 pub(super) async fn run(args: &FetchArgs, screen: &Screen) -> Result<String, Failure> {
-    let store = args.signed.store.open(screen)?;
-    let identities = Identities::read(&args.identity)?;
-    let backup = args.signed.backup(&store, screen).await?;
-    download(&backup, &identities, &args.into, screen).await
+    let unlocked = args.stored.keys.unlock(&args.of.inventory, screen)?;
+    unlocked.fetch(args.id.as_deref(), args.stored.at, &args.into, screen).await
 }

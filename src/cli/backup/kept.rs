@@ -1,13 +1,16 @@
 //! `rrecover backup list | show | prune`: the backups that are kept.
 
-use super::{SignerArgs, StoreArgs, complete};
-use crate::backup::{Backup, Listed, list as list_backups, newest, prune as prune_backups};
+use super::complete;
+use super::store::{InventoryArg, SignerArgs, StoreArgs, named};
+use crate::backup::{
+    Backup, Content, Listed, Retention, list as list_backups, moment, newest, prune_by, recorded,
+};
 use crate::cli::options::OutputForm;
 use crate::cli::runs::times::whole;
 use crate::cli::screen::Screen;
 use crate::error::Failure;
 use crate::report::{mebibytes, table};
-use clap::Args;
+use clap::{ArgGroup, Args};
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
 use std::num::NonZeroUsize;
@@ -16,6 +19,8 @@ use std::process::ExitCode;
 /// What `rrecover backup list` takes.
 #[derive(Debug, Args)]
 pub(super) struct ListArgs {
+    #[command(flatten)]
+    of: InventoryArg,
     #[command(flatten)]
     store: StoreArgs,
     /// Output format.
@@ -29,24 +34,35 @@ pub(super) struct ShowArgs {
     /// The backup's ID [default: the newest usable backup].
     id: Option<String>,
     #[command(flatten)]
+    of: InventoryArg,
+    #[command(flatten)]
     store: StoreArgs,
 }
 
 /// What `rrecover backup prune` takes.
 #[derive(Debug, Args)]
+#[command(group(ArgGroup::new("kept").required(true).multiple(true)))]
 pub(super) struct PruneArgs {
+    #[command(flatten)]
+    of: InventoryArg,
     #[command(flatten)]
     store: StoreArgs,
     #[command(flatten)]
     signer: SignerArgs,
     /// How many complete backups signed by these keys to keep; damaged and unfinished ones don't count.
-    #[arg(long, value_name = "N")]
-    keep: NonZeroUsize,
+    #[arg(long, value_name = "N", group = "kept")]
+    keep: Option<NonZeroUsize>,
+    /// Also keep one backup of each of the last N days (UTC) that have one.
+    #[arg(long, value_name = "N", group = "kept")]
+    keep_daily: Option<NonZeroUsize>,
+    /// Also keep one backup of each of the last N weeks that have one.
+    #[arg(long, value_name = "N", group = "kept")]
+    keep_weekly: Option<NonZeroUsize>,
 }
 
 /// Prints every backup in a line. Exits with 6 if one is incomplete.
 pub(super) async fn list(args: &ListArgs, screen: &Screen) -> Result<ExitCode, Failure> {
-    let store = args.store.open(screen)?;
+    let store = args.store.locate(&args.of.inventory)?.open(screen)?;
     let listed = list_backups(&store).await?;
     match args.output {
         OutputForm::Json => listed.iter().for_each(|one| screen.result(&event(one).to_string())),
@@ -57,6 +73,13 @@ pub(super) async fn list(args: &ListArgs, screen: &Screen) -> Result<ExitCode, F
             let header = ["BACKUP", "TAKEN", "SIZE", "CONTENTS"].map(str::to_owned).to_vec();
             let rows: Vec<_> = std::iter::once(header).chain(listed.iter().map(row)).collect();
             screen.page(&table(&rows));
+            for (from, until, revision) in recorded(&store).await? {
+                screen.result(&format!(
+                    "changes: {} to {} (revision {revision})",
+                    moment(from),
+                    moment(until)
+                ));
+            }
         }
     }
     complete(listed.iter().flat_map(|one| &one.backup).map(|backup| &backup.manifest))
@@ -96,6 +119,12 @@ fn row(listed: &Listed<'_>) -> Vec<String> {
                 Some(etcd) => format!("etcd {} from {}", etcd.version, etcd.host),
                 None => "no etcd data".to_owned(),
             };
+            let has = |content| manifest.parts.iter().any(|part| part.content == content);
+            let more = [(Content::Files, ", files"), (Content::Programs, ", programs")];
+            let etcd = more
+                .into_iter()
+                .filter(|(content, _)| has(*content))
+                .fold(etcd, |text, (_, word)| text + word);
             let contents = match manifest.missing.len() {
                 0 => etcd,
                 1 => format!("incomplete, 1 part is missing; {etcd}"),
@@ -110,8 +139,8 @@ fn row(listed: &Listed<'_>) -> Vec<String> {
 
 /// The manifest of one backup, and who signed it.
 pub(super) async fn show(args: &ShowArgs, screen: &Screen) -> Result<String, Failure> {
-    let store = args.store.open(screen)?;
-    let backup = match &args.id {
+    let store = args.store.locate(&args.of.inventory)?.open(screen)?;
+    let backup = match named(args.id.as_deref()) {
         Some(id) => Backup::read(&store, id).await?,
         None => newest(&store, None, screen).await?,
     };
@@ -121,13 +150,18 @@ pub(super) async fn show(args: &ShowArgs, screen: &Screen) -> Result<String, Fai
 
 /// Removes old backups and names them.
 pub(super) async fn prune(args: &PruneArgs, screen: &Screen) -> Result<String, Failure> {
-    let store = args.store.open(screen)?;
-    let pruned = prune_backups(&store, args.keep.get(), &args.signer.keys()?).await?;
+    let located = args.store.locate(&args.of.inventory)?;
+    let [last, daily, weekly] = [args.keep, args.keep_daily, args.keep_weekly]
+        .map(|count| count.map_or(0, NonZeroUsize::get));
+    let (store, trusted) = (located.open(screen)?, located.trusted(&args.signer)?);
+    let (pruned, segments) = prune_by(&store, Retention { last, daily, weekly }, &trusted).await?;
     for (id, reason) in &pruned.left {
         screen.talk(&format!("backup {id} is not counted, and kept: {reason}"));
     }
+    let changes = (segments > 0)
+        .then(|| format!("deleted {segments} segments of changes that no backup is left for"));
     let removed: Vec<String> =
-        pruned.removed.iter().map(|id| format!("deleted backup {id}")).collect();
+        pruned.removed.iter().map(|id| format!("deleted backup {id}")).chain(changes).collect();
     Ok(if removed.is_empty() {
         "no backup is old enough to be deleted".to_owned()
     } else {

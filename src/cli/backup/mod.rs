@@ -3,23 +3,29 @@
 mod create;
 mod diff;
 mod fetch;
+mod follow;
+mod init;
 mod kept;
+mod log;
 mod open;
 mod place;
+mod recovery;
 mod rehearse;
 mod restore_objects;
 mod source;
+mod store;
 mod verify;
+
+pub use source::StoredArgs;
 
 use super::options::{OutputForm, TargetOptions};
 use super::screen::Screen;
 use super::session::{Opening, Session};
-use crate::backup::{Backup, BackupError, Console, Manifest, Store, Trusted, newest};
+use crate::backup::{Console, Manifest};
 use crate::error::{Failure, Kind};
 use crate::recovery::{Answer, Operator};
 use async_trait::async_trait;
 use clap::{Args, Subcommand};
-use std::path::PathBuf;
 use std::process::ExitCode;
 
 /// What `rrecover backup` takes.
@@ -31,8 +37,14 @@ pub struct BackupArgs {
 
 #[derive(Debug, Subcommand)]
 enum BackupCommand {
+    /// Set up backups of a cluster: create the keys, try the store, and write the settings beside the inventory.
+    Init(init::InitArgs),
     /// Take a backup; change nothing on the hosts.
     Create(Box<create::CreateArgs>),
+    /// Record every change of etcd until stopped, so that the cluster can be restored to any second.
+    Follow(Box<follow::FollowArgs>),
+    /// Show when objects were created, changed and deleted, from the recorded changes.
+    Log(log::LogArgs),
     /// Check a backup: signature, checksums, and a test restore that etcd starts from.
     Verify(Box<verify::VerifyArgs>),
     /// Download and decrypt a backup, to restore from.
@@ -53,69 +65,14 @@ enum BackupCommand {
     Prune(kept::PruneArgs),
 }
 
-/// Where backups are kept.
-#[derive(Debug, Clone, Args)]
-struct StoreArgs {
-    /// Where backups are kept: a directory, or `s3://BUCKET/PATH`, `gs://BUCKET/PATH` or `az://CONTAINER/PATH` with the storage's
-    /// usual `AWS_…`, `GOOGLE_…` or `AZURE_…` variables in the environment.
-    #[arg(long, value_name = "PLACE", env = "RRECOVER_BACKUP_STORE")]
-    store: String,
-    /// The cluster's name in the store.
-    #[arg(long, value_name = "NAME", env = "RRECOVER_BACKUP_CLUSTER")]
-    cluster: String,
-}
-
-impl StoreArgs {
-    fn open(&self, screen: &Screen) -> Result<Store, Failure> {
-        Ok(Store::open(&self.store, &self.cluster)?.watched(screen.meter()))
-    }
-}
-
-/// Whose backups count.
-#[derive(Debug, Args)]
-struct SignerArgs {
-    /// File with the public keys whose signatures are accepted, one per line, as in `id_ed25519.pub`.
-    #[arg(long, value_name = "FILE")]
-    signer: PathBuf,
-}
-
-impl SignerArgs {
-    fn keys(&self) -> Result<Trusted, BackupError> {
-        Trusted::read(&self.signer)
-    }
-}
-
-/// Which backup, and who has to have signed it.
-#[derive(Debug, Args)]
-struct SignedArgs {
-    /// The backup's ID [default: the newest usable backup that these keys signed].
-    id: Option<String>,
-    #[command(flatten)]
-    store: StoreArgs,
-    #[command(flatten)]
-    signer: SignerArgs,
-}
-
-impl SignedArgs {
-    /// The backup that is named, if one of the keys has signed it, else the newest whole one of theirs.
-    async fn backup<'a>(
-        &self,
-        store: &'a Store,
-        screen: &Screen,
-    ) -> Result<Backup<'a>, BackupError> {
-        let keys = self.signer.keys()?;
-        let Some(id) = &self.id else { return newest(store, Some(&keys), screen).await };
-        let backup = Backup::trusted(store, id, &keys).await?;
-        backup.whole()?;
-        Ok(backup)
-    }
-}
-
 /// Runs the subcommand.
 pub async fn run(args: BackupArgs) -> Result<ExitCode, Failure> {
     let screen = Screen::new(OutputForm::Human, 0);
     let text = match args.what {
         BackupCommand::Create(args) => return Box::pin(create::run(*args, &screen)).await,
+        BackupCommand::Init(args) => init::run(&args).await?,
+        BackupCommand::Follow(args) => Box::pin(follow::run(*args, &screen)).await?,
+        BackupCommand::Log(args) => log::run(&args, &screen).await?,
         BackupCommand::Verify(args) => return verify::run(*args, &screen).await,
         BackupCommand::Open(args) => return Box::pin(open::run(*args, &screen)).await,
         BackupCommand::Diff(args) => Box::pin(diff::run(*args, &screen)).await?,

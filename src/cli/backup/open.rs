@@ -34,7 +34,10 @@ pub(super) struct OpenArgs {
 
 /// Runs the command beside the twin, and exits as it does.
 pub(super) async fn run(args: OpenArgs, screen: &Screen) -> Result<ExitCode, Failure> {
-    let source = args.stored.source(args.from.as_deref(), screen).await?;
+    let source = args
+        .stored
+        .source(args.from.as_deref(), &args.place.target.sources.inventory, screen)
+        .await?;
     let place = args.place.reach().await?;
     let twin = place.open(&source, screen).await?;
     let ended = if args.shell {

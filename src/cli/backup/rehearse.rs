@@ -1,8 +1,9 @@
 //! `rrecover backup rehearse`: the proof that a backup would save the cluster, for a timer and its alerts.
 
-use super::SignedArgs;
 use super::place::PlaceArgs;
-use crate::backup::{Identities, Rehearsal};
+use super::source::StoredArgs;
+use super::store::backup;
+use crate::backup::{Rehearsal, Source};
 use crate::cli::files;
 use crate::cli::screen::Screen;
 use crate::error::{Failure, Kind};
@@ -13,11 +14,8 @@ use std::process::ExitCode;
 /// What `rrecover backup rehearse` takes.
 #[derive(Debug, Args)]
 pub(super) struct RehearseArgs {
-    #[command(flatten)]
-    signed: SignedArgs,
-    /// Decrypt with this private key file of `age`.
-    #[arg(long, value_name = "FILE")]
-    identity: PathBuf,
+    /// The backup's ID [default: the newest usable backup that these keys signed].
+    id: Option<String>,
     /// Write the result to this file as JSON.
     #[arg(long, value_name = "FILE")]
     report: Option<PathBuf>,
@@ -25,21 +23,50 @@ pub(super) struct RehearseArgs {
     #[arg(long, value_name = "FILE")]
     metrics: Option<PathBuf>,
     #[command(flatten)]
+    stored: StoredArgs,
+    #[command(flatten)]
     place: PlaceArgs,
 }
 
 /// Rehearses and keeps the result. Exits with 6 when the backup would not save the cluster.
 pub(super) async fn run(args: RehearseArgs, screen: &Screen) -> Result<ExitCode, Failure> {
-    let mut rehearsal = Rehearsal::new(&args.signed.store.cluster);
+    let (inventory, id) = (&args.place.target.sources.inventory, args.id.as_deref());
+    let mut rehearsal = Rehearsal::new(&args.stored.keys.store.locate(inventory)?.cluster);
+    let place = match args.place.reach().await {
+        // That says nothing of the backup.
+        Err(failure) if failure.kind == Kind::Usage => {
+            return Err(Failure::new(Kind::Usage, format!("backups cannot be rehearsed here: {}", failure.message))
+                .hint("`rrecover backup verify --identity FILE` tests a restore of etcd without Kubernetes"));
+        }
+        place => place,
+    };
     let rehearsed = async {
-        let store = args.signed.store.open(screen)?;
-        let identities = Identities::read(&args.identity)?;
-        let backup = args.signed.backup(&store, screen).await?;
-        Box::pin(rehearsal.of(&backup, &identities, args.place.reach(), screen)).await?;
-        Ok::<_, Failure>(store)
+        let unlocked = args.stored.keys.unlock(inventory, screen)?;
+        let plane = || {
+            place.as_ref().map_err(|failure| Failure::new(failure.kind, failure.message.clone()))
+        };
+        if let Some(at) = args.stored.at {
+            if let Source::Replayed(fetched, kept) =
+                Source::replayed(unlocked.replay(at, id, screen)).await?
+            {
+                rehearsal
+                    .of(&kept.0, async { plane()?.open_fetched(&fetched, false).await })
+                    .await?;
+            }
+        } else {
+            let backup = backup(&unlocked.store, &unlocked.trusted, id, screen).await?;
+            let open =
+                async { plane()?.open_backup(&backup, &unlocked.identities, false, screen).await };
+            rehearsal.of(&backup.manifest, open).await?;
+        }
+        Ok::<_, Failure>(unlocked.store)
     };
     // Every failure is a result, so that an alert sees it.
-    let store = rehearsed.await.map_err(|failure| rehearsal.problems.push(failure.message));
+    let store =
+        Box::pin(rehearsed).await.map_err(|failure| rehearsal.problems.push(failure.message));
+    if let Ok(place) = place {
+        place.pool.close().await;
+    }
     if let Some(path) = &args.report {
         files::replace(path, rehearsal.text()?.as_bytes(), files::PUBLIC)?;
     }

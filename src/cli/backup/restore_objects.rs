@@ -6,9 +6,11 @@ use crate::backup::{ObjectRestore, Selection};
 use crate::cli::screen::Screen;
 use crate::error::Failure;
 use clap::{ArgGroup, Args};
+use std::time::Duration;
 
 /// What `rrecover backup restore-objects` takes.
 #[derive(Debug, Args)]
+#[expect(clippy::struct_excessive_bools, reason = "each is a switch of the command line")]
 #[command(group(ArgGroup::new("chosen").required(true).multiple(true)))]
 pub(super) struct RestoreArgs {
     /// A snapshot's file, a directory that `backup fetch` made, or the ID of a backup in the store [default: the newest
@@ -30,6 +32,12 @@ pub(super) struct RestoreArgs {
     /// Restore the namespace under another name, next to the original.
     #[arg(long, value_name = "NAME", requires = "namespace")]
     rename_namespace: Option<String>,
+    /// Restore them as they were just before they, or their namespace, were last deleted; needs `backup follow`.
+    #[arg(long, conflicts_with = "at")]
+    before_deletion: bool,
+    /// Wait so long for claims to be bound and workloads to be ready; 0 does not check them.
+    #[arg(long, value_name = "SECONDS", default_value = "300")]
+    wait: u32,
     /// Also set fields that others have changed and manage since.
     #[arg(long)]
     force_conflicts: bool,
@@ -47,9 +55,8 @@ pub(super) struct RestoreArgs {
 
 /// Restores what is chosen, and says how much that was.
 pub(super) async fn run(args: RestoreArgs, screen: &Screen) -> Result<String, Failure> {
-    let source = args.stored.source(args.from.as_deref(), screen).await?;
-    let place = args.place.reach().await?;
     let RestoreArgs {
+        from,
         namespace,
         kind,
         name,
@@ -58,11 +65,21 @@ pub(super) async fn run(args: RestoreArgs, screen: &Screen) -> Result<String, Fa
         force_conflicts,
         yes,
         check,
+        mut stored,
+        place,
         ..
     } = args;
-    let selection = Selection { namespace, kind, name, selector };
-    let restore = ObjectRestore { selection, rename_namespace, force_conflicts, yes, check };
-    let restored = restore.run(&place, &source, screen).await;
+    let (selection, inventory) =
+        (Selection { namespace, kind, name, selector }, &place.target.sources.inventory);
+    if args.before_deletion {
+        stored.at =
+            Some(stored.keys.unlock(inventory, screen)?.log().before_deletion(&selection).await?);
+    }
+    let source = stored.source(from.as_deref(), inventory, screen).await?;
+    let place = place.reach().await?;
+    let wait = Duration::from_secs(args.wait.into());
+    let restore = ObjectRestore { selection, rename_namespace, force_conflicts, yes, check, wait };
+    let restored = Box::pin(restore.run(&place, &source, screen)).await;
     place.pool.close().await;
     restored
 }

@@ -1,26 +1,96 @@
-//! What is opened: a snapshot or a backup, wherever it is.
+//! What is opened: a snapshot, a backup, or a recorded moment, wherever it is.
 
-use crate::backup::{Identities, Source, Store, Trusted, inspect, opened};
+use super::store::{HEADING, SignerArgs, StoreArgs, backup, named};
+use crate::backup::{
+    Identities, Log, Point, Replay, Source, Store, Trusted, download, inspect, opened,
+};
 use crate::cli::screen::Screen;
 use crate::error::{Failure, Kind};
 use clap::Args;
 use std::path::{Path, PathBuf};
 
-/// Where backups are, for commands that also take files.
+/// The store, and the keys that open what is in it.
 #[derive(Debug, Clone, Args)]
-pub(super) struct StoredArgs {
-    /// Where backups are kept, as for `backup create`.
-    #[arg(long, value_name = "PLACE", env = "RRECOVER_BACKUP_STORE")]
-    store: Option<String>,
-    /// The cluster's name in the store.
-    #[arg(long, value_name = "NAME", env = "RRECOVER_BACKUP_CLUSTER")]
-    cluster: Option<String>,
-    /// File with the public keys whose signatures are accepted.
-    #[arg(long, value_name = "FILE")]
-    signer: Option<PathBuf>,
+pub(super) struct KeyArgs {
+    #[command(flatten)]
+    pub(super) store: StoreArgs,
+    #[command(flatten)]
+    pub(super) signer: SignerArgs,
     /// Decrypt with this private key file of `age`.
-    #[arg(long, value_name = "FILE")]
-    identity: Option<PathBuf>,
+    #[arg(long, value_name = "FILE", help_heading = HEADING)]
+    pub(super) identity: Option<PathBuf>,
+}
+
+/// The same with a moment.
+#[derive(Debug, Clone, Args)]
+pub struct StoredArgs {
+    #[command(flatten)]
+    pub(super) keys: KeyArgs,
+    /// The cluster as it was at this time or etcd revision, from the changes that `backup follow` has recorded:
+    /// `2026-03-01T14:05:00Z`, `2026-03-01 15:05` in local time, `48113`, or `latest`.
+    #[arg(long, value_name = "TIME|REVISION", help_heading = HEADING)]
+    pub(super) at: Option<Point>,
+}
+
+/// A store that can be decrypted.
+pub(super) struct Unlocked {
+    pub(super) store: Store,
+    pub(super) trusted: Trusted,
+    pub(super) identities: Identities,
+}
+
+impl KeyArgs {
+    /// Reads the keys. Nothing is contacted.
+    pub(super) fn unlock(
+        &self,
+        inventory: &[String],
+        screen: &Screen,
+    ) -> Result<Unlocked, Failure> {
+        let located = self.store.locate(inventory)?;
+        let (store, trusted) = (located.open(screen)?, located.trusted(&self.signer)?);
+        let identity = self.identity.as_ref().ok_or_else(|| {
+            Failure::new(Kind::Usage, "backups are encrypted")
+                .hint("add `--identity FILE` with their private key")
+        })?;
+        Ok(Unlocked { store, trusted, identities: Identities::read(identity)? })
+    }
+}
+
+impl Unlocked {
+    pub(super) fn log(&self) -> Log<'_> {
+        Log { store: &self.store, trusted: &self.trusted, identities: &self.identities }
+    }
+
+    /// The request for a moment, on the backup `id` or on the best one.
+    pub(super) fn replay<'a>(
+        &'a self,
+        at: Point,
+        id: Option<&'a str>,
+        screen: &'a Screen,
+    ) -> Replay<'a> {
+        let Self { store, trusted, identities } = self;
+        Replay { store, trusted, identities, console: screen, at, base: named(id), contents: &[] }
+    }
+
+    /// Decrypts a backup or a moment into the new directory `into`, and names its files.
+    pub(super) async fn fetch(
+        &self,
+        id: Option<&str>,
+        at: Option<Point>,
+        into: &Path,
+        screen: &Screen,
+    ) -> Result<String, Failure> {
+        if let Some(at) = at {
+            return Box::pin(self.replay(at, id, screen).fetch(into)).await;
+        }
+        download(
+            &backup(&self.store, &self.trusted, id, screen).await?,
+            &self.identities,
+            into,
+            screen,
+        )
+        .await
+    }
 }
 
 impl StoredArgs {
@@ -28,11 +98,17 @@ impl StoredArgs {
     pub(super) async fn source(
         &self,
         from: Option<&str>,
+        inventory: &[String],
         screen: &Screen,
     ) -> Result<Source, Failure> {
-        match from.map(Path::new) {
+        match from.map(Path::new).filter(|path| path.exists()) {
+            Some(path) if self.at.is_some() => Err(Failure::new(
+                Kind::Usage,
+                format!("`{}` has no recorded changes: only a store has", path.display()),
+            )
+            .hint("leave it out, or name a backup by its ID")),
             Some(path) if path.is_dir() => Ok(Source::Fetched(opened(path)?)),
-            Some(path) if path.exists() => {
+            Some(path) => {
                 let message = match inspect(path).await {
                     Ok(found) if found.total_keys > 0 => {
                         return Ok(Source::Snapshot(path.to_owned()));
@@ -43,27 +119,26 @@ impl StoredArgs {
                 let message = format!("`{}` is not a snapshot: {message}", path.display());
                 Err(Failure::new(Kind::Refused, message).hint("nothing was contacted"))
             }
-            _ => self.stored(from, screen),
+            None => self.stored(from, inventory, screen).await,
         }
     }
 
-    fn stored(&self, id: Option<&str>, screen: &Screen) -> Result<Source, Failure> {
-        let (Some(place), Some(cluster)) = (&self.store, &self.cluster) else {
-            let what = id
-                .map_or("no snapshot is given".to_owned(), |id| format!("there is no file `{id}`"));
-            return Err(Failure::new(Kind::Usage, what).hint(
+    async fn stored(
+        &self,
+        id: Option<&str>,
+        inventory: &[String],
+        screen: &Screen,
+    ) -> Result<Source, Failure> {
+        if let Some(id) = named(id).filter(|_| self.keys.store.locate(inventory).is_err()) {
+            return Err(Failure::new(Kind::Usage, format!("there is no file `{id}`")).hint(
                 "name a snapshot's file; or for a backup, give `--store PLACE --cluster NAME`",
             ));
-        };
-        let (Some(signer), Some(identity)) = (&self.signer, &self.identity) else {
-            return Err(Failure::new(Kind::Usage, "a backup is opened with two keys")
-                .hint("add `--signer FILE --identity FILE`, as for `backup fetch`"));
-        };
-        Ok(Source::Stored {
-            store: Store::open(place, cluster)?.watched(screen.meter()),
-            signers: Trusted::read(signer)?,
-            identities: Identities::read(identity)?,
-            id: id.map(str::to_owned),
-        })
+        }
+        let unlocked = self.keys.unlock(inventory, screen)?;
+        if let Some(at) = self.at {
+            return Box::pin(Source::replayed(unlocked.replay(at, id, screen))).await;
+        }
+        let Unlocked { store, trusted, identities } = unlocked;
+        Ok(Source::Stored { store, signers: trusted, identities, id: named(id).map(str::to_owned) })
     }
 }

@@ -1,9 +1,11 @@
 //! `rrecover backup verify`: checks a backup, and restores it as a test.
 
-use super::{SignedArgs, complete, session};
+use super::store::{SignerArgs, StoreArgs, backup};
+use super::{complete, session};
 use crate::backup::{Host, Identities, Verification, check_parts};
 use crate::cli::options::TargetOptions;
 use crate::cli::screen::Screen;
+use crate::cluster::groups::ETCD;
 use crate::cluster::paths::EtcdPaths;
 use crate::error::{Failure, Kind};
 use crate::transport::LocalConnection;
@@ -15,23 +17,29 @@ use std::sync::Arc;
 /// What `rrecover backup verify` takes.
 #[derive(Debug, Args)]
 pub(super) struct VerifyArgs {
-    #[command(flatten)]
-    signed: SignedArgs,
+    /// The backup's ID [default: the newest usable backup that these keys signed].
+    id: Option<String>,
     /// Decrypt with this private key file of `age`; without it, only the stored files are checked.
     #[arg(long, value_name = "FILE")]
     identity: Option<PathBuf>,
-    /// Test the restore on this host of the inventory instead of this machine.
+    /// Test the restore on this host of the inventory [default: this machine if it has etcd, else an etcd host].
     #[arg(long, value_name = "HOST", requires = "identity")]
     on: Option<String>,
+    #[command(flatten)]
+    store: StoreArgs,
+    #[command(flatten)]
+    signer: SignerArgs,
     #[command(flatten)]
     target: TargetOptions,
 }
 
 /// Proves a backup as far as the keys that are given allow. Exits with 6 if it is incomplete.
 pub(super) async fn run(args: VerifyArgs, screen: &Screen) -> Result<ExitCode, Failure> {
-    let store = args.signed.store.open(screen)?;
+    let located = args.store.locate(&args.target.sources.inventory)?;
+    let store = located.open(screen)?;
     let identities = args.identity.as_deref().map(Identities::read).transpose()?;
-    let backup = args.signed.backup(&store, screen).await?;
+    let backup =
+        backup(&store, &located.trusted(&args.signer)?, args.id.as_deref(), screen).await?;
     let id = &backup.manifest.id;
     let every =
         if backup.manifest.missing.is_empty() { "every part" } else { "every part that it has" };
@@ -62,16 +70,23 @@ pub(super) async fn run(args: VerifyArgs, screen: &Screen) -> Result<ExitCode, F
 
 /// Where the restore is tried.
 async fn place(args: &VerifyArgs) -> Result<(Host, EtcdPaths), Failure> {
-    let Some(name) = &args.on else {
+    let path = std::env::var_os("PATH").unwrap_or_default();
+    let has_etcd = std::env::split_paths(&path).any(|directory| directory.join("etcd").is_file());
+    if args.on.is_none() && (has_etcd || args.target.sources.inventory.is_empty()) {
         let connection = Arc::new(LocalConnection::new("localhost"));
         return Ok((Host { connection, run_as: None }, EtcdPaths::default()));
-    };
+    }
     let mut session = session(&args.target)?;
-    let paths = session.paths(name)?;
     let pool = session.pool()?;
-    let connection = pool.connect(name).await.map_err(|error| {
-        Failure::new(Kind::Unreachable, error.to_string())
-            .hint("`--on` takes any host that has etcd's binaries")
-    })?;
-    Ok((Host { connection, run_as: pool.run_as(name) }, paths))
+    let mut failure = Failure::new(Kind::Usage, "the inventory has no etcd host");
+    for name in
+        args.on.clone().map_or_else(|| session.inventory.group_hosts(ETCD), |name| vec![name])
+    {
+        let paths = session.paths(&name)?;
+        match pool.connect(&name).await {
+            Ok(connection) => return Ok((Host { connection, run_as: pool.run_as(&name) }, paths)),
+            Err(error) => failure = Failure::new(Kind::Unreachable, error.to_string()),
+        }
+    }
+    Err(failure.hint("`--on` takes any host that has etcd's binaries"))
 }

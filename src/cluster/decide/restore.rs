@@ -47,7 +47,10 @@ pub(super) fn restore(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBui
     }
     let identity = identities::identity(node, &[])?;
     let needs_free_bytes = room(view, node, etcd)?;
-    let before = highest(view).unwrap_or(0);
+    let bump_revision = bump(view, node, version, &mut draft);
+    // Without a bump, a member's data cannot reach what others wrote after it; the plan says so.
+    let own = node.revision().filter(|_| bump_revision == 0 && view.snapshot.is_none());
+    let before = own.or_else(|| highest(view)).unwrap_or(0);
     draft.etcd.restore = Some(Restore {
         host: identity.host.clone(),
         name: identity.name.clone(),
@@ -59,7 +62,7 @@ pub(super) fn restore(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBui
         snapshot: view.snapshot.cloned(),
         tool: program.to_owned(),
         tool_from,
-        bump_revision: bump(view, node, version, &mut draft),
+        bump_revision,
         revision_before: before,
         cluster_id_before: view.cluster_id(),
         needs_free_bytes,

@@ -8,3 +8,4 @@ case ${cert_dir-} in
 esac
 files="$files /etc/rancher /etc/systemd/system/k3s* $server/*token $server/tls $server/cred $server/manifests"
 binaries="$binaries k3s"
+PATH=$PATH:/opt/rke2/bin

@@ -20,7 +20,7 @@ fn verdict(lab: &Lab, host: &str) -> MemberVerdict {
 #[test]
 fn each_member_is_judged_by_what_was_seen() {
     use MemberVerdict as Is;
-    for (name, lab, expected) in [
+    for (name, lab, expected) in vec![
         ("healthy", three(), Is::Healthy),
         ("dead", three().dead("node2"), Is::HostDown),
         ("stopped", three().stopped("node2"), Is::EtcdDown),

@@ -1,0 +1,22 @@
+//! The changes of etcd between backups: recorded by `backup follow`, and replayed on a snapshot to reach any moment.
+//!
+//! A *timeline* is a stretch of one cluster's history without a gap. It is a directory of *segments*, each with the
+//! revisions of a few seconds. Any backup that was taken during a timeline is a base for its later segments. When the
+//! history does not continue, because etcd was restored or has compacted what was not yet recorded, a new timeline
+//! begins (`docs/decisions/0037-changes.md`).
+
+mod follow;
+mod log;
+mod point;
+mod recorder;
+mod replay;
+mod scratch;
+mod segment;
+mod timeline;
+
+pub(crate) use follow::Follower;
+pub(crate) use log::{Entry, Log};
+pub(crate) use point::{Point, moment};
+pub(crate) use replay::Replay;
+pub(super) use timeline::Timeline;
+pub(crate) use timeline::recorded;

@@ -1,0 +1,292 @@
+//! Makes a fetched backup of any recorded moment: the backup before it, with the changes replayed by a real etcd.
+
+use super::point::{Point, Target, moment};
+use super::scratch::{Scratch, provide_etcd};
+use super::segment::{Name, Revision};
+use crate::backup::download::{download, rewrite};
+use crate::backup::{Backup, Console, Content, Identities, Store, Trusted, inspect};
+use crate::error::{Failure, Kind};
+use crate::etcd_api::{Client, RangeRequest, RequestOp};
+use futures_util::{StreamExt as _, stream};
+use std::cmp::Reverse;
+use std::collections::{BTreeSet, HashSet};
+use std::path::Path;
+use std::time::Duration;
+use tokio::io::AsyncWriteExt as _;
+use tokio::time::{Instant, timeout};
+
+/// How long etcd may take for one request.
+const REQUEST: Duration = Duration::from_secs(300);
+/// How many segments are read ahead.
+const AHEAD: usize = 4;
+/// After so many revisions the older ones are compacted, so that the database stays as large as the cluster's was.
+const HISTORY: i64 = 5000;
+/// The least time to live, in seconds, that `scratch.sh` lets a lease have.
+const LEAST_TTL: i64 = 7;
+
+/// A request for the cluster as it was at some point.
+#[derive(Clone, Copy)]
+pub(crate) struct Replay<'a> {
+    pub(crate) store: &'a Store,
+    pub(crate) trusted: &'a Trusted,
+    pub(crate) identities: &'a Identities,
+    pub(crate) console: &'a dyn Console,
+    pub(crate) at: Point,
+    /// The backup to start from; by default the newest one before the point that has the most of `contents`.
+    pub(crate) base: Option<&'a str>,
+    /// What is fetched; empty is everything.
+    pub(crate) contents: &'a [Content],
+}
+
+impl Replay<'_> {
+    /// Writes it into the new directory `into`, as `backup fetch` does, and returns a line for each file. After a failure
+    /// the directory is gone.
+    pub(crate) async fn fetch(&self, into: &Path) -> Result<String, Failure> {
+        let target =
+            self.at.locate(self.store, (self.trusted, self.identities), self.console).await?;
+        let all = target
+            .timeline
+            .bases(self.store, self.trusted, (target.end.closed, usize::MAX))
+            .await?;
+        let is_before = |backup: &&Backup<'_>| {
+            let manifest = &backup.manifest;
+            manifest.etcd.as_ref().is_some_and(|etcd| etcd.revision <= target.revision)
+                && self.base.is_none_or(|id| id == manifest.id)
+        };
+        let mut bases: Vec<Backup<'_>> = all.iter().filter(is_before).cloned().collect();
+        for backup in &mut bases {
+            backup
+                .manifest
+                .parts
+                .retain(|part| self.contents.is_empty() || self.contents.contains(&part.content));
+        }
+        bases.sort_by_key(|backup| {
+            Reverse(
+                backup
+                    .manifest
+                    .parts
+                    .iter()
+                    .map(|part| part.content)
+                    .collect::<BTreeSet<_>>()
+                    .len(),
+            )
+        });
+        for backup in &bases {
+            let said = download(backup, self.identities, into, self.console).await?;
+            let replayed = self.replay(backup, &all, target, into).await;
+            if let Ok(Some(reached)) = replayed {
+                return Ok(format!("{said}\n{reached}"));
+            }
+            std::fs::remove_dir_all(into).map_err(|error| failed(&error.to_string()))?;
+            replayed?;
+        }
+        let which = self.base.map_or("no backup is".to_owned(), |id| format!("backup {id} is not"));
+        Err(Failure::new(Kind::Refused, format!("{which} from before revision {} and followed by its changes", target.revision))
+            .hint("nothing was changed; `rrecover backup list` shows the backups and the recorded changes"))
+    }
+
+    /// Brings a fetched backup to the target, and says so; `None` if its snapshot turns out to be later.
+    async fn replay(
+        &self,
+        backup: &Backup<'_>,
+        all: &[Backup<'_>],
+        target: Target,
+        into: &Path,
+    ) -> Result<Option<String>, Failure> {
+        let mut manifest = backup.manifest.clone();
+        let part = manifest.parts.iter_mut().find(|part| part.content == Content::EtcdSnapshot);
+        let (Some(part), Some(etcd)) = (part, &mut manifest.etcd) else { return Ok(None) };
+        let io = |error: std::io::Error| failed(&error.to_string());
+        let snapshot = std::path::absolute(into.join(part.opened())).map_err(io)?;
+        // The file shows the revision of its last key, which is lower in an empty etcd, or after a compacted deletion.
+        let from =
+            inspect(&snapshot).await.map_err(|reason| failed(&reason))?.revision.max(etcd.revision);
+        if from >= target.revision {
+            return Ok(
+                (from == target.revision).then(|| format!("the snapshot is at revision {from}"))
+            );
+        }
+        let names = target
+            .timeline
+            .segments(self.store, |name| {
+                name.last > from && name.first <= target.revision.min(name.last)
+            })
+            .await?;
+        must_be_complete(target, from, &names)?;
+        let directory = snapshot.with_file_name(".replay");
+        std::fs::create_dir(&directory).map_err(io)?;
+        provide_etcd(&directory, &etcd.version, all, self.identities).await.map_err(|reason| {
+            failed(&reason).hint("install `etcd` and `etcdutl` of that version on this machine")
+        })?;
+        self.console.talk(&format!("replaying {} revisions", target.revision - from));
+        let scratch =
+            Scratch::start(&directory, &snapshot).await.map_err(|reason| failed(&reason))?;
+        let replayed = async {
+            let at = self.apply(&scratch.client, target, names).await?;
+            save(&scratch.client, &snapshot).await.map(|()| at)
+        };
+        let replayed = replayed.await;
+        scratch.stop().await;
+        let (at, saved) =
+            (moment(replayed?), inspect(&snapshot).await.map_err(|reason| failed(&reason))?);
+        if saved.revision != target.revision {
+            return Err(failed(&format!(
+                "the result is at revision {}, not {}",
+                saved.revision, target.revision
+            )));
+        }
+        (part.bytes, part.sha256, etcd.revision) = (saved.bytes, saved.sha256, saved.revision);
+        manifest.taken_at.clone_from(&at);
+        rewrite(&manifest, into)?;
+        Ok(Some(format!(
+            "the snapshot is at revision {}, which was written at {at}",
+            saved.revision
+        )))
+    }
+
+    /// Writes the revisions that etcd lacks, and returns when the last one was recorded.
+    async fn apply(
+        &self,
+        client: &Client,
+        target: Target,
+        names: Vec<Name>,
+    ) -> Result<i64, Failure> {
+        let read = |name| target.timeline.read(self.store, name, self.trusted);
+        let mut segments = stream::iter(names).map(read).buffered(AHEAD);
+        let mut etcd = Etcd::new(client).await?;
+        let mut at = 0;
+        loop {
+            let segment = tokio::select! {
+                segment = segments.next() => segment,
+                () = tokio::time::sleep(Duration::from_secs(1)) => {
+                    etcd.keep_leases().await?;
+                    continue;
+                }
+            };
+            let Some(segment) = segment else { return Ok(at) };
+            for revision in segment?.revisions(self.identities).await? {
+                if revision.number > etcd.revision && revision.number <= target.revision {
+                    at = revision.at;
+                    etcd.write(revision).await?;
+                }
+            }
+        }
+    }
+}
+
+/// Refuses segments that leave out a revision between `from` and the target.
+fn must_be_complete(target: Target, from: i64, names: &[Name]) -> Result<(), Failure> {
+    let missing = |from: i64, next: Name| {
+        let reason = format!(
+            "follows a missing one, which has revisions {} to {}",
+            from + 1,
+            next.first - 1
+        );
+        Err(target.timeline.refused(next, &reason))
+    };
+    let mut reached = from;
+    for name in names {
+        if name.first > reached + 1 {
+            return missing(reached, *name);
+        }
+        reached = name.last;
+    }
+    if reached >= target.revision {
+        return Ok(());
+    }
+    let message = format!(
+        "the segment with revision {} is missing in `changes/{}`",
+        reached + 1,
+        target.timeline
+    );
+    Err(Failure::new(Kind::Refused, message)
+        .hint(format!("nothing was changed; revision {reached} is the last one before it")))
+}
+
+fn failed(reason: &str) -> Failure {
+    Failure::new(Kind::Refused, format!("the changes cannot be replayed: {reason}"))
+        .hint("nothing was changed")
+}
+
+async fn ask<T>(call: impl Future<Output = Result<T, tonic::Status>>) -> Result<T, Failure> {
+    let answer = timeout(REQUEST, call).await.map_err(|_| failed("etcd does not answer"))?;
+    answer.map_err(|error| failed(error.message()))
+}
+
+/// Replaces the file with a snapshot of this etcd.
+async fn save(client: &Client, path: &Path) -> Result<(), Failure> {
+    let io = |error: std::io::Error| failed(&format!("cannot write `{}`: {error}", path.display()));
+    let mut file = tokio::fs::File::create(path).await.map_err(io)?;
+    let mut pieces = ask(client.snapshot()).await?;
+    while let Some(piece) = ask(pieces.message()).await? {
+        file.write_all(&piece.blob).await.map_err(io)?;
+    }
+    file.flush().await.map_err(io)
+}
+
+/// The etcd that revisions are written to. A lease that expired there would delete keys in a revision of its own, so
+/// each is renewed for as long as it has keys.
+struct Etcd<'a> {
+    client: &'a Client,
+    revision: i64,
+    leases: HashSet<i64>,
+    /// When each lease is looked at next.
+    due: BTreeSet<(Instant, i64)>,
+}
+
+impl<'a> Etcd<'a> {
+    async fn new(client: &'a Client) -> Result<Self, Failure> {
+        let revision =
+            ask(client.range(RangeRequest::key("rrecover-probe"))).await?.header.revision;
+        let leases: HashSet<i64> = ask(client.leases()).await?.into_iter().collect();
+        let due = leases.iter().map(|lease| (Instant::now(), *lease)).collect();
+        Ok(Self { client, revision, leases, due })
+    }
+
+    fn look_again(&mut self, lease: i64, ttl: i64) {
+        let pause = Duration::from_secs(ttl.clamp(LEAST_TTL, 86_400).unsigned_abs()) / 3;
+        self.due.insert((Instant::now() + pause, lease));
+    }
+
+    async fn keep_leases(&mut self) -> Result<(), Failure> {
+        let now = Instant::now();
+        while let Some((at, id)) = self.due.first().copied().filter(|(at, _)| *at <= now) {
+            self.due.remove(&(at, id));
+            let lease = ask(self.client.lease(id, true)).await?;
+            if lease.keys.is_empty() {
+                self.leases.remove(&id);
+                // It may have expired already, which is as good.
+                let _ = ask(self.client.revoke_lease(id)).await;
+            } else {
+                ask(self.client.renew_lease(id)).await?;
+                self.look_again(id, lease.granted_ttl);
+            }
+        }
+        Ok(())
+    }
+
+    /// Writes the next revision as one transaction, so that its keys get the revisions that they had.
+    async fn write(&mut self, revision: Revision) -> Result<(), Failure> {
+        self.keep_leases().await?;
+        for (lease, ttl) in revision.leases {
+            if self.leases.insert(lease) {
+                ask(self.client.grant_lease_as(lease, ttl)).await?;
+                self.look_again(lease, ttl);
+            }
+        }
+        self.revision =
+            ask(self.client.write(revision.events.into_iter().map(RequestOp::causing).collect()))
+                .await?;
+        if self.revision != revision.number {
+            return Err(failed(&format!(
+                "revision {} became revision {}",
+                revision.number, self.revision
+            )));
+        }
+        if self.revision % HISTORY == 0 {
+            // The snapshot may have been compacted further.
+            let _ = ask(self.client.compact(self.revision - HISTORY)).await;
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,176 @@
+//! An etcd on this machine, on a copy of a snapshot, that nobody else reaches.
+
+use crate::backup::{Backup, Content, Identities};
+use crate::cluster::version::Version;
+use crate::etcd_api::{Client, RangeRequest};
+use hyper_util::rt::TokioIo;
+use std::fs::File;
+use std::io::Seek as _;
+use std::os::fd::AsRawFd as _;
+use std::path::{Path, PathBuf};
+use std::process::Stdio;
+use std::time::Duration;
+use tokio::io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader};
+use tokio::net::UnixStream;
+use tokio::process::{Child, Command};
+use tokio::time::timeout;
+use tonic::transport::{Certificate, ClientTlsConfig, Endpoint, Identity};
+
+/// For restoring and starting; large databases take their time.
+const START: Duration = Duration::from_secs(1800);
+/// For printing a version, and for ending.
+const PROMPT: Duration = Duration::from_secs(30);
+
+/// A running etcd. It ends when this is dropped, and also when the process is killed.
+pub(super) struct Scratch {
+    pub client: Client,
+    script: Child,
+}
+
+/// `PATH` with this directory first.
+fn path_with(directory: &Path) -> String {
+    format!("{}:{}", directory.display(), std::env::var("PATH").unwrap_or_default())
+}
+
+/// Whether `directory` or `PATH` has an etcd of this minor version, which runs here.
+async fn has_etcd(directory: &Path, version: Option<Version>) -> bool {
+    let mut etcd = Command::new("etcd");
+    let output =
+        etcd.arg("--version").env("PATH", path_with(directory)).kill_on_drop(true).output();
+    let Ok(Ok(output)) = timeout(PROMPT, output).await else { return false };
+    let text = String::from_utf8_lossy(&output.stdout);
+    let found = text.lines().next().and_then(|line| Version::parse(line.rsplit(' ').next()?));
+    found.is_some_and(|found| version.is_none_or(|version| version.same_minor(found)))
+}
+
+/// Sees to it that `directory` or `PATH` has the binaries of this etcd version: they are taken from the first of the
+/// `backups` that has them. After a total loss there are no others.
+pub(super) async fn provide_etcd(
+    directory: &Path,
+    version: &str,
+    backups: &[Backup<'_>],
+    identities: &Identities,
+) -> Result<(), String> {
+    let wanted = Version::parse(version);
+    if has_etcd(directory, wanted).await {
+        return Ok(());
+    }
+    let same = |backup: &&Backup<'_>| {
+        backup.manifest.etcd.as_ref().is_some_and(|etcd| etcd.version == version)
+    };
+    let programs = |backup: &Backup<'_>| {
+        backup
+            .manifest
+            .parts
+            .iter()
+            .filter(|part| part.content == Content::Programs)
+            .cloned()
+            .collect::<Vec<_>>()
+    };
+    let backup = backups.iter().filter(same).find(|backup| !programs(backup).is_empty());
+    for (backup, part) in backup
+        .iter()
+        .flat_map(|backup| programs(backup).into_iter().map(move |part| (backup, part)))
+    {
+        let mut file = tokio::fs::File::from_std(
+            tempfile::tempfile_in(directory).map_err(|error| error.to_string())?,
+        );
+        backup.fetch(&part, identities, &mut file).await.map_err(|error| error.to_string())?;
+        unpack(file.into_std().await, directory)
+            .map_err(|error| format!("cannot unpack `{}`: {error}", part.name))?;
+        if has_etcd(directory, wanted).await {
+            return Ok(());
+        }
+    }
+    Err(format!(
+        "there is no etcd {version} in `PATH`, and no backup has one that runs on this machine"
+    ))
+}
+
+fn unpack(mut archive: File, directory: &Path) -> std::io::Result<()> {
+    archive.rewind()?;
+    for entry in tar::Archive::new(archive).entries_with_seek()? {
+        let mut entry = entry?;
+        let name = ["etcd", "etcdctl", "etcdutl"]
+            .into_iter()
+            .find(|name| entry.path().is_ok_and(|path| path.ends_with(name)));
+        if let Some(name) = name.filter(|_| entry.header().entry_type().is_file()) {
+            entry.unpack(directory.join(name))?;
+        }
+    }
+    Ok(())
+}
+
+impl Scratch {
+    /// Starts etcd on `snapshot` in `directory`, which may have its binaries, and is removed at the end.
+    pub(super) async fn start(directory: &Path, snapshot: &Path) -> Result<Self, String> {
+        let starting = async {
+            let mut shell = Command::new("sh");
+            shell.args(["-c", include_str!("scratch.sh")]).current_dir(directory);
+            shell.env("snapshot", snapshot).env("PATH", path_with(directory));
+            let script =
+                shell.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn();
+            let mut script =
+                listening(script.map_err(|error| format!("cannot run `sh`: {error}"))?).await?;
+            let mut client = connect(directory, None).await?;
+            // With authentication on, it answers only a user.
+            if client
+                .range(RangeRequest::key("rrecover"))
+                .await
+                .is_err_and(|error| error.message().contains("user name"))
+            {
+                if let Some(input) = &mut script.stdin {
+                    input.write_all(b"tls\n").await.map_err(|error| error.to_string())?;
+                }
+                script = listening(script).await?;
+                let read = |name: &str| {
+                    std::fs::read(directory.join(name)).map_err(|error| error.to_string())
+                };
+                let (certificate, key) = (read("root.crt")?, read("root.key")?);
+                let tls =
+                    ClientTlsConfig::new().ca_certificate(Certificate::from_pem(&certificate));
+                client =
+                    connect(directory, Some(tls.identity(Identity::from_pem(certificate, key))))
+                        .await?;
+            }
+            Ok(Self { client, script })
+        };
+        timeout(START, starting)
+            .await
+            .map_err(|_| format!("etcd did not start within {START:?}"))?
+    }
+
+    /// Ends etcd, and waits until its directory is gone.
+    pub(super) async fn stop(mut self) {
+        // It ends by itself if it takes longer.
+        let _ = timeout(PROMPT, self.script.wait()).await;
+    }
+}
+
+/// Waits until the script says that etcd listens; the error is what it said instead.
+async fn listening(mut script: Child) -> Result<Child, String> {
+    let mut line = String::new();
+    if let Some(output) = &mut script.stdout
+        && BufReader::new(output).read_line(&mut line).await.is_ok_and(|count| count > 0)
+    {
+        return Ok(script);
+    }
+    let output = script.wait_with_output().await.map_err(|error| error.to_string())?;
+    Err(format!("etcd did not start: {}", String::from_utf8_lossy(&output.stderr).trim()))
+}
+
+async fn connect(directory: &Path, tls: Option<ClientTlsConfig>) -> Result<Client, String> {
+    // The path of a socket may have only 107 bytes.
+    let opened = File::open(directory).map_err(|error| error.to_string())?;
+    let socket = PathBuf::from(format!("/proc/self/fd/{}/client:1", opened.as_raw_fd()));
+    let endpoint = match tls {
+        Some(tls) => Endpoint::from_static("https://localhost:1").tls_config(tls),
+        None => Ok(Endpoint::from_static("http://localhost:1")),
+    };
+    let connector = tower::service_fn(move |_| {
+        let socket = socket.clone();
+        async move { UnixStream::connect(socket).await.map(TokioIo::new) }
+    });
+    let channel = async { endpoint?.connect_with_connector(connector).await };
+    channel.await.map(Client).map_err(|error| crate::probe::with_causes(&error))
+}

@@ -1,0 +1,133 @@
+//! What restored objects get once they exist: references to their owners, whose UIDs are new, and their status.
+//!
+//! Both are worked out from what the cluster has, so a restore that was cut off is finished by the next one.
+
+use super::chosen::owners;
+use super::plan::{Originals, custom_status, has_finished};
+use super::{Kind, Living, Object, ReadError, text};
+use serde_json::{Value, json};
+
+/// Applies only owner references, so that it never conflicts with what an operator has changed since.
+const MANAGER: &str = "rrecover-owners";
+
+/// What is left to write.
+#[derive(Debug, Default)]
+pub(super) struct Sequel {
+    /// Objects with nothing but their names and their owners.
+    adopted: Vec<Value>,
+    /// Objects as the cluster has them, with their old status.
+    statuses: Vec<(Object, Value)>,
+    /// Objects whose owners the cluster does not have.
+    pub(super) orphans: Vec<String>,
+}
+
+/// The owner that a reference names, among these objects.
+fn owner<'a>(all: &'a Originals, of: &Object, reference: &Value) -> Option<&'a Value> {
+    let (kind, name) = (text(reference, "/kind"), text(reference, "/name"));
+    let group = text(reference, "/apiVersion").split('/').next().unwrap_or_default();
+    let kinds = [format!("{kind}.{group}"), kind.to_owned()];
+    let places = kinds
+        .iter()
+        .flat_map(|kind| [of.namespace.as_str(), ""].map(|namespace| (kind, namespace)));
+    places.into_iter().find_map(|(kind, namespace)| {
+        all.get(&Object { namespace: namespace.to_owned(), ..Object::global(kind, name) })
+    })
+}
+
+impl Sequel {
+    /// Compares the objects of the snapshot with those of the cluster, which include their owners.
+    pub(super) fn of(saved: &Originals, living: &Originals) -> Self {
+        let mut sequel = Self::default();
+        for (object, original) in saved {
+            let Some(now) = living.get(object) else { continue };
+            let mut references = Vec::new();
+            for reference in owners(original).filter(|_| owners(now).next().is_none()) {
+                match owner(living, object, reference) {
+                    Some(owner) => {
+                        let mut reference = reference.clone();
+                        reference["uid"] = owner["metadata"]["uid"].clone();
+                        references.push(reference);
+                    }
+                    None => sequel.orphans.push(format!(
+                        "{} has no owner: there is no {} {}",
+                        object.label(),
+                        text(reference, "/kind"),
+                        text(reference, "/name")
+                    )),
+                }
+            }
+            if !references.is_empty() {
+                let metadata = json!({"name": object.name, "namespace": now["metadata"]["namespace"], "ownerReferences": references});
+                sequel.adopted.push(json!({"apiVersion": now["apiVersion"], "kind": now["kind"], "metadata": metadata}));
+            }
+            let is_held = object.kind == "Job"
+                && has_finished(original)
+                && now["spec"]["suspend"] == true
+                && original["spec"]["suspend"] != true;
+            let status = if is_held {
+                Some(original["status"].clone())
+            } else {
+                custom_status(object, original).filter(|_| now["status"].is_null())
+            };
+            if let Some(status) = status {
+                let mut now = now.clone();
+                now["status"] = status;
+                sequel.statuses.push((object.clone(), now));
+            }
+        }
+        sequel
+    }
+
+    /// Whether there is nothing to write.
+    pub(super) fn is_empty(&self) -> bool {
+        self.adopted.is_empty() && self.statuses.is_empty()
+    }
+
+    /// Writes it, and returns a sentence for what the cluster does not take.
+    pub(super) async fn write(
+        self,
+        living: Living<'_>,
+        kinds: &[Kind],
+    ) -> Result<Vec<String>, ReadError> {
+        let mut problems = Vec::new();
+        for (object, mut value) in self.statuses {
+            let Some(kind) = kinds.iter().find(|kind| kind.name == object.kind) else { continue };
+            let (group, _) = kind.path.rsplit_once('/').unwrap_or_default();
+            let namespace = if kind.namespaced {
+                format!("/namespaces/{}", object.namespace)
+            } else {
+                String::new()
+            };
+            let path = format!("{group}{namespace}/{}/{}", kind.resource(), object.name);
+            let is_job = object.kind == "Job";
+            if is_job {
+                // Its controller is just recording that it is suspended.
+                value["metadata"]["resourceVersion"] = Value::Null;
+            }
+            let mut written = living.replace(&format!("{path}/status"), &value).await?;
+            if is_job && written.is_ok() {
+                value["spec"]["suspend"] = json!(false);
+                written = living.replace(&path, &value).await?;
+            }
+            // After a conflict, its operator has written a status of its own.
+            if let Some(words) = written.err().filter(|words| is_job || !words.contains("Conflict"))
+            {
+                let held = if is_job { ", and stays suspended" } else { "" };
+                problems.push(format!(
+                    "{} did not get its status back{held}: {}",
+                    object.label(),
+                    words.trim()
+                ));
+            }
+        }
+        let adopted = living
+            .apply_as(MANAGER, &self.adopted.iter().collect::<Vec<_>>(), false, false)
+            .await?;
+        problems.extend(
+            adopted
+                .err()
+                .map(|words| format!("not all objects got their owners back: {}", words.trim())),
+        );
+        Ok(problems)
+    }
+}

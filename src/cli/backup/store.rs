@@ -1,0 +1,107 @@
+//! Which store, and whose keys: from the options, the environment, or the settings beside the inventory.
+
+use crate::backup::settings::{CLUSTER, SIGNERS, STORE};
+use crate::backup::{Backup, BackupError, Settings, Store, Trusted, newest};
+use crate::cli::configuration::Configuration;
+use crate::cli::screen::Screen;
+use crate::error::{Failure, Kind};
+use clap::Args;
+use std::path::PathBuf;
+
+/// The heading of these options in the help.
+pub(super) const HEADING: &str = "Backup store";
+
+/// Where backups are kept.
+#[derive(Debug, Clone, Args)]
+pub(super) struct StoreArgs {
+    /// Where backups are kept: a directory, or `s3://BUCKET/PATH`, `gs://BUCKET/PATH` or `az://CONTAINER/PATH` with the storage's
+    /// usual `AWS_…`, `GOOGLE_…` or `AZURE_…` variables in the environment [default: as `backup init` has set it].
+    #[arg(long, value_name = "PLACE", env = STORE, help_heading = HEADING)]
+    store: Option<String>,
+    /// The cluster's name in the store.
+    #[arg(long, value_name = "NAME", env = CLUSTER, help_heading = HEADING)]
+    cluster: Option<String>,
+}
+
+/// Whose backups count.
+#[derive(Debug, Clone, Args)]
+pub(super) struct SignerArgs {
+    /// File with the public keys whose signatures are accepted, one per line, as in `id_ed25519.pub`.
+    #[arg(long, value_name = "FILE", help_heading = HEADING)]
+    signer: Option<PathBuf>,
+}
+
+/// `-i` of a command that contacts no host.
+#[derive(Debug, Args)]
+pub(super) struct InventoryArg {
+    /// The inventory beside which `backup init` has written the settings.
+    #[arg(short, long, value_name = "INVENTORY")]
+    pub(super) inventory: Vec<String>,
+}
+
+/// The store of one cluster, and its settings.
+pub(super) struct Located {
+    pub(super) place: String,
+    pub(super) cluster: String,
+    pub(super) settings: Settings,
+}
+
+/// The inventories that are given, or else the usual one.
+pub(super) fn inventories(given: &[String]) -> Vec<String> {
+    let usual = || Configuration::what_can_be_read().inventory().unwrap_or_default();
+    if given.is_empty() { usual() } else { given.to_vec() }
+}
+
+/// The failure of a command that lacks a setting.
+pub(super) fn lacks(what: &str, options: &str) -> Failure {
+    Failure::new(Kind::Usage, format!("{what} is not set"))
+        .hint("set backups up once with `rrecover backup init STORE`, and give the same `-i` here")
+        .hint(format!("or add {options}"))
+}
+
+impl StoreArgs {
+    /// Fills in what was not given. Nothing is contacted.
+    pub(super) fn locate(&self, inventory: &[String]) -> Result<Located, Failure> {
+        let settings = Settings::of(&inventories(inventory))?;
+        let place = self.store.clone().or_else(|| settings.get(STORE));
+        let cluster = self.cluster.clone().or_else(|| settings.get(CLUSTER));
+        let both = place.zip(cluster);
+        let (place, cluster) =
+            both.ok_or_else(|| lacks("the backup store", "`--store PLACE --cluster NAME`"))?;
+        Ok(Located { place, cluster, settings })
+    }
+}
+
+impl Located {
+    pub(super) fn open(&self, screen: &Screen) -> Result<Store, Failure> {
+        Ok(Store::open(&self.place, &self.cluster)?.watched(screen.meter()))
+    }
+
+    /// The keys whose signatures count.
+    pub(super) fn trusted(&self, given: &SignerArgs) -> Result<Trusted, Failure> {
+        Ok(match (&given.signer, self.settings.get(SIGNERS)) {
+            (Some(file), _) => Trusted::read(file)?,
+            (None, Some(keys)) => Trusted::parse(&keys.replace(',', "\n"), &self.settings.path)?,
+            (None, None) => {
+                return Err(lacks("the key that has to have signed backups", "`--signer FILE`"));
+            }
+        })
+    }
+}
+
+/// The backup with this ID, if one of the keys has signed it; without one, or for `latest`, their newest whole one.
+pub(super) async fn backup<'a>(
+    store: &'a Store,
+    trusted: &Trusted,
+    id: Option<&str>,
+    screen: &Screen,
+) -> Result<Backup<'a>, BackupError> {
+    let Some(id) = named(id) else { return newest(store, Some(trusted), screen).await };
+    let backup = Backup::trusted(store, id, trusted).await?;
+    backup.whole().map(|()| backup)
+}
+
+/// The ID, unless it is `latest`.
+pub(super) fn named(id: Option<&str>) -> Option<&str> {
+    id.filter(|id| *id != "latest")
+}

@@ -1,0 +1,156 @@
+//! A deleted namespace comes back as a working application, with its data.
+
+use crate::cut_off::Operator as _;
+use crate::rehearsal::Rehearsal;
+use rrecover::lab::{Kubernetes, Spec};
+use std::time::{Duration, Instant};
+
+slow!(a_deleted_application_reads_its_old_data);
+
+/// A database that has written to its volume, and what is easily lost with it. The volumes are directories of the node.
+/// No operator runs: the Secret has an owner and the custom resource a status, as one would leave them.
+const SHOP: &str = r#"
+set -e
+kubectl apply -f - <<END
+apiVersion: apiextensions.k8s.io/v1
+kind: CustomResourceDefinition
+metadata: {name: databases.example.com}
+spec:
+  group: example.com
+  names: {kind: Database, plural: databases}
+  scope: Namespaced
+  versions:
+  - {name: v1, served: true, storage: true, subresources: {status: {}},
+     schema: {openAPIV3Schema: {type: object, x-kubernetes-preserve-unknown-fields: true}}}
+END
+kubectl wait --for=condition=established crd/databases.example.com
+kubectl create namespace shop
+kubectl -n shop create serviceaccount own
+echo '{apiVersion: example.com/v1, kind: Database, metadata: {name: db}}' | kubectl -n shop apply -f -
+kubectl -n shop patch database db --subresource=status --type=merge -p '{"status": {"initialized": true}}'
+pod='hostNetwork: true, tolerations: [{operator: Exists}], terminationGracePeriodSeconds: 1, serviceAccountName: own'
+image='name: main, image: "docker.io/library/busybox:1.35.0", imagePullPolicy: IfNotPresent'
+claim='accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Mi}}'
+volume='accessModes: [ReadWriteOnce], capacity: {storage: 1Mi}'
+kubectl -n shop apply -f - <<END
+apiVersion: v1
+kind: List
+items:
+- {apiVersion: v1, kind: PersistentVolume, metadata: {name: kept},
+   spec: {$volume, storageClassName: kept, persistentVolumeReclaimPolicy: Retain, hostPath: {path: /srv/kept}}}
+- {apiVersion: v1, kind: PersistentVolume, metadata: {name: scratch},
+   spec: {$volume, storageClassName: scratch, persistentVolumeReclaimPolicy: Delete, hostPath: {path: /srv/scratch}}}
+- {apiVersion: v1, kind: PersistentVolumeClaim, metadata: {name: cache}, spec: {$claim, storageClassName: scratch}}
+- apiVersion: v1
+  kind: Secret
+  metadata:
+    name: password
+    ownerReferences:
+    - {apiVersion: example.com/v1, kind: Database, name: db, controller: true,
+       uid: $(kubectl -n shop get database db -o jsonpath={.metadata.uid})}
+  stringData: {password: sesame}
+- apiVersion: apps/v1
+  kind: StatefulSet
+  metadata: {name: db}
+  spec:
+    selector: {matchLabels: {app: db}}
+    volumeClaimTemplates: [{metadata: {name: data}, spec: {$claim, storageClassName: kept}}]
+    template:
+      metadata: {labels: {app: db}}
+      spec: {$pod, containers: [{$image, command: [/bin/busybox, sleep, "9999"], envFrom: [{secretRef: {name: password}}],
+                                 volumeMounts: [{name: data, mountPath: /data}]}]}
+- {apiVersion: v1, kind: Service, metadata: {name: outside}, spec: {type: NodePort, ports: [{port: 80}]}}
+- {apiVersion: discovery.k8s.io/v1, kind: EndpointSlice, addressType: IPv4, endpoints: [{addresses: [192.0.2.7]}],
+   metadata: {name: outside, labels: {kubernetes.io/service-name: outside}}, ports: [{port: 80}]}
+- {apiVersion: v1, kind: Pod, metadata: {name: bare}, spec: {$pod, containers: [{$image, command: [/bin/busybox, sleep, "9999"]}]}}
+- {apiVersion: batch/v1, kind: Job, metadata: {name: migrate},
+   spec: {template: {spec: {$pod, restartPolicy: Never, containers: [{$image, command: [/bin/busybox, "true"]}]}}}}
+END
+kubectl -n shop rollout status statefulset/db --timeout=180s
+kubectl -n shop wait --for=condition=complete job/migrate --timeout=180s
+kubectl -n shop wait --for=jsonpath={.status.phase}=Bound pvc/cache --timeout=60s
+kubectl -n shop exec db-0 -- /bin/busybox sh -c 'echo orders >/data/table'
+"#;
+
+/// What has to be the same afterwards.
+const SEEN: &str = r#"
+set -e
+show() { kubectl -n shop get "$1" -o jsonpath="$2{'\n'}"; }
+kubectl -n shop exec db-0 -- /bin/busybox sh -c '/bin/busybox cat /data/table; echo $password'
+show service/outside '{.spec.clusterIP} {.spec.ports[0].nodePort}'
+show endpointslice/outside '{.endpoints[0].addresses}'
+show database/db '{.status}'
+show job/migrate '{.status.completionTime} {.spec.suspend}'
+show pod/bare '{.spec.serviceAccountName} {.status.phase}'
+[ "$(show secret/password '{.metadata.ownerReferences[0].uid}')" = "$(show database/db '{.metadata.uid}')" ]
+"#;
+
+async fn a_deleted_application_reads_its_old_data() {
+    let kubernetes =
+        Kubernetes { control_plane: 1, workers: 0, stacked_etcd: false, haproxy: false };
+    let cluster = Rehearsal::with(
+        "application",
+        Spec { kubernetes: Some(kubernetes), etcd: 1, ..Spec::kubernetes("") },
+    )
+    .await;
+    cluster.wait_ready(&["node1"]).await.unwrap();
+    let directory = tempfile::tempdir().unwrap();
+    let file = |name: &str| directory.path().join(name).display().to_string();
+    let (key, metrics) = (file("key"), file("metrics"));
+    cluster.rrecover(&["backup", "init", &file("store"), "--identity", &key]).exits(0);
+    let inventory = cluster.inventory_path().display().to_string();
+    let follow = [
+        "backup",
+        "follow",
+        "-i",
+        &inventory,
+        "--tags",
+        "etcd,control-plane",
+        "--metrics",
+        &metrics,
+    ];
+    let _follower =
+        tokio::process::Command::from(cluster.command(&follow)).kill_on_drop(true).spawn().unwrap();
+    let recorded = async || {
+        let (now, deadline) =
+            (jiff::Timestamp::now().as_second(), Instant::now() + Duration::from_secs(180));
+        let is_later = |line: &str| {
+            line.starts_with("rrecover_follow_restorable")
+                && line.rsplit(' ').next().unwrap().parse::<i64>().unwrap() > now
+        };
+        while !std::fs::read_to_string(&metrics).unwrap_or_default().lines().any(is_later) {
+            assert!(Instant::now() < deadline, "the follower has not caught up");
+            tokio::time::sleep(Duration::from_secs(1)).await;
+        }
+    };
+    // All of the application is newer than the backup.
+    recorded().await;
+    cluster.on("node1", SHOP).await;
+    let before = cluster.on("node1", SEEN).await;
+    assert!(before.starts_with("orders\nsesame\n"), "{before}");
+    cluster
+        .on(
+            "node1",
+            "kubectl delete namespace shop && kubectl delete pv scratch --ignore-not-found",
+        )
+        .await;
+    recorded().await;
+
+    let programs = rrecover::lab::etcd_programs(Spec::kubernetes("").etcd_version).await.unwrap();
+    let path = format!("{}:{}", programs.display(), std::env::var("PATH").unwrap());
+    let backup = |arguments: &[&str]| {
+        let common = ["--namespace", "shop", "--identity", &key, "-i", &inventory];
+        cluster.here_with(&[("PATH", &path)], &[&["backup"], arguments, &common].concat())
+    };
+    backup(&["log"]).exits(0).says("terminating").says("statefulsets");
+    backup(&["restore-objects", "--before-deletion", "--yes", "--wait", "45"])
+        .exits(6)
+        .says("PersistentVolumeClaim shop/cache starts empty")
+        .says("PersistentVolumeClaim shop/cache: it is Pending");
+    assert_eq!(cluster.on("node1", SEEN).await, before);
+    assert_eq!(cluster.on("node1", "kubectl get pv -o name").await.trim(), "persistentvolume/kept");
+    assert_eq!(
+        cluster.on("node1", "kubectl -n shop get pods -l job-name=migrate -o name").await,
+        ""
+    );
+}
