@@ -1,7 +1,6 @@
 # Rebuilds a cluster from a backup after every control plane is lost: etcd, certificates and configuration.
 #
-#   rrecover backup fetch --signer signing.pub --identity age.key --into opened
-#   rrecover play bootstrap-from-backup -i inventory/mycluster -e backup=opened
+#   rrecover play bootstrap-from-backup -i inventory/mycluster -e backup=latest --identity backup.key
 #
 # One of the new hosts must have the name of an old one and takes its place: etcd is restored on it from the backup's
 # snapshot, and the other new hosts join it. Workers reconnect by themselves. Never power an old control plane on

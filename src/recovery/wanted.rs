@@ -65,7 +65,8 @@ impl Session {
         if let Some(Value::String(path)) = given.or_else(saved) {
             let digest = self.lookup(&first, "etcd_snapshot_sha256")?;
             match snapshot(Path::new(&path), digest.as_ref()) {
-                Ok(file) => {
+                Ok(mut file) => {
+                    date(&mut file);
                     wanted.snapshot_origin =
                         self.snapshot_origin.clone().or_else(|| own_backup(&file, &wanted));
                     wanted.snapshot = Some(file);
@@ -83,7 +84,7 @@ impl Session {
     fn backup(&self, host: &str) -> Result<OpenedBackup, Failure> {
         let Some(Value::String(directory)) = self.lookup(host, "backup")? else {
             return Err(Problem::new("no backup is given")
-                .hint("open one with `rrecover backup fetch`, then add `-e backup=DIRECTORY`")
+                .hint("add `-e backup=latest --identity FILE`, or `-e backup=DIRECTORY` after `rrecover backup fetch`")
                 .into());
         };
         Ok(backup::opened(Path::new(&directory))?)
@@ -94,6 +95,14 @@ impl Session {
         let Some(first) = wanted.hosts.first() else { return Ok(false) };
         let given = self.lookup(&first.host, "skip_confirmation")?;
         wanted::truth("skip_confirmation", given.as_ref())
+    }
+}
+
+/// Gives a fetched snapshot the time of its backup, unless its content has one: its file is as new as the fetch.
+fn date(file: &mut SnapshotFile) {
+    let taken = backup::manifest_of(file).and_then(|manifest| manifest.taken_at.parse().ok());
+    if let Some((time, taken)) = file.time.as_mut().filter(|time| !time.from_content).zip(taken) {
+        time.at = jiff::Timestamp::as_second(taken);
     }
 }
 

@@ -16,7 +16,7 @@ use tokio::time::sleep;
 slow!(
     a_total_loss_costs_at_most_ten_seconds,
     any_moment_comes_back_although_the_follower_is_killed,
-    an_empty_etcd_with_authentication_is_followed
+    an_etcd_with_authentication_is_followed
 );
 
 /// By key: the value, the revisions of its creation and its last change, its version, and its lease.
@@ -190,7 +190,7 @@ impl Site {
     }
 
     fn fetch(&self, at: &str) -> Ran {
-        let _ = fs::remove_dir_all(self.file("opened"));
+        let _ = fs::remove_dir_all(self.file("12:00"));
         let inventory = self.lab.inventory_path().display().to_string();
         let fetch = [
             "backup",
@@ -202,7 +202,7 @@ impl Site {
             "--identity",
             &self.file("key"),
             "--into",
-            &self.file("opened"),
+            &self.file("12:00"),
         ];
         let path = format!("{}:{}", self.programs.display(), std::env::var("PATH").unwrap());
         Ran::of(self.lab.command(&fetch).env("PATH", path))
@@ -211,7 +211,7 @@ impl Site {
     /// What an etcd of the test's own finds in the snapshot of this moment.
     async fn state_at(&self, at: &str) -> State {
         self.fetch(at).exits(0);
-        let opened = PathBuf::from(self.file("opened"));
+        let opened = PathBuf::from(self.file("12:00"));
         let snapshot = crate::rehearsal::snapshot_in(&opened);
         let tool = ["etcdutl", "etcdctl"]
             .map(|name| self.programs.join(name))
@@ -311,14 +311,17 @@ fn damaged_segments_are_refused_by_name(site: &Site, after: i64) {
     site.fetch("latest").exits(3).says(&name(one)).says("has been moved");
     fs::remove_file(one).unwrap();
     site.fetch("latest").exits(3).says(&name(next)).says("follows a missing one");
-    assert!(!Path::new(&site.file("opened")).exists());
+    assert!(!Path::new(&site.file("12:00")).exists());
 }
 
 async fn a_total_loss_costs_at_most_ten_seconds() {
     let mut site = Site::new("lost-seconds", 3, crate::NEWEST).await;
     let key = site.file("key");
     site.lab.rrecover(&["backup", "create"]).exits(0);
-    site.lab.rrecover(&["backup", "verify", "--identity", &key]).exits(0).says("etcd starts on it");
+    let mut verify = site.lab.command(&["backup", "verify", "--identity", &key]);
+    Ran::of(verify.env("RRECOVER_INVENTORY", site.lab.inventory_path()))
+        .exits(0)
+        .says("etcd starts on it");
     let (writer, follower) = (Writer::new(&site.lab).await, site.follow(&[]));
     writer.during(site.stored(1)).await;
     writer.during(sleep(Duration::from_secs(5))).await;
@@ -358,6 +361,7 @@ async fn a_gap_is_named_and_never_bridged() {
     let after = writer.write().await;
     site.stored(after).await;
     drop(follower);
+    site.lab.rrecover(&["backup", "list"]).exits(0).says(&format!("(revision {}) to ", missed[2]));
     site.fetch(&missed[0].to_string()).exits(3).says("is not recorded");
     for revision in [before, after] {
         assert!(site.state_at(&revision.to_string()).await == writer.history.borrow()[&revision]);
@@ -377,7 +381,7 @@ async fn a_gap_is_named_and_never_bridged() {
     assert!(state_of(&client(&site.lab, "node1").await).await == writer.history.borrow()[&after]);
 }
 
-async fn an_empty_etcd_with_authentication_is_followed() {
+async fn an_etcd_with_authentication_is_followed() {
     let site = Site::new("followed-auth", 1, crate::NEWEST).await;
     let etcdctl =
         |command: &str| format!("set -a; . /etc/etcd.env; etcdctl --user root:secret {command}");
@@ -390,6 +394,6 @@ async fn an_empty_etcd_with_authentication_is_followed() {
     site.lab.exec("node1", &etcdctl("put /w/late written-after-the-backup")).await.unwrap();
     site.stored(before + 1).await;
     site.fetch("latest").exits(0);
-    let snapshot = fs::read(site.file("opened/node1.etcd.db")).unwrap();
+    let snapshot = fs::read(site.file("12:00/node1.etcd.db")).unwrap();
     assert!(String::from_utf8_lossy(&snapshot).contains("written-after-the-backup"));
 }

@@ -337,6 +337,9 @@ impl Follower<'_> {
                 if found > base && found.is_some_and(|at| !is_old(at)) {
                     return Ok::<_, Failure>(found);
                 }
+                self.console.talk(
+                    "taking a backup; the changes after it can be restored once it is complete",
+                );
                 let manifest = back_up().await?;
                 Ok(taken(&manifest.id).filter(|_| timeline.may_have(&manifest)))
             };

@@ -117,10 +117,7 @@ impl Point {
             Self::Time(time) => format!("the changes up to {} are not recorded", moment(time)),
         };
         let mut failure = Failure::new(Kind::Refused, what);
-        let line = |(from, until, last)| {
-            format!("recorded: from {} to {}, up to revision {last}", moment(from), moment(until))
-        };
-        failure.causes = recorded(store).await?.into_iter().map(line).collect();
+        failure.causes = recorded(store).await?;
         let hint = if failure.causes.is_empty() {
             "nothing was changed; leave out `--at` for the newest backup; `rrecover backup follow` records changes"
         } else {

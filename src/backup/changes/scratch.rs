@@ -27,16 +27,18 @@ pub(super) struct Scratch {
     script: Child,
 }
 
-/// `PATH` with this directory first.
-fn path_with(directory: &Path) -> String {
-    format!("{}:{}", directory.display(), std::env::var("PATH").unwrap_or_default())
+/// A shell that runs `script` in `directory`, and looks for programs there first.
+fn shell(directory: &Path, script: &str) -> Command {
+    let mut shell = Command::new("sh");
+    // Not by its name, which may have a colon.
+    let path = format!(".:{}", std::env::var("PATH").unwrap_or_default());
+    shell.args(["-c", script]).current_dir(directory).env("PATH", path);
+    shell
 }
 
 /// Whether `directory` or `PATH` has an etcd of this minor version, which runs here.
 async fn has_etcd(directory: &Path, version: Option<Version>) -> bool {
-    let mut etcd = Command::new("etcd");
-    let output =
-        etcd.arg("--version").env("PATH", path_with(directory)).kill_on_drop(true).output();
+    let output = shell(directory, "exec etcd --version").kill_on_drop(true).output();
     let Ok(Ok(output)) = timeout(PROMPT, output).await else { return false };
     let text = String::from_utf8_lossy(&output.stdout);
     let found = text.lines().next().and_then(|line| Version::parse(line.rsplit(' ').next()?));
@@ -105,9 +107,8 @@ impl Scratch {
     /// Starts etcd on `snapshot` in `directory`, which may have its binaries, and is removed at the end.
     pub(super) async fn start(directory: &Path, snapshot: &Path) -> Result<Self, String> {
         let starting = async {
-            let mut shell = Command::new("sh");
-            shell.args(["-c", include_str!("scratch.sh")]).current_dir(directory);
-            shell.env("snapshot", snapshot).env("PATH", path_with(directory));
+            let mut shell = shell(directory, include_str!("scratch.sh"));
+            shell.env("snapshot", snapshot);
             let script =
                 shell.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn();
             let mut script =

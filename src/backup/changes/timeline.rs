@@ -1,5 +1,6 @@
 //! The timelines of a store, their segments, and the backups that they can be replayed on.
 
+use super::point::moment;
 use super::segment::{Name, Segment};
 use crate::backup::{Backup, BackupError, Manifest, Store, Trusted};
 use crate::error::{Failure, Kind};
@@ -23,15 +24,34 @@ impl fmt::Display for Timeline {
     }
 }
 
-/// When each timeline of a store began and until when it has segments, in milliseconds since 1970, with its last revision.
-pub(crate) async fn recorded(store: &Store) -> Result<Vec<(i64, i64, i64)>, BackupError> {
-    let mut recorded = Vec::new();
+/// A sentence for each timeline of a store: which moments it can restore. Signatures are not checked.
+pub(crate) async fn recorded(store: &Store) -> Result<Vec<String>, BackupError> {
+    let (mut lines, ids) = (Vec::new(), store.backups().await?);
     for timeline in Timeline::all(store).await? {
-        if let Some((first, last)) = timeline.ends(store).await? {
-            recorded.push((first.closed, last.closed, last.last));
+        let Some((_, end)) = timeline.ends(store).await? else { continue };
+        let (until, mut from) = (format!("{} (revision {})", moment(end.closed), end.last), None);
+        for id in ids
+            .iter()
+            .filter(|id| taken(id).is_some_and(|at| (timeline.began()..=end.closed).contains(&at)))
+        {
+            let backup =
+                Backup::read(store, id).await.ok().filter(|it| timeline.may_have(&it.manifest));
+            from = backup.and_then(|backup| {
+                Some((backup.manifest.taken_at, backup.manifest.etcd?.revision))
+            });
+            if from.is_some() {
+                break;
+            }
         }
+        lines.push(match from {
+            Some((time, revision)) => {
+                let time = time.parse().map_or(time, |time| moment(jiff::Timestamp::as_millisecond(time)));
+                format!("changes: from {time} (revision {revision}) to {until}")
+            }
+            None => format!("changes: up to {until}; not restorable, as no backup has been completed during them"),
+        });
     }
-    Ok(recorded)
+    Ok(lines)
 }
 
 impl Timeline {

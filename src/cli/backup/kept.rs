@@ -3,7 +3,8 @@
 use super::complete;
 use super::store::{InventoryArg, SignerArgs, StoreArgs, named};
 use crate::backup::{
-    Backup, Content, Listed, Retention, list as list_backups, moment, newest, prune_by, recorded,
+    Backup, BackupError, Content, Listed, Retention, list as list_backups, newest, prune_by,
+    recorded,
 };
 use crate::cli::options::OutputForm;
 use crate::cli::runs::times::whole;
@@ -73,12 +74,8 @@ pub(super) async fn list(args: &ListArgs, screen: &Screen) -> Result<ExitCode, F
             let header = ["BACKUP", "TAKEN", "SIZE", "CONTENTS"].map(str::to_owned).to_vec();
             let rows: Vec<_> = std::iter::once(header).chain(listed.iter().map(row)).collect();
             screen.page(&table(&rows));
-            for (from, until, revision) in recorded(&store).await? {
-                screen.result(&format!(
-                    "changes: {} to {} (revision {revision})",
-                    moment(from),
-                    moment(until)
-                ));
+            for line in recorded(&store).await? {
+                screen.result(&line);
             }
         }
     }
@@ -132,6 +129,11 @@ fn row(listed: &Listed<'_>) -> Vec<String> {
             };
             (whole(&manifest.taken_at), mebibytes(stored), contents)
         }
+        Err(BackupError::NoManifest { .. }) => (
+            "-".to_owned(),
+            "-".to_owned(),
+            "not usable: it is still being taken, or was cut off".to_owned(),
+        ),
         Err(error) => ("-".to_owned(), "-".to_owned(), format!("not usable: {error}")),
     };
     vec![listed.id.clone(), taken, size, contents]

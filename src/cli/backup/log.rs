@@ -73,7 +73,8 @@ pub(super) async fn run(args: &LogArgs, screen: &Screen) -> Result<String, Failu
     };
     unlocked.log().read(&selection, args.since.unwrap_or(0), show).await?;
     Ok(if human && !any {
-        "no change of these objects is recorded".to_owned()
+        "no change of such Kubernetes objects is recorded; other keys of etcd are not shown"
+            .to_owned()
     } else {
         String::new()
     })

@@ -68,15 +68,16 @@ impl StoredArgs {
             fetched.0 = Some(into);
         }
         let place = fetched.0.clone().or(given.map(PathBuf::from)).unwrap_or_default();
-        let mut variables = json!({"backup": place});
         if runs(&OF_SNAPSHOT) {
             let backup = opened(&place)?;
             let lacks = || {
                 Failure::new(Kind::Refused, format!("backup {} has no snapshot of etcd", backup.id))
             };
-            variables["etcd_snapshot"] = json!(backup.snapshot.as_ref().ok_or_else(lacks)?);
+            // First, so that an `etcd_snapshot` that was typed takes precedence.
+            let snapshot = json!({"etcd_snapshot": backup.snapshot.as_ref().ok_or_else(lacks)?});
+            target.sources.extra_vars.insert(0, snapshot.to_string());
         }
-        target.sources.extra_vars.push(variables.to_string());
+        target.sources.extra_vars.push(json!({"backup": place}).to_string());
         Ok(fetched)
     }
 }

@@ -1,6 +1,6 @@
 //! `rrecover backup verify`: checks a backup, and restores it as a test.
 
-use super::store::{SignerArgs, StoreArgs, backup};
+use super::store::{SignerArgs, StoreArgs, backup, inventories};
 use super::{complete, session};
 use crate::backup::{Host, Identities, Verification, check_parts};
 use crate::cli::options::TargetOptions;
@@ -72,7 +72,7 @@ pub(super) async fn run(args: VerifyArgs, screen: &Screen) -> Result<ExitCode, F
 async fn place(args: &VerifyArgs) -> Result<(Host, EtcdPaths), Failure> {
     let path = std::env::var_os("PATH").unwrap_or_default();
     let has_etcd = std::env::split_paths(&path).any(|directory| directory.join("etcd").is_file());
-    if args.on.is_none() && (has_etcd || args.target.sources.inventory.is_empty()) {
+    if args.on.is_none() && (has_etcd || inventories(&args.target.sources.inventory).is_empty()) {
         let connection = Arc::new(LocalConnection::new("localhost"));
         return Ok((Host { connection, run_as: None }, EtcdPaths::default()));
     }
