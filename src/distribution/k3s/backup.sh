@@ -7,5 +7,9 @@ case ${cert_dir-} in
 *) server=/var/lib/rancher/k3s/server ;;
 esac
 files="$files /etc/rancher /etc/systemd/system/k3s* $server/*token $server/tls $server/cred $server/manifests"
+# And the files that its configuration names, such as an audit policy: it does not start without them.
+named=$(cat /etc/rancher/*/config.yaml /etc/rancher/*/config.yaml.d/* /etc/rancher/*/registries.yaml /etc/systemd/system/k3s.service 2>/dev/null |
+	grep -v '^ *#' | grep -oE "[ =\"'[]/[^] \"',;]+" | cut -c 2- | grep -vE '^/(run|proc|dev|var/log)/|/s?bin/|[.]log$' || :)
+for one in $named; do [ ! -f "$one" ] || files="$files $one"; done
 binaries="$binaries k3s"
 PATH=$PATH:/opt/rke2/bin
