@@ -236,7 +236,7 @@ fn lost(view: &EtcdView<'_>, options: &QuorumOptions<'_, '_>) -> String {
             let come = if back.is_one() { "comes" } else { "come" };
             format!("quorum is lost unless {} {come} back; there is data on {data}", back.who())
         }
-        None if view.status.unfinished_run().is_some() => {
+        None if view.status.unfinished_run().is_some_and(|mark| mark.run != view.wanted.run_id) => {
             format!("quorum is lost, and the last run has not finished; there is data on {data}")
         }
         None => format!("quorum is permanently lost; there is data on {data}"),

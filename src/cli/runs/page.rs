@@ -32,6 +32,7 @@ pub(super) fn page(run: &Run, undo: Option<&str>) -> Result<String, Failure> {
         "user": call.user,
         "version": call.version,
         "resumes": call.resumes,
+        "interrupted": lines.iter().any(|line| matches!(line.record, Record::Resumed { .. })),
         "began": state.started_at.as_deref().map(times::whole),
         "took": duration(course.seconds.floor()),
         "state": Standing::of(run).word(),
