@@ -23,7 +23,8 @@ pub struct Manifest {
     pub id: String,
     /// The cluster, as the operator calls it.
     pub cluster: String,
-    /// When it was begun, RFC 3339, UTC.
+    /// When its snapshot was complete, so that it has no later write; RFC 3339, UTC. Without a snapshot, and in the backups
+    /// of earlier releases, when it was begun.
     pub taken_at: String,
     /// The version of the tool that took it.
     pub tool: String,

@@ -56,6 +56,7 @@ impl Taking<'_> {
         // First, since without it there is no use in the rest.
         if tags.contains(&Tag::Etcd) {
             let (source, part) = self.etcd().await?;
+            manifest.taken_at = jiff::Timestamp::now().to_string();
             let saved = self.hosts.iter().find(|host| host.name == source.host);
             manifest.etcd = Some(source);
             manifest.parts.push(part);

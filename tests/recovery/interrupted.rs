@@ -48,6 +48,10 @@ async fn resume_does_not_restore_again() {
     assert!(!diagnosis.stdout.contains("permanently"), "{}", diagnosis.stdout);
     lab.here(&["resume"]).exits(0);
     let steps = lab.here(&["runs", "show"]).exits(0).stdout;
+    let report = lab.state().join("report.html");
+    lab.here(&["runs", "report", "--html", report.to_str().unwrap()]).exits(0);
+    let report = std::fs::read_to_string(report).unwrap();
+    assert!(report.contains("interrupted and resumed") && report.contains("permanently lost"));
     let (first, _) = steps.split_once("resumed at").expect(&steps);
     assert!(first.contains("changed      node1: Restore the snapshot"), "{steps}");
     assert_eq!(database(&lab, "node1").await, restored);

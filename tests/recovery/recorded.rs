@@ -361,7 +361,15 @@ async fn a_gap_is_named_and_never_bridged() {
     let after = writer.write().await;
     site.stored(after).await;
     drop(follower);
-    site.lab.rrecover(&["backup", "list"]).exits(0).says(&format!("(revision {}) to ", missed[2]));
+    let listed = site.lab.rrecover(&["backup", "list"]).exits(0).stdout;
+    let starts: Vec<_> = listed
+        .lines()
+        .filter_map(|line| line.strip_prefix("changes: from ")?.split(' ').next())
+        .collect();
+    assert_eq!(starts.len(), 2, "{listed}");
+    for start in starts {
+        site.fetch(start).exits(0);
+    }
     site.fetch(&missed[0].to_string()).exits(3).says("is not recorded");
     for revision in [before, after] {
         assert!(site.state_at(&revision.to_string()).await == writer.history.borrow()[&revision]);

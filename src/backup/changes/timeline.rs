@@ -36,20 +36,20 @@ pub(crate) async fn recorded(store: &Store) -> Result<Vec<String>, BackupError> 
         {
             let backup =
                 Backup::read(store, id).await.ok().filter(|it| timeline.may_have(&it.manifest));
-            from = backup.and_then(|backup| {
-                Some((backup.manifest.taken_at, backup.manifest.etcd?.revision))
-            });
+            from =
+                backup.and_then(|backup| backup.manifest.taken_at.parse::<jiff::Timestamp>().ok());
             if from.is_some() {
                 break;
             }
         }
-        lines.push(match from {
-            Some((time, revision)) => {
-                let time = time.parse().map_or(time, |time| moment(jiff::Timestamp::as_millisecond(time)));
-                format!("changes: from {time} (revision {revision}) to {until}")
-            }
-            None => format!("changes: up to {until}; not restorable, as no backup has been completed during them"),
-        });
+        lines.push(
+            match from.map(jiff::Timestamp::as_millisecond).filter(|from| *from < end.closed) {
+                Some(from) => format!("changes: from {} to {until}", moment(from + 1)),
+                None => format!(
+                    "changes: up to {until}; not restorable, as no backup was completed during them"
+                ),
+            },
+        );
     }
     Ok(lines)
 }

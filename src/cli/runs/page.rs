@@ -82,8 +82,8 @@ fn card(tone: &str, headline: &str, detail: &str) -> Value {
 }
 
 fn outage_card(outage: Option<&Outage>) -> Value {
-    const UNTIL: &str = "It ends when etcd was first seen to serve. The result that the run printed counts on until \
-        the end of that phase, or until the API served.";
+    const UNTIL: &str = "It ends when etcd was first seen to serve. The run's own result may differ: it counts from the start of \
+        its process until the end of that phase, or until the API served.";
     match outage {
         None => card(
             "good",
