@@ -21,7 +21,7 @@ const BROUGHT: [&str; 6] = [
 
 /// Configuration beyond `config.yaml`, with a file that it names, and S3 for snapshots.
 const DROP_IN: &str = "cd /etc/rancher/k3s && mkdir config.yaml.d && echo 'mirrors: {}' >registries.yaml
-    echo '{apiVersion: audit.k8s.io/v1, kind: Policy, rules: [{level: None}]}' >/etc/k3s-audit.yaml
+    printf '%s\\n' 'apiVersion: audit.k8s.io/v1' 'kind: Policy' 'rules: [{level: None}]' >/etc/k3s-audit.yaml
     printf '%s\\n' 'node-name: node1' 'write-kubeconfig-mode: \"0640\"' 'etcd-s3: true' 'etcd-s3-endpoint: 127.0.0.1:9' \
         'kube-apiserver-arg: [audit-policy-file=/etc/k3s-audit.yaml]' >config.yaml.d/more.yaml";
 
