@@ -96,6 +96,7 @@ fn scope(etcd: &EtcdDecision, host: &str) -> Scope {
         "read": {"results": []},
         "api_proxy": {"found": true},
         "service": {"changed": true},
+        "extras": {"files": [], "sysctls": {}, "timers": [], "left_out": []},
     });
     let etcd = serde_json::to_value(etcd).unwrap();
     Scope::default()

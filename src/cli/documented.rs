@@ -93,7 +93,7 @@ fn every_command_in_the_manual_is_valid() {
 fn mistakes_are_found() {
     for command in [
         "rrecover diagnose --quickly",
-        "rrecover backup fetch --into opened",
+        "rrecover backup fetch latest",
         "rrecover play recover-controlplane",
         "rrecover play recover-control-plane -e etcd_snapshoot=FILE",
     ] {

@@ -68,11 +68,8 @@ pub async fn run(mut args: PlayArgs) -> Result<ExitCode, Failure> {
         verbosity: args.verbose,
     };
     let screen = Arc::new(Screen::new(args.output, args.verbose));
-    let fetched =
-        Box::pin(args.backup.fetch_for(&args.selection, &mut args.target, &screen)).await?;
-    let mut run = Run::load(&args.target, &args.selection, options, Arc::clone(&screen))?;
-    let only = [args.list_hosts, args.list_tasks, args.list_tags, args.syntax_check];
-    if only.contains(&true) {
+    if args.list_hosts || args.list_tasks || args.list_tags || args.syntax_check {
+        let mut run = Run::load(&args.target, &args.selection, options, Arc::clone(&screen))?;
         run.ask_nothing();
         let plan = run.compile(None)?;
         let text = match () {
@@ -84,6 +81,9 @@ pub async fn run(mut args: PlayArgs) -> Result<ExitCode, Failure> {
         screen.result(&text);
         return Ok(ExitCode::SUCCESS);
     }
+    let fetched =
+        Box::pin(args.backup.fetch_for(&args.selection, &mut args.target, &screen)).await?;
+    let mut run = Run::load(&args.target, &args.selection, options, Arc::clone(&screen))?;
     run.state = args.shared.open().await?;
     let ended = run.play().await;
     fetched.keep_if_unfinished(

@@ -85,6 +85,20 @@ show pod/bare '{.spec.serviceAccountName} {.status.phase}'
 [ "$(show secret/password '{.metadata.ownerReferences[0].uid}')" = "$(show database/db '{.metadata.uid}')" ]
 "#;
 
+/// Waits until the follower's file of metrics says that everything up to now can be restored.
+async fn recorded(metrics: &str) {
+    let (now, deadline) =
+        (jiff::Timestamp::now().as_second(), Instant::now() + Duration::from_secs(180));
+    let is_later = |line: &str| {
+        line.starts_with("rrecover_follow_restorable")
+            && line.rsplit(' ').next().unwrap().parse::<i64>().unwrap() > now
+    };
+    while !std::fs::read_to_string(metrics).unwrap_or_default().lines().any(is_later) {
+        assert!(Instant::now() < deadline, "the follower has not caught up");
+        tokio::time::sleep(Duration::from_secs(1)).await;
+    }
+}
+
 async fn a_deleted_application_reads_its_old_data() {
     let kubernetes =
         Kubernetes { control_plane: 1, workers: 0, stacked_etcd: false, haproxy: false };
@@ -111,20 +125,8 @@ async fn a_deleted_application_reads_its_old_data() {
     ];
     let _follower =
         tokio::process::Command::from(cluster.command(&follow)).kill_on_drop(true).spawn().unwrap();
-    let recorded = async || {
-        let (now, deadline) =
-            (jiff::Timestamp::now().as_second(), Instant::now() + Duration::from_secs(180));
-        let is_later = |line: &str| {
-            line.starts_with("rrecover_follow_restorable")
-                && line.rsplit(' ').next().unwrap().parse::<i64>().unwrap() > now
-        };
-        while !std::fs::read_to_string(&metrics).unwrap_or_default().lines().any(is_later) {
-            assert!(Instant::now() < deadline, "the follower has not caught up");
-            tokio::time::sleep(Duration::from_secs(1)).await;
-        }
-    };
     // All of the application is newer than the backup.
-    recorded().await;
+    recorded(&metrics).await;
     cluster.on("node1", SHOP).await;
     let before = cluster.on("node1", SEEN).await;
     assert!(before.starts_with("orders\nsesame\n"), "{before}");
@@ -134,7 +136,7 @@ async fn a_deleted_application_reads_its_old_data() {
             "kubectl delete namespace shop && kubectl delete pv scratch --ignore-not-found",
         )
         .await;
-    recorded().await;
+    recorded(&metrics).await;
 
     let programs = rrecover::lab::etcd_programs(Spec::kubernetes("").etcd_version).await.unwrap();
     let path = format!("{}:{}", programs.display(), std::env::var("PATH").unwrap());

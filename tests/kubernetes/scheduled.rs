@@ -106,7 +106,12 @@ async fn a_cronjob_takes_a_backup() {
         .await;
     cluster.kubectl("node1", "-n rrecover delete deployment follow").await.unwrap();
 
-    // The lab stands for both clusters.
+    a_job_backs_up_two_clusters(&cluster, &files).await;
+}
+
+/// The lab stands for both clusters, with the inventory in `files`.
+async fn a_job_backs_up_two_clusters(cluster: &Rehearsal, files: &Path) {
+    let direct = cluster.direct_inventory_path().display().to_string();
     for number in 0..2 {
         let copy = format!("src={}/inventory.yml dest=/clusters/{number}/", files.display());
         cluster.on("node2", &format!("mkdir -p /clusters/{number}; echo RRECOVER_BACKUP_CLUSTER=shop-{number} >/clusters/{number}/rrecover-backup.cfg")).await;

@@ -166,6 +166,7 @@ async fn archives_pass_a_terminal_and_an_incomplete_backup_fails(version: EtcdVe
     backup(&create).exits(0);
     backup(&verify).exits(0);
     list().exits(0);
+    backup(&[&["rehearse"], &opening[..]].concat()).exits(1).says("cannot be rehearsed here");
 
     lab.exec("node1", "ln -sf /bin/false /usr/bin/tar").await.unwrap();
     backup(&create).exits(2);

@@ -77,7 +77,9 @@ impl StoredArgs {
             let snapshot = json!({"etcd_snapshot": backup.snapshot.as_ref().ok_or_else(lacks)?});
             target.sources.extra_vars.insert(0, snapshot.to_string());
         }
-        target.sources.extra_vars.push(json!({"backup": place}).to_string());
+        if stored {
+            target.sources.extra_vars.push(json!({"backup": place}).to_string());
+        }
         Ok(fetched)
     }
 }

@@ -32,14 +32,7 @@ pub(super) struct RehearseArgs {
 pub(super) async fn run(args: RehearseArgs, screen: &Screen) -> Result<ExitCode, Failure> {
     let (inventory, id) = (&args.place.target.sources.inventory, args.id.as_deref());
     let mut rehearsal = Rehearsal::new(&args.stored.keys.store.locate(inventory)?.cluster);
-    let place = match args.place.reach().await {
-        // That says nothing of the backup.
-        Err(failure) if failure.kind == Kind::Usage => {
-            return Err(Failure::new(Kind::Usage, format!("backups cannot be rehearsed here: {}", failure.message))
-                .hint("`rrecover backup verify --identity FILE` tests a restore of etcd without Kubernetes"));
-        }
-        place => place,
-    };
+    let place = args.place.reach().await;
     let rehearsed = async {
         let unlocked = args.stored.keys.unlock(inventory, screen)?;
         let plane = || {
@@ -64,8 +57,16 @@ pub(super) async fn run(args: RehearseArgs, screen: &Screen) -> Result<ExitCode,
     // Every failure is a result, so that an alert sees it.
     let store =
         Box::pin(rehearsed).await.map_err(|failure| rehearsal.problems.push(failure.message));
-    if let Ok(place) = place {
-        place.pool.close().await;
+    match place {
+        Ok(place) => place.pool.close().await,
+        // That alone says nothing of the backup.
+        Err(Failure { kind: Kind::Usage, message, .. })
+            if rehearsal.problems == [message.as_str()] =>
+        {
+            return Err(Failure::new(Kind::Usage, format!("backups cannot be rehearsed here: {message}"))
+                .hint("`rrecover backup verify --identity FILE` tests a restore of etcd without Kubernetes"));
+        }
+        Err(_) => {}
     }
     if let Some(path) = &args.report {
         files::replace(path, rehearsal.text()?.as_bytes(), files::PUBLIC)?;
