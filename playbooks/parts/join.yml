@@ -76,6 +76,7 @@
     coordinator: "{{ cluster.kube.api_servers | selectattr('name', 'equalto', cluster.kube.coordinator) | first }}"
     default_address: "{{ (ansible_default_ipv4 | default({})).address | default('') }}"
     address: "{{ me.node_ips | join(',') or me.address or default_address }}"
+    proxy_port: "{{ loadbalancer_apiserver_port | default(kube_apiserver_port | default(6443)) }}"
     # kubeadm adds an etcd member along with the control plane, and has it listen at the same address.
     adds_member: "{{ cluster.etcd.stacked and me.control_plane and not me.joined }}"
     host_in_url: "{{ address.split(',') | first }}"
@@ -141,6 +142,7 @@
             api_host: "{{ coordinator.name }}"
             api_server: "{{ coordinator.address }}"
             like: "{{ me.from or omit }}"
+            proxy_port: "{{ omit if me.control_plane else proxy_port }}"
           timeout: 900
 
       # A member that doesn't come up only weakens the cluster. Without it the host is reset, and joins anew.
@@ -341,7 +343,7 @@
             like: "{{ coordinator.name }}"
             declared: "{{ loadbalancer_apiserver_localhost is defined }}"
             image: "{{ images[type] }}"
-            port: "{{ loadbalancer_apiserver_port | default(kube_apiserver_port | default(6443)) }}"
+            port: "{{ proxy_port }}"
             healthcheck_port: "{{ loadbalancer_apiserver_healthcheck_port | default(8081) }}"
           timeout: 400
           ignore_errors: true
@@ -356,7 +358,7 @@
         api_host: "{{ coordinator.name }}"
         api_server: "{{ coordinator.address }}"
         like: "{{ coordinator.name }}"
-        proxy_port: "{{ loadbalancer_apiserver_port | default(kube_apiserver_port | default(6443)) }}"
+        proxy_port: "{{ proxy_port }}"
       when: not me.control_plane and (written | default({}) is changed or (not me.from and api_proxy.found | default(false)))
 
     - name: Remove the mark
