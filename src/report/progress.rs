@@ -167,8 +167,9 @@ impl Progress {
             let (what, after) = outage.back?;
             let after = spoken(after + Duration::from_secs(1));
             Some(if outage.found {
+                // Not "this run": a resumed one began earlier.
                 format!(
-                    "outage: {what} was down before this run, and back within {after} of its start"
+                    "outage: {what} was already down; this command brought it back within {after}"
                 )
             } else {
                 format!("outage: {what} was down for at most {after}")

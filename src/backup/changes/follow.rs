@@ -47,12 +47,16 @@ pub(crate) struct Following {
 }
 
 impl Following {
+    /// Whether there is a backup to replay the changes on. Without one they are of no use.
+    pub(crate) fn has_backup(&self) -> bool {
+        self.base.is_some()
+    }
+
     /// In Prometheus' text format.
     pub(crate) fn metrics(&self, cluster: &str) -> String {
         let mut metrics = Exposition::new(Some(cluster));
         let (revision, until) = self.stored;
-        // Without a backup to replay them on, changes are of no use.
-        let until = if self.base.is_some() { until } else { 0 };
+        let until = if self.has_backup() { until } else { 0 };
         metrics.set(
             ("follow_connected", "Whether a member is being watched."),
             &[],

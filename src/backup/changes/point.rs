@@ -114,14 +114,14 @@ impl Point {
         let what = match self {
             Self::Latest => "no changes are recorded".to_owned(),
             Self::Revision(revision) => format!("revision {revision} is not recorded"),
-            Self::Time(time) => format!("the changes up to {} are not recorded", moment(time)),
+            Self::Time(time) => format!("the moment {} is not recorded", moment(time)),
         };
         let mut failure = Failure::new(Kind::Refused, what);
         failure.causes = recorded(store).await?;
         let hint = if failure.causes.is_empty() {
             "nothing was changed; leave out `--at` for the newest backup; `rrecover backup follow` records changes"
         } else {
-            "nothing was changed; `latest` is the last change that was recorded"
+            "nothing was changed; name a moment that can be restored, or leave out `--at` for the newest backup"
         };
         Err(failure.hint(hint))
     }

@@ -82,7 +82,8 @@ impl Replay<'_> {
         }
         let which = self.base.map_or("no backup is".to_owned(), |id| format!("backup {id} is not"));
         Err(Failure::new(Kind::Refused, format!("{which} from before revision {} and followed by its changes", target.revision))
-            .hint("nothing was changed; `rrecover backup list` shows the backups and the recorded changes"))
+            .hint("nothing was changed; `rrecover backup list` shows which moments can be restored")
+            .hint("changes can be restored only after a backup that was taken while `rrecover backup follow` ran; it takes one by itself"))
     }
 
     /// Brings a fetched backup to the target, and says so; `None` if its snapshot turns out to be later.

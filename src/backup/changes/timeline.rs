@@ -46,7 +46,8 @@ pub(crate) async fn recorded(store: &Store) -> Result<Vec<String>, BackupError> 
             match from.map(jiff::Timestamp::as_millisecond).filter(|from| *from < end.closed) {
                 Some(from) => format!("changes: from {} to {until}", moment(from + 1)),
                 None => format!(
-                    "changes: up to {until}; not restorable, as no backup was completed during them"
+                    "changes: from {} to {until}; not restorable, as no backup was completed during them",
+                    moment(timeline.began())
                 ),
             },
         );

@@ -95,5 +95,9 @@ pub(super) async fn run(args: FollowArgs, screen: &Screen) -> Result<String, Fai
     let back_up = async || writer.take(&mut session, screen).await.map(|(manifest, _)| manifest);
     let ended = Box::pin(follower.run(back_up, stop)).await;
     pool.close().await;
-    ended.map(|()| "stopped; every change that was received is in the store".to_owned())
+    ended?;
+    if !follower.state.get().has_backup() {
+        screen.talk("warning: the latest changes cannot be restored unless a backup was completed while they were recorded; see `rrecover backup list`");
+    }
+    Ok("stopped; every change that was received is in the store".to_owned())
 }

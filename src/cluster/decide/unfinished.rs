@@ -145,8 +145,12 @@ pub(super) fn advise(view: &EtcdView<'_>, ways: &mut Vec<Remedy>) {
     } else {
         return;
     };
-    for other in ways.iter_mut().filter(|other| other.what.is_empty()) {
-        "only if that can't be done".clone_into(&mut other.what);
+    for other in ways.iter_mut() {
+        if other.what.is_empty() {
+            "only if that can't be done".clone_into(&mut other.what);
+        } else if other.command == PLAY && way.command.starts_with("rrecover resume") {
+            other.what.insert_str(0, "or ");
+        }
     }
     ways.insert(0, way);
 }
