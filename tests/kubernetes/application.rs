@@ -14,19 +14,19 @@ set -e
 kubectl apply -f - <<END
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
-metadata: {name: databases.example.com}
+metadata: {name: databases.example.k8s.io, annotations: {api-approved.kubernetes.io: unapproved}}
 spec:
-  group: example.com
+  group: example.k8s.io
   names: {kind: Database, plural: databases}
   scope: Namespaced
   versions:
   - {name: v1, served: true, storage: true, subresources: {status: {}},
      schema: {openAPIV3Schema: {type: object, x-kubernetes-preserve-unknown-fields: true}}}
 END
-kubectl wait --for=condition=established crd/databases.example.com
+kubectl wait --for=condition=established crd/databases.example.k8s.io
 kubectl create namespace shop
 kubectl -n shop create serviceaccount own
-echo '{apiVersion: example.com/v1, kind: Database, metadata: {name: db}}' | kubectl -n shop apply -f -
+echo '{apiVersion: example.k8s.io/v1, kind: Database, metadata: {name: db}}' | kubectl -n shop apply -f -
 kubectl -n shop patch database db --subresource=status --type=merge -p '{"status": {"initialized": true}}'
 pod='hostNetwork: true, tolerations: [{operator: Exists}], terminationGracePeriodSeconds: 1, serviceAccountName: own'
 image='name: main, image: "docker.io/library/busybox:1.35.0", imagePullPolicy: IfNotPresent'
@@ -46,7 +46,7 @@ items:
   metadata:
     name: password
     ownerReferences:
-    - {apiVersion: example.com/v1, kind: Database, name: db, controller: true,
+    - {apiVersion: example.k8s.io/v1, kind: Database, name: db, controller: true,
        uid: $(kubectl -n shop get database db -o jsonpath={.metadata.uid})}
   stringData: {password: sesame}
 - apiVersion: apps/v1
@@ -83,6 +83,22 @@ show database/db '{.status}'
 show job/migrate '{.status.completionTime} {.spec.suspend}'
 show pod/bare '{.spec.serviceAccountName} {.status.phase}'
 [ "$(show secret/password '{.metadata.ownerReferences[0].uid}')" = "$(show database/db '{.metadata.uid}')" ]
+"#;
+
+/// A webhook for the custom resource, behind a Service of the namespace. As a stand-in for its server becoming ready, it
+/// is removed when that Service is back.
+const WEBHOOK: &str = r#"
+kubectl apply -f - <<END
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingWebhookConfiguration
+metadata: {name: shop}
+webhooks:
+- {name: shop.example.com, admissionReviewVersions: [v1], sideEffects: None, timeoutSeconds: 1,
+   clientConfig: {service: {namespace: shop, name: outside}},
+   rules: [{apiGroups: [example.k8s.io], apiVersions: [v1], operations: [CREATE], resources: [databases]}]}
+END
+systemd-run --quiet --setenv=HOME=/root sh -c \
+    'until kubectl -n shop get service outside; do sleep 2; done; kubectl delete validatingwebhookconfiguration shop'
 "#;
 
 /// Waits until the follower's file of metrics says that everything up to now can be restored.
@@ -130,12 +146,8 @@ async fn a_deleted_application_reads_its_old_data() {
     cluster.on("node1", SHOP).await;
     let before = cluster.on("node1", SEEN).await;
     assert!(before.starts_with("orders\nsesame\n"), "{before}");
-    cluster
-        .on(
-            "node1",
-            "kubectl delete namespace shop && kubectl delete pv scratch --ignore-not-found",
-        )
-        .await;
+    let delete = "kubectl delete namespace shop && kubectl delete pv scratch --ignore-not-found";
+    cluster.on("node1", delete).await;
     recorded(&metrics).await;
 
     let programs = rrecover::lab::etcd_programs(Spec::kubernetes("").etcd_version).await.unwrap();
@@ -145,8 +157,10 @@ async fn a_deleted_application_reads_its_old_data() {
         cluster.here_with(&[("PATH", &path)], &[&["backup"], arguments, &common].concat())
     };
     backup(&["log"]).exits(0).says("terminating").says("statefulsets");
+    cluster.on("node1", WEBHOOK).await;
     backup(&["restore-objects", "--before-deletion", "--yes", "--wait", "45"])
         .exits(6)
+        .says("waiting for the restored admission webhook")
         .says("PersistentVolumeClaim shop/cache starts empty")
         .says("PersistentVolumeClaim shop/cache: it is Pending");
     assert_eq!(cluster.on("node1", SEEN).await, before);

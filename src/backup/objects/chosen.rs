@@ -228,10 +228,18 @@ impl Take for Choosing {
     }
 }
 
+/// The reason for leaving out an object whose deletion has begun.
+pub(super) const TERMINATING: &str = "it was being deleted";
+
 /// Why an object must not come back: it was about to go, or would do its work again.
 fn is_over(kind: &str, item: &Value) -> Option<&'static str> {
     if !item["metadata"]["deletionTimestamp"].is_null() {
-        return Some("it was being deleted");
+        return Some(TERMINATING);
+    }
+    if kind.starts_with("VolumeSnapshot.")
+        && item["spec"]["source"]["persistentVolumeClaimName"].is_string()
+    {
+        return Some("it would be taken again, of the volume as it is now");
     }
     let over = kind == "Pod" && ["Failed", "Succeeded"].contains(&text(item, "/status/phase"));
     over.then_some("it has finished, and would run again")
@@ -269,6 +277,11 @@ fn prepare(kind: &str, item: &mut Value) {
         "PersistentVolumeClaim" => &["volumeName"],
         // With the UID of a claim that is gone, the volume would be released and its disk deleted.
         "PersistentVolume" => &["claimRef"],
+        // The same holds for the snapshot of a volume.
+        "VolumeSnapshotContent.snapshot.storage.k8s.io" => {
+            remove(item.pointer_mut("/spec/volumeSnapshotRef"), &["uid", "resourceVersion"]);
+            &[]
+        }
         "Namespace" => &["finalizers"],
         "Job" if item["spec"]["manualSelector"] != true => {
             let labels = ["controller-uid", "batch.kubernetes.io/controller-uid"];
@@ -314,6 +327,8 @@ mod tests {
         let ended = json!({"metadata": {}, "status": {"phase": "Succeeded"}});
         assert!(is_over("Pod", &ended).is_some());
         assert_eq!(is_over("Widget.example.com", &ended), None);
+        let snapshot = json!({"spec": {"source": {"persistentVolumeClaimName": "data"}}});
+        assert!(is_over("VolumeSnapshot.snapshot.storage.k8s.io", &snapshot).is_some());
         assert!(is_over("Secret", &json!({"metadata": {"deletionTimestamp": "now"}})).is_some());
     }
 

@@ -93,8 +93,10 @@ pub(super) fn is_generated(kind: &str, item: &Value) -> bool {
     let said = ["apiVersion", "kind", "metadata"];
     let empty =
         item.as_object().is_some_and(|item| item.keys().all(|key| said.contains(&key.as_str())));
-    let unchanged =
-        kind == "ServiceAccount" && text(item, "/metadata/name") == MAYBE_UNCHANGED && empty;
+    let unchanged = kind == "ServiceAccount"
+        && text(item, "/metadata/name") == MAYBE_UNCHANGED
+        && empty
+        && ["annotations", "labels"].iter().all(|key| item["metadata"][key].is_null());
     unchanged || Metadata::from(&item["metadata"]).is_generated(kind)
 }
 
@@ -177,6 +179,8 @@ mod tests {
         assert!(!is_generated("Pod", &owned("example.com/v1")));
         assert!(!is_generated("Secret", &owned("apps/v1")));
         assert!(is_generated("ServiceAccount", &json!({"metadata": {"name": "default"}})));
+        let with_role = json!({"metadata": {"name": "default", "annotations": {"role": "x"}}});
+        assert!(!is_generated("ServiceAccount", &with_role));
         assert!(!is_generated("ConfigMap", &json!({"metadata": {"name": "default"}})));
         let root = json!({"metadata": {"name": "kube-root-ca.crt"}, "data": {}});
         assert!(is_generated("ConfigMap", &root));

@@ -182,6 +182,8 @@ struct Time {
 
 #[derive(Clone, PartialEq, Message)]
 struct Owner {
+    #[prost(string, tag = "1")]
+    kind: String,
     #[prost(string, tag = "5")]
     api_version: String,
     #[prost(bool, tag = "6")]
@@ -214,6 +216,7 @@ impl From<&Value> for Metadata {
             labels: serde_json::from_value(value["labels"].clone()).unwrap_or_default(),
             owners: list("ownerReferences")
                 .map(|owner| Owner {
+                    kind: super::text(owner, "/kind").to_owned(),
                     api_version: super::text(owner, "/apiVersion").to_owned(),
                     controller: owner["controller"] == true,
                 })
@@ -236,6 +239,10 @@ impl Metadata {
             "ConfigMap" => self.name == OF_EVERY_NAMESPACE,
             "ControllerRevision" | "Job" | "Pod" | "ReplicaSet" | "ResourceClaim" => {
                 self.owners.iter().any(|owner| owner.controller && !owner.api_version.contains('.'))
+            }
+            // That of an ephemeral volume. A pod does not start with one that is not its own.
+            "PersistentVolumeClaim" => {
+                self.owners.iter().any(|owner| owner.controller && owner.kind == "Pod")
             }
             "APIService" | "EndpointSlice" | "Endpoints" => {
                 let managed = |(name, value): (&String, &String)| {
@@ -304,6 +311,11 @@ mod tests {
             ("Pod", owned("example.com/v1"), false),
             ("Secret", owned("example.com/v1"), false),
             ("PersistentVolumeClaim", owned("apps/v1"), false),
+            (
+                "PersistentVolumeClaim",
+                json!({"ownerReferences": [{"kind": "Pod", "controller": true}]}),
+                true,
+            ),
             ("ConfigMap", json!({"name": "kube-root-ca.crt"}), true),
             ("Endpoints", written("kube-controller-manager"), true),
             ("EndpointSlice", written("kubectl-create"), false),

@@ -38,9 +38,9 @@ const GENERATED: [&str; 7] = [
 pub async fn kinds(api: &Api<'_>, generated: bool) -> Result<Vec<Kind>, ReadError> {
     let groups = ["/apis", "/apis/apiregistration.k8s.io/v1/apiservices"].map(str::to_owned);
     let groups = api.read(&groups, Groups::default()).await?;
-    let resources =
-        api.read(&groups.paths(), Resources { generated, ..Default::default() }).await?;
-    Ok(resources.kinds)
+    let paths = groups.paths();
+    let resources = Resources { generated, custom: groups.custom, ..Default::default() };
+    Ok(api.read(&paths, resources).await?.kinds)
 }
 
 /// Versions of groups, and who serves them.
@@ -50,6 +50,8 @@ struct Groups {
     versions: Vec<String>,
     /// Those that another server answers for: it keeps them elsewhere.
     elsewhere: BTreeSet<String>,
+    /// The groups of custom resources. Their names do not tell: some end in `.k8s.io`.
+    custom: BTreeSet<String>,
 }
 
 impl Groups {
@@ -63,9 +65,13 @@ impl Groups {
 impl Take for Groups {
     fn item(&mut self, path: &str, item: Value) {
         if path != "/apis" {
+            let (group, version) = (text(&item, "/spec/group"), text(&item, "/spec/version"));
             if !item["spec"]["service"].is_null() {
-                let (group, version) = (text(&item, "/spec/group"), text(&item, "/spec/version"));
                 self.elsewhere.insert(format!("{group}/{version}"));
+            }
+            // Built-in groups have `onstart` there.
+            if item["metadata"]["labels"]["kube-aggregator.kubernetes.io/automanaged"] == "true" {
+                self.custom.insert(group.to_owned());
             }
             return;
         }
@@ -83,6 +89,7 @@ impl Take for Groups {
 #[derive(Default)]
 struct Resources {
     generated: bool,
+    custom: BTreeSet<String>,
     kinds: Vec<Kind>,
     /// Resources with their groups: older versions have them, too.
     known: BTreeSet<String>,
@@ -97,14 +104,15 @@ impl Take for Resources {
         };
         // What nobody can create is not kept, but worked out.
         let kept = !resource.contains('/') && can("list") && can("create");
-        if !kept || (!self.generated && GENERATED.contains(&resource)) {
+        let own =
+            !group.contains('.') || group.ends_with(".k8s.io") && !self.custom.contains(group);
+        if !kept || (own && !self.generated && GENERATED.contains(&resource)) {
             return;
         }
         if !self.known.insert(format!("{resource}.{group}")) {
             return;
         }
         let kind = text(&item, "/kind");
-        let own = !group.contains('.') || group.ends_with(".k8s.io");
         let name = if own { kind.to_owned() } else { format!("{kind}.{group}") };
         let namespaced = item["namespaced"] == true;
         self.kinds.push(Kind { name, path: format!("{path}/{resource}"), namespaced });

@@ -1,5 +1,6 @@
 //! What an API server has: the living cluster's, or a twin's.
 
+mod apply;
 mod chosen;
 mod content;
 mod difference;

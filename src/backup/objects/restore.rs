@@ -1,10 +1,11 @@
 //! Restores chosen objects from a snapshot into the running cluster.
 
-use super::chosen::owners;
+use super::apply::{Writing, agreed};
+use super::chosen::{TERMINATING, owners};
 use super::plan::{NEEDED, Originals, hold_status, keep_addresses, needs};
 use super::readiness::{KINDS, unready};
 use super::sequel::Sequel;
-use super::volumes::{VOLUME, Volumes, bind};
+use super::volumes::{VOLUME, Volumes, bind, keep_replicas};
 use super::{Api, Chosen, Kind as ObjectKind, Living, Object, Selection, kinds, text};
 use crate::backup::{Console, ControlPlane, Source};
 use crate::error::{Failure, Kind};
@@ -16,7 +17,7 @@ use std::time::{Duration, Instant};
 const GROUND: [&str; 2] = ["Namespace", "CustomResourceDefinition"];
 const BINDING: &str = "ClusterRoleBinding";
 /// Between two looks at what was restored.
-const POLL: Duration = Duration::from_secs(2);
+pub(super) const POLL: Duration = Duration::from_secs(2);
 
 /// Which objects to restore, and how.
 pub(crate) struct ObjectRestore {
@@ -140,9 +141,7 @@ impl Return {
             console.talk(&line);
         }
         let count = self.ground.objects.len() + self.chosen.objects.len();
-        if count == 0 && self.sequel(living).await?.is_empty() {
-            return Ok("the cluster has all of it, just as the snapshot has it".to_owned());
-        }
+        let is_done = count == 0 && self.sequel(living).await?.is_empty();
         for object in self.ground.objects.keys().chain(self.chosen.objects.keys()) {
             let verb = if now.objects.contains_key(object) { "change" } else { "create" };
             console.talk(&format!("{verb}  {}", object.label()));
@@ -154,6 +153,16 @@ impl Return {
             ));
         }
         volumes.notes.iter().for_each(|note| console.talk(&format!("warning: {note}")));
+        if is_done {
+            let done = match volumes.notes[..] {
+                [] if volumes.unused.is_empty() => {
+                    "the cluster has all of it, just as the snapshot has it"
+                }
+                _ => "there is nothing else to restore",
+            };
+            return verified(done.to_owned(), volumes.unused);
+        }
+        volumes.unused.iter().for_each(|line| console.talk(&format!("warning: {line}")));
         if request.check {
             return Ok(format!("{} would be restored; nothing was changed", objects(count)));
         }
@@ -164,20 +173,16 @@ impl Return {
         if !request.yes {
             agreed(console, question, "--yes").await?;
         }
-        self.apply(living, &volumes, request, console).await?;
+        let writing =
+            Writing { ground: &self.ground, reserved: &volumes.reserved, chosen: &self.chosen };
+        writing.run(living, request, console).await?;
         let sequel = self.sequel(living).await?;
         sequel.orphans.iter().for_each(|line| console.talk(line));
         let mut problems = sequel.write(living, &self.kinds).await?;
         problems.extend(self.chosen.unread.keys().map(|kind| format!("{kind} was not restored")));
         problems.extend(self.wait(living, request.wait, console).await?);
-        let restored = format!("restored {}", objects(count));
-        if problems.is_empty() {
-            return Ok(restored);
-        }
-        let failure =
-            Failure::new(Kind::Unverified, format!("{restored}, but not everything works"));
-        Err(Failure { causes: problems, ..failure }
-            .hint("`kubectl describe` and `kubectl get events` show why; the objects stay"))
+        problems.extend(volumes.unused);
+        verified(format!("restored {}", objects(count)), problems)
     }
 
     /// Leaves out what the cluster has, and fits the rest to it. Returns what it has of the selection.
@@ -212,14 +217,16 @@ impl Return {
             .cloned()
             .chain(claimed)
             .collect();
-        if let Some((object, _)) = there.left_out.iter().find(|(object, _)| needed.contains(object))
-        {
+        let now = Chosen::of(&api, &self.kinds, &self.selection).await?;
+        let is_in_the_way =
+            |(object, reason): &&(Object, &str)| *reason == TERMINATING && needed.contains(object);
+        if let Some((object, _)) = there.left_out.iter().chain(&now.left_out).find(is_in_the_way) {
             let message = format!("{} is still being deleted", object.label());
             return Err(Failure::new(Kind::Refused, message)
                 .hint("nothing was changed; wait until it is gone, and run the command again"));
         }
         self.ground.objects.retain(|object, _| !there.objects.contains_key(object));
-        let now = Chosen::of(&api, &self.kinds, &self.selection).await?;
+        let kept = keep_replicas(&mut self.chosen, &now);
         self.chosen.without(&now);
         // Whether they are suspended is the sequel's affair.
         self.chosen
@@ -227,6 +234,7 @@ impl Return {
             .retain(|object, _| object.kind != "Job" || !now.objects.contains_key(object));
         let is_copy = request.rename_namespace.is_some();
         let mut volumes = bind(&mut self.chosen, &self.global, &there.originals, is_copy);
+        volumes.notes.extend(kept);
         volumes.notes.extend(keep_addresses(&mut self.chosen, &there.originals, is_copy));
         hold_status(&mut self.chosen, &now);
         // A binding may have been deleted on purpose, and gives rights in the whole cluster.
@@ -246,44 +254,6 @@ impl Return {
             }
         }
         Ok((now, volumes))
-    }
-
-    /// The ground first: without it, nothing else can even be tried.
-    async fn apply(
-        &self,
-        living: Living<'_>,
-        volumes: &Volumes,
-        request: &ObjectRestore,
-        console: &dyn Console,
-    ) -> Result<(), Failure> {
-        living
-            .apply(&self.ground.in_order(), false, false)
-            .await?
-            .map_err(|words| refused(&words, "nothing"))?;
-        let names: Vec<String> = self.ground.objects.keys().map(Object::label).collect();
-        let made = if names.is_empty() { "nothing".to_owned() } else { names.join(", ") };
-        let (objects, mut force) = (self.chosen.in_order(), request.force_conflicts);
-        // A pod is refused while its service account does not exist.
-        let others: Vec<&Value> =
-            objects.iter().copied().filter(|value| value["kind"] != "Pod").collect();
-        let mut tried = living.apply(&others, true, force).await?;
-        if let Err(words) = &tried
-            && words.contains("conflict")
-            && !force
-        {
-            let question = format!("Others manage these fields now:\n{}\nSet them?", plain(words));
-            let agreed = agreed(console, question, "--force-conflicts").await;
-            agreed.map_err(|failure| failure.hint(format!("{made} was created")))?;
-            force = true;
-            tried = living.apply(&others, true, force).await?;
-        }
-        tried.map_err(|words| refused(&words, &made))?;
-        for volume in &volumes.reserved {
-            let path = format!("/api/v1/persistentvolumes/{}", text(volume, "/metadata/name"));
-            living.replace(&path, volume).await?.map_err(|words| refused(&words, &made))?;
-        }
-        let applied = living.apply(&objects, false, force).await?;
-        applied.map_err(|words| refused(&words, "a part of them"))
     }
 
     /// What the cluster has of these kinds, in the selected namespace and outside of all.
@@ -344,6 +314,16 @@ impl Return {
     }
 }
 
+/// The summary, or a failure with what does not work.
+fn verified(summary: String, problems: Vec<String>) -> Result<String, Failure> {
+    if problems.is_empty() {
+        return Ok(summary);
+    }
+    let failure = Failure::new(Kind::Unverified, format!("{summary}, but not everything works"));
+    Err(Failure { causes: problems, ..failure }
+        .hint("`kubectl describe` and `kubectl get events` show why; the objects stay"))
+}
+
 /// A sentence for everything of the selection that is not restored.
 fn left_out(chosen: &Chosen) -> Vec<String> {
     let named = chosen
@@ -392,32 +372,4 @@ fn only(kinds: &[ObjectKind], names: &[&str]) -> Vec<ObjectKind> {
     let is_named =
         |kind: &&ObjectKind| names.contains(&kind.name.split('.').next().unwrap_or_default());
     kinds.iter().filter(is_named).cloned().collect()
-}
-
-async fn agreed(console: &dyn Console, question: String, option: &str) -> Result<(), Failure> {
-    let (message, hint) = match console.confirm(&question).await {
-        Some(true) => return Ok(()),
-        Some(false) => ("you said no", "nothing was restored".to_owned()),
-        None => (
-            "this needs confirmation, and there is no terminal to ask on",
-            format!("add `{option}`"),
-        ),
-    };
-    Err(Failure::new(Kind::Refused, message).cause(question).hint(hint))
-}
-
-/// `created` is what the cluster has of it by now.
-fn refused(words: &str, created: &str) -> Failure {
-    let message = format!("the cluster does not take the objects: {}", plain(words));
-    Failure::new(Kind::HostFailed, message).hint(format!("{created} was created or changed"))
-}
-
-/// kubectl's words without its advice about its own options.
-fn plain(words: &str) -> String {
-    let advice = |line: &&str| {
-        ["Please review", "* ", "See http", "  current ", "  manifest ", "  value ", "  manager "]
-            .iter()
-            .any(|start| line.starts_with(start))
-    };
-    words.lines().filter(|line| !advice(line)).collect::<Vec<_>>().join("\n")
 }

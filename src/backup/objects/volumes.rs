@@ -18,6 +18,8 @@ pub(super) struct Volumes {
     pub(super) reserved: Vec<Value>,
     /// What the operator has to know.
     pub(super) notes: Vec<String>,
+    /// A sentence for each claim that was created again without its old volume, which still has the data.
+    pub(super) unused: Vec<String>,
 }
 
 fn reservation(namespace: &str, name: &str) -> Value {
@@ -37,6 +39,10 @@ pub(super) fn bind(
     is_copy: bool,
 ) -> Volumes {
     let mut volumes = Volumes::default();
+    if !is_copy {
+        let unused = |(claim, then)| unused(claim, then, saved, living);
+        volumes.unused = chosen.originals.iter().filter_map(unused).collect();
+    }
     let claims: Vec<Object> =
         chosen.objects.keys().filter(|object| object.kind == CLAIM).cloned().collect();
     for claim in claims {
@@ -75,27 +81,94 @@ pub(super) fn bind(
             (None, None) => {}
         }
     }
-    for (object, value) in chosen.objects.iter_mut().filter(|(object, _)| object.kind == VOLUME) {
-        let spec = |volumes: &Originals| volumes.get(object).map(|it| it["spec"].clone());
-        if let Some(now) = spec(living) {
-            // The old policy would delete the disk of a volume that is released now.
-            for key in ["persistentVolumeReclaimPolicy", "claimRef"]
-                .into_iter()
-                .filter(|key| !now[key].is_null())
-            {
-                value["spec"][key] = now[key].clone();
-            }
-        } else if let Some(claim) =
-            spec(&chosen.originals).map(|spec| spec["claimRef"].clone()).filter(Value::is_object)
-        {
-            value["spec"]["claimRef"] =
-                reservation(text(&claim, "/namespace"), text(&claim, "/name"));
-        }
-    }
+    volumes.refer(chosen, living);
     volumes
 }
 
+/// Says so if the cluster has this claim with another volume than it had `then`, and the old one can still be had.
+fn unused(claim: &Object, then: &Value, saved: &Chosen, living: &Originals) -> Option<String> {
+    let (old, now) =
+        (text(then, "/spec/volumeName"), living.get(claim).filter(|_| claim.kind == CLAIM)?);
+    let volume = Object::global(VOLUME, old);
+    let volume = living.get(&volume).or(saved.originals.get(&volume))?;
+    (text(now, "/spec/volumeName") != old && !is_deleted_with_its_claim(volume)).then(|| {
+        format!(
+            "{} was created again, and does not have its old data, which is on volume {old}; to get that back, \
+             stop its pods, delete the claim with what it has now, and run this command again",
+            claim.label()
+        )
+    })
+}
+
+/// Keeps the replicas of each StatefulSet that would delete claims when it is scaled down, and returns a note for each.
+pub(super) fn keep_replicas(chosen: &mut Chosen, living: &Chosen) -> Vec<String> {
+    let mut notes = Vec::new();
+    for (object, value) in &mut chosen.objects {
+        let Some(now) = living.objects.get(object).filter(|_| object.kind == "StatefulSet") else {
+            continue;
+        };
+        let deletes = |set: &Value| {
+            text(set, "/spec/persistentVolumeClaimRetentionPolicy/whenScaled") == "Delete"
+        };
+        let ordinals = |set: &Value| {
+            let first = set["spec"]["ordinals"]["start"].as_u64().unwrap_or(0);
+            first..first + set["spec"]["replicas"].as_u64().unwrap_or(1)
+        };
+        let (then, has) = (ordinals(value), ordinals(now));
+        if (deletes(value) || deletes(now))
+            && !has.is_empty()
+            && (has.start < then.start || has.end > then.end)
+        {
+            value["spec"]["replicas"] = (has.end - has.start).into();
+            if has.start != then.start {
+                value["spec"]["ordinals"] = json!({"start": has.start});
+            }
+            notes.push(format!(
+                "{} keeps its replicas: scaling it down would delete claims",
+                object.label()
+            ));
+        }
+    }
+    notes
+}
+
 impl Volumes {
+    /// Gives each volume of `chosen` the reference to its claim.
+    fn refer(&self, chosen: &mut Chosen, living: &Originals) {
+        for (object, value) in chosen.objects.iter_mut().filter(|(object, _)| object.kind == VOLUME)
+        {
+            let reserved =
+                self.reserved.iter().find(|it| text(it, "/metadata/name") == object.name);
+            if let Some(now) = reserved.or(living.get(object)).map(|it| &it["spec"]) {
+                // The old policy would delete the disk of a volume that is released now.
+                for key in ["persistentVolumeReclaimPolicy", "claimRef"]
+                    .into_iter()
+                    .filter(|key| !now[key].is_null())
+                {
+                    value["spec"][key] = now[key].clone();
+                }
+            } else if let Some(then) = chosen
+                .originals
+                .get(object)
+                .map(|it| &it["spec"]["claimRef"])
+                .filter(|it| it.is_object())
+            {
+                let (namespace, name) = (text(then, "/namespace"), text(then, "/name"));
+                value["spec"]["claimRef"] = reservation(namespace, name);
+                // A claim that has lost its volume is bound again only by its UID.
+                let claim = living.get(&Object {
+                    namespace: namespace.to_owned(),
+                    ..Object::global(CLAIM, name)
+                });
+                if let Some(claim) =
+                    claim.filter(|claim| text(claim, "/spec/volumeName") == object.name)
+                {
+                    value["spec"]["claimRef"]["uid"] = claim["metadata"]["uid"].clone();
+                }
+            }
+        }
+    }
+
     /// Reserves a volume of the cluster for its old claim; the error is why it cannot have it.
     fn reserve(&mut self, volume: &Value, claim: &Object) -> Result<(), String> {
         let (name, holder) = (text(volume, "/metadata/name"), &volume["spec"]["claimRef"]);
@@ -169,6 +242,59 @@ mod tests {
                 written.iter().all(|volume| volume["spec"]["claimRef"] == reservation("", "data")),
                 "{case}"
             );
+        }
+    }
+
+    fn chosen(objects: impl Into<Originals>) -> Chosen {
+        let originals = objects.into();
+        Chosen { objects: originals.clone(), originals, ..Chosen::default() }
+    }
+
+    fn claim(volume: &str) -> (Object, Value) {
+        (
+            Object::global(CLAIM, "data"),
+            json!({"metadata": {"uid": "2"}, "spec": {"volumeName": volume}}),
+        )
+    }
+
+    #[test]
+    fn a_claim_that_was_created_again_is_named_while_its_old_volume_has_the_data() {
+        for (now, policy, named) in
+            [("new", "Retain", 1), ("", "Retain", 1), ("disk", "Retain", 0), ("new", "Delete", 0)]
+        {
+            let living = [claim(now), volume(policy, "data")].into();
+            let volumes = bind(&mut chosen([claim("disk")]), &Chosen::default(), &living, false);
+            assert_eq!(volumes.unused.len(), named, "{now} {policy}");
+        }
+    }
+
+    #[test]
+    fn a_restored_volume_refers_to_the_claim_that_can_have_it() {
+        let reference = |mut chosen: Chosen, living: Originals| {
+            bind(&mut chosen, &Chosen::default(), &living, false);
+            chosen.objects[&Object::global(VOLUME, "disk")]["spec"]["claimRef"].clone()
+        };
+        assert_eq!(
+            reference(chosen([volume("Delete", "data")]), [claim("disk")].into())["uid"],
+            "2"
+        );
+        let both = chosen([claim("disk"), volume("Delete", "data")]);
+        assert_eq!(reference(both, [volume("Retain", "data")].into()), reservation("", "data"));
+    }
+
+    #[test]
+    fn a_stateful_set_is_not_scaled_down_if_that_deletes_claims() {
+        let set = |replicas: u8, policy: &str| {
+            let spec = json!({"replicas": replicas, "persistentVolumeClaimRetentionPolicy": {"whenScaled": policy}});
+            chosen([(Object::global("StatefulSet", "db"), json!({"spec": spec}))])
+        };
+        for (policy, now, expected) in
+            [("Delete", 5, 5), ("Delete", 2, 3), ("Delete", 0, 3), ("Retain", 5, 3)]
+        {
+            let mut restored = set(3, policy);
+            let notes = keep_replicas(&mut restored, &set(now, policy));
+            assert_eq!(restored.objects, set(expected, policy).objects, "{policy} {now}");
+            assert_eq!(notes.len(), usize::from(expected == 5));
         }
     }
 }
