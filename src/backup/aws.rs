@@ -18,12 +18,9 @@ fn variable<'a>(access: &'a Access, name: &str) -> Option<&'a str> {
     found.map(|(_, value)| value.as_str()).filter(|value| !value.is_empty())
 }
 
-/// The settings with those of `AWS_PROFILE` before them, so that the environment wins.
-///
-/// # Errors
-/// If the profile does not exist, or has no keys of its own.
-pub(super) fn with_profile(access: &Access) -> Result<Access, String> {
-    let Some(profile) = variable(access, "AWS_PROFILE") else { return Ok(access.clone()) };
+/// The settings, with those of `AWS_PROFILE` that the environment lacks.
+pub(super) fn with_profile(access: &Access) -> Access {
+    let Some(profile) = variable(access, "AWS_PROFILE") else { return access.clone() };
     let home = variable(access, "HOME").unwrap_or_default();
     let files = [("AWS_CONFIG_FILE", "config"), ("AWS_SHARED_CREDENTIALS_FILE", "credentials")];
     let files = files.map(|(name, usual)| {
@@ -34,14 +31,16 @@ pub(super) fn with_profile(access: &Access) -> Result<Access, String> {
     if variable(access, "AWS_ACCESS_KEY_ID").is_some() {
         settings.retain(|(name, _)| KEYS[..3].iter().all(|(_, secret)| name != secret));
     } else if settings.iter().all(|(name, _)| name != "AWS_ACCESS_KEY_ID") {
-        return Err(format!(
-            "the profile `{profile}` has no `aws_access_key_id` in `{}`; for SSO or a role, export its credentials \
-             first: `aws configure export-credentials --format env`",
+        // The credentials of a pod or an instance may serve.
+        tracing::warn!(
+            "warning: the profile `{profile}` has no `aws_access_key_id` in `{}`; for SSO or a role, export its \
+             credentials first: `aws configure export-credentials --format env`",
             files.join("` or `")
-        ));
+        );
     }
+    settings.retain(|(name, _)| variable(access, name).is_none());
     settings.extend(access.settings.iter().cloned());
-    Ok(Access { settings, outage: access.outage })
+    Access { settings, outage: access.outage }
 }
 
 /// What a profile sets in one file, as variables.
@@ -93,11 +92,14 @@ mod tests {
             let settings = all.map(|(name, value)| (name.to_owned(), value.to_owned())).collect();
             with_profile(&Access { settings, ..Access::default() })
         };
-        let ops = access(&[("AWS_PROFILE", "ops")]).unwrap();
+        let ops = access(&[("AWS_PROFILE", "ops")]);
         assert_eq!(variable(&ops, "AWS_DEFAULT_REGION"), Some("b"));
         assert_eq!(variable(&ops, "AWS_ACCESS_KEY_ID"), Some("key"));
-        let own = access(&[("AWS_PROFILE", "ops"), ("AWS_ACCESS_KEY_ID", "own")]).unwrap();
+        let own = access(&[("AWS_PROFILE", "ops"), ("AWS_ACCESS_KEY_ID", "own")]);
         assert_eq!(variable(&own, "AWS_SESSION_TOKEN"), None);
-        assert!(access(&[("AWS_PROFILE", "sso")]).unwrap_err().contains("export-credentials"));
+        assert_eq!(variable(&access(&[("AWS_PROFILE", "sso")]), "AWS_ACCESS_KEY_ID"), None);
+        // The S3 client takes the first region that it is given.
+        let moved = access(&[("AWS_PROFILE", "ops"), ("AWS_DEFAULT_REGION", "c")]);
+        assert!(moved.settings.iter().all(|(_, value)| value != "b"));
     }
 }

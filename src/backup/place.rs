@@ -83,7 +83,7 @@ impl Access {
         let client = ClientOptions::new().with_timeout(REQUEST);
         let storage: Result<Arc<dyn ObjectStore>> = match scheme {
             ObjectStoreScheme::AmazonS3 => {
-                let access = aws::with_profile(self).map_err(unusable)?;
+                let access = aws::with_profile(self);
                 let cas = aws::certificates(&access).map_err(unusable)?;
                 let client = cas.into_iter().fold(client, ClientOptions::with_root_certificate);
                 let new = AmazonS3Builder::new().with_client_options(client).with_retry(retry);

@@ -27,7 +27,8 @@ pub struct PlanArgs {
 pub async fn run(mut args: PlanArgs) -> Result<ExitCode, Failure> {
     let screen = Arc::new(Screen::new(args.output, 0));
     let _fetched =
-        Box::pin(args.backup.fetch_for(&args.selection, &mut args.target, &screen)).await?;
+        Box::pin(args.backup.fetch_for((&args.selection, false), &mut args.target, &screen))
+            .await?;
     let mut run = Run::load(&args.target, &args.selection, RunOptions::default(), screen)?;
     run.plan().await?;
     Ok(ExitCode::SUCCESS)

@@ -82,7 +82,8 @@ pub async fn run(mut args: PlayArgs) -> Result<ExitCode, Failure> {
         return Ok(ExitCode::SUCCESS);
     }
     let fetched =
-        Box::pin(args.backup.fetch_for(&args.selection, &mut args.target, &screen)).await?;
+        Box::pin(args.backup.fetch_for((&args.selection, !args.check), &mut args.target, &screen))
+            .await?;
     let mut run = Run::load(&args.target, &args.selection, options, Arc::clone(&screen))?;
     run.state = args.shared.open().await?;
     let ended = run.play().await;

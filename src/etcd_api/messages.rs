@@ -53,6 +53,31 @@ pub(super) struct MemberListResponse {
     pub members: Vec<Member>,
 }
 
+/// Lists the alarms (`action` 0), or clears one (2).
+#[derive(Clone, Copy, Message)]
+pub(super) struct AlarmRequest {
+    #[prost(int32, tag = "1")]
+    pub action: i32,
+    #[prost(uint64, tag = "2")]
+    pub member_id: u64,
+    #[prost(int32, tag = "3")]
+    pub alarm: i32,
+}
+
+#[derive(Clone, Message)]
+pub(super) struct AlarmResponse {
+    #[prost(message, repeated, tag = "2")]
+    pub alarms: Vec<AlarmMember>,
+}
+
+#[derive(Clone, Copy, Message)]
+pub(super) struct AlarmMember {
+    #[prost(uint64, tag = "1")]
+    pub member_id: u64,
+    #[prost(int32, tag = "2")]
+    pub alarm: i32,
+}
+
 /// An entry of the member list. A member that has never started has no name and no client URLs.
 #[derive(Clone, Message)]
 pub(crate) struct Member {

@@ -10,9 +10,10 @@ pub(crate) use messages::{
 
 use futures_util::{StreamExt as _, stream};
 use messages::{
-    CompactionRequest, HashKvRequest, HashKvResponse, Lease, LeaseGrantRequest,
-    LeaseLeasesResponse, LeaseRequest, LeaseResponse, LeaseTimeToLiveRequest, MemberListResponse,
-    RangeResponse, SnapshotResponse, TxnResponse, WatchCreateRequest, WatchRequest,
+    AlarmMember, AlarmRequest, AlarmResponse, CompactionRequest, HashKvRequest, HashKvResponse,
+    Lease, LeaseGrantRequest, LeaseLeasesResponse, LeaseRequest, LeaseResponse,
+    LeaseTimeToLiveRequest, MemberListResponse, RangeResponse, SnapshotResponse, TxnResponse,
+    WatchCreateRequest, WatchRequest,
 };
 use prost::Message;
 use tokio::sync::oneshot;
@@ -52,6 +53,16 @@ impl Client {
     /// The member's database in chunks, followed by its SHA-256 digest.
     pub(crate) async fn snapshot(&self) -> Result<Streaming<SnapshotResponse>, Status> {
         self.open("/etcdserverpb.Maintenance/Snapshot", stream::iter([()])).await
+    }
+
+    /// Clears all alarms.
+    pub(crate) async fn disarm(&self) -> Result<(), Status> {
+        const ALARM: &str = "/etcdserverpb.Maintenance/Alarm";
+        let raised: AlarmResponse = self.call(ALARM, AlarmRequest::default()).await?;
+        for AlarmMember { member_id, alarm } in raised.alarms {
+            let () = self.call(ALARM, AlarmRequest { action: 2, member_id, alarm }).await?;
+        }
+        Ok(())
     }
 
     /// Reads keys.

@@ -3,7 +3,9 @@
 use crate::cut_off::signal;
 use crate::rehearsal::{ALL, Ran, Rehearsal};
 use crate::rolled_back::client;
-use etcd_client::{Client, DeleteOptions, GetOptions, PutOptions, Txn, TxnOp};
+use etcd_client::{
+    AlarmAction, AlarmType, Client, DeleteOptions, GetOptions, PutOptions, Txn, TxnOp,
+};
 use rrecover::lab::{EtcdVersion, Spec, etcd_programs};
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
@@ -355,8 +357,12 @@ async fn a_gap_is_named_and_never_bridged() {
     let missed = [writer.write().await, writer.write().await, writer.write().await];
     writer.client.kv_client().compact(missed[2], None).await.unwrap();
 
+    // The new backup is of an etcd that is full.
+    let mut alarms = writer.client.maintenance_client();
+    alarms.alarm(AlarmAction::Activate, AlarmType::Nospace, None).await.unwrap();
     let follower = follow();
     site.stored(missed[2]).await;
+    alarms.alarm(AlarmAction::Deactivate, AlarmType::Nospace, None).await.unwrap();
     assert!(site.said().contains("gap: etcd has compacted"), "{}", site.said());
     let after = writer.write().await;
     site.stored(after).await;
@@ -387,6 +393,9 @@ async fn a_gap_is_named_and_never_bridged() {
         .exits(0)
         .says("VERIFIED");
     assert!(state_of(&client(&site.lab, "node1").await).await == writer.history.borrow()[&after]);
+
+    site.lab.rrecover(&["backup", "create", "--tags", "etcd"]).exits(0);
+    site.fetch("latest").exits(3).says("is newer than the recorded changes");
 }
 
 async fn an_etcd_with_authentication_is_followed() {

@@ -345,7 +345,16 @@ impl Follower<'_> {
                     "taking a backup; the changes after it can be restored once it is complete",
                 );
                 let manifest = back_up().await?;
-                Ok(taken(&manifest.id).filter(|_| timeline.may_have(&manifest)))
+                let other = || {
+                    Failure::new(
+                        Kind::Unverified,
+                        format!(
+                            "backup {} has no snapshot of the etcd that is watched",
+                            manifest.id
+                        ),
+                    )
+                };
+                timeline.may_have(&manifest).then(|| taken(&manifest.id)).ok_or_else(other)
             };
             match taking.await {
                 Ok(base) if self.state.get().timeline == Some(timeline) => {

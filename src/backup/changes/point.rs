@@ -1,8 +1,8 @@
 //! The moment that an operator names, and the revision that it is.
 
 use super::segment::Name;
-use super::timeline::{Timeline, recorded};
-use crate::backup::{Console, Identities, Store, Trusted};
+use super::timeline::{Timeline, recorded, taken};
+use crate::backup::{Backup, Console, Identities, Store, Trusted};
 use crate::error::{Failure, Kind};
 use jiff::tz::TimeZone;
 use jiff::{Timestamp, civil};
@@ -70,49 +70,43 @@ impl Point {
         (trusted, identities): (&Trusted, &Identities),
         console: &dyn Console,
     ) -> Result<Target, Failure> {
+        let mut found: Option<Target> = None;
         for timeline in Timeline::all(store).await?.into_iter().rev() {
             let Some((start, end)) = timeline.ends(store).await? else { continue };
-            let revision = match self {
-                Self::Latest => end.last,
-                Self::Revision(revision) if (start.first - 1..=end.last).contains(&revision) => {
-                    revision
+            let target = |revision| Target { timeline, revision, end };
+            match self {
+                Self::Latest
+                    if timeline.bases(store, trusted, (end.closed, 1)).await?.is_empty() =>
+                {
+                    let until = moment(end.closed);
+                    console.talk(&format!("warning: the changes up to {until} are left out: no backup was completed during them"));
                 }
-                Self::Time(time) if (timeline.began()..=end.closed).contains(&time) => {
-                    let mut next = end;
-                    timeline
-                        .each(store, |name| {
-                            next = if name.closed >= time { next.min(name) } else { next }
-                        })
-                        .await?;
-                    let segment = timeline.read(store, next, trusted).await?;
-                    let later =
-                        segment.revisions(identities).await?.into_iter().find(|one| one.at > time);
-                    let (revision, known) = later
-                        .map_or((next.last, segment.header.complete_until), |one| {
-                            (one.number - 1, one.after)
-                        });
-                    // The segment with the revision before may be missing or pruned.
-                    if revision < next.first
-                        && timeline.segments(store, |name| name.last == revision).await?.is_empty()
-                        && next != start
-                    {
-                        return Err(timeline.refused(next, "follows a segment that is missing"));
-                    }
-                    if time - known > PRECISE {
+                Self::Latest => {
+                    return must_be_newest(store, trusted, end).await.map(|()| target(end.last));
+                }
+                Self::Revision(revision) if (start.first - 1..=end.last).contains(&revision) => {
+                    if found.is_some_and(|newer| newer.timeline.cluster_id != timeline.cluster_id) {
                         console.talk(&format!(
-                            "warning: the changes after {} were recorded late, so their times are not known, and they \
-                             are left out; `--at REVISION` is exact",
-                            moment(known)
+                            "warning: revision {revision} occurred both before and after a restore, and the later one is \
+                             used; `--at TIME` tells them apart"
                         ));
                     }
-                    revision
+                    found.get_or_insert(target(revision));
                 }
-                _ => continue,
-            };
-            return Ok(Target { timeline, revision, end });
+                Self::Time(time) if (timeline.began()..=end.closed).contains(&time) => {
+                    let keys = (trusted, identities);
+                    return revision_at(time, store, keys, (timeline, start, end), console)
+                        .await
+                        .map(target);
+                }
+                _ => {}
+            }
+        }
+        if let Some(target) = found {
+            return Ok(target);
         }
         let what = match self {
-            Self::Latest => "no changes are recorded".to_owned(),
+            Self::Latest => "no changes that can be restored are recorded".to_owned(),
             Self::Revision(revision) => format!("revision {revision} is not recorded"),
             Self::Time(time) => format!("the moment {} is not recorded", moment(time)),
         };
@@ -125,6 +119,57 @@ impl Point {
         };
         Err(failure.hint(hint))
     }
+}
+
+/// The last revision before a time, in a timeline with its first and its last segment.
+async fn revision_at(
+    time: i64,
+    store: &Store,
+    (trusted, identities): (&Trusted, &Identities),
+    (timeline, start, end): (Timeline, Name, Name),
+    console: &dyn Console,
+) -> Result<i64, Failure> {
+    let mut next = end;
+    timeline
+        .each(store, |name| next = if name.closed >= time { next.min(name) } else { next })
+        .await?;
+    let segment = timeline.read(store, next, trusted).await?;
+    let later = segment.revisions(identities).await?.into_iter().find(|one| one.at > time);
+    let (revision, known) =
+        later.map_or((next.last, segment.header.complete_until), |one| (one.number - 1, one.after));
+    // The segment with the revision before may be missing or pruned.
+    if revision < next.first
+        && timeline.segments(store, |name| name.last == revision).await?.is_empty()
+        && next != start
+    {
+        return Err(timeline.refused(next, "follows a segment that is missing"));
+    }
+    if time - known > PRECISE {
+        console.talk(&format!(
+            "warning: the changes after {} were recorded late, so their times are not known, and they are left out; \
+             `--at REVISION` is exact",
+            moment(known)
+        ));
+    }
+    Ok(revision)
+}
+
+/// Refuses a last segment that is older than a backup of etcd, as when the follower had stopped and a timer had not.
+async fn must_be_newest(store: &Store, trusted: &Trusted, end: Name) -> Result<(), Failure> {
+    let is_later = |id: &&String| taken(id).is_some_and(|at| at > end.closed + PRECISE);
+    for id in store.backups().await?.iter().rev().filter(is_later) {
+        if Backup::trusted(store, id, trusted).await.is_ok_and(|it| it.manifest.etcd.is_some()) {
+            let message = format!(
+                "backup {id} is newer than the recorded changes, which end at {}",
+                moment(end.closed)
+            );
+            return Err(Failure::new(Kind::Refused, message).hint(format!(
+                "nothing was changed; leave out `--at` for that backup, or use `--at {}`",
+                end.last
+            )));
+        }
+    }
+    Ok(())
 }
 
 #[cfg(test)]

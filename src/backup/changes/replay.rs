@@ -237,6 +237,8 @@ struct Etcd<'a> {
 
 impl<'a> Etcd<'a> {
     async fn new(client: &'a Client) -> Result<Self, Failure> {
+        // An etcd that was full when it was saved accepts no writes.
+        ask(client.disarm()).await?;
         let revision =
             ask(client.range(RangeRequest::key("rrecover-probe"))).await?.header.revision;
         let leases: HashSet<i64> = ask(client.leases()).await?.into_iter().collect();

@@ -4,7 +4,7 @@ use super::{Material, Twin, TwinError};
 use crate::backup::console::{Console, fetch, newest};
 use crate::backup::{
     Api, Backup, Comparison, Content, Host, Identities, Living, Manifest, Part, Replay, Store,
-    Trusted, manifest_in, opened,
+    Temporary, Trusted, manifest_in, opened,
 };
 use crate::cluster::decision::OpenedBackup;
 use crate::cluster::kube::paths::KubePaths;
@@ -12,7 +12,6 @@ use crate::cluster::paths::EtcdPaths;
 use crate::error::{Failure, Kind};
 use crate::transport::Pool;
 use std::path::{Path, PathBuf};
-use tempfile::TempDir;
 use tokio::io::{AsyncWriteExt as _, DuplexStream, duplex};
 
 /// What may wait between the store and the host.
@@ -25,7 +24,7 @@ pub(crate) enum Source {
     /// What `backup fetch` made of a backup.
     Fetched(OpenedBackup),
     /// The same for a recorded moment, with its manifest and the temporary directory that it is in.
-    Replayed(OpenedBackup, Box<(Manifest, TempDir)>),
+    Replayed(OpenedBackup, Box<(Manifest, Temporary)>),
     /// A backup in the store, the newest one without an ID.
     Stored { store: Store, signers: Trusted, identities: Identities, id: Option<String> },
 }
@@ -33,13 +32,7 @@ pub(crate) enum Source {
 impl Source {
     /// The cluster at the point that `replay` names.
     pub(crate) async fn replayed(replay: Replay<'_>) -> Result<Self, Failure> {
-        let directory =
-            tempfile::Builder::new().prefix("rrecover-").tempdir().map_err(|error| {
-                Failure::new(Kind::Usage, format!("cannot create a temporary directory: {error}"))
-                    .hint(
-                        "set TMPDIR to a directory with free space for three times etcd's database",
-                    )
-            })?;
+        let directory = Temporary::new()?;
         let into = directory.path().join("opened");
         let said = Replay { contents: &[Content::EtcdSnapshot, Content::Files], ..replay }
             .fetch(&into)

@@ -25,7 +25,7 @@ use std::sync::Arc;
 pub(super) struct CreateArgs {
     /// What to back up.
     #[arg(short, long, value_delimiter = ',', value_enum, default_values = ["etcd", "control-plane", "programs"])]
-    tags: Vec<Tag>,
+    pub(super) tags: Vec<Tag>,
     #[command(flatten)]
     store: StoreArgs,
     /// Encrypt for this `age` public key, which `age-keygen` makes; may be repeated. Keep the private key off the

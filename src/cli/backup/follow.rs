@@ -2,7 +2,7 @@
 
 use super::create::{CreateArgs, wanted};
 use super::session;
-use crate::backup::Follower;
+use crate::backup::{Follower, Tag};
 use crate::cli::files;
 use crate::cli::screen::Screen;
 use crate::error::{Failure, Kind};
@@ -42,6 +42,10 @@ fn duration(text: &str) -> Result<Duration, &'static str> {
 
 /// Follows until SIGINT or SIGTERM.
 pub(super) async fn run(args: FollowArgs, screen: &Screen) -> Result<String, Failure> {
+    if !args.create.tags.contains(&Tag::Etcd) {
+        let failure = Failure::new(Kind::Usage, "changes are replayed on a snapshot of etcd");
+        return Err(failure.hint("add `etcd` to `--tags`"));
+    }
     let writer = args.create.writer(screen).await?;
     let mut session = session(&args.create.target)?;
     let (wanted, pool) = (wanted(&session)?, session.pool()?);

@@ -7,6 +7,9 @@ use crate::cluster::groups::CONTROL_PLANE;
 use crate::error::{Failure, Kind};
 use clap::Args;
 
+/// Why there is no place, in a cluster without Kubernetes.
+pub(super) const NO_CONTROL_PLANE: &str = "the inventory has no control plane";
+
 /// The control plane that runs the twin.
 #[derive(Debug, Clone, Args)]
 pub(super) struct PlaceArgs {
@@ -26,7 +29,7 @@ impl PlaceArgs {
             groups.flat_map(|group| session.inventory.group_hosts(group)).collect();
         let names = self.on.as_ref().map_or(&planes[..], std::slice::from_ref);
         let pool = session.pool()?;
-        let mut failure = Failure::new(Kind::Usage, "the inventory has no control plane");
+        let mut failure = Failure::new(Kind::Usage, NO_CONTROL_PLANE);
         for name in names {
             match pool.connect(name).await {
                 Ok(connection) => {

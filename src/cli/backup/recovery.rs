@@ -1,7 +1,7 @@
 //! A recovery that takes its backup from the store: `-e backup=ID`, `-e backup=latest`, or `--at`.
 
 use super::source::StoredArgs;
-use crate::backup::opened;
+use crate::backup::{Temporary, opened};
 use crate::cli::options::{Selection, TargetOptions};
 use crate::cli::screen::Screen;
 use crate::error::{Failure, Kind};
@@ -9,6 +9,7 @@ use crate::modules::split_words;
 use crate::recovery::journal::{RESUMES, directory};
 use serde_json::json;
 use sha2::{Digest as _, Sha256};
+use std::fs::File;
 use std::path::{Path, PathBuf};
 
 /// The playbooks that read a whole backup, and those that read its snapshot.
@@ -16,23 +17,37 @@ const OF_BACKUP: [&str; 3] = ["bootstrap-from-backup", "restore-etcd-v2", "resto
 const OF_SNAPSHOT: [&str; 2] = ["recover-control-plane", "restore-cluster-state"];
 
 /// A backup that was decrypted for a run, and is deleted after it.
-#[derive(Debug, Default)]
-pub(in crate::cli) struct Fetched(Option<PathBuf>);
+#[derive(Debug)]
+#[expect(dead_code, reason = "the directory and the lock are only held")]
+pub(in crate::cli) enum Fetched {
+    /// The run has none from the store.
+    Nothing,
+    /// For a run that changes nothing.
+    Temporary(Temporary),
+    /// In the state directory, where a resumed run finds it. The file holds the directory's lock.
+    Resumable(Option<PathBuf>, File),
+}
 
 impl StoredArgs {
     /// Fetches the backup that the command line names, and adds the variables that lead the playbook to its files.
+    /// Only a run that `changes` hosts can be resumed.
     pub(in crate::cli) async fn fetch_for(
         &self,
-        selection: &Selection,
+        (selection, changes): (&Selection, bool),
         target: &mut TargetOptions,
         screen: &Screen,
     ) -> Result<Fetched, Failure> {
         let runs =
             |names: &[&str]| selection.playbooks.iter().any(|name| names.contains(&name.as_str()));
-        let words =
-            target.sources.extra_vars.iter().flat_map(|one| split_words(one).unwrap_or_default());
-        let given =
-            words.filter_map(|word| Some(word.strip_prefix("backup=")?.to_owned())).next_back();
+        let typed = |start: &str| {
+            let words = target
+                .sources
+                .extra_vars
+                .iter()
+                .flat_map(|one| split_words(one).unwrap_or_default());
+            words.filter_map(|word| Some(word.strip_prefix(start)?.to_owned())).next_back()
+        };
+        let given = typed("backup=");
         let is_stored = |id: &String| {
             !Path::new(id).exists() && (id == "latest" || id.parse::<ulid::Ulid>().is_ok())
         };
@@ -43,31 +58,19 @@ impl StoredArgs {
                 .hint("use it with `restore-cluster-state` or `bootstrap-from-backup`, and without a directory in `backup`"));
         }
         if !reads || given.is_none() && self.at.is_none() {
-            return Ok(Fetched(None));
+            return Ok(Fetched::Nothing);
         }
-        let mut fetched = Fetched(None);
-        if stored {
-            let unlocked = self.keys.unlock(&target.sources.inventory, screen)?;
-            // A resumed run needs the very same files, and `latest` may be another backup by then.
-            let request = format!(
-                "{:?} {} {given:?} {:?}",
-                unlocked.store,
-                unlocked.store.cluster(),
-                self.at
-            );
-            let parent = directory()?.with_file_name("opened");
-            let into = parent.join(hex::encode(&Sha256::digest(request)[..8]));
-            if std::env::var_os(RESUMES).is_none() || opened(&into).is_err() {
-                // What is wrong with either is said by the fetch.
-                let _ = (std::fs::create_dir_all(&parent), std::fs::remove_dir_all(&into));
-                let said = unlocked.fetch(given.as_deref(), self.at, &into, screen).await?;
-                let summary =
-                    if self.at.is_some() { said.lines().last() } else { said.lines().next() };
-                screen.talk_to_people(summary.unwrap_or_default());
-            }
-            fetched.0 = Some(into);
+        if stored && typed("etcd_snapshot=").is_some() {
+            return Err(Failure::new(
+                Kind::Usage,
+                "both `etcd_snapshot` and a backup from the store are given",
+            )
+            .hint("nothing was changed; leave out `etcd_snapshot`, or `backup` and `--at`"));
         }
-        let place = fetched.0.clone().or(given.map(PathBuf::from)).unwrap_or_default();
+        let (fetched, place) = match given {
+            Some(directory) if !stored => (Fetched::Nothing, directory.into()),
+            id => self.fetch(id.as_deref(), changes, &target.sources.inventory, screen).await?,
+        };
         if runs(&OF_SNAPSHOT) {
             let backup = opened(&place)?;
             let lacks = || {
@@ -82,6 +85,52 @@ impl StoredArgs {
         }
         Ok(fetched)
     }
+
+    /// Decrypts a backup of the store, and returns its directory too.
+    async fn fetch(
+        &self,
+        id: Option<&str>,
+        resumable: bool,
+        inventory: &[String],
+        screen: &Screen,
+    ) -> Result<(Fetched, PathBuf), Failure> {
+        let unlocked = self.keys.unlock(inventory, screen)?;
+        let fetch = async |into: &Path| {
+            let said = unlocked.fetch(id, self.at, into, screen).await?;
+            let summary = if self.at.is_some() { said.lines().last() } else { said.lines().next() };
+            screen.talk_to_people(summary.unwrap_or_default());
+            Ok::<_, Failure>(())
+        };
+        if !resumable {
+            let temporary = Temporary::new()?;
+            let into = temporary.path().join("opened");
+            return fetch(&into).await.map(|()| (Fetched::Temporary(temporary), into));
+        }
+        // A resumed run needs the very same files, and `latest` may be another backup by then.
+        let request =
+            format!("{:?} {} {id:?} {:?}", unlocked.store, unlocked.store.cluster(), self.at);
+        let parent = directory()?.with_file_name("opened");
+        let into = parent.join(hex::encode(&Sha256::digest(request)[..8]));
+        let lock = || {
+            let locked = File::open(&into).ok().filter(|file| file.try_lock().is_ok());
+            locked.ok_or_else(|| {
+                Failure::new(
+                    Kind::Refused,
+                    format!("another run is using the backup in `{}`", into.display()),
+                )
+                .hint("nothing was changed; `rrecover runs` lists it")
+            })
+        };
+        if into.exists() {
+            lock()?;
+        }
+        if std::env::var_os(RESUMES).is_none() || opened(&into).is_err() {
+            // What is wrong with either is said by the fetch.
+            let _ = (std::fs::create_dir_all(&parent), std::fs::remove_dir_all(&into));
+            fetch(&into).await?;
+        }
+        Ok((Fetched::Resumable(Some(into.clone()), lock()?), into))
+    }
 }
 
 impl Fetched {
@@ -90,7 +139,8 @@ impl Fetched {
         if [Kind::Interrupted, Kind::HostFailed, Kind::Unreachable]
             .map(Kind::exit_code)
             .contains(&exit_code)
-            && let Some(path) = self.0.take()
+            && let Self::Resumable(path, _) = &mut self
+            && let Some(path) = path.take()
         {
             screen.talk(&format!(
                 "the decrypted backup stays in `{}` until the run is finished",
@@ -102,8 +152,13 @@ impl Fetched {
 
 impl Drop for Fetched {
     fn drop(&mut self) {
-        if let Some(Err(error)) = self.0.as_ref().map(std::fs::remove_dir_all) {
-            tracing::warn!("warning: cannot delete the decrypted backup in {:?}: {error}", self.0);
+        if let Self::Resumable(Some(path), _) = self
+            && let Err(error) = std::fs::remove_dir_all(&*path)
+        {
+            tracing::warn!(
+                "warning: cannot delete the decrypted backup in `{}`: {error}",
+                path.display()
+            );
         }
     }
 }

@@ -1,6 +1,6 @@
 //! `rrecover backup rehearse`: the proof that a backup would save the cluster, for a timer and its alerts.
 
-use super::place::PlaceArgs;
+use super::place::{NO_CONTROL_PLANE, PlaceArgs};
 use super::source::StoredArgs;
 use super::store::backup;
 use crate::backup::{Rehearsal, Source};
@@ -57,16 +57,18 @@ pub(super) async fn run(args: RehearseArgs, screen: &Screen) -> Result<ExitCode,
     // Every failure is a result, so that an alert sees it.
     let store =
         Box::pin(rehearsed).await.map_err(|failure| rehearsal.problems.push(failure.message));
-    match place {
-        Ok(place) => place.pool.close().await,
-        // That alone says nothing of the backup.
-        Err(Failure { kind: Kind::Usage, message, .. })
-            if rehearsal.problems == [message.as_str()] =>
-        {
-            return Err(Failure::new(Kind::Usage, format!("backups cannot be rehearsed here: {message}"))
-                .hint("`rrecover backup verify --identity FILE` tests a restore of etcd without Kubernetes"));
-        }
-        Err(_) => {}
+    if let Ok(place) = place {
+        place.pool.close().await;
+    }
+    // That alone says nothing of the backup.
+    if rehearsal.problems == [NO_CONTROL_PLANE] {
+        return Err(Failure::new(
+            Kind::Usage,
+            format!("backups cannot be rehearsed here: {NO_CONTROL_PLANE}"),
+        )
+        .hint(
+            "`rrecover backup verify --identity FILE` tests a restore of etcd without Kubernetes",
+        ));
     }
     if let Some(path) = &args.report {
         files::replace(path, rehearsal.text()?.as_bytes(), files::PUBLIC)?;
