@@ -224,7 +224,7 @@
   gather_facts: false
   become: true
   tasks:
-    # What runs on a node's own network is restarted, too: it reads its host's address when it starts.
+    # What the system runs on a node's own network is restarted, too: it reads its host's address when it starts.
     - name: Change the objects that name an old address
       kube_addresses:
         moved: "{{ cluster.kube.moved.addresses }}"
@@ -232,6 +232,24 @@
       until: replaced is success
       retries: 5
       timeout: 900
+
+    - name: Name the objects that you have to change yourself
+      debug:
+        msg: "these still name an old address: {{ left | join(', ') }}"
+      vars:
+        left: "{{ replaced.left | default([]) + replaced.immutable | default([]) }}"
+      when: left | length > 0
+
+    # Until then the pod network uses the old addresses. One that is updated `OnDelete` fails here at once.
+    - name: Wait until the DaemonSets have restarted their pods
+      command: >-
+        {{ cluster.layout[inventory_hostname].binaries.kubectl }}
+        --kubeconfig {{ kube_config_dir | default('/etc/kubernetes') }}/admin.conf
+        rollout status --timeout=600s --namespace {{ item.split(' ')[1].replace('/', ' daemonset/') }}
+      loop: "{{ replaced.changes | default([]) | select('match', 'DaemonSet ') | list }}"
+      changed_when: false
+      ignore_errors: true
+      timeout: 660
 
 # 5. Certificates name a host's old address for as long as it has it.
 - name: Take old addresses out of certificates

@@ -62,7 +62,6 @@
         systemctl daemon-reload
       register: newly_allowed
       changed_when: newly_allowed.stdout != ''
-      when: kubelet_systemd_hardening | default(false) | bool
 
 # Control planes join one at a time: each may add an etcd member.
 - name: Join the cluster

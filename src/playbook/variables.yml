@@ -186,10 +186,6 @@
   variables:
     - {name: node_labels, value: MAPPING, about: The labels of a new node.}
     - {name: node_taints, value: LIST, about: The taints of a new node.}
-    - name: kubelet_systemd_hardening
-      value: BOOLEAN
-      default: "false"
-      about: Whether the kubelets' units list the addresses that may connect. New control planes are added to them.
     - name: loadbalancer_apiserver
       value: MAPPING
       about: An external load balancer for the API servers. If it is set, nodes get no API proxy by default.

@@ -84,10 +84,12 @@ fn workload(
     });
     let mut outages: Vec<Outage> = unready.collect();
     let lacks_pods = if kind == "DaemonSet" { pods.len() < wanted } else { ready == 0 };
-    if outages.is_empty() && lacks_pods {
+    // One that works nowhere is a single outage, whichever nodes join.
+    let nowhere = kind == "DaemonSet" && ready == 0 && !outages.is_empty();
+    if nowhere || outages.is_empty() && lacks_pods {
         let since = pods.iter().filter_map(|pod| pod.since).max();
         let reason = format!("has {ready} of {wanted} pods ready");
-        outages.push(Outage { name: format!("{kind} {name}"), reason, since });
+        outages = vec![Outage { name: format!("{kind} {name}"), reason, since }];
     }
     outages
 }
@@ -113,9 +115,10 @@ mod tests {
         for (text, expected) in [
             ("short DaemonSet s proxy 2 1\npod up True\npod down False", &[][..]),
             (
-                "short DaemonSet s proxy 2 0\npod up False\npod down False",
+                "short DaemonSet s proxy 2 1\npod up False\npod down True",
                 &["DaemonSet s/proxy on up"],
             ),
+            ("short DaemonSet s proxy 2 0\npod up False\npod down False", &["DaemonSet s/proxy"]),
             ("short DaemonSet s proxy 2 1\npod up True", &["DaemonSet s/proxy"]),
             ("short Deployment s dns 2 1\npod up True\npod ", &[]),
             ("short Deployment s dns 1 0\npod down False", &["Deployment s/dns"]),

@@ -31,7 +31,10 @@ find "$bin_dir" /etc/modules-load.d /etc/modprobe.d /etc/bash_completion.d /etc/
 		# A member gets these itself, and a worker needs none.
 		*:etcd | *:etcdctl | *:etcdutl | *:etcd-events | yes:etcd* | yes:k8s-certs-renew*) continue ;;
 		esac
-		if printf '%s\n' "${path##*/}" | grep -Eiq "$cluster"; then
+		if [ "$proxy" = yes ] && [ "${path%/*}" = "$bin_dir" ] && [ -e "$config_dir/admin.conf" ] && grep -Iq . "$path"; then
+			# A control plane's script may hold credentials.
+			say other "$path"
+		elif printf '%s\n' "${path##*/}" | grep -Eiq "$cluster"; then
 			# A script may name this host.
 			if grep -Iq . "$path"; then say own "$path"; else say file "$path"; fi
 		else

@@ -51,7 +51,19 @@ async fn objects_of_all_namespaces_follow_and_their_readers_restart() {
     assert!(!servers.done("kube_addresses", gone).await.changed);
 
     let moved = json!({"moved": {"10.0.0.1": "10.0.9.1", "10.0.0.2": "10.0.9.2"}});
-    assert!(servers.done("kube_addresses", moved.clone()).await.changed);
+    let monitors = "--from-literal=monitors=a=10.0.0.1:6789";
+    servers
+        .must(&["create", "configmap", "storage", "--namespace=default", kubeconfig, monitors], "");
+    let done = servers.done("kube_addresses", moved.clone()).await;
+    assert!(
+        done.msg.ends_with("still with an old address: ConfigMap default/storage"),
+        "{}",
+        done.msg
+    );
+    assert_eq!(
+        servers.get("/api/v1/namespaces/default/configmaps/storage")["data"],
+        json!({"kubeconfig": "server: https://10.0.9.1:6443", "monitors": "a=10.0.0.1:6789"})
+    );
     assert_eq!(
         data(),
         json!({"kubeconfig": "server: https://10.0.9.2:6443", "targets": "10.0.9.1:9100"})

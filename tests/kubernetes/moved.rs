@@ -21,6 +21,28 @@ find kubernetes ssl/etcd /var/lib/kubelet/pki \( -name '*.crt' -o -name '*.pem' 
     openssl x509 -in $one -noout -text 2>/dev/null | grep 'IP Address' || true
 done";
 
+/// A stand-in for a network plugin: each pod keeps the address that its node had when it started.
+const AGENT: &str = r#"kubectl -n kube-system apply -f - <<'END'
+apiVersion: apps/v1
+kind: DaemonSet
+metadata: {name: agent}
+spec:
+  selector: {matchLabels: {app: agent}}
+  template:
+    metadata: {labels: {app: agent}}
+    spec:
+      hostNetwork: true
+      nodeSelector: {kubernetes.io/hostname: node4}
+      terminationGracePeriodSeconds: 1
+      containers:
+      - name: agent
+        image: docker.io/library/busybox:1.35.0
+        imagePullPolicy: IfNotPresent
+        command: [/bin/busybox, sleep, "9999"]
+        env: [{name: NODE_IP, valueFrom: {fieldRef: {fieldPath: status.hostIP}}}]
+END
+kubectl -n kube-system rollout status daemonset/agent --timeout=120s"#;
+
 /// The cluster with an inventory of its new addresses.
 struct Moving {
     cluster: Rehearsal,
@@ -44,6 +66,7 @@ impl Operator for Moving {
 impl Moving {
     /// Gives each host a second address, and writes all of them into a copy of the inventory.
     async fn new(cluster: Rehearsal) -> Self {
+        cluster.on("node1", AGENT).await;
         let directory = tempfile::tempdir().unwrap();
         let (from, to) = (cluster.directory().display(), directory.path().display());
         let mut script = format!(
@@ -90,7 +113,9 @@ impl Moving {
         let nodes = cluster.kubectl("node1", "get nodes -o wide").await.unwrap();
         let maps = "get configmaps,endpoints -A -o yaml";
         let maps = cluster.kubectl("node1", maps).await.unwrap();
-        let mut named = vec![members.clone(), nodes.clone(), maps];
+        let agent = "-n kube-system exec daemonset/agent -- /bin/busybox env";
+        let agent = cluster.kubectl("node1", agent).await.unwrap();
+        let mut named = vec![members.clone(), nodes.clone(), maps, agent];
         for host in HOSTS {
             named.push(cluster.on(host, NAMED).await);
         }

@@ -21,9 +21,9 @@ const BROUGHT: [&str; 6] = [
 
 /// Configuration beyond `config.yaml`, with a file that it names, and S3 for snapshots.
 const DROP_IN: &str = "cd /etc/rancher/k3s && mkdir config.yaml.d && echo 'mirrors: {}' >registries.yaml
-    printf '%s\\n' 'apiVersion: audit.k8s.io/v1' 'kind: Policy' 'rules: [{level: None}]' >/etc/k3s-audit.yaml
+    printf '%s\\n' 'apiVersion: audit.k8s.io/v1' 'kind: Policy' 'rules: [{level: None}]' >/var/lib/rancher/k3s/server/audit.yaml
     printf '%s\\n' 'node-name: node1' 'write-kubeconfig-mode: \"0640\"' 'etcd-s3: true' 'etcd-s3-endpoint: 127.0.0.1:9' \
-        'kube-apiserver-arg: [audit-policy-file=/etc/k3s-audit.yaml]' >config.yaml.d/more.yaml";
+        'kube-apiserver-arg: [audit-policy-file=/var/lib/rancher/k3s/server/audit.yaml]' >config.yaml.d/more.yaml";
 
 /// What a node says of its member, once it has one.
 const MEMBER: &str = "etcd.k3s.cattle.io/node-name:";
@@ -86,7 +86,7 @@ async fn all_servers_of_k3s_are_lost() {
     let backup = lab.back_up("etcd,control-plane,programs", store.path());
     let brought = Brought::from(&lab, "node1", &BROUGHT);
     brought.all_are_lost(&mut lab, KUBECTL, &backup).await;
-    let same = "cd /etc/rancher/k3s; stat -c %a k3s.yaml; cat registries.yaml /etc/k3s-audit.yaml";
+    let same = "cd /etc/rancher/k3s; stat -c %a k3s.yaml; cat registries.yaml /var/lib/rancher/k3s/server/audit.yaml";
     assert_eq!(lab.exec("node3", same).await.unwrap(), lab.exec("node1", same).await.unwrap());
     lab.exec("node3", "grep -x 'node-name: node3' /etc/rancher/k3s/config.yaml.d/more.yaml")
         .await

@@ -173,7 +173,7 @@
               grep -ls -e vm.panic_on_oom -e kernel.panic_on_oops /etc/sysctl.d/*.conf
               # The binary, and the files that its arguments and its configuration name.
               { property ExecStart; cat $config/config.yaml $config/config.yaml.d/* $config/registries.yaml; } |
-                grep -oE "(^|[ =\"'[])/[^] \"',;]+" | sed 's,^[^/],,' | grep -v -e '^{{ state_dir }}/server/' -e /{{ server }}.yaml
+                grep -oE "(^|[ =\"'[])/[^] \"',;]+" | sed 's,^[^/],,' | grep -Ev -e '^{{ state_dir }}/server/(db|tls|cred|logs)/' -e /{{ server }}.yaml
             } 2>/dev/null | sort -u | while IFS= read -r path; do
               case $path in /run/* | /proc/* | /var/log/* | *.log | /etc/resolv.conf | /etc/hosts) continue ;; esac
               [ ! -f "$path" ] || echo "$path"
@@ -208,6 +208,7 @@
             set -e
             for file in {{ listed.stdout_lines | select('search', '/config.yaml|/systemd/|/etc/(default|sysconfig)/') | map('quote') | join(' ') }}; do
               sed -i -E -e 's/(^|[^0-9.]){{ theirs | regex_escape }}([^0-9.]|$)/\1{{ mine }}\2/g' \
+                -e "/--node-name' *.\$/{n;s/'[^']*'/'{{ inventory_hostname | lower }}'/;}" \
                 -e "s/((node-name|_NODE_NAME)[\"']?[:= ] *[\"']?)[A-Za-z0-9.-]+/\1{{ inventory_hostname | lower }}/" "$file"
             done
             for file in {{ listed.stdout_lines | select('match', '/etc/sysctl.d/') | map('quote') | join(' ') }}; do

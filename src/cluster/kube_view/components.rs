@@ -5,6 +5,7 @@ use crate::cluster::decision::Baseline;
 use crate::cluster::kube::status::{Components, KubeHost, Outage};
 use crate::cluster::status::HostStatus;
 use crate::cluster::url::host_of;
+use ulid::Ulid;
 
 /// How many outages a sentence names.
 const MOST_NAMED: usize = 3;
@@ -19,10 +20,15 @@ impl<'a> KubeView<'a> {
         self.components().map_or(&[], |components| &components.outages)
     }
 
-    /// What a run that starts now is not held responsible for.
+    /// What a run that starts now is not held responsible for. It answers for an interrupted run that it continues.
     pub(in crate::cluster) fn baseline(&self) -> Baseline {
-        let outages = self.outages().iter().map(|outage| outage.name.clone()).collect();
-        Baseline { at: self.now, outages }
+        let interrupted =
+            self.wanted.interrupted_run.as_ref().and_then(|run| run.parse::<Ulid>().ok());
+        let began = interrupted.and_then(|run| i64::try_from(run.timestamp_ms() / 1000).ok());
+        let is_older =
+            |outage: &&Outage| began.zip(outage.since).is_none_or(|(began, since)| since < began);
+        let outages = self.outages().iter().filter(is_older).map(|outage| outage.name.clone());
+        Baseline { at: began.unwrap_or(self.now), outages: outages.collect() }
     }
 
     /// A sentence for each outage that was not there before the run.
@@ -93,6 +99,9 @@ mod tests {
         });
         cluster.wanted.baseline = Some(Baseline { at: 10, outages: vec!["known".into()] });
         assert_eq!(KubeView::new(&cluster.wanted, &cluster.status).new_outages(), ["new is down"]);
+        cluster.wanted.interrupted_run = Some(Ulid::from_parts(10_000, 0).to_string());
+        let resumed = KubeView::new(&cluster.wanted, &cluster.status).baseline();
+        assert_eq!(resumed, Baseline { at: 10, outages: vec!["known".into(), "old".into()] });
         let judged = judge(&cluster.wanted, &cluster.status).unwrap();
         assert_eq!(judged.verdict, KubeVerdict::Degraded);
         assert!(judged.sentence.ends_with("known is down; old is down; new is down"), "{judged:?}");

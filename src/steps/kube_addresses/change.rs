@@ -11,6 +11,15 @@ const MARK: &str = "rrecover/moved";
 /// The variables and keys by which network plugins are given an API server's host.
 const HOST_KEYS: [&str; 3] = ["KUBERNETES_SERVICE_HOST", "k8s-service-host", "K8S_SERVICE_HOST"];
 
+/// Whether a namespace is one of Kubernetes itself or of a network plugin, going by its name.
+pub(super) fn is_of_system(namespace: &str) -> bool {
+    let plugins = [
+        "antrea", "calico", "cilium", "cni", "flannel", "multus", "network", "ovn", "tigera",
+        "weave",
+    ];
+    namespace.starts_with("kube-") || namespace.split('-').any(|word| plugins.contains(&word))
+}
+
 /// Old addresses and what replaces them.
 pub(super) struct Change {
     /// Replaced wherever they are a whole word.
@@ -29,6 +38,23 @@ impl Change {
     /// Hosts have other addresses: whatever names an old one means the same host.
     pub(super) fn moved(addresses: BTreeMap<String, String>) -> Self {
         Self::new(addresses, BTreeMap::new(), true)
+    }
+
+    /// The same for applications, where only the address of an API server is replaced: a storage cluster, for one, keeps
+    /// its members' addresses in other places too, and must not be restarted as a whole.
+    pub(super) fn api_servers_moved(addresses: &BTreeMap<String, String>) -> Self {
+        let url = |host: &str| {
+            let host = if host.contains(':') { format!("[{host}]") } else { host.to_owned() };
+            format!("server: https://{host}")
+        };
+        let words = addresses.iter().map(|(old, new)| (url(old), url(new)));
+        Self::new(words.collect(), addresses.clone(), false)
+    }
+
+    /// Whether an object's data or pods name something that would be replaced.
+    pub(super) fn is_named_by(&self, object: &Value) -> bool {
+        let text = format!("{}{}", object["data"], object["spec"]["template"]["spec"]);
+        self.words.keys().any(|old| text.contains(old)) && self.replaced(&text) != text
     }
 
     /// API servers, each `host:port`, are gone. Their address is replaced only where it means an API server: a list of

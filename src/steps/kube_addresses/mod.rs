@@ -11,7 +11,7 @@ use super::host_script::given;
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter};
 use crate::clients::kubectl::{self, Answer, Kubectl};
 use async_trait::async_trait;
-use change::{Change, full_name};
+use change::{Change, full_name, is_of_system};
 use serde_json::Value;
 
 /// The module.
@@ -54,8 +54,9 @@ impl Module for KubeAddresses {
     }
 
     async fn run(&self, context: &Context, args: &Args) -> Result<Outcome, ModuleError> {
-        let (kubectl, mut change) = (Kubectl::new(context, args)?, wanted(args)?);
-        let (mut changed, mut immutable) = (Vec::new(), Vec::new());
+        let (kubectl, (mut elsewhere, mut in_system)) =
+            (Kubectl::new(context, args)?, wanted(args)?);
+        let (mut changed, mut immutable, mut left) = (Vec::new(), Vec::new(), Vec::new());
         for (api, resource, kind) in KINDS {
             let mut next = Some(String::new());
             while let Some(token) = next {
@@ -68,14 +69,22 @@ impl Module for KubeAddresses {
                     .filter(|it| !it.is_empty())
                     .map(str::to_owned);
                 for object in list["items"].as_array().into_iter().flatten() {
-                    let Some(new) = change.apply(object) else { continue };
                     let name = format!("{kind} {}", full_name(object));
+                    let is_system =
+                        is_of_system(object["metadata"]["namespace"].as_str().unwrap_or_default());
+                    let new =
+                        if is_system { in_system.apply(object) } else { elsewhere.apply(object) };
+                    if !is_system && in_system.is_named_by(new.as_ref().unwrap_or(object)) {
+                        left.push(name.clone());
+                    }
+                    let Some(new) = new else { continue };
                     if object["immutable"] == true {
                         immutable.push(name);
                         continue;
                     }
                     if !context.check {
-                        replace(&kubectl, (api, resource), new, &mut change).await?;
+                        let change = if is_system { &mut in_system } else { &mut elsewhere };
+                        replace(&kubectl, (api, resource), new, change).await?;
                     }
                     changed.push(name);
                 }
@@ -86,24 +95,28 @@ impl Module for KubeAddresses {
             [] => Outcome::ok("nothing to change"),
             names => Outcome::changed(format!("{verb} {}", names.join(", "))),
         };
-        if !immutable.is_empty() {
-            outcome.msg +=
-                &format!("; immutable, and still with an old address: {}", immutable.join(", "));
+        for (why, names) in [("immutable", &immutable), ("of applications", &left)] {
+            if !names.is_empty() {
+                outcome.msg +=
+                    &format!("; {why}, and still with an old address: {}", names.join(", "));
+            }
         }
-        Ok(outcome.with("changes", changed).with("immutable", immutable))
+        Ok(outcome.with("changes", changed).with("immutable", immutable).with("left", left))
     }
 }
 
-fn wanted(args: &Args) -> Result<Change, ModuleError> {
+/// The change in the namespaces of applications, and that in those of the system.
+fn wanted(args: &Args) -> Result<(Change, Change), ModuleError> {
     if let Some(moved) = args.0.get("moved").filter(|moved| !moved.is_null()) {
         let pairs = serde_json::from_value(moved.clone());
         return pairs
-            .map(Change::moved)
+            .map(|pairs| (Change::api_servers_moved(&pairs), Change::moved(pairs)))
             .map_err(|_| wrong("moved", "must map old addresses to new ones"));
     }
     let successor = given(args, "successor")?;
     let successor = successor.ok_or_else(|| wrong("successor", "or `moved` has to be given"))?;
-    Ok(Change::gone(&args.words("gone")?, &successor))
+    let gone = args.words("gone")?;
+    Ok((Change::gone(&gone, &successor), Change::gone(&gone, &successor)))
 }
 
 /// Writes a changed object; one that somebody else has changed meanwhile is read and changed again.

@@ -45,6 +45,11 @@ fn adapted_part(text: &str, theirs: &Identity, ours: &Identity) -> Result<String
     let hostname = |name: &str| format!("--hostname-override={name}");
     if !theirs.name.is_empty() {
         text = replaced(&text, &hostname(&theirs.name), &hostname(&ours.name));
+        // Each host has its own client certificate of etcd.
+        for end in [".pem", "-key.pem"] {
+            let file = |name: &str| format!("/admin-{name}{end}");
+            text = text.replace(&file(&theirs.name), &file(&ours.name));
+        }
     }
     for (index, address) in theirs.addresses.iter().enumerate() {
         if replaced(&text, address, "") == text {
@@ -106,7 +111,8 @@ mod tests {
         let text = "KUBELET_ADDRESS=\"--node-ip=10.0.0.1\"\n\
                     KUBELET_HOSTNAME=\"--hostname-override=node1\"\n\
                     KUBELET_ARGS=\"--config=/etc/node1 --node-labels=a=b,c=d --v=2 --node-labels=\"\n\
-                    OTHER=10.0.0.10,110.0.0.1,10.0.0.1:80\n";
+                    OTHER=10.0.0.10,110.0.0.1,10.0.0.1:80\n\
+                    --cert ssl/admin-node1.pem --key ssl/admin-node1-key.pem\n";
         let text =
             adapted(text, &identity("node1", &["10.0.0.1"]), &identity("w-9", &["10.9.9.9"]));
         insta::assert_snapshot!(text.unwrap(), @r#"
@@ -114,6 +120,7 @@ mod tests {
         KUBELET_HOSTNAME="--hostname-override=w-9"
         KUBELET_ARGS="--config=/etc/node1  --v=2 "
         OTHER=10.0.0.10,110.0.0.1,10.9.9.9:80
+        --cert ssl/admin-w-9.pem --key ssl/admin-w-9-key.pem
         "#);
     }
 

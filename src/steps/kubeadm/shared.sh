@@ -98,9 +98,10 @@ fi
 	for one in kube-apiserver kube-controller-manager kube-scheduler; do
 		[ -f "$manifest_dir/$one.yaml" ] || continue
 		volumes=$(mounts "$manifest_dir/$one.yaml")
+		logs=$(arguments "$manifest_dir/$one.yaml" | sed -n 's/^[a-z-]*log-[a-z]* //p')
 		{
-			arguments "$manifest_dir/$one.yaml" | sed '/^[a-z-]*log-[a-z]* /d; s/^[^ ]* //'
+			arguments "$manifest_dir/$one.yaml" | sed 's/^[^ ]* //'
 			printf '%s\n' "$volumes" | cut -f 1
-		} | sort -u | while IFS= read -r path; do follow "$path" 3; done
+		} | grep -vxF -e "$logs" | sort -u | while IFS= read -r path; do follow "$path" 3; done
 	done
 } | sort -u
