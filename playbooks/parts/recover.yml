@@ -224,6 +224,8 @@
         unit: "{{ cluster.layout[inventory_hostname].unit }}"
         stacked: "{{ omit if cluster.etcd.operator else cluster.etcd.stacked }}"
         manifest_dir: "{{ place.manifest_dir | default(omit, true) }}"
+        # Without quorum it has no request to finish.
+        grace: "{{ 1 if cluster.etcd.restore and not cluster.etcd.quorum.present else omit }}"
       destructive: true
       undo: systemctl enable --now {{ cluster.layout[inventory_hostname].unit }}, or put the manifest back from /var/lib/rrecover/stopped
 

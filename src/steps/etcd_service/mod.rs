@@ -11,6 +11,7 @@
 mod tests;
 mod unsafe_settings;
 
+use super::args::whole_number;
 use super::host_script::HostScript;
 use super::service::Service;
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter, SYNC_DISKS};
@@ -19,6 +20,7 @@ use crate::cluster::paths::Deployment;
 use crate::cluster::unsafe_settings::FORCE;
 use crate::transport::quote;
 use async_trait::async_trait;
+use futures_util::future::join;
 use serde_json::{Map, json};
 
 /// The module.
@@ -34,9 +36,20 @@ const STOPPED: &str = "/var/lib/rrecover/stopped/";
 const PREPARE: &str = r#"systemctl reset-failed "$unit" 2>/dev/null
 [ "$(systemctl show -p NeedDaemonReload "$unit" 2>/dev/null)" != NeedDaemonReload=yes ] || systemctl daemon-reload"#;
 
+/// Runs next to `systemctl stop`, and kills an etcd that is still stopping after `$grace` seconds. It would wait for the
+/// watches of API servers, 15 seconds with Kubespray's settings. A wrapper such as `docker run` is left alone.
+const HURRY: &str = r#"process=$(systemctl show -p MainPID "$unit" | sed 's/^MainPID=//')
+is_etcd() { grep -qsx etcd "/proc/$process/comm"; }
+tries=0 stopping=0
+while is_etcd && [ $((tries += 1)) -le 100 ]; do
+    [ "$(systemctl is-active "$unit")" != deactivating ] || [ $((stopping += 1)) -le $((grace * 5)) ] || kill -KILL "$process"
+    sleep 0.2
+done 2>/dev/null"#;
+
 const PARAMETERS: &[Parameter] = &[
     Parameter::required("state").one_of(&["restartable", "started", "stopped"]),
     Parameter::optional("stacked"),
+    Parameter::optional("grace"),
     etcdctl::UNIT,
     etcdctl::MANIFEST_DIR,
 ];
@@ -99,8 +112,7 @@ async fn start_or_stop(
     if is_started(args) && !context.check {
         context.must("preparing the unit", format!("unit={}\n{PREPARE}", quote(unit))).await?;
     }
-    let of_unit = of_unit(args, unit);
-    let unit = || Service("service").run(context, &of_unit);
+    let unit = || change_unit(context, args, unit);
     if paths.deployment == Some(Deployment::Host) && !paths.may_be_a_pod() {
         return unit().await;
     }
@@ -134,6 +146,22 @@ async fn start_or_stop(
         .run(context, &did, step)
         .await?;
     Ok(Outcome::changed(did))
+}
+
+/// Starts or stops the unit.
+async fn change_unit(context: &Context, args: &Args, unit: &str) -> Result<Outcome, ModuleError> {
+    let (of_unit, grace) = (of_unit(args, unit), whole_number(args, "grace")?);
+    let change = Service("service").run(context, &of_unit);
+    let Some(grace) = grace.filter(|_| !is_started(args) && !context.check) else {
+        return change.await;
+    };
+    let unit = quote(unit);
+    let (stopped, hurried) =
+        join(change, context.sh(format!("unit={unit} grace={grace}\n{HURRY}"))).await;
+    let (stopped, _) = (stopped?, hurried?);
+    // A unit whose process was killed would count as crashed.
+    context.sh(format!("systemctl reset-failed {unit}")).await?;
+    Ok(stopped)
 }
 
 fn state(args: &Args) -> String {

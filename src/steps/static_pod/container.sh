@@ -54,6 +54,18 @@ signal() {
 	done
 }
 
+# end_if_idle OLD, once a second. An API server that has stopped listening waits only for watches, which never end. It
+# gets three seconds for other requests, instead of the thirty after which the kubelet would kill it.
+idle=0
+end_if_idle() {
+	[ "$PROCESS" = kube-apiserver ] || return 0
+	secure_port=$(tr '\0' '\n' 2>/dev/null <"/proc/${1%% *}/cmdline" | sed -n 's/^--secure-port=//p' | tail -n 1)
+	[ -n "$secure_port" ] || return 0
+	idle=$((idle + 1))
+	! grep -qs ":$(printf %04X "$secure_port") [0-9A-F:]* 0A " /proc/net/tcp /proc/net/tcp6 || idle=0
+	[ "$idle" -le 3 ] || signal KILL "$1"
+}
+
 # Waits until a main process runs that is not among the OLD lines and has the given arguments.
 #
 # A kubelet ends the pod of the old manifest only after it has reached an API server since its start. That may be this
@@ -75,6 +87,7 @@ $pid $start
 "*) continue ;; esac
 			has_arguments "$pid" "$@" && echo "$pid"
 		done | grep -q . && return 0
+		end_if_idle "$old"
 		sleep 1
 		tries=$((tries + 1))
 	done
@@ -96,6 +109,7 @@ restart() {
 	while [ "$tries" -lt 30 ] && printf '%s\n' "$old" | while read -r pid start; do
 		mains | grep -qFx "$pid $start" && echo x
 	done | grep -q x; do
+		end_if_idle "$old"
 		sleep 1
 		tries=$((tries + 1))
 	done
