@@ -237,23 +237,31 @@ impl Return {
         volumes.notes.extend(kept);
         volumes.notes.extend(keep_addresses(&mut self.chosen, &there.originals, is_copy));
         hold_status(&mut self.chosen, &now);
-        // A binding may have been deleted on purpose, and gives rights in the whole cluster.
+        volumes.notes.extend(self.missing_bindings(&there));
+        Ok((now, volumes))
+    }
+
+    /// A note for each `ClusterRoleBinding` of the namespace that the cluster lacks. It may have been deleted on purpose,
+    /// and gives rights in the whole cluster.
+    fn missing_bindings(&self, there: &Chosen) -> Vec<String> {
         let is_ours = |subject: &Value| {
             self.selection.kind.is_none()
                 && self.selection.namespace.as_deref() == subject["namespace"].as_str().or(Some(""))
         };
-        for (object, binding) in
-            self.global.objects.iter().filter(|(object, _)| !there.objects.contains_key(object))
-        {
-            if binding["subjects"].as_array().is_some_and(|subjects| subjects.iter().any(is_ours)) {
-                volumes.notes.push(format!(
-                    "{} is gone too; to restore it: `--kind {BINDING} --name {}`",
-                    object.label(),
-                    object.name
-                ));
-            }
-        }
-        Ok((now, volumes))
+        let is_missing = |(object, binding): &(&Object, &Value)| {
+            !there.objects.contains_key(object)
+                && binding["subjects"]
+                    .as_array()
+                    .is_some_and(|subjects| subjects.iter().any(is_ours))
+        };
+        let note = |(object, _): (&Object, _)| {
+            format!(
+                "{} is gone too; to restore it: `--kind {BINDING} --name {}`",
+                object.label(),
+                object.name
+            )
+        };
+        self.global.objects.iter().filter(is_missing).map(note).collect()
     }
 
     /// What the cluster has of these kinds, in the selected namespace and outside of all.

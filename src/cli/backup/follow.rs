@@ -12,7 +12,7 @@ use std::cell::Cell;
 use std::num::NonZeroU32;
 use std::path::PathBuf;
 use std::time::Duration;
-use tokio::signal::unix::{SignalKind, signal};
+use tokio::signal::unix::{Signal, SignalKind, signal};
 
 /// How often the metrics are written.
 const METRICS: Duration = Duration::from_secs(2);
@@ -38,6 +38,11 @@ fn duration(text: &str) -> Result<Duration, &'static str> {
     parsed
         .map(SignedDuration::unsigned_abs)
         .ok_or("write hours, minutes or seconds, such as `24h` or `30m`")
+}
+
+fn listen(kind: SignalKind) -> Result<Signal, Failure> {
+    signal(kind)
+        .map_err(|error| Failure::new(Kind::Usage, "cannot listen for signals").cause(error))
 }
 
 /// Follows until SIGINT or SIGTERM.
@@ -80,10 +85,6 @@ pub(super) async fn run(args: FollowArgs, screen: &Screen) -> Result<String, Fai
             .try_for_each(|path| files::replace(path, text.as_bytes(), files::PUBLIC))
     };
     write_metrics()?;
-    let listen = |kind| {
-        signal(kind)
-            .map_err(|error| Failure::new(Kind::Usage, "cannot listen for signals").cause(error))
-    };
     let (mut interrupt, mut terminate) =
         (listen(SignalKind::interrupt())?, listen(SignalKind::terminate())?);
     let stop = async {

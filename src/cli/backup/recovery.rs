@@ -1,7 +1,7 @@
 //! A recovery that takes its backup from the store: `-e backup=ID`, `-e backup=latest`, or `--at`.
 
 use super::source::StoredArgs;
-use crate::backup::{Temporary, opened};
+use crate::backup::{Temporary, opened, recorded};
 use crate::cli::options::{Selection, TargetOptions};
 use crate::cli::screen::Screen;
 use crate::error::{Failure, Kind};
@@ -99,6 +99,13 @@ impl StoredArgs {
             let said = unlocked.fetch(id, self.at, into, screen).await?;
             let summary = if self.at.is_some() { said.lines().last() } else { said.lines().next() };
             screen.talk_to_people(summary.unwrap_or_default());
+            if self.at.is_none()
+                && let Some(changes) = recorded(&unlocked.store).await.unwrap_or_default().pop()
+            {
+                screen.talk_to_people(&format!(
+                    "note: this leaves out what only `--at` restores; {changes}"
+                ));
+            }
             Ok::<_, Failure>(())
         };
         if !resumable {

@@ -62,13 +62,9 @@ pub(super) async fn run(args: RehearseArgs, screen: &Screen) -> Result<ExitCode,
     }
     // That alone says nothing of the backup.
     if rehearsal.problems == [NO_CONTROL_PLANE] {
-        return Err(Failure::new(
-            Kind::Usage,
-            format!("backups cannot be rehearsed here: {NO_CONTROL_PLANE}"),
-        )
-        .hint(
-            "`rrecover backup verify --identity FILE` tests a restore of etcd without Kubernetes",
-        ));
+        let message = format!("backups cannot be rehearsed here: {NO_CONTROL_PLANE}");
+        let hint = "`rrecover backup verify --identity FILE` tests a restore of etcd alone";
+        return Err(Failure::new(Kind::Usage, message).hint(hint));
     }
     if let Some(path) = &args.report {
         files::replace(path, rehearsal.text()?.as_bytes(), files::PUBLIC)?;

@@ -123,6 +123,8 @@ spec:
       name: admission
     - name: authorization
       mountPath: /inside/authorization.yaml
+    - mountPath: ROOT/audit.log
+      name: audit
     - mountPath: ROOT
       name: same
   volumes:
@@ -133,6 +135,9 @@ spec:
   - name: authorization
     hostPath:
       path: ROOT/authorization-v1.yaml
+  - hostPath:
+      path: ROOT/audit.log
+    name: audit
   - hostPath:
       path: ROOT
     name: same
