@@ -87,7 +87,7 @@ show pod/bare '{.spec.serviceAccountName} {.status.phase}'
 
 /// A webhook for the custom resource, behind a Service of the namespace. As a stand-in for its server becoming ready, it
 /// is removed when that Service is back.
-const WEBHOOK: &str = r#"
+const WEBHOOK: &str = r"
 kubectl apply -f - <<END
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingWebhookConfiguration
@@ -99,7 +99,7 @@ webhooks:
 END
 systemd-run --quiet --setenv=HOME=/root sh -c \
     'until kubectl -n shop get service outside; do sleep 2; done; kubectl delete validatingwebhookconfiguration shop'
-"#;
+";
 
 /// Waits until the follower's file of metrics says that everything up to now can be restored.
 async fn recorded(metrics: &str) {
