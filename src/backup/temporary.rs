@@ -17,7 +17,7 @@ pub(crate) struct Temporary {
 }
 
 impl Temporary {
-    /// A new one in `TMPDIR`, which only this user can read.
+    /// A new one in `TMPDIR`, with the usual permissions: secrets belong in a private subdirectory.
     pub(crate) fn new() -> Result<Self, Failure> {
         let create = || {
             let directory = tempfile::Builder::new().prefix("rrecover-").tempdir()?;
