@@ -14,6 +14,11 @@ slow!(all_machines_are_lost_with_stand_in_scripts);
 
 const SCRIPTS: &str = "/etc/kubernetes/static-pod-resources/etcd-certs/configmaps/etcd-scripts";
 
+/// The member is added, but its pod fails and is restarted, as happens by chance on a busy machine.
+const LOSE_THE_ANSWER_TO_MEMBER_ADD: &str = r#"mv /usr/local/bin/etcdctl /opt/
+    printf '%s\n' '#!/bin/sh' '/opt/etcdctl "$@" && [ "$1 $2" != "member add" ]' >/usr/local/bin/etcdctl
+    chmod 0755 /usr/local/bin/etcdctl"#;
+
 #[tokio::test]
 async fn quorum_is_lost_with_stand_in_scripts() {
     Box::pin(a_lost_quorum_and_a_backup_are_restored(two("openshift4").await)).await;
@@ -107,6 +112,7 @@ async fn a_lost_quorum_and_a_backup_are_restored(mut lab: Rehearsal) {
     lab.exec("node1", "pgrep -x etcd").await.unwrap();
     lab.exec("node2", "pgrep -x etcd").await.unwrap();
     std::fs::rename(&away, &resources).unwrap();
+    lab.exec("node2", LOSE_THE_ANSWER_TO_MEMBER_ADD).await.unwrap();
     lab.rrecover(&rolls_back).exits(0);
     lab.wait_healthy().await.unwrap();
     lab.assert_keys("node2").await;

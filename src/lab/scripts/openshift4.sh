@@ -61,11 +61,13 @@ for member in $(echo "$ALL_MEMBERS" | tr , ' '); do
 	known=$(ETCDCTL_ENDPOINTS=$other etcdctl --command-timeout 3s member list 2>/dev/null) || continue
 	case $known in *"//$NODE_IP:2380"*) break ;; esac
 	rm -rf /var/lib/etcd/member
-	added=$(ETCDCTL_ENDPOINTS=$other etcdctl member add "$NODE_NAME" "--peer-urls=https://$NODE_IP:2380") || exit
-	cluster=$(echo "$added" | sed -n 's/^ETCD_INITIAL_CLUSTER="\(.*\)"/\1/p')
-	set -- "--initial-cluster=$cluster" --initial-cluster-state=existing
+	# Recorded first: a second member costs the quorum until it starts, so a restarted pod could not ask again.
+	echo "$known" | awk -F ', ' '{ printf "%s=%s,", $3, $4 }' >/run/etcd-peers
+	ETCDCTL_ENDPOINTS=$other etcdctl member add "$NODE_NAME" "--peer-urls=https://$NODE_IP:2380" || exit
 	break
 done
+[ ! -f /run/etcd-peers ] ||
+	set -- "--initial-cluster=$(cat /run/etcd-peers)$NODE_NAME=https://$NODE_IP:2380" --initial-cluster-state=existing
 END
 pod $resources/configmaps/restore-etcd-pod/quorum-restore-pod.yaml <<'END'
 set -- --force-new-cluster "--initial-cluster=$NODE_NAME=https://$NODE_IP:2380"
