@@ -28,8 +28,9 @@ DEADLINE = 7200
 LABS = dict.fromkeys(["recovery", "system_modules"], "hosts")
 LABS |= dict.fromkeys(["kube_lab", "kube_modules", "kubernetes"], "kubernetes")
 # The lanes of a stage run in parallel, each with this many jobs at a time. Two cores are too slow for the deadlines of
-# a Kubernetes next to other tests, and speed is measured alone.
-STAGES = [{"hosts": 4, "other": 1}, {"kubernetes": 1, "lint": 1}, {"speed": 1}]
+# a Kubernetes next to other tests, or for those of hundreds of SSH servers. Speed is measured alone.
+STAGES = [{"hosts": 4, "other": 1}, {"kubernetes": 1, "lint": 1}, {"alone": 1}]
+ALONE = {"scale"}
 # Binaries that `make test-all` runs a second time, with a variable that makes them check more.
 THOROUGH = {"etcd": "RRECOVER_ETCD=all"} | {
     f"{name}_differential": "RRECOVER_PEERS=all" for name in ("facts", "inventory", "playbook", "template")
@@ -101,7 +102,7 @@ def jobs_of(binary: str, path: str) -> Iterator[Job]:
         return
     for declared in sorted({tier(name) for name in listed}):
         tests = {f"{binary} {name}": name for name in listed if tier(name) == declared}
-        yield Job(binary, declared, "other", command, tests, listed)
+        yield Job(binary, declared, "alone" if binary in ALONE else "other", command, tests, listed)
     if variable := THOROUGH.get(binary):
         title = f"{binary} with {variable}"
         tests = {f"{title} {name}": name for name in listed if tier(name) == EVERY_CHANGE}
@@ -113,7 +114,7 @@ def checks(*, lint: bool) -> Iterator[Job]:
     for title, declared, lane, command in [
         ("doc tests", EVERY_CHANGE, "other", ["cargo", "test", "--locked", "--doc"]),
         ("lint", EVERY_CHANGE if lint else SLOW, "lint", ["setsid", "--wait", "sh", "-c", LINT]),
-        ("speed", EVERY_CHANGE, "speed", ["sh", "-c", SPEED]),
+        ("speed", EVERY_CHANGE, "alone", ["sh", "-c", SPEED]),
     ]:
         yield Job(title, declared, lane, command, {title: title})
 
@@ -141,7 +142,7 @@ def run(job: Job, results: Results) -> str:
     failed = [name for name in job.tests.values() if name not in passed]
     count = f" ({len(job.tests)} tests)" if len(job.tests) > 1 else ""
     # The output of what has passed comes first, and is left out.
-    shown = output[max(output.find("\nfailures:\n"), 0) :] if failed or job.lane == "speed" else ""
+    shown = output[max(output.find("\nfailures:\n"), 0) :] if failed or job.title == "speed" else ""
     outcome = "FAILED" if failed else "passed"
     print(f"{shown}{time.monotonic() - start:5.0f} s  {outcome}  {job.title}{count}", flush=True)
     lines = [line for line in shown.splitlines() if line]
