@@ -3,6 +3,7 @@
 use super::backup::StoredArgs;
 use super::options::{OutputForm, Selection, TargetOptions};
 use super::screen::Screen;
+use super::session::Opening;
 use crate::error::Failure;
 use crate::recovery::{Run, RunOptions};
 use clap::Args;
@@ -26,10 +27,10 @@ pub struct PlanArgs {
 /// Exits 0 even when there is something to do, 3 when the decision is a refusal.
 pub async fn run(mut args: PlanArgs) -> Result<ExitCode, Failure> {
     let screen = Arc::new(Screen::new(args.output, 0));
-    let _fetched =
-        Box::pin(args.backup.fetch_for((&args.selection, false), &mut args.target, &screen))
-            .await?;
-    let mut run = Run::load(&args.target, &args.selection, RunOptions::default(), screen)?;
+    let (opening, target) = (Opening::of(&args.target)?, &mut args.target);
+    let fetch = args.backup.fetch_for((&args.selection, false), &opening, target, &screen);
+    let _fetched = Box::pin(fetch).await?;
+    let mut run = Run::load_with(opening, target, &args.selection, RunOptions::default(), screen)?;
     run.plan().await?;
     Ok(ExitCode::SUCCESS)
 }

@@ -3,6 +3,7 @@
 use super::backup::StoredArgs;
 use super::options::{OutputForm, Selection, TargetOptions};
 use super::screen::Screen;
+use super::session::Opening;
 use super::state::StateOption;
 use crate::error::Failure;
 use crate::recovery::{Run, RunOptions};
@@ -81,10 +82,10 @@ pub async fn run(mut args: PlayArgs) -> Result<ExitCode, Failure> {
         screen.result(&text);
         return Ok(ExitCode::SUCCESS);
     }
-    let fetched =
-        Box::pin(args.backup.fetch_for((&args.selection, !args.check), &mut args.target, &screen))
-            .await?;
-    let mut run = Run::load(&args.target, &args.selection, options, Arc::clone(&screen))?;
+    let (opening, target) = (Opening::of(&args.target)?, &mut args.target);
+    let fetch = args.backup.fetch_for((&args.selection, !args.check), &opening, target, &screen);
+    let fetched = Box::pin(fetch).await?;
+    let mut run = Run::load_with(opening, target, &args.selection, options, Arc::clone(&screen))?;
     run.state = args.shared.open().await?;
     let ended = run.play().await;
     fetched.keep_if_unfinished(

@@ -16,7 +16,17 @@ impl Run {
         run_options: RunOptions,
         screen: Arc<Screen>,
     ) -> Result<Self, Failure> {
-        let opening = Opening::of(target)?;
+        Self::load_with(Opening::of(target)?, target, selection, run_options, screen)
+    }
+
+    /// The same for a caller that has asked for the vault passwords already.
+    pub(super) fn load_with(
+        opening: Opening,
+        target: &TargetOptions,
+        selection: &options::Selection,
+        run_options: RunOptions,
+        screen: Arc<Screen>,
+    ) -> Result<Self, Failure> {
         let mut problems = Problems::default();
         let mut playbooks = Vec::new();
         for name in &selection.playbooks {

@@ -5,14 +5,12 @@ use super::options::{OutputForm, TargetOptions};
 use super::screen::Screen;
 use crate::distribution;
 use crate::error::Failure;
-use crate::inventory::{Inventory, Variable, extra_variables};
+use crate::inventory::{Inventory, Variable, Variables, extra_variables};
 use crate::plan::HostScopes;
 use crate::playbook::{Means, Modules};
 use crate::recovery::{Given, Patience};
 use crate::redact::Redactor;
 use crate::vault::Vault;
-use serde_json::Value;
-use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex, OnceLock};
 use std::time::Duration;
@@ -24,8 +22,8 @@ pub struct Opening {
     configuration: Configuration,
     redactor: Redactor,
     vault: Vault,
-    /// Extra variables that are texts.
-    named: BTreeMap<String, String>,
+    /// The variables of `-e`.
+    extra: Variables,
     /// Whether mistakes in files are passed over and named, as by who only looks.
     only_looks: bool,
 }
@@ -49,21 +47,24 @@ impl Opening {
         let redactor = super::screen::redactor();
         let vault = configuration.vault(&options.sources.vault, &redactor)?;
         let extra = extra_variables(&options.sources.extra_vars, vault.clone())?;
-        let text = |(name, variable): (String, Variable)| match variable.value {
-            Value::String(text) => Some((name, text)),
-            _ => None,
-        };
-        let named = extra.into_iter().filter_map(text).collect();
-        Ok(Self { configuration, redactor, vault, named, only_looks })
+        Ok(Self { configuration, redactor, vault, extra, only_looks })
+    }
+
+    /// A variable of `-e`, in any of its forms: `NAME=VALUE`, JSON or a file.
+    pub(super) fn extra(&self, name: &str) -> Option<&Variable> {
+        self.extra.get(name)
     }
 
     /// What playbooks are loaded with.
     pub fn means(&self) -> Means {
+        let text = |(name, variable): (&String, &Variable)| {
+            Some((name.clone(), variable.value.as_str()?.to_owned()))
+        };
         Means {
             catalog: &Modules,
             roles_path: self.configuration.roles_path(),
             vault: self.vault.clone(),
-            named: self.named.clone(),
+            named: self.extra.iter().filter_map(text).collect(),
         }
     }
 }

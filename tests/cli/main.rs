@@ -51,6 +51,21 @@ fn the_version_names_the_commit_if_git_knows_it() {
 }
 
 #[test]
+fn a_snapshot_next_to_a_stored_backup_is_refused_in_every_form_of_variables() {
+    let home = home();
+    for (name, text) in [("snapshot.yml", "etcd_snapshot: a.db"), ("backup.yml", "backup: latest")]
+    {
+        std::fs::write(home.path().join(name), text).expect("a file of variables");
+    }
+    for snapshot in ["etcd_snapshot=a.db", r#"{"etcd_snapshot": "a.db"}"#, "@snapshot.yml"] {
+        for backup in ["--at=5", "-ebackup=latest", r#"-e{"backup": "latest"}"#, "-e@backup.yml"] {
+            let play = ["play", "restore-cluster-state", "-ihosts.ini", "-e", snapshot, backup];
+            rrecover(&home, &play).assert().code(1).stderr(contains("both `etcd_snapshot` and"));
+        }
+    }
+}
+
+#[test]
 fn the_reference_is_what_it_was() {
     let home = home();
     let mut reference = String::new();

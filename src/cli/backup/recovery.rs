@@ -4,8 +4,8 @@ use super::source::StoredArgs;
 use crate::backup::{Temporary, opened, recorded};
 use crate::cli::options::{Selection, TargetOptions};
 use crate::cli::screen::Screen;
+use crate::cli::session::Opening;
 use crate::error::{Failure, Kind};
-use crate::modules::split_words;
 use crate::recovery::journal::{RESUMES, directory};
 use serde_json::json;
 use sha2::{Digest as _, Sha256};
@@ -34,25 +34,21 @@ impl StoredArgs {
     pub(in crate::cli) async fn fetch_for(
         &self,
         (selection, changes): (&Selection, bool),
+        opening: &Opening,
         target: &mut TargetOptions,
         screen: &Screen,
     ) -> Result<Fetched, Failure> {
         let runs =
             |names: &[&str]| selection.playbooks.iter().any(|name| names.contains(&name.as_str()));
-        let typed = |start: &str| {
-            let words = target
-                .sources
-                .extra_vars
-                .iter()
-                .flat_map(|one| split_words(one).unwrap_or_default());
-            words.filter_map(|word| Some(word.strip_prefix(start)?.to_owned())).next_back()
-        };
-        let given = typed("backup=");
-        let is_stored = |id: &String| {
+        let is_stored = |id: &str| {
             !Path::new(id).exists() && (id == "latest" || id.parse::<ulid::Ulid>().is_ok())
         };
-        let (reads, stored) =
-            (runs(&OF_BACKUP) || runs(&OF_SNAPSHOT), given.as_ref().is_none_or(is_stored));
+        // A file of variables may be shared with other playbooks, so a directory in it does not select a snapshot.
+        let given = opening.extra("backup").and_then(|backup| {
+            let counts = backup.location.is_none() || self.at.is_some();
+            backup.value.as_str().filter(|id| counts || is_stored(id))
+        });
+        let (reads, stored) = (runs(&OF_BACKUP) || runs(&OF_SNAPSHOT), given.is_none_or(is_stored));
         if self.at.is_some() && !(reads && stored) {
             return Err(Failure::new(Kind::Usage, "`--at` is for a recovery from the backup store")
                 .hint("use it with `restore-cluster-state` or `bootstrap-from-backup`, and without a directory in `backup`"));
@@ -60,7 +56,7 @@ impl StoredArgs {
         if !reads || given.is_none() && self.at.is_none() {
             return Ok(Fetched::Nothing);
         }
-        if stored && typed("etcd_snapshot=").is_some() {
+        if stored && opening.extra("etcd_snapshot").is_some() {
             return Err(Failure::new(
                 Kind::Usage,
                 "both `etcd_snapshot` and a backup from the store are given",
@@ -69,7 +65,7 @@ impl StoredArgs {
         }
         let (fetched, place) = match given {
             Some(directory) if !stored => (Fetched::Nothing, directory.into()),
-            id => self.fetch(id.as_deref(), changes, &target.sources.inventory, screen).await?,
+            id => self.fetch(id, changes, &target.sources.inventory, screen).await?,
         };
         if runs(&OF_SNAPSHOT) {
             let backup = opened(&place)?;
@@ -103,7 +99,7 @@ impl StoredArgs {
                 && let Some(changes) = recorded(&unlocked.store).await.unwrap_or_default().pop()
             {
                 screen.talk_to_people(&format!(
-                    "note: this leaves out what only `--at` restores; {changes}"
+                    "note: recorded changes are restored only with `--at`\n{changes}"
                 ));
             }
             Ok::<_, Failure>(())
