@@ -14,8 +14,11 @@ struct Pod<'a> {
     since: Option<i64>,
 }
 
-/// Reads the section; `None` if the API server did not list everything.
+/// Reads the section; `None` if it is empty or incomplete.
 pub(super) fn read(lines: &[&str], nodes: &[NodeView]) -> Option<Components> {
+    if let Some(reason) = lines.iter().find_map(|line| line.strip_prefix("unchecked\t")) {
+        return Some(Components { unchecked: Some(reason.to_owned()), ..Components::default() });
+    }
     lines.contains(&"listed").then_some(())?;
     let rows: Vec<Vec<&str>> = lines.iter().map(|line| line.split('\t').collect()).collect();
     let mut found = Components::default();
@@ -108,6 +111,20 @@ mod tests {
         let lines: Vec<&str> = text.lines().collect();
         let found = read(&lines, &[node("up", "True"), node("down", "Unknown")]).unwrap();
         found.outages.into_iter().map(|outage| outage.name).collect()
+    }
+
+    #[test]
+    fn a_listing_that_fails_or_times_out_has_a_reason() {
+        for (stand_in_for_kubectl, reason) in [
+            ("return 124", "no answer in time"),
+            ("case $2 in deployments*) echo Forbidden; return 1 ;; esac", "Forbidden"),
+        ] {
+            let script = format!("{COMPONENTS}\nask() {{ {stand_in_for_kubectl}; }}\ncomponents");
+            let output = std::process::Command::new("sh").args(["-c", &script]).output().unwrap();
+            let text = String::from_utf8(output.stdout).unwrap();
+            let found = read(&text.lines().collect::<Vec<_>>(), &[]).unwrap();
+            assert_eq!(found.unchecked.as_deref(), Some(reason));
+        }
     }
 
     #[test]

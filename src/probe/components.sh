@@ -6,6 +6,9 @@
 #   apiservice NAME SINCE MESSAGE                 one that is not available
 #   lease      NAME RENEWED SECONDS NOW           of the scheduler and of the controller manager
 #   server     OBJECT HOST                        an API server that an object names
+#   unchecked  REASON                             instead of all these, if kubectl fails
+
+unchecked() { printf 'unchecked\t%s\n' "$(printf '%s\n' "${1:-no answer in time}" | tail -n 1 | cut -c 1-200)"; }
 
 # shellcheck disable=SC2016 # the templates' own variables
 components() {
@@ -18,13 +21,15 @@ components() {
 {{- if eq .kind "DaemonSet"}}'"$servers"'{{if or .spec.template.spec.hostNetwork (eq .metadata.namespace "kube-system") -}}
 pods'"$t$named$t"'{{or .status.desiredNumberScheduled 0}}'"$t"'{{or .status.numberReady 0}}'"$t$selector$n"'{{end}}
 {{- else}}{{$name := .metadata.name}}{{range .status.conditions}}{{if ne .status "True" -}}
-apiservice'"$t"'{{$name}}'"$t"'{{.lastTransitionTime}}'"$t"'{{.message}}'"$n"'{{end}}{{end}}{{end}}{{end}}') || return
+apiservice'"$t"'{{$name}}'"$t"'{{.lastTransitionTime}}'"$t"'{{.message}}'"$n"'{{end}}{{end}}{{end}}{{end}}') ||
+		{ unchecked "$everywhere" && return; }
 	system=$(ask get deployments,leases,configmaps --namespace kube-system -o go-template='{{range .items}}
 {{- if eq .kind "Deployment"}}'"$servers"'{{if .metadata.labels}}{{if eq (or (index .metadata.labels "k8s-app") "") "kube-dns" -}}
 pods'"$t$named$t"'{{or .spec.replicas 1}}'"$t"'{{or .status.readyReplicas 0}}'"$t$selector$n"'{{end}}{{end}}
 {{- else if eq .kind "Lease"}}{{if eq .metadata.name "kube-scheduler" "kube-controller-manager" -}}
 lease'"$t"'{{.metadata.name}}'"$t"'{{.spec.renewTime}}'"$t"'{{.spec.leaseDurationSeconds}}'"$t$(date +%s)$n"'{{end}}
-{{- else if eq .metadata.name "kube-proxy"}}{{range .data}}{{.}}'"$n"'{{end}}{{end}}{{end}}') || return
+{{- else if eq .metadata.name "kube-proxy"}}{{range .data}}{{.}}'"$n"'{{end}}{{end}}{{end}}') ||
+		{ unchecked "$system" && return; }
 	printf '%s\n' "$everywhere" "$system" | while IFS='	' read -r word kind namespace name wanted ready selector; do
 		case $word in
 		server | apiservice | lease) printf '%s\t%s\t%s\t%s\t%s\n' "$word" "$kind" "$namespace" "$name" "$wanted" ;;

@@ -91,10 +91,13 @@ fn all_too_busy(status: &ClusterStatus) -> bool {
 }
 
 /// Whether somebody was too busy to answer in time and is asked once more: a host that let us in, or
-/// API servers that run, when not one of them says that it is ready.
+/// API servers that run, when not one of them says that it is ready and lists the components.
 fn too_slow(status: &ClusterStatus) -> bool {
     let kubes = || status.hosts.values().filter_map(HostStatus::kube);
-    let ready = |kube: &KubeHost| matches!(&kube.api, Some(Ok(api)) if api.failing.is_empty());
+    let ready = |kube: &KubeHost| {
+        let Some(Ok(api)) = &kube.api else { return false };
+        api.failing.is_empty() && api.components.iter().all(|all| all.unchecked.is_none())
+    };
     let runs = |kube: &KubeHost| kube.processes.contains_key("kube-apiserver");
     status.hosts.values().any(|host| matches!(host.kube, Some(Err(_))))
         || (kubes().any(runs) && !kubes().any(ready))

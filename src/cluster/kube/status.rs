@@ -162,6 +162,9 @@ pub struct Components {
     pub outages: Vec<Outage>,
     /// Objects that name an API server, each with its URL or host.
     pub api_clients: Vec<(String, String)>,
+    /// Why the API server did not list them. The other fields are empty then.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) unchecked: Option<String>,
 }
 
 /// A component that does not work.

@@ -12,7 +12,14 @@ const MOST_NAMED: usize = 3;
 
 impl<'a> KubeView<'a> {
     fn components(&self) -> Option<&'a Components> {
-        self.apis.iter().find_map(|(_, api)| api.components.as_ref())
+        let answers = self.apis.iter().filter_map(|(_, api)| api.components.as_ref());
+        answers.min_by_key(|components| components.unchecked.is_some())
+    }
+
+    /// A sentence if every API server that was asked has failed to list the components.
+    pub(in crate::cluster) fn unchecked_components(&self) -> Option<String> {
+        let reason = self.components()?.unchecked.as_ref()?;
+        Some(format!("DNS, the pod network and other components could not be checked: {reason}"))
     }
 
     /// The components that do not work, as far as an API server says.
@@ -95,7 +102,7 @@ mod tests {
         let outages = vec![outage("known", None), outage("old", Some(5)), outage("new", Some(15))];
         let mut cluster = whole().host("c1", |kube| {
             let api = kube.api.as_mut().unwrap().as_mut().unwrap();
-            api.components = Some(Components { outages: outages.clone(), api_clients: Vec::new() });
+            api.components = Some(Components { outages: outages.clone(), ..Components::default() });
         });
         cluster.wanted.baseline = Some(Baseline { at: 10, outages: vec!["known".into()] });
         assert_eq!(KubeView::new(&cluster.wanted, &cluster.status).new_outages(), ["new is down"]);
@@ -105,6 +112,24 @@ mod tests {
         let judged = judge(&cluster.wanted, &cluster.status).unwrap();
         assert_eq!(judged.verdict, KubeVerdict::Degraded);
         assert!(judged.sentence.ends_with("known is down; old is down; new is down"), "{judged:?}");
+    }
+
+    #[test]
+    fn components_are_unchecked_until_one_api_server_lists_them() {
+        let answers = |unchecked: Option<&'static str>| {
+            move |kube: &mut KubeHost| {
+                kube.api.as_mut().unwrap().as_mut().unwrap().components = Some(Components {
+                    unchecked: unchecked.map(Into::into),
+                    ..Components::default()
+                });
+            }
+        };
+        let cluster = whole().host("c1", answers(Some("Forbidden")));
+        let finding =
+            KubeView::new(&cluster.wanted, &cluster.status).unchecked_components().unwrap();
+        assert!(finding.ends_with("could not be checked: Forbidden"), "{finding}");
+        let cluster = cluster.host("c2", answers(None));
+        assert_eq!(KubeView::new(&cluster.wanted, &cluster.status).unchecked_components(), None);
     }
 
     #[test]
