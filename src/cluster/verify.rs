@@ -43,8 +43,18 @@ pub fn verify(decision: &Decision, after: &ClusterStatus, wanted: &WantedCluster
         nodes_joined(decision, &view, &mut findings);
         planes_ready(decision, &view, &mut findings);
     }
+    nodes_listed(decision, &view, &mut findings);
     components(decision, &view, &mut findings);
     Verification { holds: findings.is_empty(), findings, diagnosis: diagnose(&view) }
+}
+
+/// Without a list of nodes, it is not known whether one has joined or left.
+fn nodes_listed(decision: &Decision, view: &EtcdView<'_>, findings: &mut Vec<String>) {
+    let Some(kube) = &decision.kube else { return };
+    let unchanged = kube.joining.is_empty() && kube.remove.is_empty() && kube.forget.is_empty();
+    if !unchanged && !KubeView::new(view.wanted, view.status).lists_nodes() {
+        findings.push("the nodes could not be checked: no API server listed them".to_owned());
+    }
 }
 
 /// What applications need works, unless it did not before the run, and none of it asks an API server that is gone.
@@ -292,11 +302,13 @@ fn nodes_joined(decision: &Decision, view: &EtcdView<'_>, findings: &mut Vec<Str
     let kube_view = KubeView::new(view.wanted, view.status);
     for joined in &kube.joining {
         match kube_view.node(&joined.node) {
-            None => findings.push(format!("node `{}` is not in the cluster", joined.node)),
+            None if kube_view.lists_nodes() => {
+                findings.push(format!("node `{}` is not in the cluster", joined.node));
+            }
             Some(node) if node.ready != "True" => {
                 findings.push(format!("node `{}` is not ready: {}", joined.node, node.message));
             }
-            Some(_) => {}
+            _ => {}
         }
         // The cluster takes a node for ready for a while after its kubelet has stopped.
         let seen = view.status.hosts.get(&joined.host).and_then(HostStatus::kube);

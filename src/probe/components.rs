@@ -15,11 +15,14 @@ struct Pod<'a> {
 }
 
 /// Reads the section; `None` if it is empty or incomplete.
-pub(super) fn read(lines: &[&str], nodes: &[NodeView]) -> Option<Components> {
+pub(super) fn read(lines: &[&str], nodes: Option<&[NodeView]>) -> Option<Components> {
+    let unchecked =
+        |reason: &str| Components { unchecked: Some(reason.to_owned()), ..Components::default() };
     if let Some(reason) = lines.iter().find_map(|line| line.strip_prefix("unchecked\t")) {
-        return Some(Components { unchecked: Some(reason.to_owned()), ..Components::default() });
+        return Some(unchecked(reason));
     }
     lines.contains(&"listed").then_some(())?;
+    let Some(nodes) = nodes else { return Some(unchecked("the nodes were not listed")) };
     let rows: Vec<Vec<&str>> = lines.iter().map(|line| line.split('\t').collect()).collect();
     let mut found = Components::default();
     for (at, row) in rows.iter().enumerate() {
@@ -109,20 +112,21 @@ mod tests {
         };
         let text = text.replace(' ', "\t") + "\nlisted";
         let lines: Vec<&str> = text.lines().collect();
-        let found = read(&lines, &[node("up", "True"), node("down", "Unknown")]).unwrap();
+        let found = read(&lines, Some(&[node("up", "True"), node("down", "Unknown")])).unwrap();
         found.outages.into_iter().map(|outage| outage.name).collect()
     }
 
     #[test]
     fn a_listing_that_fails_or_times_out_has_a_reason() {
         for (stand_in_for_kubectl, reason) in [
+            (":", "the nodes were not listed"),
             ("return 124", "no answer in time"),
             ("case $2 in deployments*) echo Forbidden; return 1 ;; esac", "Forbidden"),
         ] {
             let script = format!("{COMPONENTS}\nask() {{ {stand_in_for_kubectl}; }}\ncomponents");
             let output = std::process::Command::new("sh").args(["-c", &script]).output().unwrap();
             let text = String::from_utf8(output.stdout).unwrap();
-            let found = read(&text.lines().collect::<Vec<_>>(), &[]).unwrap();
+            let found = read(&text.lines().collect::<Vec<_>>(), None).unwrap();
             assert_eq!(found.unchecked.as_deref(), Some(reason));
         }
     }
@@ -145,6 +149,6 @@ mod tests {
         ] {
             assert_eq!(outages(text), expected, "{text}");
         }
-        assert_eq!(read(&["error: timed out"], &[]), None);
+        assert_eq!(read(&["error: timed out"], None), None);
     }
 }

@@ -244,9 +244,7 @@ fn api(lines: &[&str], sections: &Sections<'_>) -> Result<ApiView, String> {
     Ok(ApiView {
         failing: checks("[-]"),
         cluster_uid: sections.lines("uid").first().map(ToString::to_string),
-        components: nodes
-            .as_ref()
-            .and_then(|nodes| components::read(sections.lines("components"), nodes)),
+        components: components::read(sections.lines("components"), nodes.as_deref()),
         nodes,
         pending_csrs: listed("csrs")
             .map(|(_, lines)| lines.iter().filter(|line| **line == "pending").count()),

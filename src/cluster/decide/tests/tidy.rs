@@ -51,6 +51,16 @@ fn a_node_goes_only_when_its_machine_is_said_to_be_off() {
 }
 
 #[test]
+fn a_node_does_not_count_as_deleted_when_no_api_server_lists_nodes() {
+    let mut case = restored("Unknown");
+    case.wanted.fenced = vec!["old".to_owned()];
+    let decision = case.decided();
+    let case = case.no_api();
+    let findings = verify(&decision, &case.status, &case.wanted).findings;
+    assert_eq!(findings, ["the nodes could not be checked: no API server listed them"]);
+}
+
+#[test]
 fn without_an_api_server_nobody_knows_what_should_run() {
     assert_eq!(restored("True").no_api().refused().rule, "P19");
 }
