@@ -48,10 +48,13 @@ pub fn verify(decision: &Decision, after: &ClusterStatus, wanted: &WantedCluster
     Verification { holds: findings.is_empty(), findings, diagnosis: diagnose(&view) }
 }
 
-/// Without a list of nodes, it is not known whether one has joined or left.
+/// Without a list of nodes, it is not known whether one is ready, or has left.
 fn nodes_listed(decision: &Decision, view: &EtcdView<'_>, findings: &mut Vec<String>) {
     let Some(kube) = &decision.kube else { return };
-    let unchanged = kube.joining.is_empty() && kube.remove.is_empty() && kube.forget.is_empty();
+    let unchanged = kube.joining.is_empty()
+        && kube.remove.is_empty()
+        && kube.forget.is_empty()
+        && kube.tidy.is_empty();
     if !unchanged && !KubeView::new(view.wanted, view.status).lists_nodes() {
         findings.push("the nodes could not be checked: no API server listed them".to_owned());
     }
@@ -110,7 +113,8 @@ fn trusting(decision: &Decision, view: &EtcdView<'_>, findings: &mut Vec<String>
 fn tidied(decision: &Decision, view: &EtcdView<'_>, findings: &mut Vec<String>) {
     let Some(kube) = &decision.kube else { return };
     let kube_view = KubeView::new(view.wanted, view.status);
-    let sick = kube.tidy.values().filter(|node| !kube_view.is_ready(node));
+    let sick =
+        kube.tidy.values().filter(|node| kube_view.lists_nodes() && !kube_view.is_ready(node));
     findings.extend(sick.map(|node| format!("node `{node}` is not ready")));
     let left = kube.forget.iter().filter(|node| kube_view.node(node).is_some());
     findings.extend(left.map(|node| format!("node `{node}` is still in the cluster")));
