@@ -77,7 +77,7 @@
     - name: etcd_snapshot
       value: FILE
       required: true
-      about: An etcd snapshot on this machine.
+      about: An etcd snapshot on this machine, or a `.zip` file with one.
 
 - title: Data to recover from
   playbooks: [bootstrap-from-backup, recover-control-plane, recover-single-node]
@@ -119,7 +119,7 @@
       about: How much a restore raises etcd's revision, so that clients discard their caches.
     - name: etcd_snapshot_sha256
       value: DIGEST
-      about: Refuse the snapshot unless the file has this SHA-256.
+      about: Refuse the snapshot unless the file has this SHA-256; for a `.zip` file, the snapshot in it.
     - name: etcd_snapshot_without_digest
       value: BOOLEAN
       default: "false"

@@ -1,11 +1,14 @@
 //! Quorum is lost and the operator has a snapshot: a good one is restored, a bad one is refused
 //! before anything is touched.
 
+use super::cut_off::kill_at;
+use super::killed::RECOVER;
 use super::on_both_versions;
 use super::rehearsal::Rehearsal;
 use base64::Engine as _;
 use rrecover::lab::{EtcdVersion, Spec};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
+use std::process::Command;
 
 on_both_versions!(a_snapshot_is_restored_and_bad_ones_are_refused);
 
@@ -51,7 +54,7 @@ async fn a_snapshot_is_restored_and_bad_ones_are_refused(version: EtcdVersion) {
     }
     assert_eq!(lab.listing(&all).await, before, "a refused snapshot changes nothing");
 
-    lab.recover(&["-e", &format!("etcd_snapshot={}", good.display())]).exits(0);
+    restore_zipped(&lab, &good);
     lab.assert_cluster(&all).await;
     lab.assert_keys("node2").await;
     assert!(lab.keys("node1", "/after/").await.unwrap().is_empty(), "it is the snapshot's state");
@@ -68,6 +71,19 @@ async fn a_snapshot_is_restored_and_bad_ones_are_refused(version: EtcdVersion) {
     lab.recover(&["-e", &format!("etcd_snapshot={}", good.display())]).exits(0);
     lab.assert_cluster(&all).await;
     assert_eq!(lab.cluster_id("node3").await, id);
+}
+
+/// Recovers from a zip archive with the snapshot, in a run that is killed and resumed.
+fn restore_zipped(lab: &Rehearsal, snapshot: &Path) {
+    let archive = snapshot.with_extension("zip");
+    let zip =
+        Command::new("python3").args(["-m", "zipfile", "-c"]).args([&archive, snapshot]).status();
+    assert!(zip.unwrap().success());
+    let given = format!("-eetcd_snapshot={}", archive.display());
+    assert!(kill_at(lab, &[RECOVER, &given], "restore-the-snapshot"));
+    lab.here(&["resume"]).exits(0).says("VERIFIED");
+    let unpacked = std::fs::read_dir(lab.state().join("rrecover/opened")).unwrap();
+    assert_eq!(unpacked.count(), 0, "the unpacked copy is deleted");
 }
 
 /// A whole snapshot of the other etcd.

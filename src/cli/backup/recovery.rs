@@ -1,4 +1,5 @@
-//! A recovery that takes its backup from the store: `-e backup=ID`, `-e backup=latest`, or `--at`.
+//! A recovery whose files have to be unpacked first: a backup in the store (`-e backup=ID`, `-e backup=latest`, or
+//! `--at`), or a zipped snapshot.
 
 use super::source::StoredArgs;
 use crate::backup::{Temporary, opened, recorded};
@@ -6,6 +7,7 @@ use crate::cli::options::{Selection, TargetOptions};
 use crate::cli::screen::Screen;
 use crate::cli::session::Opening;
 use crate::error::{Failure, Kind};
+use crate::formats::snapshot_file::zipped::Archive;
 use crate::recovery::journal::{RESUMES, directory};
 use serde_json::json;
 use sha2::{Digest as _, Sha256};
@@ -16,11 +18,11 @@ use std::path::{Path, PathBuf};
 const OF_BACKUP: [&str; 3] = ["bootstrap-from-backup", "restore-etcd-v2", "restore-files"];
 const OF_SNAPSHOT: [&str; 2] = ["recover-control-plane", "restore-cluster-state"];
 
-/// A backup that was decrypted for a run, and is deleted after it.
+/// A backup that was decrypted or unzipped for a run, and is deleted after it.
 #[derive(Debug)]
 #[expect(dead_code, reason = "the directory and the lock are only held")]
 pub(in crate::cli) enum Fetched {
-    /// The run has none from the store.
+    /// The run has none.
     Nothing,
     /// For a run that changes nothing.
     Temporary(Temporary),
@@ -54,7 +56,7 @@ impl StoredArgs {
                 .hint("use it with `restore-cluster-state` or `bootstrap-from-backup`, and without a directory in `backup`"));
         }
         if !reads || given.is_none() && self.at.is_none() {
-            return Ok(Fetched::Nothing);
+            return unzip(opening, changes, target).await;
         }
         if stored && opening.extra("etcd_snapshot").is_some() {
             return Err(Failure::new(
@@ -64,7 +66,9 @@ impl StoredArgs {
             .hint("nothing was changed; leave out `etcd_snapshot`, or `backup` and `--at`"));
         }
         let (fetched, place) = match given {
-            Some(directory) if !stored => (Fetched::Nothing, directory.into()),
+            Some(directory) if !stored => {
+                (unzip(opening, changes, target).await?, directory.into())
+            }
             id => self.fetch(id, changes, &target.sources.inventory, screen).await?,
         };
         if runs(&OF_SNAPSHOT) {
@@ -104,14 +108,52 @@ impl StoredArgs {
             }
             Ok::<_, Failure>(())
         };
+        let request =
+            format!("{:?} {} {id:?} {:?}", unlocked.store, unlocked.store.cluster(), self.at);
+        Fetched::new(&request, resumable, fetch).await
+    }
+}
+
+/// Unpacks `etcd_snapshot` if it is a zip archive, and lets the variable name the result.
+async fn unzip(
+    opening: &Opening,
+    resumable: bool,
+    target: &mut TargetOptions,
+) -> Result<Fetched, Failure> {
+    let given = opening.extra("etcd_snapshot").and_then(|given| given.value.as_str());
+    let Some(archive) = given.and_then(|given| Archive::at(Path::new(given))) else {
+        return Ok(Fetched::Nothing);
+    };
+    let unpack = async |into: &Path| {
+        archive.unpack(into).map_err(|error| {
+            Failure::new(
+                Kind::Refused,
+                format!("cannot unpack the zip archive `{archive}`: {error}"),
+            )
+            .hint("nothing was contacted and nothing was changed")
+            .hint("unpack it yourself, and give the snapshot in it as `etcd_snapshot`")
+        })
+    };
+    let (fetched, place) = Fetched::new(&archive.to_string(), resumable, unpack).await?;
+    target
+        .sources
+        .extra_vars
+        .push(json!({"etcd_snapshot": archive.snapshot_in(&place)}).to_string());
+    Ok(fetched)
+}
+
+impl Fetched {
+    /// Has `fetch` create a directory, and returns that too. If the run is `resumable`, `request` determines its path.
+    async fn new(
+        request: &str,
+        resumable: bool,
+        fetch: impl AsyncFnOnce(&Path) -> Result<(), Failure>,
+    ) -> Result<(Self, PathBuf), Failure> {
         if !resumable {
             let temporary = Temporary::new()?;
             let into = temporary.path().join("opened");
-            return fetch(&into).await.map(|()| (Fetched::Temporary(temporary), into));
+            return fetch(&into).await.map(|()| (Self::Temporary(temporary), into));
         }
-        // A resumed run needs the very same files, and `latest` may be another backup by then.
-        let request =
-            format!("{:?} {} {id:?} {:?}", unlocked.store, unlocked.store.cluster(), self.at);
         let parent = directory()?.with_file_name("opened");
         let into = parent.join(hex::encode(&Sha256::digest(request)[..8]));
         let lock = || {
@@ -127,16 +169,15 @@ impl StoredArgs {
         if into.exists() {
             lock()?;
         }
+        // A resumed run needs the very same files, and `latest` may be another backup by then.
         if std::env::var_os(RESUMES).is_none() || opened(&into).is_err() {
             // What is wrong with either is said by the fetch.
             let _ = (std::fs::create_dir_all(&parent), std::fs::remove_dir_all(&into));
             fetch(&into).await?;
         }
-        Ok((Fetched::Resumable(Some(into.clone()), lock()?), into))
+        Ok((Self::Resumable(Some(into.clone()), lock()?), into))
     }
-}
 
-impl Fetched {
     /// Keeps the files of a run that has stopped half-way, for `resume`.
     pub(in crate::cli) fn keep_if_unfinished(mut self, exit_code: u8, screen: &Screen) {
         if [Kind::Interrupted, Kind::HostFailed, Kind::Unreachable]
@@ -146,7 +187,7 @@ impl Fetched {
             && let Some(path) = path.take()
         {
             screen.talk(&format!(
-                "the decrypted backup stays in `{}` until the run is finished",
+                "the unpacked backup stays in `{}` until the run is finished",
                 path.display()
             ));
         }
@@ -159,7 +200,7 @@ impl Drop for Fetched {
             && let Err(error) = std::fs::remove_dir_all(&*path)
         {
             tracing::warn!(
-                "warning: cannot delete the decrypted backup in `{}`: {error}",
+                "warning: cannot delete the unpacked backup in `{}`: {error}",
                 path.display()
             );
         }

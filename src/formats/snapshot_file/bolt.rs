@@ -14,7 +14,7 @@ use serde::Deserialize;
 use std::fs::File;
 use std::os::unix::fs::FileExt;
 
-const MAGIC: u32 = 0xED0C_DAED;
+pub(super) const MAGIC: u32 = 0xED0C_DAED;
 const FORMAT_VERSION: u32 = 2;
 const PAGE_HEADER: u64 = 16;
 const ELEMENT: u64 = 16;

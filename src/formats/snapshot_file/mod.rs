@@ -6,6 +6,7 @@
 pub(crate) mod bolt;
 mod look_alike;
 mod passing;
+pub(crate) mod zipped;
 
 #[cfg(test)]
 mod tests;
