@@ -54,7 +54,9 @@ fn nodes_listed(decision: &Decision, view: &EtcdView<'_>, findings: &mut Vec<Str
     let unchanged = kube.joining.is_empty()
         && kube.remove.is_empty()
         && kube.forget.is_empty()
-        && kube.tidy.is_empty();
+        && kube.tidy.is_empty()
+        && kube.renew.hosts.is_empty()
+        && kube.authority.nodes.is_empty();
     if !unchanged && !KubeView::new(view.wanted, view.status).lists_nodes() {
         findings.push("the nodes could not be checked: no API server listed them".to_owned());
     }
@@ -90,11 +92,13 @@ fn certificates(decision: &Decision, view: &EtcdView<'_>, findings: &mut Vec<Str
             findings.push(format!("the API server of {host} is not ready"));
         }
     }
-    for node in kube.renew.hosts.values() {
-        if kube_view.node(node).is_none_or(|node| node.ready != "True") {
-            findings.push(format!("node `{node}` is not ready"));
-        }
-    }
+    findings.extend(unready(&kube_view, kube.renew.hosts.values()));
+}
+
+/// A finding for each of these nodes that is not ready. Without a list of nodes, [`nodes_listed`] has the finding.
+fn unready<'a>(kube_view: &KubeView<'_>, nodes: impl Iterator<Item = &'a String>) -> Vec<String> {
+    let unready = nodes.filter(|node| kube_view.lists_nodes() && !kube_view.is_ready(node));
+    unready.map(|node| format!("node `{node}` is not ready")).collect()
 }
 
 /// Who has to trust an authority does: API servers and nodes are ready.
@@ -104,18 +108,14 @@ fn trusting(decision: &Decision, view: &EtcdView<'_>, findings: &mut Vec<String>
     let down =
         kube.control_plane.iter().filter(|host| kube_view.ready_apis().all(|one| one != *host));
     findings.extend(down.map(|host| format!("the API server of {host} is not ready")));
-    let nodes = kube.authority.nodes.values();
-    let sick = nodes.filter(|one| !kube_view.is_ready(&one.node));
-    findings.extend(sick.map(|one| format!("node `{}` is not ready", one.node)));
+    findings.extend(unready(&kube_view, kube.authority.nodes.values().map(|one| &one.node)));
 }
 
 /// Every host that was tidied is a node, and those that were to go are none.
 fn tidied(decision: &Decision, view: &EtcdView<'_>, findings: &mut Vec<String>) {
     let Some(kube) = &decision.kube else { return };
     let kube_view = KubeView::new(view.wanted, view.status);
-    let sick =
-        kube.tidy.values().filter(|node| kube_view.lists_nodes() && !kube_view.is_ready(node));
-    findings.extend(sick.map(|node| format!("node `{node}` is not ready")));
+    findings.extend(unready(&kube_view, kube.tidy.values()));
     let left = kube.forget.iter().filter(|node| kube_view.node(node).is_some());
     findings.extend(left.map(|node| format!("node `{node}` is still in the cluster")));
 }

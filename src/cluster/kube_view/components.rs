@@ -1,7 +1,7 @@
 //! What applications need beyond nodes and API servers, and control planes that differ from each other.
 
-use super::KubeView;
-use crate::cluster::decision::Baseline;
+use super::{KubeView, NodeVerdict};
+use crate::cluster::decision::{Baseline, WantedNode};
 use crate::cluster::kube::status::{Components, KubeHost, Outage};
 use crate::cluster::status::HostStatus;
 use crate::cluster::url::host_of;
@@ -60,6 +60,17 @@ impl<'a> KubeView<'a> {
             .collect()
     }
 
+    /// A sentence for each object that names the API server of a host that is down or empty.
+    pub(super) fn clients_of_lost(&self) -> Vec<String> {
+        let is_lost = |node: &&WantedNode| {
+            matches!(self.judged(node).0, NodeVerdict::HostDown | NodeVerdict::Fresh)
+        };
+        let control_planes = self.wanted.nodes.iter().filter(|node| node.api_server.is_some());
+        self.clients_of(
+            &control_planes.filter(is_lost).flat_map(|node| &node.api_server).collect::<Vec<_>>(),
+        )
+    }
+
     /// What other control planes have and this one lacks, each with a host that has it.
     pub(super) fn lacks(&self, own: &KubeHost) -> Vec<String> {
         let mut lacks: Vec<(&String, &String)> = Vec::new();
@@ -91,7 +102,7 @@ pub(super) fn in_short(outages: &[Outage]) -> String {
 
 #[cfg(test)]
 mod tests {
-    use super::super::tests::whole;
+    use super::super::tests::{bare, whole};
     use super::super::{KubeVerdict, judge};
     use super::*;
 
@@ -130,6 +141,22 @@ mod tests {
         assert!(finding.ends_with("could not be checked: Forbidden"), "{finding}");
         let cluster = cluster.host("c2", answers(None));
         assert_eq!(KubeView::new(&cluster.wanted, &cluster.status).unchecked_components(), None);
+    }
+
+    #[test]
+    fn diagnosis_names_the_objects_that_use_a_lost_api_server() {
+        let clients = [("proxy", "https://10.0.0.1:6443"), ("agent", "10.0.0.2")];
+        let cluster = whole().host("c2", |kube| {
+            let api_clients = clients.map(|(object, server)| (object.into(), server.into())).into();
+            kube.api.as_mut().unwrap().as_mut().unwrap().components =
+                Some(Components { api_clients, ..Components::default() });
+        });
+        let cluster = cluster.host("c1", |kube| *kube = bare());
+        let sentence = judge(&cluster.wanted, &cluster.status).unwrap().sentence;
+        assert!(
+            sentence.ends_with("; proxy still names the API server https://10.0.0.1:6443"),
+            "{sentence}"
+        );
     }
 
     #[test]

@@ -93,6 +93,7 @@ pub(super) fn sentence(
         .filter(|(hosts, _)| !hosts.is_empty())
         .map(|(hosts, words)| fill(words, &hosts))
         .chain(Some(in_short(kube_view.outages())).filter(|outages| !outages.is_empty()))
+        .chain(kube_view.clients_of_lost())
         .collect();
     let told = told.join("; ");
     match verdict {

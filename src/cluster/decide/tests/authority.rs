@@ -77,6 +77,18 @@ fn all_trust_the_new_one_before_it_signs() {
 }
 
 #[test]
+fn no_node_is_called_unready_when_no_api_server_lists_nodes() {
+    let case = case(Goal::ReplaceAuthority);
+    let decision = case.decided();
+    let case = case.no_api();
+    let findings = verify(&decision, &case.status, &case.wanted).findings.join("\n");
+    assert!(
+        findings.contains("could not be checked") && !findings.contains("node `"),
+        "{findings}"
+    );
+}
+
+#[test]
 fn one_that_was_begun_goes_on_where_it_was() {
     let begun = || case(Goal::ReplaceAuthority).having("node2", "next-ca.crt");
     let kube = begun().decided().kube.unwrap();
