@@ -90,6 +90,12 @@
         state: directory
         mode: "0700"
 
+    - name: List its addresses
+      command: hostname -I
+      register: present
+      changed_when: false
+      check_mode: false
+
     # A host that has moved doesn't show its old address any more, and the next run needs it for the others.
     - name: Write down who moves
       copy:
@@ -223,11 +229,17 @@
   hosts: "{{ [cluster.kube.coordinator] if cluster.kube.coordinator else [] }}"
   gather_facts: false
   become: true
+  vars: &assigned
+    all: >-
+      {{ cluster.kube.moved.hosts | list | map('extract', hostvars) | selectattr('present', 'defined')
+         | map(attribute='present.stdout') | join(' ') | split }}
+    still: "{{ all | intersect(cluster.kube.moved.addresses | list) }}"
   tasks:
     # What the system runs on a node's own network is restarted, too: it reads its host's address when it starts.
     - name: Change the objects that name an old address
       kube_addresses:
         moved: "{{ cluster.kube.moved.addresses }}"
+        assigned: "{{ still }}"
       register: replaced
       until: replaced is success
       retries: 5
@@ -256,9 +268,7 @@
   hosts: "{{ cluster.kube.moved.hosts | list }}"
   gather_facts: false
   become: true
-  vars:
-    all: "{{ ansible_play_hosts | map('extract', hostvars, ['present', 'stdout']) | join(' ') | split }}"
-    still: "{{ all | intersect(cluster.kube.moved.addresses | list) }}"
+  vars: *assigned
   tasks:
     - name: Take off those that this run has added
       shell: |
@@ -269,12 +279,6 @@
         :
       register: taken_off
       changed_when: taken_off.stdout != ''
-
-    - name: List its addresses
-      command: hostname -I
-      register: present
-      changed_when: false
-      check_mode: false
 
     - name: Change its certificates
       host_addresses:
@@ -291,6 +295,7 @@
     - name: Show what is left to do
       debug:
         msg: >-
-          {{ still | join(', ') }} can be taken off the hosts now. Then run this again: it takes them out of certificates.
+          {{ still | join(', ') }} can be taken off the hosts now. Run this again right afterwards: it restarts the pod
+          network, which may still use them, and takes them out of certificates.
       run_once: true
       when: still | length > 0

@@ -84,9 +84,13 @@ fn kubernetes(view: &EtcdView<'_>, moved: Moved, members: &[JoiningMember]) -> K
         api_servers.iter().find(at).map(|one| one.address.replacen(new, old, 1))
     };
     let is_there = |host: &String| moved.hosts.contains_key(host);
+    let control_plane: Vec<String> =
+        planes.map(|node| node.host.clone()).filter(is_there).collect();
+    let ready = KubeView::new(view.wanted, view.status).ready_apis().next().map(str::to_owned);
     KubeDecision {
-        coordinator: KubeView::new(view.wanted, view.status).ready_apis().next().map(str::to_owned),
-        control_plane: planes.map(|node| node.host.clone()).filter(is_there).collect(),
+        // An API server is not ready for a moment when its connections lose their old source address.
+        coordinator: ready.or_else(|| control_plane.first().cloned()),
+        control_plane,
         proxies: endpoints::senders(view).cloned().collect(),
         etcd_servers: endpoints::etcd_servers(view.status, nodes.iter(), members),
         gone: moved.addresses.iter().filter_map(was).collect(),

@@ -28,6 +28,8 @@ pub(super) struct Change {
     hosts: BTreeMap<String, String>,
     /// Whether the hosts themselves have moved, so that whatever runs on their network has to restart.
     moved: bool,
+    /// How many old addresses the hosts still have.
+    assigned: usize,
     /// The value of [`MARK`].
     mark: String,
     /// The ConfigMaps with that mark that were seen so far, as `namespace/name`.
@@ -38,6 +40,12 @@ impl Change {
     /// Hosts have other addresses: whatever names an old one means the same host.
     pub(super) fn moved(addresses: BTreeMap<String, String>) -> Self {
         Self::new(addresses, BTreeMap::new(), true)
+    }
+
+    /// The same while hosts still have `count` old addresses. Flannel takes an interface's first address, which is the old
+    /// one until that is removed, so another count restarts pods on the host network again.
+    pub(super) fn while_assigned(self, count: usize) -> Self {
+        Self { assigned: count, ..self }
     }
 
     /// The same for applications, where only the address of an API server is replaced: a storage cluster, for one, keeps
@@ -69,7 +77,7 @@ impl Change {
 
     fn new(words: BTreeMap<String, String>, hosts: BTreeMap<String, String>, moved: bool) -> Self {
         let mark = hex::encode(&Sha256::digest(format!("{words:?}"))[..8]);
-        Self { words, hosts, moved, mark, marked: HashSet::new() }
+        Self { words, hosts, moved, assigned: 0, mark, marked: HashSet::new() }
     }
 
     /// The object as it has to be; `None` if it is so. ConfigMaps have to come before the workloads that read them.
@@ -88,7 +96,10 @@ impl Change {
             let namespace = object["metadata"]["namespace"].as_str().unwrap_or_default();
             // It reads its host's address when it starts.
             let on_host = self.moved && template["spec"]["hostNetwork"] == true;
-            if on_host || self.reads_marked(&template["spec"], namespace) {
+            if on_host && self.assigned > 0 {
+                template["metadata"]["annotations"][MARK] =
+                    format!("{}-{}", self.mark, self.assigned).into();
+            } else if on_host || self.reads_marked(&template["spec"], namespace) {
                 template["metadata"]["annotations"][MARK] = self.mark.as_str().into();
             }
         }

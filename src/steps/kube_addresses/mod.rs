@@ -19,6 +19,7 @@ pub(super) struct KubeAddresses;
 
 const PARAMETERS: &[Parameter] = &[
     Parameter::optional("moved"),
+    Parameter::optional("assigned"),
     Parameter::optional("gone"),
     Parameter::optional("successor"),
     kubectl::KUBECONFIG,
@@ -108,9 +109,12 @@ impl Module for KubeAddresses {
 /// The change in the namespaces of applications, and that in those of the system.
 fn wanted(args: &Args) -> Result<(Change, Change), ModuleError> {
     if let Some(moved) = args.0.get("moved").filter(|moved| !moved.is_null()) {
+        let assigned = args.words("assigned")?.len();
         let pairs = serde_json::from_value(moved.clone());
         return pairs
-            .map(|pairs| (Change::api_servers_moved(&pairs), Change::moved(pairs)))
+            .map(|pairs| {
+                (Change::api_servers_moved(&pairs), Change::moved(pairs).while_assigned(assigned))
+            })
             .map_err(|_| wrong("moved", "must map old addresses to new ones"));
     }
     let successor = given(args, "successor")?;
