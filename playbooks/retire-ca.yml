@@ -89,6 +89,44 @@
   vars:
     trust: new
 
+# They accept the old CAs until their watch of extension-apiserver-authentication works again, which the new token and the
+# restart of the API servers have ended.
+- name: Restart aggregated API servers
+  hosts: "{{ [cluster.kube.coordinator] if cluster.kube.authority.nodes else [] }}"
+  gather_facts: false
+  become: true
+  vars:
+    kubectl: *kubectl
+  tasks:
+    - name: Find the workloads behind APIServices
+      shell: |
+        set -e
+        services=$({{ kubectl }} get apiservices \
+          --output jsonpath='{range .items[*].spec.service}{.namespace}/{.name} {end}')
+        for service in $services; do
+          get() { {{ kubectl }} get --ignore-not-found --namespace "${service%/*}" "$@"; }
+          owner='jsonpath={range .metadata.ownerReferences[?(@.controller==true)]}{.kind}/{.name}{end}'
+          pods=$(get endpointslices --selector "kubernetes.io/service-name=${service#*/}" \
+            --output jsonpath='{.items[*].endpoints[?(@.conditions.ready==true)].targetRef.name}')
+          for pod in $pods; do
+            workload=$(get "pod/$pod" --output "$owner")
+            case $workload in ReplicaSet/*) workload=$(get "$workload" --output "$owner") ;; esac
+            case $workload in Deployment/* | DaemonSet/* | StatefulSet/*) echo "${service%/*} $workload" ;; esac
+          done
+        done
+      register: aggregated
+      until: aggregated is success
+      retries: 5
+      changed_when: false
+      check_mode: false
+
+    - name: Restart them, and wait until they are ready
+      shell: >-
+        {{ kubectl }} rollout restart --namespace {{ item.split() | map('quote') | join(' ') }} &&
+        {{ kubectl }} rollout status --timeout=600s --namespace {{ item.split() | map('quote') | join(' ') }}
+      loop: "{{ aggregated.stdout_lines | default([]) | unique }}"
+      timeout: 660
+
 # As long as one of them has it, a run that was cut off goes on.
 - name: Clear up
   hosts: "{{ cluster.kube.control_plane }}"
