@@ -117,6 +117,9 @@ pub struct KubeArgs {
     /// Add a host with haproxy in front of the API servers, with `--flavour kube`
     #[arg(long)]
     pub haproxy: bool,
+    /// Add a pod network, kube-proxy, DNS, metrics-server and a storage class, with `--flavour kube`
+    #[arg(long)]
+    pub addons: bool,
 }
 
 impl KubeArgs {
@@ -236,6 +239,7 @@ impl UpArgs {
             kubernetes,
             kubernetes_version: self.kube.kubernetes.unwrap_or_default(),
             runtime: self.kube.runtime.unwrap_or_default(),
+            addons: self.kube.addons,
             spare: self.spare,
             etcd_version: self.etcd_version.unwrap_or_default(),
             data,
@@ -343,6 +347,7 @@ mod tests {
             kubernetes: None,
             kubernetes_version: KubernetesVersion::default(),
             runtime: Runtime::default(),
+            addons: false,
             spare: 2,
             etcd_version: EtcdVersion::V3_4,
             data: DataDirectory::Sized("256m".to_owned()),

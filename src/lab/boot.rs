@@ -91,6 +91,7 @@ fn need_empty(directory: &Path) -> Result<(), LabError> {
 struct Artefacts {
     etcd: PathBuf,
     kubernetes: Option<kube::Artefacts>,
+    addons: Option<kube::Addons>,
 }
 
 impl Artefacts {
@@ -103,7 +104,8 @@ impl Artefacts {
             Some(_) => Some(kube::need(spec, &etcd, image).await?),
             None => None,
         };
-        Ok(Self { etcd, kubernetes })
+        let addons = if spec.addons { Some(kube::Addons::need(spec, image).await?) } else { None };
+        Ok(Self { etcd, kubernetes, addons })
     }
 }
 
@@ -165,12 +167,22 @@ async fn boot(
         tracing::info!("waiting for etcd to become healthy");
         lab.wait_healthy().await?;
     }
+    start_kubernetes(&lab, artefacts).await?;
+    Ok(lab)
+}
+
+/// Starts Kubernetes and its add-ons, if the lab has them.
+async fn start_kubernetes(lab: &Lab, artefacts: &Artefacts) -> Result<(), LabError> {
+    let spec = &lab.state.spec;
     match &spec.kubernetes {
-        Some(_) if spec.layout == Layout::Openshift3 => openshift3::wait(&lab).await?,
-        Some(kubernetes) => kube::boot(&lab, kubernetes).await?,
+        Some(_) if spec.layout == Layout::Openshift3 => openshift3::wait(lab).await?,
+        Some(kubernetes) => kube::boot(lab, kubernetes).await?,
         None => {}
     }
-    Ok(lab)
+    match &artefacts.addons {
+        Some(addons) => addons.install(lab).await,
+        None => Ok(()),
+    }
 }
 
 /// The lab's public key.

@@ -145,6 +145,7 @@ pub struct Kubernetes {
 
 /// A lab to boot.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[expect(clippy::struct_excessive_bools, reason = "each is an option of `lab up`")]
 pub struct Spec {
     /// Its name: lower-case letters, digits and dashes; unique on this machine.
     pub name: String,
@@ -162,6 +163,9 @@ pub struct Spec {
     /// What runs its containers.
     #[serde(default)]
     pub runtime: Runtime,
+    /// Whether it has kube-proxy, Flannel, CoreDNS, metrics-server and local-path-provisioner.
+    #[serde(default)]
+    pub addons: bool,
     /// How many fresh hosts beside them.
     pub spare: usize,
     /// Which etcd.
@@ -193,6 +197,7 @@ impl Spec {
             kubernetes: None,
             kubernetes_version: KubernetesVersion::default(),
             runtime: Runtime::default(),
+            addons: false,
             spare: 0,
             etcd_version: EtcdVersion::default(),
             data: DataDirectory::Plain,
@@ -263,6 +268,13 @@ impl Spec {
             && self.kubernetes_version == KubernetesVersion::V1_20
         {
             let reason = "Kubernetes 1.20 runs on containerd here; leave `--runtime` out";
+            return Err(LabError::invalid(reason));
+        }
+        let platform = (self.kubernetes_version, self.runtime, self.layout);
+        let is_default = platform == (KubernetesVersion::V1_36, Runtime::Containerd, Layout::Host);
+        if self.addons && (kubernetes.is_none() || !is_default || self.ipv6) {
+            let reason =
+                "`--addons` needs `--flavour kube` with Kubernetes 1.36, containerd and IPv4";
             return Err(LabError::invalid(reason));
         }
         if self.layout.is_foreign() && self.events {
@@ -346,6 +358,19 @@ mod tests {
         let error = check_size("64m").unwrap_err().to_string();
         assert!(error.contains("at least 192m"), "{error}");
         assert!(check_size("196608k").is_ok());
+    }
+
+    #[test]
+    fn addons_are_refused_where_they_would_not_work() {
+        let with_addons = |spec| Spec { addons: true, ..spec }.check();
+        assert!(with_addons(Spec::stacked("x")).is_ok());
+        for spec in [
+            Spec::new("x"),
+            Spec { ipv6: true, ..Spec::kubernetes("x") },
+            Spec { runtime: Runtime::Crio, ..Spec::kubernetes("x") },
+        ] {
+            assert!(with_addons(spec).unwrap_err().to_string().contains("`--addons` needs"));
+        }
     }
 
     #[test]

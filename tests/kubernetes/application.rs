@@ -1,13 +1,14 @@
 //! A deleted namespace comes back as a working application, with its data.
 
 use crate::cut_off::Operator as _;
-use crate::rehearsal::Rehearsal;
-use rrecover::lab::{Kubernetes, Spec};
+use crate::killed::spec;
+use crate::rehearsal::{Ran, Rehearsal};
+use rrecover::lab::Spec;
 use std::time::{Duration, Instant};
 
 slow!(a_deleted_application_reads_its_old_data);
 
-/// A database that has written to its volume, and what is easily lost with it. The volumes are directories of the node.
+/// A database that has written to its volume, and what is easily lost with it. local-path-provisioner makes the volumes.
 /// No operator runs: the Secret has an owner and the custom resource a status, as one would leave them.
 const SHOP: &str = r#"
 set -e
@@ -28,19 +29,16 @@ kubectl create namespace shop
 kubectl -n shop create serviceaccount own
 echo '{apiVersion: example.k8s.io/v1, kind: Database, metadata: {name: db}}' | kubectl -n shop apply -f -
 kubectl -n shop patch database db --subresource=status --type=merge -p '{"status": {"initialized": true}}'
-pod='hostNetwork: true, tolerations: [{operator: Exists}], terminationGracePeriodSeconds: 1, serviceAccountName: own'
+pod='tolerations: [{operator: Exists}], terminationGracePeriodSeconds: 1, serviceAccountName: own'
 image='name: main, image: "docker.io/library/busybox:1.35.0", imagePullPolicy: IfNotPresent'
 claim='accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Mi}}'
-volume='accessModes: [ReadWriteOnce], capacity: {storage: 1Mi}'
 kubectl -n shop apply -f - <<END
 apiVersion: v1
 kind: List
 items:
-- {apiVersion: v1, kind: PersistentVolume, metadata: {name: kept},
-   spec: {$volume, storageClassName: kept, persistentVolumeReclaimPolicy: Retain, hostPath: {path: /srv/kept}}}
-- {apiVersion: v1, kind: PersistentVolume, metadata: {name: scratch},
-   spec: {$volume, storageClassName: scratch, persistentVolumeReclaimPolicy: Delete, hostPath: {path: /srv/scratch}}}
-- {apiVersion: v1, kind: PersistentVolumeClaim, metadata: {name: cache}, spec: {$claim, storageClassName: scratch}}
+- {apiVersion: storage.k8s.io/v1, kind: StorageClass, metadata: {name: kept}, provisioner: rancher.io/local-path,
+   reclaimPolicy: Retain, volumeBindingMode: WaitForFirstConsumer}
+- {apiVersion: v1, kind: PersistentVolumeClaim, metadata: {name: cache}, spec: {$claim, storageClassName: local-path}}
 - apiVersion: v1
   kind: Secret
   metadata:
@@ -57,18 +55,21 @@ items:
     volumeClaimTemplates: [{metadata: {name: data}, spec: {$claim, storageClassName: kept}}]
     template:
       metadata: {labels: {app: db}}
-      spec: {$pod, containers: [{$image, command: [/bin/busybox, sleep, "9999"], envFrom: [{secretRef: {name: password}}],
+      spec: {$pod, containers: [{$image, command: [/bin/busybox, httpd, -f, -h, /data], envFrom: [{secretRef: {name: password}}],
                                  volumeMounts: [{name: data, mountPath: /data}]}]}
+- {apiVersion: v1, kind: Service, metadata: {name: db}, spec: {selector: {app: db}, ports: [{port: 80}]}}
 - {apiVersion: v1, kind: Service, metadata: {name: outside}, spec: {type: NodePort, ports: [{port: 80}]}}
-- {apiVersion: discovery.k8s.io/v1, kind: EndpointSlice, addressType: IPv4, endpoints: [{addresses: [192.0.2.7]}],
+- {apiVersion: discovery.k8s.io/v1, kind: EndpointSlice, addressType: IPv4, endpoints: [{addresses: [10.233.64.250]}],
    metadata: {name: outside, labels: {kubernetes.io/service-name: outside}}, ports: [{port: 80}]}
-- {apiVersion: v1, kind: Pod, metadata: {name: bare}, spec: {$pod, containers: [{$image, command: [/bin/busybox, sleep, "9999"]}]}}
+- {apiVersion: v1, kind: Pod, metadata: {name: bare},
+   spec: {$pod, volumes: [{name: cache, persistentVolumeClaim: {claimName: cache}}],
+          containers: [{$image, volumeMounts: [{name: cache, mountPath: /cache}]}]}}
 - {apiVersion: batch/v1, kind: Job, metadata: {name: migrate},
    spec: {template: {spec: {$pod, restartPolicy: Never, containers: [{$image, command: [/bin/busybox, "true"]}]}}}}
 END
 kubectl -n shop rollout status statefulset/db --timeout=180s
 kubectl -n shop wait --for=condition=complete job/migrate --timeout=180s
-kubectl -n shop wait --for=jsonpath={.status.phase}=Bound pvc/cache --timeout=60s
+kubectl -n shop wait --for=condition=ready pod/bare --timeout=180s
 kubectl -n shop exec db-0 -- /bin/busybox sh -c 'echo orders >/data/table'
 "#;
 
@@ -76,7 +77,8 @@ kubectl -n shop exec db-0 -- /bin/busybox sh -c 'echo orders >/data/table'
 const SEEN: &str = r#"
 set -e
 show() { kubectl -n shop get "$1" -o jsonpath="$2{'\n'}"; }
-kubectl -n shop exec db-0 -- /bin/busybox sh -c '/bin/busybox cat /data/table; echo $password'
+timeout 60 kubectl -n shop exec bare -- sh -c 'until timeout 5 wget -qO- db.shop.svc.cluster.local./table; do sleep 1; done'
+kubectl -n shop exec db-0 -- sh -c 'echo $password'
 show service/outside '{.spec.clusterIP} {.spec.ports[0].nodePort}'
 show endpointslice/outside '{.endpoints[0].addresses}'
 show database/db '{.status}'
@@ -116,14 +118,7 @@ async fn recorded(metrics: &str) {
 }
 
 async fn a_deleted_application_reads_its_old_data() {
-    let kubernetes =
-        Kubernetes { control_plane: 1, workers: 0, stacked_etcd: false, haproxy: false };
-    let cluster = Rehearsal::with(
-        "application",
-        Spec { kubernetes: Some(kubernetes), etcd: 1, ..Spec::kubernetes("") },
-    )
-    .await;
-    cluster.wait_ready(&["node1"]).await.unwrap();
+    let cluster = Rehearsal::with("application", Spec { addons: true, ..spec(1, 0) }).await;
     let directory = tempfile::tempdir().unwrap();
     let file = |name: &str| directory.path().join(name).display().to_string();
     let (key, metrics) = (file("key"), file("metrics"));
@@ -146,27 +141,60 @@ async fn a_deleted_application_reads_its_old_data() {
     cluster.on("node1", SHOP).await;
     let before = cluster.on("node1", SEEN).await;
     assert!(before.starts_with("orders\nsesame\n"), "{before}");
-    let delete = "kubectl delete namespace shop && kubectl delete pv scratch --ignore-not-found";
-    cluster.on("node1", delete).await;
+    cluster.on("node1", "kubectl delete namespace shop").await;
     recorded(&metrics).await;
 
     let programs = rrecover::lab::etcd_programs(Spec::kubernetes("").etcd_version).await.unwrap();
     let path = format!("{}:{}", programs.display(), std::env::var("PATH").unwrap());
     let backup = |arguments: &[&str]| {
-        let common = ["--namespace", "shop", "--identity", &key, "-i", &inventory];
+        let common = ["--identity", &key, "-i", &inventory];
         cluster.here_with(&[("PATH", &path)], &[&["backup"], arguments, &common].concat())
     };
-    backup(&["log"]).exits(0).says("terminating").says("statefulsets");
+    backup(&["log", "--namespace=shop"]).exits(0).says("terminating").says("statefulsets");
     cluster.on("node1", WEBHOOK).await;
-    backup(&["restore-objects", "--before-deletion", "--yes", "--wait", "45"])
-        .exits(6)
+    let restore = |arguments: &[&str]| backup(&[&["restore-objects", "--yes"], arguments].concat());
+    restore(&["--namespace=shop", "--before-deletion"])
+        .exits(0)
         .says("waiting for the restored admission webhook")
-        .says("PersistentVolumeClaim shop/cache starts empty")
-        .says("PersistentVolumeClaim shop/cache: it is Pending");
+        .says("PersistentVolumeClaim shop/cache starts empty");
     assert_eq!(cluster.on("node1", SEEN).await, before);
-    assert_eq!(cluster.on("node1", "kubectl get pv -o name").await.trim(), "persistentvolume/kept");
     assert_eq!(
         cluster.on("node1", "kubectl -n shop get pods -l job-name=migrate -o name").await,
         ""
     );
+
+    let at = format!("--at={}", jiff::Timestamp::now());
+    recorded(&metrics).await;
+    no_restore_deletes_a_disk(&cluster, |arguments| restore(&[arguments, &[&at]].concat())).await;
+}
+
+/// A volume with the policy `Delete` loses its object and its claim, but not its disk. Then it is restored without the
+/// claim, which a running provisioner must not take for a release.
+async fn no_restore_deletes_a_disk(cluster: &Rehearsal, restore: impl Fn(&[&str]) -> Ran) {
+    let volume = "kubectl -n shop get pvc cache -o jsonpath={.spec.volumeName}";
+    let volume = cluster.on("node1", volume).await;
+    let lose = format!(
+        "set -e
+         kubectl -n shop exec bare -- sh -c 'echo cached >/cache/entry'
+         kubectl patch pv {volume} --patch 'spec: {{persistentVolumeReclaimPolicy: Retain}}'
+         kubectl -n shop delete pod/bare pvc/cache pv/{volume}"
+    );
+    cluster.on("node1", &lose).await;
+    restore(&["--kind=PersistentVolume", "--name", &volume]).exits(0);
+    let policy =
+        format!("kubectl get pv {volume} -o jsonpath={{.spec.persistentVolumeReclaimPolicy}}");
+    assert_eq!(cluster.on("node1", &policy).await, "Delete");
+
+    // A copy gets no volume of the original. Without the provisioner, it cannot get a new one either.
+    cluster.on("node1", "kubectl -n local-path-storage scale deployment --all --replicas=0").await;
+    restore(&["--namespace=shop", "--rename-namespace=copy", "--wait=5"])
+        .exits(6)
+        .says("PersistentVolumeClaim copy/cache starts empty")
+        .says("PersistentVolumeClaim copy/cache: it is Pending");
+    let delete = "kubectl -n local-path-storage scale deployment --all --replicas=1 && kubectl delete namespace copy";
+    cluster.on("node1", delete).await;
+
+    restore(&["--namespace=shop"]).exits(0);
+    let read = "kubectl -n shop exec bare -- sh -c 'cat /cache/entry'";
+    assert_eq!(cluster.on("node1", read).await, "cached\n");
 }

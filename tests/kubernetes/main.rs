@@ -31,6 +31,7 @@ mod like_peers;
 mod lone_control_plane;
 mod lone_worker;
 mod moved;
+mod networked;
 mod openshift;
 mod packaged;
 mod recovered;

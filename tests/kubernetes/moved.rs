@@ -44,8 +44,8 @@ END
 kubectl -n kube-system rollout status daemonset/agent --timeout=120s"#;
 
 /// The cluster with an inventory of its new addresses.
-struct Moving {
-    cluster: Rehearsal,
+pub(crate) struct Moving {
+    pub(crate) cluster: Rehearsal,
     directory: tempfile::TempDir,
 }
 
@@ -65,15 +65,14 @@ impl Operator for Moving {
 
 impl Moving {
     /// Gives each host a second address, and writes all of them into a copy of the inventory.
-    async fn new(cluster: Rehearsal) -> Self {
-        cluster.on("node1", AGENT).await;
+    pub(crate) async fn new(cluster: Rehearsal) -> Self {
         let directory = tempfile::tempdir().unwrap();
         let (from, to) = (cluster.directory().display(), directory.path().display());
         let mut script = format!(
             "cp -r {from}/inventory {from}/known_hosts {to}/\n\
              sed -i 's#{from}/known_hosts#{to}/known_hosts#' {to}/inventory/group_vars/all/all.yml\n"
         );
-        for host in HOSTS {
+        for host in nodes(&cluster) {
             let (old, new) = addresses(&cluster, host);
             cluster.on(host, &format!("ip address add {new}/24 dev eth0")).await;
             script += &format!(
@@ -86,15 +85,16 @@ impl Moving {
         Self { cluster, directory }
     }
 
-    fn play(&self, options: &[&str]) -> Ran {
+    /// Runs `change-addresses` with the new inventory.
+    pub(crate) fn play(&self, options: &[&str]) -> Ran {
         let inventory = self.inventory().display().to_string();
         let play = ["play", "change-addresses", "--yes", "-i", &inventory];
         self.cluster.here(&[&play, options].concat())
     }
 
     /// Takes the old addresses off the hosts. The kernel drops the second address of a network with the first.
-    async fn take_off(&self) {
-        for host in HOSTS {
+    pub(crate) async fn take_off(&self) {
+        for host in nodes(&self.cluster) {
             let (old, new) = addresses(&self.cluster, host);
             let script = format!(
                 "gateway=$(ip route | sed -n 's/^default via //p')
@@ -158,6 +158,10 @@ impl Moving {
     }
 }
 
+fn nodes(cluster: &Rehearsal) -> Vec<&'static str> {
+    HOSTS.into_iter().filter(|host| cluster.host(host).is_ok()).collect()
+}
+
 /// The address that a host has in the lab, and another one that Docker gives to nobody.
 fn addresses(cluster: &Rehearsal, host: &str) -> (String, String) {
     let old = cluster.host(host).unwrap().address.clone();
@@ -180,6 +184,7 @@ async fn a_cluster_comes_back_that_was_moved_already() {
     cluster.wait_ready(&HOSTS).await.unwrap();
     let secret = "create secret generic kept --from-literal=word=swordfish";
     cluster.kubectl("node1", secret).await.unwrap();
+    cluster.on("node1", AGENT).await;
     let moving = Moving::new(cluster).await;
     moving.take_off().await;
     for host in HOSTS {
@@ -197,6 +202,7 @@ async fn moves(cluster: Rehearsal) {
     cluster.wait_ready(&HOSTS).await.unwrap();
     let secret = "create secret generic kept --from-literal=word=swordfish";
     cluster.kubectl("node1", secret).await.unwrap();
+    cluster.on("node1", AGENT).await;
     let moving = Moving::new(cluster).await;
 
     assert!(kill_at(&moving, &["change-addresses"], "change-the-peer-url"));

@@ -30,7 +30,9 @@ pub(super) fn unready(object: &Object, living: &Originals) -> Option<String> {
         "PersistentVolumeClaim" => {
             let class =
                 living.get(&Object::global("StorageClass", text(now, "/spec/storageClassName")));
+            // Once the scheduler has chosen a node, the claim waits for its provisioner.
             let waits_for_pod = now["spec"]["volumeName"].is_null()
+                && now["metadata"]["annotations"]["volume.kubernetes.io/selected-node"].is_null()
                 && class.is_some_and(|class| class["volumeBindingMode"] == "WaitForFirstConsumer");
             (status["phase"] != "Bound" && !waits_for_pod)
                 .then(|| format!("it is {}", text(status, "/phase")))

@@ -9,6 +9,7 @@ use std::time::Duration;
 
 const BALANCER: &str = include_str!("../scripts/kube/pack-balancer.sh");
 const PACK: &str = include_str!("../scripts/kube/pack-host.sh");
+pub(super) const IMAGE_FUNCTIONS: &str = include_str!("../scripts/kube/image-functions.sh");
 const IMAGES: &str = include_str!("../scripts/kube/make-images.sh");
 /// containerd's own files besides its settings, by name.
 const CONFIGURATION: [(&str, &str); 2] = [
@@ -63,7 +64,8 @@ pub(in super::super) async fn need(
     let configuration: String = CONFIGURATION.iter().map(|(_, text)| *text).collect();
     let packages = PACKAGES.concat() + &BALANCER_PACKAGES.concat();
     let containerd = spec.kubernetes_version.release().containerd;
-    let recipe = [&built, PACK, IMAGES, BALANCER, &configuration, containerd, &packages, image];
+    let scripts = [PACK, IMAGE_FUNCTIONS, IMAGES, BALANCER].concat();
+    let recipe = [&built, &scripts, &configuration, containerd, &packages, image];
     let key = cache::key(&recipe);
     let name = format!("kubernetes-host-{key}-etcd-{}", spec.etcd_version.number());
     let making = Making { spec, etcd, programs: &programs, image };
@@ -98,30 +100,34 @@ impl Making<'_> {
         let haproxy = debian::unpack(SUITE, &BALANCER_PACKAGES, &haproxy).await?;
         let pack = Process::new("sh").args(["-s"]).arg(haproxy).arg(out.join("balancer.tar"));
         pack.input(BALANCER).deadline(MAKE).output().await?;
-        self.make_images(&packages, &out).await?;
+        let release = self.spec.kubernetes_version.release();
+        let names =
+            [release.registry, release.version, release.pause, self.spec.etcd_version.number()];
+        let inputs = [(self.programs, "/programs"), (self.etcd, "/etcd"), (&packages, "/packages")];
+        make_images(self.image, IMAGES, &names, &inputs, &out).await?;
         std::fs::rename(&out, place).map_err(LabError::file("write", place))
     }
+}
 
-    async fn make_images(&self, packages: &Path, out: &Path) -> Result<(), LabError> {
-        let mounts = [
-            format!("{}:/programs:ro", self.programs.display()),
-            format!("{}:/etcd:ro", self.etcd.display()),
-            format!("{}:/packages:ro", packages.display()),
-            format!("{}:/images", out.display()),
-        ];
-        let (user, group) = (rustix::process::geteuid(), rustix::process::getegid());
-        let user = format!("{}:{}", user.as_raw(), group.as_raw());
-        let release = self.spec.kubernetes_version.release();
-        let tags = [release.version, release.pause, self.spec.etcd_version.number()];
-        Process::docker()
-            .args(["run", "--rm", "--interactive", "--network", "none", "--user", &user])
-            .args(mounts.iter().flat_map(|mount| ["--volume", mount]))
-            .args([self.image, "sh", "-s", release.registry])
-            .args(tags)
-            .input(IMAGES)
-            .deadline(MAKE)
-            .output()
-            .await
-            .map(drop)
-    }
+/// Runs a script that writes image archives to `out`, in a container of the host image. `inputs` are the directories
+/// that it reads, each with its path in the container.
+pub(super) async fn make_images(
+    host_image: &str,
+    script: &str,
+    arguments: &[&str],
+    inputs: &[(&Path, &str)],
+    out: &Path,
+) -> Result<(), LabError> {
+    let (user, group) = (rustix::process::geteuid(), rustix::process::getegid());
+    let user = format!("{}:{}", user.as_raw(), group.as_raw());
+    Process::docker()
+        .args(["run", "--rm", "--interactive", "--network", "none", "--user", &user])
+        .args(inputs.iter().map(|(from, to)| format!("--volume={}:{to}:ro", from.display())))
+        .args([&format!("--volume={}:/images", out.display()), host_image, "sh", "-s"])
+        .args(arguments)
+        .input(format!("{IMAGE_FUNCTIONS}{script}"))
+        .deadline(MAKE)
+        .output()
+        .await
+        .map(drop)
 }

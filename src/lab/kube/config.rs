@@ -263,19 +263,21 @@ pub(in super::super) fn inventory_variables(spec: &Spec, kubernetes: &Kubernetes
         Runtime::Crio => "crio",
         Runtime::Docker => "docker",
     };
+    let (plugin, no_proxy, dns) =
+        if spec.addons { ("flannel", false, "coredns") } else { ("cni", true, "none") };
     format!(
         "---\n\
          kube_version: v{version}\n\
          container_manager: {runtime}\n\
-         kube_network_plugin: cni\n\
+         kube_network_plugin: {plugin}\n\
          kube_config_dir: /etc/kubernetes\n\
          kube_cert_dir: {certificates}\n\
          kube_manifest_dir: /etc/kubernetes/manifests\n\
          kube_service_addresses{six}: {services}\n\
          kube_pods_subnet{six}: {pods}\n\
          kube_network_node_prefix{six}: {node}\n\
-         kube_proxy_remove: true\n\
+         kube_proxy_remove: {no_proxy}\n\
          dns_domain: cluster.local\n\
-         dns_mode: none\n"
+         dns_mode: {dns}\n"
     )
 }

@@ -9,6 +9,7 @@ use super::config::{
     Layout, kubelet_configuration, kubelet_environment, nginx, pod_network_template,
 };
 use super::{Artefacts, balancer, runtime};
+use std::path::PathBuf;
 use std::time::Duration;
 
 const KUBESPRAY_UNIT: &str = include_str!("../scripts/kube/kubelet-kubespray.service");
@@ -58,12 +59,21 @@ async fn install_node(
     write.input(format!("set -eu\n{}\n{input}", layout.prepare())).output().await?;
     runtime::start(spec, host).await?;
     for image in images(kubernetes, host.role) {
-        let load = ["exec", "--interactive", &name, "sh", "-c", spec.runtime.load()];
-        let load = Process::docker().args(load).input_file(artefacts.image(image));
-        load.deadline(COPY).output().await?;
+        load_images(spec, host, artefacts.image(image)).await?;
     }
     let running = format!("systemctl is-active --quiet {}", spec.runtime.unit());
     script(&spec.name, &host.name, &running).output().await.map(drop)
+}
+
+/// Loads an archive of images into the container runtime of a host.
+pub(super) async fn load_images(
+    spec: &Spec,
+    host: &Host,
+    archive: PathBuf,
+) -> Result<(), LabError> {
+    let name = container(&spec.name, &host.name);
+    let load = ["exec", "--interactive", &name, "sh", "-c", spec.runtime.load()];
+    Process::docker().args(load).input_file(archive).deadline(COPY).output().await.map(drop)
 }
 
 fn files(

@@ -8,8 +8,10 @@
 //!
 //! It is built from source once ([`mod@programs`]), packed into what
 //! a host gets and into images ([`artefacts`]), installed at boot ([`mod@install`]) and made a cluster
-//! by kubeadm ([`cluster`]). The host image holds nothing of it: a fresh host is fresh.
+//! by kubeadm ([`cluster`]), with [`addons`] on request.
+//! The host image holds nothing of it: a fresh host is fresh.
 
+mod addons;
 mod artefacts;
 mod balancer;
 mod client;
@@ -22,6 +24,7 @@ mod release;
 mod runtime;
 mod stacked;
 
+pub(super) use addons::Addons;
 pub(super) use artefacts::{Artefacts, need};
 pub(super) use balancer::install as install_balancer;
 pub(super) use cluster::boot;

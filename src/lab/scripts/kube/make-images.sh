@@ -1,57 +1,8 @@
-# Runs in a container of the host image, with /programs (Kubernetes' own), /etcd (etcd's) and
-# /packages (unpacked Debian packages) to read and /images to write to. Arguments: the registry of
-# Kubernetes' images, and the tags of its own, of pause and of etcd. Writes archives in the form of
-# `docker save`: there is no registry, so what a kubelet would pull is brought to it.
-set -eu
+# Makes the images of a cluster, after image-functions.sh. Reads /programs (Kubernetes' own), /etcd (etcd's) and
+# /packages (unpacked Debian packages). Arguments: the registry of Kubernetes' images, and the tags of its own, of pause
+# and of etcd.
 registry=$1 kubernetes=$2 pause=$3 etcd=$4
-architecture=$(dpkg --print-architecture)
-cd "$(mktemp -d)"
 
-# Copies programs and what they are linked with into ./root.
-collect() {
-    for program; do
-        ldd "$program" 2>/dev/null | grep -o '/[^ ]*' || :
-    done | sort -u | while read -r library; do
-        mkdir -p "root${library%/*}"
-        cp -L "$library" "root$library"
-    done
-}
-
-put() {
-    mkdir -p "root${2%/*}"
-    cp -L "$1" "root$2"
-}
-
-# Makes a layer of ./root.
-layer() {
-    tar -C root --owner 0 --group 0 --numeric-owner --sort name --mtime @0 -cf layer .
-    layer=$(sha256sum layer | cut -d ' ' -f 1)
-    mv layer "$layer.tar"
-    rm -rf root
-}
-
-# Adds an image of the newest layer. Arguments: its name, its command as JSON.
-image() {
-    config=config-$(printf '%s' "$1" | tr -c '[:alnum:]' -).json
-    path='PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin'
-    cat >"$config" <<JSON
-{"architecture":"$architecture","os":"linux","created":"1970-01-01T00:00:00Z",
- "config":{"Env":["$path"],"Cmd":$2},
- "rootfs":{"type":"layers","diff_ids":["sha256:$layer"]},
- "history":[{"created":"1970-01-01T00:00:00Z"}]}
-JSON
-    images="${images:+$images,}{\"Config\":\"$config\",\"RepoTags\":[\"$1\"],\"Layers\":[\"$layer.tar\"]}"
-}
-
-# Writes the archive $1 with the images that were added.
-archive() {
-    printf '[%s]\n' "$images" >manifest.json
-    tar -cf "/images/$1.tar" manifest.json config-*.json ./*.tar
-    rm -f ./*.json ./*.tar
-    images=''
-}
-
-images=''
 programs='kube-apiserver kube-controller-manager kube-scheduler'
 # In one layer, because they may be one program with several names.
 mkdir -p root/usr/local/bin

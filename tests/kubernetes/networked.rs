@@ -1,0 +1,140 @@
+//! Applications keep working, on a cluster with kube-proxy, Flannel, CoreDNS and metrics-server.
+
+use crate::killed::spec;
+use crate::moved::Moving;
+use crate::recovered::planes;
+use crate::rehearsal::Rehearsal;
+use rrecover::lab::{Fault, Spec};
+
+slow!(
+    calls_continue_while_a_control_plane_is_replaced,
+    calls_continue_while_the_ca_is_replaced,
+    calls_continue_while_addresses_change,
+    a_run_that_breaks_dns_is_not_verified
+);
+
+/// Starts a server on the node $1, and on the node $2 a client that calls it by name and logs each result.
+const START: &str = r#"set -e
+image='name: main, image: "docker.io/library/busybox:1.35.0"'
+kubectl create -f - <<END
+{apiVersion: v1, kind: Pod, metadata: {name: server, labels: {app: server}}, spec: {nodeName: $1, containers: [{$image,
+ command: [sh, -c, "echo answered >/tmp/index.html; httpd -f -h /tmp"]}]}}
+END
+kubectl expose pod server --port 80
+kubectl create -f - <<END
+{apiVersion: v1, kind: Pod, metadata: {name: client}, spec: {nodeName: $2, containers: [{$image, command: [sh, -c,
+ "call() { timeout 5 wget -qO- server.default.svc.cluster.local. 2>/dev/null; }; until call; do sleep 1; done;
+  while sleep 1; do call || echo failed; done"]}]}}
+END
+timeout 180 sh -c 'until kubectl logs client | grep answered; do sleep 1; done'"#;
+
+/// A Service that is created now answers only if kube-proxy and CoreDNS still watch the API.
+const NEW_SERVICE: &str = r#"set -e
+name=new-$(date +%s)
+kubectl expose pod server --port 80 --name "$name"
+timeout 120 sh -c "until kubectl exec client -- sh -c 'timeout 5 wget -qO- $name.default.svc.cluster.local.'; do sleep 2; done"
+timeout 120 sh -c 'until top=$(kubectl top nodes) && ! echo "$top" | grep unknown; do sleep 2; done'
+timeout 60 sh -c 'until [ "$(kubectl logs client --tail 10 | grep -c answered)" = 10 ]; do sleep 2; done'"#;
+
+/// Keeps an administrator's certificate, and one with which the front proxy names any user.
+const KEEP_CERTIFICATES: &str = r"set -e
+sed -n 's/^ *client-.*-data: //p' /etc/kubernetes/admin.conf | base64 -d >/root/admin.pem
+cat /etc/kubernetes/ssl/front-proxy-client.crt /etc/kubernetes/ssl/front-proxy-client.key >/root/proxy.pem";
+
+/// A stand-in for Calico, which copies its token into the CNI's configuration when it starts.
+const CALICO: &str = r#"kubectl create -f - <<END && kubectl rollout status daemonset/calico --timeout=120s
+{apiVersion: apps/v1, kind: DaemonSet, metadata: {name: calico}, spec: {selector: {matchLabels: {app: calico}}, template: {
+ metadata: {labels: {app: calico}}, spec: {terminationGracePeriodSeconds: 1, volumes: [{name: cni, hostPath: {path: /etc/cni/net.d}}],
+ containers: [{name: main, image: "docker.io/library/busybox:1.35.0", volumeMounts: [{name: cni, mountPath: /cni}],
+ command: [sh, -c, "cat /var/run/secrets/kubernetes.io/serviceaccount/token >/cni/token; sleep 9999"]}]}}}}
+END"#;
+
+/// Prints metrics-server's own HTTP status for each of them.
+const USE_CERTIFICATES: &str = r#"
+address=$(kubectl --namespace kube-system get service metrics-server -o jsonpath='{.spec.clusterIP}')
+for client in admin proxy; do
+    curl --silent --insecure --max-time 30 --output /dev/null --write-out '%{http_code} ' --cert /root/$client.pem \
+        --header 'X-Remote-User: test' --header 'X-Remote-Group: system:masters' \
+        "https://$address/apis/metrics.k8s.io/v1beta1/nodes"
+done"#;
+
+/// A pod that calls a Service on another node, with a pause of a second.
+struct Client {
+    /// The control plane that has the server, and that the test asks.
+    host: String,
+    /// How many calls were reported already.
+    reported: usize,
+}
+
+impl Client {
+    /// Boots a cluster with one worker, which gets the client. The last control plane gets the server.
+    async fn boot(tag: &str, control_planes: usize) -> (Rehearsal, Self) {
+        let cluster = Rehearsal::with(tag, Spec { addons: true, ..spec(control_planes, 1) }).await;
+        let host = format!("node{control_planes}");
+        cluster.on(&host, &format!("set -- {host} node{}\n{START}", control_planes + 1)).await;
+        (cluster, Self { host, reported: 0 })
+    }
+
+    /// Asserts that Services and metrics work. Prints the calls since the last report, and returns how many failed.
+    #[expect(clippy::print_stdout, reason = "the result is for docs/evidence/reliability.md")]
+    async fn report(&mut self, cluster: &Rehearsal, during: &str) -> usize {
+        cluster.on(&self.host, NEW_SERVICE).await;
+        let log = cluster.on(&self.host, "kubectl logs client").await;
+        let calls: Vec<&str> = log.lines().skip(self.reported).collect();
+        let failed = calls.iter().filter(|call| **call != "answered").count();
+        println!("result: {during}: {failed} of {} calls failed", calls.len());
+        self.reported += calls.len();
+        failed
+    }
+}
+
+/// kubeadm has given kube-proxy the address of the first control plane.
+async fn calls_continue_while_a_control_plane_is_replaced() {
+    let (mut cluster, mut client) = Client::boot("net-lost", 3).await;
+    cluster.inflict("node1", Fault::Kill).await.unwrap();
+    cluster
+        .on("node3", "kubectl wait node/node1 --for=condition=Ready=Unknown --timeout=180s")
+        .await;
+    cluster.rrecover(&["diagnose"]).says("ConfigMap kube-system/kube-proxy still names");
+    assert_eq!(cluster.add().await.unwrap(), "node5");
+    planes(&mut cluster, &["node2", "node3", "node5"], &["node1"]);
+    cluster.recover(&["-enode_images=all"]).exits(0).says("VERIFIED");
+    client.report(&cluster, "recover-control-plane").await;
+    let call =
+        "curl --silent --max-time 20 $(kubectl get service server -o jsonpath='{.spec.clusterIP}')";
+    assert_eq!(cluster.on("node5", call).await, "answered\n");
+}
+
+async fn calls_continue_while_the_ca_is_replaced() {
+    let (cluster, mut client) = Client::boot("net-ca", 1).await;
+    cluster.on("node1", KEEP_CERTIFICATES).await;
+    cluster.on("node1", CALICO).await;
+    for (playbook, statuses) in [("replace-ca", "200 200 "), ("retire-ca", "401 401 ")] {
+        cluster.rrecover(&["play", playbook, "--yes"]).exits(0).says("VERIFIED");
+        // At once: VERIFIED has to be true when it is printed.
+        assert_eq!(cluster.on("node1", USE_CERTIFICATES).await, statuses, "{playbook}");
+        assert_eq!(client.report(&cluster, playbook).await, 0);
+    }
+    let call = r#"curl --fail --insecure --header "Authorization: Bearer $(cat /etc/cni/net.d/token)" https://localhost:6443/api"#;
+    cluster.on("node2", call).await;
+}
+
+async fn calls_continue_while_addresses_change() {
+    let (cluster, mut client) = Client::boot("net-moved", 1).await;
+    let moving = Moving::new(cluster).await;
+    moving.play(&[]).exits(0).says("VERIFIED").says("can be taken off the hosts now");
+    client.report(&moving.cluster, "change-addresses").await;
+    moving.take_off().await;
+    moving.play(&[]).exits(0).says("VERIFIED");
+    client.report(&moving.cluster, "without the old addresses").await;
+}
+
+async fn a_run_that_breaks_dns_is_not_verified() {
+    let cluster = Rehearsal::with("net-dns", Spec { addons: true, ..spec(1, 1) }).await;
+    let only_on_the_worker = "kubectl --namespace kube-system patch deployment coredns \
+            --patch 'spec: {template: {spec: {nodeSelector: {kubernetes.io/hostname: node2}}}}' &&
+        kubectl --namespace kube-system rollout status deployment coredns --timeout=180s";
+    cluster.on("node1", only_on_the_worker).await;
+    cluster.rrecover(&["diagnose"]).exits(0);
+    cluster.remove("node2").exits(6).says("Deployment kube-system/coredns has 0 of 2 pods ready");
+}
