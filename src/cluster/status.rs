@@ -276,7 +276,7 @@ pub struct EtcdConfig {
     pub initial_cluster: Vec<(String, String)>,
     /// `ETCD_INITIAL_CLUSTER_STATE`.
     pub initial_cluster_state: String,
-    /// `ETCD_INITIAL_CLUSTER_TOKEN`.
+    /// `ETCD_INITIAL_CLUSTER_TOKEN`, or the token of a restore that the host is marked with in its place.
     pub token: String,
     /// `ETCD_DATA_DIR`; empty when not set.
     #[serde(default)]

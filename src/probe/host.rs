@@ -126,7 +126,7 @@ pub(super) fn read(text: &str, data_dir: &str, our_ms: i64) -> Result<Look, Look
         enabled,
         running_for: running_for(sections.lines("unit")),
         crash: sections.lines("crash").first().map(ToString::to_string),
-        config: settings.as_ref().map(|settings| config(settings, sections.lines("data"))),
+        config: settings.as_ref().map(|settings| config(settings, &sections)),
         data: data(sections.lines("data"), revision(&sections), data_dir),
         tools: tools(sections.lines("tools")),
         has_ca_key: sections.get("ca_key").is_some(),
@@ -172,9 +172,15 @@ fn moved(lines: &[&str]) -> IndexMap<String, String> {
 }
 
 /// The configuration, with the directory of the write-ahead log from wherever that is set.
-fn config(settings: &EnvFile, data: &[&str]) -> EtcdConfig {
+fn config(settings: &EnvFile, sections: &Sections<'_>) -> EtcdConfig {
     let config = settings.config();
-    EtcdConfig { wal_dir: wal_dir(data).map_or(config.wal_dir, str::to_owned), ..config }
+    let restored = format!("{}-rr-", config.token);
+    let marked = sections.lines("tokens").iter().find(|token| token.starts_with(&restored));
+    EtcdConfig {
+        wal_dir: wal_dir(sections.lines("data")).map_or(config.wal_dir, str::to_owned),
+        token: marked.map_or(config.token, ToString::to_string),
+        ..config
+    }
 }
 
 fn wal_dir<'a>(data: &[&'a str]) -> Option<&'a str> {

@@ -154,6 +154,11 @@ suffix=-$instance
 section joined
 file "/var/lib/rrecover/joined$suffix"
 
+if [ -d /var/lib/rrecover/tokens ]; then
+	section tokens
+	cat /var/lib/rrecover/tokens/* 2>/dev/null | lines
+fi
+
 section moved
 file /var/lib/rrecover/moved
 

@@ -34,6 +34,11 @@ async fn two_of_three_dead_and_the_survivor_is_listed_last(version: EtcdVersion)
     lab.assert_cluster(&["node1", "node2", "node3"]).await;
     lab.assert_keys("node3").await;
 
+    // Kubespray's next run finds its own token, and a member that joined later knows the restore's.
+    let files = "grep -x ETCD_INITIAL_CLUSTER_TOKEN=k8s_etcd /etc/etcd.env &&
+        grep k8s_etcd-rr- /var/lib/rrecover/tokens/k8s_etcd";
+    assert_eq!(lab.exec("node3", files).await.unwrap(), lab.exec("node1", files).await.unwrap());
+
     // The old data was kept.
     let kept = lab.exec("node1", "ls -d /var/lib/etcd.rrecover-*/member/snap/db").await.unwrap();
     assert_eq!(kept.lines().count(), 1, "{kept}");
@@ -57,7 +62,15 @@ async fn one_is_restored_alone_where_the_others_cannot_start(version: EtcdVersio
     for host in ["node2", "node3"] {
         lab.exec(host, "systemctl stop taken").await.unwrap();
     }
+    // Earlier releases wrote the restore's token into the configuration.
+    let mark = "/var/lib/rrecover/tokens/k8s_etcd";
+    let earlier = format!(
+        r#"sed -i "s/=k8s_etcd$/=$(cat {mark})/" /etc/etcd.env && cat {mark} && rm {mark}"#
+    );
+    let token = lab.exec("node1", &earlier).await.unwrap();
     lab.recover(&[]).exits(0);
+    let moved = format!("! grep -e -rr- /etc/etcd.env && cat {mark}");
+    assert_eq!(lab.exec("node1", &moved).await.unwrap(), token);
     lab.assert_cluster(&["node1", "node2", "node3"]).await;
     lab.assert_keys("node3").await;
 }

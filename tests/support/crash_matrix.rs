@@ -21,7 +21,7 @@ find /etc/etcd.env /etc/ssl/etcd /etc/kubernetes /etc/nginx /etc/systemd/system 
 find /usr/local/bin -type f -printf '%p %s bytes\n'
 find /var/lib/etcd /var/lib/etcd/member /var/lib/etcd/.complete -maxdepth 0 -printf '%p %m %u\n' 2>/dev/null
 ls -d /var/lib/rrecover/lock /var/lib/rrecover/joining /var/lib/rrecover/rebuilding 2>/dev/null
-sed 's/-rr-.*/-rr-RUN/; s/^ETCD_INITIAL_CLUSTER=//; s/,/\n/g' /etc/etcd.env 2>/dev/null
+sed 's/-rr-.*/-rr-RUN/; s/^ETCD_INITIAL_CLUSTER=//; s/,/\n/g' /etc/etcd.env /var/lib/rrecover/tokens/* 2>/dev/null
 for unit in etcd kubelet containerd; do
     echo $unit $(systemctl is-active --quiet $unit && echo active) $(systemctl is-enabled $unit 2>/dev/null)
 done";

@@ -87,8 +87,8 @@ pub(super) enum ConfigError {
     Scattered,
 }
 
-/// The configuration with exactly these API servers. What is there already keeps its line and its
-/// place; every other line stays, among them servers with other ports: a load balancer has many uses.
+/// The configuration with exactly these API servers. What is there already keeps its
+/// line; every other line stays, among them servers with other ports: a load balancer has many uses.
 pub(super) fn with_servers(
     proxy: Proxy,
     text: &str,
@@ -119,6 +119,12 @@ pub(super) fn with_servers(
         if !block.iter().any(|line| proxy.address(line) == Some(&server.address)) {
             block.push(proxy.line(lines[first], server));
         }
+    }
+    // In the order in which Kubespray's next run writes them, unless nothing else changes or a comment is between them.
+    if block != lines[first..=last] && block.iter().all(|line| is_one(line)) {
+        block.sort_by_key(|line| {
+            servers.iter().position(|one| proxy.address(line) == Some(&one.address))
+        });
     }
     Ok([lines[..first].concat(), block.concat(), lines[last + 1..].concat()].concat())
 }
@@ -152,6 +158,8 @@ mod tests {
         let text = with_servers(Proxy::HaProxy, HAPROXY, &servers(&[1, 4])).unwrap();
         let new = "  server node4 10.0.0.4:6443 check check-ssl verify none\n";
         assert_eq!(text, format!("{HAPROXY}{new}"));
+        let first = with_servers(Proxy::Nginx, NGINX, &servers(&[3, 2])).unwrap();
+        assert_eq!(first, NGINX.replace("10.0.0.1", "10.0.0.3"), "in the inventory's order");
     }
 
     #[test]

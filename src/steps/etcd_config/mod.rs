@@ -6,6 +6,7 @@
 
 mod adapt;
 mod pod;
+mod token;
 mod unit;
 mod write;
 

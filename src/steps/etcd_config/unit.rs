@@ -1,7 +1,7 @@
 //! The configuration of an etcd that systemd runs.
 
 use super::adapt::{Identity, adapt, relocate};
-use super::{Change, Kept, NEVER, missing, outcome, write};
+use super::{Change, Kept, NEVER, missing, outcome, token, write};
 use crate::clients::etcdctl;
 use crate::cluster::layout::Configuration;
 use crate::probe::{self, ProbeLimits};
@@ -23,8 +23,9 @@ pub(super) async fn change(
     settings: &[(String, String)],
 ) -> Result<Outcome, ModuleError> {
     let env_file = etcdctl::paths(context, args)?.env_file;
-    let (mut new, is_copy) = match given(args, "like")? {
-        Some(peer) => like(context, args, own, &peer).await?,
+    let peer = given(args, "like")?;
+    let (mut new, is_copy) = match &peer {
+        Some(peer) => like(context, args, own, peer).await?,
         None if own.files().next().is_none() => return missing(context, &env_file),
         None if context.check && !own.is_member() && own.unit().is_some() => {
             return missing(context, &env_file);
@@ -36,6 +37,11 @@ pub(super) async fn change(
     }
     for key in NEVER {
         new.remove(key).map_err(unchanged)?;
+    }
+    if let Some(kept) =
+        token::mark(context, args, &new, peer.as_deref().filter(|_| is_copy)).await?
+    {
+        new.set(token::KEY, kept).map_err(unchanged)?;
     }
     let changes: Vec<Change<'_>> = new
         .files()

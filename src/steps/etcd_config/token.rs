@@ -1,0 +1,59 @@
+//! Keeps the token of a restore out of Kubespray's environment file, because Kubespray restarts a member whose file differs
+//! from its template.
+//!
+//! etcd reads the token only to start a new cluster. Later runs need it to tell the restored cluster from the old one, so
+//! it goes into the mark `tokens/KUBESPRAY'S TOKEN`, which the probe reads in its place.
+
+use crate::cluster::layout::Configuration;
+use crate::steps::host_script::{HostScript, remote_directory};
+use crate::steps::{Args, Context, ModuleError};
+
+/// The setting.
+pub(super) const KEY: &str = "ETCD_INITIAL_CLUSTER_TOKEN";
+/// Kubespray's tokens, and its file for each.
+const KUBESPRAY: [(&str, &str); 2] =
+    [("k8s_etcd", "/etc/etcd.env"), ("k8s_events_etcd", "/etc/etcd-events.env")];
+
+const WRITE: &str = r#"set -eu
+umask 077
+[ -n "$token" ] || exec rm -f "$mark"
+[ "$token" != "$(cat "$mark" 2>/dev/null)" ] || exit 0
+mkdir -p "${mark%/*}"
+printf '%s\n' "$token" >"${mark%/*}/.new"
+sync "${mark%/*}/.new"
+mv "${mark%/*}/.new" "$mark"
+"#;
+
+/// Marks the host with the token of a restore that its new configuration has, or that the `peer` from which that was
+/// copied is marked with. Returns the token that belongs into the configuration, if it is Kubespray's.
+pub(super) async fn mark(
+    context: &Context,
+    args: &Args,
+    configuration: &Configuration,
+    peer: Option<&str>,
+) -> Result<Option<&'static str>, ModuleError> {
+    let (token, source) = (configuration.get(KEY).unwrap_or_default(), configuration.source(KEY));
+    let found =
+        token.split("-rr-").next().zip(source.as_deref().and_then(|at| at.split(':').next()));
+    let Some((original, _)) = KUBESPRAY.into_iter().find(|known| Some(*known) == found) else {
+        return Ok(None);
+    };
+    let mark = format!("{}/tokens/{original}", remote_directory(args)?);
+    let script = HostScript::default().set("mark", &mark);
+    let token = match peer {
+        _ if token != original => token.to_owned(),
+        Some(peer) => {
+            let read = script.clone().then(r#"[ ! -e "$mark" ] || cat "$mark""#);
+            read.run(&context.on(peer).await?, "reading the token", "cat").await?.stdout_text()
+        }
+        None => return Ok(None),
+    };
+    if !context.check {
+        script
+            .set("token", token.trim())
+            .then(WRITE)
+            .run(context, "recording the token", "mv")
+            .await?;
+    }
+    Ok(Some(original))
+}
