@@ -3,7 +3,7 @@
 //! A joining host gets etcd's programs from a member, so that it runs the very same version.
 
 #[cfg(test)]
-mod tests;
+pub(super) mod tests;
 
 use super::host_script::{HostScript, absolute, given};
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter};
@@ -94,11 +94,28 @@ async fn copy(context: &Context, args: &Args, path: &str) -> Result<Outcome, Mod
     if context.check {
         return Ok(Outcome { msg: format!("would copy {path} from `{from}`"), ..outcome });
     }
+    if theirs.mode.contains(['5', '7']) {
+        need_same_architecture((&source, &src), context).await?;
+    }
     if ours_is_missing {
         directories(&source, context, &[&path]).await?;
     }
     carry((&source, &src), context, &path, &theirs).await?;
     Ok(outcome)
+}
+
+/// Refuses a binary that the target cannot run.
+async fn need_same_architecture(
+    (source, path): (&Context, &str),
+    target: &Context,
+) -> Result<(), ModuleError> {
+    let script = HostScript::default().set("path", path).then(include_str!("architecture.sh"));
+    let what = "comparing architectures";
+    let found = script.clone().then(r#"architecture "$path""#).run(source, what, "od").await?;
+    let check = script
+        .set("found", found.stdout_text().trim())
+        .then(r#"need_own_architecture "$path" "$found""#);
+    check.run(target, what, "od").await.map(drop)
 }
 
 /// A file as it is on a host.

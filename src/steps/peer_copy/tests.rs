@@ -4,6 +4,10 @@ use serde_json::json;
 use std::os::unix::fs::{MetadataExt as _, PermissionsExt as _};
 use std::sync::Arc;
 
+/// The start of an ELF binary for SPARC.
+pub(in crate::steps) const FOREIGN_BINARY: &[u8] =
+    b"\x7fELF\x02\x01\x01\0\0\0\0\0\0\0\0\0\x02\0\x2b\0";
+
 #[tokio::test]
 async fn a_file_comes_over_with_mode_and_owner_and_only_once() {
     let directory = tempfile::tempdir().unwrap();
@@ -30,8 +34,13 @@ async fn a_file_comes_over_with_mode_and_owner_and_only_once() {
 
     // Another version is replaced.
     std::fs::write(ours.join("etcd"), "old").unwrap();
-    assert!(task(&context, "peer_copy", args).await.unwrap().changed);
+    assert!(task(&context, "peer_copy", args.clone()).await.unwrap().changed);
     assert_eq!(std::fs::metadata(ours.join("etcd")).unwrap().len(), 1 << 20);
+
+    std::fs::write(theirs.join("etcd"), FOREIGN_BINARY).unwrap();
+    let error = task(&context, "peer_copy", args).await.unwrap_err();
+    assert!(error.to_string().contains("another architecture"), "{error}");
+    assert_eq!(std::fs::copy(ours.join("etcd"), theirs.join("etcd")).unwrap(), 1 << 20);
 
     std::fs::create_dir(theirs.join("private")).unwrap();
     std::fs::set_permissions(theirs.join("private"), std::fs::Permissions::from_mode(0o700))

@@ -34,7 +34,8 @@ const FROM_INPUT: &str = "archive() { cat; }";
 /// Unpacks a `tar` into a temporary directory.
 const UNPACK: &str = include_str!("unpack.sh");
 /// Puts what was unpacked in place.
-const RESTORE: &str = include_str!("restore.sh");
+const RESTORE: &str =
+    concat!(include_str!("../peer_copy/architecture.sh"), include_str!("restore.sh"));
 
 /// Which service has to be started anew to read what lies there.
 const READ_BY: [(&str, &str); 14] = [

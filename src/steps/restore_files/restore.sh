@@ -1,7 +1,7 @@
 # shellcheck shell=sh
 # Puts the files that unpack.sh has unpacked back where they were, and removes $work. Says `file PATH` of each that is not
 # the same, `before PATH` of each that an earlier run has put back without having restarted its readers, and `unit NAME` of
-# each service in the archive.
+# each service in the archive. Follows architecture.sh.
 #   directory     where this run keeps what it replaces
 #   check         yes only says what would change
 #   only, except  paths, one a line; nothing in `only` is all
@@ -18,6 +18,9 @@ printf '%s\n' "$only" | while IFS= read -r path; do
 		echo "name files and directories by their whole paths, with commas between them" >&2
 		exit 3
 	fi
+done
+find . -type f -path '*bin/*' | while IFS= read -r path; do
+	need_own_architecture "${path#.}" "$(architecture "$path")"
 done
 
 same() {

@@ -277,3 +277,15 @@ fn restored_files_and_directories_are_relabelled() {
         [ "$(cat labelled)" = "$(printf '%s\n' {root}/new {root}/new/file)" ]"#
     ));
 }
+
+#[tokio::test]
+async fn a_binary_of_another_architecture_is_refused() {
+    let scratch = tempfile::tempdir().unwrap();
+    let bin = scratch.path().join("bin");
+    fs::create_dir(&bin).unwrap();
+    fs::write(bin.join("kubelet"), crate::steps::peer_copy::tests::FOREIGN_BINARY).unwrap();
+    let args = json!({"src": archive(&bin), "remote_dir": scratch.path().join("kept")});
+    fs::remove_dir_all(&bin).unwrap();
+    let error = task(&context("here", scratch.path()), "restore_files", args).await.unwrap_err();
+    assert!(error.to_string().contains("another architecture") && !bin.exists(), "{error}");
+}
