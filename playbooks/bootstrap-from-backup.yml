@@ -49,6 +49,7 @@
         src: "{{ me.files }}"
         addresses: "{{ me.addresses }}"
         except: [/etc/resolv.conf]
+      register: configuration
       destructive: true
       undo: copy the files back from /var/lib/rrecover/<run>/replaced
       timeout: 600
@@ -80,6 +81,11 @@
     - name: Apply kernel modules and sysctl settings
       shell: systemctl restart systemd-modules-load; sysctl --system
       failed_when: false
+
+    - name: Trust the restored CA certificates
+      shell: update-ca-certificates || update-ca-trust extract
+      failed_when: false
+      when: me.node
 
     # Its socket belongs to a group that the package makes.
     - name: Create the group of Docker
@@ -132,7 +138,7 @@
         name: k8s-certs-renew.timer
         state: started
         enabled: true
-      when: "'k8s-certs-renew.service' in units"
+      when: "'k8s-certs-renew.service' in configuration.units"
       ignore_errors: true
 
 - import_playbook: parts/okd3/services.yml

@@ -6,7 +6,7 @@ use crate::cluster::layout::{ETCD_BINARIES, Layout};
 use crate::cluster::paths::EtcdPaths;
 use crate::distribution::shell;
 use crate::probe;
-use crate::probe::NODE_PARTS;
+use crate::probe::{NODE_EXTRAS, NODE_PARTS, SYSCTLS};
 use crate::transport::files::words;
 use crate::transport::{Command, Connection, RunAs, Sink, quote};
 use bytes::Bytes;
@@ -45,8 +45,11 @@ impl Host {
             ("etcd_cert_dir", &layout.cert_dir),
             ("env_file", &etcd.env_file),
             ("etcd_files", &etcd_files.join(" ")),
+            ("bin_dir", &etcd.bin_dir),
+            ("proxy", "no"),
         ]);
-        self.send(settings + &shell::backup() + include_str!("host_files.sh"), into).await
+        let extras = format!("node_extras() (\n{SYSCTLS}{NODE_EXTRAS})\n");
+        self.send(settings + &extras + &shell::backup() + include_str!("host_files.sh"), into).await
     }
 
     /// Sends what etcd holds for its old API, where that is on.

@@ -3,7 +3,7 @@
 # and SELinux contexts go with it. What is not there is left out. Set before:
 #   config_dir kube_cert_dir cert_dir env_file
 #   etcd_cert_dir etcd_files    as etcd's configuration has them
-# and the function adapt_backup, by which distributions add to `files`.
+# and the functions node_extras, and adapt_backup, by which distributions add to `files`.
 : inputs "${cert_dir-} ${config_dir-} ${env_file-} ${etcd_cert_dir-} ${etcd_files-} ${kube_cert_dir-}"
 
 # What services read beside it; it may name this host.
@@ -13,6 +13,11 @@ environment() {
 }
 renewal_script() {
 	sed -n 's/^ExecStart=\([^ ]*\).*/\1/p' /etc/systemd/system/k8s-certs-renew.service 2>/dev/null
+}
+# The scripts and configuration that a new node would get from this one. Binaries are in another archive.
+extras() {
+	[ ! -d "$config_dir" ] || node_extras 2>/dev/null |
+		awk -F '\t' '$1 == "own" || $1 == "link" || ($1 == "file" && $2 ~ "^/etc/") { print $2 }'
 }
 files='' temporary=''
 adapt_backup
@@ -28,7 +33,7 @@ list() {
 		/etc/cni /etc/containerd /etc/crictl.yaml /etc/docker /etc/nginx /etc/haproxy /root/.kube/config \
 		/etc/hosts /etc/resolv.conf /etc/sysctl.conf /etc/sysctl.d /etc/modules-load.d \
 		/usr/local/share/ca-certificates /etc/pki/ca-trust/source/anchors \
-		/etc/crio /etc/containers $files $temporary $(environment) $etcd_files; do
+		/etc/crio /etc/containers $files $temporary $(environment) $etcd_files $(extras); do
 		[ ! -e "$path" ] && [ ! -L "$path" ] || printf '%s\n' "${path#/}"
 		# A link is saved as one: the directory that it leads to comes, too.
 		[ ! -L "$path" ] || [ ! -d "$path" ] || readlink -f "$path" | sed 's,^/,,'

@@ -29,7 +29,8 @@ find "$bin_dir" /etc/modules-load.d /etc/modprobe.d /etc/bash_completion.d /etc/
 	while IFS= read -r path; do
 		case $proxy:${path##*/} in
 		# A member gets these itself, and a worker needs none.
-		*:etcd | *:etcdctl | *:etcdutl | *:etcd-events | yes:etcd* | yes:k8s-certs-renew*) continue ;;
+		*:etcd | *:etcd-events | yes:etcd* | yes:k8s-certs-renew*) continue ;;
+		*:etcdctl | *:etcdutl) [ -e "$config_dir/manifests/etcd.yaml" ] || continue ;;
 		esac
 		if [ "$proxy" = yes ] && [ "${path%/*}" = "$bin_dir" ] && [ -e "$config_dir/admin.conf" ] && grep -Iq . "$path"; then
 			# A control plane's script may hold credentials.
