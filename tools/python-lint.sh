@@ -1,10 +1,10 @@
 #!/bin/sh
-# Lints and type-checks the Python in this directory, with ruff and mypy in a virtual environment outside the tree.
+# Lints and type-checks the Python in this directory and in the lab, with ruff and mypy in a virtual environment outside the tree.
 set -eu
 cd "$(dirname "$0")"
 
 packages='ruff==0.14.0 mypy==1.18.2'
 # shellcheck disable=SC2086 # a list of packages
 bin=$(../tests/tools/venv.sh python-lint "$packages" $packages)
-"$bin/ruff" check --no-cache .
-"$bin/mypy" --strict --cache-dir="$bin/../cache" ./*.py
+"$bin/ruff" check --no-cache --config ruff.toml . ../src/lab/scripts
+"$bin/mypy" --strict --cache-dir="$bin/../cache" ./*.py ../src/lab/scripts/*/*.py

@@ -2,8 +2,8 @@
 
 use crate::error::{Failure, Kind};
 use crate::lab::{
-    DataDirectory, EtcdVersion, Fault, Kubernetes, KubernetesVersion, Lab, LabError, Layout,
-    Runtime, Spec, render_status,
+    DataDirectory, EtcdVersion, Fault, Kubernetes, KubernetesVersion, Kubespray, Lab, LabError,
+    Layout, Runtime, Spec, render_status,
 };
 use clap::{Args, Subcommand, ValueEnum};
 use std::path::PathBuf;
@@ -77,7 +77,8 @@ pub enum LabCommand {
 pub enum Flavour {
     /// etcd alone
     Etcd,
-    /// Kubernetes, installed by kubeadm
+    /// Kubernetes, installed by kubeadm; or, as `kubespray`, by the checkout in `--kubespray`
+    #[value(alias = "kubespray")]
     Kube,
     /// etcd and masters as openshift-ansible lays them out
     Okd3,
@@ -95,6 +96,7 @@ pub enum Flavour {
 
 /// The Kubernetes of a lab.
 #[derive(Debug, Args)]
+#[expect(clippy::struct_excessive_bools, reason = "each is an option of the command line")]
 pub struct KubeArgs {
     /// What runs on the hosts
     #[arg(long, value_enum, default_value = "etcd")]
@@ -120,6 +122,12 @@ pub struct KubeArgs {
     /// Add a pod network, kube-proxy, DNS, metrics-server and a storage class, with `--flavour kube`
     #[arg(long)]
     pub addons: bool,
+    /// Let this Git checkout of Kubespray build the cluster, with `--flavour kubespray`
+    #[arg(long, value_name = "CHECKOUT", required_if_eq("flavour", "kubespray"))]
+    pub kubespray: Option<PathBuf>,
+    /// Follow Kubespray's hardening guide, and add OIDC and a kubeadm patch
+    #[arg(long, requires = "kubespray")]
+    pub hardened: bool,
 }
 
 impl KubeArgs {
@@ -233,6 +241,7 @@ impl UpArgs {
             directory: self.dir,
             etcd: self.etcd.unwrap_or(match self.kube.flavour {
                 _ if self.kube.stacked_etcd => 0,
+                _ if self.kube.kubespray.is_some() => self.kube.control_plane.unwrap_or(3),
                 Flavour::Microshift => 1,
                 _ => 3,
             }),
@@ -240,6 +249,10 @@ impl UpArgs {
             kubernetes_version: self.kube.kubernetes.unwrap_or_default(),
             runtime: self.kube.runtime.unwrap_or_default(),
             addons: self.kube.addons,
+            kubespray: self
+                .kube
+                .kubespray
+                .map(|checkout| Kubespray { checkout, hardened: self.kube.hardened }),
             spare: self.spare,
             etcd_version: self.etcd_version.unwrap_or_default(),
             data,
@@ -348,6 +361,7 @@ mod tests {
             kubernetes_version: KubernetesVersion::default(),
             runtime: Runtime::default(),
             addons: false,
+            kubespray: None,
             spare: 2,
             etcd_version: EtcdVersion::V3_4,
             data: DataDirectory::Sized("256m".to_owned()),

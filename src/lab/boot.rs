@@ -6,13 +6,16 @@ use super::process::Process;
 use super::server::Server;
 use super::state::{Host, Role, State};
 use super::{Lab, LabError, Layout, Spec};
-use super::{host, image, keys, kube, member, network, openshift3, plan, prerequisites, programs};
+use super::{
+    host, image, keys, kube, kubespray, member, network, openshift3, plan, prerequisites, programs,
+};
 use crate::redact::Secret;
 use futures_util::future::try_join_all;
 use std::path::{Path, PathBuf};
 
 /// Everything that a lab writes into its directory, besides the inventory.
-const WRITTEN: [&str; 6] = ["key", "key.pub", "pki", "writers", "become-password", "lab.json"];
+const WRITTEN: [&str; 7] =
+    [kubespray::DIRECTORY, "key", "key.pub", "pki", "writers", "become-password", "lab.json"];
 
 impl Lab {
     /// Boots a lab and waits until its etcd is healthy and every node of its Kubernetes ready. When that fails, nothing of it is left.
@@ -28,7 +31,11 @@ impl Lab {
         }
         need_empty(&directory)?;
         let image = image::need().await?;
-        let artefacts = Artefacts::need(&spec, &image).await?;
+        let artefacts = Box::pin(Artefacts::need(&spec, &image)).await?;
+        let image = match spec.kubespray {
+            Some(_) => image::with_packages(kubespray::PACKAGES).await?,
+            None => image,
+        };
         let name = spec.name.clone();
         match boot(spec, &directory, image, &artefacts).await {
             Ok(lab) => Ok(lab),
@@ -92,6 +99,7 @@ struct Artefacts {
     etcd: PathBuf,
     kubernetes: Option<kube::Artefacts>,
     addons: Option<kube::Addons>,
+    kubespray: Option<kubespray::Installer>,
 }
 
 impl Artefacts {
@@ -105,7 +113,11 @@ impl Artefacts {
             None => None,
         };
         let addons = if spec.addons { Some(kube::Addons::need(spec, image).await?) } else { None };
-        Ok(Self { etcd, kubernetes, addons })
+        if let (Some(wanted), Some(images)) = (&spec.kubespray, &kubernetes) {
+            let kubespray = Some(kubespray::Installer::need(wanted, spec, &etcd, images).await?);
+            return Ok(Self { etcd, kubernetes: None, addons, kubespray });
+        }
+        Ok(Self { etcd, kubernetes, addons, kubespray: None })
     }
 }
 
@@ -123,8 +135,14 @@ async fn boot(
     let names: Vec<&str> = state.hosts.iter().map(|host| host.name.as_str()).collect();
     tracing::info!("booting {} on {subnet}", names.join(", "));
     let password = spec.sudo_password.then(keys::password).transpose()?;
+    // Kubespray gets empty hosts.
     let those = |wanted: fn(&Host) -> bool| -> Vec<Host> {
-        state.hosts.iter().filter(|host| wanted(host)).cloned().collect()
+        state
+            .hosts
+            .iter()
+            .filter(|host| spec.kubespray.is_none() && wanted(host))
+            .cloned()
+            .collect()
     };
     let members = those(|host| host.member);
     let clients = if spec.is_stacked() {
@@ -143,7 +161,7 @@ async fn boot(
     let key = public_key(directory)?;
     let prepare = state.hosts.iter().map(|one| async {
         let keys = host::prepare(&spec, one, &key, password.as_ref()).await?;
-        if one.member {
+        if members.contains(one) {
             member::install(&spec, one, &members, &artefacts.etcd, &pki).await?;
         } else if clients.contains(one) {
             member::install_client(&spec.name, one, &pki).await?;
@@ -173,6 +191,9 @@ async fn boot(
 
 /// Starts Kubernetes and its add-ons, if the lab has them.
 async fn start_kubernetes(lab: &Lab, artefacts: &Artefacts) -> Result<(), LabError> {
+    if let Some(kubespray) = &artefacts.kubespray {
+        return Box::pin(kubespray.install(lab)).await;
+    }
     let spec = &lab.state.spec;
     match &spec.kubernetes {
         Some(_) if spec.layout == Layout::Openshift3 => openshift3::wait(lab).await?,

@@ -48,6 +48,19 @@ pub(super) async fn need(
     Ok(place)
 }
 
+/// The same, where `fill` writes into an empty directory.
+pub(super) async fn filled(
+    name: &str,
+    fill: impl AsyncFnOnce(&Path) -> Result<(), LabError>,
+) -> Result<PathBuf, LabError> {
+    need(name, async |place| {
+        let work = workbench()?;
+        fill(work.path()).await?;
+        std::fs::rename(work.path(), place).map_err(LabError::file("write", place))
+    })
+    .await
+}
+
 /// A temporary directory in the cache; what is finished in it is renamed into place.
 pub(super) fn workbench() -> Result<tempfile::TempDir, LabError> {
     let cache = directory()?;

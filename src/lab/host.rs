@@ -3,7 +3,7 @@
 use super::network::{Subnet, label, object};
 use super::process::{Finished, Process};
 use super::state::{Host, Role};
-use super::{DataDirectory, LabError, Spec, kube};
+use super::{DataDirectory, LabError, Spec, kube, kubespray};
 use crate::redact::Secret;
 use std::fmt;
 use std::path::Path;
@@ -153,7 +153,9 @@ pub(super) async fn create(spec: &Spec, host: &Host, image: &str) -> Result<(), 
     let run = if may_run_containers(spec, host) {
         // The last two are the machine's own cgroups.
         let (rights, _) = RIGHTS.split_at(RIGHTS.len() - 2);
-        run.args(rights).args(CONTAINER_RIGHTS).args([image, "sh", "-c", CONTAINER_INIT])
+        let kernel = if spec.kubespray.is_some() { kubespray::KERNEL } else { "" };
+        let init = format!("{kernel}{CONTAINER_INIT}");
+        run.args(rights).args(CONTAINER_RIGHTS).args([image, "sh", "-c", &init])
     } else {
         run.args(RIGHTS).arg(image)
     };

@@ -13,18 +13,19 @@ const PACKAGES: &str = "systemd,systemd-sysv,dbus,libpam-systemd,openssh-server,
 const FINISH: &str = include_str!("scripts/finish-image.sh");
 const BUILD: Duration = Duration::from_secs(900);
 
-/// The image's name. It holds a hash of the recipe: a changed recipe is a new image.
-pub(super) fn name() -> String {
-    format!("rrecover-lab:{}", cache::key(&[SUITE, PACKAGES, FINISH]))
-}
-
 /// The name of the image that a lab's hosts boot from, after making sure that it is there.
 pub async fn need() -> Result<String, LabError> {
-    let name = name();
+    with_packages(&[]).await
+}
+
+/// The same with more packages. The name holds a hash of the recipe: a changed recipe is a new image.
+pub(super) async fn with_packages(more: &[&str]) -> Result<String, LabError> {
+    let packages = [&[PACKAGES], more].concat().join(",");
+    let name = format!("rrecover-lab:{}", cache::key(&[SUITE, &packages, FINISH]));
     if !exists(&name).await? {
         let _lock = cache::lock().await?;
         if !exists(&name).await? {
-            build(&name).await?;
+            build(&name, &packages).await?;
         }
     }
     Ok(name)
@@ -35,7 +36,7 @@ async fn exists(name: &str) -> Result<bool, LabError> {
     Ok(!images.trim().is_empty())
 }
 
-async fn build(name: &str) -> Result<(), LabError> {
+async fn build(name: &str, packages: &str) -> Result<(), LabError> {
     if !prerequisites::is_root() {
         return Err(LabError::NotRoot { what: "the lab's host image".to_owned() });
     }
@@ -44,15 +45,15 @@ async fn build(name: &str) -> Result<(), LabError> {
     tracing::info!("building the host image `{name}`; this takes about a minute, once");
     let work = cache::workbench()?;
     let root = work.path().join("root");
-    bootstrap(&root).await?;
+    bootstrap(&root, packages).await?;
     Process::new("chroot").arg(&root).args(["sh", "-s"]).input(FINISH).output().await?;
     import(&root, &work.path().join("root.tar"), name).await
 }
 
-async fn bootstrap(root: &Path) -> Result<(), LabError> {
+async fn bootstrap(root: &Path, packages: &str) -> Result<(), LabError> {
     Process::new("debootstrap")
         .args(["--variant=minbase", &format!("--keyring={}", debian::KEYRING)])
-        .arg(format!("--include={PACKAGES}"))
+        .arg(format!("--include={packages}"))
         .arg(SUITE)
         .arg(root)
         .arg(debian::mirror().await)

@@ -1,7 +1,7 @@
 //! The lab's inventory, as the operator of a Kubespray cluster has it, and what OpenSSH needs.
 
 use super::state::{Host, Role, State, write};
-use super::{LabError, Layout, Spec};
+use super::{LabError, Layout, Spec, kubespray};
 use std::path::Path;
 
 /// The directories and files that describe how to reach the lab.
@@ -15,6 +15,12 @@ pub(super) fn write_all(directory: &Path, state: &State) -> Result<(), LabError>
         let inventory = directory.join(name);
         let groups = inventory.join("group_vars/all");
         std::fs::create_dir_all(&groups).map_err(LabError::file("make", &groups))?;
+        if state.spec.kubespray.is_some() {
+            let hosts = kubespray::inventory::hosts_file(state, bastion);
+            write(&inventory.join("inventory.ini"), &hosts)?;
+            write(&groups.join("lab.yml"), &variables)?;
+            continue;
+        }
         let (name, text) = match state.spec.layout {
             Layout::Rke1 => ("cluster.yml", cluster_file(directory, state, bastion)),
             Layout::K0s => ("k0sctl.yaml", k0sctl_file(directory, state, bastion)),
@@ -62,7 +68,8 @@ fn with_host(text: &str, line: &str) -> String {
     }
 }
 
-fn host_line(spec: &Spec, host: &Host) -> String {
+/// A host with its variables, as a line of an INI inventory.
+pub(super) fn host_line(spec: &Spec, host: &Host) -> String {
     let Host { name, address, .. } = host;
     let six = if spec.ipv6 { "6" } else { "" };
     let line = format!("{name} ansible_host={address} ip{six}={address} access_ip{six}={address}");
@@ -72,14 +79,22 @@ fn host_line(spec: &Spec, host: &Host) -> String {
     format!("{line} etcd_member_name={}\n", host.member_name())
 }
 
+/// The section of an INI inventory that names the bastion.
+pub(super) fn bastion_group(state: &State) -> String {
+    let bastion = state.hosts.iter().find(|host| host.role == Role::Bastion);
+    bastion.map_or_else(String::new, |host| {
+        format!("\n[bastion]\n{} ansible_host={}\n", host.name, host.address)
+    })
+}
+
 /// `inventory.ini`, with the bastion in front or reaching every host directly.
 fn hosts_file(state: &State, bastion: bool) -> String {
     let mut text = String::from("[all]\n");
     for host in state.hosts.iter().filter(|host| !host.role.is_in_front()) {
         text += &host_line(&state.spec, host);
     }
-    for host in state.hosts.iter().filter(|host| bastion && host.role == Role::Bastion) {
-        text += &format!("\n[bastion]\n{} ansible_host={}\n", host.name, host.address);
+    if bastion {
+        text += &bastion_group(state);
     }
     for host in state.hosts.iter().filter(|host| host.role == Role::Balancer) {
         text += &format!("\n[lb]\n{} ansible_host={}\n", host.name, host.address);

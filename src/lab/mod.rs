@@ -3,7 +3,7 @@
 //! ```text
 //!  this machine ──ssh──► bastion ──ssh──► node1 … nodeN      one Docker network, fixed addresses
 //!                                         systemd, sshd, sudo; etcd as Kubespray lays it out;
-//!                                         Kubernetes on it where wanted ([`kube`])
+//!                                         Kubernetes on it where wanted ([`kube`], [`kubespray`])
 //! ```
 //!
 //! [`Lab::up`] boots one, [`Lab::inflict`] breaks a host, [`Lab::down`] leaves nothing. Whatever
@@ -26,6 +26,7 @@ mod image;
 mod inventory;
 mod keys;
 mod kube;
+mod kubespray;
 #[expect(clippy::module_inception, reason = "the lab itself is one of the lab's nouns")]
 mod lab;
 mod member;
@@ -50,7 +51,9 @@ pub use kube::programs as kubernetes_programs;
 pub use lab::Lab;
 pub use process::Finished;
 pub use programs::need as etcd_programs;
-pub use spec::{DataDirectory, EtcdVersion, Kubernetes, KubernetesVersion, Layout, Runtime, Spec};
+pub use spec::{
+    DataDirectory, EtcdVersion, Kubernetes, KubernetesVersion, Kubespray, Layout, Runtime, Spec,
+};
 pub use state::{Groups, Host, Role};
 pub use status::{HostStatus, render as render_status};
 pub use writer::{Operation, Writer};

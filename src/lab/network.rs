@@ -40,6 +40,11 @@ impl Subnet {
         numbers.map(|numbers| Self { numbers, ipv6 }).ok_or_else(wrong)
     }
 
+    /// This machine's address.
+    pub(super) fn gateway(&self) -> String {
+        self.address(1)
+    }
+
     /// The bastion's address.
     pub(super) fn bastion(&self) -> String {
         self.address(Self::BASTION)

@@ -143,6 +143,15 @@ pub struct Kubernetes {
     pub haproxy: bool,
 }
 
+/// The Kubespray that builds a lab's cluster.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Kubespray {
+    /// A Git checkout of it.
+    pub checkout: PathBuf,
+    /// Whether the cluster follows its hardening guide, and has OIDC and a kubeadm patch.
+    pub hardened: bool,
+}
+
 /// A lab to boot.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[expect(clippy::struct_excessive_bools, reason = "each is an option of `lab up`")]
@@ -166,6 +175,9 @@ pub struct Spec {
     /// Whether it has kube-proxy, Flannel, CoreDNS, metrics-server and local-path-provisioner.
     #[serde(default)]
     pub addons: bool,
+    /// Set if Kubespray installs etcd and Kubernetes, and not the lab itself.
+    #[serde(default)]
+    pub kubespray: Option<Kubespray>,
     /// How many fresh hosts beside them.
     pub spare: usize,
     /// Which etcd.
@@ -198,6 +210,7 @@ impl Spec {
             kubernetes_version: KubernetesVersion::default(),
             runtime: Runtime::default(),
             addons: false,
+            kubespray: None,
             spare: 0,
             etcd_version: EtcdVersion::default(),
             data: DataDirectory::Plain,
@@ -270,13 +283,7 @@ impl Spec {
             let reason = "Kubernetes 1.20 runs on containerd here; leave `--runtime` out";
             return Err(LabError::invalid(reason));
         }
-        let platform = (self.kubernetes_version, self.runtime, self.layout);
-        let is_default = platform == (KubernetesVersion::V1_36, Runtime::Containerd, Layout::Host);
-        if self.addons && (kubernetes.is_none() || !is_default || self.ipv6) {
-            let reason =
-                "`--addons` needs `--flavour kube` with Kubernetes 1.36, containerd and IPv4";
-            return Err(LabError::invalid(reason));
-        }
+        self.check_installer()?;
         if self.layout.is_foreign() && self.events {
             let reason = "only Kubespray has an etcd for events; leave `--events` out";
             return Err(LabError::invalid(reason));
@@ -295,6 +302,40 @@ impl Spec {
         }
         if let DataDirectory::Sized(size) = &self.data {
             check_size(size)?;
+        }
+        Ok(())
+    }
+
+    /// Refuses the options that the add-ons and Kubespray are not set up for.
+    fn check_installer(&self) -> Result<(), LabError> {
+        let option = match (&self.kubespray, self.addons) {
+            (Some(_), _) => "--kubespray",
+            (None, true) => "--addons",
+            (None, false) => return Ok(()),
+        };
+        let platform = (self.kubernetes_version, self.runtime, self.layout);
+        let is_default = platform == (KubernetesVersion::V1_36, Runtime::Containerd, Layout::Host);
+        let Some(kubernetes) = self.kubernetes.as_ref().filter(|_| is_default && !self.ipv6) else {
+            return Err(LabError::invalid(format!(
+                "`{option}` needs `--flavour kube` with Kubernetes 1.36, containerd and IPv4"
+            )));
+        };
+        let Some(checkout) = self.kubespray.as_ref().map(|one| &one.checkout) else {
+            return Ok(());
+        };
+        let unsupported = [
+            ("--etcd", ![0, kubernetes.control_plane].contains(&self.etcd)),
+            ("--haproxy", kubernetes.haproxy),
+            ("--addons", self.addons),
+            ("--events", self.events),
+            ("--sudo-password", self.sudo_password),
+        ];
+        if let Some((other, _)) = unsupported.iter().find(|(_, given)| *given) {
+            return Err(LabError::invalid(format!("`{other}` does not work with `{option}`")));
+        }
+        if !["cluster.yml", ".git"].iter().all(|name| checkout.join(name).exists()) {
+            let path = checkout.display();
+            return Err(LabError::invalid(format!("`{path}` is not a Git checkout of Kubespray")));
         }
         Ok(())
     }

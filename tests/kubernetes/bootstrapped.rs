@@ -29,19 +29,8 @@ fn at_once(cluster: &Rehearsal, backup: &str) {
     cluster.rrecover(&bootstrap).exits(0).says("VERIFIED").says("3 of 3 API servers ready");
 }
 
-/// Takes a backup, opens it, loses every control plane, and lets `bring_back` do so with the playbook's variable
-/// `backup=…`.
-pub(crate) async fn lose_all(tag: &str, spec: Spec, bring_back: impl Fn(&Rehearsal, &str)) {
-    let mut cluster = Rehearsal::with(tag, spec).await;
-    let all = ["node1", "node2", "node3", "node4"];
-    cluster.wait_ready(&all).await.unwrap();
-    cluster.kubectl("node1", "create secret generic before --from-literal=a=b").await.unwrap();
-    cluster.runs_pod("node1", "before", "node4").await;
-    let before = known(&cluster).await;
-    // A container that is started anew is another process.
-    let process = "pgrep -fxn '/bin/busybox sleep 9999'";
-    let pod = cluster.on("node4", process).await;
-
+/// Takes a backup and opens it. Returns the store, and the playbook's variable `backup=…`.
+pub(crate) fn back_up(cluster: &Rehearsal) -> (tempfile::TempDir, String) {
     let (keys, store) = (Keys::new(), tempfile::tempdir().unwrap());
     let place = ["--store", store.path().to_str().unwrap(), "--cluster", "lab"];
     let file = |name: &str| keys.file(name).display().to_string();
@@ -57,12 +46,27 @@ pub(crate) async fn lose_all(tag: &str, spec: Spec, bring_back: impl Fn(&Rehears
     let opened = store.path().join("opened").display().to_string();
     let fetch = ["backup", "fetch", "--signer", &file("ours.ssh.pub"), "--identity", &file("ours")];
     cluster.here(&[&fetch[..], &["--into", &opened], &place].concat()).exits(0);
+    (store, format!("backup={opened}"))
+}
 
+/// Takes a backup, opens it, loses every control plane, and lets `bring_back` do so with the playbook's variable
+/// `backup=…`.
+pub(crate) async fn lose_all(tag: &str, spec: Spec, bring_back: impl Fn(&Rehearsal, &str)) {
+    let mut cluster = Rehearsal::with(tag, spec).await;
+    let all = ["node1", "node2", "node3", "node4"];
+    cluster.wait_ready(&all).await.unwrap();
+    cluster.kubectl("node1", "create secret generic before --from-literal=a=b").await.unwrap();
+    cluster.runs_pod("node1", "before", "node4").await;
+    let before = known(&cluster).await;
+    // A container that is started anew is another process.
+    let process = "pgrep -fxn '/bin/busybox sleep 9999'";
+    let pod = cluster.on("node4", process).await;
+
+    let (_store, backup) = back_up(&cluster);
     for host in ["node1", "node2", "node3"] {
         cluster.inflict(host, Fault::Replace).await.unwrap();
     }
     cluster.recover(&[]).exits(3);
-    let backup = format!("backup={opened}");
     bring_back(&cluster, &backup);
 
     cluster.wait_ready(&all).await.unwrap();

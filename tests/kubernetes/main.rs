@@ -27,6 +27,7 @@ mod diagnosed;
 mod faults;
 mod followed;
 mod killed;
+mod kubespray;
 mod like_peers;
 mod lone_control_plane;
 mod lone_worker;

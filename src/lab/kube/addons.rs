@@ -3,7 +3,6 @@
 
 use super::super::host::{container, here_document, script};
 use super::super::process::Process;
-use super::super::state::{Host, Role};
 use super::super::{Lab, LabError, Spec, cache};
 use super::artefacts::{IMAGE_FUNCTIONS, make_images};
 use super::install::load_images;
@@ -36,21 +35,18 @@ impl Addons {
         let kubernetes = spec.kubernetes_version.release().version;
         let name = format!("addons-{}", cache::key(&[kubernetes, &RELEASES.concat(), BUILD]));
         let built = cache::need(&name, async |place| build(kubernetes, place).await).await?;
-        let pack = async |place: &Path| {
-            let out = cache::workbench()?;
-            make_images(host_image, IMAGES, &[], &[(&built, "/addons")], out.path()).await?;
-            std::fs::rename(out.path(), place).map_err(LabError::file("write", place))
+        let pack = async |out: &Path| {
+            make_images(host_image, IMAGES, &[], &[(&built, "/addons")], out).await
         };
         let key = cache::key(&[IMAGE_FUNCTIONS, IMAGES, host_image]);
-        let packed = cache::need(&format!("{name}-images-{key}"), pack).await?;
+        let packed = cache::filled(&format!("{name}-images-{key}"), pack).await?;
         Ok(Self { manifests: built.join("manifests"), images: packed.join("addons.tar") })
     }
 
     /// Installs them in a running cluster, and waits until all of them serve.
     pub(in super::super) async fn install(&self, lab: &Lab) -> Result<(), LabError> {
         tracing::info!("installing the add-ons");
-        let is_node = |host: &&Host| matches!(host.role, Role::ControlPlane | Role::Worker);
-        let mut nodes = lab.hosts().iter().filter(is_node);
+        let mut nodes = lab.hosts().iter().filter(|host| host.role.is_node());
         let load = |host| load_images(&lab.state.spec, host, self.images.clone());
         try_join_all(nodes.clone().map(load)).await?;
         let Some(first) = nodes.next() else { return Ok(()) };

@@ -35,6 +35,11 @@ const MAKE: Duration = Duration::from_secs(600);
 pub(in super::super) struct Artefacts(PathBuf);
 
 impl Artefacts {
+    /// Where the archives are.
+    pub(in super::super) fn directory(&self) -> &Path {
+        &self.0
+    }
+
     /// An archive of files, rooted at `/`.
     pub(super) fn host(&self) -> PathBuf {
         self.0.join("host.tar")

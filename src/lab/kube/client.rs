@@ -46,7 +46,7 @@ impl Lab {
     }
 
     /// Waits until the API server of each of these hosts says that it is ready.
-    pub(super) async fn wait_api_servers(&self, hosts: &[&Host]) -> Result<(), LabError> {
+    pub(in super::super) async fn wait_api_servers(&self, hosts: &[&Host]) -> Result<(), LabError> {
         for host in hosts {
             let answers = async {
                 while !self.host_status(&host.name).await?.api_answers {
