@@ -19,7 +19,9 @@ printf '%s\n' "$only" | while IFS= read -r path; do
 		exit 3
 	fi
 done
-find . -type f -path '*bin/*' | while IFS= read -r path; do
+
+# Only the binaries that a host needs: others, such as a plugin's BPF objects, are no reason to refuse.
+find . -type f \( -name kubelet -o -name etcd -o -name 'k[03]s' -o -name rke2 \) | while IFS= read -r path; do
 	need_own_architecture "${path#.}" "$(architecture "$path")"
 done
 
