@@ -20,10 +20,9 @@ printf '%s\n' "$only" | while IFS= read -r path; do
 	fi
 done
 
-# Only the binaries that a host needs: others, such as a plugin's BPF objects, are no reason to refuse.
-find . -type f \( -name kubelet -o -name etcd -o -name 'k[03]s' -o -name rke2 \) | while IFS= read -r path; do
-	need_own_architecture "${path#.}" "$(architecture "$path")"
-done
+# The largest binary decides: another one, such as a plugin's BPF object, is no reason to refuse.
+largest=$(find . -type f -path '*bin/*' -exec ls -S {} + | sed -n 1p)
+[ -z "$largest" ] || need_own_architecture "${largest#.}" "$(architecture "$largest")"
 
 same() {
 	if [ -L ".$1" ]; then
