@@ -89,8 +89,7 @@
   vars:
     trust: new
 
-# They accept the old CAs until their watch of extension-apiserver-authentication works again, which the new token and the
-# restart of the API servers have ended.
+# They accept the old CAs until they read extension-apiserver-authentication again.
 - name: Restart aggregated API servers
   hosts: "{{ [cluster.kube.coordinator] if cluster.kube.authority.nodes else [] }}"
   gather_facts: false
