@@ -40,7 +40,9 @@ async fn microshift_comes_back() {
     let taken = "systemd-run --quiet --unit other openssl s_server -accept 6443 -nocert";
     lab.exec("node1", &format!("{taken} && {START}")).await.unwrap();
     lab.rrecover(&["diagnose"]).exits(0).says("address already in use");
-    lab.exec("node1", "systemctl stop other && systemctl restart microshift").await.unwrap();
+    // By now it may have crashed so often that systemd refuses to start it.
+    let freed = "systemctl stop other microshift && systemctl reset-failed microshift";
+    lab.exec("node1", &format!("{freed} && systemctl start microshift")).await.unwrap();
     lab.assert_keys("node1").await;
 
     lab.inflict("node1", Fault::Stop).await.unwrap();
