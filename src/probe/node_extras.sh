@@ -17,8 +17,9 @@ property() { systemctl show "$1" --property="$2" 2>/dev/null | sed -n "s/^$2=//p
 
 # The paths on standard input that belong to no package.
 unpackaged() {
-	while IFS= read -r path; do
-		grep -qsxF -e "$path" /var/lib/dpkg/info/*.list || rpm --quiet -qf "$path" 2>/dev/null || printf '%s\n' "$path"
+	paths=$(cat)
+	printf '%s\n' "$paths" | grep -vxF -e "$(grep -hsxF -e "$paths" /var/lib/dpkg/info/*.list)" | while IFS= read -r path; do
+		rpm --quiet -qf "$path" 2>/dev/null || printf '%s\n' "$path"
 	done
 }
 

@@ -7,8 +7,9 @@ use crate::cluster::layout::{Layout, parent};
 use crate::cluster::status::{ClusterStatus, Reach};
 use crate::error::Failure;
 use crate::plan::{Plan, PlannedPlay, Settled};
-use crate::steps::needs::{CHECKS, Need, needs};
+use crate::steps::needs::{CHECKS, NOTE, Need, needs};
 use crate::transport::{Command, Output, Pool, quote};
+use futures_util::future::join_all;
 use futures_util::stream::{self, StreamExt as _};
 use indexmap::IndexSet;
 use std::collections::{BTreeMap, BTreeSet};
@@ -45,14 +46,17 @@ impl Run {
         all.retain(|host, _| reached(host));
         // What a host has before it is rebuilt says nothing.
         let is_rebuilt = |host: &str| planned.decision.rebuild.iter().any(|one| one.host == host);
-        let mut surveys = BTreeMap::new();
+        let mut surveys = Vec::new();
         for need in all.values().flatten().collect::<BTreeSet<_>>() {
             let Some((peer, script)) = need.survey() else { continue };
             if reached(&peer.to_owned()) && !is_rebuilt(peer) {
-                let output = output(pool, peer, self.script(peer, planned)? + &script).await;
-                surveys.extend(output.filter(Output::success).map(|it| (need, it.stdout_text())));
+                let output = output(pool, peer, self.script(peer, planned)? + &script);
+                surveys.push(async move {
+                    output.await.filter(Output::success).map(|it| (need, it.stdout_text()))
+                });
             }
         }
+        let surveys: BTreeMap<_, _> = join_all(surveys).await.into_iter().flatten().collect();
         let check = |need| Need::check(need, surveys.get(need).map_or("", String::as_str));
         let mut checks = Vec::new();
         for (host, needs) in &all {
@@ -60,7 +64,18 @@ impl Run {
             checks.push(missing(pool, host, self.script(host, planned)? + &lines));
         }
         let missing: Vec<_> = stream::iter(checks).buffered(MOST_AT_ONCE).collect().await;
-        let causes = missing.concat();
+        let (mut causes, mut notes) = (Vec::new(), BTreeMap::<_, Vec<&str>>::new());
+        for (host, lines) in all.keys().zip(&missing) {
+            for line in lines {
+                match line.strip_prefix(NOTE) {
+                    Some(note) => notes.entry(note).or_default().push(host),
+                    None => causes.push(format!("{host}: {line}")),
+                }
+            }
+        }
+        for (note, hosts) in notes {
+            self.notice(&format!("{} {note}", hosts.join(", ")));
+        }
         if causes.is_empty() {
             return Ok(());
         }
@@ -118,13 +133,9 @@ fn needs_of(plan: &Plan) -> BTreeMap<String, BTreeSet<Need>> {
 }
 
 /// What a host lacks, a line each. A host that does not answer is left to the steps, which say so.
-async fn missing(pool: &Pool, host: &str, script: String) -> Vec<String> {
+async fn missing(pool: &Pool, host: &str, script: String) -> IndexSet<String> {
     let said = output(pool, host, script).await.map(|it| it.stdout_text()).unwrap_or_default();
-    said.lines()
-        .collect::<IndexSet<_>>()
-        .into_iter()
-        .map(|line| format!("{host}: {line}"))
-        .collect()
+    said.lines().map(str::to_owned).collect()
 }
 
 /// Runs a script as the user of the steps; `None` if the host does not answer.

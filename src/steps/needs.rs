@@ -5,7 +5,7 @@
 //! that would refuse a recovery that works.
 
 use super::kubeadm::SHARED_FILES;
-use crate::probe::NODE_PARTS;
+use crate::probe::{NODE_EXTRAS, NODE_PARTS, SYSCTLS};
 use crate::transport::quote;
 use serde_json::{Map, Value};
 
@@ -43,6 +43,13 @@ pub(crate) enum Need {
     },
     /// The files that control planes share, on the one that this host gets them from.
     SharedFiles(String),
+    /// What a peer has beyond its packages, and is not copied. Its absence is only a [`NOTE`].
+    Uncopied {
+        /// That host.
+        peer: String,
+        /// Whether this host becomes a worker.
+        worker: bool,
+    },
 }
 
 /// The needs of a step on the task's host, and on other hosts by name. `args` are empty if they are not known yet.
@@ -76,9 +83,12 @@ pub(crate) fn needs(module: &str, args: &Map<String, Value>) -> Vec<(Option<Stri
             let dest = text("dest").map(|path| Need::Creatable(path.to_owned()));
             dest.into_iter().chain([Binary("openssl")]).collect()
         }
-        "kube_install" => Vec::from_iter(
-            text("from").map(|peer| Need::LikeNode { peer: peer.to_owned(), docker: is("docker") }),
-        ),
+        "kube_install" => Vec::from_iter(text("from").map(str::to_owned).map(|peer| {
+            if is("extras") {
+                return Need::Uncopied { peer, worker: is("proxy") };
+            }
+            Need::LikeNode { peer, docker: is("docker") }
+        })),
         "kubeadm" if text("state") == Some("joined") => {
             let peer = text("api_host").filter(|_| is("control_plane"));
             let shared = peer.map(|peer| Need::SharedFiles(peer.to_owned()));
@@ -116,6 +126,10 @@ impl Need {
             Self::SharedFiles(peer) => {
                 Some((peer, format!("control_plane=yes\n(\n{SHARED_FILES}) | missing_files")))
             }
+            Self::Uncopied { peer, worker } => {
+                let proxy = if *worker { "yes" } else { "no" };
+                Some((peer, format!("proxy={proxy}\n{SYSCTLS}{NODE_EXTRAS}")))
+            }
             _ => None,
         }
     }
@@ -142,9 +156,14 @@ impl Need {
             Self::SharedFiles(peer) => {
                 format!("need_shared_files {} {}", quote(peer), quote(survey))
             }
+            Self::Uncopied { peer, .. } => {
+                format!("note_uncopied {} {}", quote(peer), quote(survey))
+            }
         }
     }
 }
 
 /// Shell that defines the functions of [`Need::check`]. It follows a layout's script.
 pub(crate) const CHECKS: &str = include_str!("needs.sh");
+/// What begins a line of [`Need::check`] that is shown with the plan, and refuses nothing.
+pub(crate) const NOTE: &str = "note: ";

@@ -91,3 +91,9 @@ need_shared_files() {
 		[ -z "$path" ] || echo "a control plane needs $path, which is missing on $1"
 	done
 }
+
+# note_uncopied PEER EXTRAS: the output of node_extras.sh on that peer.
+note_uncopied() {
+	files=$(printf '%s\n' "$2" | sed -n 's/^other	//p' | missing_files | sed 's/^/, /' | tr -d '\n')
+	[ -z "$files" ] || echo "note: will not get these files of $1: ${files#, }"
+}
