@@ -12,6 +12,8 @@ use crate::distribution::shell;
 use crate::transport::{Connection, RunAs, TransportError, quote};
 use futures_util::future::join_all;
 use indexmap::IndexMap;
+use std::collections::BTreeMap;
+use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
 const SCRIPT: &str = include_str!("kube.sh");
@@ -21,6 +23,9 @@ const RUNTIMES: [&str; 3] = ["containerd", "crio", "docker"];
 
 /// The clients of runtimes.
 const CLIENTS: [&str; 4] = ["crictl", "nerdctl", "ctr", "docker"];
+
+/// By host, the section `versions` of its last probe. The script checks whether that still holds.
+static VERSIONS: Mutex<BTreeMap<String, String>> = Mutex::new(BTreeMap::new());
 
 /// Looks at a host's part of Kubernetes. `api_servers` are `host:port`.
 pub(super) async fn look(
@@ -33,6 +38,8 @@ pub(super) async fn look(
     let (kube, etcd) = paths;
     let port = kube.port.to_string();
     let patience = (limits.host.as_secs() / 2).max(2).to_string();
+    let versions = || VERSIONS.lock().unwrap_or_else(PoisonError::into_inner);
+    let known = versions().remove(connection.host()).unwrap_or_default();
     let parameters = [
         &kube.config_dir,
         &kube.manifest_dir,
@@ -42,6 +49,7 @@ pub(super) async fn look(
         &etcd.cert_dir,
         &etcd.data_dir,
         &patience,
+        &known,
     ];
     let words = parameters.map(|text| quote(text)).join(" ");
     let text = format!(
@@ -59,6 +67,9 @@ pub(super) async fn look(
         return Err(too_slow(&answer.unanswered));
     }
     let host = read(&answer.text).map_err(|error| error.to_string())?;
+    if let Ok(sections) = Sections::parse(&answer.text) {
+        versions().insert(connection.host().to_owned(), sections.lines("versions").concat());
+    }
     Ok(KubeHost { reaches, ..host })
 }
 

@@ -1,12 +1,12 @@
 #!/bin/sh
 # Looks at Kubernetes on this host and writes nothing, not even a temporary file.
-# Parameters: CONFIG_DIR MANIFEST_DIR CERT_DIR BIN_DIR PORT ETCD_CERT_DIR DATA_DIR SECONDS
-# The last is what a question to the API server may take.
+# Parameters: CONFIG_DIR MANIFEST_DIR CERT_DIR BIN_DIR PORT ETCD_CERT_DIR DATA_DIR SECONDS VERSIONS
+# SECONDS is what a question to the API server may take; VERSIONS is the section `versions` of an earlier probe.
 #
 # Stands behind script.sh, and prints sections as host.sh does. Of files that hold keys only certificates are printed.
 : outputs "${certs-} ${etcd_certs-} ${kubelet-}"
 
-config=$1 manifests=$2 certs=$3 port=$5 etcd_certs=$6 data=$7 patience=$8 kubelet=/var/lib/kubelet
+config=$1 manifests=$2 certs=$3 port=$5 etcd_certs=$6 data=$7 patience=$8 known=${9-} kubelet=/var/lib/kubelet
 PATH=$4:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin:$PATH:/opt/bin
 LC_ALL=C
 export PATH LC_ALL
@@ -40,16 +40,28 @@ for one in $other_kubelet_units; do
 	[ "$state" = absent ] || printf '|kubelet %s\n' "$state"
 done
 
+# version_of BINARY ARGUMENT...: sets `version`. These binaries are slow to start, so only a changed file is asked again.
+versions=
+version_of() {
+	file=$1:$(stat -L -c %i:%s:%Z "$(command -v "$1")" 2>/dev/null || echo $$)
+	case $known in
+	*"$file="*) version=${known#*"$file="} && version=${version%% *} ;;
+	*) version=$(timeout 2 "$@" 2>/dev/null | sed 's/.* v//; s/^v//') ;;
+	esac
+	[ -z "$version" ] || versions="$versions $file=$version"
+}
 section tools
 for one in kubelet kubeadm kubectl crictl nerdctl ctr docker; do
 	command -v "$one" >/dev/null 2>&1 || continue
 	case $one in
-	kubelet) version=$(timeout 2 kubelet --version 2>/dev/null | sed 's/.* v//') ;;
-	kubeadm) version=$(timeout 2 kubeadm version -o short 2>/dev/null | sed 's/^v//') ;;
+	kubelet) version_of kubelet --version ;;
+	kubeadm) version_of kubeadm version -o short ;;
 	*) version= ;;
 	esac
 	printf '|%s %s\n' "$one" "$version"
 done
+section versions
+printf '|%s\n' "$versions"
 
 section binaries
 for one in kubelet kubeadm kubectl; do
@@ -166,7 +178,8 @@ if [ -n "$found" ] && [ -n "$kubeconfig" ] && command -v kubectl >/dev/null 2>&1
 '{{range .status.addresses}}{{if eq .type "InternalIP"}}{{.address}} {{end}}{{end}}'$tab'{{.status.nodeInfo.kubeletVersion}}{{"\n"}}{{end}}'
 	csr_template='{{range .items}}{{if not .status.conditions}}pending{{"\n"}}{{end}}{{end}}'
 	section api
-	ready=$(ask get --raw "/$health?verbose")
+	# That check repeats the check `etcd`, and without quorum each takes two seconds.
+	ready=$(ask get --raw "/$health?verbose&exclude=etcd-readiness")
 	printf '%s\n' "$?" "$ready" | lines
 	# One that does not answer at all is not asked again, nor one without etcd: each question would hang.
 	case $ready in

@@ -120,3 +120,21 @@ async fn a_file_that_ends_in_the_middle_of_a_line_hides_no_other() {
     assert_eq!(host.kubelet_server.as_deref(), Some("https://localhost:6443"));
     assert_eq!(host.api_server_version, "1.36.3");
 }
+
+/// The kubelet is a stand-in that counts its starts.
+#[tokio::test]
+async fn a_binary_is_asked_for_its_version_again_only_after_it_has_changed() {
+    let directory = tempfile::tempdir().unwrap();
+    let bin_dir = directory.path().display().to_string();
+    let (kube, etcd) = (KubePaths::default(), EtcdPaths { bin_dir, ..EtcdPaths::default() });
+    let (here, limits) = (LocalConnection::new("upgraded"), super::ProbeLimits::patient());
+    for version in ["1.35.10", "1.36.3"] {
+        let script = format!("#!/bin/sh\nprintf x >>\"$0.starts\"; echo Kubernetes v{version}");
+        crate::testing::write_script(directory.path().join("kubelet"), &script);
+        for _ in 0..2 {
+            let host = look(&here, None, (&kube, &etcd), &[], &limits).await.unwrap();
+            assert_eq!(host.tools["kubelet"], version);
+        }
+    }
+    assert_eq!(std::fs::read_to_string(directory.path().join("kubelet.starts")).unwrap(), "xx");
+}

@@ -91,7 +91,8 @@ fn all_too_busy(status: &ClusterStatus) -> bool {
 }
 
 /// Whether somebody was too busy to answer in time and is asked once more: a host that let us in, or
-/// API servers that run, when not one of them says that it is ready and lists the components.
+/// API servers that run, when not one of them says that it is ready and lists the components. While etcd says that it
+/// has no leader, none can be ready.
 fn too_slow(status: &ClusterStatus) -> bool {
     let kubes = || status.hosts.values().filter_map(HostStatus::kube);
     let ready = |kube: &KubeHost| {
@@ -99,8 +100,11 @@ fn too_slow(status: &ClusterStatus) -> bool {
         api.failing.is_empty() && api.components.iter().all(|all| all.unchecked.is_none())
     };
     let runs = |kube: &KubeHost| kube.processes.contains_key("kube-apiserver");
+    let members =
+        status.hosts.values().filter_map(|host| host.etcd.as_ref()?.own_view.as_ref().ok());
+    let leaderless = members.map(|view| view.leader).max() == Some(None);
     status.hosts.values().any(|host| matches!(host.kube, Some(Err(_))))
-        || (kubes().any(runs) && !kubes().any(ready))
+        || (!leaderless && kubes().any(runs) && !kubes().any(ready))
 }
 
 impl Session {
