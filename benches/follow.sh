@@ -1,14 +1,14 @@
 #!/bin/sh
-# `backup follow` under 1,000 writes a second of 1 KiB each, from `etcdctl check perf`: how far it is behind, and its memory.
+# `backup follow` under 1,000 writes a second of 1 KiB each: how far it is behind, and its memory.
 # Then the time and the memory of replaying a tenth of those writes, and all of them.
 #
-#   benches/follow.sh [RRECOVER]
+#   benches/follow.sh RRECOVER WRITER
 #
-# It boots a lab of its own and removes it.
+# WRITER is built from writer.rs. It boots a lab of its own and removes it.
 set -eu
 cd "$(dirname "$0")/.."
 
-rrecover=$(realpath "${1:-target/release/rrecover}")
+rrecover=$(realpath "$1") writer=$(realpath "$2") count=200000
 timer=$(sh tests/tools/debian.sh time bookworm time time)/time
 work=$(mktemp -d "${BENCH_DIR:-/var/tmp}/rrecover-bench.XXXXXX")
 lab=bench-$$ follower=''
@@ -50,22 +50,17 @@ follower=$!
 caught_up
 first=$(metric stored_revision) behind=0
 
-ssh -F "$work/lab/ssh_config" node1 sudo sh -s >"$work/load" 2>&1 <<'END' &
-set -a
-. /etc/etcd.env
-etcdctl check perf --load m
-END
-load=$! end=$(($(date +%s) + 55))
+url=$(ssh -F "$work/lab/ssh_config" node1 sudo sed -n s/^ETCD_ADVERTISE_CLIENT_URLS=//p /etc/etcd.env)
+"$timer" -o "$work/took" -f %e "$writer" "$url" "$work/lab/pki" $count &
+load=$!
 while kill -0 "$load" 2>/dev/null; do
 	age=$(($(date -r "$work/metrics" +%s) - $(metric restorable)))
 	behind=$((age > behind ? age : behind))
-	[ "$(date +%s)" -gt "$end" ] || steady=$(memory)
 	sleep 1
 done
+wait "$load"
 caught_up
-count=$(($(metric stored_revision) - first - 1))
-echo "$count writes, $(grep -ao '[0-9]* writes/s' "$work/load"): at most $behind s behind," \
-	"$steady MiB; $(memory) MiB when all are deleted in one revision"
+echo "$count writes in $(cat "$work/took") s: at most $behind s behind, $(memory) MiB"
 
 for writes in $((count / 10)) "$count"; do
 	PATH="$work/bin:$PATH" "$timer" -o "$work/took" -f '%e %M' "$rrecover" backup fetch --identity "$work/key" \
