@@ -29,11 +29,16 @@ struct Storage {
 
 impl Storage {
     fn start() -> Self {
+        Self::run("moto_server", &[])
+    }
+
+    fn run(program: &str, arguments: &[&str]) -> Self {
         let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/tools/storage.sh");
         let programs = PathBuf::from(said(Command::new("sh").arg(script)));
         let port = free_port();
         let process = Process::start(
-            Command::new(programs.join("moto_server"))
+            Command::new(programs.join(program))
+                .args(arguments)
                 .args(["-H", "127.0.0.1", "-p", &port.to_string()])
                 .stdout(Stdio::null())
                 .stderr(Stdio::null()),
@@ -64,16 +69,19 @@ fn access(settings: &[(&str, &str)], outage: Duration) -> Access {
     Access { settings, outage }
 }
 
-/// The backups of `prod`, behind this port.
-fn s3(port: u16, outage: Duration) -> Store {
-    let endpoint = format!("http://127.0.0.1:{port}");
-    let settings = [
-        ("AWS_ENDPOINT", endpoint.as_str()),
+fn s3_settings(endpoint: &str) -> [(&str, &str); 4] {
+    [
+        ("AWS_ENDPOINT", endpoint),
         ("AWS_ALLOW_HTTP", "true"),
         ("AWS_ACCESS_KEY_ID", "us"),
         ("AWS_SECRET_ACCESS_KEY", "sesame"),
-    ];
-    Store::with("s3://backups/kept/here", "prod", &access(&settings, outage)).unwrap()
+    ]
+}
+
+/// The backups of `prod`, behind this port.
+fn s3(port: u16, outage: Duration) -> Store {
+    let access = access(&s3_settings(&format!("http://127.0.0.1:{port}")), outage);
+    Store::with("s3://backups/kept/here", "prod", &access).unwrap()
 }
 
 /// What no compression makes shorter.
@@ -182,6 +190,19 @@ async fn a_storage_that_stays_away_ends_the_backup_and_leaves_none() {
     assert!(error.to_string().contains("the member went away"), "{error}");
     assert_eq!(storage.uploads(), before);
     assert!(store.backups().await.unwrap().is_empty());
+}
+
+/// The server is a stand-in: SeaweedFS locks objects without demanding checksums.
+#[test]
+fn a_bucket_that_demands_checksums_for_object_lock_gets_them() {
+    let storage = Storage::run("python", &["tests/tools/locked_storage.py"]);
+    assert!(!storage.curl(&["-X", "PUT"], "/backups/plain").status().unwrap().success());
+    let home = tempfile::tempdir().unwrap();
+    std::fs::write(home.path().join("hosts.ini"), "[etcd]\nnode1\n").unwrap();
+    let mut init = Command::new(env!("CARGO_BIN_EXE_rrecover"));
+    init.args(["backup", "init", "s3://backups", "-i", "hosts.ini"]).current_dir(&home);
+    init.env("XDG_CONFIG_HOME", home.path()).envs(s3_settings(&storage.url));
+    assert!(said(&mut init).contains("The store `s3://backups` works"));
 }
 
 /// Google's storage takes the requests of S3, for those who come from there.

@@ -246,3 +246,15 @@ async fn the_timers_service_takes_a_backup() {
     let next = lab.exec("node1", "systemctl list-timers --all --no-pager").await.unwrap();
     assert!(next.contains("rrecover-backup.timer"), "{next}");
 }
+
+/// Their installers use these directories where /usr/local is read-only. The binaries are stand-ins.
+#[tokio::test]
+async fn servers_below_opt_are_saved() {
+    let lab = Rehearsal::with("backup-opt", Spec { etcd: 1, ..Spec::new("") }).await;
+    let install = "install -D /bin/true /opt/rke2/bin/rke2 && install -D /bin/true /opt/bin/k3s";
+    lab.exec("node1", install).await.unwrap();
+    let store = tempfile::tempdir().unwrap();
+    let archive = lab.back_up("programs", store.path()).join("node1.programs.tar");
+    let listed = Ran::of(std::process::Command::new("tar").arg("-tf").arg(archive));
+    listed.exits(0).says("opt/rke2/bin/rke2\n").says("opt/bin/k3s\n");
+}

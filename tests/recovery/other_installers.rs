@@ -330,3 +330,26 @@ async fn openshift_3_gets_data_of_etcds_version_2_back() {
     let new = format!("{ETCDCTL2}\netcdctl2 get /new");
     assert_eq!(lab.exec("node1", &new).await.unwrap(), "key\n");
 }
+
+/// A stand-in for RKE2: a real etcd in its directory, which the server's unit leaves running.
+#[tokio::test]
+async fn an_etcd_that_outlives_its_server_is_stopped_before_its_data_moves() {
+    const INSTALL: &str = r"set -e; db=/var/lib/rancher/rke2/server/db
+        systemctl disable --now etcd; mkdir -p $db; mv /var/lib/etcd $db/
+        sed s,/var/lib/etcd,$db/etcd, /etc/etcd.env >/root/env; rm /etc/etcd.env /etc/systemd/system/etcd.service
+        printf '%s\n' [Service] Type=notify NotifyAccess=all KillMode=process EnvironmentFile=/root/env \
+            'ExecStart=sh -c etcd&wait' >/etc/systemd/system/rke2-server.service
+        systemctl daemon-reload; systemctl start rke2-server; systemctl stop rke2-server; pgrep -x etcd";
+    let lab = Rehearsal::with("orphaned", Spec { etcd: 1, ..Spec::new("") }).await;
+    lab.exec("node1", INSTALL).await.unwrap();
+    let groups = "[rke2_servers]\nnode1\n[rke2_cluster:children]\nrke2_servers\n";
+    std::fs::write(lab.inventory_path().join("rke2"), groups).unwrap();
+    std::fs::remove_file(lab.inventory_path().join("group_vars/etcd.yml")).unwrap();
+    let inventory = lab.inventory_path().display().to_string();
+    let aside = "state=aside data_dir=/var/lib/rancher/rke2/server/db/etcd";
+    lab.here(&["exec", "-i", &inventory, "-b", "node1", "-m", "etcd_restore", "--", aside])
+        .exits(0);
+    let moved =
+        "! pgrep -x etcd && ls /var/lib/rancher/rke2/server/db/etcd.rrecover-*/member/snap/db";
+    lab.exec("node1", moved).await.unwrap();
+}

@@ -1,7 +1,8 @@
 use super::*;
 use crate::testing::write_script;
+use std::io::Read as _;
 use std::path::PathBuf;
-use std::process::Command;
+use std::process::{Command, Stdio};
 
 /// As kubeadm writes it, with what an operator may have added.
 const MANIFEST: &str = "\
@@ -205,4 +206,21 @@ fn the_configuration_file_of_k3s_is_read_as_settings() {
     assert_eq!(says("ETCD_CERT_FILE"), "/tls/server-client.crt");
     assert_eq!(says("ETCD_PEER_CERT_FILE"), "/tls/peer-server-client.crt");
     assert_eq!(says("ETCD_SNAPSHOT_COUNT"), "10000");
+}
+
+/// OpenShift's pod runs both. The processes are stand-ins.
+#[test]
+fn a_grpc_proxy_is_not_taken_for_a_member() {
+    let host = Host::new();
+    let etcd = host.place("etcd");
+    write_script(&etcd, "#!/bin/sh\necho; read -r line");
+    for (argument, is_member) in [("grpc-proxy", false), ("--name=one", true)] {
+        let mut command = Command::new(&etcd);
+        command.arg(argument).stdin(Stdio::piped()).stdout(Stdio::piped());
+        let mut process = command.spawn().unwrap();
+        process.stdout.take().unwrap().read_exact(&mut [0]).unwrap();
+        let found = host.says("etcd_processes").lines().any(|id| id == process.id().to_string());
+        process.wait().unwrap();
+        assert_eq!(found, is_member, "{argument}");
+    }
 }
