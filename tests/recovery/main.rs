@@ -29,6 +29,10 @@ mod crash_matrix;
 #[path = "../support/promtool.rs"]
 mod promtool;
 
+#[path = "../../src/testing.rs"]
+#[expect(dead_code, reason = "only its ports are needed")]
+mod testing;
+
 #[path = "../support/witness.rs"]
 mod witness;
 
@@ -65,6 +69,7 @@ mod released;
 mod replayed;
 mod rke1;
 mod rolled_back;
+mod s3;
 mod screen;
 mod second_etcd;
 mod servers;

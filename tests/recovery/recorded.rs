@@ -1,8 +1,9 @@
 //! `backup follow` records every change, and any moment can be restored exactly.
 
 use crate::cut_off::signal;
-use crate::rehearsal::{ALL, Ran, Rehearsal};
+use crate::rehearsal::{ALL, Ran, Rehearsal, Running};
 use crate::rolled_back::client;
+use crate::s3::Seaweed;
 use etcd_client::{
     AlarmAction, AlarmType, Client, DeleteOptions, GetOptions, PutOptions, Txn, TxnOp,
 };
@@ -11,14 +12,15 @@ use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::process::{Child, Command, Stdio};
+use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 use tokio::time::sleep;
 
 slow!(
     a_total_loss_costs_at_most_ten_seconds,
     any_moment_comes_back_although_the_follower_is_killed,
-    an_etcd_with_authentication_is_followed
+    an_etcd_with_authentication_is_followed,
+    ten_minutes_without_the_store_lose_nothing
 );
 
 /// By key: the value, the revisions of its creation and its last change, its version, and its lease.
@@ -99,15 +101,6 @@ async fn state_of(client: &Client) -> State {
         (key, (value, kv.create_revision(), kv.mod_revision(), kv.version(), kv.lease()))
     };
     found.kvs().iter().map(record).collect()
-}
-
-/// A process that is killed when this is dropped.
-struct Running(Child);
-
-impl Drop for Running {
-    fn drop(&mut self) {
-        let _ = (self.0.kill(), self.0.wait());
-    }
 }
 
 /// A cluster whose backups are set up.
@@ -413,4 +406,27 @@ async fn an_etcd_with_authentication_is_followed() {
     site.fetch("latest").exits(0);
     let snapshot = fs::read(site.file("12:00/node1.etcd.db")).unwrap();
     assert!(String::from_utf8_lossy(&snapshot).contains("written-after-the-backup"));
+}
+
+async fn ten_minutes_without_the_store_lose_nothing() {
+    let (mut site, mut server) = (Site::new("no-store", 1, crate::NEWEST).await, Seaweed::new());
+    site.lab.environment = server.environment();
+    site.lab.environment.push(("RRECOVER_BACKUP_STORE", "s3://backups".to_owned()));
+    let (writer, _follower) = (Writer::new(&site.lab).await, site.follow(&["--tags", "etcd"]));
+    writer.during(site.stored(1)).await;
+    server.stop();
+    let mut revisions = Vec::new();
+    for _ in 0..10 {
+        revisions.push(writer.write().await);
+        sleep(Duration::from_secs(61)).await;
+        // From now on only the follower has the earlier changes.
+        writer.client.kv_client().compact(writer.last().0, None).await.unwrap();
+    }
+    assert!(site.metric("stored_revision") < revisions[0]);
+    server.start();
+    site.stored(writer.last().0).await;
+    assert!(!site.said().contains("gap"), "{}", site.said());
+    for revision in revisions {
+        assert!(site.state_at(&revision.to_string()).await == writer.history.borrow()[&revision]);
+    }
 }
