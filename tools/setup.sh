@@ -65,8 +65,12 @@ want tcsh tcsh
 want curl curl
 want openssl openssl
 want shellcheck shellcheck
-# Only a slow test needs a browser.
-[ "${1-}" != --all ] || want chromium chromium
+# Only slow tests need these.
+if [ "${1-}" = --all ]; then
+    want chromium chromium
+    want qemu-system-x86_64 qemu-system-x86
+    want mke2fs e2fsprogs
+fi
 want tmux tmux
 
 if command -v docker >/dev/null 2>&1 && answers; then

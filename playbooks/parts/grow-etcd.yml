@@ -143,6 +143,7 @@
                 for directory in {{ ([data_dir] + ([peer.wal_dir | dirname] if peer.wal_dir else [])) | map('quote') | join(' ') }}; do
                   [ ! -d "$directory" ] || continue
                   (umask 022 && mkdir -p "${directory%/*}") && install -d -o {{ owner | quote }} -m 0700 "$directory" || exit
+                  restorecon "$directory" 2>/dev/null || :
                 done
               when: not started
 

@@ -15,6 +15,9 @@ use crate::transport::files::FileError;
 /// Shell functions for the images of a host's container runtime.
 pub const IMAGES: &str = include_str!("images.sh");
 
+/// The shell function `relabel`.
+pub(crate) const RELABEL: &str = include_str!("relabel.sh");
+
 /// The shell function `sync_disks`.
 pub(crate) const SYNC_DISKS: &str = include_str!("sync_disks.sh");
 

@@ -2,6 +2,7 @@
 
 use super::host_script::{HostScript, absolute};
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter};
+use crate::clients::RELABEL;
 use crate::clients::signer::{Certificate, PEM, Signer};
 use crate::transport::{Input, quote};
 use async_trait::async_trait;
@@ -39,7 +40,8 @@ impl Module for CrossSign {
         let signed = Signer::new(context, &ca).cross_sign(&certificate).await?;
         HostScript::default()
             .set("dest", &dest)
-            .then(r#"cat >"$dest.new" && mv "$dest.new" "$dest""#)
+            .then(RELABEL)
+            .then(r#"cat >"$dest.new" && mv "$dest.new" "$dest" && relabel "$dest""#)
             .run_with(context, "writing a certificate", "mv", Input::Bytes(signed.into()))
             .await?;
         Ok(Outcome::changed(format!("wrote {dest}")))

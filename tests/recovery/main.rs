@@ -72,6 +72,7 @@ mod rolled_back;
 mod s3;
 mod screen;
 mod second_etcd;
+mod selinux;
 mod servers;
 mod shared;
 mod snapshot;

@@ -55,6 +55,7 @@
           shell: |
             {% if differs %}
             cp -p {{ config }} {{ config }}.{{ run_id }}~ && mv {{ config }}.new {{ config }} || exit 1
+            restorecon {{ config }} 2>/dev/null || :
             {% endif %}
             {{ master.stdout_lines | first }}
           when: differs or cluster.etcd.restore is not none or inventory_hostname in cluster.kube.renew.again

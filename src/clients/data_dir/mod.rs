@@ -1,6 +1,6 @@
 //! etcd's data directory and what a run puts beside it, for the steps that save and restore it.
 
-use super::SYNC_DISKS;
+use super::{RELABEL, SYNC_DISKS};
 use crate::cluster::status::beside_data;
 use crate::modules::Context;
 
@@ -25,7 +25,7 @@ pub(crate) fn script() -> String {
         NAMES.map(line).concat()
     };
     format!(
-        "set_names() {{\nif [ \"$mounted\" = yes ]; then\n{}else\n{}fi\n}}\n{SYNC_DISKS}{PROCESS}{}",
+        "set_names() {{\nif [ \"$mounted\" = yes ]; then\n{}else\n{}fi\n}}\n{RELABEL}{SYNC_DISKS}{PROCESS}{}",
         names(true),
         names(false),
         include_str!("place.sh")

@@ -157,7 +157,3 @@ move_data_to() {
 	fi
 	sync_disks "$parent"
 }
-
-label_for_selinux() {
-	case $(getenforce 2>/dev/null || :) in Enforcing | Permissive) restorecon -R "$1" ;; esac
-}

@@ -11,5 +11,5 @@ for manifest in "$MANIFEST".yml "$MANIFEST".yaml; do
 	new=${manifest%/*}/.rrecover-new
 	cp -p "$manifest" "$new" && sed "/-cfg-checksum:/s/[0-9a-f]\{40\}/$sum/" "$manifest" >"$new" || exit 1
 	cmp -s "$new" "$manifest" && rm "$new" && continue
-	mv "$new" "$manifest" && wait_for_new "$running" || exit 1
+	mv "$new" "$manifest" && relabel "$manifest" && wait_for_new "$running" || exit 1
 done

@@ -4,6 +4,7 @@ use super::super::host_script::{HostScript, given};
 use super::super::kubeadm::host::Host;
 use super::upstreams::{Proxy, Server};
 use super::{Args, Context, ModuleError, Outcome, Pod, whole_number};
+use crate::clients::RELABEL;
 use crate::clients::kube_paths::{kubernetes_paths, manifest_dir};
 use crate::clients::templates::{API_PROXY, HAPROXY, HostFile, NGINX};
 use crate::cluster::url::host_of;
@@ -154,13 +155,14 @@ async fn create(
 
 /// The kubelet never sees half a manifest: it passes over names that begin with a dot.
 async fn write(context: &Context, path: &str, text: String) -> Result<(), ModuleError> {
-    let script = HostScript::default().set("FILE", path).then(
+    let script = HostScript::default().set("FILE", path).then(RELABEL).then(
         "set -eu\n\
          umask 022\n\
          new=${FILE%/*}/.${FILE##*/}.new\n\
          mkdir -p -- \"${FILE%/*}\"\n\
          cat >\"$new\"\n\
-         mv -- \"$new\" \"$FILE\"",
+         mv -- \"$new\" \"$FILE\"\n\
+         relabel \"${FILE%/*}\" \"$FILE\"",
     );
     let input = Input::Bytes(text.into_bytes().into());
     script.run_with(context, &format!("writing {path}"), "cat", input).await.map(drop)

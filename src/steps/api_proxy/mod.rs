@@ -12,6 +12,7 @@ use super::args::whole_number;
 use super::host_script::{HostScript, given, run_directory};
 use super::static_pod::CONTAINER;
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter};
+use crate::clients::RELABEL;
 use crate::clients::etcdctl;
 use crate::clients::kube_paths::manifest_dir;
 use crate::transport::{Input, quote};
@@ -142,7 +143,7 @@ impl Pod {
     ) -> Result<(), ModuleError> {
         let manifest = format!("{}/{}", manifest_dir(context, args)?, self.proxy.pod());
         let script = self.script().set("CONFIG", config).set("MANIFEST", &manifest);
-        let script = script.then(include_str!("checksum.sh"));
+        let script = script.then(RELABEL).then(include_str!("checksum.sh"));
         script.run(context, "updating the API proxy's manifest", "sed").await.map(drop)
     }
 

@@ -8,6 +8,7 @@ pub(crate) mod tests;
 
 use super::host_script::{HostScript, run_directory};
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter, SYNC_DISKS};
+use crate::clients::RELABEL;
 pub(crate) use crate::clients::signer::Certificates;
 use crate::clients::signer::{Certificate, PEM, Signer, listed};
 use crate::transport::Input;
@@ -53,6 +54,7 @@ impl Module for CertificateRenewal {
         let new = signed(context, args, listed(&old.stdout_text())).await?;
         HostScript::default()
             .set("directory", &run_directory(context, args)?)
+            .then(RELABEL)
             .then(SYNC_DISKS)
             .then(PEM)
             .then(include_str!("place.sh"))

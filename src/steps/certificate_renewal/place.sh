@@ -23,6 +23,7 @@ write() {
 	cat >"$1.new"
 	sync_disks "$kept" "$1.new"
 	mv "$1.new" "$1"
+	relabel "$1"
 	sync_disks "$1"
 }
 

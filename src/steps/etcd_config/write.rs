@@ -1,5 +1,6 @@
 //! Replaces a file of etcd's configuration, and keeps the old one in the run's directory.
 
+use crate::clients::RELABEL;
 use crate::clients::file_error;
 use crate::cluster::layout::File;
 use crate::steps::host_script::{HostScript, run_directory};
@@ -20,7 +21,7 @@ pub(in crate::steps) enum Kept {
 /// Prints the path of the file behind any link, and `exists` if it does.
 const KEEP: &str = r#"set -eu
 umask 022
-mkdir -p "${file%/*}"
+[ -d "${file%/*}" ] || { mkdir -p "${file%/*}"; relabel "${file%/*}"; }
 umask 077
 mkdir -p "$directory"
 chmod 0700 "${directory%/*}" "$directory"
@@ -50,6 +51,7 @@ pub(in crate::steps) async fn write(
         .set("directory", &run_directory(context, args)?)
         .set("file", path)
         .set("kept", name.unwrap_or_default())
+        .then(RELABEL)
         .then(KEEP)
         .run(context, "keeping the old configuration", "cp -p")
         .await?

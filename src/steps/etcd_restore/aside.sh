@@ -20,5 +20,6 @@ move_to "$aside"
 if [ ! -d "$data_dir" ]; then
 	mkdir -m "$mode" "$data_dir"
 	chown "$owner" "$data_dir"
+	relabel "$data_dir"
 fi
 printf 'moved %s\n' "$aside"

@@ -15,6 +15,7 @@ use super::args::whole_number;
 use super::host_script::HostScript;
 use super::service::Service;
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter, SYNC_DISKS};
+use crate::clients::RELABEL;
 use crate::clients::etcdctl;
 use crate::cluster::paths::Deployment;
 use crate::cluster::unsafe_settings::FORCE;
@@ -140,6 +141,7 @@ async fn start_or_stop(
     let did = format!("{done} etcd's {what}");
     on_host
         .then("set -eu")
+        .then(RELABEL)
         .then(SYNC_DISKS)
         .then(SERVICE)
         .then(step)

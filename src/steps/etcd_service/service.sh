@@ -40,6 +40,7 @@ move_manifest() {
 	new=${manifest%/*/*}/.rrecover-etcd.yaml.new
 	cp -p -- "$1" "$new"
 	mv -- "$new" "$2"
+	relabel "$2"
 	sync_disks "$2"
 	rm -- "$1"
 }

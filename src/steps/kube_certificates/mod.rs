@@ -11,6 +11,7 @@ use super::args::whole_number;
 use super::host_script::{HostScript, absolute, given, path_or, run_directory, text_or};
 use super::kube_csr::Request;
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter, SYNC_DISKS};
+use crate::clients::RELABEL;
 use crate::clients::etcdctl::{self, bin_dir, cert_dir};
 use crate::clients::kubectl::node_name;
 use crate::clients::signer::Signer;
@@ -185,7 +186,7 @@ impl Host<'_> {
             Signer::new(&signer, &cas).sign(&request, KUBELET_EXTENSIONS, KUBELET_DAYS).await?;
         let script = self.script.clone().set("directory", &run_directory(self.context, self.args)?);
         let input = Input::Bytes(certificate.into());
-        let script = script.then(SYNC_DISKS).then(include_str!("place.sh"));
+        let script = script.then(RELABEL).then(SYNC_DISKS).then(include_str!("place.sh"));
         let what = "giving the kubelet its certificate";
         script.run_with(self.context, what, "mv", input).await.map(drop)
     }

@@ -27,4 +27,5 @@ if grep -q '^ *client-certificate-data: ' "$conf"; then
 	mv "$conf.new" "$conf"
 fi
 rm "$key"
+relabel "$new" "$current" "$conf"
 sync_disks "$pki" "$config"

@@ -15,6 +15,7 @@ use super::args::{whole_number, wrong};
 use super::etcd_member::complaint_of_pod;
 use super::host_script::{HostScript, run_directory};
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter};
+use crate::clients::RELABEL;
 use crate::clients::etcdctl;
 use crate::clients::kube_paths::kubernetes_paths;
 use crate::clients::kubectl::{self, Kubectl, POLL, Seen, node_name};
@@ -309,7 +310,7 @@ impl Join {
         if differs && !context.check {
             let script = self.script.clone().set("kubelet", &kubelet.unwrap_or_default());
             let script = script.set("admin", &admin.unwrap_or_default());
-            let script = script.then(include_str!("servers.sh"));
+            let script = script.then(RELABEL).then(include_str!("servers.sh"));
             script.run(context, "pointing the host at its API servers", "sed").await?;
         }
         Ok(differs)

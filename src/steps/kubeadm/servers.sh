@@ -10,6 +10,7 @@ lead() {
 	cp -p -- "$config_dir/$1.conf" "$new"
 	sed "s#^\( *server: \).*#\1$2#" "$config_dir/$1.conf" >"$new"
 	mv -- "$new" "$config_dir/$1.conf"
+	relabel "$config_dir/$1.conf"
 }
 lead admin "$admin"
 lead kubelet "$kubelet"

@@ -12,6 +12,7 @@ mod wanted;
 
 use super::host_script::{HostScript, absolute, given, run_directory};
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter};
+use crate::clients::RELABEL;
 use crate::clients::kubectl::{self, Answer, Kubectl};
 use crate::transport::{Input, quote};
 use async_trait::async_trait;
@@ -62,6 +63,7 @@ cp -p -- \"$file\" \"$new\"
 cat >\"$new\"
 sync \"$new\" 2>/dev/null || sync
 mv -- \"$new\" \"$file\"
+relabel \"$file\"
 ";
 
 #[async_trait]
@@ -201,7 +203,8 @@ impl Task<'_> {
         if let Some(change) = file {
             self.keep(&change, "file").await?;
             let input = Input::Bytes(change.after.into_bytes().into());
-            let script = HostScript::default().set("FILE", &change.place).then(REPLACE);
+            let script =
+                HostScript::default().set("FILE", &change.place).then(RELABEL).then(REPLACE);
             script
                 .run_with(self.context, &format!("replacing {}", change.place), "mv", input)
                 .await?;

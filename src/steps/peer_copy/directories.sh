@@ -10,6 +10,7 @@ printf '%s' "$looks" | while read -r mode owner group; do
 		# The owner may not exist here.
 		chown -- "$owner" "$1" 2>/dev/null
 		chgrp -- "$group" "$1" 2>/dev/null
+		relabel "$1"
 	fi
 	shift
 done

@@ -7,6 +7,7 @@ pub(super) mod tests;
 
 use super::host_script::{HostScript, absolute, given};
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter};
+use crate::clients::RELABEL;
 use crate::clients::file_error;
 use crate::transport::files::{self, Place, SHA256};
 use crate::transport::quote;
@@ -168,6 +169,7 @@ pub(super) async fn directories(
     let looks = source.must("inspecting directories", list).await?.stdout_text();
     let script = HostScript::default().set("looks", &looks).then(&format!("set -- {words}"));
     script
+        .then(RELABEL)
         .then(include_str!("directories.sh"))
         .run(target, "creating directories", "mkdir")
         .await

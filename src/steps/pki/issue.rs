@@ -4,6 +4,7 @@ use super::exchange::Exchange;
 use super::files::{Files, KINDS, UNNAMED_KINDS};
 use super::model::Model;
 use super::names::{self, alternative_names, covers};
+use crate::clients::RELABEL;
 use crate::clients::etcdctl;
 use crate::clients::signer::Signer;
 use crate::cluster::layout::{Layout, parent};
@@ -250,6 +251,7 @@ impl Issue<'_> {
             .set("owned", owned)
             .set("check_seconds", &self.exchange.as_ref().map_or(EXPIRES_SOON, |_| 0).to_string())
             .set("owner", &text_or(self.args, "owner", "etcd")?)
+            .then(RELABEL)
             .then(SYNC_DISKS)
             .then(CA)
             .then(include_str!("place.sh"))

@@ -36,6 +36,7 @@ for parent in "${own_ca%/*}" "${own_certificate%/*}" "${own_key%/*}"; do
 	(umask 022 && mkdir -p "${parent%/*}")
 	mkdir -m 0700 "$parent"
 	chown "$owner" "$parent"
+	relabel "${parent%/*}" "$parent"
 done
 [ -z "$owned" ] || chown "$owner" "$owned"
 
@@ -48,6 +49,7 @@ put() {
 	chmod 0640 "$2.new"
 	chown "$owner" "$2.new"
 	mv "$2.new" "$2"
+	relabel "$2"
 }
 # A run that is cut off between the two leaves a pair that does not fit, which the next look finds.
 if ! cmp -s "$directory/pki/ca.pem.new" "$own_ca"; then

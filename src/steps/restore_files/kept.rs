@@ -3,6 +3,7 @@
 use super::super::host_script::HostScript;
 use super::super::{Args, Context, Module, ModuleError, Outcome, Parameter};
 use super::{FROM_INPUT, RESTORE, SYNC_DISKS, UNPACK, outcome, settings};
+use crate::clients::RELABEL;
 use crate::clients::etcdctl;
 use crate::cluster::paths::EtcdPaths;
 use async_trait::async_trait;
@@ -56,6 +57,7 @@ fn script(settings: HostScript, paths: &EtcdPaths, runs: &[String]) -> HostScrip
         .set("cert_dir", &paths.cert_dir)
         .set("env_file", &paths.env_file)
         .set("manifest_dir", paths.manifest.rsplit_once('/').map_or("", |(directory, _)| directory))
+        .then(RELABEL)
         .then(&format!("restore() (\n{FROM_INPUT}\n{UNPACK}{SYNC_DISKS}{RESTORE})"))
         .then(include_str!("kept.sh"))
 }

@@ -11,6 +11,7 @@ pub(super) use own::HostAddresses;
 use super::host_script::{HostScript, run_directory};
 use super::source::Source;
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter, SYNC_DISKS};
+use crate::clients::RELABEL;
 use crate::distribution::Distribution;
 use crate::transport::Input;
 use async_trait::async_trait;
@@ -100,7 +101,7 @@ async fn restore(
         }
         None => unpack,
     };
-    let script = script.then(SYNC_DISKS).then(RESTORE);
+    let script = script.then(RELABEL).then(SYNC_DISKS).then(RESTORE);
     Ok(script.run_with(context, "putting files back", "tar -x", input).await?.stdout_text())
 }
 

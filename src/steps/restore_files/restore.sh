@@ -32,11 +32,6 @@ same() {
 	fi
 }
 
-# What is unpacked has the SELinux label of temporary files, which systemd may neither read nor run.
-relabel() {
-	! command -v restorecon >/dev/null || restorecon "$1" >&2 || :
-}
-
 # make_directory PATH: as it was, where it is missing
 make_directory() {
 	[ -n "$1" ] && [ ! -d "$1" ] || return 0

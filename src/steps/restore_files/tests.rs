@@ -268,7 +268,8 @@ async fn a_link_in_the_place_of_a_file_is_replaced_and_not_followed() {
 fn restored_files_and_directories_are_relabelled() {
     let scratch = tempfile::tempdir().unwrap();
     let root = scratch.path().display();
-    fs::write(scratch.path().join("restore.sh"), super::RESTORE).unwrap();
+    fs::write(scratch.path().join("restore.sh"), [super::RELABEL, super::RESTORE].concat())
+        .unwrap();
     sh(&format!(
         r#"cd {root}; mkdir -p bin work/tree{root}/new; echo unit >work/tree{root}/new/file
         printf '#!/bin/sh\necho "$1" >>{root}/labelled\n' >bin/restorecon; chmod +x bin/restorecon

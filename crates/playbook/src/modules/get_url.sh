@@ -51,4 +51,5 @@ fi
 cat "$d/body" > "$tmp" || exit
 sync "$tmp" 2> /dev/null || sync
 mv -f -- "$tmp" "$dest" || exit
+restorecon "$dest" 2>/dev/null || :
 echo "changed yes"

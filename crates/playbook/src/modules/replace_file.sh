@@ -3,7 +3,9 @@ replace_file() {
     target=$(readlink -f "$1" 2>/dev/null) || target=$1
     temporary=$target.rrecover-$$
     if [ -e "$target" ]; then cp -p "$target" "$temporary" || return; fi
-    cat >"$temporary" && mv -f "$temporary" "$target" && return
-    rm -f "$temporary"
-    return 1
+    if ! { cat >"$temporary" && mv -f "$temporary" "$target"; }; then
+        rm -f "$temporary"
+        return 1
+    fi
+    restorecon "$target" 2>/dev/null || :
 }

@@ -26,3 +26,4 @@ if [ -f "$dest" ]; then
 fi
 cat "$d/body" > "$tmp" || exit
 mv -f -- "$tmp" "$dest" || exit
+restorecon "$dest" 2>/dev/null || :

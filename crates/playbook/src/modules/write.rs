@@ -116,7 +116,9 @@ pub(super) fn make_directories(path: &str, attributes: &Attributes) -> String {
     for end in ends {
         let part = quote(&path[..end]);
         let settings = attributes.commands(&part);
-        script.push_str(&format!("if [ ! -d {part} ]; then\nmkdir {part} || exit\n{settings}fi\n"));
+        script.push_str(&format!(
+            "if [ ! -d {part} ]; then\nmkdir {part} || exit\nrestorecon {part} 2>/dev/null || :\n{settings}fi\n"
+        ));
     }
     script
 }
