@@ -40,9 +40,12 @@ test-peers: setup
 		--test template_differential --test inventory_differential --test facts_differential -- --skip needs_checkout_of_
 
 # Times recoveries beside the same by hand, and the engine beside other tools, which it installs outside of this tree, and
-# writes docs/evidence/performance.md. An hour on a machine that does nothing else, and 60 GB of disk.
+# writes docs/evidence/performance.md. An hour and a half on a machine that does nothing else, and 60 GB of disk.
+# RRECOVER_KUBESPRAY is a checkout of Kubespray, for the comparison with it.
 bench: setup
-	cargo build --release --locked --bin rrecover --example floor
+	cargo build --release --locked --bin rrecover --example floor --example writer
+	./benches/outage.py $${CARGO_TARGET_DIR:-target}/release/rrecover "$(RRECOVER_KUBESPRAY)"
+	./benches/follow.sh $${CARGO_TARGET_DIR:-target}/release/rrecover $${CARGO_TARGET_DIR:-target}/release/examples/writer
 	./benches/recovery.py $${CARGO_TARGET_DIR:-target}/release/rrecover
 	./benches/large.py $${CARGO_TARGET_DIR:-target}/release/rrecover
 	./benches/speed.py $${CARGO_TARGET_DIR:-target}/release/rrecover $${CARGO_TARGET_DIR:-target}/release/examples/floor

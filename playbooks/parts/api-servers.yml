@@ -36,6 +36,8 @@
       static_pod:
         name: kube-apiserver
         state: "{{ 'restarted' if anew else 'present' }}"
+        # What it has cached is older than the restore, so no request is worth finishing.
+        graceful: "{{ not cluster.etcd.restore }}"
         arguments: >-
           {{ ({'etcd-servers': members} if members else {})
              | combine({'etcd-servers-overrides': overrides} if overrides else {}) }}

@@ -63,10 +63,10 @@
       register: newly_allowed
       changed_when: newly_allowed.stdout != ''
 
-# Control planes join one at a time: each may add an etcd member.
+# Where kubeadm adds an etcd member with each control plane, they join one at a time.
 - name: Join the cluster
   hosts: "{{ cluster.kube.joining | map(attribute='host') | list }}"
-  serial: "{{ 1 if cluster.kube.joining | selectattr('control_plane') | list else '100%' }}"
+  serial: "{{ 1 if cluster.etcd.stacked and cluster.kube.joining | selectattr('control_plane') | list else '100%' }}"
   gather_facts: false
   become: true
   vars:
@@ -297,7 +297,8 @@
     - name: Give root a kubeconfig
       shell: >-
         [ -e /root/.kube/config ] || { mkdir -p -m 0700 /root/.kube &&
-        install -v -m 0600 {{ kube_config_dir | default('/etc/kubernetes') }}/admin.conf /root/.kube/config; }
+        install -v -m 0600 {{ kube_config_dir | default('/etc/kubernetes') }}/admin.conf /root/.kube/config &&
+        { restorecon -R /root/.kube 2>/dev/null || :; }; }
       register: installed_kubeconfig
       changed_when: installed_kubeconfig.stdout != ''
       when: me.control_plane

@@ -18,12 +18,16 @@ use crate::probe::{NODE_EXTRAS, NODE_PARTS, SYSCTLS};
 use crate::transport::{Input, files, quote};
 use adapt::{Identity, adapted};
 use async_trait::async_trait;
+use futures_util::{StreamExt as _, TryStreamExt as _, stream};
 use serde_json::{Map, Value};
 use sha2::{Digest as _, Sha256};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The module.
 pub(super) struct KubeInstall;
+
+/// One file is fetched while another is sent, and a third is synced.
+const FILES_AT_ONCE: usize = 3;
 
 const PARAMETERS: &[Parameter] = &[
     Parameter::required("from"),
@@ -286,24 +290,27 @@ impl Install<'_> {
     async fn bring(&self, changes: &[Change]) -> Result<(), ModuleError> {
         directories(self.peer, self.context, &changes.iter().map(Change::path).collect::<Vec<_>>())
             .await?;
-        for change in changes {
-            match change {
-                Change::Copy(path, seen) => {
-                    carry((self.peer, path), self.context, path, seen).await?;
-                }
-                Change::Text(path, seen, text) => {
-                    let to = self.context;
-                    let input = Input::Bytes(text.clone().into_bytes().into());
-                    let place = place(to, path, seen).await?;
-                    let run_as = to.run_as.clone();
-                    files::upload(to.connection.as_ref(), run_as, input, &place, to.deadline)
-                        .await
-                        .map_err(file_error)?;
-                }
-                Change::Link(path, target) => {
-                    let link = format!("ln -s -- {} {}", quote(target), quote(path));
-                    self.context.must("making a link", link).await?;
-                }
+        let writes: Vec<_> = changes.iter().map(|change| self.write(change)).collect();
+        stream::iter(writes).buffer_unordered(FILES_AT_ONCE).try_collect().await
+    }
+
+    async fn write(&self, change: &Change) -> Result<(), ModuleError> {
+        match change {
+            Change::Copy(path, seen) => {
+                carry((self.peer, path), self.context, path, seen).await?;
+            }
+            Change::Text(path, seen, text) => {
+                let to = self.context;
+                let input = Input::Bytes(text.clone().into_bytes().into());
+                let place = place(to, path, seen).await?;
+                let run_as = to.run_as.clone();
+                files::upload(to.connection.as_ref(), run_as, input, &place, to.deadline)
+                    .await
+                    .map_err(file_error)?;
+            }
+            Change::Link(path, target) => {
+                let link = format!("ln -s -- {} {}", quote(target), quote(path));
+                self.context.must("making a link", link).await?;
             }
         }
         Ok(())

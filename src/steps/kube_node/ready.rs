@@ -3,6 +3,7 @@
 use super::{Task, describe};
 use crate::clients::kubectl::{Node, POLL};
 use crate::steps::{ModuleError, Outcome};
+use crate::transport::Input;
 use jiff::Timestamp;
 use std::time::Duration;
 use tokio::time::Instant;
@@ -18,7 +19,9 @@ impl Task<'_> {
         let end = Instant::now() + deadline;
         let mut first = None;
         loop {
-            let reason = match self.kubectl.node(&self.name).await? {
+            let node = self.kubectl.node(&self.name).await?;
+            let unready = matches!(&node, Ok(Some(node)) if node.called_ready().is_err());
+            let reason = match node {
                 Ok(Some(node)) => match alive(&node, first) {
                     Ok(()) => return Ok(describe(Outcome::ok("is ready"), &node)),
                     Err(reason) => {
@@ -35,11 +38,21 @@ impl Task<'_> {
             if self.check {
                 return Ok(Outcome::ok(format!("would wait: {reason}")).with("ready", false));
             }
-            if Instant::now() + POLL > end {
+            let next = Instant::now() + POLL;
+            if next > end {
                 return Err(self.not_ready(deadline, &reason));
             }
-            tokio::time::sleep(POLL).await;
+            if !(unready && self.becomes_ready().await?) {
+                tokio::time::sleep_until(next).await;
+            }
         }
+    }
+
+    /// Watches the node until the next poll is due.
+    async fn becomes_ready(&self) -> Result<bool, ModuleError> {
+        let timeout = format!("--timeout={}s", POLL.as_secs());
+        let watch = ["wait", "node", &self.name, "--for=condition=Ready", &timeout];
+        Ok(self.kubectl.call(&watch, Input::Empty).await?.success())
     }
 
     fn not_ready(&self, deadline: Duration, reason: &str) -> ModuleError {

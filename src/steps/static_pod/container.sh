@@ -1,8 +1,8 @@
 # shellcheck shell=sh enable=check-unassigned-uppercase
 # Finds and restarts the container of a static pod by its main process, so that no client of any
 # container runtime is needed: the kubelet starts again what ends. PROCESS and WAIT are set by lines
-# before these.
-: inputs "${PROCESS-} ${WAIT-}"
+# before these; with AT_ONCE, the process gets no time to finish its requests.
+: inputs "${AT_ONCE-} ${PROCESS-} ${WAIT-}"
 
 # The kernel keeps fifteen letters of a process's name.
 comm=$(printf '%.15s' "$PROCESS")
@@ -63,7 +63,13 @@ end_if_idle() {
 	[ -n "$secure_port" ] || return 0
 	idle=$((idle + 1))
 	! grep -qs ":$(printf %04X "$secure_port") [0-9A-F:]* 0A " /proc/net/tcp /proc/net/tcp6 || idle=0
-	[ "$idle" -le 3 ] || signal KILL "$1"
+	[ -z "${AT_ONCE-}" ] && grace=3 || grace=0
+	[ "$idle" -le "$grace" ] || signal KILL "$1"
+}
+
+# Whether the kubelet has just said that it delays the container's next start. It forgets that when it restarts.
+is_backing_off() {
+	timeout 5 journalctl --unit kubelet --since=-3s --output cat 2>/dev/null | grep -q "back-off .* container=$PROCESS "
 }
 
 # Waits until a main process runs that is not among the OLD lines and has the given arguments.
@@ -87,6 +93,7 @@ $pid $start
 "*) continue ;; esac
 			has_arguments "$pid" "$@" && echo "$pid"
 		done | grep -q . && return 0
+		if [ "$tries" = 2 ] && is_backing_off; then systemctl --no-block restart kubelet >&2; fi
 		end_if_idle "$old"
 		sleep 1
 		tries=$((tries + 1))
@@ -106,7 +113,7 @@ restart() {
 	fi
 	signal TERM "$old"
 	tries=0
-	while [ "$tries" -lt 30 ] && printf '%s\n' "$old" | while read -r pid start; do
+	while [ -z "${AT_ONCE-}" ] && [ "$tries" -lt 30 ] && printf '%s\n' "$old" | while read -r pid start; do
 		mains | grep -qFx "$pid $start" && echo x
 	done | grep -q x; do
 		end_if_idle "$old"

@@ -14,6 +14,7 @@ pub(super) use arguments::set as set_arguments;
 use super::args::whole_number;
 use super::host_script::{HostScript, absolute, given, path_or, run_directory, text_or};
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter};
+use crate::clients::RELABEL;
 use crate::clients::etcdctl::bin_dir;
 use crate::transport::{Input, quote};
 use async_trait::async_trait;
@@ -38,6 +39,7 @@ const PARAMETERS: &[Parameter] = &[
     Parameter::optional("kube_config_dir"),
     Parameter::optional("port"),
     Parameter::optional("deadline"),
+    Parameter::optional("graceful"),
     Parameter::optional("remote_dir"),
     crate::clients::etcdctl::BIN_DIR,
 ];
@@ -113,6 +115,8 @@ struct Pod {
     bin_dir: String,
     port: u64,
     wait: u64,
+    /// Whether it may finish its requests before it ends.
+    graceful: bool,
 }
 
 /// A manifest as it is.
@@ -140,6 +144,7 @@ impl Pod {
             bin_dir: bin_dir(context, args)?,
             port: whole_number(args, "port")?.unwrap_or(6443),
             wait: whole_number(args, "deadline")?.unwrap_or(WAIT),
+            graceful: args.boolean("graceful", true)?,
             name,
         })
     }
@@ -207,6 +212,7 @@ impl Pod {
             .set("KEPT", &format!("{}/manifests", run_directory(context, args)?))
             .set("BESIDE", &self.config_dir)
             .then(CONTAINER)
+            .then(RELABEL)
             .then(
                 "set -eu\n\
                  mains\n\
@@ -218,7 +224,8 @@ impl Pod {
                  cp -p -- \"$MANIFEST\" \"$new\"\n\
                  cat >\"$new\"\n\
                  sync \"$new\" 2>/dev/null || sync\n\
-                 mv -- \"$new\" \"$MANIFEST\"",
+                 mv -- \"$new\" \"$MANIFEST\"\n\
+                 relabel \"$MANIFEST\"",
             );
         let input = Input::Bytes(text.as_bytes().to_vec().into());
         let what = format!("replacing {}", before.path);
@@ -285,6 +292,7 @@ impl Pod {
             .set("KUBECONFIG_DIR", &self.config_dir)
             .set("PORT", &self.port.to_string())
             .set("BIN_DIR", &self.bin_dir)
+            .set("AT_ONCE", if self.graceful { "" } else { "yes" })
             .then(CONTAINER)
             .then(READY)
     }
