@@ -37,6 +37,10 @@ pub(super) const COLUMNS: [Column; 9] = [
     stand_in("MicroShift", Distribution::MicroShift, MICROSHIFT),
 ];
 
+/// What runs on each cluster that Kubespray itself has built.
+const STORY: &str =
+    "recover-control-plane, scale, remove-node, backup create, bootstrap-from-backup";
+
 const KUBESPRAY: &[Test] = &[
     ("kubernetes authority::runs_that_die_finish_when_they_are_resumed", "replace-ca, retire-ca"),
     (
@@ -49,6 +53,8 @@ const KUBESPRAY: &[Test] = &[
         "grow-etcd, replace-etcd, repair-peer-urls, sync-etcd-endpoints, restart-api-proxy, \
          promote-first-control-plane",
     ),
+    ("kubernetes kubespray::needs_checkout_of_kubespray::a_hardened_cluster", STORY),
+    ("kubernetes kubespray::needs_checkout_of_kubespray::the_default_cluster", STORY),
     ("kubernetes moved::three_control_planes_move_to_new_addresses", "change-addresses"),
     (
         "kubernetes packaged::it_is_recovered_scaled_shrunk_and_gets_a_new_ca",
@@ -99,6 +105,7 @@ const KUBEADM: &[Test] = &[
         "kubernetes bootstrapped::a_cluster_with_kubeadms_etcd_comes_back_from_its_backup_alone",
         "backup create, bootstrap-from-backup",
     ),
+    ("kubernetes kubespray::needs_checkout_of_kubespray::a_cluster_with_kubeadms_etcd", STORY),
     ("kubernetes moved::control_planes_move_with_the_etcd_of_kubeadm", "change-addresses"),
     ("kubernetes renewed::a_stacked_etcd_comes_back_with_its_certificates", "recover-certificates"),
     (
