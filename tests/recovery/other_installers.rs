@@ -342,12 +342,10 @@ async fn an_etcd_that_outlives_its_server_is_stopped_before_its_data_moves() {
         systemctl daemon-reload; systemctl start rke2-server; systemctl stop rke2-server; pgrep -x etcd";
     let lab = Rehearsal::with("orphaned", Spec { etcd: 1, ..Spec::new("") }).await;
     lab.exec("node1", INSTALL).await.unwrap();
-    let groups = "[rke2_servers]\nnode1\n[rke2_cluster:children]\nrke2_servers\n";
-    std::fs::write(lab.inventory_path().join("rke2"), groups).unwrap();
-    std::fs::remove_file(lab.inventory_path().join("group_vars/etcd.yml")).unwrap();
     let inventory = lab.inventory_path().display().to_string();
+    let rke2 = "-eetcd_deployment_type=embedded etcd_unit=rke2-server";
     let aside = "state=aside data_dir=/var/lib/rancher/rke2/server/db/etcd";
-    lab.here(&["exec", "-i", &inventory, "-b", "node1", "-m", "etcd_restore", "--", aside])
+    lab.here(&["exec", "-i", &inventory, rke2, "node1", "-m", "etcd_restore", "--", aside])
         .exits(0);
     let moved =
         "! pgrep -x etcd && ls /var/lib/rancher/rke2/server/db/etcd.rrecover-*/member/snap/db";
