@@ -103,6 +103,21 @@ systemd-run --quiet --setenv=HOME=/root sh -c \
     'until kubectl -n shop get service outside; do sleep 2; done; kubectl delete validatingwebhookconfiguration shop'
 ";
 
+/// A custom resource whose preferred version needs a conversion webhook that nobody can reach.
+const CONVERTED: &str = r"
+set -e
+schema='served: true, schema: {openAPIV3Schema: {type: object, x-kubernetes-preserve-unknown-fields: true}}'
+kubectl create -f - <<END
+{apiVersion: apiextensions.k8s.io/v1, kind: CustomResourceDefinition, metadata: {name: queues.example.com}, spec: {
+ group: example.com, names: {kind: Queue, plural: queues}, scope: Namespaced,
+ versions: [{name: v1, storage: true, $schema}, {name: v2, storage: false, $schema}],
+ conversion: {strategy: Webhook, webhook: {conversionReviewVersions: [v1], clientConfig: {service: {namespace: shop, name: gone}}}}}}
+END
+kubectl wait --for=condition=established crd/queues.example.com
+echo '{apiVersion: example.com/v1, kind: Queue, metadata: {name: orders}, size: 7}' | kubectl -n shop create -f -
+kubectl -n shop delete queues.v1.example.com orders
+";
+
 /// Waits until the follower's file of metrics says that everything up to now can be restored.
 async fn recorded(metrics: &str) {
     let (now, deadline) =
@@ -166,6 +181,12 @@ async fn a_deleted_application_reads_its_old_data() {
     let at = format!("--at={}", jiff::Timestamp::now());
     recorded(&metrics).await;
     no_restore_deletes_a_disk(&cluster, |arguments| restore(&[arguments, &[&at]].concat())).await;
+
+    cluster.on("node1", CONVERTED).await;
+    recorded(&metrics).await;
+    restore(&["--namespace=shop", "--kind=Queue", "--name=orders", "--before-deletion"]).exits(0);
+    let size = "kubectl -n shop get queues.v1.example.com orders -o jsonpath={.size}";
+    assert_eq!(cluster.on("node1", size).await, "7");
 }
 
 /// A volume with the policy `Delete` loses its object and its claim, but not its disk. Then it is restored without the
