@@ -8,6 +8,7 @@ use rrecover::lab::{Fault, Spec};
 
 slow!(
     calls_continue_while_a_control_plane_is_replaced,
+    calls_recover_when_a_dns_pod_is_lost_with_a_control_plane,
     calls_continue_while_the_ca_is_replaced,
     calls_continue_while_addresses_change,
     a_run_that_breaks_dns_is_not_verified
@@ -27,6 +28,15 @@ kubectl create -f - <<END
   while sleep 1; do call || echo failed; done"]}]}}
 END
 timeout 180 sh -c 'until kubectl logs client | grep answered; do sleep 1; done'"#;
+
+/// Runs one DNS pod on the node $1, and the other on node3.
+const PLACE_DNS: &str = r#"set -e
+kubectl label node "$1" node3 dns=here
+kubectl -n kube-system patch deployment coredns --patch 'spec: {template: {spec: {nodeSelector: {dns: here}, affinity:
+  {podAntiAffinity: {requiredDuringSchedulingIgnoredDuringExecution: [{topologyKey: kubernetes.io/hostname,
+   labelSelector: {}, matchLabelKeys: [pod-template-hash]}]}}}}}'
+kubectl -n kube-system rollout status deployment coredns --timeout=180s
+kubectl label node node2 dns=here"#;
 
 /// A Service that is created now answers only if kube-proxy and CoreDNS still watch the API.
 const NEW_SERVICE: &str = r#"set -e
@@ -88,9 +98,20 @@ impl Client {
     }
 }
 
-/// kubeadm has given kube-proxy the address of the first control plane.
 async fn calls_continue_while_a_control_plane_is_replaced() {
-    let (mut cluster, mut client) = Client::boot("net-lost", 3).await;
+    assert_eq!(Box::pin(replace_first_control_plane("node2")).await, 0);
+}
+
+/// Without an API server, kube-proxy keeps sending queries to that pod.
+async fn calls_recover_when_a_dns_pod_is_lost_with_a_control_plane() {
+    Box::pin(replace_first_control_plane("node1")).await;
+}
+
+/// kubeadm has given kube-proxy the address of that host. Returns how many calls failed.
+async fn replace_first_control_plane(dns_node: &str) -> usize {
+    let (mut cluster, mut client) = Client::boot(&format!("net-lost-{dns_node}"), 3).await;
+    cluster.on("node3", &format!("set -- {dns_node}\n{PLACE_DNS}")).await;
+    client.report(&cluster, "before").await;
     cluster.inflict("node1", Fault::Kill).await.unwrap();
     cluster
         .on("node3", "kubectl wait node/node1 --for=condition=Ready=Unknown --timeout=180s")
@@ -99,10 +120,11 @@ async fn calls_continue_while_a_control_plane_is_replaced() {
     assert_eq!(cluster.add().await.unwrap(), "node5");
     planes(&mut cluster, &["node2", "node3", "node5"], &["node1"]);
     cluster.recover(&["-enode_images=all"]).exits(0).says("VERIFIED");
-    client.report(&cluster, "recover-control-plane").await;
+    let failed = client.report(&cluster, "recover-control-plane").await;
     let call =
         "curl --silent --max-time 20 $(kubectl get service server -o jsonpath='{.spec.clusterIP}')";
     assert_eq!(cluster.on("node5", call).await, "answered\n");
+    failed
 }
 
 async fn calls_continue_while_the_ca_is_replaced() {
