@@ -128,7 +128,8 @@ impl Need {
             }
             Self::Uncopied { peer, worker } => {
                 let proxy = if *worker { "yes" } else { "no" };
-                Some((peer, format!("proxy={proxy}\n{SYSCTLS}{NODE_EXTRAS}")))
+                let both = format!("{SYSCTLS}(\n{NODE_PARTS}) || exit\n{NODE_EXTRAS}");
+                Some((peer, format!("proxy={proxy} docker=no\n{both}")))
             }
             _ => None,
         }

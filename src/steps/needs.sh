@@ -92,8 +92,9 @@ need_shared_files() {
 	done
 }
 
-# note_uncopied PEER EXTRAS: the output of node_extras.sh on that peer.
+# note_uncopied PEER SURVEY: the output of node_parts.sh and node_extras.sh on that peer.
 note_uncopied() {
-	files=$(printf '%s\n' "$2" | sed -n 's/^other	//p' | missing_files | sed 's/^/, /' | tr -d '\n')
+	copied=$(printf '%s\n' "$2" | grep -v '^other' | cut -f 2)
+	files=$(printf '%s\n' "$2" | sed -n 's/^other	//p' | grep -vxF -e "$copied" | missing_files | sed 's/^/, /' | tr -d '\n')
 	[ -z "$files" ] || echo "note: will not get these files of $1: ${files#, }"
 }
