@@ -282,6 +282,24 @@ fn joins_with_its_member() -> Scope {
         .with("cluster", json!({"distribution": "kubespray", "etcd": etcd, "kube": kube, "layout": layout::usual(HOSTS)}))
 }
 
+/// The task that takes a member back is skipped then, and registers that.
+#[test]
+fn a_failed_join_without_a_member_reports_its_cause() {
+    let playbook = playbook();
+    let join =
+        playbook.plays().find(|play| play.name.as_deref() == Some("Join the cluster")).unwrap();
+    let report = join.sections.main.iter().find_map(|step| match step {
+        Step::Block(block) => tried(&block.rescue).pop(),
+        _ => None,
+    });
+    let scope = joins_with_its_member()
+        .extend(join.vars.clone())
+        .with("ansible_failed_result", json!({"msg": "its disk is full"}))
+        .with("back", json!({"changed": false, "skipped": true}));
+    let text = "node3 did not join: its disk is full. Fix that, then run the same command again";
+    assert_eq!(call(report.unwrap(), "node3", &scope)[0].2["msg"], text);
+}
+
 #[test]
 fn a_member_that_kubeadm_adds_is_proved_before_and_taken_back() {
     let playbook = playbook();

@@ -81,7 +81,7 @@
     host_in_url: "{{ address.split(',') | first }}"
     peer_url: "https://{{ '[' ~ host_in_url ~ ']' if ':' in host_in_url else host_in_url }}:2380"
     # What became of the member when the join failed; a worker has none.
-    taken: "{{ back | default({'changed': false, 'withdrawn': true}) }}"
+    taken: "{{ {'changed': false, 'withdrawn': true} | combine(back | default({})) }}"
     manifests: "{{ kube_manifest_dir | default(kube_config_dir | default('/etc/kubernetes') ~ '/manifests') }}"
     # In a static pod's settings, such as kube-vip's.
     own_name: '(?m)(value: "?){{ coordinator.name | regex_escape }}("?)$'
