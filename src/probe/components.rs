@@ -89,11 +89,14 @@ fn workload(
         since: pod.since,
     });
     let mut outages: Vec<Outage> = unready.collect();
-    let lacks_pods = if kind == "DaemonSet" { pods.len() < wanted } else { ready == 0 };
+    let lacks_pods = kind == "DaemonSet" && pods.len() < wanted;
     // One that works nowhere is a single outage, whichever nodes join.
-    let nowhere = kind == "DaemonSet" && ready == 0 && !outages.is_empty();
+    let nowhere = ready == 0 && (kind != "DaemonSet" || !outages.is_empty());
     if nowhere || outages.is_empty() && lacks_pods {
-        let since = pods.iter().filter_map(|pod| pod.since).max();
+        // A pod that is ready, as while it terminates, or that is not scheduled does not say when the outage began.
+        let times: Option<Vec<i64>> =
+            pods.iter().map(|pod| pod.since.filter(|_| !pod.ready)).collect();
+        let since = times.into_iter().flatten().max();
         let reason = format!("has {ready} of {wanted} pods ready");
         outages = vec![Outage { name: format!("{kind} {name}"), reason, since }];
     }
@@ -114,6 +117,16 @@ mod tests {
         let lines: Vec<&str> = text.lines().collect();
         let found = read(&lines, Some(&[node("up", "True"), node("down", "Unknown")])).unwrap();
         found.outages.into_iter().map(|outage| outage.name).collect()
+    }
+
+    #[test]
+    fn an_outage_is_dated_only_by_pods_that_have_all_stopped() {
+        let nodes = [NodeView { name: "up".into(), ready: "True".into(), ..NodeView::default() }];
+        let old = |ready| Pod { node: "up", ready, since: Some(5) };
+        let since = |pods: &[Pod<'_>]| workload("Deployment", "dns", (2, 0), pods, &nodes)[0].since;
+        assert_eq!(since(&[old(false)]), Some(5));
+        assert_eq!(since(&[old(true)]), None);
+        assert_eq!(since(&[old(false), Pod { node: "", ready: false, since: None }]), None);
     }
 
     #[test]
