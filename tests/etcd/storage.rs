@@ -200,7 +200,8 @@ fn a_bucket_that_demands_checksums_for_object_lock_gets_them() {
     let home = tempfile::tempdir().unwrap();
     std::fs::write(home.path().join("hosts.ini"), "[etcd]\nnode1\n").unwrap();
     let mut init = Command::new(env!("CARGO_BIN_EXE_rrecover"));
-    init.args(["backup", "init", "s3://backups", "-i", "hosts.ini"]).current_dir(&home);
+    init.args(["backup", "init", "s3://backups", "--cluster=lab", "-i", "hosts.ini"])
+        .current_dir(&home);
     init.env("XDG_CONFIG_HOME", home.path()).envs(s3_settings(&storage.url));
     assert!(said(&mut init).contains("The store `s3://backups` works"));
 }
