@@ -157,3 +157,8 @@ move_data_to() {
 	fi
 	sync_disks "$parent"
 }
+
+# Unlike `relabel`, this fails the step: a confined etcd cannot start on data with the wrong label.
+label_for_selinux() {
+	case $(getenforce 2>/dev/null || :) in Enforcing | Permissive) restorecon -R "$1" ;; esac
+}

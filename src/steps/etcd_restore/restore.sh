@@ -94,7 +94,7 @@ place_log() {
 remove_marker() {
 	if [ -n "$wal_dir" ] && holds_token "$wal_dir"; then
 		rm -rf "$data_dir/member/wal"
-		relabel -R "$wal_dir"
+		label_for_selinux "$wal_dir"
 		rm "$wal_dir/.complete"
 	fi
 	if [ "$mounted" = no ]; then
@@ -165,7 +165,7 @@ else
 	sync_disks "$parent"
 fi
 #@ placed
-relabel -R "$data_dir"
+label_for_selinux "$data_dir"
 mkdir -p "$remote_dir/restored"
 printf '%s\n' "$data_dir" "$from" "$initial_cluster" "$bump" >"$record.part"
 mv "$record.part" "$record"
