@@ -192,7 +192,7 @@ async fn a_storage_that_stays_away_ends_the_backup_and_leaves_none() {
     assert!(store.backups().await.unwrap().is_empty());
 }
 
-/// The server is a stand-in: SeaweedFS locks objects without demanding checksums.
+/// The server is a stand-in for AWS.
 #[test]
 fn a_bucket_that_demands_checksums_for_object_lock_gets_them() {
     let storage = Storage::run("python", &["tests/tools/locked_storage.py"]);
