@@ -23,9 +23,14 @@ pub fn built_in_names() -> Vec<String> {
     LIBRARY.names()
 }
 
+/// A built-in playbook's name as it is listed: without `.yml`, and with hyphens.
+pub(crate) fn plain_name(name: &str) -> String {
+    name.trim_end_matches(".yml").replace('_', "-")
+}
+
 /// The text of a built-in playbook; the name may carry `.yml` and underscores.
 pub fn built_in_text(name: &str) -> Option<&'static str> {
-    let plain = name.trim_end_matches(".yml").replace('_', "-");
+    let plain = plain_name(name);
     let moved = MOVED_PARTS.iter().find(|(old, _)| *old == plain);
     LIBRARY.text(moved.map_or(name, |(_, new)| new))
 }

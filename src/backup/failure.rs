@@ -18,7 +18,7 @@ impl From<BackupError> for Failure {
             ),
             BackupError::Key { .. } => (
                 Kind::Usage,
-                "`rrecover backup init STORE` creates keys; so do `age-keygen` for encryption and `ssh-keygen` for signatures",
+                "`backup init` writes its keys to ~/.config/rrecover/backup/CLUSTER; for new backups, `age-keygen` and `ssh-keygen` create your own",
             ),
             BackupError::WrongKey { .. } => {
                 (Kind::Refused, "`--identity` takes the private key of one of the recipients")

@@ -55,10 +55,15 @@ impl Store {
         Self::with(place, cluster, &Access::default())
     }
 
-    /// The same with other settings than the environment's.
+    /// Whether a cluster can have this name, which becomes one visible directory.
+    pub(crate) fn accepts_name(cluster: &str) -> bool {
+        !(cluster.is_empty() || cluster.starts_with('.') || cluster.contains('/'))
+    }
+
+    /// As [`Self::open`], with other settings than the environment's.
     pub fn with(place: &str, cluster: &str, access: &Access) -> Result<Self, BackupError> {
         let unusable = |reason: String| BackupError::Store { place: place.to_owned(), reason };
-        if cluster.is_empty() || cluster.starts_with('.') || cluster.contains('/') {
+        if !Self::accepts_name(cluster) {
             return Err(unusable(format!("`{cluster}` cannot be the name of a cluster")));
         }
         let (objects, parts, path, directory) = if place.contains("://") {

@@ -56,12 +56,12 @@
       required: true
       about: A backup in the store, which needs `--identity`, or the directory that `rrecover backup fetch --into` wrote.
 
-- title: Backup of the snapshot
-  playbooks: [recover-control-plane, restore-cluster-state]
+- title: Snapshot from a backup
+  playbooks: [recover-control-plane, recover-single-node, restore-cluster-state]
   variables:
     - name: backup
       value: ID|latest|DIRECTORY
-      about: In place of `etcd_snapshot`, the snapshot of this backup. One in the store needs `--identity`.
+      about: In place of `etcd_snapshot`, the snapshot of this backup. One in the store needs `--identity`; `--at` selects a recorded moment.
 
 - title: Files to restore
   playbooks: [restore-files]
@@ -84,7 +84,7 @@
   variables:
     - name: etcd_snapshot
       value: FILE
-      about: Restore this snapshot on this machine, instead of a surviving member's data or the backup's snapshot.
+      about: A snapshot on this machine, or a `.zip` file with one, to restore instead of a surviving member's data or a fetched backup's snapshot.
     - name: etcd_events_snapshot
       value: FILE
       about: The same for the separate etcd for events.

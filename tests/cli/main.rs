@@ -1,6 +1,7 @@
 //! The command line as a user meets it: its whole reference, its exit codes, its first words.
 #![expect(clippy::expect_used, reason = "a test says what failed by failing")]
 
+mod backup_init;
 mod completion;
 mod inventory;
 mod manual;
@@ -23,6 +24,7 @@ fn rrecover(home: &tempfile::TempDir, arguments: &[&str]) -> Command {
         .current_dir(home.path())
         .env("HOME", home.path())
         .env("COLUMNS", "100")
+        .env_remove("XDG_CONFIG_HOME")
         .env_remove("XDG_STATE_HOME")
         .env_remove("RRECOVER_INVENTORY")
         .env_remove("ANSIBLE_INVENTORY")
@@ -62,6 +64,14 @@ fn a_snapshot_next_to_a_stored_backup_is_refused_in_every_form_of_variables() {
             let play = ["play", "restore-cluster-state", "-ihosts.ini", "-e", snapshot, backup];
             rrecover(&home, &play).assert().code(1).stderr(contains("both `etcd_snapshot` and"));
         }
+    }
+}
+
+#[test]
+fn a_recovery_reads_the_store_under_each_of_its_names() {
+    for name in ["recover-single-node", "recover_control_plane.yml", "bootstrap-from-backup.yml"] {
+        let play = ["play", name, "-ihosts.ini", "-ebackup=latest"];
+        rrecover(&home(), &play).assert().code(1).stderr(contains("the backup store is not set"));
     }
 }
 

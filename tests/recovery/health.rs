@@ -167,6 +167,9 @@ async fn archives_pass_a_terminal_and_an_incomplete_backup_fails(version: EtcdVe
     backup(&verify).exits(0);
     list().exits(0);
     backup(&[&["rehearse"], &opening[..]].concat()).exits(1).says("cannot be rehearsed here");
+    backup(&[&["rehearse", "--on=node1", "-eansible_port=1"], &opening[..]].concat())
+        .exits(6)
+        .says("could not be rehearsed");
 
     lab.exec("node1", "ln -sf /bin/false /usr/bin/tar").await.unwrap();
     backup(&create).exits(2);

@@ -1,6 +1,6 @@
 //! `rrecover backup init`: keys, store and settings for the backups of one cluster.
 
-use super::store::{InventoryArg, inventories};
+use super::store::{inventories, must_exist};
 use crate::backup::settings::{CLUSTER, RECIPIENTS, SIGN_WITH, SIGNERS, STORE};
 use crate::backup::{NewKeys, Settings, Store};
 use crate::error::{Failure, Kind};
@@ -11,6 +11,9 @@ use std::fs::{DirBuilder, OpenOptions};
 use std::io::Write as _;
 use std::os::unix::fs::{DirBuilderExt as _, OpenOptionsExt as _};
 use std::path::{Path, PathBuf, absolute};
+
+/// The file beside the keys from which the service reads the credentials of an object storage.
+const VARIABLES: &str = "store.env";
 
 /// What `rrecover backup init` takes.
 #[derive(Debug, Args)]
@@ -25,13 +28,15 @@ pub(super) struct InitArgs {
     /// Write the private key that decrypts backups to this file [default: beside the signing key].
     #[arg(long, value_name = "FILE")]
     identity: Option<PathBuf>,
-    #[command(flatten)]
-    of: InventoryArg,
+    /// The inventory to write the settings beside.
+    #[arg(short, long, value_name = "INVENTORY")]
+    inventory: Vec<String>,
 }
 
 /// Sets backups up, and says what to keep where. It never replaces a file.
 pub(super) async fn run(args: &InitArgs) -> Result<String, Failure> {
-    let inventories = inventories(&args.of.inventory);
+    must_exist(&args.inventory)?;
+    let inventories = inventories(&args.inventory);
     let found = inventories.iter().find_map(|one| Some((one, Settings::cluster_of(one)?)));
     let (inventory, name) = found.ok_or_else(|| {
         refused("there is no inventory to write the settings beside")
@@ -46,10 +51,7 @@ pub(super) async fn run(args: &InitArgs) -> Result<String, Failure> {
     let keys = keys_directory()?.join(&cluster);
     let identity = whole(args.identity.clone().unwrap_or_else(|| keys.join("backup.key")))?;
     let signing = keys.join("signing");
-    if let Some(path) = [&identity, &signing].into_iter().find(|path| path.exists()) {
-        return Err(refused(&format!("`{}` exists, and backups may need it", path.display()))
-            .hint("move it away, or give this cluster another name with `--cluster NAME`"));
-    }
+    check_paths(args, &cluster, [&identity, &signing], &inventories)?;
     let place = tried_store(args, &cluster).await?;
 
     let new = NewKeys::generate()?;
@@ -81,11 +83,58 @@ pub(super) async fn run(args: &InitArgs) -> Result<String, Failure> {
          {sign_with}\n  signs them, and stays on this machine.\n\
          {}\n  has the settings and the public keys. Keep it with the inventory.\n\n\
          Take the first backup, and test it:\n  rrecover backup create -i {inventory}\n  rrecover backup verify -i {inventory} --identity {key}\n\
-         To take one every six hours:\n  sudo systemctl link {unit}.service && sudo systemctl enable --now {unit}.timer\n\
-         To lose at most ten seconds, keep this running instead:\n  rrecover backup follow -i {inventory}",
+         To take one every six hours, and keep the newest 8, 14 daily and 8 weekly ones:\n{}  sudo systemctl link {unit}.service && sudo systemctl enable --now {unit}.timer\n\
+         To lose at most ten seconds, also keep this running:\n  rrecover backup follow -i {inventory}",
         identity.display(),
         settings.display(),
+        credentials_advice(&place, &keys),
     ))
+}
+
+/// A line that says where the service finds the store's credentials; empty for a directory.
+fn credentials_advice(place: &str, keys: &Path) -> String {
+    if !place.contains("://") {
+        return String::new();
+    }
+    let file = keys.join(VARIABLES);
+    format!("  First put the store's variables into {}, with mode 0600.\n", file.display())
+}
+
+/// Refuses a name that cannot be a directory's, keys that exist, and paths that would break the inventory.
+fn check_paths(
+    args: &InitArgs,
+    cluster: &str,
+    [identity, signing]: [&Path; 2],
+    inventories: &[String],
+) -> Result<(), Failure> {
+    if !Store::accepts_name(cluster) {
+        return Err(refused(&format!("`{cluster}` cannot be the name of a cluster"))
+            .hint("add `--cluster NAME`, without a slash or a leading dot"));
+    }
+    if let Some(path) = [identity, signing].into_iter().find(|path| path.exists()) {
+        return Err(refused(&format!("`{}` exists, and backups may need it", path.display()))
+            .hint("give this cluster another name with `--cluster NAME`, or its key another file with `--identity FILE`"));
+    }
+    if args.identity.is_some() {
+        must_be_outside(identity, inventories)?;
+    }
+    if !args.store.contains("://") {
+        must_be_outside(&whole(&args.store)?.join(cluster), inventories)?;
+    }
+    Ok(())
+}
+
+/// Refuses an absolute path in the directory of an inventory, whose files are all read as inventories.
+fn must_be_outside(path: &Path, inventories: &[String]) -> Result<(), Failure> {
+    let existing = path.ancestors().find_map(|part| part.canonicalize().ok()).unwrap_or_default();
+    let contains =
+        |one: &&String| Path::new(one).canonicalize().is_ok_and(|one| existing.starts_with(one));
+    let Some(inventory) = inventories.iter().find(contains) else { return Ok(()) };
+    Err(refused(&format!(
+        "`{}` would be read as part of the inventory `{inventory}`",
+        path.display()
+    ))
+    .hint("choose a path outside of that directory"))
 }
 
 /// The store as the settings name it, once it has taken a write.
@@ -115,10 +164,10 @@ fn units(directory: &Path, cluster: &str, inventory: &Path) -> Result<String, Fa
     let program = word(&std::env::current_exe().unwrap_or_else(|_| "rrecover".into()));
     let (inventory, user) = (word(inventory), rustix::process::geteuid().as_raw());
     let here = std::env::current_dir().unwrap_or_default().display().to_string().replace('%', "%%");
-    let variables = directory.join("store.env").display().to_string().replace('%', "%%");
+    let variables = directory.join(VARIABLES).display().to_string().replace('%', "%%");
     let service = format!(
         "[Unit]\nDescription=Back up a Kubernetes control plane\nWants=network-online.target\nAfter=network-online.target\n\n\
-         [Service]\nType=oneshot\nUser={user}\nWorkingDirectory={here}\n# For the credentials of an object storage.\nEnvironmentFile=-{variables}\n\
+         [Service]\nType=oneshot\nUser={user}\nWorkingDirectory=-{here}\n# For the credentials of an object storage.\nEnvironmentFile=-{variables}\n\
          ExecStart={program} backup create -i {inventory}\n\
          ExecStart={program} backup prune -i {inventory} --keep 8 --keep-daily 14 --keep-weekly 8\nTimeoutStartSec=6h\n"
     );

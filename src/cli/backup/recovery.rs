@@ -8,6 +8,7 @@ use crate::cli::screen::Screen;
 use crate::cli::session::Opening;
 use crate::error::{Failure, Kind};
 use crate::formats::snapshot_file::zipped::Archive;
+use crate::playbook::plain_name;
 use crate::recovery::journal::{RESUMES, directory};
 use serde_json::json;
 use sha2::{Digest as _, Sha256};
@@ -16,7 +17,8 @@ use std::path::{Path, PathBuf};
 
 /// The playbooks that read a whole backup, and those that read its snapshot.
 const OF_BACKUP: [&str; 3] = ["bootstrap-from-backup", "restore-etcd-v2", "restore-files"];
-const OF_SNAPSHOT: [&str; 2] = ["recover-control-plane", "restore-cluster-state"];
+const OF_SNAPSHOT: [&str; 3] =
+    ["recover-control-plane", "recover-single-node", "restore-cluster-state"];
 
 /// A backup that was decrypted or unzipped for a run, and is deleted after it.
 #[derive(Debug)]
@@ -40,8 +42,11 @@ impl StoredArgs {
         target: &mut TargetOptions,
         screen: &Screen,
     ) -> Result<Fetched, Failure> {
-        let runs =
-            |names: &[&str]| selection.playbooks.iter().any(|name| names.contains(&name.as_str()));
+        let runs = |names: &[&str]| {
+            // In the operator's own playbook, `backup` may mean something else.
+            let mut built_in = selection.playbooks.iter().filter(|name| !Path::new(name).is_file());
+            built_in.any(|name| names.contains(&plain_name(name).as_str()))
+        };
         let is_stored = |id: &str| {
             !Path::new(id).exists() && (id == "latest" || id.parse::<ulid::Ulid>().is_ok())
         };

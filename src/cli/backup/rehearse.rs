@@ -57,7 +57,7 @@ pub(super) async fn run(args: RehearseArgs, screen: &Screen) -> Result<ExitCode,
     // Every failure is a result, so that an alert sees it.
     let store =
         Box::pin(rehearsed).await.map_err(|failure| rehearsal.problems.push(failure.message));
-    if let Ok(place) = place {
+    if let Ok(place) = &place {
         place.pool.close().await;
     }
     // That alone says nothing of the backup.
@@ -81,11 +81,20 @@ pub(super) async fn run(args: RehearseArgs, screen: &Screen) -> Result<ExitCode,
         screen.result(&rehearsal.in_words());
         return Ok(ExitCode::SUCCESS);
     }
+    Err(failed(&rehearsal, place.err()))
+}
+
+/// Blames the backup, unless the only problem is that no control plane was reached.
+fn failed(rehearsal: &Rehearsal, unreached: Option<Failure>) -> Failure {
+    if let Some(failure) = unreached.filter(|it| rehearsal.problems == [it.message.as_str()]) {
+        let message = format!("the backup could not be rehearsed: {}", failure.message);
+        return Failure { kind: Kind::Unverified, message, ..failure };
+    }
     let backup =
         rehearsal.backup.as_ref().map_or("no backup".to_owned(), |id| format!("backup {id}"));
     let verb = if rehearsal.backup.is_some() { "would not save" } else { "would save" };
     let message = format!("{backup} {verb} the cluster: {}", rehearsal.problems.join("; "));
-    Err(Failure::new(Kind::Unverified, message).hint(
+    Failure::new(Kind::Unverified, message).hint(
         "take one with `rrecover backup create`, which saves etcd and the control planes' files",
-    ))
+    )
 }

@@ -6,7 +6,7 @@ use crate::cli::configuration::Configuration;
 use crate::cli::screen::Screen;
 use crate::error::{Failure, Kind};
 use clap::Args;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 /// The heading of these options in the help.
 pub(super) const HEADING: &str = "Backup store";
@@ -52,6 +52,15 @@ pub(super) fn inventories(given: &[String]) -> Vec<String> {
     if given.is_empty() { usual() } else { given.to_vec() }
 }
 
+/// Refuses an inventory that is neither a path nor a list of hosts.
+pub(super) fn must_exist(given: &[String]) -> Result<(), Failure> {
+    let missing = given.iter().find(|one| !one.contains(',') && !Path::new(one).exists());
+    missing.map_or(Ok(()), |one| {
+        Err(Failure::new(Kind::Usage, format!("the inventory `{one}` does not exist"))
+            .hint("nothing was changed; `-i` takes a file or a directory"))
+    })
+}
+
 /// The failure of a command that lacks a setting.
 pub(super) fn lacks(what: &str, options: &str) -> Failure {
     Failure::new(Kind::Usage, format!("{what} is not set"))
@@ -65,9 +74,10 @@ impl StoreArgs {
         let settings = Settings::of(&inventories(inventory))?;
         let place = self.store.clone().or_else(|| settings.get(STORE));
         let cluster = self.cluster.clone().or_else(|| settings.get(CLUSTER));
-        let both = place.zip(cluster);
-        let (place, cluster) =
-            both.ok_or_else(|| lacks("the backup store", "`--store PLACE --cluster NAME`"))?;
+        let Some((place, cluster)) = place.zip(cluster) else {
+            must_exist(inventory)?;
+            return Err(lacks("the backup store", "`--store PLACE --cluster NAME`"));
+        };
         Ok(Located { place, cluster, settings })
     }
 }

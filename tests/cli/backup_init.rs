@@ -1,0 +1,39 @@
+//! `backup init`, and the commands that read its settings. No host is contacted.
+
+use super::{home, rrecover};
+use predicates::str::contains;
+
+#[test]
+fn a_hidden_directory_needs_a_cluster_name_and_nothing_is_written_without_it() {
+    let home = home();
+    let init = ["backup", "init", "store", "-i", "hosts.ini"];
+    rrecover(&home, &init).assert().code(1).stderr(contains("add `--cluster NAME`"));
+    assert_eq!(home.path().read_dir().expect("the home").count(), 1);
+    rrecover(&home, &init).arg("--cluster=prod").assert().success();
+    assert!(home.path().join(".config/rrecover/backup/prod/backup.key").exists());
+}
+
+#[test]
+fn neither_store_nor_key_goes_into_the_directory_of_the_inventory() {
+    let home = home();
+    let inventory = home.path().join("prod");
+    std::fs::create_dir(&inventory).expect("an inventory");
+    let init = ["backup", "init", "-i", "prod"];
+    for inside in [&["prod/backups"][..], &["."], &["store", "--identity=prod/key"]] {
+        rrecover(&home, &init)
+            .args(inside)
+            .assert()
+            .code(1)
+            .stderr(contains("part of the inventory"));
+        assert_eq!(inventory.read_dir().expect("the inventory").count(), 0);
+    }
+    rrecover(&home, &init).arg("prod/../store").assert().success();
+}
+
+#[test]
+fn a_missing_inventory_is_named() {
+    for command in [&["backup", "init", "store"][..], &["backup", "list"]] {
+        let missing = contains("the inventory `nope` does not exist");
+        rrecover(&home(), command).arg("-inope").assert().code(1).stderr(missing);
+    }
+}
