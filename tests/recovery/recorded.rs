@@ -20,6 +20,7 @@ slow!(
     a_total_loss_costs_at_most_ten_seconds,
     any_moment_comes_back_although_the_follower_is_killed,
     an_etcd_with_authentication_is_followed,
+    new_backups_are_taken_by_age_and_by_size,
     ten_minutes_without_the_store_lose_nothing
 );
 
@@ -406,6 +407,24 @@ async fn an_etcd_with_authentication_is_followed() {
     site.fetch("latest").exits(0);
     let snapshot = fs::read(site.file("12:00/node1.etcd.db")).unwrap();
     assert!(String::from_utf8_lossy(&snapshot).contains("written-after-the-backup"));
+}
+
+async fn new_backups_are_taken_by_age_and_by_size() {
+    let site = Site::new("due", 1, crate::NEWEST).await;
+    let backups = || site.said().matches(" of lab: ").count();
+    let follower = site.follow(&["--tags=etcd", "--backup-after=1"]);
+    site.stored(1).await;
+    assert_eq!(backups(), 1, "{}", site.said());
+    let (mut etcd, mut random) = (client(&site.lab, "node1").await, fastrand::Rng::with_seed(1));
+    for _ in 0..3 {
+        let mut value = vec![0; 500_000];
+        random.fill(&mut value);
+        etcd.put("/large", value, None).await.unwrap();
+    }
+    site.until(|| backups() == 2).await;
+    drop(follower);
+    let _follower = site.follow(&["--tags=etcd", "--backup-every=5s"]);
+    site.until(|| backups() >= 4).await;
 }
 
 async fn ten_minutes_without_the_store_lose_nothing() {

@@ -1,5 +1,6 @@
 //! What happened to the objects of Kubernetes, read from the recorded changes of their keys.
 
+use super::deletions::Deletions;
 use super::point::Point;
 use super::timeline::Timeline;
 use crate::backup::{Identities, Selection, Store, Trusted};
@@ -7,7 +8,6 @@ use crate::error::{Failure, Kind};
 use crate::etcd_api::Event;
 use futures_util::{StreamExt as _, stream};
 use prost::Message;
-use std::collections::HashMap;
 
 /// What Kubernetes writes all the time; shown only if it is asked for.
 const NOISE: [&str; 3] = ["events", "leases", "masterleases"];
@@ -75,63 +75,22 @@ impl Log<'_> {
         Ok(())
     }
 
-    /// The revision before the last deletion of the selected object began, or that of its namespace.
+    /// The revision before the last deletion of the selected object began, or that of its namespace. `since` is as
+    /// for [`Self::read`].
     ///
     /// # Errors
     /// If none was recorded, if several objects were deleted one by one, or if a gap may hide a later deletion.
-    pub(crate) async fn before_deletion(&self, selection: &Selection) -> Result<Point, Failure> {
+    pub(crate) async fn before_deletion(
+        &self,
+        selection: &Selection,
+        since: i64,
+    ) -> Result<Point, Failure> {
         let mut deletions = Deletions::default();
-        self.read(selection, 0, |entry| deletions.note(entry)).await?;
+        self.read(selection, since, |entry| deletions.note(entry)).await?;
         deletions.last(selection).map(|began| Point::Revision(began - 1)).map_err(|message| {
             Failure::new(Kind::Refused, message)
                 .hint("nothing was changed; `rrecover backup log` shows what happened, and `--at REVISION` chooses")
         })
-    }
-}
-
-/// The last deletion of each object since the last gap, by resource, namespace and name: the revision at which it began,
-/// and that at which it ended.
-#[derive(Default)]
-struct Deletions {
-    objects: HashMap<(String, String, String), (i64, Option<i64>)>,
-    /// Whether a deletion was recorded before a gap.
-    forgotten: bool,
-}
-
-impl Deletions {
-    fn note(&mut self, entry: Option<Entry>) {
-        let Some(Entry { revision, what, resource, namespace, name, .. }) = entry else {
-            self.forgotten |= self.objects.drain().next().is_some();
-            return;
-        };
-        if matches!(what, "terminating" | "deleted") {
-            let deletion =
-                self.objects.entry((resource, namespace, name)).or_insert((revision, None));
-            let began = if deletion.1.is_some() { revision } else { deletion.0 };
-            *deletion = (began, (what == "deleted").then_some(revision));
-        }
-    }
-
-    /// The revision at which the selection's deletion began, or why that is not known.
-    fn last(mut self, selection: &Selection) -> Result<i64, &'static str> {
-        let namespace = selection.namespace.clone().unwrap_or_default();
-        let whole = self.objects.remove(&("namespaces".to_owned(), String::new(), namespace));
-        let after_whole =
-            |began: &i64| whole.is_none_or(|(_, ended)| ended.is_some_and(|ended| *began > ended));
-        let single: Vec<i64> =
-            self.objects.values().map(|(began, _)| *began).filter(after_whole).collect();
-        match (&single[..], whole.filter(|_| single.is_empty() || selection.kind.is_none())) {
-            // A namespace is deleted last, when it is empty.
-            (_, Some((began, ended))) if ended == Some(began) => {
-                Err("the start of the namespace's deletion is not recorded, or is encrypted")
-            }
-            (_, Some((began, _))) | (&[began], _) => Ok(began),
-            ([], _) if self.forgotten => {
-                Err("a gap follows its last recorded deletion, and may hide a later one")
-            }
-            ([], _) => Err("no deletion of it is recorded"),
-            _ => Err("several of these objects were deleted, at different times"),
-        }
     }
 }
 
@@ -242,35 +201,6 @@ mod tests {
             ("/registry/events/shop/a", None, None),
         ] {
             assert_eq!(named(key, kind).as_deref(), expected, "{key}");
-        }
-    }
-
-    #[test]
-    fn a_deletion_is_chosen_only_if_all_of_it_is_recorded_and_no_gap_follows() {
-        for (history, expected) in [
-            ("created terminating deleted created", Ok(1)),
-            ("terminating deleted gap created terminating deleted", Ok(4)),
-            ("terminating deleted created gap", Err("a gap follows")),
-            ("terminating gap deleted", Err("the start")),
-            ("created gap", Err("no deletion")),
-        ] {
-            let mut deletions = Deletions::default();
-            for (revision, what) in (0..).zip(history.split(' ')) {
-                let (resource, namespace, name) =
-                    ("namespaces".into(), String::new(), "shop".into());
-                deletions.note((what != "gap").then_some(Entry {
-                    at: 0,
-                    revision,
-                    what,
-                    resource,
-                    namespace,
-                    name,
-                }));
-            }
-            let found = deletions
-                .last(&Selection { namespace: Some("shop".into()), ..Selection::default() });
-            let start = expected.err().unwrap_or_default();
-            assert_eq!(found.map_err(|reason| &reason[..start.len()]), expected, "{history}");
         }
     }
 }

@@ -5,6 +5,7 @@
 //! history does not continue, because etcd was restored or has compacted what was not yet recorded, a new timeline
 //! begins (`docs/decisions/0037-changes.md`).
 
+mod deletions;
 mod follow;
 mod log;
 mod point;

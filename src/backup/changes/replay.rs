@@ -60,6 +60,9 @@ impl Replay<'_> {
                 .parts
                 .retain(|part| self.contents.is_empty() || self.contents.contains(&part.content));
         }
+        let has_files =
+            |it: &&Backup<'_>| it.manifest.parts.iter().any(|part| part.content == Content::Files);
+        let newest_files = bases.iter().find(has_files).map(|backup| backup.manifest.id.clone());
         bases.sort_by_key(|backup| {
             Reverse(
                 backup
@@ -71,6 +74,14 @@ impl Replay<'_> {
                     .len(),
             )
         });
+        if let Some(id) = bases.first().map(|backup| &backup.manifest.id)
+            && let Some(newer) = newest_files.filter(|newer| newer > id)
+        {
+            self.console.talk(&format!(
+                    "warning: certificates and keys are those of backup {id}; {newer} is newer, but has fewer \
+                     parts. To use it, give its ID"
+                ));
+        }
         for backup in &bases {
             let said = download(backup, self.identities, into, self.console).await?;
             let replayed = self.replay(backup, &all, target, into).await;

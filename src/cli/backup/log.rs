@@ -33,7 +33,8 @@ pub(super) struct LogArgs {
     keys: KeyArgs,
 }
 
-fn time(text: &str) -> Result<i64, &'static str> {
+/// Reads a time, as milliseconds since 1970.
+pub(super) fn time(text: &str) -> Result<i64, &'static str> {
     match text.parse() {
         Ok(Point::Time(time)) => Ok(time),
         _ => Err("write a time such as `2026-03-01T14:05:00Z` or `2026-03-01 15:05` (local time)"),

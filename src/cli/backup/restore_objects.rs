@@ -35,6 +35,9 @@ pub(super) struct RestoreArgs {
     /// Restore them as they were just before they, or their namespace, were last deleted; needs `backup follow`.
     #[arg(long, conflicts_with = "at")]
     before_deletion: bool,
+    /// Search for the deletion only from this time on, which has to be before it began.
+    #[arg(long, value_name = "TIME", value_parser = super::log::time, requires = "before_deletion")]
+    since: Option<i64>,
     /// Wait so long for claims to be bound and workloads to be ready; 0 does not check them.
     #[arg(long, value_name = "SECONDS", default_value = "300")]
     wait: u32,
@@ -72,8 +75,14 @@ pub(super) async fn run(args: RestoreArgs, screen: &Screen) -> Result<String, Fa
     let (selection, inventory) =
         (Selection { namespace, kind, name, selector }, &place.target.sources.inventory);
     if args.before_deletion {
+        let unlocked = stored.keys.unlock(inventory, screen)?;
+        if args.since.is_none() {
+            screen.talk(
+                "searching all recorded changes for the deletion; `--since TIME` reads fewer",
+            );
+        }
         stored.at =
-            Some(stored.keys.unlock(inventory, screen)?.log().before_deletion(&selection).await?);
+            Some(unlocked.log().before_deletion(&selection, args.since.unwrap_or(0)).await?);
     }
     let source = stored.source(from.as_deref(), inventory, screen).await?;
     let place = place.reach().await?;
