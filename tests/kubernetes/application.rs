@@ -22,7 +22,8 @@ spec:
   scope: Namespaced
   versions:
   - {name: v1, served: true, storage: true, subresources: {status: {}},
-     schema: {openAPIV3Schema: {type: object, x-kubernetes-preserve-unknown-fields: true}}}
+     schema: {openAPIV3Schema: {type: object, properties: {
+       status: {type: object, default: {initialized: false}, properties: {initialized: {type: boolean}}}}}}}
 END
 kubectl wait --for=condition=established crd/databases.example.k8s.io
 kubectl create namespace shop
@@ -65,7 +66,7 @@ items:
    spec: {$pod, volumes: [{name: cache, persistentVolumeClaim: {claimName: cache}}],
           containers: [{$image, volumeMounts: [{name: cache, mountPath: /cache}]}]}}
 - {apiVersion: batch/v1, kind: Job, metadata: {name: migrate},
-   spec: {template: {spec: {$pod, restartPolicy: Never, containers: [{$image, command: [/bin/busybox, "true"]}]}}}}
+   spec: {parallelism: 1, template: {spec: {$pod, restartPolicy: Never, containers: [{$image, command: [/bin/busybox, "true"]}]}}}}
 END
 kubectl -n shop rollout status statefulset/db --timeout=180s
 kubectl -n shop wait --for=condition=complete job/migrate --timeout=180s
@@ -82,7 +83,7 @@ kubectl -n shop exec db-0 -- sh -c 'echo $password'
 show service/outside '{.spec.clusterIP} {.spec.ports[0].nodePort}'
 show endpointslice/outside '{.endpoints[0].addresses}'
 show database/db '{.status}'
-show job/migrate '{.status.completionTime} {.spec.suspend}'
+show job/migrate '{.status.completionTime} {.spec.suspend} {.spec.completions}'
 show pod/bare '{.spec.serviceAccountName} {.status.phase}'
 [ "$(show secret/password '{.metadata.ownerReferences[0].uid}')" = "$(show database/db '{.metadata.uid}')" ]
 "#;
@@ -180,13 +181,42 @@ async fn a_deleted_application_reads_its_old_data() {
 
     let at = format!("--at={}", jiff::Timestamp::now());
     recorded(&metrics).await;
+    backup(&["rehearse", &at]).exits(0).says("would save the cluster");
     no_restore_deletes_a_disk(&cluster, |arguments| restore(&[arguments, &[&at]].concat())).await;
 
+    let since = format!("--since={}", jiff::Timestamp::now());
     cluster.on("node1", CONVERTED).await;
     recorded(&metrics).await;
-    restore(&["--namespace=shop", "--kind=Queue", "--name=orders", "--before-deletion"]).exits(0);
+    restore(&["--namespace=shop", "--kind=Queue", "--name=orders", "--before-deletion", &since])
+        .exits(0);
     let size = "kubectl -n shop get queues.v1.example.com orders -o jsonpath={.size}";
     assert_eq!(cluster.on("node1", size).await, "7");
+    an_aggregated_api_is_named_and_restored(&cluster, &metrics, backup).await;
+}
+
+/// An `APIService` of the namespace is created and deleted at once, so only the recorded changes have it.
+async fn an_aggregated_api_is_named_and_restored(
+    cluster: &Rehearsal,
+    metrics: &str,
+    backup: impl Fn(&[&str]) -> Ran,
+) {
+    let brief = "echo '{apiVersion: apiregistration.k8s.io/v1, kind: APIService, metadata: {name: v1.shop.example},
+          spec: {group: shop.example, version: v1, groupPriorityMinimum: 1, versionPriority: 1,
+                 service: {namespace: shop, name: gone}}}' | kubectl create -f - -o jsonpath={.metadata.resourceVersion} &&
+        kubectl delete apiservice v1.shop.example >&2";
+    let at = format!("--at={}", cluster.on("node1", brief).await);
+    recorded(metrics).await;
+    backup(&["diff", &at, "--output=json"])
+        .exits(0)
+        .says(r#""name":"v1.shop.example""#)
+        .says(r#""/apis/shop.example/v1":"another API server serves it""#);
+    backup(&["restore-objects", &at, "--namespace=shop", "--check"])
+        .exits(0)
+        .says("/apis/shop.example/v1 is left out")
+        .says("--kind APIService --name v1.shop.example");
+    backup(&["restore-objects", &at, "--kind=APIService", "--name=v1.shop.example", "--yes"])
+        .exits(0);
+    cluster.on("node1", "kubectl get apiservice v1.shop.example").await;
 }
 
 /// A volume with the policy `Delete` loses its object and its claim, but not its disk. Then it is restored without the
@@ -208,10 +238,12 @@ async fn no_restore_deletes_a_disk(cluster: &Rehearsal, restore: impl Fn(&[&str]
 
     // A copy gets no volume of the original. Without the provisioner, it cannot get a new one either.
     cluster.on("node1", "kubectl -n local-path-storage scale deployment --all --replicas=0").await;
-    restore(&["--namespace=shop", "--rename-namespace=copy", "--wait=5"])
+    let copy = ["--namespace=shop", "--rename-namespace=copy", "--wait=5"];
+    restore(&copy)
         .exits(6)
         .says("PersistentVolumeClaim copy/cache starts empty")
         .says("PersistentVolumeClaim copy/cache: it is Pending");
+    restore(&copy).exits(6).says("PersistentVolumeClaim copy/cache: it is Pending");
     let delete = "kubectl -n local-path-storage scale deployment --all --replicas=1 && kubectl delete namespace copy";
     cluster.on("node1", delete).await;
 

@@ -2,7 +2,8 @@
 
 use super::content::{Contents, MAYBE_UNCHANGED};
 use super::inventory::{Inventory, Key, Seen};
-use super::{Api, ReadError, kinds};
+use super::kinds::discover;
+use super::{Api, ReadError};
 use jiff::Timestamp;
 use serde::Serialize;
 use std::collections::{BTreeMap, HashMap, HashSet};
@@ -48,7 +49,8 @@ impl Comparison {
     /// Compares what `snapshot` has with what there is `now`; what is generated, or only says how something is, only with
     /// `all`. Kinds that one of them can't read are left out.
     pub async fn of(snapshot: &Api<'_>, now: &Api<'_>, all: bool) -> Result<Self, ReadError> {
-        let kinds = tokio::try_join!(kinds(snapshot, all), kinds(now, all))?;
+        let (saved, live) = tokio::try_join!(discover(snapshot, all), discover(now, all))?;
+        let kinds = (saved.0, live.0);
         let race = Arc::new(Race::default());
         let [first, second] = [0, 1].map(|number| {
             let side = Side { number, race: Arc::clone(&race) };
@@ -64,7 +66,9 @@ impl Comparison {
             Contents::of(snapshot, &kinds.0, &before.counts, old, all),
             Contents::of(now, &kinds.1, &after.counts, new, all)
         )?;
-        before.unread.extend(old.unread);
+        let unlisted =
+            saved.1.into_iter().chain(live.1).map(|(path, reason)| (path.into(), reason));
+        before.unread.extend(unlisted.chain(old.unread));
         after.unread.extend(new.unread);
         let unread =
             |kind: &Arc<str>| before.unread.contains_key(kind) || after.unread.contains_key(kind);

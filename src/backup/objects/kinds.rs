@@ -3,7 +3,7 @@
 use super::read::Take;
 use super::{Api, ReadError, text};
 use serde_json::Value;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// Objects of one kind.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -36,11 +36,30 @@ const GENERATED: [&str; 7] = [
 
 /// The kinds that are kept in this API server's own etcd; those that others generate only with `generated`.
 pub async fn kinds(api: &Api<'_>, generated: bool) -> Result<Vec<Kind>, ReadError> {
+    Ok(discover(api, generated).await?.0)
+}
+
+/// The paths of the API groups whose kinds are not known, each with the reason.
+pub(super) type Unlisted = BTreeMap<String, String>;
+
+/// The [`kinds`], and what they leave out.
+pub(super) async fn discover(
+    api: &Api<'_>,
+    generated: bool,
+) -> Result<(Vec<Kind>, Unlisted), ReadError> {
     let groups = ["/apis", "/apis/apiregistration.k8s.io/v1/apiservices"].map(str::to_owned);
     let groups = api.read(&groups, Groups::default()).await?;
     let paths = groups.paths();
-    let resources = Resources { generated, custom: groups.custom, ..Default::default() };
-    Ok(api.read(&paths, resources).await?.kinds)
+    let resources = Resources {
+        generated,
+        custom: groups.custom,
+        unlisted: groups.unlisted,
+        ..Default::default()
+    };
+    let Resources { kinds, mut unlisted, .. } = api.read(&paths, resources).await?;
+    // Metrics are not objects that anybody stores.
+    unlisted.retain(|path, _| !path.contains("metrics.k8s.io/"));
+    Ok((kinds, unlisted))
 }
 
 /// Versions of groups, and who serves them.
@@ -48,16 +67,15 @@ pub async fn kinds(api: &Api<'_>, generated: bool) -> Result<Vec<Kind>, ReadErro
 struct Groups {
     /// With the preferred version of each group first.
     versions: Vec<String>,
-    /// Those that another server answers for: it keeps them elsewhere.
-    elsewhere: BTreeSet<String>,
+    unlisted: Unlisted,
     /// The groups of custom resources. Their names do not tell: some end in `.k8s.io`.
     custom: BTreeSet<String>,
 }
 
 impl Groups {
     fn paths(&self) -> Vec<String> {
-        let own = self.versions.iter().filter(|version| !self.elsewhere.contains(*version));
-        let own = own.map(|version| format!("/apis/{version}"));
+        let all = self.versions.iter().map(|version| format!("/apis/{version}"));
+        let own = all.filter(|path| !self.unlisted.contains_key(path));
         std::iter::once("/api/v1".to_owned()).chain(own).collect()
     }
 }
@@ -67,7 +85,10 @@ impl Take for Groups {
         if path != "/apis" {
             let (group, version) = (text(&item, "/spec/group"), text(&item, "/spec/version"));
             if !item["spec"]["service"].is_null() {
-                self.elsewhere.insert(format!("{group}/{version}"));
+                self.refused(
+                    &format!("/apis/{group}/{version}"),
+                    "another API server serves it".to_owned(),
+                );
             }
             // Built-in groups have `onstart` there.
             if item["metadata"]["labels"]["kube-aggregator.kubernetes.io/automanaged"] == "true" {
@@ -83,7 +104,9 @@ impl Take for Groups {
         self.versions.extend(all);
     }
 
-    fn refused(&mut self, _: &str, _: String) {}
+    fn refused(&mut self, path: &str, reason: String) {
+        self.unlisted.insert(path.to_owned(), reason);
+    }
 }
 
 #[derive(Default)]
@@ -91,6 +114,7 @@ struct Resources {
     generated: bool,
     custom: BTreeSet<String>,
     kinds: Vec<Kind>,
+    unlisted: Unlisted,
     /// Resources with their groups: older versions have them, too.
     known: BTreeSet<String>,
 }
@@ -118,5 +142,7 @@ impl Take for Resources {
         self.kinds.push(Kind { name, path: format!("{path}/{resource}"), namespaced });
     }
 
-    fn refused(&mut self, _: &str, _: String) {}
+    fn refused(&mut self, path: &str, reason: String) {
+        self.unlisted.insert(path.to_owned(), reason);
+    }
 }

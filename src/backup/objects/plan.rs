@@ -44,6 +44,29 @@ pub(super) fn needs(value: &Value, found: &mut BTreeSet<Object>) {
     }
 }
 
+/// The cluster-wide kinds that refer to a namespace's accounts or Services.
+pub(super) const REFERRING: [&str; 4] = [
+    "APIService",
+    "ClusterRoleBinding",
+    "MutatingWebhookConfiguration",
+    "ValidatingWebhookConfiguration",
+];
+
+/// A note for each such object of the namespace that the cluster lacks. It may have been deleted on purpose, and acts on
+/// the whole cluster.
+pub(super) fn missing_referrers(namespace: &str, saved: &Chosen, living: &Chosen) -> Vec<String> {
+    let is_missing = |(object, value): &(&Object, &Value)| {
+        let list = |key: &str| value[key].as_array().into_iter().flatten();
+        let services = list("webhooks").map(|webhook| &webhook["clientConfig"]["service"]);
+        let mut targets = list("subjects").chain(services).chain([&value["spec"]["service"]]);
+        !living.objects.contains_key(object) && targets.any(|it| it["namespace"] == namespace)
+    };
+    let note = |(Object { kind, name, .. }, _): (&Object, _)| {
+        format!("{kind} {name} is gone too; to restore it: `--kind {kind} --name {name}`")
+    };
+    saved.objects.iter().filter(is_missing).map(note).collect()
+}
+
 /// Gives each Service the cluster IPs and node ports that it had, where no other Service has them now, and returns a
 /// note for each that gets others. A copy in another namespace gets none of them.
 pub(super) fn keep_addresses(

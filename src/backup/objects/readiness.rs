@@ -5,8 +5,16 @@ use super::{Object, text};
 use serde_json::Value;
 
 /// The kinds that can be ready, and those that say why one is not.
-pub(super) const KINDS: [&str; 6] =
-    ["DaemonSet", "Deployment", "PersistentVolumeClaim", "Pod", "StatefulSet", "StorageClass"];
+pub(super) const KINDS: [&str; 8] = [
+    "DaemonSet",
+    "Deployment",
+    "PersistentVolumeClaim",
+    "Pod",
+    "ReplicaSet",
+    "ReplicationController",
+    "StatefulSet",
+    "StorageClass",
+];
 
 /// Why an object is not bound or ready; `None` if it is, or is of another kind.
 pub(super) fn unready(object: &Object, living: &Originals) -> Option<String> {
@@ -24,9 +32,23 @@ pub(super) fn unready(object: &Object, living: &Originals) -> Option<String> {
             status["observedGeneration"].as_u64() >= now["metadata"]["generation"].as_u64();
         (ready < wanted || !is_seen).then(|| format!("{ready} of {wanted} pods are ready"))
     };
+    // Until a rollout is complete, the ready pods may be those from before the restore.
+    let outdated = |all: &str, updated: &str| {
+        let strategy = &now["spec"]["updateStrategy"];
+        let is_held = now["spec"]["paused"] == true
+            || strategy["type"] == "OnDelete"
+            || strategy["rollingUpdate"]["partition"].as_u64() > Some(0);
+        let [all, updated] = [all, updated].map(|key| status[key].as_u64().unwrap_or(0));
+        (updated < all && !is_held).then(|| format!("{updated} of {all} pods have its template"))
+    };
+    let replicas = || count(&now["spec"]["replicas"], "readyReplicas");
     match &*object.kind {
-        "DaemonSet" => count(&status["desiredNumberScheduled"], "numberReady"),
-        "Deployment" | "StatefulSet" => count(&now["spec"]["replicas"], "readyReplicas"),
+        "DaemonSet" => count(&status["desiredNumberScheduled"], "numberReady")
+            .or_else(|| outdated("desiredNumberScheduled", "updatedNumberScheduled")),
+        "Deployment" | "StatefulSet" => {
+            replicas().or_else(|| outdated("replicas", "updatedReplicas"))
+        }
+        "ReplicaSet" | "ReplicationController" => replicas(),
         "PersistentVolumeClaim" => {
             let class =
                 living.get(&Object::global("StorageClass", text(now, "/spec/storageClassName")));
@@ -43,5 +65,25 @@ pub(super) fn unready(object: &Object, living: &Originals) -> Option<String> {
             (!ready).then(|| format!("it is {} and not ready", text(status, "/phase")))
         }
         _ => None,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use serde_json::json;
+
+    #[test]
+    fn pods_from_before_the_restore_do_not_make_a_workload_ready() {
+        let web = Object::global("Deployment", "web");
+        for (pods, paused, ready) in [(2, false, false), (2, true, true), (1, false, true)] {
+            let status = json!({"replicas": pods, "updatedReplicas": 1, "readyReplicas": 1});
+            let now = json!({"spec": {"replicas": 1, "paused": paused}, "status": status});
+            assert_eq!(
+                unready(&web, &[(web.clone(), now)].into()).is_none(),
+                ready,
+                "{pods} {paused}"
+            );
+        }
     }
 }

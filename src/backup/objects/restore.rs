@@ -2,11 +2,14 @@
 
 use super::apply::{Writing, agreed};
 use super::chosen::{TERMINATING, owners};
-use super::plan::{NEEDED, Originals, hold_status, keep_addresses, needs};
+use super::kinds::discover;
+use super::plan::{
+    NEEDED, Originals, REFERRING, hold_status, keep_addresses, missing_referrers, needs,
+};
 use super::readiness::{KINDS, unready};
 use super::sequel::Sequel;
 use super::volumes::{VOLUME, Volumes, bind, keep_replicas};
-use super::{Api, Chosen, Kind as ObjectKind, Living, Object, Selection, kinds, text};
+use super::{Api, Chosen, Kind as ObjectKind, Living, Object, Selection, text};
 use crate::backup::{Console, ControlPlane, Source};
 use crate::error::{Failure, Kind};
 use serde_json::Value;
@@ -15,7 +18,6 @@ use std::time::{Duration, Instant};
 
 /// The kinds without which other objects cannot even be tried.
 const GROUND: [&str; 2] = ["Namespace", "CustomResourceDefinition"];
-const BINDING: &str = "ClusterRoleBinding";
 /// Between two looks at what was restored.
 pub(super) const POLL: Duration = Duration::from_secs(2);
 
@@ -55,7 +57,7 @@ impl ObjectRestore {
         console: &dyn Console,
     ) -> Result<String, Failure> {
         let twin = plane.open(source, console).await?;
-        let read = Return::read(&Api::Twin(&twin), self).await;
+        let read = Return::read(&Api::Twin(&twin), self, console).await;
         let closed = twin.close().await;
         let mut objects = read?;
         closed?;
@@ -76,8 +78,15 @@ impl Object {
 }
 
 impl Return {
-    async fn read(snapshot: &Api<'_>, request: &ObjectRestore) -> Result<Self, Failure> {
-        let mut kinds = kinds(snapshot, false).await?;
+    async fn read(
+        snapshot: &Api<'_>,
+        request: &ObjectRestore,
+        console: &dyn Console,
+    ) -> Result<Self, Failure> {
+        let (mut kinds, unlisted) = discover(snapshot, false).await?;
+        for (path, reason) in unlisted {
+            console.talk(&format!("warning: {path} is left out: {reason}"));
+        }
         let mut ground =
             Chosen::of(snapshot, &only(&kinds, &GROUND), &Selection::default()).await?;
         in_stored_versions(&mut kinds, &ground);
@@ -98,7 +107,7 @@ impl Return {
             );
         }
         let names: Vec<&str> =
-            NEEDED.iter().map(|(kind, _)| *kind).chain([VOLUME, BINDING]).collect();
+            NEEDED.iter().map(|(kind, _)| *kind).chain([VOLUME]).chain(REFERRING).collect();
         let global = Chosen::of(snapshot, &only(&kinds, &names), &Selection::default()).await?;
         ground.objects.retain(|object, _| match object.kind.as_str() {
             "Namespace" => chosen.objects.keys().any(|one| one.namespace == object.name),
@@ -160,7 +169,7 @@ impl Return {
                 }
                 _ => "there is nothing else to restore",
             };
-            return verified(done.to_owned(), volumes.unused);
+            return self.verify(done, volumes.unused, living, request, console).await;
         }
         volumes.unused.iter().for_each(|line| console.talk(&format!("warning: {line}")));
         if request.check {
@@ -179,10 +188,32 @@ impl Return {
         let sequel = self.sequel(living).await?;
         sequel.orphans.iter().for_each(|line| console.talk(line));
         let mut problems = sequel.write(living, &self.kinds).await?;
-        problems.extend(self.chosen.unread.keys().map(|kind| format!("{kind} was not restored")));
-        problems.extend(self.wait(living, request.wait, console).await?);
         problems.extend(volumes.unused);
-        verified(format!("restored {}", objects(count)), problems)
+        let summary = format!("restored {}", objects(count));
+        self.verify(&summary, problems, living, request, console).await
+    }
+
+    /// The summary, or a failure with these problems and all that does not work, whichever run has restored it.
+    async fn verify(
+        &self,
+        summary: &str,
+        mut problems: Vec<String>,
+        living: Living<'_>,
+        request: &ObjectRestore,
+        console: &dyn Console,
+    ) -> Result<String, Failure> {
+        if !request.check {
+            problems
+                .extend(self.chosen.unread.keys().map(|kind| format!("{kind} was not restored")));
+            problems.extend(self.wait(living, request.wait, console).await?);
+        }
+        if problems.is_empty() {
+            return Ok(summary.to_owned());
+        }
+        let failure =
+            Failure::new(Kind::Unverified, format!("{summary}, but not everything works"));
+        Err(Failure { causes: problems, ..failure }
+            .hint("`kubectl describe` and `kubectl get events` show why; the objects stay"))
     }
 
     /// Leaves out what the cluster has, and fits the rest to it. Returns what it has of the selection.
@@ -192,7 +223,7 @@ impl Return {
         request: &ObjectRestore,
     ) -> Result<(Chosen, Volumes), Failure> {
         let api = Api::Living(living);
-        let shared = [VOLUME, BINDING, "PersistentVolumeClaim", "Service"];
+        let shared = [VOLUME, "PersistentVolumeClaim", "Service"].into_iter().chain(REFERRING);
         let names: Vec<&str> =
             NEEDED.iter().map(|(kind, _)| *kind).chain(GROUND).chain(shared).collect();
         let there = Chosen::of(&api, &only(&self.kinds, &names), &Selection::default()).await?;
@@ -226,42 +257,23 @@ impl Return {
                 .hint("nothing was changed; wait until it is gone, and run the command again"));
         }
         self.ground.objects.retain(|object, _| !there.objects.contains_key(object));
-        let kept = keep_replicas(&mut self.chosen, &now);
+        let mut kept = keep_replicas(&mut self.chosen, &now);
         self.chosen.without(&now);
         // Whether they are suspended is the sequel's affair.
-        self.chosen
-            .objects
-            .retain(|object, _| object.kind != "Job" || !now.objects.contains_key(object));
+        for job in now.objects.keys().filter(|object| object.kind == "Job") {
+            if self.chosen.objects.remove(job).is_some() {
+                kept.push(format!("{} differs, and is not replaced", job.label()));
+            }
+        }
         let is_copy = request.rename_namespace.is_some();
         let mut volumes = bind(&mut self.chosen, &self.global, &there.originals, is_copy);
         volumes.notes.extend(kept);
         volumes.notes.extend(keep_addresses(&mut self.chosen, &there.originals, is_copy));
         hold_status(&mut self.chosen, &now);
-        volumes.notes.extend(self.missing_bindings(&there));
+        if let (Some(namespace), None) = (&self.selection.namespace, &self.selection.kind) {
+            volumes.notes.extend(missing_referrers(namespace, &self.global, &there));
+        }
         Ok((now, volumes))
-    }
-
-    /// A note for each `ClusterRoleBinding` of the namespace that the cluster lacks. It may have been deleted on purpose,
-    /// and gives rights in the whole cluster.
-    fn missing_bindings(&self, there: &Chosen) -> Vec<String> {
-        let is_ours = |subject: &Value| {
-            self.selection.kind.is_none()
-                && self.selection.namespace.as_deref() == subject["namespace"].as_str().or(Some(""))
-        };
-        let is_missing = |(object, binding): &(&Object, &Value)| {
-            !there.objects.contains_key(object)
-                && binding["subjects"]
-                    .as_array()
-                    .is_some_and(|subjects| subjects.iter().any(is_ours))
-        };
-        let note = |(object, _): (&Object, _)| {
-            format!(
-                "{} is gone too; to restore it: `--kind {BINDING} --name {}`",
-                object.label(),
-                object.name
-            )
-        };
-        self.global.objects.iter().filter(is_missing).map(note).collect()
     }
 
     /// What the cluster has of these kinds, in the selected namespace and outside of all.
@@ -291,7 +303,7 @@ impl Return {
         Ok(Sequel::of(originals, &self.living(living, &names).await?))
     }
 
-    /// Waits until what was restored is bound or ready, and returns a sentence for each object that is not.
+    /// Waits until what is selected is bound or ready, and returns a sentence for each object that is not.
     async fn wait(
         &self,
         living: Living<'_>,
@@ -301,12 +313,12 @@ impl Return {
         let end = Instant::now() + longest;
         let mut said = false;
         while !longest.is_zero()
-            && self.chosen.objects.keys().any(|object| KINDS.contains(&&*object.kind))
+            && self.chosen.originals.keys().any(|object| KINDS.contains(&&*object.kind))
         {
             let now = self.living(living, &KINDS).await?;
             let line =
                 |object: &Object| Some(format!("{}: {}", object.label(), unready(object, &now)?));
-            let left: Vec<String> = self.chosen.objects.keys().filter_map(line).collect();
+            let left: Vec<String> = self.chosen.originals.keys().filter_map(line).collect();
             if left.is_empty() || Instant::now() >= end {
                 return Ok(left);
             }
@@ -320,16 +332,6 @@ impl Return {
         }
         Ok(Vec::new())
     }
-}
-
-/// The summary, or a failure with what does not work.
-fn verified(summary: String, problems: Vec<String>) -> Result<String, Failure> {
-    if problems.is_empty() {
-        return Ok(summary);
-    }
-    let failure = Failure::new(Kind::Unverified, format!("{summary}, but not everything works"));
-    Err(Failure { causes: problems, ..failure }
-        .hint("`kubectl describe` and `kubectl get events` show why; the objects stay"))
 }
 
 /// A sentence for everything of the selection that is not restored.

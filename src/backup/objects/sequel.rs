@@ -34,15 +34,25 @@ fn owner<'a>(all: &'a Originals, of: &Object, reference: &Value) -> Option<&'a V
     })
 }
 
+/// Whether an object has at most the default status of its definition, which no field manager owns.
+fn has_default_status(object: &Value) -> bool {
+    let managers = object["metadata"]["managedFields"].as_array();
+    let has_none = |manager: &Value| manager["fieldsV1"]["f:status"].is_null();
+    managers.into_iter().flatten().all(has_none)
+}
+
 impl Sequel {
     /// Compares the objects of the snapshot with those of the cluster, which include their owners.
     pub(super) fn of(saved: &Originals, living: &Originals) -> Self {
         let mut sequel = Self::default();
         for (object, original) in saved {
             let Some(now) = living.get(object) else { continue };
+            let is_new = now["metadata"]["uid"] != original["metadata"]["uid"];
             let mut references = Vec::new();
             for reference in owners(original).filter(|_| owners(now).next().is_none()) {
                 match owner(living, object, reference) {
+                    // Neither was deleted, so somebody has removed the reference on purpose.
+                    Some(owner) if owner["metadata"]["uid"] == reference["uid"] && !is_new => {}
                     Some(owner) => {
                         let mut reference = reference.clone();
                         reference["uid"] = owner["metadata"]["uid"].clone();
@@ -67,7 +77,10 @@ impl Sequel {
             let status = if is_held {
                 Some(original["status"].clone())
             } else {
-                custom_status(object, original).filter(|_| now["status"].is_null())
+                custom_status(object, original).filter(|_| {
+                    now["status"].is_null()
+                        || is_new && has_default_status(now) && !has_default_status(original)
+                })
             };
             if let Some(status) = status {
                 let mut now = now.clone();
@@ -129,5 +142,25 @@ impl Sequel {
                 .map(|words| format!("not all objects got their owners back: {}", words.trim())),
         );
         Ok(problems)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_owner_reference_that_was_removed_on_purpose_stays_removed() {
+        let (claim, set) =
+            (Object::global("PersistentVolumeClaim", "a"), Object::global("StatefulSet", "b"));
+        let references = json!([{"kind": "StatefulSet", "name": "b", "uid": 2}]);
+        let saved =
+            [(claim.clone(), json!({"metadata": {"uid": 1, "ownerReferences": references}}))]
+                .into();
+        for (uids, adopted) in [([1, 2], 0), ([3, 2], 1), ([1, 4], 1)] {
+            let objects = uids.map(|uid| json!({"metadata": {"uid": uid}}));
+            let living = [claim.clone(), set.clone()].into_iter().zip(objects).collect();
+            assert_eq!(Sequel::of(&saved, &living).adopted.len(), adopted, "{uids:?}");
+        }
     }
 }

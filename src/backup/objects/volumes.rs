@@ -26,6 +26,18 @@ fn reservation(namespace: &str, name: &str) -> Value {
     json!({"apiVersion": "v1", "kind": CLAIM, "namespace": namespace, "name": name})
 }
 
+/// The volume as it has to be written back so that only this claim can have it.
+fn reserved_for(volume: &Value, namespace: &str, name: &str) -> Value {
+    let mut volume = volume.clone();
+    volume["spec"]["claimRef"] = reservation(namespace, name);
+    if let Some(annotations) =
+        volume.pointer_mut("/metadata/annotations").and_then(Value::as_object_mut)
+    {
+        annotations.remove("pv.kubernetes.io/bound-by-controller");
+    }
+    volume
+}
+
 fn is_deleted_with_its_claim(volume: &Value) -> bool {
     text(volume, "/spec/persistentVolumeReclaimPolicy") != "Retain"
 }
@@ -58,7 +70,15 @@ pub(super) fn bind(
         let empty = match (now, living.get(&volume)) {
             // A claim that exists cannot get another.
             (Some(_), _) => None,
-            _ if is_copy => Some(format!("volume {name} stays with the original")),
+            (None, there) if is_copy => {
+                // Otherwise the copy's claim could bind it.
+                if let Some(free) = there.filter(|there| there["spec"]["claimRef"].is_null()) {
+                    let original = chosen.originals.get(&claim);
+                    let namespace = original.map_or("", |it| text(it, "/metadata/namespace"));
+                    volumes.reserved.push(reserved_for(free, namespace, &claim.name));
+                }
+                Some(format!("volume {name} stays with the original"))
+            }
             (None, Some(there)) => volumes.reserve(there, &claim).err(),
             (None, None) => match saved.objects.get(&volume).zip(saved.originals.get(&volume)) {
                 _ if chosen.objects.contains_key(&volume) => None,
@@ -91,7 +111,9 @@ fn unused(claim: &Object, then: &Value, saved: &Chosen, living: &Originals) -> O
         (text(then, "/spec/volumeName"), living.get(claim).filter(|_| claim.kind == CLAIM)?);
     let volume = Object::global(VOLUME, old);
     let volume = living.get(&volume).or(saved.originals.get(&volume))?;
-    (text(now, "/spec/volumeName") != old && !is_deleted_with_its_claim(volume)).then(|| {
+    let has_disk =
+        !is_deleted_with_its_claim(volume) || volume["spec"]["claimRef"]["uid"].is_null();
+    (text(now, "/spec/volumeName") != old && has_disk).then(|| {
         format!(
             "{} was created again, and does not have its old data, which is on volume {old}; to get that back, \
              stop its pods, delete the claim with what it has now, and run this command again",
@@ -187,14 +209,7 @@ impl Volumes {
                 "volume {name} is released, and its policy deletes its disk; set the policy to Retain to use it"
             ));
         }
-        let mut volume = volume.clone();
-        volume["spec"]["claimRef"] = reservation(&claim.namespace, &claim.name);
-        if let Some(annotations) =
-            volume.pointer_mut("/metadata/annotations").and_then(Value::as_object_mut)
-        {
-            annotations.remove("pv.kubernetes.io/bound-by-controller");
-        }
-        self.reserved.push(volume);
+        self.reserved.push(reserved_for(volume, &claim.namespace, &claim.name));
         Ok(())
     }
 }
@@ -296,5 +311,19 @@ mod tests {
             assert_eq!(restored.objects, set(expected, policy).objects, "{policy} {now}");
             assert_eq!(notes.len(), usize::from(expected == 5));
         }
+    }
+
+    #[test]
+    fn a_free_volume_is_named_if_unused_and_is_kept_from_a_copy() {
+        let mut free = volume("Delete", "data");
+        free.1["spec"]["claimRef"].take();
+        let mut saved = claim("disk");
+        saved.1["metadata"]["namespace"] = "shop".into();
+        let bound = |living: Originals, is_copy| {
+            bind(&mut chosen([saved.clone()]), &Chosen::default(), &living, is_copy)
+        };
+        assert_eq!(bound([claim("new"), free.clone()].into(), false).unused.len(), 1);
+        let reserved = bound([free].into(), true).reserved;
+        assert_eq!(reserved[0]["spec"]["claimRef"], reservation("shop", "data"));
     }
 }

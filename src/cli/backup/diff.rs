@@ -5,9 +5,10 @@ use super::source::StoredArgs;
 use crate::backup::{Comparison, Difference};
 use crate::cli::options::OutputForm;
 use crate::cli::screen::Screen;
-use crate::error::{Failure, Kind};
+use crate::error::Failure;
 use crate::report::table;
 use clap::Args;
+use serde_json::json;
 use std::collections::BTreeMap;
 
 /// What `rrecover backup diff` takes.
@@ -50,7 +51,9 @@ pub(super) async fn run(args: DiffArgs, screen: &Screen) -> Result<String, Failu
     let compared = place.compare(&source, other.as_ref(), args.all, screen).await;
     place.pool.close().await;
     let Comparison { snapshot, now, difference } = compared?;
-    for (kind, reason) in snapshot.unread.iter().chain(&now.unread) {
+    let unread: BTreeMap<&str, &String> =
+        snapshot.unread.iter().chain(&now.unread).map(|(kind, reason)| (&**kind, reason)).collect();
+    for (kind, reason) in &unread {
         screen.talk(&format!("{kind} is not compared: {reason}"));
     }
     Ok(match args.output {
@@ -67,8 +70,12 @@ pub(super) async fn run(args: DiffArgs, screen: &Screen) -> Result<String, Failu
             };
             format!("{head}\n{}", in_words(&difference))
         }
-        OutputForm::Json => serde_json::to_string(&difference)
-            .map_err(|error| Failure::new(Kind::Usage, error.to_string()))?,
+        OutputForm::Json => {
+            let mut all = json!(difference);
+            all["generated"] = json!({"snapshot": snapshot.generated, "now": now.generated});
+            all["unread"] = json!(unread);
+            all.to_string()
+        }
     })
 }
 
