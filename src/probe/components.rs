@@ -8,7 +8,7 @@ pub(super) const COMPONENTS: &str = include_str!("components.sh");
 
 /// A pod of a workload that lacks ready ones.
 struct Pod<'a> {
-    /// Empty while it is not scheduled.
+    /// Empty while it is not scheduled, unless it is meant for one node.
     node: &'a str,
     ready: bool,
     since: Option<i64>,

@@ -15,6 +15,10 @@ components() {
 	t='{{"\t"}}' n='{{"\n"}}'
 	named='{{.kind}}'$t'{{.metadata.namespace}}'$t'{{.metadata.name}}'
 	selector='{{range $key, $value := .spec.selector.matchLabels}},{{$key}}={{$value}}{{end}}'
+	# Until a DaemonSet's pod is scheduled, only its affinity names its node, and it has no condition `Ready`.
+	pending='{{$created := .metadata.creationTimestamp}}{{range $at, $term := '
+	pending=$pending'.spec.affinity.nodeAffinity.requiredDuringSchedulingIgnoredDuringExecution.nodeSelectorTerms}}'
+	pending=$pending'{{if not $at}}{{range .matchFields}}{{index .values 0}}'$t'False'$t'{{$created}}{{end}}{{end}}{{end}}'
 	servers='{{$it := .}}{{range .spec.template.spec.containers}}{{range .env}}{{if eq .name "KUBERNETES_SERVICE_HOST"}}'
 	servers=$servers'server'$t'{{$it.kind}} {{$it.metadata.namespace}}/{{$it.metadata.name}}'$t'{{.value}}'$n'{{end}}{{end}}{{end}}'
 	everywhere=$(ask get daemonsets,apiservices --all-namespaces -o go-template='{{range .items}}
@@ -38,7 +42,8 @@ lease'"$t"'{{.metadata.name}}'"$t"'{{.spec.renewTime}}'"$t"'{{.spec.leaseDuratio
 			[ "$ready" -lt "$wanted" ] || continue
 			printf 'short\t%s\t%s\t%s\t%s\t%s\n' "$kind" "$namespace" "$name" "$wanted" "$ready"
 			[ -z "$selector" ] || ask get pods --namespace "$namespace" --selector "${selector#,}" -o go-template='{{range .items -}}
-pod'"$t"'{{or .spec.nodeName ""}}{{range .status.conditions}}{{if eq .type "Ready"}}'"$t"'{{.status}}'"$t"'{{.lastTransitionTime}}
+pod'"$t"'{{with .spec.nodeName}}{{.}}{{else}}'"$pending"'{{end -}}
+{{range .status.conditions}}{{if eq .type "Ready"}}'"$t"'{{.status}}'"$t"'{{.lastTransitionTime}}
 {{- end}}{{end}}'"$n"'{{end}}' </dev/null
 			;;
 		esac

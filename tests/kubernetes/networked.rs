@@ -157,6 +157,11 @@ async fn a_run_that_breaks_dns_is_not_verified() {
             --patch 'spec: {template: {spec: {nodeSelector: {kubernetes.io/hostname: node2}}}}' &&
         kubectl --namespace kube-system rollout status deployment coredns --timeout=180s";
     cluster.on("node1", only_on_the_worker).await;
-    cluster.rrecover(&["diagnose"]).exits(0);
+    let never_scheduled = "echo '{apiVersion: apps/v1, kind: DaemonSet, metadata: {name: stuck}, spec: {
+          selector: {matchLabels: {app: stuck}}, template: {metadata: {labels: {app: stuck}},
+          spec: {schedulerName: nobody, containers: [{name: main, image: none}]}}}}' | kubectl -n kube-system create -f - &&
+        kubectl -n kube-system wait daemonset/stuck --for=jsonpath={.status.updatedNumberScheduled} --timeout=120s";
+    cluster.on("node1", never_scheduled).await;
+    cluster.rrecover(&["diagnose"]).exits(0).says("DaemonSet kube-system/stuck has 0 of");
     cluster.remove("node2").exits(6).says("Deployment kube-system/coredns has 0 of 2 pods ready");
 }
