@@ -18,7 +18,7 @@ impl From<BackupError> for Failure {
             ),
             BackupError::Key { .. } => (
                 Kind::Usage,
-                "`backup init` writes its keys to ~/.config/rrecover/backup/CLUSTER; for new backups, `age-keygen` and `ssh-keygen` create your own",
+                "`backup init` writes its keys to ~/.config/rrecover/backup/CLUSTER; to use your own for new backups, create them with `age-keygen` and `ssh-keygen`",
             ),
             BackupError::WrongKey { .. } => {
                 (Kind::Refused, "`--identity` takes the private key of one of the recipients")

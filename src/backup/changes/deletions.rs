@@ -60,8 +60,8 @@ impl Deletions {
             }
             ([], Some((began, _))) => return Ok(began),
             (_, Some((began, _))) => &format!(
-                "objects were deleted after the namespace was created again; for the moment before its own \
-                 deletion, use `--at {}`",
+                "objects were deleted after the namespace was created again; for the moment before the \
+                 namespace was deleted, replace `--before-deletion` with `--at {}`",
                 began - 1
             ),
             ([], _) if self.forgotten => {

@@ -39,7 +39,7 @@ pub(super) fn unready(object: &Object, living: &Originals) -> Option<String> {
             || strategy["type"] == "OnDelete"
             || strategy["rollingUpdate"]["partition"].as_u64() > Some(0);
         let [all, updated] = [all, updated].map(|key| status[key].as_u64().unwrap_or(0));
-        (updated < all && !is_held).then(|| format!("{updated} of {all} pods have its template"))
+        (updated < all && !is_held).then(|| format!("{updated} of {all} pods are up to date"))
     };
     let replicas = || count(&now["spec"]["replicas"], "readyReplicas");
     match &*object.kind {
