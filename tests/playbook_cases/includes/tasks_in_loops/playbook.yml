@@ -10,7 +10,8 @@
       vars: {item: "{{ outer }}-{{ at }}"}
     - include_tasks: "{{ item }}.yml"
       with_items: [one, two]
-      when: item == 'two' or inventory_hostname == 'h1'
+      # Ansible orders the files by the host that answers first, so both hosts begin with the same one.
+      when: item == 'one' or inventory_hostname == 'h1'
     - include_tasks: {file: two.yml}
       register: r
     - debug: msg="{{ r is defined }}"
