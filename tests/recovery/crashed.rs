@@ -1,6 +1,7 @@
 //! The crash matrix for each way that a recovery of etcd takes, with a new cluster for each pass.
 
-use super::crash_matrix::CrashMatrix;
+use super::crash_matrix::{CrashMatrix, JOIN, assert_hosts_match, hosts};
+use super::cut_off::{hosts_of_step, kill_when};
 use super::killed::RECOVER;
 use super::on_one_version;
 use super::rehearsal::{ALL, Rehearsal};
@@ -12,6 +13,7 @@ on_one_version!(slow:
     killed_while_it_starts_stopped_members,
     killed_with_quorum_kept,
     killed_with_quorum_lost,
+    killed_before_the_last_restored_member_starts,
     killed_while_the_survivor_is_restored_alone,
     killed_while_it_restores_the_operators_snapshot,
     killed_while_it_goes_back_to_a_snapshot,
@@ -85,6 +87,33 @@ async fn killed_with_quorum_lost(version: EtcdVersion) {
 
 async fn killed_at_four_points_with_quorum_lost(version: EtcdVersion) {
     passes(CrashMatrix::sample(4), ("sample", version), RECOVER, &ALL, lose_quorum).await;
+}
+
+/// The matrix reaches this moment only by chance, because the members start at the same time.
+async fn killed_before_the_last_restored_member_starts(version: EtcdVersion) {
+    const DROP_INS: &str = "/run/systemd/system/etcd.service.d";
+    let undisturbed = {
+        let mut lab = Rehearsal::three("crash-last", version).await;
+        lose_quorum(&mut lab).await;
+        lab.recover(&[]).exits(0);
+        hosts(&lab).await
+    };
+    let mut lab = Rehearsal::three("crash-last", version).await;
+    lose_quorum(&mut lab).await;
+    let hold = "[Service]\nExecStartPre=/bin/sleep infinity";
+    let hold = format!("mkdir {DROP_INS} && echo '{hold}' >{DROP_INS}/hold.conf");
+    lab.exec("node3", &hold).await.unwrap();
+    let reached = || hosts_of_step(&lab.state(), "start-etcd").len() == ALL.len();
+    assert!(kill_when(&lab, &[RECOVER, "-f", "1"], "the third start of etcd", reached));
+    lab.etcdctl("node1", "--command-timeout=60s put /quorum back").await.unwrap();
+    let release = format!("systemctl stop etcd && rm -r {DROP_INS} && systemctl daemon-reload");
+    lab.exec("node3", &release).await.unwrap();
+
+    assert!(!kill_when(&lab, &["resume"], "its end", || false));
+    assert_eq!(Vec::from_iter(hosts_of_step(&lab.state(), JOIN)), ["node3"]);
+    assert_hosts_match(&lab, &lab, &undisturbed).await;
+    lab.assert_members(&ALL).await;
+    lab.assert_keys("node3").await;
 }
 
 async fn killed_while_the_survivor_is_restored_alone(version: EtcdVersion) {

@@ -4,7 +4,7 @@
 //! The caller breaks the cluster in the same way before each pass. A run is killed as soon as its journal has a record
 //! that no killed run had. Resumed, it may take another way, so passes follow until no record is left.
 
-use crate::cut_off::{Operator, kill_when, last_words, run_directories};
+use crate::cut_off::{Operator, hosts_of_step, kill_when, last_words, run_directories};
 use rrecover::lab::Lab;
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{Read as _, Seek as _, SeekFrom};
@@ -13,6 +13,9 @@ use std::time::{Duration, Instant};
 
 /// How many runs of the last pass are killed at random, unless one ends before.
 const AT_RANDOM: usize = 5;
+
+/// The step that adds a host to etcd as a new member.
+pub(crate) const JOIN: &str = "add-it-to-the-member-list";
 
 /// Files, etcd's settings, services, and what a run may have left unfinished. Certificates and ids are new each time.
 const HOST: &str = r"
@@ -82,17 +85,7 @@ impl CrashMatrix {
             let left: Vec<_> = undisturbed.records.difference(&self.covered).collect();
             assert!(self.covered.len() > before, "never reached again: {left:?}");
         }
-        let mut hosts = hosts(lab).await;
-        // A run that is killed after its last record leaves its lock, which the next one knows to be stale.
-        let unlocked = last_words(operator).contains("of its journal, the last");
-        hosts.retain(|line| unlocked || !line.ends_with("/rrecover/lock"));
-        let missing: Vec<_> = undisturbed.hosts.difference(&hosts).collect();
-        let more: Vec<_> = hosts.difference(&undisturbed.hosts).collect();
-        assert!(
-            hosts == undisturbed.hosts,
-            "missing: {missing:#?}\nunexpected: {more:#?}\n{}",
-            last_words(operator)
-        );
+        assert_hosts_match(operator, lab, &undisturbed.hosts).await;
         if last && !self.done {
             self.report(play);
         }
@@ -219,8 +212,37 @@ impl<'o, O: Operator> Journals<'o, O> {
     }
 }
 
+/// Asserts that the hosts match `undisturbed`, the result of [`hosts`] after a run that was not killed.
+pub(crate) async fn assert_hosts_match(
+    operator: &impl Operator,
+    lab: &Lab,
+    undisturbed: &BTreeSet<String>,
+) {
+    let mut expected = undisturbed.clone();
+    // Once the restored members have quorum, `resume` adds the others as new members. Their `member` directory is
+    // then created by etcd, under the account that it runs as, and not by a restore.
+    for host in hosts_of_step(&operator.state(), JOIN) {
+        let directory = format!("{host}: /var/lib/etcd/member ");
+        let line = undisturbed.iter().find(|line| line.starts_with(&directory)).unwrap();
+        let account = lab.exec(&host, "stat -c %U /proc/$(pidof etcd)/status").await.unwrap();
+        expected.remove(line);
+        expected.insert(format!("{} {}", line.rsplit_once(' ').unwrap().0, account.trim()));
+    }
+    let mut hosts = hosts(lab).await;
+    // A run that is killed after its last record leaves its lock, which the next one knows to be stale.
+    let unlocked = last_words(operator).contains("of its journal, the last");
+    hosts.retain(|line| unlocked || !line.ends_with("/rrecover/lock"));
+    let missing: Vec<_> = expected.difference(&hosts).collect();
+    let more: Vec<_> = hosts.difference(&expected).collect();
+    assert!(
+        hosts == expected,
+        "missing: {missing:#?}\nunexpected: {more:#?}\n{}",
+        last_words(operator)
+    );
+}
+
 /// What is compared of all hosts that are on, with names in the place of addresses.
-async fn hosts(lab: &Lab) -> BTreeSet<String> {
+pub(crate) async fn hosts(lab: &Lab) -> BTreeSet<String> {
     let mut lines = BTreeSet::new();
     for host in lab.status().await.unwrap().iter().filter(|host| host.is_running()) {
         let mut text = lab.exec(&host.name, HOST).await.unwrap();

@@ -2,6 +2,7 @@
 
 #![allow(dead_code, reason = "each test binary uses its own part")]
 
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
@@ -108,6 +109,16 @@ pub(crate) fn count(state: &Path, point: &str) -> usize {
         text.lines().filter(|line| line.contains("step_started") && line.contains(point)).count()
     };
     journals(state).iter().map(sent).sum()
+}
+
+/// The hosts to which any journal says that a step of that name was sent.
+pub(crate) fn hosts_of_step(state: &Path, point: &str) -> BTreeSet<String> {
+    let host = |line: &str| {
+        let entry: serde_json::Value = serde_json::from_str(line).ok()?;
+        let step = &entry["record"]["step"];
+        step["id"].as_str()?.contains(point).then_some(step["host"].as_str()?.to_owned())
+    };
+    journals(state).iter().flat_map(|text| text.lines()).filter_map(host).collect()
 }
 
 /// The journals of all runs, the newest last.
