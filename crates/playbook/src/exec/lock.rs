@@ -3,6 +3,7 @@
 //! The lock is a file that says who holds it, put in place with `ln`: that is atomic, and unlike a
 //! directory that is filled later it is never there without its holder's name.
 
+use super::liveness::has_ended;
 use super::services::Hosts;
 use crate::journal::Checkpoint;
 use crate::transport::{Command, Input, RunAs, TransportError, quote};
@@ -56,7 +57,7 @@ impl Holder {
 
     /// Whether it was a process of this machine, and is gone.
     pub fn has_ended_here(&self) -> bool {
-        self.machine == Self::this_process("").machine && !is_alive(self.pid)
+        self.machine == Self::this_process("").machine && has_ended(self.pid, &self.since)
     }
 }
 
@@ -282,7 +283,7 @@ impl Lock {
             return Ok(None);
         }
         let of = format!("run {} of `{}` since {}", holder.run, holder.owner, holder.since);
-        if holder.machine == self.holder.machine && !is_alive(holder.pid) {
+        if holder.machine == self.holder.machine && has_ended(holder.pid, &holder.since) {
             return Ok(Some(format!("`{host}`: the lock of {of} was stale: its process is gone")));
         }
         if take_over.expired.contains(&holder) {
@@ -355,32 +356,9 @@ fn script(run: &str, expected: Option<&str>) -> String {
     script
 }
 
-/// Whether a process of this machine is there. `/proc` may hide those of other users (hidepid), so
-/// it is asked by a signal that is not sent: only "no such process" is a no. One that ended and that
-/// nobody has waited for still takes signals: its state tells.
-fn is_alive(pid: u32) -> bool {
-    let stat = std::fs::read_to_string(format!("/proc/{pid}/stat")).unwrap_or_default();
-    let state = stat.rsplit_once(") ").and_then(|(_, rest)| rest.chars().next());
-    let pid = i32::try_from(pid).ok().and_then(rustix::process::Pid::from_raw);
-    !matches!(state, Some('Z' | 'X'))
-        && pid.is_some_and(|pid| {
-            rustix::process::test_kill_process(pid) != Err(rustix::io::Errno::SRCH)
-        })
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
-    use rustix::process::{Pid, WaitId, WaitIdOptions, waitid};
-
-    #[test]
-    fn a_process_that_ended_is_dead_before_anybody_waits_for_it() {
-        let mut child = std::process::Command::new("true").spawn().unwrap();
-        let pid = WaitId::Pid(Pid::from_child(&child));
-        waitid(pid, WaitIdOptions::EXITED | WaitIdOptions::NOWAIT).unwrap();
-        assert!(!is_alive(child.id()));
-        child.wait().unwrap();
-    }
 
     #[test]
     fn the_owner_has_a_name_also_without_an_environment() {
@@ -388,13 +366,5 @@ mod tests {
         assert_eq!(name_of(users, 0).unwrap(), "root");
         assert_eq!(name_of(users, 1000).unwrap(), "ann");
         assert_eq!(name_of(users, 100), None);
-    }
-
-    #[test]
-    fn only_a_process_that_is_not_there_is_dead() {
-        assert!(is_alive(std::process::id()));
-        assert!(is_alive(1), "another user's process is alive too");
-        assert!(!is_alive(5_000_000), "above the kernel's limit");
-        assert!(!is_alive(0) && !is_alive(u32::MAX), "no process has these numbers");
     }
 }

@@ -22,6 +22,7 @@ mod host_task;
 mod including;
 mod journaled;
 mod keywords;
+mod liveness;
 pub mod lock;
 mod outcome;
 mod place;

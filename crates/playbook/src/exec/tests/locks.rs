@@ -112,6 +112,52 @@ async fn a_lock_whose_process_is_gone_from_this_machine_is_taken_with_a_notice()
     assert!(root.path().join("a/lock").exists(), "who lost the lock does not remove it");
 }
 
+/// Whether a run takes the lock that `pid` of this machine has held since `since`.
+async fn is_taken_from(pid: u32, since: &str) -> bool {
+    let root = tempfile::tempdir().unwrap();
+    let farm = farm(&root, &["a"]);
+    let first = Holder { pid, since: since.to_owned(), ..Holder::this_process("R1") };
+    drop(acquire(&farm, &["a"], first.clone(), false).await.unwrap());
+    drop(acquire(&farm, &["a"], Holder::this_process("R2"), false).await);
+    let lock = std::fs::read(root.path().join("a/lock")).unwrap();
+    let taken = serde_json::from_slice::<Holder>(&lock).unwrap().run == "R2";
+    assert_eq!(first.has_ended_here(), taken, "leases follow the same rule");
+    taken
+}
+
+const LONG_AGO: &str = "2020-01-01T00:00:00Z";
+
+#[tokio::test]
+async fn a_lock_is_stale_if_a_later_process_reuses_its_pid() {
+    let before = jiff::Timestamp::now() - jiff::SignedDuration::from_secs(2);
+    let mut other = tokio::process::Command::new("sh");
+    other.args(["-c", "echo; exec sleep 600"]).stdout(std::process::Stdio::piped());
+    let mut other = other.kill_on_drop(true).spawn().unwrap();
+    // Once it prints, it no longer has this binary's name.
+    tokio::io::AsyncReadExt::read_u8(other.stdout.as_mut().unwrap()).await.unwrap();
+    let pid = other.id().unwrap();
+    assert!(is_taken_from(pid, &before.to_string()).await);
+    assert!(!is_taken_from(pid, &jiff::Timestamp::now().to_string()).await, "it may be the holder");
+    assert!(!is_taken_from(pid, "unknown").await);
+}
+
+#[tokio::test]
+async fn a_lock_is_stale_if_a_thread_reuses_its_pid() {
+    let (sender, receiver) = std::sync::mpsc::sync_channel(0);
+    std::thread::spawn(move || {
+        // Lives as long as the receiver.
+        while sender.send(std::fs::read_link("/proc/thread-self").unwrap()).is_ok() {}
+    });
+    let id = receiver.recv().unwrap().file_name().unwrap().to_str().unwrap().parse().unwrap();
+    assert!(is_taken_from(id, LONG_AGO).await);
+}
+
+/// The old date stands in for a clock that was set forward: the holder seems younger than its lock.
+#[tokio::test]
+async fn a_lock_is_not_stale_after_the_clock_was_set_forward() {
+    assert!(!is_taken_from(std::process::id(), LONG_AGO).await);
+}
+
 #[tokio::test]
 async fn hosts_that_are_off_are_not_locked_and_do_not_stand_in_the_way() {
     let root = tempfile::tempdir().unwrap();
