@@ -1,6 +1,6 @@
 //! Where backups are kept: a directory of this machine, or an object storage.
 
-use super::place::Access;
+use super::object_store::Access;
 use super::upload::Upload;
 use super::{BackupError, MANIFEST};
 use bytes::Bytes;
@@ -250,7 +250,7 @@ impl Store {
             _ => error.to_string(),
         };
         let transport = causes().find_map(|cause| cause.downcast_ref::<HttpError>());
-        if let Some(cause) = super::place::cause(&reason) {
+        if let Some(cause) = super::object_store::cause(&reason) {
             return BackupError::Store { place, reason: format!("{cause}: {reason}") };
         }
         // Of an unknown kind are the requests that were never sent.

@@ -6,11 +6,11 @@ mod content;
 mod difference;
 mod inventory;
 mod kinds;
+mod owners_and_status;
 mod plan;
 mod read;
 mod readiness;
 mod restore;
-mod sequel;
 mod volumes;
 
 pub use chosen::{Chosen, Selection};

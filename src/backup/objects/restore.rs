@@ -3,11 +3,11 @@
 use super::apply::{Writing, agreed};
 use super::chosen::{TERMINATING, owners};
 use super::kinds::discover;
+use super::owners_and_status::Sequel;
 use super::plan::{
     NEEDED, Originals, REFERRING, hold_status, keep_addresses, missing_referrers, needs,
 };
 use super::readiness::{KINDS, unready};
-use super::sequel::Sequel;
 use super::volumes::{VOLUME, Volumes, bind, keep_replicas};
 use super::{Api, Chosen, Kind as ObjectKind, Living, Object, Selection, text};
 use crate::backup::{Console, ControlPlane, Source};

@@ -1,6 +1,6 @@
 //! The pictures of a report, as data for its template: the members before and after, and the timeline.
 
-use super::course::{Course, Outage, Span};
+use super::progress::{Course, Outage, Span};
 use crate::cluster::decision::{Action, Decision, Finding, MemberVerdict};
 use crate::cluster::quorum::needed;
 use crate::journal::TaskNames;

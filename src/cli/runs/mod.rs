@@ -1,10 +1,10 @@
 //! `rrecover runs`: past runs, from their journals.
 
 mod clean;
-mod course;
 mod drawing;
 mod page;
-mod standing;
+mod progress;
+mod status;
 mod timeline;
 pub(super) mod times;
 mod verify;
@@ -24,7 +24,7 @@ use std::io::IsTerminal as _;
 use std::path::{Path, PathBuf};
 
 pub use crate::recovery::journal::directory;
-pub use standing::Standing;
+pub use status::Standing;
 
 /// How many characters of a run's ID a terminal shows at least: those that hold its time in milliseconds.
 const SHORT_ID: usize = 10;

@@ -1,6 +1,6 @@
 //! `rrecover runs report`: the post-mortem of one run, as a page that needs no other file.
 
-use super::course::{Course, Outage};
+use super::progress::{Course, Outage};
 use super::{Standing, drawing, times};
 use crate::cluster::decision::{Action, Decision, Diagnosis, MemberVerdict, Verdict};
 use crate::error::{Failure, Kind};

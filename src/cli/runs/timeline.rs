@@ -1,6 +1,6 @@
 //! `rrecover runs show --timeline`: where the time of a run went.
 
-use super::course::{Course, Span};
+use super::progress::{Course, Span};
 use crate::event::Status;
 use crate::journal::{JournalError, Line, Record, Run, State, Step, TaskNames};
 use crate::report::table;

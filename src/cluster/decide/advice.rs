@@ -10,9 +10,7 @@ use super::super::quorum_options::{QuorumOptions, has_no_data, only_unstarted};
 use super::super::words::PLAY;
 use super::draft::{DecisionBuilder, RefusalBuilder};
 use super::guards::{self, Stage};
-use super::{
-    join, last_resort, loose_ends, no_data, recovery, refuse, unfinished, unsafe_settings,
-};
+use super::{drift, join, last_resort, no_data, recovery, refuse, unfinished, unsafe_settings};
 use crate::distribution::Topic;
 
 /// Every way on from what was seen; none when all is well with etcd.
@@ -35,7 +33,7 @@ pub(super) fn ways_out(view: &EtcdView<'_>) -> Vec<Remedy> {
     let mut ways = match etcd(&view) {
         Err(refusal) => last_resort::ways_out(&view, &refusal),
         Ok(draft) if draft.action == Action::Nothing => {
-            let ways = loose_ends::of(&view);
+            let ways = drift::of(&view);
             let follows =
                 || join::control_planes(&view, draft).is_ok_and(|it| it.action != Action::Nothing);
             if ways.is_empty() && follows() { vec![play()] } else { ways }
@@ -120,7 +118,7 @@ fn acting(view: &EtcdView<'_>, draft: DecisionBuilder) -> Vec<Remedy> {
     let alone = etcd.dead.len() == silent.len() && etcd.joining.is_empty();
     let back = if alone { "that is all it takes" } else { "nothing of it has to be replaced then" };
     let replace = |node: &&EtcdNode<'_>| {
-        let add = loose_ends::add_in_place_of(view, node)?;
+        let add = drift::add_in_place_of(view, node)?;
         Some(format!("`rrecover inventory mark-broken {}`, `{add}`", node.label()))
     };
     let replace: Option<Vec<String>> = silent.iter().map(replace).collect();

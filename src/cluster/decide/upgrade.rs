@@ -7,7 +7,7 @@ use super::super::kube_view::{KubeView, judge};
 use super::super::version::Version;
 use super::super::words::listed;
 use super::draft::{DecisionBuilder, RefusalBuilder};
-use super::{advice, loose_ends};
+use super::{advice, drift};
 
 /// In seconds.
 const DAY: i64 = 86_400;
@@ -16,7 +16,7 @@ const DAY: i64 = 86_400;
 pub(super) fn decide(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuilder> {
     let mut ways = advice::ways_out(view);
     ways.extend(learners(view));
-    ways.extend(loose_ends::versions(view).filter(|way| !ways.contains(way)));
+    ways.extend(drift::versions(view).filter(|way| !ways.contains(way)));
     let kubernetes = judge(view.wanted, view.status).map(|judged| judged.next);
     ways.extend(kubernetes.filter(|next| !next.is_empty()).map(Remedy::from));
     ways.extend(kubernetes_versions(view).into_iter().map(Remedy::from));

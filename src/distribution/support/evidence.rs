@@ -77,7 +77,7 @@ const KUBESPRAY: &[Test] = &[
         "restore-cluster-state, tidy-after-restore",
     ),
     (
-        "kubernetes twin::a_rehearsal_says_whether_a_backup_would_save_the_cluster",
+        "kubernetes sandbox::a_rehearsal_says_whether_a_backup_would_save_the_cluster",
         "backup rehearse",
     ),
     (
@@ -117,7 +117,7 @@ const KUBEADM: &[Test] = &[
         "diagnose, recover-control-plane, remove-node",
     ),
     (
-        "kubernetes twin::a_deleted_namespace_comes_back_and_nothing_else_changes",
+        "kubernetes sandbox::a_deleted_namespace_comes_back_and_nothing_else_changes",
         "backup restore-objects",
     ),
 ];

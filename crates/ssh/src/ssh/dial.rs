@@ -3,9 +3,9 @@
 use super::algorithms::{self, NoOffer};
 use super::carried::Carried;
 use super::client::{Client, HandshakeError, plain};
+use super::host_quirks::HostQuirks;
 use super::keys::KeyRing;
 use super::link::{Link, Wire};
-use super::manners::Manners;
 use super::proxy::{self, Child};
 use super::sessions::Sessions;
 use super::{Ended, SshConnection, auth};
@@ -113,7 +113,7 @@ fn connection(
         handle,
         ended,
         patience: endpoint.connect_timeout,
-        manners: Manners::default(),
+        quirks: HostQuirks::default(),
         forwards_agent: endpoint.forward_agent,
         _via: via,
     }

@@ -18,7 +18,7 @@ pub(super) async fn run(
     connection: &SshConnection,
     command: Command,
 ) -> Result<Output, TransportError> {
-    if let Some(error) = connection.manners.known_refusal(command.run_as.as_ref()) {
+    if let Some(error) = connection.quirks.known_refusal(command.run_as.as_ref()) {
         return Err(error);
     }
     let asks_there = command
@@ -26,13 +26,13 @@ pub(super) async fn run(
         .as_ref()
         .is_some_and(|run_as| run_as.method == RunAsMethod::Doas && run_as.password.is_some());
     let mut terminal =
-        asks_there || (command.run_as.is_some() && connection.manners.wants_terminal());
+        asks_there || (command.run_as.is_some() && connection.quirks.wants_terminal());
     // Whatever makes it go round again happened before anything ran.
     for _ in 0..ATTEMPTS {
         match attempt(connection, &command, terminal).await? {
             Attempt::Ran(output) => return Ok(output),
             Attempt::WantsTerminal => {
-                connection.manners.give_terminals();
+                connection.quirks.give_terminals();
                 terminal = true;
             }
             Attempt::ChannelWasGone => connection.sessions.open_none_ahead(),
@@ -56,7 +56,7 @@ async fn attempt(
 ) -> Result<Attempt, TransportError> {
     let terminal =
         if on_terminal { Some(Terminal::for_input(&command.stdin).await?) } else { None };
-    let shell = connection.manners.shell();
+    let shell = connection.quirks.shell();
     let run_as = command.run_as.as_ref();
     let prepared = prepare(&command.script, run_as, &connection.user, shell, terminal)?;
     let source = Source::open(&command.stdin).await?;
@@ -85,9 +85,9 @@ async fn attempt(
         host: connection.host.clone(),
         deadline: command.deadline,
     })?;
-    connection.manners.note(exchange.talk.login_shell());
+    connection.quirks.note(exchange.talk.login_shell());
     if let Err(error) = &closed {
-        connection.manners.note_refusal(run_as, error);
+        connection.quirks.note_refusal(run_as, error);
     }
     match closed? {
         End::Closed => running.over(),
@@ -102,7 +102,7 @@ async fn attempt(
     }
     let output = exchange.output().await;
     if let Err(error) = &output {
-        connection.manners.note_refusal(run_as, error);
+        connection.quirks.note_refusal(run_as, error);
     }
     output.map(Attempt::Ran)
 }

@@ -10,9 +10,9 @@ mod client;
 mod dial;
 mod exchange;
 mod exec;
+mod host_quirks;
 mod keys;
 mod link;
-mod manners;
 mod proxy;
 mod sessions;
 mod signer;
@@ -23,7 +23,7 @@ pub use keys::private_key;
 
 use super::{BoxStream, Command, Connection, Output, TransportError};
 use async_trait::async_trait;
-use manners::Manners;
+use host_quirks::HostQuirks;
 use russh::ChannelOpenFailure;
 use russh::client::{Handle, Msg};
 use sessions::Sessions;
@@ -45,7 +45,7 @@ pub(super) struct SshConnection {
     /// How long the server may take to open a channel.
     patience: Duration,
     /// How commands have to be sent.
-    manners: Manners,
+    quirks: HostQuirks,
     /// Whether commands may use our agent.
     forwards_agent: bool,
     /// The bastion whose channel carries this connection; kept so that it outlives it.

@@ -1,4 +1,4 @@
-//! A real etcd in real namespaces. The API server and kubectl are stand-ins: `tests/kubernetes/twin.rs` has real ones.
+//! A real etcd in real namespaces. The API server and kubectl are stand-ins: `tests/kubernetes/sandbox.rs` has real ones.
 
 use super::{Host, Material, Twin};
 use crate::clients::etcdctl::testing::Cluster;

@@ -7,14 +7,14 @@ use std::sync::{Mutex, OnceLock, PoisonError};
 
 /// Learnt with the first commands, kept as long as the connection.
 #[derive(Default)]
-pub(super) struct Manners {
+pub(super) struct HostQuirks {
     shell: OnceLock<LoginShell>,
     terminal: AtomicBool,
     /// Passwords that were wrong: asking again could lock the account.
     wrong: Mutex<Vec<(RunAs, TransportError)>>,
 }
 
-impl Manners {
+impl HostQuirks {
     pub(super) fn shell(&self) -> LoginShell {
         self.shell.get().copied().unwrap_or(LoginShell::Unknown)
     }
