@@ -5,7 +5,8 @@ release=$1 out=$2
 command -v go >/dev/null || { echo 'Go is not on this machine' >&2; exit 1; }
 # Modules say which Go they need: an older one says so and fetches no other.
 export CGO_ENABLED=0 GOTOOLCHAIN=local
-unset GOFLAGS
+# The binaries are stripped, so the compiler need not write debug information. It is faster with more memory.
+export GOFLAGS=-gcflags=all=-dwarf=false GOGC=400 GOMEMLIMIT=3GiB
 mkdir module
 cd module
 go mod init rrecover-lab/etcd
