@@ -1,22 +1,28 @@
 # Two commands matter: `make demo` shows the main job on real hosts, `make test` runs the tests.
-# Both install what they need on a Debian machine with root and Rust.
+# Both install what they need on a Debian machine with root and Rust. `make check` needs only Rust.
 
 .PHONY: demo test test-all test-kube test-peers snapshots recordings bench reliability build dist test-dist lint setup ci advisories fuzz
-.PHONY: docs matrix picture
+.PHONY: check docs matrix picture
 
 demo: setup
 	cargo build --release --locked
 	./demo/quorum-lost.sh target/release/rrecover
 
-# What every change has to pass. `WITH=lint` adds the lints; `ONLY='WORD…'` selects tests by name.
+# Before each commit: format, clippy, and the tests that need no root, Docker or network.
+check:
+	cargo fmt --check
+	cargo clippy --locked --all-targets -- -D warnings
+	cargo test --locked
+
+# The tests that need no Go. `WITH=ci` adds the tier `ci`, `WITH=lint` only the lints; `ONLY='WORD…'` selects tests by name.
 test: setup
 	./tools/test.py $(WITH:%=--%) $(ONLY)
 
 # Every tier, which takes hours: it skips what has passed at this commit, starts no test after `MINUTES=`, and writes
-# the table in docs/versions.md.
+# tests/results.tsv. `PART=2/8` runs the second of eight parts.
 test-all:
 	./tools/setup.sh --all
-	./tools/test.py --all $(MINUTES:%=--minutes=%) $(ONLY)
+	./tools/test.py --all $(MINUTES:%=--minutes=%) $(PART:%=--part=%) $(ONLY)
 
 # The same for the tests on a real Kubernetes. The first time they build it, which takes a quarter of an hour.
 test-kube: setup
@@ -36,14 +42,14 @@ recordings: setup
 # Asks ansible-core about every case and renews the record in tests/answers; `ASK=new` only where there is none.
 test-peers: ASK = all
 test-peers: setup
-	RRECOVER_PEERS=$(ASK) cargo test --locked --no-fail-fast --test playbook_differential \
+	RRECOVER_PEERS=$(ASK) cargo test --locked --features test-hosts --no-fail-fast --test playbook_differential \
 		--test template_differential --test inventory_differential --test facts_differential -- --skip needs_checkout_of_
 
 # Times recoveries beside the same by hand, and the engine beside other tools, which it installs outside of this tree, and
 # writes docs/evidence/performance.md. An hour and a half on a machine that does nothing else, and 60 GB of disk.
 # RRECOVER_KUBESPRAY is a checkout of Kubespray, for the comparison with it.
 bench: setup
-	cargo build --release --locked --bin rrecover --example floor --example writer
+	cargo build --release --locked --features test-hosts --bin rrecover --example floor --example writer
 	./benches/outage.py $${CARGO_TARGET_DIR:-target}/release/rrecover "$(RRECOVER_KUBESPRAY)"
 	./benches/follow.sh $${CARGO_TARGET_DIR:-target}/release/rrecover $${CARGO_TARGET_DIR:-target}/release/examples/writer
 	./benches/recovery.py $${CARGO_TARGET_DIR:-target}/release/rrecover
@@ -58,7 +64,7 @@ reliability: setup
 docs: setup
 	./tools/docs.sh
 
-# Generates the support matrix from the distributions and the table in docs/versions.md.
+# Generates the support matrix from the distributions and tests/results.tsv.
 matrix:
 	RRECOVER_WRITE=1 cargo test --locked --lib the_support_matrix_is_current
 
@@ -67,7 +73,7 @@ picture: setup
 	cargo build --locked
 	./tools/picture.py $${CARGO_TARGET_DIR:-target}/debug/rrecover
 
-build: setup
+build:
 	cargo build --release --locked
 
 # The packages, in dist/: see docs/install.md. `ONLY=x86_64` leaves arm64 out.
@@ -82,15 +88,14 @@ test-dist:
 
 lint: setup
 	cargo fmt --check
-	cargo clippy --locked --all-targets -- -D warnings
-	cargo clippy --locked --test kube_lab --test kube_modules --test kubernetes -- -D warnings
+	cargo clippy --locked --all-targets --features test-hosts -- -D warnings
 	RUSTDOCFLAGS='-D warnings -A rustdoc::private-intra-doc-links' cargo doc --locked --no-deps --document-private-items
 	git ls-files -z '*.sh' | xargs -0 shellcheck --shell=sh
 	shellcheck .ci/run
-	actionlint=$$(./tools/go-tool.sh github.com/rhysd/actionlint/cmd/actionlint v1.7.12) && "$$actionlint"
+	./tools/run-tool.sh actionlint
 	./tools/python-lint.sh
 	./tools/docs.sh
-	./tools/deny.sh bans licenses sources
+	./tools/run-tool.sh cargo-deny check bans licenses sources
 	./tools/semver.py
 
 setup:
@@ -100,7 +105,7 @@ ci:
 	./.ci/run
 
 advisories:
-	./tools/deny.sh advisories
+	./tools/run-tool.sh cargo-deny check advisories
 
 # Ten minutes a target; needs cargo-fuzz.
 fuzz:

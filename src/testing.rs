@@ -28,6 +28,12 @@ pub(crate) fn write_script(path: impl AsRef<Path>, text: &str) {
     assert!(shell.status().unwrap().success());
 }
 
+/// The newest etcd version for tests that start etcd as a process: `RRECOVER_NEWEST_ETCD`, or else Debian's newest,
+/// which needs no Go.
+pub(crate) fn newest_etcd() -> &'static str {
+    std::env::var("RRECOVER_NEWEST_ETCD").map_or("3.5", |version| version.leak())
+}
+
 /// Waits for it on a thread of its own: the test may be inside a runtime already.
 pub(crate) fn completed<T: Send + 'static>(work: impl Future<Output = T> + Send + 'static) -> T {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();

@@ -7,6 +7,7 @@
 
 #![expect(clippy::unwrap_used, clippy::panic, reason = "a test fails by panicking")]
 
+#[cfg(feature = "test-hosts")]
 #[path = "support/checkout.rs"]
 mod checkout;
 #[path = "support/peers.rs"]
@@ -281,6 +282,7 @@ fn listed(case: &Case, inventory: &Inventory, pattern: &str) -> Question {
     case.question("ansible", &["--list-hosts", pattern], ours)
 }
 
+#[cfg(feature = "test-hosts")]
 mod needs_checkout_of_kubespray {
     use super::*;
 

@@ -1,6 +1,10 @@
 //! The lab itself, on this machine's Docker engine: real hosts, real etcd, really broken.
 #![expect(clippy::unwrap_used, reason = "a test says what failed by failing")]
 
+#[macro_use]
+#[path = "support/tiers.rs"]
+mod tiers;
+
 #[path = "support/docker.rs"]
 mod docker;
 #[path = "support/lab.rs"]
@@ -11,6 +15,14 @@ use rrecover::lab::{DataDirectory, EtcdVersion, Fault, Groups, Lab, Power, Spec,
 use std::process::Command;
 use std::time::{Duration, Instant};
 use support::boot;
+
+ci!(
+    a_lab_boots_as_kubespray_lays_it_out_and_leaves_nothing_behind,
+    a_host_that_hangs_goes_on,
+    hosts_break_and_heal_as_they_were_told,
+    a_sized_disk_fills_frees_and_outlives_a_power_cut_and_sudo_can_ask,
+    a_boot_that_is_cut_off_is_taken_down_whole
+);
 
 /// Runs a command over SSH with the lab's `ssh_config`, from a client on the lab's network.
 fn ssh(lab: &Lab, host: &str, command: &str) -> (bool, String) {
@@ -41,7 +53,6 @@ async fn wait_until(what: &str, mut holds: impl AsyncFnMut() -> bool) {
     }
 }
 
-#[tokio::test]
 async fn a_lab_boots_as_kubespray_lays_it_out_and_leaves_nothing_behind() {
     let lab = boot("layout", Spec { spare: 1, ..Spec::new("") }).await;
     let members = lab.etcdctl("node1", "member list -w json").await.unwrap();
@@ -80,7 +91,6 @@ async fn a_lab_boots_as_kubespray_lays_it_out_and_leaves_nothing_behind() {
     assert!(!directory.exists());
 }
 
-#[tokio::test]
 async fn a_host_that_hangs_goes_on() {
     let mut lab = boot("hanging", Spec { etcd: 1, ..Spec::new("") }).await;
     lab.inflict("node1", Fault::Hang).await.unwrap();
@@ -116,7 +126,6 @@ async fn hosts_go_away_and_come_back(lab: &mut Lab) {
     lab.wait_healthy().await.unwrap();
 }
 
-#[tokio::test]
 async fn hosts_break_and_heal_as_they_were_told() {
     let mut lab = boot("faults", Spec::new("")).await;
     let keys_before = std::fs::read_to_string(lab.directory().join("known_hosts")).unwrap();
@@ -202,7 +211,6 @@ async fn a_writer_on_3_4_keeps_every_promise_through_a_power_cut_on_mounted_disk
     .await;
 }
 
-#[tokio::test]
 async fn a_sized_disk_fills_frees_and_outlives_a_power_cut_and_sudo_can_ask() {
     let data = DataDirectory::Sized("256m".to_owned());
     let spec = Spec { etcd: 1, data, sudo_password: true, ..Spec::new("") };
@@ -240,7 +248,6 @@ async fn a_directory_with_somebody_elses_files_is_refused_before_anything_is_mad
     assert!(directory.path().join("snapshot.db").exists());
 }
 
-#[tokio::test]
 async fn a_boot_that_is_cut_off_is_taken_down_whole() {
     let directory = tempfile::tempdir().unwrap();
     let directory = directory.path().join("lab");

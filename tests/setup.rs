@@ -86,11 +86,16 @@ fn the_client_alone_gets_its_engine_be_it_slow() {
 fn an_engine_that_cannot_run_is_said_in_one_sentence() {
     let output = Machine::without_engine("#!/bin/sh\nexit 1\n").set_up("60");
     assert_eq!(output.status.code(), Some(1));
-    let said = "setup: the Docker engine ended before it answered; see /var/log/dockerd.log\n";
-    assert_eq!(text(&output.stderr), said);
+    let rest = "(see /var/log/dockerd.log); `cargo test`, `make check` and `make build` need neither root nor Docker\n";
+    assert_eq!(
+        text(&output.stderr),
+        format!("setup: the Docker engine exited before it answered {rest}")
+    );
 
     let output = Machine::without_engine("#!/bin/sh\nsleep 5\n").set_up("1");
     assert_eq!(output.status.code(), Some(1));
-    let said = "setup: the Docker engine does not answer after 1 s; see /var/log/dockerd.log\n";
-    assert_eq!(text(&output.stderr), said);
+    assert_eq!(
+        text(&output.stderr),
+        format!("setup: the Docker engine does not answer after 1 s {rest}")
+    );
 }

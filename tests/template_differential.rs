@@ -3,6 +3,7 @@
 
 #![expect(clippy::unwrap_used, clippy::panic, reason = "a test fails by panicking")]
 
+#[cfg(feature = "test-hosts")]
 #[path = "support/checkout.rs"]
 mod checkout;
 #[path = "support/peers.rs"]
@@ -179,6 +180,7 @@ fn addresses_are_those_of_ansible_utils() {
     assert!(differences.is_empty(), "{} differ:\n{}", differences.len(), shown.join("\n"));
 }
 
+#[cfg(feature = "test-hosts")]
 mod needs_checkout_of_kubespray {
     use super::*;
 

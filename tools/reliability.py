@@ -36,7 +36,8 @@ def target(file: Path) -> list[str]:
 def run(name: str, file: Path) -> bool:
     """Whether the test passes."""
     chosen = [name, "--skip=with_the_other_etcd", "--show-output"]
-    command = ["timeout", str(DEADLINE), "cargo", "test", "--locked", *target(file), "--", *chosen]
+    cargo = ["cargo", "test", "--locked", "--features=test-hosts"]
+    command = ["timeout", str(DEADLINE), *cargo, *target(file), "--", *chosen]
     done = subprocess.run(
         command, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False
     )
@@ -56,6 +57,7 @@ def main(words: list[str]) -> bool:
     os.chdir(Path(__file__).resolve().parent.parent)
     os.environ.setdefault("RRECOVER_TEST_HOSTS", "10000")
     os.environ.setdefault("RRECOVER_HISTORIES", "1000000")
+    os.environ.setdefault("RRECOVER_NEWEST_ETCD", "3.7")
     LOGS.mkdir(parents=True, exist_ok=True)
     sources = [file for top in ["crates", "src", "tests"] for file in Path(top).rglob("*.rs")]
     files = {name: file for file in sources for name in re.findall(r"fn (\w+)\(", file.read_text())}

@@ -8,8 +8,9 @@ set -eu
 patience=${RRECOVER_ENGINE_PATIENCE:-180}
 log=/var/log/dockerd.log
 
+# shellcheck disable=SC2016 # The backquotes are text.
 fail() {
-    printf 'setup: %s\n' "$1" >&2
+    printf 'setup: %s; `cargo test`, `make check` and `make build` need neither root nor Docker\n' "$1" >&2
     exit 1
 }
 
@@ -25,7 +26,7 @@ install_missing() {
         fail "these Debian packages are missing, and only root can install them:$need"
     fi
     echo "installing:$need"
-    apt-get update -qq || fail 'the package lists cannot be read: is there a network?'
+    apt-get update -qq || fail 'the package lists cannot be downloaded'
     # shellcheck disable=SC2086 # a list of package names
     DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends $need >/dev/null ||
         fail "these Debian packages cannot be installed:$need"
@@ -48,7 +49,7 @@ elif [ "${1:-}" = test-dist ]; then
     want umoci umoci
 fi
 
-# Not for rrecover itself: for the etcd client of the tests, and the older API that `make lint` compares with.
+# Not for rrecover itself: for the etcd client of the tests.
 want protoc protobuf-compiler
 [ -e /usr/include/google/protobuf/descriptor.proto ] || need="$need libprotobuf-dev"
 want debootstrap debootstrap
@@ -101,7 +102,7 @@ if runs; then
     log='its own log'
 elif [ -d /run/systemd/system ]; then
     log='journalctl -u docker'
-    systemctl start docker || fail "the Docker engine does not start; see $log"
+    systemctl start docker || fail "the Docker engine does not start (see $log)"
 else
     nohup dockerd >"$log" 2>&1 </dev/null &
     started=$!
@@ -110,7 +111,7 @@ fi
 end=$(($(date +%s) + patience))
 until answers; do
     # Ours ends when another one was quicker.
-    kill -0 "$started" 2>/dev/null || runs || fail "the Docker engine ended before it answered; see $log"
-    [ "$(date +%s)" -lt "$end" ] || fail "the Docker engine does not answer after $patience s; see $log"
+    kill -0 "$started" 2>/dev/null || runs || fail "the Docker engine exited before it answered (see $log)"
+    [ "$(date +%s)" -lt "$end" ] || fail "the Docker engine does not answer after $patience s (see $log)"
     sleep 0.5
 done

@@ -6,6 +6,7 @@ passed at this commit. What the tests print is kept in target/test-logs/.
 """
 
 import argparse
+import fcntl
 import json
 import math
 import os
@@ -19,7 +20,7 @@ from dataclasses import dataclass, field
 from datetime import date
 from pathlib import Path
 
-from results import Result, Results, Row
+from results import CACHE, Result, Results, Row
 
 LOGS = Path("target/test-logs")
 # Seconds after which a job is killed and has failed.
@@ -30,18 +31,31 @@ LABS |= dict.fromkeys(["kube_lab", "kube_modules", "kubernetes"], "kubernetes")
 # The lanes of a stage run in parallel, each with this many jobs at a time. Two cores are too slow for the deadlines of
 # a Kubernetes next to other tests, or for those of hundreds of SSH servers. Speed is measured alone.
 STAGES = [{"hosts": 4, "other": 1}, {"kubernetes": 1, "lint": 1}, {"alone": 1}]
-ALONE = {"scale"}
-# Binaries that `make test-all` runs a second time, with a variable that makes them check more.
-THOROUGH = {"etcd": "RRECOVER_ETCD=all"} | {
-    f"{name}_differential": "RRECOVER_PEERS=all" for name in ("facts", "inventory", "playbook", "template")
-}
+ALONE = ("scale ", "recovery selinux::")
+# The tiers, each of which includes those before it.
+TEST, CI, SLOW = "test", "ci", "test-all"
+# The etcd versions that Debian has. Others need Go, which the tier `test` may not.
+DEBIAN_ETCD = {"3.4", "3.5"}
+NEWEST_ETCD = "RRECOVER_NEWEST_ETCD=3.7"
+# Tests that a higher tier runs again with variables that make them check more: binary, tier, variables, and the
+# prefixes of their paths.
+REPEATED: list[tuple[str, str, list[str], tuple[str, ...]]] = [
+    ("rrecover", CI, [NEWEST_ETCD], ("backup::sandbox::", "distribution::", "steps::")),
+    ("etcd", CI, [NEWEST_ETCD], ("",)),
+    ("etcd", SLOW, [NEWEST_ETCD, "RRECOVER_ETCD=all"], ("",)),
+    *[
+        (f"{name}_differential", SLOW, ["RRECOVER_PEERS=all"], ("",))
+        for name in ("facts", "inventory", "playbook", "template")
+    ],
+]
+HEAD = ["git", "rev-parse", "HEAD"]
+CARGO = ["--locked", "--features=test-hosts"]
 # Lints take only the processor time that Kubernetes leaves. `nice` alone counts within a session, and the hosts are in
 # the container engine's.
 LINT = "{ echo 19 >/proc/self/autogroup; } 2>/dev/null; exec nice -n19 make --no-print-directory lint"
 # Ratios of the unoptimized build, which show what gets slower. No test depends on them.
-SPEED = """cargo build --locked --example floor && built=${CARGO_TARGET_DIR:-target}/debug &&
+SPEED = f"""cargo build {" ".join(CARGO)} --example floor && built=${{CARGO_TARGET_DIR:-target}}/debug &&
     exec benches/speed.py --short "$built/rrecover" "$built/examples/floor" """
-EVERY_CHANGE, SLOW = "test", "test-all"
 
 
 @dataclass
@@ -71,16 +85,17 @@ class Job:
 
 
 def tier(test: str) -> str:
-    """The tier that a test's path declares: a target of make, or the variable that names its checkout."""
+    """The tier that a test's path declares: a name in CONTRIBUTING.md, or the variable that names its checkout."""
     if checkout := re.search(r"\bneeds_checkout_of_(\w+)::", test):
         return f"RRECOVER_{checkout[1].upper()}"
-    return SLOW if "slow" in test.split("::") else EVERY_CHANGE
+    parts = test.split("::")
+    return SLOW if "slow" in parts else CI if "ci" in parts else TEST
 
 
 def build(targets: list[str]) -> dict[str, str]:
     """Compiles these test binaries, or all, and returns their paths by name. Exits if that fails."""
     chosen = [f"--test={name}" for name in targets] or ["--lib", "--test=*"]
-    command = ["cargo", "test", "--locked", "--no-run", *chosen, "--message-format=json-render-diagnostics"]
+    command = ["cargo", "test", *CARGO, "--no-run", *chosen, "--message-format=json-render-diagnostics"]
     built = subprocess.run(command, stdout=subprocess.PIPE, check=False, timeout=DEADLINE)
     if built.returncode != 0:
         sys.exit("the tests do not compile")
@@ -98,23 +113,25 @@ def jobs_of(binary: str, path: str) -> Iterator[Job]:
     if binary in LABS:
         for name in listed:
             title = f"{binary} {name}"
-            yield Job(title, tier(name), LABS[binary], command, {title: name}, listed)
+            lane = "alone" if title.startswith(ALONE) else LABS[binary]
+            yield Job(title, tier(name), lane, command, {title: name}, listed)
         return
+    lane = "alone" if f"{binary} ".startswith(ALONE) else "other"
     for declared in sorted({tier(name) for name in listed}):
         tests = {f"{binary} {name}": name for name in listed if tier(name) == declared}
-        yield Job(binary, declared, "alone" if binary in ALONE else "other", command, tests, listed)
-    if variable := THOROUGH.get(binary):
-        title = f"{binary} with {variable}"
-        tests = {f"{title} {name}": name for name in listed if tier(name) == EVERY_CHANGE}
-        yield Job(title, SLOW, "other", ["env", variable, *command], tests, listed)
+        yield Job(binary, declared, lane, command, tests, listed)
+    for _, declared, variables, prefixes in (one for one in REPEATED if one[0] == binary):
+        title = f"{binary} with {variables[-1]}"
+        tests = {f"{title} {name}": name for name in listed if tier(name) == TEST and name.startswith(prefixes)}
+        yield Job(title, declared, lane, ["env", *variables, *command], tests, listed)
 
 
 def checks(*, lint: bool) -> Iterator[Job]:
     """The jobs that are not test binaries."""
     for title, declared, lane, command in [
-        ("doc tests", EVERY_CHANGE, "other", ["cargo", "test", "--locked", "--doc"]),
-        ("lint", EVERY_CHANGE if lint else SLOW, "lint", ["setsid", "--wait", "sh", "-c", LINT]),
-        ("speed", EVERY_CHANGE, "alone", ["sh", "-c", SPEED]),
+        ("doc tests", TEST, "other", ["cargo", "test", *CARGO, "--doc"]),
+        ("lint", TEST if lint else CI, "lint", ["setsid", "--wait", "sh", "-c", LINT]),
+        ("speed", CI, "alone", ["sh", "-c", SPEED]),
     ]:
         yield Job(title, declared, lane, command, {title: title})
 
@@ -133,12 +150,13 @@ def run(job: Job, results: Results) -> str:
         passed = set(re.findall(r"^test (.+?) +\.\.\. ok$", output, re.MULTILINE))
         # A binary that fails although each test has passed has not passed.
         passed = set() if passed >= set(job.tests.values()) else passed
-    etcd, kubernetes = (
-        ", ".join(sorted(set(re.findall(rf"^lab: {what} (\S+)$", output, re.MULTILINE))))
-        for what in ("etcd", "Kubernetes")
+    etcd, kubernetes, operations = (
+        sorted(set(re.findall(rf"^lab: {what} (.+)$", output, re.MULTILINE))) for what in ("etcd", "Kubernetes", "ran")
     )
-    ended = (results.commit, date.today().isoformat(), etcd, kubernetes)
-    results.add([Result(test, name in passed, *ended) for test, name in job.tests.items()])
+    if job.tier == TEST and (kubernetes or not DEBIAN_ETCD.issuperset(etcd)):
+        passed, output = set(), f"`make test` may not need Go: declare what runs {etcd + kubernetes} as `ci`\n"
+    facts = (results.commit, date.today().isoformat(), ", ".join(etcd), ", ".join(kubernetes), ", ".join(operations))
+    results.add([Result(test, name in passed, *facts) for test, name in job.tests.items()])
     failed = [name for name in job.tests.values() if name not in passed]
     count = f" ({len(job.tests)} tests)" if len(job.tests) > 1 else ""
     # The output of what has passed comes first, and is left out.
@@ -172,11 +190,21 @@ def parse_options() -> argparse.Namespace:
     """The command line."""
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("words", nargs="*", help="select only the tests with one of these words in `BINARY PATH`")
-    parser.add_argument("--all", action="store_true", help="every tier: skip what has passed, and write the table")
+    parser.add_argument("--all", action="store_true", help="every tier: skip what has passed, and write the results")
+    parser.add_argument("--ci", action="store_true", help="also the tier `ci`, with the lints")
     parser.add_argument("--lint", action="store_true", help="also run `make lint`")
     parser.add_argument("--minutes", type=float, default=math.inf, help="start no test after this many minutes")
+    parser.add_argument("--part", default="1/1", metavar="I/N", help="run only the I-th of N parts of the jobs")
     parser.add_argument("--test", action="append", default=[], help="build and run only this binary; repeatable")
     return parser.parse_args()
+
+
+def select(jobs: list[Job], options: argparse.Namespace) -> list[Job]:
+    """The jobs in the tiers and the part that the options name."""
+    jobs = [job for job in jobs if options.all or job.tier == TEST or (options.ci and job.tier == CI)]
+    part, parts = map(int, options.part.split("/"))
+    # Cargo reports binaries in the order in which it finishes them.
+    return sorted(jobs, key=lambda job: (job.lane, job.title, job.tier))[part - 1 :: parts]
 
 
 def main() -> bool:
@@ -184,13 +212,24 @@ def main() -> bool:
     options, start = parse_options(), time.monotonic()
     os.chdir(Path(__file__).resolve().parent.parent)
     LOGS.mkdir(parents=True, exist_ok=True)
+    CACHE.mkdir(parents=True, exist_ok=True)
+    # Held until this process exits. Next to another run, tests miss their deadlines.
+    lock = os.open(CACHE / "tests.lock", os.O_CREAT | os.O_WRONLY)
+    try:
+        fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
+    except BlockingIOError:
+        sys.exit("other tests are running on this machine; start these when they have finished")
     results = Results()
+    os.environ["RRECOVER_BUILT_AT"] = head = subprocess.check_output(HEAD, text=True, timeout=60).strip()
+    if options.all:
+        os.environ.setdefault("RRECOVER_KILL_SEED", str(int(head[:4], 16)))
+        print(f"         RRECOVER_KILL_SEED={os.environ['RRECOVER_KILL_SEED']}")
     jobs = [job for binary in build(options.test).items() for job in jobs_of(*binary)]
     jobs += [] if options.test else checks(lint=options.lint)
     rows = [Row(job.title, job.tier, list(job.tests)) for job in jobs]
     print(f"{time.monotonic() - start:5.0f} s  built at {results.commit}", flush=True)
 
-    jobs = [job for job in jobs if options.all or job.tier == EVERY_CHANGE]
+    jobs = select(jobs, options)
     selected = {test for job in jobs for test in job.tests if any(word in test for word in options.words or [""])}
     due = {test for test in selected if not (options.all and results.has_passed(test))}
     for job in jobs:
@@ -204,10 +243,13 @@ def main() -> bool:
         failures = run_in_stages(jobs, results, start + options.minutes * 60)
     finally:
         if options.all:
-            results.write_table(rows, complete=not options.test)
+            results.write(rows, complete=not options.test)
     if options.all:
         subprocess.run(["make", "--silent", "matrix"], check=True, timeout=DEADLINE)
     passed = sum(map(results.has_passed, selected))
+    for test in sorted(selected):
+        if results.has_passed(test) and results.outcome(test) != "passed":
+            print(f"         {results.outcome(test)}  {test}")
     # Last, where truncated output still has it.
     print(*failures, f"{time.monotonic() - start:5.0f} s  {passed} of {len(selected)} tests have passed", sep="\n")
     return 0 < passed == len(selected)

@@ -42,7 +42,9 @@ fn home() -> tempfile::TempDir {
 #[test]
 fn the_version_names_the_commit_if_git_knows_it() {
     let mut git = std::process::Command::new("git");
-    git.args(["-C", env!("CARGO_MANIFEST_DIR"), "rev-parse", "--short", "HEAD"]);
+    // `tools/test.py` names the commit that it has built: during its run, `HEAD` may move on.
+    let built = std::env::var("RRECOVER_BUILT_AT").unwrap_or_else(|_| "HEAD".to_owned());
+    git.args(["-C", env!("CARGO_MANIFEST_DIR"), "rev-parse", "--short", &built]);
     let commit = git.output().ok().filter(|output| output.status.success());
     let rest = commit.map_or_else(
         || "\n".to_owned(),

@@ -31,7 +31,7 @@ fn told<'a>(
 
 #[tokio::test]
 async fn members_accept_each_other_over_new_connections() {
-    for &version in one_version() {
+    for version in one_version() {
         let cluster = Cluster::start(version, "");
         for way in [Way::Tunnel, Way::Forbidden] {
             let status = cluster.observe(way).await;
@@ -67,7 +67,7 @@ fn with_own_peer_certificate(version: &str) -> Cluster {
 
 #[tokio::test]
 async fn a_certificate_of_another_authority_is_found_while_old_connections_go_on() {
-    for &version in one_version() {
+    for version in one_version() {
         let cluster = with_own_peer_certificate(version);
         let all_well = in_time("all are well", async || {
             let status = cluster.observe(Way::Tunnel).await;

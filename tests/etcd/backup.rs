@@ -3,7 +3,7 @@
 use crate::cluster::{Cluster, Way, host};
 use crate::keys::{Keys, said};
 use crate::support::{Process, eventually, one_version, sent};
-use crate::testing::free_port;
+use crate::testing::{free_port, newest_etcd};
 use rrecover::backup::{
     Archive, Backup, BackupError, Content, EtcdSource, Host, MANIFEST, Manifest, Store, VERSION,
 };
@@ -64,7 +64,7 @@ async fn take(cluster: &Cluster, store: &Store, id: &str, keys: &Keys, signer: &
 async fn what_is_saved_opens_by_hand_and_etcd_starts_on_it() {
     let (keys, kept) = (Keys::new(), tempfile::tempdir().unwrap());
     let store = Store::open(kept.path().to_str().unwrap(), "prod").unwrap();
-    for &version in one_version() {
+    for version in one_version() {
         let cluster = Cluster::start(version, "");
         cluster.ctl(0, &["put", "/registry/secrets/planted", "sesame-open"]);
         take(&cluster, &store, version, &keys, "ours").await;
@@ -104,7 +104,7 @@ async fn what_is_saved_opens_by_hand_and_etcd_starts_on_it() {
 #[tokio::test]
 async fn what_the_old_api_holds_is_saved_where_it_is_on() {
     let from = Host { connection: host("node1", Way::Tunnel), run_as: None };
-    let without = Cluster::start("3.7", "");
+    let without = Cluster::start(newest_etcd(), "");
     let paths = &without.nodes[0].paths;
     assert!(sent(async |into| from.etcd_v2(paths, into).await).await.is_empty());
 
@@ -167,7 +167,7 @@ async fn what_is_damaged_or_foreign_is_refused_with_the_reason() {
     let directory = kept.path().join("prod");
     let place = kept.path().to_str().unwrap();
     let store = Store::open(place, "prod").unwrap();
-    let cluster = Cluster::start("3.7", "");
+    let cluster = Cluster::start(newest_etcd(), "");
     let manifest = take(&cluster, &store, "a", &keys, "ours").await;
     let (ours, theirs) = (keys.identities("ours"), keys.identities("theirs"));
     let backup = Backup::trusted(&store, "a", &keys.trusted("ours")).await.unwrap();

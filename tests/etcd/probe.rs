@@ -1,7 +1,8 @@
 //! `cluster::probe` against real clusters, through tunnels and without.
 
 use crate::cluster::{Cluster, Node, Way, etcd, host, make_ca};
-use crate::support::{VERSIONS, eventually, in_time};
+use crate::support::{eventually, in_time, versions};
+use crate::testing::newest_etcd;
 use rrecover::cluster::decide::decide;
 use rrecover::cluster::decision::{Action, WantedCluster, WantedHost};
 use rrecover::cluster::probe::{AccessError, ProbeLimits, observe};
@@ -21,7 +22,7 @@ fn lasting(view: &MemberView) -> MemberView {
 
 #[tokio::test]
 async fn a_healthy_cluster_is_seen_whole_from_every_host() {
-    for version in VERSIONS {
+    for version in versions() {
         let cluster = Cluster::start(version, "");
         cluster.ctl(0, &["put", "/registry/a", "1"]);
         for way in [Way::Tunnel, Way::Forbidden] {
@@ -40,7 +41,7 @@ async fn a_healthy_cluster_is_seen_whole_from_every_host() {
                     seen.certificates.iter().map(|one| one.common_name.as_str()).collect();
                 assert_eq!(certificates, [&*format!("etcd-member-{}", node.host), "etcd-ca"]);
                 assert!(seen.tools.etcd.as_ref().unwrap().starts_with(version));
-                assert_eq!(seen.tools.etcdutl.is_some(), version == "3.7");
+                assert_eq!(seen.tools.etcdutl.is_some(), version != "3.4");
                 let config = seen.config.as_ref().unwrap();
                 assert_eq!((&config.name, config.initial_cluster.len()), (&node.name, 3));
                 let stored = seen.stored_members.as_ref().map(Vec::len);
@@ -69,7 +70,7 @@ async fn a_healthy_cluster_is_seen_whole_from_every_host() {
 
 #[tokio::test]
 async fn both_ways_of_asking_see_the_same() {
-    for version in VERSIONS {
+    for version in versions() {
         let cluster = Cluster::start(version, "");
         let through_tunnel = cluster.observe(Way::Tunnel).await;
         let with_etcdctl = cluster.observe(Way::Forbidden).await;
@@ -83,7 +84,7 @@ async fn both_ways_of_asking_see_the_same() {
 
 #[tokio::test]
 async fn a_lone_survivor_still_says_who_its_members_are() {
-    for version in VERSIONS {
+    for version in versions() {
         let mut cluster = Cluster::start(version, "");
         cluster.ctl(0, &["put", "/registry/a", "1"]);
         // Once it has answered this, it has that, too.
@@ -122,7 +123,7 @@ async fn a_lone_survivor_still_says_who_its_members_are() {
 
 #[tokio::test]
 async fn a_gateway_is_asked_with_openssl_where_curl_does_not_work() {
-    let mut cluster = Cluster::start("3.7", "");
+    let mut cluster = Cluster::start(newest_etcd(), "");
     let programs = cluster.directory.path().join("bin");
     std::fs::create_dir(&programs).unwrap();
     std::os::unix::fs::symlink(cluster.programs.join("etcdctl"), programs.join("etcdctl")).unwrap();
@@ -138,7 +139,7 @@ async fn a_gateway_is_asked_with_openssl_where_curl_does_not_work() {
 
 #[tokio::test]
 async fn a_learner_is_seen_as_one_before_and_after_it_starts() {
-    for version in VERSIONS {
+    for version in versions() {
         let mut cluster = Cluster::start(version, "");
         let new = cluster.prepare_node(10);
         let peer_url = cluster.nodes[new].peer_url.clone();
@@ -171,7 +172,7 @@ async fn a_learner_is_seen_as_one_before_and_after_it_starts() {
 
 #[tokio::test]
 async fn a_full_space_quota_is_seen_as_an_alarm() {
-    for version in VERSIONS {
+    for version in versions() {
         let cluster = Cluster::start(version, "ETCD_QUOTA_BACKEND_BYTES=500000\n");
         let value = "x".repeat(50_000);
         eventually("the quota is used up", || {
@@ -191,7 +192,7 @@ async fn a_full_space_quota_is_seen_as_an_alarm() {
 /// The inventory names two of three members, the third one lives all the same: nobody removes it.
 #[tokio::test]
 async fn a_living_member_that_the_inventory_does_not_know_is_heard_and_stays() {
-    let cluster = Cluster::start("3.7", "");
+    let cluster = Cluster::start(newest_etcd(), "");
     let known = &cluster.nodes[..2];
     let mut targets = cluster.targets();
     targets.truncate(2);
@@ -223,7 +224,7 @@ async fn a_living_member_that_the_inventory_does_not_know_is_heard_and_stays() {
 
 #[tokio::test]
 async fn half_of_the_hosts_hanging_costs_one_deadline() {
-    let mut cluster = Cluster::start("3.7", "");
+    let mut cluster = Cluster::start(newest_etcd(), "");
     cluster.freeze(1);
     cluster.kill(2);
     let mut targets = cluster.targets();
@@ -252,7 +253,7 @@ async fn half_of_the_hosts_hanging_costs_one_deadline() {
 
 #[tokio::test]
 async fn a_certificate_that_is_not_trusted_is_said_to_be_so() {
-    let mut cluster = Cluster::start("3.7", "");
+    let mut cluster = Cluster::start(newest_etcd(), "");
     let others = cluster.directory.path().join("other-ssl");
     make_ca(&others);
     for file in ["admin-node1.pem", "admin-node1-key.pem"] {
@@ -286,7 +287,7 @@ async fn stopped_data_shows_its_revision_and_is_not_written_to() {
         DataContent::Present { revision, .. } => revision,
         ref other => panic!("{other:?}"),
     };
-    for version in VERSIONS {
+    for version in versions() {
         let mut cluster = Cluster::start(version, "");
         cluster.ctl(0, &["put", "/registry/a", "1"]);
         let healthy = cluster.observe(Way::Tunnel).await;
@@ -357,7 +358,7 @@ fn listing(directory: &Path) -> Vec<String> {
 
 #[tokio::test]
 async fn data_that_is_gone_or_broken_is_seen() {
-    let mut cluster = Cluster::start("3.7", "");
+    let mut cluster = Cluster::start(newest_etcd(), "");
     for at in 0..3 {
         cluster.kill(at);
     }

@@ -1,6 +1,7 @@
 //! `cluster::snapshot_file` against snapshots that etcd itself wrote.
 
-use crate::support::{LoneEtcd, VERSIONS};
+use crate::support::{LoneEtcd, versions};
+use crate::testing::newest_etcd;
 use rrecover::cluster::etcd_json;
 use rrecover::cluster::snapshot_file::{SnapshotError, inspect};
 use sha2::{Digest, Sha256};
@@ -59,7 +60,7 @@ fn numbers(mut seed: u64) -> impl FnMut(usize) -> usize {
 
 #[test]
 fn an_intact_snapshot_says_what_etcd_says() {
-    for version in VERSIONS {
+    for version in versions() {
         let taken = taken(version);
         let found = inspect(&taken.snapshot).unwrap();
         let path = taken.snapshot.to_str().unwrap();
@@ -83,7 +84,7 @@ fn an_intact_snapshot_says_what_etcd_says() {
 
 #[test]
 fn a_raw_copy_of_the_database_is_read_and_has_no_digest() {
-    for version in VERSIONS {
+    for version in versions() {
         let taken = taken(version);
         let found = inspect(&taken.raw_copy).unwrap();
         assert!(!found.has_digest);
@@ -93,7 +94,7 @@ fn a_raw_copy_of_the_database_is_read_and_has_no_digest() {
 
 #[test]
 fn one_flipped_bit_anywhere_is_noticed() {
-    let taken = taken("3.7");
+    let taken = taken(newest_etcd());
     let intact = std::fs::read(&taken.snapshot).unwrap();
     let mut number = numbers(1);
     let last = intact.len() - 1;
@@ -128,7 +129,7 @@ fn a_wrong_digest_is_shown_beside_the_right_one() {
 
 #[test]
 fn a_truncated_snapshot_is_said_to_be_truncated() {
-    let taken = taken("3.7");
+    let taken = taken(newest_etcd());
     let intact = std::fs::read(&taken.snapshot).unwrap();
     let cuts = [
         intact.len() - 1,
@@ -154,7 +155,7 @@ fn a_truncated_snapshot_is_said_to_be_truncated() {
 
 #[test]
 fn hostile_bytes_behind_a_right_digest_never_panic() {
-    for version in VERSIONS {
+    for version in versions() {
         let taken = taken(version);
         let intact = std::fs::read(&taken.snapshot).unwrap();
         let mut number = numbers(2);
@@ -176,7 +177,7 @@ fn hostile_bytes_behind_a_right_digest_never_panic() {
 
 #[test]
 fn a_database_that_points_in_a_circle_is_refused() {
-    let taken = taken("3.7");
+    let taken = taken(newest_etcd());
     let intact = std::fs::read(&taken.snapshot).unwrap();
     let mut circle = intact.clone();
     // Every branch, because the first one may be a page that is free again.

@@ -2,7 +2,7 @@
 
 use crate::cluster::{Cluster, etcd};
 use crate::support::{Process, eventually, one_version};
-use crate::testing::free_port;
+use crate::testing::{free_port, newest_etcd};
 use rrecover::cluster::probe::{EtcdAccess, ProbeHost};
 use rrecover::cluster::status::Reach;
 use rrecover::transport::settings::{Credentials, Endpoint, Route, Trust};
@@ -78,7 +78,7 @@ fn target(name: &str, port: u16, key: &Path, known_hosts: &Path) -> Target {
 
 #[tokio::test]
 async fn members_are_seen_through_sshd_whether_it_forwards_or_not() {
-    for &version in one_version() {
+    for version in one_version() {
         let cluster = Cluster::start(version, "");
         let directory = cluster.directory.path();
         let (open, closed) = (sshd(directory, "yes"), sshd(directory, "no"));
@@ -121,7 +121,7 @@ async fn members_are_seen_through_sshd_whether_it_forwards_or_not() {
 /// A storage that is away for a while stops whoever sends to it, longer than this sshd waits for a client.
 #[tokio::test]
 async fn a_snapshot_that_nobody_takes_for_a_while_keeps_its_connection() {
-    let cluster = Cluster::start("3.7", "");
+    let cluster = Cluster::start(newest_etcd(), "");
     let big = "x".repeat(120 << 10);
     for key in 0..70 {
         cluster.ctl(0, &["put", &format!("/{key}"), &big]);

@@ -1,6 +1,6 @@
 //! Real etcd processes on loopback, ended by their process ids.
 
-use crate::testing::{completed, free_port};
+use crate::testing::{completed, free_port, newest_etcd};
 use clap::ValueEnum as _;
 use rrecover::lab::{EtcdVersion, etcd_programs};
 use std::io::Write;
@@ -9,16 +9,20 @@ use std::process::{Child, Command, Output, Stdio};
 use std::time::{Duration, Instant};
 
 /// The versions that everything is tested with.
-pub(crate) const VERSIONS: [&str; 2] = ["3.4", "3.7"];
+pub(crate) fn versions() -> [&'static str; 2] {
+    ["3.4", newest_etcd()]
+}
 
 /// The versions for what does not differ between them: the newest one, and with `RRECOVER_ETCD=all` both.
-pub(crate) fn one_version() -> &'static [&'static str] {
+pub(crate) fn one_version() -> Vec<&'static str> {
     let all = std::env::var_os("RRECOVER_ETCD").is_some_and(|which| which == "all");
-    if all { &VERSIONS } else { &VERSIONS[1..] }
+    if all { versions().into() } else { vec![newest_etcd()] }
 }
 
 /// The directory of etcd's programs, as labs have them.
+#[expect(clippy::print_stdout, reason = "`tools/test.py` records the version with the result")]
 pub(crate) fn programs(version: &str) -> PathBuf {
+    println!("lab: etcd {version}");
     let version = EtcdVersion::from_str(version, false).unwrap();
     completed(etcd_programs(version)).unwrap()
 }

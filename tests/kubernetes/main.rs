@@ -14,6 +14,9 @@ mod keys;
 #[path = "../support/cut_off.rs"]
 mod cut_off;
 
+#[path = "../support/evidence.rs"]
+mod evidence;
+
 #[path = "../support/crash_matrix.rs"]
 mod crash_matrix;
 

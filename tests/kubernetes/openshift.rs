@@ -32,7 +32,8 @@ struct Openshift(Rehearsal);
 
 impl Openshift {
     async fn boot() -> Self {
-        let cluster = Rehearsal::with("openshift", Spec::stacked("")).await;
+        let mut cluster = Rehearsal::with("openshift", Spec::stacked("")).await;
+        cluster.evidence.distribution = "openshift4";
         cluster.on("node1", &format!("({API}) | kubectl apply -f -")).await;
         let kinds = "for kind in Etcd KubeAPIServer KubeControllerManager KubeScheduler; do
             until printf 'apiVersion: operator.openshift.io/v1\\nkind: %s\\nmetadata: {name: cluster}\\nspec: {}\\n' $kind |

@@ -4,6 +4,7 @@
 use crate::rehearsal::Rehearsal;
 use rrecover::lab::{Fault, Groups, Spec};
 
+ci!(quorum_is_lost_and_two_control_planes_are_new);
 slow!(control_planes_come_back_whichever_and_however_many_are_lost);
 
 /// What must be the same afterwards, through the API server of `host`: namespaces, the nodes that
@@ -41,7 +42,6 @@ pub(crate) fn planes(cluster: &mut Rehearsal, wanted: &[&str], broken: &[&str]) 
 }
 
 /// The main job: two of three control planes are reinstalled, so etcd has lost its quorum.
-#[tokio::test]
 async fn quorum_is_lost_and_two_control_planes_are_new() {
     let mut cluster = Rehearsal::with("main-job", Spec::kubernetes("")).await;
     let all = ["node1", "node2", "node3", "node4"];
@@ -64,6 +64,8 @@ async fn quorum_is_lost_and_two_control_planes_are_new() {
     cluster.wait_ready(&all).await.unwrap();
     cluster.runs_pod("node1", "after", "node4").await;
     cluster.recover(&[]).exits(0).says("no changes needed");
+    planes(&mut cluster, &all[..3], &[]);
+    cluster.rrecover(&["play", "check-upgrade"]).exits(0);
 }
 
 async fn control_planes_come_back_whichever_and_however_many_are_lost() {

@@ -1,6 +1,7 @@
 //! A cluster, the binary, and what an operator would look at afterwards.
 
 use crate::cut_off::{Operator, rrecover};
+use crate::evidence::Evidence;
 use crate::support::{TestLab, boot};
 use rrecover::lab::{Groups, Spec};
 use std::ops::{Deref, DerefMut};
@@ -11,6 +12,7 @@ use std::process::Command;
 pub(crate) struct Rehearsal {
     lab: TestLab,
     home: tempfile::TempDir,
+    pub(crate) evidence: Evidence,
 }
 
 /// What the binary printed, and its exit code.
@@ -36,7 +38,8 @@ impl Ran {
 
 impl Rehearsal {
     pub(crate) async fn with(tag: &str, spec: Spec) -> Self {
-        Self { lab: boot(tag, spec).await, home: tempfile::tempdir().unwrap() }
+        let evidence = Evidence::of(&spec);
+        Self { lab: boot(tag, spec).await, home: tempfile::tempdir().unwrap(), evidence }
     }
 
     /// Runs the binary with the lab's inventory.
@@ -52,7 +55,9 @@ impl Rehearsal {
 
     /// The same with these variables in its environment.
     pub(crate) fn here_with(&self, variables: &[(&str, &str)], arguments: &[&str]) -> Ran {
-        let output = self.command(arguments).envs(variables.iter().copied()).output().unwrap();
+        let output = self
+            .evidence
+            .run(self.command(arguments).envs(variables.iter().copied()), &self.state());
         let said =
             [output.stdout, output.stderr].map(|text| String::from_utf8_lossy(&text).into_owned());
         Ran { code: output.status.code().unwrap_or(-1), said: said.concat() }

@@ -1,7 +1,7 @@
 //! Runs every playbook below `tests/playbook_cases` with us and with ansible-playbook, each against
 //! identical fresh hosts, and compares what was reported, registered, counted and left on the hosts.
 //!
-//! `cargo test --test playbook_differential -- loops/` runs the cases of one folder. What is
+//! `cargo test -F test-hosts --test playbook_differential -- loops/` runs the cases of one folder. What is
 //! compared, what is not, and how a case is written: `tests/playbook_cases/README.md`. Most of Ansible's
 //! answers are on record: see `tests/support/peers.rs`.
 

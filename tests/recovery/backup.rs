@@ -8,6 +8,11 @@ use std::path::Path;
 use std::process::Stdio;
 use std::time::Duration;
 
+ci!(
+    a_backup_is_taken_proved_and_gone_back_to_and_gives_no_secret_away,
+    killed_at_any_moment_no_half_backup_is_used,
+    servers_below_opt_are_saved
+);
 slow!(
     etcd_comes_back_on_new_hosts_and_files_go_back_to_where_they_were,
     the_timers_service_takes_a_backup
@@ -18,7 +23,6 @@ fn kept(lab: &Rehearsal, store: &str, arguments: &[&str]) -> Ran {
     lab.here(&[&["backup"], arguments, &["--store", store, "--cluster", "prod"]].concat())
 }
 
-#[tokio::test]
 async fn a_backup_is_taken_proved_and_gone_back_to_and_gives_no_secret_away() {
     let version = crate::NEWEST;
     let spec = Spec { etcd: 1, etcd_version: version, sudo_password: true, ..Spec::new("") };
@@ -171,7 +175,6 @@ async fn etcd_comes_back_on_new_hosts_and_files_go_back_to_where_they_were() {
 }
 
 /// It dies ever later. What it leaves is never taken for a backup, neither by it nor on the hosts.
-#[tokio::test]
 async fn killed_at_any_moment_no_half_backup_is_used() {
     let spec = Spec { etcd: 1, etcd_version: crate::NEWEST, ..Spec::new("") };
     let lab = Rehearsal::with("backup-killed", spec).await;
@@ -248,7 +251,6 @@ async fn the_timers_service_takes_a_backup() {
 }
 
 /// Their installers use these directories where /usr/local is read-only. The binaries are stand-ins.
-#[tokio::test]
 async fn servers_below_opt_are_saved() {
     let lab = Rehearsal::with("backup-opt", Spec { etcd: 1, ..Spec::new("") }).await;
     let install = "install -D /bin/true /opt/rke2/bin/rke2 && install -D /bin/true /opt/bin/k3s";

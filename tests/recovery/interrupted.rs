@@ -5,6 +5,8 @@ use super::on_one_version;
 use super::rehearsal::{ALL, Ran, Rehearsal};
 use rrecover::lab::{DataDirectory, EtcdVersion, Fault, Spec};
 
+ci!(resume_does_not_restore_again, without_data_every_known_copy_is_listed);
+
 on_one_version!(slow: the_advice_of_another_bastion_finishes_it);
 
 const RESTORE: &str = "restore-the-snapshot-then-swap";
@@ -22,7 +24,6 @@ async fn database(lab: &Rehearsal, host: &str) -> String {
 }
 
 /// The disk has no room for a second restore.
-#[tokio::test]
 async fn resume_does_not_restore_again() {
     let data = DataDirectory::Sized("400m".to_owned());
     let mut lab =
@@ -85,7 +86,6 @@ async fn the_advice_of_another_bastion_finishes_it(version: EtcdVersion) {
 }
 
 /// After a restore, every member loses its data and its binaries.
-#[tokio::test]
 async fn without_data_every_known_copy_is_listed() {
     let mut lab = Rehearsal::three("copies", crate::NEWEST).await;
     let revision = lab.revision("node1").await;

@@ -9,6 +9,7 @@ use rrecover::lab::EtcdVersion;
 use std::process::Command;
 use std::time::{Duration, Instant};
 
+ci!(a_configuration_file_with_other_directories_for_data_log_and_certificates);
 slow!(
     two_environment_files_and_a_linked_data_directory,
     a_drop_in_and_hosts_by_name,
@@ -192,7 +193,6 @@ async fn a_wrapper_script() {
     .await;
 }
 
-#[tokio::test]
 async fn a_configuration_file_with_other_directories_for_data_log_and_certificates() {
     let script = r#"mkdir -p /srv/etcd /srv/log; mv /var/lib/etcd /srv/etcd/data; mv /srv/etcd/data/member/wal /srv/log/wal
         sed -i 's,^ETCD_DATA_DIR=.*,ETCD_DATA_DIR=/srv/etcd/data\nETCD_WAL_DIR=/srv/log/wal,; s/=True/=true/' /run/etcd.env

@@ -23,6 +23,9 @@ mod checkout;
 #[path = "../support/cut_off.rs"]
 mod cut_off;
 
+#[path = "../support/evidence.rs"]
+mod evidence;
+
 #[path = "../support/crash_matrix.rs"]
 mod crash_matrix;
 
@@ -88,51 +91,61 @@ const OLDEST: EtcdVersion = EtcdVersion::V3_4;
 const NEWEST: EtcdVersion = EtcdVersion::V3_7;
 
 /// Makes two tests of each scenario, which takes the etcd version: it meets what differs between them, which is
-/// the programs that restore, learners, the member list without quorum, and the raised revision.
+/// the binaries that restore, learners, the member list without quorum, and the raised revision.
 macro_rules! on_both_versions {
     ($($scenario:ident),+ $(,)?) => {
         $(mod $scenario {
-            #[tokio::test]
-            async fn with_the_oldest_etcd() {
-                Box::pin(super::$scenario(crate::OLDEST)).await;
-            }
+            crate::on_version!(with_the_oldest_etcd, super::$scenario, crate::OLDEST);
 
-            #[tokio::test]
-            async fn with_the_newest_etcd() {
-                Box::pin(super::$scenario(crate::NEWEST)).await;
+            mod ci {
+                crate::on_version!(with_the_newest_etcd, super::super::$scenario, crate::NEWEST);
             }
         })+
     };
 }
 
-/// Makes two tests of each scenario, which takes the etcd version. `make test` runs the one on the scenario's usual
-/// version, unless the list begins with `slow:`. The one on the other version is always slow.
+/// Makes two tests of each scenario, which takes the etcd version. The test on the scenario's usual version is in
+/// the tier that the list begins with, `ci:` or `slow:`; without one, `make test` runs it. The other is always slow.
 macro_rules! on_one_version {
     (slow: $($scenario:ident),+ $(,)?) => {
         $(mod $scenario {
             mod slow {
-                crate::on_version!(with_etcd, super::super::$scenario, $scenario, 0);
-                crate::on_version!(with_the_other_etcd, super::super::$scenario, $scenario, 1);
+                crate::on_one_version!(@0 with_etcd, super::super::$scenario, $scenario);
+                crate::on_one_version!(@1 with_the_other_etcd, super::super::$scenario, $scenario);
+            }
+        })+
+    };
+    (ci: $($scenario:ident),+ $(,)?) => {
+        $(mod $scenario {
+            mod ci {
+                crate::on_one_version!(@0 with_etcd, super::super::$scenario, $scenario);
+            }
+
+            mod slow {
+                crate::on_one_version!(@1 with_the_other_etcd, super::super::$scenario, $scenario);
             }
         })+
     };
     ($($scenario:ident),+ $(,)?) => {
         $(mod $scenario {
-            crate::on_version!(with_etcd, super::$scenario, $scenario, 0);
+            crate::on_one_version!(@0 with_etcd, super::$scenario, $scenario);
 
             mod slow {
-                crate::on_version!(with_the_other_etcd, super::super::$scenario, $scenario, 1);
+                crate::on_one_version!(@1 with_the_other_etcd, super::super::$scenario, $scenario);
             }
         })+
     };
+    (@$index:literal $name:ident, $function:path, $scenario:ident) => {
+        crate::on_version!($name, $function, crate::versions(stringify!($scenario))[$index]);
+    };
 }
 
-/// Makes the test `$name`, which calls `$function` with one of the [`versions`] of the scenario.
+/// Makes the test `$name`, which calls `$function` with an etcd version.
 macro_rules! on_version {
-    ($name:ident, $function:path, $scenario:ident, $index:literal) => {
+    ($name:ident, $function:path, $version:expr) => {
         #[tokio::test]
         async fn $name() {
-            Box::pin($function(crate::versions(stringify!($scenario))[$index])).await;
+            Box::pin($function($version)).await;
         }
     };
 }

@@ -3,6 +3,8 @@
 use super::rehearsal::Rehearsal;
 use rrecover::lab::{Fault, Layout, Spec, etcd_programs};
 
+ci!(microshift_comes_back);
+
 const RECOVER: [&str; 3] = ["play", "recover-single-node", "--yes"];
 
 /// Starts the server although it may end, as systemd does. Only a reset forgets how often it ended before.
@@ -10,7 +12,6 @@ const START: &str = "systemctl stop microshift && systemctl reset-failed microsh
     systemctl start --no-block microshift && until \
     systemctl show microshift -p NRestarts | grep -q '[1-9]'; do sleep 0.1; done";
 
-#[tokio::test]
 async fn microshift_comes_back() {
     let spec = Spec { etcd: 1, layout: Layout::Microshift, ..Spec::new("") };
     let tools = etcd_programs(spec.etcd_version).await.unwrap();

@@ -5,6 +5,7 @@ use super::killed::RECOVER;
 use super::rehearsal::Rehearsal;
 use rrecover::lab::{Fault, Layout, Spec};
 
+ci!(a_run_that_was_killed_is_finished_with_a_quorum_and_without);
 slow!(
     a_stand_in_for_its_installer_changes_nothing,
     all_masters_are_lost_and_come_back_from_a_backup,
@@ -34,7 +35,6 @@ impl Rehearsal {
 /// The members that a master knows.
 const KNOWN: &str = "sed -n 's/^  - //p' /etc/origin/master/master-config.yaml | sort";
 
-#[tokio::test]
 async fn a_run_that_was_killed_is_finished_with_a_quorum_and_without() {
     let spec = Spec { layout: Layout::Openshift3, ..Spec::new("") };
     let mut lab = Rehearsal::with("openshift3-killed", spec).await;

@@ -10,6 +10,7 @@ use rrecover::lab::{Fault, Layout, Spec};
 use std::fmt::Write as _;
 use std::path::Path;
 
+ci!(quorum_is_lost_with_stand_in_scripts);
 slow!(all_machines_are_lost_with_stand_in_scripts);
 
 const SCRIPTS: &str = "/etc/kubernetes/static-pod-resources/etcd-certs/configmaps/etcd-scripts";
@@ -19,7 +20,6 @@ const LOSE_THE_ANSWER_TO_MEMBER_ADD: &str = r#"mv /usr/local/bin/etcdctl /opt/
     printf '%s\n' '#!/bin/sh' '/opt/etcdctl "$@" && [ "$1 $2" != "member add" ]' >/usr/local/bin/etcdctl
     chmod 0755 /usr/local/bin/etcdctl"#;
 
-#[tokio::test]
 async fn quorum_is_lost_with_stand_in_scripts() {
     Box::pin(a_lost_quorum_and_a_backup_are_restored(two("openshift4").await)).await;
 }

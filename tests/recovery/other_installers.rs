@@ -6,6 +6,10 @@ use super::keys::Keys;
 use super::rehearsal::Rehearsal;
 use rrecover::lab::{EtcdVersion, Kubernetes, Layout, Spec};
 
+ci!(
+    an_etcd_that_no_unit_runs_is_seen_through_its_process,
+    an_etcd_that_outlives_its_server_is_stopped_before_its_data_moves
+);
 slow!(
     openshift_3_has_its_members_started_and_no_more,
     openshift_3_gets_its_members_back_and_its_masters_follow,
@@ -104,7 +108,6 @@ async fn openshift_3_has_its_members_started_and_no_more() {
     assert_eq!(lab.listing(&hosts).await, before);
 }
 
-#[tokio::test]
 async fn an_etcd_that_no_unit_runs_is_seen_through_its_process() {
     let lab = Rehearsal::with("rke1", Spec { etcd: 1, ..Spec::new("") }).await;
     lab.forget_deployment();
@@ -332,7 +335,6 @@ async fn openshift_3_gets_data_of_etcds_version_2_back() {
 }
 
 /// A stand-in for RKE2: a real etcd in its directory, which the server's unit leaves running.
-#[tokio::test]
 async fn an_etcd_that_outlives_its_server_is_stopped_before_its_data_moves() {
     const INSTALL: &str = r"set -e; db=/var/lib/rancher/rke2/server/db
         systemctl disable --now etcd; mkdir -p $db; mv /var/lib/etcd $db/

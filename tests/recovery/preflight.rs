@@ -2,6 +2,7 @@
 
 use super::rehearsal::{ALL, Rehearsal};
 
+ci!(all_that_is_missing_is_refused_together_and_nothing_changes);
 slow!(what_kubernetes_and_its_certificates_need_is_refused_too);
 slow!(a_bootstrap_is_refused_without_binaries_in_the_backup_or_tar_on_the_host);
 
@@ -65,7 +66,6 @@ async fn assert_refused(lab: &Rehearsal, command: &[&str], cases: &[Case]) {
     }
 }
 
-#[tokio::test]
 async fn all_that_is_missing_is_refused_together_and_nothing_changes() {
     let mut lab = Rehearsal::three("needs", crate::NEWEST).await;
     lab.lose(&ALL[1..]).await;

@@ -1,11 +1,23 @@
 //! Quorum is gone for good: one member is restored from the most advanced survivor, wherever it
 //! stands in its group, and the cluster grows back on fresh hosts.
 
+use super::on_one_version;
 use super::rehearsal::Rehearsal;
-use super::{on_both_versions, on_one_version};
 use rrecover::lab::{DataDirectory, EtcdVersion, Fault, Spec};
 
-on_both_versions!(two_of_three_dead_and_the_survivor_is_listed_last);
+/// The main job runs on the oldest and the newest etcd, and on each that Debian has.
+mod two_of_three_dead_and_the_survivor_is_listed_last {
+    use super::two_of_three_dead_and_the_survivor_is_listed_last as scenario;
+    use crate::on_version;
+
+    on_version!(with_the_oldest_etcd, scenario, crate::OLDEST);
+    on_version!(with_etcd_3_5, scenario, super::EtcdVersion::V3_5);
+
+    mod ci {
+        super::on_version!(with_the_newest_etcd, super::scenario, crate::NEWEST);
+    }
+}
+
 on_one_version!(slow:
     three_of_five_dead_and_the_survivors_differ,
     two_of_three_dead_and_the_data_is_on_a_disk_of_its_own,

@@ -1,6 +1,7 @@
 //! A lab, the binary, and what an operator would look at afterwards.
 
 use crate::cut_off::{Operator, rrecover};
+use crate::evidence::Evidence;
 use crate::keys::Keys;
 use crate::support::{TestLab, boot};
 use rrecover::lab::{EtcdVersion, Groups, Spec};
@@ -8,7 +9,7 @@ use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::ops::{Deref, DerefMut};
 use std::path::{Path, PathBuf};
-use std::process::{Child, Command};
+use std::process::{Child, Command, Output};
 use std::time::{Duration, Instant};
 
 /// The hosts of most labs.
@@ -18,6 +19,7 @@ pub(crate) const ALL: [&str; 3] = ["node1", "node2", "node3"];
 pub(crate) struct Rehearsal {
     lab: TestLab,
     home: tempfile::TempDir,
+    evidence: Evidence,
     /// What else the binary finds in its environment.
     pub(crate) environment: Vec<(&'static str, String)>,
     /// All that it has printed.
@@ -35,7 +37,10 @@ pub(crate) struct Ran {
 impl Ran {
     /// Runs a command to its end.
     pub(crate) fn of(command: &mut Command) -> Self {
-        let output = command.output().unwrap();
+        Self::from_output(&command.output().unwrap())
+    }
+
+    fn from_output(output: &Output) -> Self {
         Self {
             code: output.status.code().unwrap_or(-1),
             stdout: String::from_utf8_lossy(&output.stdout).into_owned(),
@@ -83,6 +88,7 @@ impl Rehearsal {
     /// A lab of that kind with a few keys.
     pub(crate) async fn with(tag: &str, spec: Spec) -> Self {
         let version = spec.etcd_version.number().replace('.', "");
+        let evidence = Evidence::of(&spec);
         let lab = boot(&format!("{tag}-{version}"), spec).await;
         let puts: Vec<String> =
             (0..20).map(|number| format!("put /before/{number:04} value-{number}")).collect();
@@ -91,7 +97,7 @@ impl Rehearsal {
             .await
             .unwrap();
         let home = tempfile::tempdir().unwrap();
-        Self { lab, home, environment: Vec::new(), said: RefCell::default() }
+        Self { lab, home, evidence, environment: Vec::new(), said: RefCell::default() }
     }
 
     /// The directory that the binary keeps its journals under.
@@ -109,7 +115,7 @@ impl Rehearsal {
     /// Runs the binary without an inventory.
     pub(crate) fn here(&self, arguments: &[&str]) -> Ran {
         let start = Instant::now();
-        let ran = Ran::of(&mut self.command(arguments));
+        let ran = Ran::from_output(&self.evidence.run(&mut self.command(arguments), &self.state()));
         let took = start.elapsed().as_secs_f32();
         crate::say(&format!("{took:.1} s: rrecover {}", arguments.join(" ")));
         self.said.borrow_mut().extend([ran.stdout.as_str(), ran.stderr.as_str()]);

@@ -6,9 +6,9 @@ use super::rehearsal::Rehearsal;
 use rrecover::lab::{Fault, Layout, Spec};
 use serde_json::json;
 
+ci!(members_in_containers_of_rke_come_back);
 slow!(its_certificates_ended_and_are_signed_again_in_its_state_file_too);
 
-#[tokio::test]
 async fn members_in_containers_of_rke_come_back() {
     let mut lab = Rehearsal::with("rke1", Spec { layout: Layout::Rke1, ..Spec::new("") }).await;
     lab.rrecover(&["diagnose"]).exits(0).says("3 of 3 voters healthy");

@@ -4,6 +4,8 @@ use super::rehearsal::{ALL, Rehearsal};
 use std::process::Command;
 use std::time::{Duration, Instant};
 
+ci!(a_lost_quorum_takes_one_screen_before_the_question_and_ends_with_the_result);
+
 /// Text that does not appear within this time never does.
 const DEADLINE: Duration = Duration::from_secs(300);
 
@@ -51,7 +53,6 @@ impl Drop for Window {
     }
 }
 
-#[tokio::test]
 async fn a_lost_quorum_takes_one_screen_before_the_question_and_ends_with_the_result() {
     let mut lab = Rehearsal::three("screen", crate::NEWEST).await;
     for size in [(80, 24), (120, 40)] {

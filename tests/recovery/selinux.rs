@@ -4,6 +4,7 @@
 
 use crate::keys::said;
 use crate::rehearsal::{Ran, Rehearsal, Running};
+use crate::support::reserve_machine;
 use crate::testing::free_port;
 use rrecover::lab::Spec;
 use std::process::{Command, Stdio};
@@ -79,6 +80,7 @@ impl Guest {
 }
 
 async fn everything_has_the_label_of_its_path() {
+    let _machine = reserve_machine(true);
     let link = (free_port(), free_port());
     let guests = [Guest::start(1, link), Guest::start(2, (link.1, link.0))];
     // The backup has no labels, and another address.

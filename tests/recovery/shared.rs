@@ -6,6 +6,7 @@ use super::rehearsal::{ALL, Ran, Rehearsal};
 use rrecover::lab::{Lab, Spec};
 use std::time::{Duration, Instant};
 
+ci!(another_bastion_resumes_a_run_whose_lease_has_expired);
 slow!(without_its_shared_state_a_run_begins_no_further_step);
 
 /// What leads to a lab's etcd. Nobody listens at the first address.
@@ -24,7 +25,6 @@ async fn outside(tag: &str) -> Rehearsal {
     Rehearsal::with(tag, Spec { etcd: 1, etcd_version: crate::NEWEST, ..Spec::new("") }).await
 }
 
-#[tokio::test]
 async fn another_bastion_resumes_a_run_whose_lease_has_expired() {
     let (state, mut lab) =
         tokio::join!(outside("lease-state"), Rehearsal::three("lease", crate::NEWEST));

@@ -5,6 +5,7 @@ use crate::rehearsal::{ALL, Rehearsal};
 use rrecover::lab::Spec;
 use std::path::PathBuf;
 
+ci!(a_rollback_is_undone_with_its_last_writes_and_so_is_the_undo);
 slow!(
     a_resumed_rollback_is_undone_from_the_hosts_after_all_data_is_lost,
     an_old_run_is_undone_from_its_snapshot_on_a_host_and_later_runs_are_named,
@@ -48,7 +49,6 @@ pub(crate) fn latest_run(lab: &Rehearsal) -> (PathBuf, String) {
     (directory, id)
 }
 
-#[tokio::test]
 async fn a_rollback_is_undone_with_its_last_writes_and_so_is_the_undo() {
     let lab = Rehearsal::with("undone", Spec::new("")).await;
     let snapshot = snapshot_then_write(&lab).await;

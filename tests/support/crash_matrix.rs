@@ -3,6 +3,8 @@
 //!
 //! The caller breaks the cluster in the same way before each pass. A run is killed as soon as its journal has a record
 //! that no killed run had. Resumed, it may take another way, so passes follow until no record is left.
+//!
+//! With `RRECOVER_KILL_SEED`, only every fourth record is a kill point, and the seed selects which.
 
 use crate::cut_off::{Operator, hosts_of_step, kill_when, last_words, run_directories};
 use rrecover::lab::Lab;
@@ -13,6 +15,9 @@ use std::time::{Duration, Instant};
 
 /// How many runs of the last pass are killed at random, unless one ends before.
 const AT_RANDOM: usize = 5;
+
+/// With a seed, one record in this many is a kill point, after as many kills at every record.
+const STRIDE: usize = 4;
 
 /// The step that adds a host to etcd as a new member.
 pub(crate) const JOIN: &str = "add-it-to-the-member-list";
@@ -110,10 +115,14 @@ impl CrashMatrix {
     ) {
         while let Some(what) = journals.next_command(play) {
             let known = self.covered.len();
+            let skipped = match seed() {
+                Some(seed) if self.kills >= STRIDE => STRIDE - 1 - (known + seed) % STRIDE,
+                _ => 0,
+            };
             let reached = || {
                 let is_point = |record: &String| only.is_none_or(|only| only.contains(record));
                 self.covered.extend(journals.news().into_iter().filter(is_point));
-                self.covered.len() > known
+                self.covered.len() > known + skipped
             };
             if !kill_when(operator, what, "a new record", reached) {
                 break;
@@ -139,6 +148,11 @@ impl CrashMatrix {
             self.kills += 1;
         }
     }
+}
+
+/// The number in `RRECOVER_KILL_SEED`, if it is set.
+fn seed() -> Option<usize> {
+    std::env::var("RRECOVER_KILL_SEED").ok().map(|seed| seed.parse().unwrap())
 }
 
 /// One pass alone, where a cluster takes too long to make anew.

@@ -1,19 +1,39 @@
 //! Labs for tests: named after the test process, and gone when the test ends however it ends.
 
 use clap::ValueEnum as _;
-use rrecover::lab::{Lab, Spec};
+use rrecover::lab::{Lab, Layout, Spec};
+use std::cell::RefCell;
+use std::fs::File;
 use std::ops::{Deref, DerefMut};
+use std::sync::{Arc, Weak};
 use tempfile::TempDir;
 
 /// A lab that is taken down on drop.
 pub(crate) struct TestLab {
     lab: Lab,
     _directory: TempDir,
+    _machine: Arc<File>,
+}
+
+/// Reserves this machine for the calling test until the result is dropped: `alone`, or shared with other light labs.
+///
+/// On two cores, a Kubernetes or an emulated machine misses its deadlines next to any other lab. The lock is a file,
+/// so it holds however tests are started. A test's first reservation covers its later ones.
+pub(crate) fn reserve_machine(alone: bool) -> Arc<File> {
+    thread_local!(static HELD: RefCell<Weak<File>> = const { RefCell::new(Weak::new()) });
+    HELD.with_borrow(Weak::upgrade).unwrap_or_else(|| {
+        let file = Arc::new(File::create("/run/lock/rrecover-test-labs").unwrap());
+        if alone { file.lock() } else { file.lock_shared() }.unwrap();
+        HELD.set(Arc::downgrade(&file));
+        file
+    })
 }
 
 /// Boots `spec` under a name that no other test process uses.
 #[expect(clippy::print_stdout, reason = "`tools/test.py` records the versions with the result")]
 pub(crate) async fn boot(tag: &str, spec: Spec) -> TestLab {
+    // The nodes of OKD 3 are stand-ins that run no pods.
+    let machine = reserve_machine(spec.kubernetes.is_some() && spec.layout != Layout::Openshift3);
     let directory = tempfile::tempdir().unwrap();
     let name = format!("test-{tag}-{}", std::process::id());
     let spec = Spec { name, directory: Some(directory.path().join("lab")), ..spec };
@@ -23,7 +43,7 @@ pub(crate) async fn boot(tag: &str, spec: Spec) -> TestLab {
     if let Some(version) = kubernetes {
         println!("lab: Kubernetes {}", version.get_name());
     }
-    TestLab { lab: Lab::up(spec).await.unwrap(), _directory: directory }
+    TestLab { lab: Lab::up(spec).await.unwrap(), _directory: directory, _machine: machine }
 }
 
 impl Deref for TestLab {

@@ -2,7 +2,7 @@
 //!
 //! A record only saves time. ansible-core is asked live about a case that is new or whose inputs changed,
 //! about every case that differs from its record, and about a sample that is another one each day.
-//! `RRECOVER_PEERS` says more:
+//! Without the feature `test-hosts` it is never asked, and the record decides. `RRECOVER_PEERS` says more:
 //!
 //! | value | meaning |
 //! |---|---|
@@ -80,6 +80,7 @@ impl Records {
         let today = match self.wanted.as_str() {
             "all" => return None,
             "new" => return Some(answer),
+            _ if !cfg!(feature = "test-hosts") => return Some(answer),
             "" => jiff::Zoned::now().date().to_string(),
             day => day.to_owned(),
         };
@@ -125,6 +126,13 @@ impl Records {
             self.answer(&self.cases[*at]).is_some_and(|answer| compare(*at, answer).is_empty())
         };
         let live: Vec<usize> = (0..self.cases.len()).filter(|at| !same(at)).collect();
+        if !cfg!(feature = "test-hosts") {
+            let differences = |at: usize| match self.answer(&self.cases[at]) {
+                Some(answer) => compare(at, answer),
+                None => vec![format!("{}: run `make test-peers ASK=new`", self.cases[at].name)],
+            };
+            return live.into_iter().flat_map(differences).collect();
+        }
         let answers = if live.is_empty() { Vec::new() } else { ask(&live) };
         assert_eq!(answers.len(), live.len(), "Ansible did not answer everything");
         let mut found = Vec::new();

@@ -1,13 +1,25 @@
 //! Declares the tier of a test. `tools/test.py` reads it from the test's path; see `CONTRIBUTING.md`.
 
-/// Makes the test `NAME::slow` of each async function: `make test-all` runs it, and `make test` does not.
-macro_rules! slow {
-    ($($test:ident),+ $(,)?) => {
+#![allow(unused_macros, reason = "each test binary uses its own part")]
+
+/// Makes the test `NAME::TIER` of each async function.
+macro_rules! tier {
+    ($tier:ident: $($test:ident),+) => {
         $(mod $test {
             #[tokio::test]
-            async fn slow() {
+            async fn $tier() {
                 Box::pin(super::$test()).await;
             }
         })+
     };
+}
+
+/// Declares tests that `.ci/run` runs, and `make test` does not.
+macro_rules! ci {
+    ($($test:ident),+ $(,)?) => { tier!(ci: $($test),+); };
+}
+
+/// Declares tests that only `make test-all` runs.
+macro_rules! slow {
+    ($($test:ident),+ $(,)?) => { tier!(slow: $($test),+); };
 }

@@ -4,6 +4,7 @@ use super::{Host, Material, Twin};
 use crate::clients::etcdctl::testing::Cluster;
 use crate::cluster::kube::paths::KubePaths;
 use crate::cluster::paths::EtcdPaths;
+use crate::testing::newest_etcd;
 use crate::transport::{Input, LocalConnection, Sink};
 use std::os::unix::fs::{PermissionsExt as _, symlink};
 use std::sync::Arc;
@@ -49,7 +50,9 @@ async fn opens(version: &str, authentication: bool) {
 
 #[tokio::test]
 async fn a_snapshot_opens_with_and_without_authentication() {
-    for (version, authentication) in [("3.7", false), ("3.7", true), ("3.5", true), ("3.4", true)] {
+    for (version, authentication) in
+        [(newest_etcd(), false), (newest_etcd(), true), ("3.5", true), ("3.4", true)]
+    {
         opens(version, authentication).await;
     }
 }

@@ -110,7 +110,9 @@ pub(crate) async fn task(
 }
 
 /// The programs of that version, as labs have them.
+#[expect(clippy::print_stdout, reason = "`tools/test.py` records the version with the result")]
 pub(crate) fn programs(version: &str) -> PathBuf {
+    println!("lab: etcd {version}");
     let version = EtcdVersion::from_str(version, false).unwrap();
     completed(etcd_programs(version)).unwrap()
 }

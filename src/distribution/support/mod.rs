@@ -1,10 +1,8 @@
 //! The support matrix: what each operation has been tested on, for each distribution.
 //!
-//! `make matrix` generates `caveats.tsv` and the table in `docs/distributions/README.md` from the strategies, the tests in
-//! `evidence.rs`, and their results in `docs/versions.md`.
+//! `make matrix` generates `caveats.tsv` and the table in `docs/distributions/README.md` from the strategies and from the
+//! operations that passed tests have recorded in `tests/results.tsv`.
 
-#[cfg(test)]
-mod evidence;
 #[cfg(test)]
 mod tests;
 

@@ -1,6 +1,5 @@
 //! Generates the support matrix, and checks that the committed one is current.
 
-use super::evidence::{COLUMNS, Column};
 use super::operation;
 use crate::cluster::goal::{Goal, NAMES, Removal};
 use crate::distribution::{Distribution, Manager, Topic};
@@ -8,9 +7,39 @@ use std::fs;
 
 const PAGE: &str = "docs/distributions/README.md";
 const CAVEATS: &str = "src/distribution/support/caveats.tsv";
-const RESULTS: &str = "docs/versions.md";
+const RESULTS: &str = "tests/results.tsv";
 /// The line of the page that the table follows.
 const MARKER: &str = "<!-- `make matrix` writes the table below. -->\n\n";
+
+/// A distribution, as the tests run it.
+struct Column {
+    title: &'static str,
+    distribution: Distribution,
+    /// Whether kubeadm runs etcd.
+    stacked: bool,
+    /// Whether the tests run the distribution's real binaries, and not a stand-in.
+    real: bool,
+}
+
+const fn real(title: &'static str, distribution: Distribution) -> Column {
+    Column { title, distribution, stacked: false, real: true }
+}
+
+const fn stand_in(title: &'static str, distribution: Distribution) -> Column {
+    Column { real: false, ..real(title, distribution) }
+}
+
+const COLUMNS: [Column; 9] = [
+    real("Kubespray", Distribution::Kubespray),
+    Column { stacked: true, ..real("kubeadm", Distribution::Kubespray) },
+    real("k3s", Distribution::K3s),
+    real("k0s", Distribution::K0s),
+    stand_in("RKE2", Distribution::Rke2),
+    stand_in("RKE 1", Distribution::Rke1),
+    stand_in("OpenShift 4", Distribution::OpenShift4),
+    stand_in("OKD 3", Distribution::Okd3),
+    stand_in("MicroShift", Distribution::MicroShift),
+];
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Cell {
@@ -39,6 +68,8 @@ const CERTIFICATES: Need = |on| {
 const SANDBOX: Need = |on| {
     on.distribution.conventions().server.is_none() && !on.distribution.strategy().installs_nodes
 };
+/// etcd's binaries in `bin_dir`, under systemd.
+const ETCD_BINARIES: Need = |on| on.distribution == Distribution::Kubespray && !on.stacked;
 const UNDO: Need = |on| (on.distribution.strategy().advice)(Topic::NoUndo).is_none();
 
 fn manager(column: &Column) -> Manager {
@@ -85,16 +116,14 @@ fn rows() -> Vec<Row> {
         goal(Goal::RestartProxies, NODES),
         goal(Goal::Promote(String::new()), NODES),
         goal(Goal::CheckUpgrade, NOTHING),
+        other("update-etcd", ETCD_BINARIES),
     ]
 }
 
-/// The results of a test in the table of test results: one for each of its etcd versions.
-fn results_of<'a>(test: &'a str, table: &'a str) -> impl Iterator<Item = &'a str> {
-    table.lines().filter_map(move |line| {
-        let mut cells = line.strip_prefix("| ")?.strip_prefix(test)?.split(" | ");
-        cells.next().filter(|variant| variant.is_empty() || variant.starts_with("::"))?;
-        cells.nth(1)
-    })
+/// The operations that passed tests have run, each as `COLUMN/OPERATION`.
+fn evidence(results: &str) -> impl Iterator<Item = &str> {
+    let rows = results.lines().map(|line| line.split('\t').collect::<Vec<_>>());
+    rows.filter(|cells| cells[2].starts_with("passed")).flat_map(|cells| cells[7].split(", "))
 }
 
 fn cell(row: &Row, column: &Column, table: &str) -> Cell {
@@ -102,11 +131,8 @@ fn cell(row: &Row, column: &Column, table: &str) -> Cell {
     if refused.is_some() || !(row.need)(column) {
         return Cell::No;
     }
-    let passed = column.tests.iter().any(|(test, operations)| {
-        operations.split(", ").any(|name| name == row.name)
-            && results_of(test, table).any(|result| result == "passed")
-    });
-    match (passed, column.real) {
+    let name = format!("{}/{}", column.distribution.column(column.stacked), row.name);
+    match (evidence(table).any(|ran| ran == name), column.real) {
         (true, true) => Cell::Real,
         (true, false) => Cell::StandIn,
         (false, _) => Cell::Untested,
@@ -165,32 +191,18 @@ fn every_goal_has_a_row_and_every_distribution_a_column() {
 }
 
 #[test]
-fn evidence_names_existing_tests_and_supported_operations() {
-    let table = fs::read_to_string(RESULTS).unwrap();
-    for column in &COLUMNS {
-        for (test, operations) in column.tests {
-            assert!(results_of(test, &table).next().is_some(), "{RESULTS} has no `{test}`");
-            for name in operations.split(", ") {
-                let supported = |row: &Row| row.name == name && cell(row, column, "") != Cell::No;
-                assert!(rows().iter().any(supported), "{}: {name}", column.title);
-            }
-        }
-    }
-}
-
-#[test]
-fn only_a_passed_test_counts() {
-    let column = COLUMNS.iter().find(|one| one.distribution == Distribution::MicroShift).unwrap();
+fn only_a_passed_test_of_that_operation_on_that_distribution_counts() {
+    let column = stand_in("MicroShift", Distribution::MicroShift);
     let row = Row { name: "diagnose", goal: None, need: NOTHING };
-    for (variant, result, expected) in [
-        ("", "passed", Cell::StandIn),
-        ("::slow", "passed", Cell::StandIn),
-        ("_later", "passed", Cell::Untested),
-        ("", "**failed**", Cell::Untested),
-        ("", "not run", Cell::Untested),
+    for (result, operations, expected) in [
+        ("passed", "microshift/diagnose", Cell::StandIn),
+        ("passed, 1 of 2", "k0s/undo, microshift/diagnose", Cell::StandIn),
+        ("passed", "k0s/diagnose, microshift/undo", Cell::Untested),
+        ("failed", "microshift/diagnose", Cell::Untested),
+        ("not run", "", Cell::Untested),
     ] {
-        let table = format!("| {}{variant} | test | {result} | | |", column.tests[0].0);
-        assert_eq!(cell(&row, column, &table), expected, "{table}");
+        let table = format!("a test\ttest\t{result}\t\t\t\t\t{operations}");
+        assert_eq!(cell(&row, &column, &table), expected, "{table}");
     }
 }
 

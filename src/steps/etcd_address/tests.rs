@@ -1,7 +1,7 @@
 use super::Proof;
 use crate::clients::etcdctl::testing::{Cluster, Elsewhere, context, task};
 use crate::steps::{Args, Context, ModuleError, Outcome};
-use crate::testing::free_port;
+use crate::testing::{free_port, newest_etcd};
 use crate::transport::fake::FakeConnection;
 use serde_json::{Value, json};
 use std::path::Path;
@@ -77,12 +77,12 @@ async fn an_address_that_works_is_proved_on_3_4() {
 
 #[tokio::test]
 async fn an_address_that_works_is_proved_on_3_7() {
-    an_address_that_works_is_proved("3.7").await;
+    an_address_that_works_is_proved(newest_etcd()).await;
 }
 
 #[tokio::test]
 async fn an_address_where_nobody_is_reached_is_refused() {
-    let bench = Bench::new("3.7");
+    let bench = Bench::new(newest_etcd());
     let wrong = format!("http://127.0.0.1:{}", free_port());
     let (reason, hint) = bench.refused(&wrong).await;
     assert!(reason.starts_with(&format!("node1 does not reach node2 at {wrong}: ")), "{reason}");
@@ -112,7 +112,7 @@ async fn an_address_that_the_host_does_not_have_is_refused_before_anybody_listen
 
 #[tokio::test]
 async fn the_address_of_another_member_is_refused() {
-    let bench = Bench::new("3.7");
+    let bench = Bench::new(newest_etcd());
     let (reason, _) = bench.refused(&bench.cluster.members[0].peer_url).await;
     assert!(reason.contains("is the member etcd1, not node2"), "{reason}");
     bench.is_over();
@@ -120,7 +120,7 @@ async fn the_address_of_another_member_is_refused() {
 
 #[tokio::test]
 async fn one_that_was_left_behind_is_replaced() {
-    let bench = Bench::new("3.7");
+    let bench = Bench::new(newest_etcd());
     let context = context("node2", bench.cluster.directory.path());
     let Value::Object(args) = bench.args(&bench.url) else { panic!("arguments are a map") };
     let args = Args(args);
@@ -134,7 +134,7 @@ async fn one_that_was_left_behind_is_replaced() {
 
 #[tokio::test]
 async fn under_check_mode_nobody_listens() {
-    let bench = Bench::new("3.7");
+    let bench = Bench::new(newest_etcd());
     let mut check = context("node2", bench.cluster.directory.path());
     check.check = true;
     let would = task(&check, "etcd_address", bench.args(&bench.url)).await.unwrap();
@@ -158,7 +158,7 @@ struct Stacked {
 
 impl Stacked {
     fn new() -> Self {
-        let bench = Bench::new("3.7");
+        let bench = Bench::new(newest_etcd());
         let directory = bench.cluster.directory.path();
         let here = directory.join("kubernetes");
         let mut sh = std::process::Command::new("sh");

@@ -1,5 +1,6 @@
 use crate::clients::etcdctl::testing::{Cluster, task};
 use crate::steps::ModuleError;
+use crate::testing::newest_etcd;
 use serde_json::json;
 
 #[tokio::test]
@@ -16,7 +17,7 @@ async fn a_healthy_cluster_is_proved_by_a_write() {
 
 #[tokio::test]
 async fn what_does_not_hold_is_named_when_the_deadline_passes() {
-    let mut cluster = Cluster::start("3.7", 3);
+    let mut cluster = Cluster::start(newest_etcd(), 3);
     let healthy = cluster.task(0, "etcd_health", json!({"polls": 1})).await.unwrap();
     let id = healthy.values["cluster_id"].clone();
     for (args, reason) in [
@@ -63,12 +64,12 @@ async fn a_quorum_that_is_there_forbids_what_needs_its_absence_on_3_4() {
 
 #[tokio::test]
 async fn a_quorum_that_is_there_forbids_what_needs_its_absence_on_3_7() {
-    no_quorum_is_proved("3.7").await;
+    no_quorum_is_proved(newest_etcd()).await;
 }
 
 #[tokio::test]
 async fn a_client_that_cannot_ask_proves_nothing() {
-    for version in ["3.4", "3.7"] {
+    for version in ["3.4", newest_etcd()] {
         let mut cluster = Cluster::start(version, 1);
         let certificates = cluster.directory.path().join("ssl");
         std::fs::create_dir(&certificates).unwrap();
@@ -133,7 +134,7 @@ fn only_what_tells_of_an_absent_quorum_is_evidence() {
 
 #[tokio::test]
 async fn check_mode_tells_what_it_sees_and_writes_nothing() {
-    let cluster = Cluster::start("3.7", 1);
+    let cluster = Cluster::start(newest_etcd(), 1);
     let mut context = cluster.context();
     context.check = true;
     let args = cluster.args(0, &json!({"min_revision": 99, "write_probe": true}));

@@ -1,6 +1,7 @@
 use super::newcomer::Newcomer;
 use crate::clients::etcdctl::testing::{Cluster, context, task};
 use crate::steps::{Args, ModuleError};
+use crate::testing::newest_etcd;
 use crate::testing::write_script;
 use serde_json::{Value, json};
 use std::time::Duration;
@@ -86,12 +87,12 @@ async fn grow_back(cluster: &mut Cluster) {
 
 #[tokio::test]
 async fn a_dead_member_is_removed_and_grown_back_on_3_7() {
-    a_dead_member_is_replaced("3.7").await;
+    a_dead_member_is_replaced(newest_etcd()).await;
 }
 
 #[tokio::test]
 async fn a_second_voter_is_waited_for_although_quorum_is_away_until_it_starts() {
-    let mut cluster = Cluster::start("3.7", 1);
+    let mut cluster = Cluster::start(newest_etcd(), 1);
     let new = cluster.prepare();
     let url = cluster.members[new].peer_url.clone();
     let present = json!({
@@ -112,7 +113,7 @@ async fn a_second_voter_is_waited_for_although_quorum_is_away_until_it_starts() 
 
 #[tokio::test]
 async fn a_member_that_does_not_make_it_is_taken_back_on_3_7() {
-    a_member_that_does_not_make_it_is_taken_back("3.7").await;
+    a_member_that_does_not_make_it_is_taken_back(newest_etcd()).await;
 }
 
 async fn a_member_that_does_not_make_it_is_taken_back(version: &str) {
@@ -221,17 +222,17 @@ async fn a_member_with_an_alarm_is_replaced(version: &str, alarm: &str) {
 
 #[tokio::test]
 async fn a_corrupt_member_is_replaced_on_3_7() {
-    a_member_with_an_alarm_is_replaced("3.7", "CORRUPT").await;
+    a_member_with_an_alarm_is_replaced(newest_etcd(), "CORRUPT").await;
 }
 
 #[tokio::test]
 async fn a_member_without_space_is_replaced() {
-    a_member_with_an_alarm_is_replaced("3.7", "NOSPACE").await;
+    a_member_with_an_alarm_is_replaced(newest_etcd(), "NOSPACE").await;
 }
 
 #[tokio::test]
 async fn an_alarm_is_kept_while_a_member_cannot_be_compared() {
-    let mut cluster = Cluster::start("3.7", 3);
+    let mut cluster = Cluster::start(newest_etcd(), 3);
     cluster.raise(0, "ab", "CORRUPT");
     cluster.kill(2);
     let disarmed = json!({"state": "disarmed", "deadline": 1});
@@ -242,7 +243,7 @@ async fn an_alarm_is_kept_while_a_member_cannot_be_compared() {
 
 #[tokio::test]
 async fn the_last_voter_stays() {
-    let cluster = Cluster::start("3.7", 1);
+    let cluster = Cluster::start(newest_etcd(), 1);
     let id = id_of(&cluster, 0, &cluster.members[0].peer_url);
     let removal = cluster.task(0, "etcd_member", json!({"state": "absent", "id": id})).await;
     assert!(refused(removal).contains("I-07"));
@@ -250,7 +251,7 @@ async fn the_last_voter_stays() {
 
 #[tokio::test]
 async fn an_id_that_is_no_hexadecimal_number_is_refused() {
-    let cluster = Cluster::start("3.7", 1);
+    let cluster = Cluster::start(newest_etcd(), 1);
     for id in ["0x12", "12 ", "DDCE", "node1"] {
         let removal = cluster.task(0, "etcd_member", json!({"state": "absent", "id": id})).await;
         assert!(matches!(removal, Err(ModuleError::Argument { .. })), "{id}: {removal:?}");
@@ -259,7 +260,7 @@ async fn an_id_that_is_no_hexadecimal_number_is_refused() {
 
 #[tokio::test]
 async fn under_check_mode_no_quorum_is_what_the_steps_before_would_have_mended() {
-    let mut cluster = Cluster::start("3.7", 3);
+    let mut cluster = Cluster::start(newest_etcd(), 3);
     cluster.kill(1);
     cluster.kill(2);
     let mut check = cluster.context();

@@ -8,7 +8,7 @@ use crate::clients::data_dir::script;
 use crate::clients::etcdctl::testing::{Cluster, context, task};
 use crate::formats::snapshot_file::bolt::Database;
 use crate::steps::ModuleError;
-use crate::testing::free_port;
+use crate::testing::{free_port, newest_etcd};
 use serde_json::{Value, json};
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -80,8 +80,8 @@ impl Bench {
             "name": "etcd1",
             "peer_url": self.cluster.members[0].peer_url,
             "token": "k8s_etcd-rr-01RUN",
-            "bump_revision": if self.version == "3.7" { 1_000_000 } else { 0 },
-            "tool": if self.version == "3.7" { "etcdutl" } else { "etcdctl" },
+            "bump_revision": if self.version == "3.4" { 0 } else { 1_000_000 },
+            "tool": if self.version == "3.4" { "etcdctl" } else { "etcdutl" },
             "bin_dir": self.cluster.bin,
             "remote_dir": self.path("state"),
             "unit": "",
@@ -196,7 +196,7 @@ async fn a_directory_is_restored_on_3_4() {
 
 #[tokio::test]
 async fn a_directory_is_restored_on_3_7() {
-    a_member_is_restored("3.7", false).await;
+    a_member_is_restored(newest_etcd(), false).await;
 }
 
 #[tokio::test]
@@ -206,7 +206,7 @@ async fn a_mount_point_is_restored_on_3_4() {
 
 #[tokio::test]
 async fn a_mount_point_is_restored_on_3_7() {
-    a_member_is_restored("3.7", true).await;
+    a_member_is_restored(newest_etcd(), true).await;
 }
 
 /// Runs the script with SIGKILL at the mark, then runs it whole.
@@ -219,7 +219,7 @@ async fn cut_off_at_every_mark(mounted: bool) {
         .filter(|mark| (mounted || *mark != "aside_made") && !mark.starts_with("log_"))
         .collect();
     assert!(marks.len() >= 6, "{marks:?}");
-    let bench = Bench::new("3.7", mounted);
+    let bench = Bench::new(newest_etcd(), mounted);
     let kept = bench.path("kept");
     copy(&bench.data_dir, &kept);
     for mark in marks {
@@ -260,7 +260,7 @@ async fn a_restore_on_a_mount_point_that_was_killed_anywhere_is_finished() {
 async fn nothing_is_moved_when_etcd_was_started_during_the_restore() {
     let started = "unit=etcd\nsystemctl() { echo active; }";
     for mounted in [false, true] {
-        let bench = Bench::new("3.7", mounted);
+        let bench = Bench::new(newest_etcd(), mounted);
         let output = bench.run_until("restored", started, &json!({})).await;
         assert_eq!(output.status.code(), Some(3), "{output:?}");
         assert!(bench.data_dir.join("member/old").exists(), "the old data is where it was");
@@ -274,7 +274,7 @@ async fn nothing_is_moved_when_etcd_was_started_during_the_restore() {
 
 #[tokio::test]
 async fn one_restore_runs_on_a_host_at_a_time() {
-    let bench = Bench::new("3.7", false);
+    let bench = Bench::new(newest_etcd(), false);
     std::fs::create_dir(bench.path("state")).unwrap();
     let lock = std::fs::File::create(bench.path("state/restore.lock")).unwrap();
     lock.lock().unwrap();
@@ -296,7 +296,7 @@ async fn a_file_that_was_exchanged_is_what_is_restored_or_refused() {
         ("placed", false),
         ("placed", true),
     ] {
-        let mut bench = Bench::new("3.7", mounted);
+        let mut bench = Bench::new(newest_etcd(), mounted);
         let given = bench.path("etcd-snapshot-given.db");
         std::fs::copy(bench.path("snapshot.db"), &given).unwrap();
         let initial = format!("etcd1={}", bench.cluster.members[0].peer_url);
@@ -335,7 +335,7 @@ async fn a_file_that_was_exchanged_is_what_is_restored_or_refused() {
 
 #[tokio::test]
 async fn a_half_restored_directory_is_done_again() {
-    let bench = Bench::new("3.7", false);
+    let bench = Bench::new(newest_etcd(), false);
     let new = bench.path("var/etcd.new-01RUN");
     std::fs::create_dir_all(new.join("member/snap")).unwrap();
     std::fs::write(new.join("member/snap/db"), "half").unwrap();
@@ -346,7 +346,7 @@ async fn a_half_restored_directory_is_done_again() {
 #[tokio::test]
 async fn old_data_is_never_mixed_with_what_was_kept_before() {
     for mounted in [false, true] {
-        let bench = Bench::new("3.7", mounted);
+        let bench = Bench::new(newest_etcd(), mounted);
         std::fs::create_dir_all(bench.aside(mounted).join("member")).unwrap();
         let reason = refusal(bench.restore(json!({})).await);
         assert!(reason.contains("rrecover-01RUN"), "{reason}");
@@ -371,7 +371,7 @@ async fn nothing_is_moved_while_etcd_runs_with_the_data() {
 
 #[tokio::test]
 async fn a_snapshot_that_does_not_restore_is_refused_by_the_trial() {
-    for version in ["3.4", "3.7"] {
+    for version in ["3.4", newest_etcd()] {
         let bench = Bench::new(version, false);
         let mut bytes = std::fs::read(bench.path("snapshot.db")).unwrap();
         let middle = bytes.len() / 2;
@@ -385,7 +385,7 @@ async fn a_snapshot_that_does_not_restore_is_refused_by_the_trial() {
 
 #[tokio::test]
 async fn a_disk_without_room_is_refused() {
-    let bench = Bench::new("3.7", true);
+    let bench = Bench::new(newest_etcd(), true);
     let reason =
         refusal(bench.restore(json!({"trial": true, "needs_free_bytes": 1_u64 << 40})).await);
     assert!(reason.contains("bytes are free"), "{reason}");
@@ -399,7 +399,7 @@ async fn a_disk_without_room_is_refused() {
 #[tokio::test]
 async fn a_retired_hosts_data_is_moved_aside_once() {
     for mounted in [false, true] {
-        let bench = Bench::new("3.7", mounted);
+        let bench = Bench::new(newest_etcd(), mounted);
         let mut check = bench.cluster.context();
         check.check = true;
         let args = json!({"state": "aside", "data_dir": bench.data_dir, "unit": ""});
@@ -417,7 +417,7 @@ async fn a_retired_hosts_data_is_moved_aside_once() {
 
 #[tokio::test]
 async fn a_link_to_another_disk_stays_a_link() {
-    let bench = Bench::new("3.7", false);
+    let bench = Bench::new(newest_etcd(), false);
     let link = bench.path("link");
     std::os::unix::fs::symlink(&bench.data_dir, &link).unwrap();
     bench.restore(json!({"data_dir": link})).await.unwrap();
@@ -428,7 +428,7 @@ async fn a_link_to_another_disk_stays_a_link() {
 /// etcd does not create a directory that a link leads to.
 #[tokio::test]
 async fn a_link_to_another_disk_can_be_used_again_when_its_data_was_moved() {
-    let mut bench = Bench::new("3.7", false);
+    let mut bench = Bench::new(newest_etcd(), false);
     let link = bench.path("link");
     std::os::unix::fs::symlink(&bench.data_dir, &link).unwrap();
     let args = json!({"state": "aside", "data_dir": bench.data_dir, "unit": ""});
@@ -443,7 +443,7 @@ async fn a_link_to_another_disk_can_be_used_again_when_its_data_was_moved() {
 #[tokio::test]
 async fn owner_and_mode_are_those_of_the_old_data() {
     use std::os::unix::fs::MetadataExt as _;
-    let bench = Bench::new("3.7", false);
+    let bench = Bench::new(newest_etcd(), false);
     run(Command::new("chown").args(["-R", "1234:1235"]).arg(&bench.data_dir));
     run(Command::new("chmod").arg("750").arg(&bench.data_dir));
     bench.restore(json!({})).await.unwrap();
@@ -455,7 +455,7 @@ async fn owner_and_mode_are_those_of_the_old_data() {
 
 #[tokio::test]
 async fn check_mode_changes_nothing() {
-    let bench = Bench::new("3.7", false);
+    let bench = Bench::new(newest_etcd(), false);
     let mut check = bench.cluster.context();
     check.check = true;
     for more in [json!({}), json!({"trial": true})] {

@@ -3,6 +3,7 @@ mod scratch;
 
 use crate::clients::etcdctl::testing::{Cluster, context, task};
 use crate::steps::{ModuleError, Outcome};
+use crate::testing::newest_etcd;
 use serde_json::{Value, json};
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
@@ -37,7 +38,7 @@ fn mode(path: &Path) -> u32 {
 
 #[tokio::test]
 async fn a_live_member_is_saved_verified_and_fetched() {
-    for version in ["3.4", "3.7"] {
+    for version in ["3.4", newest_etcd()] {
         let cluster = with_keys(version);
         let outcome = take(&cluster, "auto").await.unwrap();
         assert!(outcome.changed);
@@ -58,7 +59,7 @@ async fn a_live_member_is_saved_verified_and_fetched() {
 
 #[tokio::test]
 async fn a_stopped_member_is_saved_whole_without_any_certificate() {
-    for version in ["3.4", "3.7"] {
+    for version in ["3.4", newest_etcd()] {
         let mut cluster = with_keys(version);
         cluster.stop(0);
         let outcome = take(&cluster, "auto").await.unwrap();
@@ -74,7 +75,7 @@ async fn a_stopped_member_is_saved_whole_without_any_certificate() {
 
 #[tokio::test]
 async fn a_database_in_use_is_not_copied() {
-    let cluster = with_keys("3.7");
+    let cluster = with_keys(newest_etcd());
     assert!(refusal(take(&cluster, "stopped").await).contains("runs and answers"));
     cluster.pause(0);
     assert!(refusal(take(&cluster, "auto").await).contains("does not answer"));
@@ -82,7 +83,7 @@ async fn a_database_in_use_is_not_copied() {
 
 #[tokio::test]
 async fn check_mode_takes_nothing() {
-    let cluster = with_keys("3.7");
+    let cluster = with_keys(newest_etcd());
     let mut check = cluster.context();
     check.check = true;
     let state = cluster.directory.path().join("state");
@@ -100,7 +101,7 @@ struct Given {
 
 impl Given {
     fn new() -> Self {
-        let cluster = with_keys("3.7");
+        let cluster = with_keys(newest_etcd());
         let file = cluster.directory.path().join("given.db");
         cluster.etcdctl(0, &["snapshot", "save", file.to_str().unwrap()]).unwrap();
         Self { cluster, file }

@@ -1,10 +1,11 @@
 use crate::clients::etcdctl::testing::Cluster;
 use crate::steps::ModuleError;
+use crate::testing::newest_etcd;
 use serde_json::json;
 
 #[tokio::test]
 async fn space_is_given_back_where_it_pays_and_never_while_a_member_is_unwell() {
-    let mut cluster = Cluster::start("3.7", 3);
+    let mut cluster = Cluster::start(newest_etcd(), 3);
     let idle = cluster.task(0, "etcd_space", json!({})).await.unwrap();
     assert!(!idle.changed && idle.msg.starts_with("no member has much space"), "{}", idle.msg);
     let value = "x".repeat(1 << 20);

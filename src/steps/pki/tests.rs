@@ -1,6 +1,7 @@
 use super::names::{alternative_names, covers, hosts_of};
 use crate::clients::etcdctl::testing::{Elsewhere, context, programs, task};
 use crate::steps::{Context, ModuleError, Outcome};
+use crate::testing::newest_etcd;
 use crate::testing::{free_port, write_script};
 use serde_json::{Value, json};
 use std::os::unix::fs::{MetadataExt as _, PermissionsExt as _};
@@ -257,7 +258,7 @@ impl Served {
             file("member-node2.example.pem"),
             file("member-node2.example-key.pem"),
         );
-        let etcd = Command::new(programs("3.7").join("etcd"))
+        let etcd = Command::new(programs(newest_etcd()).join("etcd"))
             .args(["--name", "etcd1", "--data-dir", &bench.text("data")])
             .args(["--listen-client-urls", &client, "--advertise-client-urls", &client])
             .args(["--listen-peer-urls", &peer, "--initial-advertise-peer-urls", &peer])
@@ -292,7 +293,7 @@ async fn etcd_serves_and_is_asked_with_what_was_issued() {
     let served = Served::start(&bench);
     let args = json!({
         "cert_dir": bench.path("ssl"), "env_file": bench.path("etcd.env"),
-        "bin_dir": programs("3.7"), "polls": 1, "deadline": 30, "write_probe": true,
+        "bin_dir": programs(newest_etcd()), "polls": 1, "deadline": 30, "write_probe": true,
     });
     let outcome = task(&bench.context(), "etcd_health", args).await;
     assert!(outcome.is_ok(), "{} {outcome:?}", served.client);

@@ -1,12 +1,13 @@
 //! A member on a controller of k0s.
 
 use super::{Cluster, task};
+use crate::testing::newest_etcd;
 use serde_json::json;
 
 /// k0s leaves a survivor alone: etcd makes a cluster of one with its data.
 #[tokio::test]
 async fn a_survivor_of_k0s_goes_on_alone() {
-    let mut cluster = Cluster::start("3.7", 3);
+    let mut cluster = Cluster::start(newest_etcd(), 3);
     cluster.etcdctl(0, &["put", "key", "acknowledged"]).unwrap();
     for member in 0..3 {
         cluster.stop(member);

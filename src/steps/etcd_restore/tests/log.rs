@@ -3,11 +3,12 @@
 use super::super::{EtcdRestore, RESTORE};
 use super::{Bench, list, script};
 use crate::steps::{Args, Module as _};
+use crate::testing::newest_etcd;
 use serde_json::{Value, json};
 
 /// A stopped member whose log is in `log`, relative to the test's directory. Gives the arguments that say so.
 fn with_log(mounted: bool, log: &str) -> (Bench, Value) {
-    let bench = Bench::new("3.7", mounted);
+    let bench = Bench::new(newest_etcd(), mounted);
     super::run(
         std::process::Command::new("mv")
             .arg(bench.data_dir.join("member/wal"))

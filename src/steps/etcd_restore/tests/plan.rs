@@ -1,6 +1,7 @@
 //! Where the plan says that data goes, and where it goes.
 
 use super::{Bench, TOOL, task};
+use crate::testing::newest_etcd;
 use serde_json::{Value, json};
 use std::path::Path;
 
@@ -13,7 +14,7 @@ fn planned(args: &Value) -> Vec<String> {
 #[tokio::test]
 async fn the_old_data_goes_where_the_plan_says() {
     for mounted in [false, true] {
-        let bench = Bench::new("3.7", mounted);
+        let bench = Bench::new(newest_etcd(), mounted);
         let args = json!({"state": "aside", "data_dir": bench.data_dir, "unit": ""});
         let mut told = args.clone();
         told["mount_point"] = json!(mounted);
@@ -30,7 +31,7 @@ async fn the_old_data_goes_where_the_plan_says() {
 
 #[tokio::test]
 async fn a_mount_point_below_a_link_is_one() {
-    let bench = Bench::new("3.7", true);
+    let bench = Bench::new(newest_etcd(), true);
     std::os::unix::fs::symlink(bench.path("var"), bench.path("link")).unwrap();
     let data_dir = bench.path("link/etcd");
     bench.restore(json!({"data_dir": data_dir})).await.unwrap();

@@ -3,6 +3,7 @@
 use super::super::undo_script;
 use super::{Bench, list};
 use crate::steps::Args;
+use crate::testing::newest_etcd;
 use serde_json::json;
 use std::process::Command;
 
@@ -22,7 +23,7 @@ impl Bench {
 #[tokio::test]
 async fn a_restore_that_was_taken_back_can_be_done_again() {
     for (mounted, follows) in [(false, false), (true, true)] {
-        let mut bench = Bench::new("3.7", mounted);
+        let mut bench = Bench::new(newest_etcd(), mounted);
         bench.restore(json!({"follows": follows})).await.unwrap();
         bench.assert_restored(mounted);
         let undone = json!({"state": "undone", "unit": "etcd"});
@@ -42,7 +43,7 @@ async fn taking_it_back_is_finished_after_it_was_killed_anywhere() {
             if mark == "aside_made" && !mounted {
                 continue;
             }
-            let bench = Bench::new("3.7", mounted);
+            let bench = Bench::new(newest_etcd(), mounted);
             bench.restore(json!({})).await.unwrap();
             let args = bench.args(&json!({"state": "undone", "unit": "etcd"}));
             let args = Args(args.as_object().unwrap().clone());

@@ -4,6 +4,7 @@ use super::super::commit_script;
 use super::{take, with_keys};
 use crate::clients::etcdctl::testing::Cluster;
 use crate::steps::Context;
+use crate::testing::newest_etcd;
 use std::os::unix::fs::FileExt as _;
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -41,7 +42,7 @@ async fn script(cluster: &Cluster) -> (String, usize) {
 
 #[tokio::test]
 async fn only_the_tail_of_the_log_leaves_the_host() {
-    let mut cluster = Cluster::start("3.7", 1);
+    let mut cluster = Cluster::start(newest_etcd(), 1);
     put(&cluster, 20, 100_000).await;
     put(&cluster, 5, 100).await;
     cluster.kill(0);
@@ -53,7 +54,7 @@ async fn only_the_tail_of_the_log_leaves_the_host() {
 
 #[tokio::test]
 async fn a_log_that_changed_since_it_was_read_is_not_amended() {
-    let mut cluster = with_keys("3.7");
+    let mut cluster = with_keys(newest_etcd());
     let (script, _) = script(&cluster).await;
     put(&cluster, 1, 100).await;
     cluster.kill(0);
@@ -67,7 +68,7 @@ async fn a_log_that_changed_since_it_was_read_is_not_amended() {
 /// etcd takes the gap for the end of its log, and starts without an error.
 #[tokio::test]
 async fn a_gap_before_the_tail_is_reported_as_a_possible_loss() {
-    let mut cluster = Cluster::start("3.7", 1);
+    let mut cluster = Cluster::start(newest_etcd(), 1);
     put(&cluster, 1, 100_000).await;
     put(&cluster, 60, 100).await;
     cluster.kill(0);
@@ -90,7 +91,7 @@ async fn large_writes_are_kept(version: &str, count: usize) -> Cluster {
 
 #[tokio::test]
 async fn a_large_last_write_is_kept() {
-    large_writes_are_kept("3.7", 4).await;
+    large_writes_are_kept(newest_etcd(), 4).await;
 }
 
 mod slow {

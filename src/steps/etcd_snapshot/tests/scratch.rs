@@ -3,6 +3,7 @@
 use super::{mode, refusal, with_keys};
 use crate::clients::etcdctl::testing::{Cluster, task};
 use crate::steps::{Context, ModuleError, Outcome};
+use crate::testing::newest_etcd;
 use crate::testing::{free_port, write_script};
 use serde_json::{Value, json};
 use std::os::unix::fs::symlink;
@@ -163,8 +164,8 @@ async fn the_tail_is_kept(version: &str, members: usize) {
 
 #[tokio::test]
 async fn what_only_the_write_ahead_log_holds_is_kept_on_3_7() {
-    the_tail_is_kept("3.7", 1).await;
-    the_tail_is_kept("3.7", 3).await;
+    the_tail_is_kept(newest_etcd(), 1).await;
+    the_tail_is_kept(newest_etcd(), 3).await;
 }
 
 /// An `etcdctl` that runs `script` before its own work when it saves a snapshot.
@@ -181,7 +182,7 @@ fn spy(host: &Host, script: &str) {
 
 #[tokio::test]
 async fn scratch_etcd_serves_only_who_may_enter_its_directory() {
-    let mut cluster = with_keys("3.7");
+    let mut cluster = with_keys(newest_etcd());
     cluster.kill(0);
     let host = Host::new(cluster);
     let seen = host.path("seen");
@@ -192,7 +193,7 @@ async fn scratch_etcd_serves_only_who_may_enter_its_directory() {
 
 #[tokio::test]
 async fn a_live_member_that_refuses_this_hosts_certificate_is_given_up_at_once() {
-    let host = Host::new(with_keys("3.7"));
+    let host = Host::new(with_keys(newest_etcd()));
     let silent = "#!/bin/sh\ncase $* in *'snapshot save'*) exec sleep 60 ;; esac\n\
         echo 'x509: certificate signed by unknown authority' >&2\n\
         echo 'Error: context deadline exceeded' >&2\nexit 1\n";
@@ -206,7 +207,7 @@ async fn a_live_member_that_refuses_this_hosts_certificate_is_given_up_at_once()
 
 #[tokio::test]
 async fn a_snapshot_of_which_nothing_arrives_is_given_up() {
-    let host = Host::new(with_keys("3.7"));
+    let host = Host::new(with_keys(newest_etcd()));
     spy(&host, "exec sleep 60");
     let context = Context { deadline: Duration::from_secs(6), ..host.cluster.context() };
     let reason = refusal(task(&context, "etcd_snapshot", host.args("live")).await);
@@ -215,7 +216,7 @@ async fn a_snapshot_of_which_nothing_arrives_is_given_up() {
 
 #[tokio::test]
 async fn a_database_whose_write_ahead_log_is_broken_is_copied_alone() {
-    let mut cluster = with_keys("3.7");
+    let mut cluster = with_keys(newest_etcd());
     cluster.stop(0);
     let host = Host::new(cluster);
     let logs = std::fs::read_dir(host.cluster.members[0].data_dir.join("member/wal")).unwrap();
@@ -234,7 +235,7 @@ async fn a_database_whose_write_ahead_log_is_broken_is_copied_alone() {
 
 #[tokio::test]
 async fn a_member_that_runs_without_answering_is_stopped_for_the_copy_and_started_again() {
-    let cluster = with_keys("3.7");
+    let cluster = with_keys(newest_etcd());
     cluster.pause(0);
     let host = Host::new(cluster);
     host.serve("active");
@@ -252,7 +253,7 @@ async fn a_member_that_runs_without_answering_is_stopped_for_the_copy_and_starte
 
 #[tokio::test]
 async fn a_member_that_was_stopped_is_started_again_although_the_copy_failed() {
-    let cluster = with_keys("3.7");
+    let cluster = with_keys(newest_etcd());
     cluster.pause(0);
     let host = Host::new(cluster);
     host.serve("active");
@@ -264,7 +265,7 @@ async fn a_member_that_was_stopped_is_started_again_although_the_copy_failed() {
 
 #[tokio::test]
 async fn a_service_between_two_starts_is_kept_from_starting_while_its_data_is_copied() {
-    let mut cluster = with_keys("3.7");
+    let mut cluster = with_keys(newest_etcd());
     cluster.kill(0);
     let host = Host::new(cluster);
     host.serve("activating");
@@ -274,7 +275,7 @@ async fn a_service_between_two_starts_is_kept_from_starting_while_its_data_is_co
 
 #[tokio::test]
 async fn too_little_space_is_refused_with_numbers_before_anything_is_stopped() {
-    let cluster = with_keys("3.7");
+    let cluster = with_keys(newest_etcd());
     cluster.pause(0);
     let host = Host::new(cluster);
     host.serve("active");

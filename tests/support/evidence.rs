@@ -1,0 +1,62 @@
+//! Reports the operations that a test has run successfully. `tools/test.py` records them if the test passes, and the
+//! support matrix is generated from that record.
+
+use crate::cut_off::run_directories;
+use rrecover::lab::{Layout, Spec};
+use std::path::Path;
+use std::process::{Command, Output};
+
+/// The operations that count for Kubespray in a lab without Kubernetes.
+const ONLY_ETCD: [&str; 4] = ["maintain-etcd", "remove-etcd", "restore-files", "update-etcd"];
+
+/// The distribution that a lab is evidence for.
+pub(crate) struct Evidence {
+    /// Its column in the support matrix, by the name of its page.
+    pub(crate) distribution: &'static str,
+    only_etcd: bool,
+}
+
+impl Evidence {
+    pub(crate) fn of(spec: &Spec) -> Self {
+        let distribution = match spec.layout {
+            Layout::Host | Layout::Docker if spec.is_stacked() => "kubeadm",
+            Layout::Host | Layout::Docker => "kubespray",
+            Layout::Openshift3 => "okd3",
+            Layout::Openshift4 => "openshift4",
+            Layout::Rke1 => "rke1",
+            Layout::K3s => "k3s",
+            Layout::Microshift => "microshift",
+            Layout::K0s => "k0s",
+        };
+        Self { distribution, only_etcd: distribution == "kubespray" && spec.kubernetes.is_none() }
+    }
+
+    /// Runs the binary, whose journals are in `state`, and reports its operation if it exits with 0. An operation
+    /// that changes clusters counts only if it has changed something.
+    #[expect(clippy::print_stdout, reason = "`tools/test.py` reads it")]
+    pub(crate) fn run(&self, command: &mut Command, state: &Path) -> Output {
+        let earlier = run_directories(state);
+        let output = command.output().unwrap();
+        let changed = || {
+            run_directories(state).iter().filter(|run| !earlier.contains(run)).any(|run| {
+                let journal = std::fs::read_to_string(run.join("journal.jsonl"));
+                journal.is_ok_and(|journal| journal.contains(r#""status":"changed""#))
+            })
+        };
+        let arguments: Vec<_> = command.get_args().filter_map(|one| one.to_str()).collect();
+        let is_preview = |one: &&str| ["--check", "-C", "--help"].contains(one);
+        let operation = match arguments[..] {
+            _ if !output.status.success() || arguments.iter().any(is_preview) => return output,
+            [name @ "diagnose", ..] | ["play", name @ "check-upgrade", ..] => name.to_owned(),
+            [name @ "undo", ..] | ["play", name, ..] if changed() => name.to_owned(),
+            ["backup", name @ ("create" | "rehearse" | "restore-objects"), ..] => {
+                format!("backup {name}")
+            }
+            _ => return output,
+        };
+        if !self.only_etcd || ONLY_ETCD.contains(&operation.as_str()) {
+            println!("lab: ran {}/{operation}", self.distribution);
+        }
+        output
+    }
+}
