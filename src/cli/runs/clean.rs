@@ -14,15 +14,15 @@ use crate::transport::Pool;
 use clap::Args;
 use std::sync::Arc;
 
-/// What `rrecover runs clean` takes.
+/// The arguments of `rrecover runs clean`.
 #[derive(Debug, Args)]
 pub(super) struct CleanArgs {
-    /// Only what this run keeps: its ID, or the first characters of it [default: all runs].
+    /// Remove only what this run keeps: its ID, or its first characters [default: all runs].
     run: Option<String>,
-    /// Remove it without being asked.
+    /// Remove without being asked.
     #[arg(long)]
     yes: bool,
-    /// Show it, and remove nothing.
+    /// Show what would be removed, and remove nothing.
     #[arg(short = 'C', long)]
     check: bool,
     /// The cluster [default: the usual inventory, else that of the latest run].

@@ -1,6 +1,6 @@
-//! The pictures of a report, as data for its template: the members before and after, and the timeline.
+//! Computes the data for a report's diagrams: the members before and after, and the timeline.
 
-use super::progress::{Course, Outage, Span};
+use super::progress::{Outage, Progress, Span};
 use crate::cluster::decision::{Action, Decision, Finding, MemberVerdict};
 use crate::cluster::quorum::needed;
 use crate::journal::TaskNames;
@@ -85,8 +85,8 @@ fn ring(members: &[(String, State)], caption: &str) -> Value {
 }
 
 /// A lane of bars for each host, the outage, and the marks of the axis. Positions are percentages of the run.
-pub(super) fn timeline(course: &Course, outage: Option<&Outage>, names: &TaskNames) -> Value {
-    let percent = |seconds: f64| format!("{:.2}", 100.0 * seconds / course.seconds.max(0.001));
+pub(super) fn timeline(progress: &Progress, outage: Option<&Outage>, names: &TaskNames) -> Value {
+    let percent = |seconds: f64| format!("{:.2}", 100.0 * seconds / progress.seconds.max(0.001));
     let place =
         |start: f64, end: f64| json!({"left": percent(start), "width": percent(end - start)});
     let bar = |span: &&Span| {
@@ -96,12 +96,12 @@ pub(super) fn timeline(course: &Course, outage: Option<&Outage>, names: &TaskNam
             "task": names.of(&span.step),
             "seconds": format!("{:.1}", span.end - span.start),
             // Narrower bars have no space for a label.
-            "labelled": span.end - span.start > course.seconds / 16.0,
+            "labelled": span.end - span.start > progress.seconds / 16.0,
         })
     };
-    let lanes = course.lanes();
+    let lanes = progress.lanes();
     let lane = |(host, spans): (&&str, &Vec<&Span>)| json!({"host": host, "bars": spans.iter().map(bar).collect::<Value>()});
-    let step = TICKS.into_iter().find(|step| f64::from(*step) * 8.0 >= course.seconds);
+    let step = TICKS.into_iter().find(|step| f64::from(*step) * 8.0 >= progress.seconds);
     let ticks = step.into_iter().flat_map(|step| (0..8).map(move |index| index * step));
     let tick = |seconds: u32| {
         let label = crate::report::spoken(std::time::Duration::from_secs(seconds.into()));
@@ -110,7 +110,7 @@ pub(super) fn timeline(course: &Course, outage: Option<&Outage>, names: &TaskNam
     json!({
         "lanes": lanes.iter().take(MOST_LANES).map(lane).collect::<Value>(),
         "more": lanes.len().saturating_sub(MOST_LANES),
-        "outage": outage.map(|it| place(it.start.unwrap_or(0.0), it.end.unwrap_or(course.seconds))),
-        "ticks": ticks.filter(|it| f64::from(*it) < course.seconds * 0.95).map(tick).collect::<Value>(),
+        "outage": outage.map(|it| place(it.start.unwrap_or(0.0), it.end.unwrap_or(progress.seconds))),
+        "ticks": ticks.filter(|it| f64::from(*it) < progress.seconds * 0.95).map(tick).collect::<Value>(),
     })
 }

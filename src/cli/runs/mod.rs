@@ -1,4 +1,4 @@
-//! `rrecover runs`: past runs, from their journals.
+//! `rrecover runs`: shows past runs from their journals.
 
 mod clean;
 mod drawing;
@@ -29,7 +29,7 @@ pub use status::Standing;
 /// How many characters of a run's ID a terminal shows at least: those that hold its time in milliseconds.
 const SHORT_ID: usize = 10;
 
-/// What `rrecover runs` takes.
+/// The arguments of `rrecover runs`.
 #[derive(Debug, Args)]
 pub struct RunsArgs {
     #[command(subcommand)]
@@ -40,7 +40,7 @@ pub struct RunsArgs {
     shared: StateOption,
 }
 
-/// What `rrecover runs list` takes; it is the default subcommand.
+/// The arguments of `rrecover runs list`; it is the default subcommand.
 #[derive(Debug, Args)]
 struct ListArgs {
     /// Output format of the list.
@@ -72,7 +72,7 @@ enum RunsCommand {
         #[arg(long)]
         timeline: bool,
     },
-    /// Check that a run's journal is the one that was written: nothing in it was changed, truncated or moved.
+    /// Check the integrity of a run's journal: no record was changed, truncated or moved.
     Verify(Box<verify::VerifyArgs>),
     /// Show what runs keep on hosts (data set aside, snapshots, replaced files), ask, and remove it.
     Clean(Box<clean::CleanArgs>),

@@ -1,6 +1,6 @@
-//! `rrecover runs report`: the post-mortem of one run, as a page that needs no other file.
+//! `rrecover runs report`: renders the post-mortem of a run as a self-contained HTML page.
 
-use super::progress::{Course, Outage};
+use super::progress::{Outage, Progress};
 use super::{Standing, drawing, times};
 use crate::cluster::decision::{Action, Decision, Diagnosis, MemberVerdict, Verdict};
 use crate::error::{Failure, Kind};
@@ -18,11 +18,11 @@ pub(super) fn page(run: &Run, undo: Option<&str>) -> Result<String, Failure> {
     let (mut lines, names) = (Vec::new(), run.task_names());
     let state = State::read_with(&run.directory, |line| lines.push(line.clone()));
     let state = state.map_err(|error| Failure::new(Kind::Usage, error.to_string()))?;
-    let course = Course::of(&lines);
-    let outage = course.outage(&names);
+    let progress = Progress::of(&lines);
+    let outage = progress.outage(&names);
     let call = run.invocation.clone().unwrap_or_default();
-    let first = course.decisions.first().map(|(_, decision)| decision);
-    let main = course.main_decision().map(|(_, decision)| decision);
+    let first = progress.decisions.first().map(|(_, decision)| decision);
+    let main = progress.main_decision().map(|(_, decision)| decision);
     let (holds, findings) = state.verified.clone().unzip();
     let context = json!({
         "run": run.id,
@@ -34,16 +34,16 @@ pub(super) fn page(run: &Run, undo: Option<&str>) -> Result<String, Failure> {
         "resumes": call.resumes,
         "interrupted": lines.iter().any(|line| matches!(line.record, Record::Resumed { .. })),
         "began": state.started_at.as_deref().map(times::whole),
-        "took": duration(course.seconds.floor()),
+        "took": duration(progress.seconds.floor()),
         "state": Standing::of(run).word(),
         "ending": Standing::of(run).to_string(),
         "outage": first.map(|_| outage_card(outage.as_ref())),
-        "loss": loss_card(&course, &names),
+        "loss": loss_card(&progress, &names),
         "cause": first.map(cause),
         "action": main.map(in_short),
         "warnings": main.map(|decision| &decision.warnings),
         "members": first.zip(main).map(|(first, main)| drawing::members(first, main)),
-        "timeline": drawing::timeline(&course, outage.as_ref(), &names),
+        "timeline": drawing::timeline(&progress, outage.as_ref(), &names),
         "holds": holds,
         "findings": findings,
         "undo": undo,
@@ -82,8 +82,8 @@ fn card(tone: &str, headline: &str, detail: &str) -> Value {
 }
 
 fn outage_card(outage: Option<&Outage>) -> Value {
-    const UNTIL: &str = "It ends when etcd was first seen to serve. The run's own result may differ: it counts from the start of \
-        its process until the end of that phase, or until the API served.";
+    const UNTIL: &str = "The outage ends when etcd was first seen serving. The run may have printed another figure, \
+        counted from the start of its process until the end of that phase, or until the API served.";
     match outage {
         None => card(
             "good",
@@ -107,8 +107,8 @@ fn outage_card(outage: Option<&Outage>) -> Value {
 }
 
 /// What the run has given up; `None` if it decided nothing.
-fn loss_card(course: &Course, names: &TaskNames) -> Option<Value> {
-    let (decided, decision) = course.main_decision()?;
+fn loss_card(progress: &Progress, names: &TaskNames) -> Option<Value> {
+    let (decided, decision) = progress.main_decision()?;
     let restore = decision.etcd.restore.as_ref();
     let expected = restore.map(|restore| &restore.expected_loss).filter(|loss| !loss.is_empty());
     let mut losses: Vec<String> = expected.into_iter().chain(&decision.losses).cloned().collect();
@@ -118,7 +118,7 @@ fn loss_card(course: &Course, names: &TaskNames) -> Option<Value> {
     }
     Some(if losses.is_empty() {
         card("good", "None", "No acknowledged write was given up.")
-    } else if course.first_change(*decided, names).is_none() {
+    } else if progress.first_change(*decided, names).is_none() {
         card("good", "None", "The run stopped before it changed etcd.")
     } else {
         let time = restore.and_then(|restore| restore.time).filter(|time| time.from_content);

@@ -1,4 +1,4 @@
-//! The course of a run, read from its journal: who worked on what and when, and how long etcd was down.
+//! Reads from a run's journal which steps ran on each host and when, and how long etcd was down.
 
 use crate::cluster::decision::{Action, Decision};
 use crate::event::Status;
@@ -28,7 +28,7 @@ pub(super) struct Outage {
 
 /// A journal as a sequence of events in time.
 #[derive(Debug, Default)]
-pub(super) struct Course {
+pub(super) struct Progress {
     /// From the first record to the last.
     pub(super) seconds: f64,
     /// The steps that were not skipped, in the order in which they started.
@@ -39,38 +39,38 @@ pub(super) struct Course {
     verified: Option<f64>,
 }
 
-impl Course {
+impl Progress {
     /// Reads the records of a journal.
     pub(super) fn of(lines: &[Line]) -> Self {
-        let (mut course, mut begun, mut open) = (Self::default(), None, HashMap::new());
+        let (mut this, mut begun, mut open) = (Self::default(), None, HashMap::new());
         for line in lines {
             let Ok(at) = line.at.parse::<Timestamp>() else { continue };
             // The clock may have been set back.
-            let now = at.duration_since(*begun.get_or_insert(at)).as_secs_f64().max(course.seconds);
+            let now = at.duration_since(*begun.get_or_insert(at)).as_secs_f64().max(this.seconds);
             match &line.record {
                 Record::StepStarted { step } => {
-                    open.insert(step, course.spans.len());
+                    open.insert(step, this.spans.len());
                     let (step, status) = (step.clone(), Status::Unknown);
-                    course.spans.push(Span { step, start: now, end: now, status });
+                    this.spans.push(Span { step, start: now, end: now, status });
                 }
                 Record::StepFinished { step, status, .. } => {
-                    if let Some(span) = open.remove(step).and_then(|at| course.spans.get_mut(at)) {
+                    if let Some(span) = open.remove(step).and_then(|at| this.spans.get_mut(at)) {
                         (span.end, span.status) = (now, *status);
                     }
                 }
                 Record::Decided { decision } => {
                     let decision = serde_json::from_value(decision.clone()).ok();
-                    course.decisions.extend(decision.map(|decision| (now, decision)));
+                    this.decisions.extend(decision.map(|decision| (now, decision)));
                 }
                 Record::Verified { holds: true, .. } => {
-                    course.verified = course.verified.or(Some(now));
+                    this.verified = this.verified.or(Some(now));
                 }
                 _ => {}
             }
-            course.seconds = now;
+            this.seconds = now;
         }
-        course.spans.retain(|span| span.status != Status::Skipped);
-        course
+        this.spans.retain(|span| span.status != Status::Skipped);
+        this
     }
 
     /// The steps of each host.
@@ -166,7 +166,7 @@ mod tests {
         let lines: Vec<Line> = records.into_iter().enumerate().map(line).collect();
         let directory = tempfile::tempdir().unwrap();
         std::fs::write(directory.path().join("plan.json"), json!(plan).to_string()).unwrap();
-        let outage = Course::of(&lines).outage(&Run::read(directory.path()).task_names());
+        let outage = Progress::of(&lines).outage(&Run::read(directory.path()).task_names());
         outage.map(|Outage { start, end }| (start, end))
     }
 

@@ -1,13 +1,13 @@
-//! How a run stands, in a word.
+//! Classifies the state of a run in one word.
 
 use crate::error::Kind;
 use crate::journal::Run;
 use std::fmt;
 
-/// How a run stands.
+/// The state of a run.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Standing {
-    /// Its process works on it now.
+    /// Its process is still running.
     Running,
     /// It was stopped, or its process is gone: it can be resumed.
     Interrupted,
@@ -15,14 +15,14 @@ pub enum Standing {
     Refused,
     /// It ended with this exit code.
     Failed(u8),
-    /// It came to its end.
+    /// It finished with exit code 0.
     Succeeded,
-    /// Its journal cannot be believed.
+    /// Its journal is unreadable or damaged.
     Unreadable,
 }
 
 impl Standing {
-    /// How this run stands.
+    /// Returns the state of `run`.
     pub fn of(run: &Run) -> Self {
         let Ok(state) = &run.state else { return Self::Unreadable };
         match state.finished.as_ref().map(|(_, code)| *code) {

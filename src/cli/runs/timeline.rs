@@ -1,6 +1,6 @@
-//! `rrecover runs show --timeline`: where the time of a run went.
+//! `rrecover runs show --timeline`: shows how a run spent its time.
 
-use super::progress::{Course, Span};
+use super::progress::{Progress, Span};
 use crate::event::Status;
 use crate::journal::{JournalError, Line, Record, Run, State, Step, TaskNames};
 use crate::report::table;
@@ -89,12 +89,12 @@ fn told(lines: &[Line], names: &TaskNames) -> String {
         "{}\n{}\n{all:.1}s in all: {etcd:.1}s for etcd, {copying:.1}s for copies, {hosts:.1}s for other work on \
          hosts, {rest:.1}s between tasks (probing, deciding, the journal)",
         table(&rows),
-        bars(&Course::of(lines))
+        bars(&Progress::of(lines))
     )
 }
 
 /// A bar for each host over the whole run, with a legend; empty if no step ran.
-fn bars(course: &Course) -> String {
+fn bars(progress: &Progress) -> String {
     // Of several steps in one cell, the most notable is shown.
     const MARKS: [char; 4] = ['·', '░', '█', 'X'];
     let rank = |span: &&Span| match span.status {
@@ -102,14 +102,14 @@ fn bars(course: &Course) -> String {
         Status::Changed => 2,
         Status::Failed | Status::Unreachable | Status::Unknown => 3,
     };
-    if course.spans.is_empty() {
+    if progress.spans.is_empty() {
         return String::new();
     }
-    let at = |cell: u32| course.seconds * f64::from(cell) / f64::from(CELLS);
-    let end = format!("{:.1}s", course.seconds);
+    let at = |cell: u32| progress.seconds * f64::from(cell) / f64::from(CELLS);
+    let end = format!("{:.1}s", progress.seconds);
     let mut rows =
         vec![vec![String::new(), format!("0s{end:>width$}", width = CELLS as usize - 2)]];
-    for (host, spans) in course.lanes() {
+    for (host, spans) in progress.lanes() {
         let mark = |cell: u32| {
             let during = spans.iter().filter(|it| it.start <= at(cell + 1) && it.end >= at(cell));
             MARKS[during.map(rank).max().unwrap_or(0)]

@@ -1,4 +1,4 @@
-//! Times of a journal, which are UTC, as the operator's clock shows them.
+//! Formats a journal's UTC times in the operator's time zone.
 
 use jiff::tz::TimeZone;
 use jiff::{Timestamp, Zoned};

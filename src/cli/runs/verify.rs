@@ -1,4 +1,4 @@
-//! `rrecover runs verify`: whether a run's journal is still the one that was written.
+//! `rrecover runs verify`: checks that a run's journal has not been altered.
 
 use super::inventories;
 use crate::cli::options::TargetOptions;
@@ -16,7 +16,7 @@ use std::time::Duration;
 /// A few lines are read on each host.
 const DEADLINE: Duration = Duration::from_secs(20);
 
-/// What `rrecover runs verify` takes.
+/// The arguments of `rrecover runs verify`.
 #[derive(Debug, Args)]
 pub(super) struct VerifyArgs {
     /// The run's ID, or its first characters [default: the latest run].
@@ -29,7 +29,7 @@ pub(super) struct VerifyArgs {
     target: TargetOptions,
 }
 
-/// What somebody else knows of the journal: who, and which record.
+/// A checkpoint of the journal, and the host that stores it.
 type Known = (String, Checkpoint);
 
 /// Checks the journal itself, then compares it with what the hosts or the operator kept.
@@ -49,9 +49,9 @@ pub(super) async fn run(args: &VerifyArgs, runs: &Runs) -> Result<String, Failur
     }
     let (known, silent) = ask(&run, args.target.clone()).await?;
     if let Some((host, found)) = known.iter().find(|(_, known)| !has(&hashes, known)) {
-        let what = format!("`{host}` keeps another hash of record {}", found.record);
+        let what = format!("`{host}` has a different hash for record {}", found.record);
         let cut =
-            format!("`{host}` knows of {} records, and there are {}", found.record, hashes.len());
+            format!("`{host}` expects {} records, but there are {}", found.record, hashes.len());
         return Err(changed(&run, if found.record > hashes.len() as u64 { &cut } else { &what }));
     }
     let silent = silent.iter().fold(String::new(), |text, why| text + "\nnot compared: " + why);
@@ -103,7 +103,7 @@ async fn ask(run: &Run, mut target: TargetOptions) -> Result<(Vec<Known>, Vec<St
     for (host, answer) in hosts.into_iter().zip(answers) {
         match answer {
             Ok(found) if found.is_empty() => {
-                silent.push(format!("`{host}` keeps nothing of this run"));
+                silent.push(format!("`{host}` has no hash of this run"));
             }
             Ok(found) => known.extend(found.into_iter().map(|found| (host.clone(), found))),
             Err(why) => silent.push(why),
