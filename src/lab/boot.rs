@@ -1,4 +1,4 @@
-//! Booting a lab: image, network, hosts side by side, keys, etcd; and taking all of it away.
+//! Boots a lab (image, network, hosts in parallel, keys, etcd), and removes it.
 
 use super::inventory::write_all;
 use super::network::{label, object};
@@ -40,7 +40,7 @@ impl Lab {
         match boot(spec, &directory, image, &artefacts).await {
             Ok(lab) => Ok(lab),
             Err(error) => {
-                // The first error is the one to tell; what cannot be removed `lab down` will name.
+                // Report the first error; `lab down` will name anything that cannot be removed.
                 drop(Self::remove(&name).await);
                 drop(remove_files(&directory));
                 Err(error)
@@ -53,8 +53,8 @@ impl Lab {
         Self::remove(self.name()).await.map(drop)
     }
 
-    /// Takes a lab away by its name, even when its files are lost or its boot was cut off. Says
-    /// whether there was one.
+    /// Removes a lab by name, even if its files are lost or its boot was interrupted. Returns
+    /// whether the lab existed.
     pub async fn remove(name: &str) -> Result<bool, LabError> {
         super::spec::check_name(name)?;
         let directory = network::directory(name).await?;
@@ -79,13 +79,13 @@ pub(super) fn directory_of(name: &str, given: Option<&Path>) -> Result<PathBuf, 
         _ => {
             let path = absolute.display();
             let rule = "use letters, digits and `/._-+@`";
-            Err(LabError::invalid(format!("a lab cannot be in `{path}`; {rule}")))
+            Err(LabError::invalid(format!("`{path}` is not a valid lab directory; {rule}")))
         }
     }
 }
 
 fn need_empty(directory: &Path) -> Result<(), LabError> {
-    std::fs::create_dir_all(directory).map_err(LabError::file("make", directory))?;
+    std::fs::create_dir_all(directory).map_err(LabError::file("create", directory))?;
     let mut entries = std::fs::read_dir(directory).map_err(LabError::file("read", directory))?;
     if entries.next().is_some() {
         let path = directory.display();
@@ -130,7 +130,7 @@ async fn boot(
     let subnet = network::create(&spec.name, directory, spec.subnet.as_deref(), spec.ipv6).await?;
     let mut state =
         State::new(spec.clone(), subnet.to_string(), image, plan::hosts(&subnet, &spec));
-    // Written first: a boot that is cut off can then be taken down.
+    // Saved first, so that a lab whose boot is interrupted can still be removed.
     state.save(directory)?;
     let names: Vec<&str> = state.hosts.iter().map(|host| host.name.as_str()).collect();
     tracing::info!("booting {} on {subnet}", names.join(", "));
@@ -252,7 +252,7 @@ async fn list(command: &[&str], lab: &str) -> Result<Vec<String>, LabError> {
     Ok(ids.split_whitespace().map(str::to_owned).collect())
 }
 
-/// Removes what the lab wrote, and nothing that somebody else put beside it.
+/// Removes only the files that the lab wrote.
 fn remove_files(directory: &Path) -> Result<(), LabError> {
     for name in WRITTEN.iter().chain(&super::inventory::WRITTEN) {
         let path = directory.join(name);
@@ -268,7 +268,7 @@ fn remove_files(directory: &Path) -> Result<(), LabError> {
             _ => {}
         }
     }
-    // Fails when somebody's own files are there: they stay.
+    // Fails if the directory has other files, which are kept.
     drop(std::fs::remove_dir(directory));
     Ok(())
 }

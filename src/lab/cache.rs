@@ -1,4 +1,4 @@
-//! What is built or downloaded once and used by every lab, outside the source tree.
+//! Caches the builds and downloads that all labs share, outside the source tree.
 
 use super::LabError;
 use sha2::{Digest, Sha256};
@@ -15,14 +15,14 @@ pub(super) fn directory() -> Result<PathBuf, LabError> {
     let given = std::env::var_os("RRECOVER_CACHE").map(PathBuf::from);
     let home = || std::env::var_os("HOME").map(|home| PathBuf::from(home).join(".cache/rrecover"));
     let directory = given.or_else(home).ok_or_else(|| {
-        LabError::invalid("no place for the cache: neither `RRECOVER_CACHE` nor `HOME` is set")
+        LabError::invalid("no cache directory: neither `RRECOVER_CACHE` nor `HOME` is set")
     })?;
     let directory = directory.join("lab");
-    std::fs::create_dir_all(&directory).map_err(LabError::file("make", &directory))?;
+    std::fs::create_dir_all(&directory).map_err(LabError::file("create", &directory))?;
     Ok(directory)
 }
 
-/// Names what a recipe makes: a changed recipe makes something else.
+/// Hashes a recipe into a cache key, so that a changed recipe is built again.
 pub(super) fn key(recipe: &[&str]) -> String {
     let hash = recipe.iter().fold(Sha256::new(), Digest::chain_update);
     hex::encode(hash.finalize())[..12].to_owned()
@@ -67,7 +67,7 @@ pub(super) fn workbench() -> Result<tempfile::TempDir, LabError> {
     tempfile::Builder::new()
         .prefix("building-")
         .tempdir_in(&cache)
-        .map_err(LabError::file("make a directory in", cache))
+        .map_err(LabError::file("create a directory in", cache))
 }
 
 /// Held while something in the cache is built, so that two processes do not build it twice.
@@ -75,7 +75,7 @@ pub(super) struct Lock {
     _file: File,
 }
 
-/// Waits until nobody else builds. The lock ends with the returned value, or with the process.
+/// Waits for the build lock, which is released when the returned value is dropped or the process exits.
 pub(super) async fn lock() -> Result<Lock, LabError> {
     let path = directory()?.join("lock");
     let file = File::create(&path).map_err(LabError::file("write", &path))?;
@@ -87,7 +87,7 @@ pub(super) async fn lock() -> Result<Lock, LabError> {
                 return Err(LabError::File { action: "lock", path, source });
             }
             Err(TryLockError::WouldBlock) if start.elapsed() > WAIT => {
-                let what = format!("another process's lock on `{}`", path.display());
+                let what = format!("waiting for another process's lock on `{}`", path.display());
                 return Err(LabError::Deadline { what, deadline: WAIT });
             }
             Err(TryLockError::WouldBlock) => {

@@ -1,4 +1,4 @@
-//! Debian's archive as this machine is set up to reach it.
+//! Downloads packages from Debian's archive, using this machine's mirror and proxy configuration.
 
 use super::process::Process;
 use super::{LabError, prerequisites};
@@ -75,7 +75,7 @@ impl PrivateApt {
     async fn new(suite: &str, work: &Path) -> Result<Self, LabError> {
         for directory in ["lists/partial", "archives/partial", "packages"] {
             let path = work.join(directory);
-            std::fs::create_dir_all(&path).map_err(LabError::file("make", &path))?;
+            std::fs::create_dir_all(&path).map_err(LabError::file("create", &path))?;
         }
         let archive = format!("[signed-by={KEYRING}] {} {suite} main", mirror().await);
         let sources = format!("deb {archive}\ndeb-src {archive}\n");

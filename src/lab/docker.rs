@@ -1,4 +1,4 @@
-//! Docker on a lab's hosts, from Debian.
+//! Installs Debian's Docker on a lab's hosts.
 
 use super::host::unpack;
 use super::process::Process;
@@ -23,7 +23,7 @@ async fn pack(place: &Path) -> Result<(), LabError> {
     // This one needs the libraries of its own release.
     let runc = debian::unpack(image::SUITE, &["runc"], &work.path().join("runc")).await?;
     let packed = work.path().join("packed");
-    std::fs::create_dir(&packed).map_err(LabError::file("make", &packed))?;
+    std::fs::create_dir(&packed).map_err(LabError::file("create", &packed))?;
     let tar = Process::new("tar").arg("-cf").arg(packed.join("files.tar"));
     let tar = tar.args(["--exclude=./usr/share", "-C"]).arg(unpacked).arg(".");
     tar.arg("-C").arg(runc).arg(".").output().await?;

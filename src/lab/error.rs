@@ -1,4 +1,4 @@
-//! Why the lab could not do what was asked.
+//! Defines the lab's errors.
 
 use crate::error::{Failure, Kind};
 use std::path::PathBuf;
@@ -37,7 +37,7 @@ pub enum LabError {
         /// The end of what it said.
         said: String,
     },
-    /// A command or a state did not come in time.
+    /// A command or a wait timed out.
     #[error("{what} took longer than {} s", .deadline.as_secs())]
     Deadline {
         /// What was waited for.
@@ -72,12 +72,12 @@ pub enum LabError {
         up: Vec<String>,
     },
     /// A lab of that name exists already.
-    #[error("a lab named `{name}` exists already; `rrecover lab down --name {name}` removes it")]
+    #[error("a lab named `{name}` already exists; `rrecover lab down --name {name}` removes it")]
     Exists {
         /// The name.
         name: String,
     },
-    /// What was asked for cannot be.
+    /// The request is invalid.
     #[error("{reason}")]
     Invalid {
         /// What and why.
@@ -99,7 +99,7 @@ pub enum LabError {
 /// Which labs are up, or how one is booted.
 fn others(up: &[String]) -> String {
     match up {
-        [] => "none is up: `rrecover lab up` boots one".to_owned(),
+        [] => "no lab is up: `rrecover lab up` starts one".to_owned(),
         [one] => format!("`{one}` is up: add `--name {one}`"),
         all => format!("these are up: {}; choose one with `--name`", all.join(", ")),
     }
@@ -115,7 +115,7 @@ impl LabError {
         move |source| Self::File { action, path, source }
     }
 
-    /// What was asked for cannot be, and why.
+    /// Creates a [`LabError::Invalid`].
     pub(super) fn invalid(reason: impl Into<String>) -> Self {
         Self::Invalid { reason: reason.into() }
     }

@@ -1,4 +1,4 @@
-//! What can happen to a host.
+//! Injects faults into a lab's hosts, and repairs them.
 
 use super::host::{self, Power};
 use super::network::{Subnet, object};
@@ -19,7 +19,7 @@ pub enum Fault {
     Kill,
     /// Clean shutdown
     Stop,
-    /// Power on; if it is on already, start etcd and the kubelet
+    /// Power on; if the host is already on, start etcd and the kubelet
     Start,
     /// Stop etcd only
     StopEtcd,
@@ -115,14 +115,13 @@ impl Lab {
             Layout::K0s => ("k0scontroller", "/var/lib/k0s/etcd"),
             Layout::Microshift => ("microshift", "/var/lib/microshift/etcd"),
             _ => {
-                let reason =
-                    "etcd has no unit of its own with this flavour; use `rrecover lab exec`";
+                let reason = "this flavour has no systemd unit for etcd; use `rrecover lab exec`";
                 return LabError::invalid(reason);
             }
         };
         LabError::invalid(format!(
-            "etcd is a part of {server} with this flavour: \
-             `rrecover lab exec {host} -- 'systemctl stop {server}'`, and to lose its data `rm -r {data}`"
+            "etcd is a part of {server} with this flavour: stop it with \
+             `rrecover lab exec {host} -- 'systemctl stop {server}'`, and delete its data with `rm -r {data}`"
         ))
     }
 
@@ -200,7 +199,7 @@ impl Lab {
         self.act(host, &[stop, script, start].concat()).await
     }
 
-    /// A worker is lent the authority's key, which only control planes have.
+    /// Expires a host's certificates. A worker temporarily gets the CA key, which only control planes have.
     async fn expire_certificates(&self, host: &str) -> Result<(), LabError> {
         let issues = [Layout::Openshift3, Layout::Rke1, Layout::K3s, Layout::K0s];
         if issues.contains(&self.state.spec.layout) {
@@ -220,7 +219,7 @@ impl Lab {
     /// Does something to a node of Kubernetes.
     async fn to_node(&self, host: &str, script: &str) -> Result<(), LabError> {
         if self.state.spec.runtime != Runtime::Containerd && script != kube::STOP_KUBELET {
-            return Err(LabError::invalid("this works only on nodes with containerd"));
+            return Err(LabError::invalid("this fault works only on nodes with containerd"));
         }
         if self.host(host)?.role.is_node() {
             return self.act(host, script).await;

@@ -1,4 +1,4 @@
-//! One host: a container that boots systemd, and what every host gets before it is anything.
+//! Manages one host: a container that boots systemd, with the setup that all roles share.
 
 use super::network::{Subnet, label, object};
 use super::process::{Finished, Process};
@@ -209,7 +209,7 @@ fn disk(container: &str) -> String {
     format!("{container}-disk")
 }
 
-/// Takes a host and its disks away for good.
+/// Permanently removes a host and its disks.
 pub(super) async fn remove(spec: &Spec, host: &Host) -> Result<(), LabError> {
     let name = container(&spec.name, &host.name);
     let mut containers = vec![name.clone()];

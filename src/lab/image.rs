@@ -1,4 +1,4 @@
-//! The image of a host: a minimal Debian with systemd, OpenSSH and sudo, and without Python.
+//! Builds the host image: a minimal Debian with systemd, OpenSSH and sudo, and without Python.
 
 use super::process::Process;
 use super::{LabError, cache, debian, prerequisites};
@@ -42,7 +42,7 @@ async fn build(name: &str, packages: &str) -> Result<(), LabError> {
     }
     prerequisites::need_program("debootstrap", "debootstrap").await?;
     debian::need_keyring().await?;
-    tracing::info!("building the host image `{name}`; this takes about a minute, once");
+    tracing::info!("building the host image `{name}`; this is done once and takes about a minute");
     let work = cache::workbench()?;
     let root = work.path().join("root");
     bootstrap(&root, packages).await?;

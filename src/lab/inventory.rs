@@ -1,4 +1,4 @@
-//! The lab's inventory, as the operator of a Kubespray cluster has it, and what OpenSSH needs.
+//! Writes the lab's Kubespray-style inventory and its OpenSSH files.
 
 use super::state::{Host, Role, State, write};
 use super::{LabError, Layout, Spec, kubespray};
@@ -8,13 +8,13 @@ use std::path::Path;
 pub(super) const WRITTEN: [&str; 4] =
     ["inventory", "inventory-direct", "known_hosts", "ssh_config"];
 
-/// Writes all of [`WRITTEN`] anew.
+/// Rewrites all of [`WRITTEN`].
 pub(super) fn write_all(directory: &Path, state: &State) -> Result<(), LabError> {
     let variables = all_variables(directory, state);
     for (name, bastion) in [("inventory", true), ("inventory-direct", false)] {
         let inventory = directory.join(name);
         let groups = inventory.join("group_vars/all");
-        std::fs::create_dir_all(&groups).map_err(LabError::file("make", &groups))?;
+        std::fs::create_dir_all(&groups).map_err(LabError::file("create", &groups))?;
         if state.spec.kubespray.is_some() {
             let hosts = kubespray::inventory::hosts_file(state, bastion);
             write(&inventory.join("inventory.ini"), &hosts)?;

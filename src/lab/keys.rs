@@ -1,4 +1,4 @@
-//! The lab's login key and etcd certificates, made with the host image's own openssl and
+//! Generates the lab's login key and etcd certificates, using the host image's openssl and
 //! ssh-keygen so that this machine needs neither.
 
 use super::LabError;
@@ -25,7 +25,7 @@ pub(super) async fn make(
     let volume = format!("{}:/lab", directory.display());
     let members = members.iter().map(|host| format!("{}={}", host.name, host.address));
     let clients = clients.iter().map(|host| host.name.clone());
-    // Named and labelled, not `--rm`: when this is cut off, `lab down` finds it and waits for it.
+    // Named and labelled instead of `--rm`, so that after an interruption `lab down` finds it and waits for it.
     let name = format!("{}-keys", object(lab));
     Process::docker()
         .args(["run", "--interactive", "--name", &name, "--label", &label(lab)])
@@ -39,10 +39,10 @@ pub(super) async fn make(
     Process::docker().args(["rm", "--force", &name]).output().await.map(drop)
 }
 
-/// A password that nobody chose.
+/// Generates a random password.
 pub(super) fn password() -> Result<crate::redact::Secret, LabError> {
     let mut bytes = [0_u8; 16];
     getrandom::fill(&mut bytes)
-        .map_err(|error| LabError::invalid(format!("no random numbers: {error}")))?;
+        .map_err(|error| LabError::invalid(format!("cannot get random bytes: {error}")))?;
     Ok(crate::redact::Secret::new(hex::encode(bytes)))
 }

@@ -1,4 +1,4 @@
-//! A running lab in hand.
+//! Defines [`Lab`], the handle to a running lab.
 
 use super::boot::{public_key, saved_password};
 use super::inventory::{add_host, write_all, write_ssh_files};
@@ -134,7 +134,7 @@ impl Lab {
         let is_server = matches!(self.state.spec.layout, Layout::K3s | Layout::K0s);
         let deadline = if is_server { SERVERS_HEALTHY } else { HEALTHY };
         tokio::time::timeout(deadline, healthy).await.unwrap_or_else(|_| {
-            let what = format!("etcd of lab `{}` to become healthy", self.name());
+            let what = format!("waiting for etcd of lab `{}` to become healthy", self.name());
             Err(LabError::Deadline { what, deadline })
         })
     }
@@ -144,7 +144,7 @@ impl Lab {
     pub async fn add(&mut self) -> Result<String, LabError> {
         let last = self.state.hosts.iter().map(|host| host.number).max().unwrap_or_default();
         let number = last.checked_add(1).filter(|number| *number <= 200);
-        let number = number.ok_or_else(|| LabError::invalid("the lab is full"))?;
+        let number = number.ok_or_else(|| LabError::invalid("a lab has at most 200 hosts"))?;
         let new = Host {
             name: format!("node{number}"),
             address: Subnet::parse(&self.state.subnet, self.state.spec.ipv6)?.node(number),

@@ -1,4 +1,4 @@
-//! etcd on a host, laid out exactly as Kubespray's `host` deployment does.
+//! Installs and starts etcd on a host, by default exactly as Kubespray's `host` deployment does.
 
 use super::host::{container, script};
 use super::process::Process;

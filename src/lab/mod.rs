@@ -1,19 +1,19 @@
-//! A throw-away cluster of real hosts on this machine, to rehearse on and to test with.
+//! Runs a throw-away cluster of real hosts on this machine, for rehearsals and tests.
 //!
 //! ```text
 //!  this machine ──ssh──► bastion ──ssh──► node1 … nodeN      one Docker network, fixed addresses
 //!                                         systemd, sshd, sudo; etcd as Kubespray lays it out;
-//!                                         Kubernetes on it where wanted ([`kube`], [`kubespray`])
+//!                                         optionally Kubernetes ([`kube`], [`kubespray`])
 //! ```
 //!
-//! [`Lab::up`] boots one, [`Lab::inflict`] breaks a host, [`Lab::down`] leaves nothing. Whatever
-//! is done to a host here goes through the Docker engine, so it works on hosts that are broken,
-//! and needs no way in that the product itself would need. Docker is driven by its own command;
+//! [`Lab::up`] boots a lab, [`Lab::inflict`] breaks a host, and [`Lab::down`] removes everything. All
+//! operations on a host go through the Docker engine, so they work on broken hosts and do not depend
+//! on the SSH access that rrecover itself needs. Docker is driven through its CLI;
 //! `docs/decisions/0010-lab-drives-the-docker-command.md` says why.
 //!
-//! Everything carries the label `rrecover.lab=NAME`. What is built once (the host image, etcd's
-//! programs, Kubernetes) is kept in `$RRECOVER_CACHE`, else `~/.cache/rrecover`. Programs that lie below
-//! `$RRECOVER_LAB_PROGRAMS` under the same names are taken from there.
+//! Everything carries the label `rrecover.lab=NAME`. Builds (the host image, etcd's binaries, Kubernetes)
+//! are cached in `$RRECOVER_CACHE`, else `~/.cache/rrecover`. A directory of the same name in
+//! `$RRECOVER_LAB_PROGRAMS` takes precedence over the cache.
 
 mod boot;
 mod cache;

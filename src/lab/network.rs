@@ -1,4 +1,4 @@
-//! The lab's own network: one subnet, fixed addresses.
+//! Creates the lab's Docker network: one subnet with fixed addresses.
 
 use super::LabError;
 use super::process::Process;

@@ -1,4 +1,4 @@
-//! Masters and nodes of OKD 3 with a real API, and the load balancer in front of them.
+//! Sets up OKD 3 masters and nodes with a real API server, and the load balancer in front of them.
 
 use super::host::{container, script};
 use super::process::Process;

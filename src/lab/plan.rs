@@ -1,4 +1,4 @@
-//! Which hosts a lab has, and what each is.
+//! Assigns the names, addresses and roles of a lab's hosts.
 
 use super::network::Subnet;
 use super::state::{Host, Role};

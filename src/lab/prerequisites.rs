@@ -1,4 +1,4 @@
-//! What the lab needs of this machine. As root it is installed and started; else it is said.
+//! Checks the lab's prerequisites on this machine. As root, it installs and starts missing ones; otherwise it fails.
 
 use super::process::{Process, search_path};
 use super::{LabError, cache};
@@ -19,7 +19,7 @@ pub(super) async fn need_docker() -> Result<(), LabError> {
     }
     let missing = |reason: &str| Err(LabError::NoDocker { reason: reason.to_owned() });
     if std::env::var_os("DOCKER_HOST").is_some() {
-        return missing("the one that `DOCKER_HOST` names does not answer");
+        return missing("the engine at `DOCKER_HOST` does not answer");
     }
     if !is_root() {
         return missing(
@@ -74,7 +74,7 @@ pub(super) fn need_inotify() -> Result<(), LabError> {
     }
     if !is_root() {
         return Err(LabError::invalid(format!(
-            "`{INOTIFY}` holds {}, too little for many kubelets; as root type \
+            "`{INOTIFY}` is {}, too low for many kubelets; as root, run \
              `echo {INSTANCES} >{INOTIFY}`",
             text.trim()
         )));
@@ -114,7 +114,7 @@ async fn engine_answers() -> bool {
 /// the machine's, not ours.
 async fn start_engine() -> Result<(), LabError> {
     if is_engine_running() {
-        return wait_for_engine("one is starting", is_engine_running).await;
+        return wait_for_engine("an engine is starting", is_engine_running).await;
     }
     tracing::info!("starting the Docker engine");
     if std::path::Path::new("/run/systemd/system").is_dir() {

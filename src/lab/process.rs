@@ -1,4 +1,4 @@
-//! Programs of this machine, run with a deadline.
+//! Runs local commands with a deadline.
 
 use super::LabError;
 use std::ffi::{OsStr, OsString};

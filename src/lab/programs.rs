@@ -1,4 +1,4 @@
-//! etcd's own programs: had once, copied onto members.
+//! Fetches and caches etcd's binaries, which are copied to the members.
 
 use super::spec::Origin;
 use super::{EtcdVersion, LabError, cache, debian, upstream};

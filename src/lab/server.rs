@@ -1,4 +1,4 @@
-//! k3s and k0s, which run etcd inside of their servers: built once, copied onto members.
+//! Builds and installs k3s and k0s, whose servers run etcd themselves.
 
 use super::host::container;
 use super::process::Process;
@@ -57,7 +57,7 @@ impl Server {
 
     async fn make(&self, place: &Path) -> Result<(), LabError> {
         tracing::info!(
-            "building {} from its Go module; this takes 20 minutes and more, once",
+            "building {} from its Go module; this is done once and takes at least 20 minutes",
             self.name
         );
         prerequisites::need_program("gcc", "gcc").await?;

@@ -1,10 +1,10 @@
-//! What a lab shall be.
+//! Defines and validates the spec of a lab.
 
 use super::{LabError, kube, programs};
 use serde::{Deserialize, Serialize};
 use std::path::PathBuf;
 
-/// Which etcd the members run; without a word what Kubespray installs today.
+/// The etcd version of the members; the default is the one that Kubespray installs.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, clap::ValueEnum)]
 pub enum EtcdVersion {
     /// Without `etcdutl`.
@@ -15,7 +15,7 @@ pub enum EtcdVersion {
     #[value(name = "3.5")]
     #[serde(rename = "3.5")]
     V3_5,
-    /// Its `etcdctl` restores no snapshots.
+    /// Its `etcdctl` cannot restore snapshots.
     #[default]
     #[value(name = "3.6")]
     #[serde(rename = "3.6")]
@@ -56,7 +56,7 @@ impl EtcdVersion {
     }
 }
 
-/// Which Kubernetes the nodes run; without a word what Kubespray installs today.
+/// The Kubernetes version of the nodes; the default is the one that Kubespray installs.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, clap::ValueEnum)]
 pub enum KubernetesVersion {
     /// With containerd 1.
@@ -74,7 +74,7 @@ pub enum KubernetesVersion {
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, clap::ValueEnum)]
 #[serde(rename_all = "snake_case")]
 pub enum Runtime {
-    /// What Kubespray installs by default.
+    /// Kubespray's default.
     #[default]
     Containerd,
     /// CRI-O, with skopeo.
@@ -236,17 +236,16 @@ impl Spec {
         Self { etcd: 0, kubernetes, ..spec }
     }
 
-    /// The same with versions that this machine can have: those of Debian where it has no archives and no Go for
-    /// today's.
+    /// Falls back to Debian's versions if this machine can neither download nor build the specified ones.
     pub async fn as_can_be_had(mut self) -> Self {
         if let Err(error) = programs::need(self.etcd_version).await {
-            tracing::warn!("taking etcd 3.5, the newest that Debian has: {error}");
+            tracing::warn!("using etcd 3.5, the newest that Debian has: {error}");
             self.etcd_version = EtcdVersion::V3_5;
         }
         if self.kubernetes.is_some()
             && let Err(error) = kube::programs_of(self.kubernetes_version).await
         {
-            tracing::warn!("taking Kubernetes 1.20, the newest that Debian has: {error}");
+            tracing::warn!("using Kubernetes 1.20, the newest that Debian has: {error}");
             self.kubernetes_version = KubernetesVersion::V1_20;
         }
         self
@@ -280,7 +279,7 @@ impl Spec {
         if self.runtime != Runtime::Containerd
             && self.kubernetes_version == KubernetesVersion::V1_20
         {
-            let reason = "Kubernetes 1.20 runs on containerd here; leave `--runtime` out";
+            let reason = "the lab runs Kubernetes 1.20 only on containerd; leave `--runtime` out";
             return Err(LabError::invalid(reason));
         }
         self.check_installer()?;
@@ -346,7 +345,7 @@ pub(super) fn check_name(name: &str) -> Result<(), LabError> {
     let plain = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '-';
     if name.is_empty() || name.len() > 40 || name.starts_with('-') || !name.chars().all(plain) {
         let rule = "use up to 40 lower-case letters, digits and dashes";
-        return Err(LabError::invalid(format!("`{name}` cannot name a lab; {rule}")));
+        return Err(LabError::invalid(format!("`{name}` is not a valid lab name; {rule}")));
     }
     Ok(())
 }

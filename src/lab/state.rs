@@ -1,4 +1,4 @@
-//! What is written down about a lab, so that the next command finds it.
+//! Saves and loads a lab's state in `lab.json`, for later commands.
 
 use super::{LabError, Spec};
 use serde::{Deserialize, Serialize};
@@ -153,7 +153,7 @@ impl State {
         let state: Self = serde_json::from_str(&text)
             .map_err(|error| LabError::State { path: path.clone(), reason: error.to_string() })?;
         if state.version != VERSION {
-            let reason = format!("version {} is not {VERSION}", state.version);
+            let reason = format!("its format version is {}, expected {VERSION}", state.version);
             return Err(LabError::State { path, reason });
         }
         Ok(state)

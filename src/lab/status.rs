@@ -1,4 +1,4 @@
-//! How the hosts of a lab are, as seen from this machine and not over SSH.
+//! Reports the state of a lab's hosts, through Docker instead of SSH.
 
 use super::host::Power;
 use super::member::ETCDCTL;
@@ -65,7 +65,7 @@ impl Lab {
                 unit.clone_into(&mut status.kubelet_unit);
             }
             status.etcd_healthy = answer("healthy").is_some();
-            // No unit runs that of some installers.
+            // Some distributions run etcd without a unit of its own.
             if status.etcd_healthy && status.etcd_unit == "absent" {
                 "active".clone_into(&mut status.etcd_unit);
             }

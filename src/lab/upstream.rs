@@ -1,5 +1,5 @@
-//! Programs as their projects release them: from the published archive where it can be reached, else built from
-//! their Go modules.
+//! Gets upstream releases of etcd: downloads the published archive if it is reachable, and otherwise builds from
+//! the Go modules.
 
 use super::process::Process;
 use super::{LabError, cache};
@@ -35,7 +35,7 @@ pub(super) async fn etcd(release: &str, place: &Path) -> Result<(), LabError> {
 /// Unpacks the published archive.
 async fn fetch(releases: &str, release: &str, out: &Path) -> Result<(), LabError> {
     if releases.is_empty() {
-        return Err(LabError::invalid("`RRECOVER_LAB_RELEASES` names no place for archives"));
+        return Err(LabError::invalid("`RRECOVER_LAB_RELEASES` is empty: downloads are off"));
     }
     tracing::info!("fetching etcd {release} from {releases}");
     let page = format!("{releases}/etcd-io/etcd/releases/download/v{release}");

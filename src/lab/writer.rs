@@ -1,4 +1,4 @@
-//! A client that writes all the while, and remembers what it was promised.
+//! Runs a client that writes to etcd continuously, and records which writes were acknowledged.
 
 use super::network::{Subnet, label, object};
 use super::process::Process;
@@ -53,7 +53,7 @@ impl Writer {
     pub async fn start(lab: &Lab, name: &str, hosts: &[&str]) -> Result<Self, LabError> {
         check_name(name)?;
         let directory = lab.directory().join("writers").join(name);
-        std::fs::create_dir_all(&directory).map_err(LabError::file("make", &directory))?;
+        std::fs::create_dir_all(&directory).map_err(LabError::file("create", &directory))?;
         let container = format!("{}-writer-{name}", object(lab.name()));
         let prefix = format!("/{name}/");
         let mut endpoints = Vec::new();
@@ -127,7 +127,7 @@ impl Writer {
             Ok(())
         };
         tokio::time::timeout(deadline, written).await.unwrap_or_else(|_| {
-            Err(LabError::Deadline { what: format!("{more} acknowledged writes"), deadline })
+            Err(LabError::Deadline { what: format!("waiting for {more} writes"), deadline })
         })
     }
 

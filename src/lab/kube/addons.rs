@@ -1,4 +1,4 @@
-//! What production clusters have beyond kubeadm's control plane: kube-proxy, Flannel, CoreDNS, metrics-server and
+//! Installs the add-ons that production clusters have: kube-proxy, Flannel, CoreDNS, metrics-server and
 //! local-path-provisioner. They are built from their Go modules and installed from their projects' own manifests.
 
 use super::super::host::{container, here_document, script};
@@ -63,7 +63,7 @@ impl Addons {
 }
 
 async fn build(kubernetes: &str, place: &Path) -> Result<(), LabError> {
-    tracing::info!("building the add-ons from their Go modules; this takes several minutes, once");
+    tracing::info!("building the add-ons from source; this is done once and takes minutes");
     let work = cache::workbench()?;
     let out = work.path().join("out");
     let build = Process::new("nice").args(["sh", "-s", kubernetes]).args(RELEASES).arg(&out);

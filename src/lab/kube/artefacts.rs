@@ -1,4 +1,4 @@
-//! What a host of Kubernetes gets, packed once: its programs and its images.
+//! Packs and caches the binaries and images that a Kubernetes host needs.
 
 use super::super::process::Process;
 use super::super::{LabError, Spec, cache, debian};
@@ -92,7 +92,7 @@ impl Making<'_> {
         let packages = debian::unpack(SUITE, &PACKAGES, &work.path().join("debian")).await?;
         let (configuration, out) = (work.path().join("configuration"), work.path().join("out"));
         for directory in [&configuration, &out] {
-            std::fs::create_dir(directory).map_err(LabError::file("make", directory))?;
+            std::fs::create_dir(directory).map_err(LabError::file("create", directory))?;
         }
         let containerd = self.spec.kubernetes_version.release().containerd;
         for (name, text) in CONFIGURATION.into_iter().chain([("config.toml", containerd)]) {

@@ -1,4 +1,4 @@
-//! An haproxy on a host of its own, in front of the API servers.
+//! Installs haproxy on a dedicated host in front of the API servers.
 
 use super::super::LabError;
 use super::super::host::{container, here_document};

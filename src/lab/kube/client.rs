@@ -1,4 +1,4 @@
-//! Kubernetes as its administrator sees it, from inside a host.
+//! Runs `kubectl` as the administrator on a lab host, and waits for nodes and workloads.
 
 use super::super::state::{Host, Role};
 use super::super::{Lab, LabError};

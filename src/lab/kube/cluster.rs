@@ -1,4 +1,4 @@
-//! Hosts on which everything is installed become a cluster: `kubeadm init`, then the others join.
+//! Bootstraps the cluster on prepared hosts: `kubeadm init` on the first, then `kubeadm join` on the others.
 
 use super::super::host::{self, here_document, script};
 use super::super::member::events_servers;
@@ -31,7 +31,7 @@ pub(in super::super) async fn boot(lab: &Lab, kubernetes: &Kubernetes) -> Result
     let control_plane = cluster.of_role(Role::ControlPlane);
     let workers = cluster.of_role(Role::Worker);
     let Some((first, others)) = control_plane.split_first() else { return Ok(()) };
-    tracing::info!("making a Kubernetes of {} nodes", control_plane.len() + workers.len());
+    tracing::info!("creating a cluster of {} nodes", control_plane.len() + workers.len());
     let configuration = here_document("/etc/kubernetes/kubeadm-config.yaml", &cluster.init(first)?);
     let init = "kubeadm init --config /etc/kubernetes/kubeadm-config.yaml \
                 --skip-phases=preflight,addon --upload-certs";
@@ -80,7 +80,7 @@ async fn run_kubeadm(
     files: &str,
     command: &str,
 ) -> Result<(), LabError> {
-    tracing::info!("kubeadm on {}", host.name);
+    tracing::info!("running kubeadm on {}", host.name);
     let server = cluster.server(host.role);
     let input =
         format!("set -eu\numask 077\n{files}\numask 022\n{command}\nSERVER={server}\n{FINISH}");
@@ -102,6 +102,6 @@ fn token() -> Result<Secret, LabError> {
 fn random<const N: usize>() -> Result<String, LabError> {
     let mut bytes = [0_u8; N];
     getrandom::fill(&mut bytes)
-        .map_err(|error| LabError::invalid(format!("no random numbers: {error}")))?;
+        .map_err(|error| LabError::invalid(format!("cannot get random bytes: {error}")))?;
     Ok(hex::encode(bytes))
 }

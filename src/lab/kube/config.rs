@@ -1,4 +1,4 @@
-//! The texts that kubeadm, kubelet, nginx and an inventory read.
+//! Renders the configuration of kubeadm, the kubelet and nginx, and the inventory's Kubernetes variables.
 
 use super::super::host::{BALANCER_NAME, here_document};
 use super::super::state::{Host, Role};
@@ -242,7 +242,7 @@ pub(in super::super) fn pod_network(spec: &Spec, host: &Host) -> String {
     here_document("/etc/cni/net.d/10-pods.conflist", &network)
 }
 
-/// What containerd makes that of.
+/// Returns the template from which containerd generates the pod network's configuration.
 pub(super) fn pod_network_template(ipv6: bool) -> String {
     let network = include_str!("../scripts/kube/pod-network.conflist");
     if ipv6 {

@@ -1,4 +1,4 @@
-//! What can happen to a host of Kubernetes, as scripts that run on it.
+//! Defines the scripts that inject faults into a Kubernetes host.
 
 use super::super::Kubernetes;
 use super::config::Layout;
@@ -33,7 +33,7 @@ while pgrep -x etcd >/dev/null; do sleep 0.2; done
 pub(in super::super) const START_STACKED: &str =
     "mv /etc/kubernetes/etcd.yaml.stopped /etc/kubernetes/manifests/etcd.yaml\n";
 
-/// After [`STOP_STACKED`]: etcd is gone for good, with its certificates, its manifest and its data.
+/// Runs after [`STOP_STACKED`], and deletes etcd's certificates, manifest and data.
 pub(in super::super) const WIPE_STACKED: &str = "
 rm -rf /etc/kubernetes/etcd.yaml.stopped /etc/kubernetes/pki/etcd \\
     /etc/kubernetes/pki/apiserver-etcd-client.crt /etc/kubernetes/pki/apiserver-etcd-client.key
@@ -46,7 +46,7 @@ pub(in super::super) fn lend_authority(kubernetes: &Kubernetes) -> String {
     format!("tar -C {directory} -c ca.crt ca.key | base64 -w 0")
 }
 
-/// What makes the certificates of a node expired. `lent` is what a worker is lent.
+/// Returns the script that expires a node's certificates. `lent` is the CA archive that a worker needs.
 pub(in super::super) fn expire_certificates(kubernetes: &Kubernetes, lent: &str) -> String {
     let script = include_str!("../scripts/kube/expire-certificates.sh");
     format!("PKI={}\nLENT={lent}\n{script}", Layout::of(kubernetes).certificates())

@@ -1,4 +1,4 @@
-//! Puts programs, units, settings and images of Kubernetes on a host. Nothing of it runs yet but
+//! Installs the binaries, units, configuration and images of Kubernetes on a host, and starts only
 //! its container runtime.
 
 use super::super::host::{container, here_document, script};
@@ -19,7 +19,7 @@ const NGINX_MANIFEST: &str = include_str!("../scripts/kube/nginx-proxy.yml");
 /// 300 MB go onto a disk that many hosts share.
 const COPY: Duration = Duration::from_secs(600);
 
-/// Makes of a base system what the host is to be. A spare stays as it is.
+/// Installs what the host's role needs. A spare host is left as it is.
 pub(in super::super) async fn install(
     spec: &Spec,
     kubernetes: &Kubernetes,

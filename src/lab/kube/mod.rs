@@ -1,15 +1,15 @@
-//! Kubernetes on a lab's hosts: kubeadm's control plane, over an etcd that systemd runs, as
-//! Kubespray lays it out, or over kubeadm's own.
+//! Runs Kubernetes on a lab's hosts: kubeadm's control plane, with either an etcd under systemd, as
+//! Kubespray installs it, or kubeadm's stacked etcd.
 //!
 //! ```text
 //!  worker: kubelet ──► nginx-proxy on localhost:6443 ──► every API server
-//!  control plane: kubelet, API server, controller-manager, scheduler; etcd beside or inside
+//!  control plane: kubelet, API server, controller-manager, scheduler; etcd as a unit or a pod
 //! ```
 //!
-//! It is built from source once ([`mod@programs`]), packed into what
-//! a host gets and into images ([`artefacts`]), installed at boot ([`mod@install`]) and made a cluster
+//! Kubernetes is built from source once ([`mod@programs`]), packed into archives and images
+//! ([`artefacts`]), installed at boot ([`mod@install`]) and bootstrapped
 //! by kubeadm ([`cluster`]), with [`addons`] on request.
-//! The host image holds nothing of it: a fresh host is fresh.
+//! The host image contains none of it, so a new host is really empty.
 
 mod addons;
 mod artefacts;

@@ -1,5 +1,5 @@
-//! Kubernetes' own programs, built once: an old one from Debian's source package, today's from its Go modules with
-//! what Debian has of other versions.
+//! Builds and caches Kubernetes' binaries: the old release from Debian's source package, and the current one from its
+//! Go modules.
 
 use super::super::process::Process;
 use super::super::{KubernetesVersion, LabError, cache, debian, prerequisites};
@@ -49,7 +49,7 @@ pub(in super::super) async fn of(version: KubernetesVersion) -> Result<PathBuf, 
 }
 
 async fn build(place: &Path) -> Result<(), LabError> {
-    tracing::info!("building Kubernetes; this takes five minutes and more, once");
+    tracing::info!("building Kubernetes; this is done once and takes at least five minutes");
     for (program, package) in NEEDED {
         prerequisites::need_program(program, package).await?;
     }
@@ -70,7 +70,7 @@ async fn build(place: &Path) -> Result<(), LabError> {
 
 async fn build_modules(version: &str, place: &Path) -> Result<(), LabError> {
     tracing::info!(
-        "building Kubernetes {version} from its Go modules; this takes 20 minutes and more, once"
+        "building Kubernetes {version} from its Go modules; this is done once and takes at least 20 minutes"
     );
     prerequisites::need_program("gcc", "gcc").await?;
     prerequisites::need_file("/usr/include/stdio.h", "libc6-dev").await?;

@@ -1,4 +1,4 @@
-//! The releases of Kubernetes that a lab can have, and what differs between them.
+//! Lists the Kubernetes releases that a lab supports, and their differences.
 
 use super::super::KubernetesVersion;
 

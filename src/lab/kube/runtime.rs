@@ -1,5 +1,5 @@
-//! The container runtimes that nodes of a lab can have. containerd comes with all other programs; another one is
-//! built once and takes its place.
+//! Builds and starts the container runtime of a lab's nodes. containerd comes with the Kubernetes binaries; any other
+//! runtime is built once and replaces it.
 
 use super::super::host::{container, unpack};
 use super::super::process::Process;
@@ -24,7 +24,7 @@ done"#;
 /// The release that goes with [`super::super::KubernetesVersion::V1_36`] and is a Go module, and skopeo's.
 const CRIO_RELEASES: [&str; 2] = ["1.34.0", "1.19.0"];
 const CRI_DOCKERD_RELEASE: &str = "0.4.3";
-/// What of CRI-O is no Go, and what sets the path of its library.
+/// The parts of CRI-O that are not written in Go, and the tool that sets their library path.
 const PACKAGES: [&str; 3] = ["conmon", "libglib2.0-0", "patchelf"];
 /// Four minutes on two idle processors.
 const BUILD: Duration = Duration::from_secs(3600);
@@ -96,7 +96,7 @@ pub(super) async fn start(spec: &Spec, host: &Host) -> Result<(), LabError> {
 }
 
 async fn build_crio(place: &Path) -> Result<(), LabError> {
-    tracing::info!("building CRI-O from its Go modules; this takes four minutes and more, once");
+    tracing::info!("building CRI-O from source; this is done once and takes at least 4 minutes");
     for program in ["gcc", "make"] {
         prerequisites::need_program(program, program).await?;
     }
@@ -122,7 +122,7 @@ async fn build(
 ) -> Result<(), LabError> {
     let (sources, out) = (work.join("sources"), work.join("out"));
     for directory in [&sources, &out] {
-        std::fs::create_dir(directory).map_err(LabError::file("make", directory))?;
+        std::fs::create_dir(directory).map_err(LabError::file("create", directory))?;
     }
     let build = Process::new("nice").args(["sh", "-s"]).args(arguments).arg(out.join("files.tar"));
     build.directory(&sources).input(script).deadline(BUILD).output().await?;

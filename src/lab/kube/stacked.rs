@@ -1,4 +1,4 @@
-//! etcd as kubeadm's static pod: how it is asked, from the host it runs on.
+//! Queries kubeadm's stacked etcd from the host that runs its static pod.
 
 use super::super::state::write;
 use super::super::{Lab, LabError};
@@ -9,7 +9,7 @@ pub(in super::super) const ETCDCTL: &str = "etcdctl() {
         while read -r id; do
             ctr -n k8s.io tasks list | grep -q \"^$id .*RUNNING\" && echo \"$id\" && break
         done)
-    test -n \"$container\" || { echo 'no etcd container runs' >&2; return 1; }
+    test -n \"$container\" || { echo 'no etcd container is running' >&2; return 1; }
     pki=/etc/kubernetes/pki/etcd
     ctr -n k8s.io tasks exec --exec-id \"lab-$$-$(date +%N)\" \"$container\" \\
         etcdctl --dial-timeout=3s --command-timeout=5s \\
@@ -37,7 +37,7 @@ impl Lab {
     /// work on both.
     pub(super) async fn save_stacked_client(&self, host: &str) -> Result<(), LabError> {
         let directory = self.directory().join("pki");
-        std::fs::create_dir_all(&directory).map_err(LabError::file("make", &directory))?;
+        std::fs::create_dir_all(&directory).map_err(LabError::file("create", &directory))?;
         for (there, here) in [
             ("ca.crt", "ca.pem"),
             ("healthcheck-client.crt", "admin-node1.pem"),

@@ -1,4 +1,4 @@
-//! Kubespray's sample inventory, with the lab's hosts and variables.
+//! Writes Kubespray's sample inventory with the lab's hosts and variables.
 
 use super::super::inventory::{bastion_group, host_line};
 use super::super::state::{State, write};

@@ -1,4 +1,4 @@
-//! A cluster that Kubespray itself builds, from a checkout and its sample inventory.
+//! Builds a cluster with Kubespray itself, from a checkout and its sample inventory.
 //!
 //! The lab gives it empty hosts, [variables](inventory), and a mirror of files and images on this machine, which is
 //! served only while a playbook runs. The finished hosts are kept as a [`snapshot`].
@@ -87,7 +87,7 @@ impl Installer {
     /// Writes the script that runs a playbook with the mirror at `address`, and returns its path.
     fn write_play(&self, lab: &Lab, address: &str) -> Result<PathBuf, LabError> {
         let directory = lab.directory().join(DIRECTORY);
-        std::fs::create_dir(&directory).map_err(LabError::file("make", &directory))?;
+        std::fs::create_dir(&directory).map_err(LabError::file("create", &directory))?;
         write(&directory.join("mirror.py"), MIRROR)?;
         write(&directory.join("downloads.yml"), DOWNLOADS)?;
         let [checkout, ansible, mirror] = [&self.kubespray.checkout, &self.ansible, &self.mirror]
@@ -106,7 +106,7 @@ impl Installer {
 async fn build(play: &Path) -> Result<(), LabError> {
     let log = cache::directory()?.join("kubespray.log");
     let see = format!("its output is in {}", log.display());
-    tracing::info!("Kubespray builds the cluster; this takes ten minutes, once; {see}");
+    tracing::info!("running Kubespray; this is done once and takes ten minutes; {see}");
     let run = Process::new("sh").args(["-c", r#""$0" cluster.yml >"$1" 2>&1"#]).args([play, &log]);
     let status = run.deadline(DEADLINE).finish().await?.status;
     if status.success() {

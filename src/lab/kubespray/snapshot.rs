@@ -1,4 +1,4 @@
-//! The hosts of a finished cluster in the cache, from which the same lab starts again without Kubespray.
+//! Caches the hosts of a finished cluster, so that the same lab can start again without Kubespray.
 
 use super::super::host::{container, unpack};
 use super::super::process::Process;

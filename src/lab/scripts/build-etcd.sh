@@ -1,9 +1,9 @@
-# Builds etcd's programs from its Go modules, in the working directory. Arguments: the release, the directory for
-# them. etcd's own modules replace parts of each other, so `go install` refuses them: a module of ours asks for them.
+# Builds etcd's binaries from its Go modules, in the working directory. Arguments: the release, the output directory.
+# `go install` refuses etcd's modules because of their `replace` directives, so a temporary module requires them.
 set -eu
 release=$1 out=$2
 command -v go >/dev/null || { echo 'Go is not on this machine' >&2; exit 1; }
-# Modules say which Go they need: an older one says so and fetches no other.
+# If the installed Go is too old for a module, fail instead of downloading another toolchain.
 export CGO_ENABLED=0 GOTOOLCHAIN=local
 # The binaries are stripped, so the compiler need not write debug information. It is faster with more memory.
 export GOFLAGS=-gcflags=all=-dwarf=false GOGC=400 GOMEMLIMIT=3GiB

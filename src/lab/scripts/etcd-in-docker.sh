@@ -1,6 +1,6 @@
 # shellcheck shell=sh
-# Runs behind install-member.sh on a host that has Docker's files: etcd moves into a container, as with Kubespray's
-# `etcd_deployment_type: docker`. `member` is its name.
+# Moves etcd into a container, as with Kubespray's `etcd_deployment_type: docker`. Runs after install-member.sh on a
+# host that has Docker's files. `member` is the member's name.
 : inputs "${member-} ${units-}"
 
 getent group docker >/dev/null || groupadd --system docker

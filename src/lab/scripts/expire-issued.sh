@@ -1,5 +1,5 @@
-# Every certificate of this host that openshift-ansible, RKE, k3s or k0s has issued ended yesterday. Each is signed again by its own
-# authority, with its own key, name and extensions.
+# Makes every certificate that openshift-ansible, RKE, k3s or k0s issued for this host expire yesterday. Each is
+# reissued by its own CA, with the same key, name and extensions.
 set -eu
 umask 077
 work=$(mktemp -d)

@@ -1,5 +1,5 @@
-# Fetches the archive of a release and checks it against the list of digests beside it. Arguments: the page, the
-# archive's name without its platform, the directory for its programs.
+# Downloads a release archive and checks it against the published SHA256SUMS. Arguments: the release's URL, the
+# archive's name without its platform, the directory for the binaries.
 set -eu
 page=$1 name=$2 out=$3
 case $(uname -m) in

@@ -1,6 +1,6 @@
 # shellcheck shell=sh
-# Runs on a host whose programs and certificates have been copied; what is before these lines
-# writes settings and units, and sets `units`. Leaves etcd enabled and stopped.
+# Sets up etcd's user and permissions, and leaves etcd enabled and stopped. Binaries and certificates are already
+# copied; the caller prepends lines that write the configuration and units, and set `units`.
 : inputs "${units-}"
 
 useradd --system --no-create-home --home-dir /nonexistent --shell /usr/sbin/nologin etcd

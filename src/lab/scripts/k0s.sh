@@ -1,6 +1,6 @@
 # shellcheck shell=sh
-# Runs behind install-member.sh on a host that has the programs k0s and kube-apiserver: a controller as k0sctl installs it.
-# It has no workers, and none of what only these need.
+# Installs a k0s controller as k0sctl does, without workers or the components that only workers need. Runs after
+# install-member.sh on a host that has the k0s and kube-apiserver binaries.
 systemctl --quiet disable etcd
 address=$(sed -n 's,^ETCD_ADVERTISE_CLIENT_URLS=https://\(.*\):2379,\1,p' /etc/etcd.env)
 mkdir -p /opt/lab /etc/etcd /etc/k0s /var/lib/k0s/bin
@@ -17,7 +17,7 @@ node1) ;;
 esac
 k0s install controller "$@" --disable-components="$(printf '%s,' autopilot coredns helm konnectivity-server \
 	kube-controller-manager kube-proxy kube-scheduler metrics-server network-provider update-prober)worker-config"
-# What the lab itself asks etcd with.
+# The etcdctl configuration that the lab itself uses.
 tls=/var/lib/k0s/pki/etcd
 printf '%s\n' "PATH=/opt/lab:$PATH" ETCDCTL_ENDPOINTS=https://127.0.0.1:2379 ETCDCTL_CACERT=$tls/ca.crt \
 	ETCDCTL_CERT=$tls/server.crt ETCDCTL_KEY=$tls/server.key >/etc/etcd/etcd.conf

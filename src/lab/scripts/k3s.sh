@@ -1,6 +1,6 @@
 # shellcheck shell=sh
-# Runs behind install-member.sh on a host that has the program k3s: etcd moves into its server, with the files that k3s's
-# installer leaves. No pods run, so that its nodes are never ready.
+# Replaces etcd with a k3s server that embeds it, with the files that k3s's installer writes. No pods run, so the
+# nodes are never ready. Runs after install-member.sh on a host that has the k3s binary.
 setting() { sed -n "s/^$1=//p" /etc/etcd.env; }
 url=$(setting ETCD_ADVERTISE_CLIENT_URLS)
 address=${url#https://}
@@ -64,7 +64,7 @@ PATH=/opt/lab:$PATH
 exec /opt/lab/k3s "$@"
 END
 chmod 0755 /usr/local/bin/k3s
-# What the lab itself asks etcd with. Hosts of k3s have none of etcd's programs.
+# The etcdctl configuration that the lab itself uses. k3s hosts have no etcd binaries.
 mv /usr/local/bin/etcdctl /opt/lab/
 rm -f /usr/local/bin/etcd /usr/local/bin/etcdutl
 tls=/var/lib/rancher/k3s/server/tls/etcd

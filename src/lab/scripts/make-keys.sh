@@ -1,6 +1,6 @@
-# Runs in a container of its own with the lab's directory at /lab; writes the login key and, in pki/, the
-# etcd certificates as Kubespray names and signs them. Arguments: the members' host names and
-# addresses, as NAME=ADDRESS, and the names of hosts that are clients and no members.
+# Writes the login key and, in pki/, the etcd certificates as Kubespray names and signs them. Runs in its own
+# container with the lab's directory at /lab. Arguments: NAME=ADDRESS for each member, and NAME for each host
+# that is only a client.
 set -eu
 umask 077
 cd /lab

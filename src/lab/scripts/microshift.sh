@@ -1,10 +1,10 @@
 # shellcheck shell=sh
-# Runs behind install-member.sh: lays a host out as MicroShift's packages do.
+# Sets up a host as MicroShift's packages do. Runs after install-member.sh.
 #
-# There are no programs of MicroShift here. Two scripts of ours stand for them, and keep to what others count on:
-# `microshift run` refuses settings that it cannot use, makes what is missing of its data and certificates, starts
-# `microshift-etcd run` in a scope that ends with it, and says that it is ready when etcd is. etcd is the real one, with
-# the settings that MicroShift gives it.
+# MicroShift's binaries are not available, so two scripts imitate the behaviour that rrecover relies on:
+# `microshift run` rejects an invalid configuration, creates missing data and certificates, starts
+# `microshift-etcd run` in a scope that stops with it, and reports ready when etcd is. etcd itself is real, with
+# the configuration that MicroShift gives it.
 systemctl --quiet disable etcd
 pki=/etc/ssl/etcd/ssl
 me=$(hostname)
@@ -115,7 +115,7 @@ TimeoutStartSec=4m
 [Install]
 WantedBy=multi-user.target
 END
-# What the lab itself asks etcd with.
+# The etcdctl configuration that the lab itself uses.
 printf '%s\n' "PATH=/opt/lab:$PATH" ETCDCTL_ENDPOINTS=https://localhost:2379 ETCDCTL_CACERT=$tls/ca.crt \
 	ETCDCTL_CERT=$tls/apiserver-etcd-client/client.crt ETCDCTL_KEY=$tls/apiserver-etcd-client/client.key \
 	>/etc/etcd/etcd.conf

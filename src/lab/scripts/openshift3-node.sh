@@ -1,11 +1,11 @@
 # shellcheck shell=sh
-# Runs on a master or node of OKD 3 that has the program of a Kubernetes, and the lab's CA in /root/ca.pem and
-# /root/ca-key.pem: makes it a node that pods can be bound to. `server` is where nodes find the API; `masters` are the
+# Turns an OKD 3 master or node into a node that pods can be bound to. The host needs the Kubernetes binary, and
+# the lab's CA in /root/ca.pem and /root/ca-key.pem. `server` is where nodes find the API; `masters` are the
 # names of all masters.
 #
-# There are no programs of OKD here, so it is a real API server of a newer Kubernetes behind the names, files and
-# options of OKD's. What stands for the node's service registers the node, says that it is ready, and ends pods that are
-# to end; it runs none.
+# OKD's binaries are not available, so a real API server of a newer Kubernetes runs with OKD's names, files and
+# options. The stand-in for the node service registers the node, reports it as ready, and deletes terminating
+# pods; it runs none.
 : inputs "${masters-} ${server-}"
 
 me=$(hostname)

@@ -1,9 +1,9 @@
 # shellcheck shell=sh
-# Runs behind install-member.sh: lays etcd out as openshift-ansible does up to OKD 3.9, with the CA on the first host,
-# and puts a master beside it. `masters` are the names of all of them.
+# Sets up etcd as openshift-ansible does up to OKD 3.9, with the CA on the first host, and a master on the same
+# host. Runs after install-member.sh. `masters` are the names of all masters.
 #
-# There are no programs of OKD here. What stands for the master's API server keeps to what others count on: it reads
-# etcd's URLs from master-config.yaml at its start, ends when none of them answers, and serves /healthz at 8443.
+# OKD's binaries are not available. The stand-in for the master's API server does what rrecover relies on: it reads
+# etcd's URLs from master-config.yaml at startup, exits if none of them answers, and serves /healthz on port 8443.
 : inputs "${masters-}"
 
 pki=/etc/ssl/etcd/ssl
@@ -34,7 +34,7 @@ systemctl --quiet disable etcd
 cp $pki/ca.pem /etc/origin/master/master.etcd-ca.crt
 cp "$pki/node-$me.pem" /etc/origin/master/master.etcd-client.crt
 cp "$pki/node-$me-key.pem" /etc/origin/master/master.etcd-client.key
-# The masters have an authority of their own.
+# The masters have their own CA.
 cp $pki/ca.pem /etc/origin/master/ca.crt
 cp $pki/ca-key.pem /etc/origin/master/ca.key
 rm -r /etc/ssl/etcd /etc/etcd.env /etc/systemd/system/etcd.service

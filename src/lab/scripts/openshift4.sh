@@ -1,11 +1,11 @@
 # shellcheck shell=sh
-# Runs behind install-member.sh: lays etcd out as the etcd operator of OpenShift 4 does, as a static pod whose
+# Runs after install-member.sh, and sets up etcd as the etcd operator of OpenShift 4 does, as a static pod whose
 # certificates and scripts are below /etc/kubernetes/static-pod-resources.
 #
-# There are no images of OpenShift here. Three things stand for what is not there, and keep to what others count on:
+# OpenShift's images are not available, so three stand-ins imitate the behaviour that rrecover relies on:
 # `lab-pods` is the kubelet, and runs the script in etcd-pod.yaml while that file is there; that script lets a host join
 # a cluster that does not know it, as the operator does; `oc adm wait-for-stable-cluster` waits for its rollout.
-# The scripts are ours, with the arguments, files and order of the operator's: those run here, too.
+# The restore scripts are the lab's own, with the arguments, files and order of the operator's, which also run here.
 systemctl --quiet disable etcd
 pki=/etc/ssl/etcd/ssl
 me=$(hostname)
@@ -187,7 +187,7 @@ END
 chmod 0755 /usr/local/bin/*
 printf '%s\n' '[Service]' 'ExecStart=/usr/local/bin/lab-pods' 'Restart=always' '[Install]' 'WantedBy=multi-user.target' \
 	>/etc/systemd/system/lab-pods.service
-# What the lab itself asks etcd with.
+# The etcdctl configuration that the lab itself uses.
 mkdir -p /etc/etcd
 sed 's/^export //' $env >/etc/etcd/etcd.conf
 rm -r /etc/ssl/etcd /etc/etcd.env /etc/systemd/system/etcd.service

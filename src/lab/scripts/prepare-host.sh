@@ -1,4 +1,4 @@
-# Runs on a host that is booting; KEY and PASSWORD are set by lines before these.
+# Waits for a host to boot, sets up its login, and prints its host keys. The caller prepends KEY and PASSWORD.
 set -eu
 umask 077
 

@@ -1,6 +1,6 @@
 # shellcheck shell=sh
-# Runs behind install-member.sh on a host that has Docker's files: etcd moves into a container that no unit starts, with
-# the names, paths and arguments that RKE 1 gives it.
+# Moves etcd into a container without a systemd unit, with the names, paths and arguments that RKE 1 uses. Runs after
+# install-member.sh on a host that has Docker's files.
 getent group docker >/dev/null || groupadd --system docker
 systemctl daemon-reload
 systemctl --quiet enable --now docker
@@ -36,7 +36,7 @@ docker create --name=etcd --restart=always --net=host \
 	--trusted-ca-file=$ssl/kube-ca.pem --cert-file="$ssl/$own.pem" --key-file="$ssl/$own-key.pem" \
 	--peer-trusted-ca-file=$ssl/kube-ca.pem --peer-cert-file="$ssl/$own.pem" --peer-key-file="$ssl/$own-key.pem" \
 	--client-cert-auth=true --peer-client-cert-auth=true >/dev/null
-# What the lab itself asks etcd with.
+# The etcdctl configuration that the lab itself uses.
 mkdir -p /etc/etcd
 printf '%s\n' ETCDCTL_API=3 ETCDCTL_ENDPOINTS=https://127.0.0.1:2379 ETCDCTL_CACERT=$ssl/kube-ca.pem \
 	"ETCDCTL_CERT=$ssl/$own.pem" "ETCDCTL_KEY=$ssl/$own-key.pem" >/etc/etcd/etcd.conf

@@ -1,7 +1,7 @@
-# Runs in a container of its own beside the hosts, with PREFIX and etcdctl's settings in the
-# environment. Writes numbered keys one after another for ever and records each one that etcd
-# acknowledged. A put that failed may still have happened: its key is given up, never retried.
-# After each it reads the highest number, from whichever member answers.
+# Writes numbered keys in an endless loop, and records each one that etcd acknowledged. Runs in its own container,
+# with PREFIX and etcdctl's configuration in the environment. A put that failed may still have been applied, so
+# its key is skipped, never retried.
+# After each put, it reads the highest number from whichever member answers.
 number=0
 while :; do
     number=$((number + 1))

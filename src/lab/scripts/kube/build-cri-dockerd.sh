@@ -2,7 +2,7 @@
 set -eu
 release=$1 archive=$2
 command -v go >/dev/null || { echo 'Go is not on this machine' >&2; exit 1; }
-# Modules say which Go they need: an older one says so and fetches no other.
+# If the installed Go is too old for a module, fail instead of downloading another toolchain.
 export CGO_ENABLED=0 GOTOOLCHAIN=local
 unset GOFLAGS
 module=$(go mod download -json "github.com/Mirantis/cri-dockerd@v$release")

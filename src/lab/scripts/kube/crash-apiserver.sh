@@ -1,4 +1,4 @@
-# Gives the API server an option that it does not have: it ends at once, again and again.
+# Adds an unknown option to the API server, so that it exits at every start.
 set -eu
 manifest=/etc/kubernetes/manifests/kube-apiserver.yaml
 broken=$(mktemp -p /etc/kubernetes)

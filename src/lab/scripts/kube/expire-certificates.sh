@@ -1,7 +1,7 @@
-# Every certificate of this node that Kubernetes issued ended yesterday: each is signed again by its own
-# authority, with its own key, name and extensions. PKI is set by a line before these, and LENT, where a
-# worker has no authority's key, to an archive with it. Then everything that uses one is started again,
-# so that nothing lives on what it read before.
+# Makes every certificate that Kubernetes issued for this node expire yesterday: each is reissued by its own CA,
+# with the same key, name and extensions. The caller prepends PKI and LENT, which on a worker is an archive with
+# the CA's key. Then every process that uses one of the certificates is restarted, so that none keeps working
+# with the certificate that it loaded earlier.
 set -eu
 umask 077
 work=$(mktemp -d)
@@ -80,7 +80,7 @@ running() {
         comm -12 - "$work/tasks"
 }
 
-# kubelet brings each back as long as it lives, and it does not outlive its own restart.
+# The kubelet restarts these containers while it runs; after its own restart it no longer can.
 systemctl start kubelet
 for name in etcd kube-apiserver kube-controller-manager kube-scheduler; do
     before=$(running $name)

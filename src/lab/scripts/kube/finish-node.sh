@@ -1,5 +1,4 @@
-# Runs after kubeadm, with SERVER set: from here on this host asks the API server that it is to
-# ask, and root's kubectl works.
+# Points this host's kubeconfigs at the API server SERVER, and sets up kubectl for root. Runs after kubeadm.
 for file in admin.conf kubelet.conf; do
     [ ! -e "/etc/kubernetes/$file" ] ||
         sed -i "s#^\( *server: \).*#\1$SERVER#" "/etc/kubernetes/$file"

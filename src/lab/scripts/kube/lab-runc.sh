@@ -1,5 +1,5 @@
-# Runs on a host, before its container runtime starts: hosts of a lab are containers, and what theirs may not do is
-# left out of each container's settings.
+# Installs a runc wrapper before the container runtime starts. Lab hosts are containers themselves, so the wrapper
+# removes from each container's configuration what a nested container may not set.
 cat >/usr/local/bin/lab-runc <<'END'
 #!/bin/sh
 before=''

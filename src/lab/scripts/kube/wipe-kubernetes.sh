@@ -1,5 +1,5 @@
-# Leaves nothing of Kubernetes: programs, certificates, settings, pods, images. An etcd that systemd
-# runs goes on; the data of a stacked one stays on its disk.
+# Removes all of Kubernetes: binaries, certificates, configuration, pods and images. An etcd under systemd
+# keeps running, and the data of a stacked etcd stays on disk.
 set -u
 systemctl disable --now --quiet kubelet 2>/dev/null
 ctr -n k8s.io tasks list -q 2>/dev/null | while read -r id; do
