@@ -1,4 +1,4 @@
-//! Every module that playbooks may call: Ansible's, and the steps of a recovery.
+//! Registers the modules that playbooks can call: Ansible's modules and the recovery steps.
 
 pub use rrecover_playbook::modules::*;
 
@@ -19,8 +19,8 @@ pub static REGISTRY: &[&dyn Module] = &{
     all
 };
 
-/// The module of that name: alone, with its collection, or with `ansible.builtin.`, from where
-/// Ansible leads to the collection that has it now.
+/// Finds a module by its short name, its collection name, or an `ansible.builtin.` name that
+/// Ansible redirects to another collection.
 pub fn find(name: &str) -> Option<&'static dyn Module> {
     ansible::find_in(REGISTRY, name)
 }

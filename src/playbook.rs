@@ -1,4 +1,4 @@
-//! The playbooks that are built in, and the language that all are written in.
+//! Embeds the built-in playbooks, and re-exports the playbook language.
 
 pub(crate) mod reference;
 

@@ -1,4 +1,4 @@
-//! Every command that a message names can be typed: the parser takes it, and its playbook is there.
+//! Tests that every command suggested in a message parses, and that its playbook exists.
 
 use super::Cli;
 use clap::Parser;

@@ -1,3 +1,3 @@
-//! What playbooks may name, where it is found by this path, too.
+//! Re-exports the catalog of modules and playbooks that a playbook can name.
 
 pub use crate::playbook::Modules;

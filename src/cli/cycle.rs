@@ -1,9 +1,9 @@
-//! The names that runs had in version 0.1.
+//! Keeps the deprecated type names of version 0.1.
 
 /// A run of playbooks.
-#[deprecated(note = "it is `recovery::Run`")]
+#[deprecated(note = "use `recovery::Run`")]
 pub type Cycle = crate::recovery::Run;
 
 /// How far the operator lets a run go.
-#[deprecated(note = "it is `recovery::RunOptions`")]
+#[deprecated(note = "use `recovery::RunOptions`")]
 pub type Say = crate::recovery::RunOptions;

@@ -1,4 +1,4 @@
-//! Every command in the manual is accepted by the parser, and names a playbook and variables that exist.
+//! Tests that every command in the manual parses, and that its playbook and variables exist.
 
 use super::{Cli, Command};
 use crate::playbook::reference::Reference;

@@ -1,4 +1,4 @@
-//! `rrecover exec`: one module on the hosts of a pattern, as `ansible PATTERN -m MODULE -a ARGS`.
+//! `rrecover exec`: runs one module on the matching hosts, like `ansible PATTERN -m MODULE -a ARGS`.
 
 use super::options::{OutputForm, Selection, TargetOptions};
 use super::screen::Screen;
@@ -16,7 +16,7 @@ use std::sync::Arc;
 /// How messages name the place of a mistake.
 const SOURCE: &str = "<command line>";
 
-/// What `rrecover exec` takes.
+/// The arguments of `rrecover exec`.
 #[derive(Debug, Args)]
 pub struct ExecArgs {
     /// Hosts, groups or a pattern, such as `etcd:&kube_control_plane` or `kube_node[0]`.
@@ -24,15 +24,15 @@ pub struct ExecArgs {
     /// The module to run.
     #[arg(short, long, value_name = "MODULE", default_value = "shell")]
     module: String,
-    /// The command line, or the module's `key=value` arguments, as one text.
+    /// The command line, or the module's `key=value` arguments, as one string.
     #[arg(short, long, value_name = "ARGUMENTS", conflicts_with = "words")]
     args: Option<String>,
-    /// The same, as separate words after `--`.
+    /// The same as `--args`, but as separate words after `--`.
     #[arg(last = true, value_name = "ARGUMENTS")]
     words: Vec<String>,
     #[command(flatten)]
     target: TargetOptions,
-    /// Run only on these of the hosts.
+    /// Run only on the hosts that also match this pattern.
     #[arg(short, long, value_name = "PATTERN")]
     limit: Option<String>,
     /// Show what would change, and change nothing.
@@ -68,7 +68,7 @@ pub async fn run(args: ExecArgs) -> Result<ExitCode, Failure> {
     let options = RunOptions { check: args.check, diff: args.diff, ..RunOptions::default() };
     let screen = Arc::new(Screen::of_results(args.output));
     let mut run = Run::new(opening, vec![playbook], &args.target, &selection, options, screen)?;
-    // What is typed has to be there; `hosts` of a playbook may name a group that there is not.
+    // A typed pattern must match, whereas a playbook's `hosts` may name a missing group.
     if !plan::is_local(&args.pattern) {
         run.session.inventory.select(&args.pattern)?;
     }

@@ -1,4 +1,4 @@
-//! Files that commands write for other programs and people.
+//! Writes the output files of commands atomically.
 
 use crate::error::{Failure, Kind};
 use std::io::Write as _;

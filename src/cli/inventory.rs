@@ -1,4 +1,4 @@
-//! `rrecover inventory`: the inventory as it is read, and changes to it.
+//! `rrecover inventory`: shows the inventory as rrecover reads it, or edits it.
 
 use super::configuration::Configuration;
 use super::inventory_change::Change;

@@ -1,4 +1,4 @@
-//! `rrecover inventory mark-broken|unmark|add|remove`.
+//! `rrecover inventory mark-broken|unmark|add|remove`: edits the inventory's files and shows the diff.
 
 use super::configuration::Configuration;
 use super::sources::SourceArgs;
@@ -16,7 +16,7 @@ pub use crate::inventory::Edit;
 pub enum Change {
     /// Mark an etcd or control-plane host as broken: the next recovery rebuilds or removes it
     MarkBroken(HostArgs),
-    /// Take the mark off a host again
+    /// Remove a host's mark as broken
     Unmark(HostArgs),
     /// Add a host to existing groups
     Add {
@@ -26,7 +26,7 @@ pub enum Change {
         /// The group; may be repeated
         #[arg(short, long, value_name = "GROUP", required = true)]
         group: Vec<String>,
-        /// A variable of a new host; may be repeated
+        /// A variable to set for a new host; may be repeated
         #[arg(short, long, value_name = "KEY=VALUE", value_parser = key_value)]
         set: Vec<(String, String)>,
     },

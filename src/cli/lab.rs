@@ -1,4 +1,4 @@
-//! `rrecover lab`: a throw-away cluster of real hosts on this machine.
+//! `rrecover lab`: manages a throw-away cluster of real hosts on this machine.
 
 use crate::error::{Failure, Kind};
 use crate::lab::{
@@ -37,7 +37,7 @@ pub enum LabCommand {
         which: Which,
         /// The host
         host: String,
-        /// What happens to it
+        /// The fault to inject, or the repair
         #[arg(long, value_enum)]
         how: Fault,
     },
@@ -77,7 +77,7 @@ pub enum LabCommand {
 pub enum Flavour {
     /// etcd alone
     Etcd,
-    /// Kubernetes, installed by kubeadm; or, as `kubespray`, by the checkout in `--kubespray`
+    /// Kubernetes, installed by kubeadm; with the value `kubespray`, installed by the checkout in `--kubespray`
     #[value(alias = "kubespray")]
     Kube,
     /// etcd and masters as openshift-ansible lays them out
@@ -104,7 +104,7 @@ pub struct KubeArgs {
     /// Version of Kubernetes, with `--flavour kube` [default: 1.36, or the newest available here]
     #[arg(long, value_enum, value_name = "VERSION")]
     pub kubernetes: Option<KubernetesVersion>,
-    /// What runs its containers, with `--flavour kube` [default: containerd]
+    /// Container runtime, with `--flavour kube` [default: containerd]
     #[arg(long, value_enum)]
     pub runtime: Option<Runtime>,
     /// Number of control planes, with `--flavour kube` [default: 3]
@@ -174,8 +174,8 @@ pub struct UpArgs {
     /// The Kubernetes on it
     #[command(flatten)]
     pub kube: KubeArgs,
-    /// Number of etcd members under systemd [default: 3]. With Kubernetes, they run on its first
-    /// hosts, and further ones on hosts of their own
+    /// Number of etcd members under systemd [default: 3]. With Kubernetes, they run on its nodes,
+    /// control planes first, and any further members on dedicated hosts
     #[arg(long, value_name = "N", conflicts_with = "stacked_etcd")]
     pub etcd: Option<usize>,
     /// Number of additional empty hosts, to replace or add members
@@ -199,7 +199,7 @@ pub struct UpArgs {
     /// Make sudo require a password, which is in DIR/become-password
     #[arg(long)]
     pub sudo_password: bool,
-    /// Let hosts use IPv6 alone, as with Kubespray's `ipv4_stack: false`
+    /// Use only IPv6 on the hosts, as with Kubespray's `ipv4_stack: false`
     #[arg(long)]
     pub ipv6: bool,
     /// Network to use, such as 10.20.30.0/24, or `auto` for a free one

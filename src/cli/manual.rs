@@ -1,6 +1,6 @@
-//! The manual pages: one for each command and each built-in playbook.
+//! Generates a manual page for each command and each built-in playbook.
 //!
-//! Options come from the grammar. Examples, exit codes, environment and files come from the tables of the reference
+//! Options come from the parser. Examples, exit codes, environment and files come from the tables of the reference
 //! page, so that they are written once.
 
 use super::playbook_help;

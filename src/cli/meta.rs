@@ -1,4 +1,4 @@
-//! `rrecover completions` and `rrecover man`: made from the command line's own description.
+//! `rrecover completions` and `rrecover man`: generates scripts and pages from the parser's definition.
 
 use super::completion;
 use super::manual::{self, Page};
@@ -8,7 +8,7 @@ use std::io::Write;
 use std::path::PathBuf;
 use std::process::{Command, Stdio};
 
-/// What `rrecover completions` takes.
+/// The arguments of `rrecover completions`.
 #[derive(Debug, Args)]
 pub struct CompletionsArgs {
     /// The shell.
@@ -25,7 +25,7 @@ pub fn completions(args: &CompletionsArgs, command: &mut clap::Command) -> Strin
     String::from_utf8_lossy(&script).into_owned()
 }
 
-/// What `rrecover man` takes.
+/// The arguments of `rrecover man`.
 #[derive(Debug, Default, Args)]
 pub struct ManArgs {
     /// A command or a built-in playbook, such as `backup create` or `remove-node` [default: rrecover itself].

@@ -1,4 +1,4 @@
-//! What was meant with an option before the command, or with an inventory without `-i`.
+//! Suggests the intended command when an option precedes the subcommand, or an inventory lacks `-i`.
 
 use super::Cli;
 use crate::error::{Failure, Kind};
@@ -8,7 +8,7 @@ use clap::CommandFactory;
 use clap::error::{ContextKind, ContextValue, ErrorKind};
 use std::path::Path;
 
-/// The command as it is typed, where the words of one stand in the wrong order or one is missing.
+/// Returns a usage error that suggests the corrected command, if a word is misplaced or `-i` is missing.
 pub(super) fn meant(error: &clap::Error, words: &[String]) -> Option<Failure> {
     let Some(ContextValue::String(stranger)) = error.get(ContextKind::InvalidArg) else {
         return None;

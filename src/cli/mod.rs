@@ -1,5 +1,5 @@
-//! The command line: one subcommand a file, spelled like `ansible-playbook` where the meaning is the
-//! same.
+//! Parses and runs the command line. Each subcommand has its own file, and options are spelled as in
+//! `ansible-playbook` where they mean the same.
 
 #[cfg(test)]
 mod advised;
@@ -113,7 +113,7 @@ pub fn main_with_version(version: &'static str) -> ExitCode {
     let runtime = match tokio::runtime::Builder::new_current_thread().enable_all().build() {
         Ok(runtime) => runtime,
         Err(error) => {
-            let failure = Failure::new(Kind::Usage, "the runtime does not start").cause(error);
+            let failure = Failure::new(Kind::Usage, "cannot start the async runtime").cause(error);
             return screen.fail(&failure);
         }
     };
@@ -123,17 +123,17 @@ pub fn main_with_version(version: &'static str) -> ExitCode {
     }
 }
 
-/// Most systems begin with 1,024 open files, and each host takes one: beyond that, hosts would look unreachable.
+/// Raises the open-file limit, often 1,024. Each host takes one file, and hosts beyond it would seem unreachable.
 fn allow_many_connections() {
     let limit = getrlimit(Resource::Nofile);
-    // No system refuses what it allows.
+    // Raising the soft limit to the hard limit is always allowed.
     let _ = setrlimit(Resource::Nofile, Rlimit { current: limit.maximum, ..limit });
 }
 
-/// What is said on stderr unless `RRECOVER_LOG` says otherwise.
+/// The default log filter; `RRECOVER_LOG` overrides it.
 const SHOWN: &str = "rrecover::lab=info,rrecover::cli=warn,rrecover::recovery=warn";
 
-/// What takes long in the lab says on stderr how far it is; `RRECOVER_LOG` names other targets.
+/// Sends log messages, such as the lab's progress, to stderr; `RRECOVER_LOG` selects other targets.
 fn show_progress() {
     let filter = tracing_subscriber::EnvFilter::try_from_env("RRECOVER_LOG")
         .unwrap_or_else(|_| tracing_subscriber::EnvFilter::new(SHOWN));
@@ -147,7 +147,7 @@ fn show_progress() {
         .try_init();
 }
 
-/// Help and version end well; anything else is a usage error.
+/// Prints help or the version and returns success; anything else is a usage error.
 fn usage(error: &clap::Error, screen: &Screen) -> ExitCode {
     let words: Vec<String> = std::env::args().collect();
     if let Some(help) = playbook_help::requested(error, &words) {

@@ -1,4 +1,4 @@
-//! Options that several subcommands share.
+//! Defines the options that several subcommands share.
 
 use super::secret::ask_secret;
 use super::sources::SourceArgs;
@@ -49,7 +49,7 @@ pub struct TargetOptions {
     /// Seconds to wait for a connection [default: `ConnectTimeout` of `ssh_config`, or 10].
     #[arg(short = 'T', long = "timeout", value_name = "SECONDS", help_heading = CONNECTION)]
     pub connect_timeout: Option<u64>,
-    /// Seconds to wait for the probe of a slow host [default: 120, but only while it makes progress].
+    /// Seconds to wait for the probe of a slow host [default: 120, but only while the probe makes progress].
     #[arg(long, value_name = "SECONDS", value_parser = clap::value_parser!(u64).range(1..=86_400), help_heading = CONNECTION)]
     pub probe_timeout: Option<u64>,
     /// How many hosts to work on at the same time [default: 50].

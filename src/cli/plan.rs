@@ -1,4 +1,4 @@
-//! `rrecover plan`: observe, decide and print what would be done; change nothing.
+//! `rrecover plan`: probes, decides and prints what would be done, without changing anything.
 
 use super::backup::StoredArgs;
 use super::options::{OutputForm, Selection, TargetOptions};
@@ -10,7 +10,7 @@ use clap::Args;
 use std::process::ExitCode;
 use std::sync::Arc;
 
-/// What `rrecover plan` takes.
+/// The arguments of `rrecover plan`.
 #[derive(Debug, Args)]
 pub struct PlanArgs {
     #[command(flatten)]

@@ -1,4 +1,4 @@
-//! `rrecover play`: observe, decide, plan, act and verify.
+//! `rrecover play`: probes, decides, plans, acts and verifies.
 
 use super::backup::StoredArgs;
 use super::options::{OutputForm, Selection, TargetOptions};
@@ -11,7 +11,7 @@ use clap::Args;
 use std::process::ExitCode;
 use std::sync::Arc;
 
-/// What `rrecover play` takes.
+/// The arguments of `rrecover play`.
 #[derive(Debug, Args)]
 #[expect(clippy::struct_excessive_bools, reason = "each is a switch of the command line")]
 pub struct PlayArgs {

@@ -1,4 +1,4 @@
-//! `rrecover play NAME --help`, and the reference page that is made from the same descriptions.
+//! Renders `rrecover play NAME --help`; its tests generate the reference page from the same descriptions.
 
 use super::{Cli, typed};
 use crate::playbook::reference::{Reference, Variable};

@@ -1,4 +1,4 @@
-//! `rrecover playbooks`: the built-in playbooks, to read, copy and change.
+//! `rrecover playbooks`: lists, prints and exports the built-in playbooks.
 
 use crate::error::{Failure, Kind, did_you_mean, near_matches};
 use crate::journal::clean_arguments;
@@ -87,7 +87,7 @@ fn show(name: &str, out: &mut dyn Write) -> Result<(), Failure> {
     print(out, text.trim_end())
 }
 
-/// The way out for somebody who types a playbook where a command stands.
+/// Suggests `rrecover play NAME` when a playbook is typed in place of a subcommand.
 pub fn meant(error: &clap::Error, words: &[String]) -> Option<Failure> {
     let Some(ContextValue::String(name)) = error.get(ContextKind::InvalidSubcommand) else {
         return None;

@@ -1,7 +1,7 @@
-//! `rrecover resume`: the command of an interrupted run, once more.
+//! `rrecover resume`: runs the command of an interrupted run again.
 //!
-//! Each round of a run begins with a fresh look, and each step looks before it changes: to go on is to begin
-//! again (`docs/decisions/0003-rounds.md`).
+//! Each round starts with a new probe, and each step checks before it changes anything, so resuming is the same as
+//! starting again (`docs/decisions/0003-rounds.md`).
 
 use super::runs::Standing;
 use super::screen::Screen;
@@ -18,7 +18,7 @@ use std::os::unix::process::CommandExt;
 use std::path::Path;
 use std::process::Command;
 
-/// What `rrecover resume` takes.
+/// The arguments of `rrecover resume`.
 #[derive(Debug, Args)]
 pub struct ResumeArgs {
     /// The run's ID, or its first characters [default: the latest interrupted run].
@@ -26,14 +26,14 @@ pub struct ResumeArgs {
     /// Confirm what the plan shows without being asked.
     #[arg(long)]
     yes: bool,
-    /// Run its command in this directory [default: where it was typed].
+    /// Run the command in this directory [default: where the run was started].
     #[arg(long, value_name = "DIRECTORY")]
     directory: Option<String>,
     #[command(flatten)]
     shared: StateOption,
 }
 
-/// Becomes the run's command, in the directory where it was given; comes back only when it cannot.
+/// Replaces this process with the run's command, in its original directory. Returns only on failure.
 pub fn run(args: &ResumeArgs, screen: &Screen) -> Failure {
     resume(args, Runs::here(), screen)
 }
@@ -62,7 +62,7 @@ fn resume(args: &ResumeArgs, runs: Result<Runs, Failure>, screen: &Screen) -> Fa
         let message =
             format!("there is no directory `{}` to resume run {} in", call.directory, call.run);
         return Failure::new(Kind::Usage, message)
-            .hint("name the one that has the same inventory here: `--directory DIRECTORY`");
+            .hint("name the directory that has the same inventory here: `--directory DIRECTORY`");
     }
     again(&call, screen)
 }
@@ -121,7 +121,7 @@ fn open(runs: Vec<Run>) -> Option<Run> {
         (call.directory, call.inventories, call.playbooks)
     };
     let (mut newer, mut resumed) = (Vec::new(), Vec::new());
-    // One that the lock has kept out has continued nothing.
+    // A run that the lock refused has not continued any earlier run.
     let kept_out = |run: &Run| {
         Standing::of(run) == Standing::Refused
             && run.state.as_ref().is_ok_and(|state| state.plan.is_none())

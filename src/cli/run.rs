@@ -1,4 +1,4 @@
-//! A run, from what was typed.
+//! Builds a run from the command line.
 
 use super::options::{self, TargetOptions};
 use super::screen::Screen;

@@ -1,4 +1,4 @@
-//! Where a command line writes and asks: one form of output, one voice.
+//! Handles all output and prompts of a command, in the selected output format.
 
 use super::options::OutputForm;
 pub use super::secret::ask_secret;
@@ -79,29 +79,29 @@ impl Screen {
         }
     }
 
-    /// Writes talk to stderr; commands in it can be pasted.
+    /// Writes a message to stderr, completing the commands in it so that they can be pasted.
     pub fn talk(&self, text: &str) {
         self.terminal().talk(typed::complete(text).trim_end_matches('\n'));
     }
 
-    /// The same where people read; programs are told by events.
+    /// Like [`Screen::talk`], but only for human output; JSON output has events instead.
     pub fn talk_to_people(&self, text: &str) {
         if self.is_human() {
             self.talk(text);
         }
     }
 
-    /// Shows how far `what` is on its way, until [`Screen::idle`]; `of` is its size, when that is known.
+    /// Shows the progress of the transfer `what` until [`Screen::idle`]; `of` is its size, if known.
     pub fn moving(&self, what: &str, of: Option<u64>) {
         self.terminal().moving(what, of);
     }
 
-    /// Takes how many bytes more are there of what is moving.
+    /// Returns a callback that adds transferred bytes to the progress display.
     pub fn meter(&self) -> impl Fn(u64) + Send + Sync + use<> {
         self.terminal().meter()
     }
 
-    /// Nothing goes on any more.
+    /// Clears the progress display.
     pub fn idle(&self) {
         self.terminal().idle();
     }
@@ -124,14 +124,14 @@ impl Screen {
     }
 
     /// Asks for a yes; `None` when nobody can be asked.
-    #[deprecated(note = "it is `recovery::Operator::ask_yes`, which hears Ctrl-C, too")]
+    #[deprecated(note = "use `recovery::Operator::ask_yes`, which also handles Ctrl-C")]
     pub fn ask_yes(&self, questions: &[String]) -> Option<bool> {
         let question = format!("{}\nType `yes` to continue:", questions.join("\n"));
         self.ask_text(&question, false).map(|line| Answer::of(&line) == Answer::Yes)
     }
 
     /// Asks for a line; `None` when nobody can be asked.
-    #[deprecated(note = "it is `recovery::Operator::ask_text`")]
+    #[deprecated(note = "use `recovery::Operator::ask_text`")]
     pub fn ask_line(&self, prompt: &str) -> Option<String> {
         self.ask_text(prompt, false)
     }
@@ -214,7 +214,7 @@ impl Operator for Screen {
         if !self.is_human() || !std::io::stdin().is_terminal() {
             return None;
         }
-        // Before the question stands there: without a listener, Ctrl-C ends the process without a word.
+        // Listen before prompting: otherwise Ctrl-C would kill the process without a message.
         let mut interrupts = signal(SignalKind::interrupt()).ok()?;
         self.asking.store(true, Ordering::Relaxed);
         self.idle();
@@ -275,7 +275,7 @@ async fn typed_line() -> String {
     let (sender, line) = tokio::sync::oneshot::channel();
     std::thread::spawn(move || {
         let mut line = String::new();
-        // What cannot be read is no yes.
+        // A read error counts as no.
         let _ = std::io::stdin().lock().read_line(&mut line);
         let _ = sender.send(line);
     });

@@ -1,4 +1,4 @@
-//! Asks for what must not be seen.
+//! Prompts for secrets without echoing them.
 
 use crate::redact::Secret;
 use crate::report::without_spinner;

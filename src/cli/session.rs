@@ -1,4 +1,4 @@
-//! What one command line loads.
+//! Loads the configuration, vault passwords and inventory for a command.
 
 use super::configuration::Configuration;
 use super::options::{OutputForm, TargetOptions};
@@ -24,7 +24,7 @@ pub struct Opening {
     vault: Vault,
     /// The variables of `-e`.
     extra: Variables,
-    /// Whether mistakes in files are passed over and named, as by who only looks.
+    /// Whether errors in files are reported without stopping the command, as in `diagnose`.
     only_looks: bool,
 }
 

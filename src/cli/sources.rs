@@ -1,4 +1,4 @@
-//! `-i`, `-e` and the vault's options, which every command that reads an inventory has.
+//! Defines `-i`, `-e` and the vault options, which every command that reads an inventory shares.
 
 use std::path::PathBuf;
 
@@ -26,7 +26,7 @@ pub struct VaultArgs {
     /// Vault password for an ID: `ID@FILE`, `ID@prompt` or `FILE`; may be repeated
     #[arg(long, value_name = "ID@SOURCE", help_heading = HEADING)]
     pub vault_id: Vec<String>,
-    /// File with a vault password, or program that prints it; may be repeated
+    /// File with a vault password, or an executable that prints it; may be repeated
     #[arg(long, alias = "vault-pass-file", value_name = "FILE", help_heading = HEADING)]
     pub vault_password_file: Vec<PathBuf>,
     /// Ask for the vault password

@@ -1,4 +1,4 @@
-//! `--state`, and the runs that are known with it.
+//! Defines `--state`, and lists the local and shared runs.
 
 use crate::error::{Failure, Kind};
 use crate::exec::lock::Holder;

@@ -1,7 +1,7 @@
-//! What the operator typed, put into the commands that messages name, so that each can be pasted.
+//! Adds the operator's options to the commands that messages suggest, so that each can be pasted.
 //!
-//! Messages everywhere hold bare commands in backticks, `rrecover play recover-control-plane`, or in hints an
-//! option for the same command, `-e rr_fence_confirmed=node1`. Here both become whole commands.
+//! Messages contain bare commands in backticks, such as `rrecover play recover-control-plane`, and hints contain
+//! options for the same command, such as `-e rr_fence_confirmed=node1`. Both are expanded to complete commands.
 
 mod line;
 

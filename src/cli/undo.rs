@@ -1,4 +1,4 @@
-//! `rrecover undo`: brings back what a run replaced.
+//! `rrecover undo`: restores what a run replaced.
 //!
 //! Like `resume`, it starts again in the run's directory with the run's inventory and connection options. So its own
 //! journal has a complete command line, which can be resumed and undone.
@@ -23,7 +23,7 @@ use std::sync::Arc;
 /// The environment variable that says that the command line has the run's options already.
 const UNDOES: &str = "RRECOVER_UNDOES";
 
-/// What `rrecover undo` takes.
+/// The arguments of `rrecover undo`.
 #[derive(Debug, Args)]
 pub(super) struct UndoArgs {
     /// The run's ID, or its first characters [default: the latest run that replaced or removed something].

@@ -1,4 +1,4 @@
-//! The reference and the modules tell the same.
+//! Tests that the module reference matches the modules.
 
 use super::*;
 use std::collections::BTreeMap;

@@ -1,6 +1,6 @@
-//! The support bundle: one archive with what somebody needs who helps without access to the cluster.
+//! Builds the support bundle: an archive for troubleshooting without access to the cluster.
 //!
-//! No file is copied. Of variables and journals only known parts are taken, and everything passes the [`Scrubber`].
+//! It copies no files, takes only known parts of variables and journals, and passes everything through [`Scrubber`].
 
 use super::scrubber::Scrubber;
 use crate::cluster::status::ClusterStatus;

@@ -1,4 +1,4 @@
-//! Prometheus' text format.
+//! Writes metrics in the Prometheus text format.
 
 use indexmap::IndexMap;
 use std::fmt::{self, Display};

@@ -1,4 +1,4 @@
-//! The metrics of a diagnosis. What was not observed has no sample: a zero would be taken for a fact.
+//! Converts a diagnosis to metrics. A value that was not observed has no sample, as a zero would be misleading.
 
 use super::Exposition;
 use crate::cluster::decision::{Diagnosis, MemberVerdict, Severity};

@@ -1,4 +1,4 @@
-//! A diagnosis for those who are not at the terminal: an exit code and metrics for monitoring, and a support bundle.
+//! Exports a diagnosis as an exit code and metrics for monitoring, or as a support bundle.
 
 mod bundle;
 mod exposition;

@@ -1,6 +1,6 @@
-//! Redacts what leaves the operator's hands. It errs on the side of redacting too much.
+//! Redacts secrets from the support bundle, erring on the side of redacting too much.
 //!
-//! The process knows only the secrets that it uses itself. Logs may have any, so these are also found by their form.
+//! The process knows only the secrets that it uses itself. Logs may contain others, which are matched by pattern.
 
 use crate::journal::{STRUCK_OUT, clean_variables};
 use crate::redact::{Redactor, Secret};

@@ -1,4 +1,4 @@
-//! What each built-in playbook is for, and which variables it reads.
+//! Describes the purpose of each built-in playbook and the variables that it reads.
 //!
 //! A playbook's first comment has its purpose and examples. Variables are shared between playbooks, so they are
 //! declared once, in `variables.yml`.

@@ -10,11 +10,11 @@
     - name: node
       value: HOST,…
       required: true
-      about: The hosts that leave, by inventory name or node name.
+      about: The hosts to remove, by inventory name or node name.
     - name: reset_nodes
       value: BOOLEAN
       default: "true"
-      about: Remove Kubernetes and etcd from a host that answers. etcd's data is moved aside.
+      about: Remove Kubernetes and etcd from the host if it is reachable. etcd's data is moved aside.
     - name: allow_ungraceful_removal
       value: BOOLEAN
       default: "false"
@@ -30,7 +30,7 @@
     - name: drain_retries
       value: N
       default: "3"
-      about: How often a failed drain is retried.
+      about: How many times a failed drain is retried.
     - name: drain_retry_delay_seconds
       value: SECONDS
       default: "10"
@@ -46,7 +46,7 @@
     - name: node
       value: HOST
       required: true
-      about: The control plane that becomes the first.
+      about: The control plane that becomes the first control plane.
 
 - title: Backup
   playbooks: [bootstrap-from-backup, restore-etcd-v2, restore-files]
@@ -61,7 +61,7 @@
   variables:
     - name: backup
       value: ID|latest|DIRECTORY
-      about: In place of `etcd_snapshot`, the snapshot of this backup. One in the store needs `--identity`; `--at` selects a recorded moment.
+      about: Use this backup's snapshot instead of `etcd_snapshot`. A backup in the store needs `--identity`; `--at` selects a point in time.
 
 - title: Files to restore
   playbooks: [restore-files]
@@ -87,7 +87,7 @@
       about: A snapshot on this machine, or a `.zip` file with one, to restore instead of a surviving member's data or a fetched backup's snapshot.
     - name: etcd_events_snapshot
       value: FILE
-      about: The same for the separate etcd for events.
+      about: The same as `etcd_snapshot`, for the separate etcd for events.
     - name: rr_restore_from
       value: HOST
       default: the most advanced member
@@ -99,8 +99,8 @@
     - name: rr_fence_confirmed
       value: HOST,…
       about: >-
-        Confirm that these unreachable hosts are powered off, so that etcd may be restored without them. If one still
-        ran, there would be two clusters.
+        Confirm that these unreachable hosts are powered off, so that etcd may be restored without them. If one were
+        still running, there would be two clusters.
     - name: trust_declared
       value: BOOLEAN
       default: "false"
@@ -193,13 +193,13 @@
       value: BOOLEAN
       default: true without `loadbalancer_apiserver`
       about: Whether a new worker gets a local API proxy if there is none to copy.
-    - {name: loadbalancer_apiserver_type, value: nginx|haproxy, default: nginx, about: The kind of that proxy.}
-    - {name: loadbalancer_apiserver_port, value: PORT, default: "`kube_apiserver_port`", about: Its port.}
-    - {name: loadbalancer_apiserver_healthcheck_port, value: PORT, default: "8081", about: Its health check port.}
+    - {name: loadbalancer_apiserver_type, value: nginx|haproxy, default: nginx, about: The kind of API proxy.}
+    - {name: loadbalancer_apiserver_port, value: PORT, default: "`kube_apiserver_port`", about: The API proxy's port.}
+    - {name: loadbalancer_apiserver_healthcheck_port, value: PORT, default: "8081", about: The API proxy's health check port.}
     - {name: nginx_image_repo, value: IMAGE, default: docker.io/library/nginx, about: The image of nginx.}
-    - {name: nginx_image_tag, value: TAG, default: 1.28-alpine, about: Its tag.}
+    - {name: nginx_image_tag, value: TAG, default: 1.28-alpine, about: The nginx image's tag.}
     - {name: haproxy_image_repo, value: IMAGE, default: docker.io/library/haproxy, about: The image of HAProxy.}
-    - {name: haproxy_image_tag, value: TAG, default: 3.2-alpine, about: Its tag.}
+    - {name: haproxy_image_tag, value: TAG, default: 3.2-alpine, about: The HAProxy image's tag.}
 
 - title: Deleting Node objects
   inventory: true
@@ -207,7 +207,7 @@
     [add-control-plane, bootstrap-from-backup, deprecate-master, deprecate-node, recover-control-plane,
      recover-single-node, remove-etcd, remove-node, replace-control-plane, replace-etcd, restore-cluster-state, scale]
   variables:
-    - {name: delete_node_retries, value: N, default: "10", about: How often a failed deletion is retried.}
+    - {name: delete_node_retries, value: N, default: "10", about: How many times a failed deletion is retried.}
     - {name: delete_node_delay_seconds, value: SECONDS, default: "3", about: The pause between two attempts.}
 
 - title: Changing etcd's membership
@@ -216,7 +216,7 @@
     [add-control-plane, bootstrap-from-backup, deprecate-master, deprecate-node, grow-etcd, recover-control-plane,
      recover-single-node, remove-etcd, remove-node, replace-control-plane, replace-etcd, restore-cluster-state]
   variables:
-    - {name: etcd_retries, value: N, default: "4", about: How often a failed change of the member list is retried.}
+    - {name: etcd_retries, value: N, default: "4", about: How many times a failed change of the member list is retried.}
 
 - title: Issuing etcd certificates
   inventory: true
@@ -225,7 +225,7 @@
      recover-single-node, replace-control-plane, replace-etcd, restore-cluster-state]
   variables:
     - {name: certificates_duration, value: DAYS, default: "36500", about: How long new certificates are valid.}
-    - {name: etcd_certificates, value: LIST, default: as on the other hosts, about: The kinds that an etcd host gets.}
+    - {name: etcd_certificates, value: LIST, default: as on the other hosts, about: The kinds of certificate that an etcd host gets.}
     - name: etcd_owner
       value: USER
       default: the user of etcd's unit, else `etcd`
@@ -240,7 +240,7 @@
     - {name: ip6, value: ADDRESS, about: The same as `ip` for IPv6.}
     - {name: access_ip6, value: ADDRESS, default: "`ip6`", about: The same as `access_ip` for IPv6.}
     - {name: ipv4_stack, value: BOOLEAN, default: "true", about: Whether the cluster uses IPv4.}
-    - {name: ipv6_stack, value: BOOLEAN, default: "false", about: Whether it also uses IPv6.}
+    - {name: ipv6_stack, value: BOOLEAN, default: "false", about: Whether the cluster also uses IPv6.}
     - {name: enable_dual_stack_networks, value: BOOLEAN, default: "false", about: The older name of `ipv6_stack`.}
     - {name: kube_override_hostname, value: NAME, default: the host's name, about: The name of a host's node.}
     - {name: kube_apiserver_address, value: ADDRESS, default: "`ip`", about: The address of kubeadm's etcd member.}
@@ -250,8 +250,8 @@
       default: "`etcd1`, `etcd2`, … in the order of the group"
       about: The name of a host's member. With kubeadm's etcd, it is always the node's name.
     - {name: etcd_access_address, value: ADDRESS, default: "`access_ip`", about: The address of a host's member.}
-    - {name: etcd_client_url, value: URL, default: "`https://ADDRESS:2379`", about: Its client URL.}
-    - {name: etcd_peer_url, value: URL, default: "`https://ADDRESS:2380`", about: Its peer URL.}
+    - {name: etcd_client_url, value: URL, default: "`https://ADDRESS:2379`", about: The member's client URL.}
+    - {name: etcd_peer_url, value: URL, default: "`https://ADDRESS:2380`", about: The member's peer URL.}
 
 - title: Host layout
   inventory: true
@@ -278,10 +278,10 @@
       value: BOOLEAN
       default: "false"
       about: Whether the etcd hosts run a second etcd for Kubernetes events.
-    - {name: etcd_events_data_dir, value: PATH, default: /var/lib/etcd-events, about: Its data directory.}
+    - {name: etcd_events_data_dir, value: PATH, default: /var/lib/etcd-events, about: The data directory of that etcd.}
     - {name: etcd_events_access_address, value: ADDRESS, default: "`access_ip`", about: The address of a host's member.}
-    - {name: etcd_events_client_url, value: URL, default: "`https://ADDRESS:2383`", about: Its client URL.}
-    - {name: etcd_events_peer_url, value: URL, default: "`https://ADDRESS:2382`", about: Its peer URL.}
+    - {name: etcd_events_client_url, value: URL, default: "`https://ADDRESS:2383`", about: The member's client URL.}
+    - {name: etcd_events_peer_url, value: URL, default: "`https://ADDRESS:2382`", about: The member's peer URL.}
 
 - title: Other distributions
   inventory: true
@@ -298,4 +298,4 @@
       value: new|existing
       default: new
       about: "OKD 3: the value that openshift-ansible writes into etcd's configuration."
-    - {name: etcd_initial_cluster_token, value: TEXT, default: etcd-cluster-1, about: "OKD 3: the same for the token."}
+    - {name: etcd_initial_cluster_token, value: TEXT, default: etcd-cluster-1, about: "OKD 3: the cluster token that it writes."}

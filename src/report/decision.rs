@@ -1,5 +1,5 @@
-//! What was decided, before anything is changed: what was seen, what will be done, what may be lost, what has to
-//! be confirmed.
+//! Formats a decision before anything is changed: the observed state, the steps, the possible data loss, and what
+//! needs confirmation.
 
 use super::style::{Style, harmless};
 use super::time::of_data;
@@ -68,7 +68,7 @@ pub(super) fn copies(diagnosis: &Diagnosis) -> String {
     lines.collect::<Vec<_>>().concat()
 }
 
-/// What is agreed to, in a few words: who is restored, who leaves and who joins, by name.
+/// Summarizes a decision in one line, naming the hosts that are restored, removed and added.
 pub fn in_short(decision: &Decision) -> String {
     let etcd = &decision.etcd;
     let mut parts = Vec::new();
@@ -140,7 +140,7 @@ fn action(decision: &Decision) -> String {
     if decision.action == Action::Repair && !off.is_empty() {
         let list = off.join(", ");
         return format!(
-            "quorum is intact: only if {list} can't come back online, remove what is lost{replacements}"
+            "quorum is intact: only if {list} can't come back online, remove lost members{replacements}"
         );
     }
     let (at_once, restore) = (decision.is_at_once(), decision.etcd.restore.as_ref());
@@ -166,7 +166,7 @@ fn action(decision: &Decision) -> String {
             if decision.etcd.quorum.present
                 && restore.is_some_and(|restore| restore.snapshot.is_none()) =>
         {
-            "give up the cluster that has quorum: restore from the host that was named"
+            "abandon the cluster that has quorum: restore from the specified host"
         }
         Action::Restore if decision.etcd.quorum.present && at_once => {
             "roll back to the snapshot: restore all members together"
@@ -183,11 +183,11 @@ fn action(decision: &Decision) -> String {
         Action::Join => "etcd stays as it is: bring Kubernetes in line with the inventory",
         Action::Renew => "renew certificates that have expired, expire soon or are refused",
         Action::ReplaceAuthority => {
-            "make a new CA, have it trusted alongside the old one, then sign all certificates with it"
+            "create a new CA, trust it alongside the old one, then reissue all certificates with it"
         }
         Action::RetireAuthority => "stop trusting the old CA",
         Action::Approve => "approve certificate requests from nodes in the inventory",
-        Action::Tidy => "bring what runs on the nodes in line with what etcd has",
+        Action::Tidy => "reconcile what runs on the nodes with the state in etcd",
     };
     text.to_owned()
 }
@@ -309,7 +309,7 @@ fn restores(decision: &Decision, restore: &Restore) -> String {
 fn becomes_member(decision: &Decision, member: &JoiningMember) -> String {
     let JoiningMember { host, name, peer_url, .. } = member;
     if decision.is_at_once() {
-        return format!("restore the same on {host}, as {name} ({peer_url})");
+        return format!("restore the same data on {host}, as {name} ({peer_url})");
     }
     let learner = if member.learner { ", as a learner first" } else { "" };
     format!("add member {name} on {host} ({peer_url}){learner}")
@@ -335,7 +335,7 @@ fn joins(kube: &KubeDecision) -> Vec<String> {
     );
     steps.extend(kube.joining.iter().map(|one| {
         if one.joined {
-            return format!("finish setting up {}, which has joined already", one.host);
+            return format!("finish setting up {}, which has already joined", one.host);
         }
         let kind = if one.control_plane { "a control plane" } else { "a worker" };
         let from = one.from.as_ref().map(|from| format!(", with binaries copied from {from}"));

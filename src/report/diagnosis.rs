@@ -1,5 +1,5 @@
-//! What `diagnose` prints: a table of hosts and checks, what is remarkable about each, the verdict, and what
-//! to do next.
+//! Formats the etcd part of `diagnose`: a table of hosts and checks, the findings for each host, the verdict, and
+//! the next steps.
 
 use super::style::{Style, harmless};
 use super::table::table;
@@ -43,7 +43,7 @@ pub fn diagnosis(diagnosis: &Diagnosis, status: &ClusterStatus, style: Style) ->
     text
 }
 
-/// From when on a clock is worth a line, in milliseconds.
+/// The smallest clock offset that is reported, in milliseconds.
 const WORTH_SAYING_MS: i64 = 1000;
 
 /// What a member of no host in the inventory is known by.
@@ -81,7 +81,7 @@ fn quorum(diagnosis: &Diagnosis, style: Style) -> String {
     format!("quorum: {present} ({healthy}, {} needed)\n", quorum.needed)
 }
 
-/// Each way on its line, the first one first.
+/// Formats the remediations one per line, the preferred one first.
 fn next(diagnosis: &Diagnosis) -> String {
     let ways: Vec<String> = diagnosis.ways.iter().map(ToString::to_string).collect();
     let ways = if ways.is_empty() { vec![diagnosis.next.clone()] } else { ways };
@@ -149,7 +149,7 @@ pub(super) fn marked(broken: bool) -> String {
     if broken { "broken" } else { "-" }.to_owned()
 }
 
-/// A stopped service that starts at no boot is not only stopped.
+/// Describes a unit's state, noting when it is disabled and so will not start at boot.
 fn service(unit: Unit, enabled: bool) -> String {
     match unit {
         Unit::Absent => unit.word().to_owned(),
@@ -159,7 +159,7 @@ fn service(unit: Unit, enabled: bool) -> String {
     }
 }
 
-/// The rows without columns that say of every host the same: nothing, or that all is well.
+/// Drops the columns in which every host has `-` or `ok`.
 pub(super) fn telling(mut rows: Vec<Vec<String>>) -> Vec<Vec<String>> {
     let says = |column: usize| {
         column == 0 || rows.iter().skip(1).any(|row| !matches!(row[column].as_str(), "-" | "ok"))

@@ -1,4 +1,4 @@
-//! All that `diagnose` has found: etcd, the etcd for events, and Kubernetes, with one conclusion.
+//! Combines the diagnoses of etcd, the etcd for events and Kubernetes into one report with one conclusion.
 
 use super::style::Style;
 use crate::cluster::decision::{Diagnosis, Severity};

@@ -1,4 +1,4 @@
-//! Events for people: plays, tasks, a line a host, failures with what the host said, a recap.
+//! Prints events for people: plays, tasks, one line per host, failures with their output, and a recap.
 
 use super::style::harmless;
 use super::table::table;
@@ -131,7 +131,7 @@ impl Human {
         if !name.is_empty() && !lines.is_empty() {
             let note = match left_out {
                 0 => String::new(),
-                count => format!(" ({count} lines before, `-v` shows them)"),
+                count => format!(" ({count} earlier lines omitted, `-v` shows them)"),
             };
             self.say(&format!("      {name}{note}:"));
         }
@@ -157,7 +157,7 @@ impl Human {
         }
     }
 
-    /// The last word of a run that only looked.
+    /// Prints the last line of a run in check mode.
     fn checked(&mut self) {
         if self.check {
             let text = if self.changed {
@@ -194,7 +194,7 @@ pub(super) fn message(result: &HostResult) -> String {
     match &*result.msg {
         // A check that may fail says so by its exit code alone.
         NOT_ZERO if result.status == Status::Ok => String::new(),
-        hidden if hidden.starts_with(HIDDEN) => "not shown: it may hold secrets".to_owned(),
+        hidden if hidden.starts_with(HIDDEN) => "not shown: it may contain secrets".to_owned(),
         message => harmless(message),
     }
 }
@@ -212,7 +212,7 @@ impl Reporter for Human {
                     format!("RUN {run} ({playbooks})")
                 });
             }
-            // Shown as text of their own, by whoever asks for the operator's yes.
+            // The code that asks for confirmation prints these itself.
             Event::Observed { .. } | Event::Decided { .. } | Event::Plan { .. } => {}
             Event::PlayStarted { play, hosts } => {
                 let play = Some(format!("PLAY {play} ({})", hosts.join(", ")));

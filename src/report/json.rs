@@ -1,4 +1,4 @@
-//! One JSON object a line on stdout, its kind in the key `event`.
+//! Prints events to stdout as one JSON object per line, with the kind in the key `event`.
 
 use super::{Reporter, Terminal};
 use crate::event::Event;
@@ -20,7 +20,7 @@ impl Reporter for Json {
     fn event(&mut self, event: &Event) {
         match serde_json::to_value(event) {
             Ok(value) => self.terminal.data(value),
-            Err(error) => self.terminal.talk(&format!("error: an event is lost: {error}")),
+            Err(error) => self.terminal.talk(&format!("error: cannot serialize an event: {error}")),
         }
     }
 }

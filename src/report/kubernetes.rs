@@ -1,4 +1,4 @@
-//! The second part of what `diagnose` prints: Kubernetes on every host, the verdict, what to do.
+//! Formats the Kubernetes part of `diagnose`: the state of every host, the verdict, and the next steps.
 
 use super::diagnosis::{VERSION, marked, only_mixed_versions, telling};
 use super::style::{Style, harmless};
@@ -69,7 +69,7 @@ fn row(
     ]
 }
 
-/// The day on which the first of a host's certificates ends.
+/// Returns the day on which the first of a host's certificates expires.
 fn first_to_end(kube: &KubeHost) -> Option<String> {
     let renewed = kube.certificates.iter().filter(|one| one.issuer() != Issuer::Other);
     Some(day(renewed.map(|one| one.not_after).min()?))
@@ -88,7 +88,7 @@ fn state(verdict: NodeVerdict) -> &'static str {
         NodeVerdict::KubeletDown => "kubelet is down",
         NodeVerdict::ApiServerCrash => "API server crashes",
         NodeVerdict::ApiServerDown => "API server not ready",
-        NodeVerdict::CutOff => "cut off",
+        NodeVerdict::CutOff => "partitioned",
         NodeVerdict::NotJoined => "not joined",
         NodeVerdict::NotReady => "not ready",
         NodeVerdict::Healthy => "healthy",

@@ -1,4 +1,4 @@
-//! `diagnose --layout`: what was found on each host, and where.
+//! Formats `diagnose --layout`: the configuration found on each host, and the source of each value.
 
 use super::style::harmless;
 use super::table;

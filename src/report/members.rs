@@ -1,4 +1,4 @@
-//! What a decision changes for each host.
+//! Describes each host's state before and after a decision.
 
 use super::diagnosis::member;
 use crate::cluster::decision::{Action, Decision, Finding, MemberVerdict};
@@ -96,7 +96,7 @@ fn in_etcd(decision: &Decision, finding: &Finding, host: &String) -> Option<Stri
 
 fn in_kubernetes(kube: &KubeDecision, host: &String) -> Option<String> {
     let text = match kube.joining.iter().find(|one| one.host == *host) {
-        Some(one) if one.joined => "joined already; setup is finished",
+        Some(one) if one.joined => "already joined; setup completed",
         Some(one) if one.control_plane => "control plane",
         Some(_) => "new worker",
         None if kube.reset.contains(host) => "node deleted, host reset",

@@ -1,6 +1,6 @@
-//! What the user sees of the events.
+//! Formats events, decisions and diagnoses for the operator.
 //!
-//! stdout is the result, stderr the talk. Reporters are fed with the same events, one at a time;
+//! Results go to stdout, and messages to stderr. All reporters receive the same events, one at a time;
 //! only [`Terminal`] writes.
 
 mod decision;

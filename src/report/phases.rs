@@ -1,4 +1,4 @@
-//! The few phases that the plays of a built-in playbook make up.
+//! Groups the plays of a built-in playbook into phases.
 
 use crate::plan::{Plan, PlannedPlay, PlannedTask, Settled};
 use serde_json::Value;

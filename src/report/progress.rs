@@ -1,4 +1,4 @@
-//! A built-in recovery for people: numbered phases, a line for each change, and the result last.
+//! Prints the progress of a built-in recovery: numbered phases, one line per change, and the result.
 
 use super::decision::losses;
 use super::human::{Human, message};

@@ -1,5 +1,5 @@
-//! The results of one module alone, a host after the other on stdout, in the form that
-//! `ansible PATTERN` prints and that scripts read.
+//! Prints the result of a single module for each host to stdout, in the format of `ansible PATTERN`, which scripts
+//! parse.
 
 use super::style::harmless;
 use super::{Reporter, Terminal};

@@ -1,9 +1,9 @@
-//! Sizes and full disks in messages.
+//! Formats sizes, and recognizes errors about a full disk.
 
 /// A size with its unit: KiB below half a MiB, else MiB.
 #[expect(clippy::cast_precision_loss, reason = "for people")]
 pub(crate) fn mebibytes(bytes: u64) -> String {
-    // A small cluster's snapshot is not nothing.
+    // A small cluster's snapshot must not be shown as 0.0 MiB.
     if bytes < 1 << 19 {
         return format!("{} KiB", bytes.div_ceil(1024));
     }

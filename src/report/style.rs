@@ -1,4 +1,4 @@
-//! Colours, where somebody sees them.
+//! Colours text on a terminal.
 
 use crate::event::Status;
 
@@ -24,12 +24,12 @@ impl Style {
         self.paint("1", text)
     }
 
-    /// What is well.
+    /// Green, for success.
     pub fn good(self, text: &str) -> String {
         self.paint("32", text)
     }
 
-    /// What was changed, or needs a look.
+    /// Yellow, for a change or a warning.
     pub fn notable(self, text: &str) -> String {
         self.paint("33", text)
     }
@@ -72,7 +72,7 @@ impl Style {
     }
 }
 
-/// `text` without what could steer a terminal: hosts print what they like.
+/// Replaces control characters, so that a host's output cannot control the terminal.
 pub(super) fn harmless(text: &str) -> String {
     text.chars()
         .map(|c| if c.is_control() && c != '\n' && c != '\t' { '\u{fffd}' } else { c })

@@ -1,4 +1,4 @@
-//! The one screen before the question of a built-in playbook. `rrecover plan` has every step.
+//! Formats the one-screen summary shown before a built-in playbook asks to confirm. `rrecover plan` shows every step.
 
 use super::decision::{cost, in_short, quorum, seen};
 use super::members::{self, Row, UNCHANGED};

@@ -1,4 +1,4 @@
-//! Columns.
+//! Formats rows as aligned columns.
 
 /// Rows as text, each column as wide as its longest cell, two blanks between.
 pub fn table(rows: &[Vec<String>]) -> String {

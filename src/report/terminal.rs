@@ -1,4 +1,4 @@
-//! The one place that writes to the user.
+//! Writes to stdout and stderr, redacting secrets and drawing the spinner.
 
 use super::style::Style;
 use super::table::folded;
@@ -11,15 +11,15 @@ use std::io::{IsTerminal, Write};
 use std::sync::LazyLock;
 use std::time::Duration;
 
-/// What goes on, and for how long.
+/// The spinner's template for an activity and its elapsed time.
 const BUSY: &str = "{spinner} {msg} {elapsed}";
-/// Bytes on their way, nobody knows how many.
+/// The template for a transfer of unknown size.
 const MOVING: &str = "{spinner} {msg} {binary_bytes} {binary_bytes_per_sec} {elapsed}";
-/// The same of a known size.
+/// The template for a transfer of known size.
 const MOVING_OF: &str =
     "{spinner} {msg} {binary_bytes}/{binary_total_bytes} {binary_bytes_per_sec} {eta} left";
 
-/// What moves at the bottom of the screen: one for the whole process, however many write there.
+/// The spinner, which all writers in the process share.
 static SPINNER: LazyLock<ProgressBar> = LazyLock::new(|| {
     let spinner = ProgressBar::new_spinner();
     // Until something goes on there is nothing to draw.
@@ -27,7 +27,7 @@ static SPINNER: LazyLock<ProgressBar> = LazyLock::new(|| {
     spinner
 });
 
-/// stdout and stderr, and whether somebody looks at them.
+/// Wraps stdout and stderr, and knows whether each is a terminal.
 pub struct Terminal {
     result: Box<dyn Write + Send>,
     talk: Box<dyn Write + Send>,
@@ -46,7 +46,7 @@ impl std::fmt::Debug for Terminal {
 impl Terminal {
     /// The process's own; colour and a spinner only on a terminal, and no colour when `NO_COLOR`
     /// is set to anything.
-    /// Whatever is written has the secrets struck out that `redactor` knows then.
+    /// All output is redacted with the secrets that `redactor` knows at the time of writing.
     pub fn process(no_color: bool, redactor: Redactor) -> Self {
         let (result, talk) = (std::io::stdout(), std::io::stderr());
         let style =
@@ -79,7 +79,7 @@ impl Terminal {
         self.spinner.as_ref().map(|_| columns().unwrap_or(80))
     }
 
-    /// Changes what goes on, without starting its time again.
+    /// Changes the spinner's message without resetting its timer.
     pub(super) fn rename(&mut self, with: &str) {
         if let Some(spinner) = &self.spinner {
             spinner.set_message(self.redactor.clean(with));
@@ -129,16 +129,16 @@ impl Terminal {
         write_line(&mut self.result, self.spinner.as_ref(), &line);
     }
 
-    /// Shows that something goes on, where somebody looks.
+    /// Shows the spinner with this message, on a terminal.
     pub fn busy(&mut self, with: &str) {
         if let Some(spinner) = &self.spinner {
-            // The time beside it is its own.
+            // Restart the elapsed time for the new activity.
             spinner.reset();
         }
         self.show(BUSY, with);
     }
 
-    /// Shows how far `what` is on its way, where somebody looks; `of` is its size, when that is known.
+    /// Shows the progress of the transfer `what`, on a terminal; `of` is its size, if known.
     pub fn moving(&mut self, what: &str, of: Option<u64>) {
         if let Some(spinner) = &self.spinner {
             spinner.reset();
@@ -150,7 +150,7 @@ impl Terminal {
         self.show(if of.is_some() { MOVING_OF } else { MOVING }, what);
     }
 
-    /// Takes how many bytes more are there of what is moving.
+    /// Returns a callback that adds transferred bytes to the progress display.
     pub fn meter(&self) -> impl Fn(u64) + Send + Sync + use<> {
         let spinner = self.spinner.clone();
         move |bytes| {
@@ -170,7 +170,7 @@ impl Terminal {
         }
     }
 
-    /// Nothing goes on any more.
+    /// Clears the spinner.
     pub fn idle(&mut self) {
         if let Some(spinner) = &self.spinner {
             spinner.disable_steady_tick();

@@ -1,4 +1,4 @@
-//! Points in time for people.
+//! Formats timestamps in the operator's time zone.
 
 use crate::cluster::status::DataTime;
 use jiff::{Timestamp, Zoned};

@@ -1,11 +1,11 @@
-//! A task that takes long: since when, for whom it waits, and when it gives up.
+//! Reports a slow task: how long it has run, which hosts it waits for, and when it times out.
 
 use super::mebibytes;
 use crate::event::HostResult;
 use crate::transport::bytes_transferred;
 use std::time::{Duration, Instant};
 
-/// For so long nothing is said; after each time that something was, twice as long.
+/// How long a task runs before it is reported; the interval doubles after each report.
 const PATIENCE: Duration = Duration::from_secs(30);
 
 /// The task that goes on.

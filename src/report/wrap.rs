@@ -1,4 +1,4 @@
-//! Long lines on a terminal: broken between words. A command stays one that can be copied.
+//! Wraps long lines between words on a terminal, keeping commands valid for copying and pasting.
 
 /// Two blanks more than the line itself, for what goes on below it.
 const DEEPER: usize = 2;

@@ -1,4 +1,4 @@
-//! `rrecover backup create`: a snapshot of etcd and what its hosts are made of.
+//! `rrecover backup create`: saves an etcd snapshot with the control planes' files and binaries.
 
 use super::session;
 use super::store::{HEADING, Located, StoreArgs, lacks};
@@ -20,7 +20,7 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use std::sync::Arc;
 
-/// What `rrecover backup create` takes.
+/// The arguments of `rrecover backup create`.
 #[derive(Debug, Args)]
 pub(super) struct CreateArgs {
     /// What to back up.
@@ -48,7 +48,7 @@ pub(super) struct Writer<'a> {
 }
 
 impl CreateArgs {
-    /// Reads the keys and tries the store, so that what is mistyped is said before any host is contacted.
+    /// Reads the keys and tests the store, so that typos are reported before any host is contacted.
     pub(super) async fn writer(&self, screen: &Screen) -> Result<Writer<'_>, Failure> {
         let Located { place, cluster, settings } =
             self.store.locate(&self.target.sources.inventory)?;
@@ -97,7 +97,7 @@ impl Writer<'_> {
     }
 }
 
-/// Takes a backup. Exits with 4 or 2 when it lacks hosts that were off or failed.
+/// Takes a backup. Exits with 4 if hosts are missing from it because they were unreachable, or 2 if they failed.
 pub(super) async fn run(args: CreateArgs, screen: &Screen) -> Result<ExitCode, Failure> {
     let writer = args.writer(screen).await?;
     let (manifest, status) = writer.take(&mut session(&args.target)?, screen).await?;

@@ -1,4 +1,4 @@
-//! `rrecover backup diff`: what going back to a snapshot costs.
+//! `rrecover backup diff`: shows which objects a restore would bring back, lose or revert.
 
 use super::place::PlaceArgs;
 use super::source::StoredArgs;
@@ -11,18 +11,18 @@ use clap::Args;
 use serde_json::json;
 use std::collections::BTreeMap;
 
-/// What `rrecover backup diff` takes.
+/// The arguments of `rrecover backup diff`.
 #[derive(Debug, Args)]
 pub(super) struct DiffArgs {
-    /// A snapshot's file, a directory that `backup fetch` made, or the ID of a backup in the store [default: the newest
+    /// A snapshot file, a directory created by `backup fetch`, or the ID of a backup in the store [default: the newest
     /// complete backup].
     #[arg(value_name = "SNAPSHOT|BACKUP")]
     from: Option<String>,
     /// What to compare it with: `live`, the cluster as it is now, or another snapshot or backup.
     #[arg(long, value_name = "SNAPSHOT|BACKUP", default_value = "live")]
     against: String,
-    /// Also compare what the cluster makes by itself: events, leases, what its own controllers create, and the status of
-    /// every object.
+    /// Also compare what Kubernetes generates itself: events, leases, objects created by its controllers, and the
+    /// status of every object.
     #[arg(long)]
     all: bool,
     /// Output format.

@@ -1,4 +1,4 @@
-//! `rrecover backup fetch`: the parts of a backup as files, to restore from.
+//! `rrecover backup fetch`: downloads and decrypts a backup into files to restore from.
 
 use super::source::StoredArgs;
 use super::store::InventoryArg;
@@ -7,10 +7,10 @@ use crate::error::Failure;
 use clap::Args;
 use std::path::PathBuf;
 
-/// What `rrecover backup fetch` takes.
+/// The arguments of `rrecover backup fetch`.
 #[derive(Debug, Args)]
 pub(super) struct FetchArgs {
-    /// The backup's ID [default: the newest usable backup that these keys signed].
+    /// The backup's ID [default: the newest usable backup signed by a trusted key].
     id: Option<String>,
     /// A new directory for the files. It will contain every Secret of the cluster: delete it afterwards.
     #[arg(long, value_name = "DIRECTORY")]
@@ -21,7 +21,7 @@ pub(super) struct FetchArgs {
     stored: StoredArgs,
 }
 
-/// Opens every part into a file of its own, and names them.
+/// Decrypts each part into its own file, and returns a list of the files.
 pub(super) async fn run(args: &FetchArgs, screen: &Screen) -> Result<String, Failure> {
     let unlocked = args.stored.keys.unlock(&args.of.inventory, screen)?;
     unlocked.fetch(args.id.as_deref(), args.stored.at, &args.into, screen).await

@@ -1,4 +1,4 @@
-//! `rrecover backup follow`: records every change of etcd.
+//! `rrecover backup follow`: records every change in etcd.
 
 use super::create::{CreateArgs, wanted};
 use super::session;
@@ -17,13 +17,13 @@ use tokio::signal::unix::{Signal, SignalKind, signal};
 /// How often the metrics are written.
 const METRICS: Duration = Duration::from_secs(2);
 
-/// What `rrecover backup follow` takes.
+/// The arguments of `rrecover backup follow`.
 #[derive(Debug, Args)]
 pub(super) struct FollowArgs {
     /// Take a new backup when the newest one is this old, such as `30m` or `6h`.
     #[arg(long, value_name = "DURATION", default_value = "6h", value_parser = duration)]
     backup_every: Duration,
-    /// Take a new backup after so many mebibytes of changes.
+    /// Take a new backup after this many MiB of changes.
     #[arg(long, value_name = "MIB", default_value = "512")]
     backup_after: NonZeroU32,
     /// Keep Prometheus metrics in this file, for the node exporter's textfile collector.
@@ -48,7 +48,7 @@ fn listen(kind: SignalKind) -> Result<Signal, Failure> {
 /// Follows until SIGINT or SIGTERM.
 pub(super) async fn run(args: FollowArgs, screen: &Screen) -> Result<String, Failure> {
     if !args.create.tags.contains(&Tag::Etcd) {
-        let failure = Failure::new(Kind::Usage, "changes are replayed on a snapshot of etcd");
+        let failure = Failure::new(Kind::Usage, "replaying changes needs an etcd snapshot");
         return Err(failure.hint("add `etcd` to `--tags`"));
     }
     let writer = args.create.writer(screen).await?;
@@ -92,7 +92,7 @@ pub(super) async fn run(args: FollowArgs, screen: &Screen) -> Result<String, Fai
             tokio::select! {
                 _ = interrupt.recv() => break,
                 _ = terminate.recv() => break,
-                // Changes matter more than metrics, whose age an alert sees.
+                // A failed write must not stop the recording; an alert detects stale metrics.
                 () = tokio::time::sleep(METRICS) => drop(write_metrics()),
             }
         }

@@ -1,4 +1,4 @@
-//! `rrecover backup init`: keys, store and settings for the backups of one cluster.
+//! `rrecover backup init`: creates the keys, the store and the configuration for one cluster's backups.
 
 use super::store::{inventories, must_exist};
 use crate::backup::settings::{CLUSTER, RECIPIENTS, SIGN_WITH, SIGNERS, STORE};
@@ -15,7 +15,7 @@ use std::path::{Path, PathBuf, absolute};
 /// The file beside the keys from which the service reads the credentials of an object storage.
 const VARIABLES: &str = "store.env";
 
-/// What `rrecover backup init` takes.
+/// The arguments of `rrecover backup init`.
 #[derive(Debug, Args)]
 pub(super) struct InitArgs {
     /// Where backups are kept: a directory, which is created, or `s3://BUCKET/PATH`, `gs://BUCKET/PATH` or
@@ -25,10 +25,10 @@ pub(super) struct InitArgs {
     /// The cluster's name in the store [default: the name of the inventory's directory or file].
     #[arg(long, id = "new_cluster", value_name = "NAME")]
     cluster: Option<String>,
-    /// Write the private key that decrypts backups to this file [default: beside the signing key].
+    /// Write the private key that decrypts backups to this file [default: next to the signing key].
     #[arg(long, value_name = "FILE")]
     identity: Option<PathBuf>,
-    /// The inventory to write the settings beside.
+    /// The inventory; the backup configuration is written next to it.
     #[arg(short, long, value_name = "INVENTORY")]
     inventory: Vec<String>,
 }
@@ -39,13 +39,13 @@ pub(super) async fn run(args: &InitArgs) -> Result<String, Failure> {
     let inventories = inventories(&args.inventory);
     let found = inventories.iter().find_map(|one| Some((one, Settings::cluster_of(one)?)));
     let (inventory, name) = found.ok_or_else(|| {
-        refused("there is no inventory to write the settings beside")
+        refused("no inventory found; the backup configuration is written next to it")
             .hint("add `-i INVENTORY`, a file or a directory")
     })?;
     let (settings, cluster) =
         (Settings::of(&inventories)?.path, args.cluster.clone().unwrap_or(name));
     if settings.exists() {
-        return Err(refused(&format!("backups are set up already, in `{}`", settings.display()))
+        return Err(refused(&format!("backups are already set up, in `{}`", settings.display()))
             .hint("take one with `rrecover backup create`; to use another store, edit that file"));
     }
     let keys = keys_directory()?.join(&cluster);
@@ -81,7 +81,7 @@ pub(super) async fn run(args: &InitArgs) -> Result<String, Failure> {
         "The store `{place}` works. The cluster is `{cluster}` there.\n\n\
          {}\n  decrypts the backups: without it they are lost. Copy it to a safe place outside of the cluster.\n  Backups are taken without it, so you can then delete it here.\n\
          {sign_with}\n  signs them, and stays on this machine.\n\
-         {}\n  has the settings and the public keys. Keep it with the inventory.\n\n\
+         {}\n  contains the backup configuration and the public keys. Keep it with the inventory.\n\n\
          Take the first backup, and test it:\n  rrecover backup create -i {inventory}\n  rrecover backup verify -i {inventory} --identity {key}\n\
          To take one every six hours, and keep the newest 8, 14 daily and 8 weekly ones:\n{}  sudo systemctl link {unit}.service && sudo systemctl enable --now {unit}.timer\n\
          To lose at most ten seconds, also keep this running:\n  rrecover backup follow -i {inventory}",
@@ -108,7 +108,7 @@ fn check_paths(
     inventories: &[String],
 ) -> Result<(), Failure> {
     if !Store::accepts_name(cluster) {
-        return Err(refused(&format!("`{cluster}` cannot be the name of a cluster"))
+        return Err(refused(&format!("`{cluster}` is not a valid cluster name"))
             .hint("add `--cluster NAME`, without a slash or a leading dot"));
     }
     if let Some(path) = [identity, signing].into_iter().find(|path| path.exists()) {
@@ -137,7 +137,7 @@ fn must_be_outside(path: &Path, inventories: &[String]) -> Result<(), Failure> {
     .hint("choose a path outside of that directory"))
 }
 
-/// The store as the settings name it, once it has taken a write.
+/// Tests that the store accepts a write, and returns its location for the configuration file.
 async fn tried_store(args: &InitArgs, cluster: &str) -> Result<String, Failure> {
     let mut place = args.store.clone();
     if !place.contains("://") {
@@ -148,9 +148,9 @@ async fn tried_store(args: &InitArgs, cluster: &str) -> Result<String, Failure> 
     let store = Store::for_writing(&place, cluster).await?;
     store.try_out().await?;
     if args.cluster.is_none() && !store.backups().await?.is_empty() {
-        return Err(refused(&format!("the store has backups of a cluster `{cluster}` already"))
+        return Err(refused(&format!("the store already has backups of a cluster `{cluster}`"))
             .hint(
-                "name this cluster with `--cluster NAME`; the new keys do not open the old backups",
+                "name this cluster with `--cluster NAME`; the new keys cannot decrypt the old backups",
             ));
     }
     Ok(place)
@@ -186,7 +186,7 @@ fn keys_directory() -> Result<PathBuf, Failure> {
     let set = |name| std::env::var_os(name).map(PathBuf::from).filter(|path| path.is_absolute());
     let config = set("XDG_CONFIG_HOME").or_else(|| Some(set("HOME")?.join(".config")));
     let config = config
-        .ok_or_else(|| refused("neither XDG_CONFIG_HOME nor HOME says where keys are kept"))?;
+        .ok_or_else(|| refused("no key directory: set XDG_CONFIG_HOME or HOME to a full path"))?;
     Ok(config.join("rrecover/backup"))
 }
 
@@ -226,5 +226,5 @@ fn unwritable(path: &Path, error: &std::io::Error) -> Failure {
 }
 
 fn refused(message: &str) -> Failure {
-    Failure::new(Kind::Usage, message).hint("no key and no setting was written")
+    Failure::new(Kind::Usage, message).hint("no keys or configuration were written")
 }

@@ -1,4 +1,4 @@
-//! `rrecover backup list | show | prune`: the backups that are kept.
+//! `rrecover backup list | show | prune`: lists, shows and deletes the backups in the store.
 
 use super::complete;
 use super::store::{InventoryArg, SignerArgs, StoreArgs, named};
@@ -17,7 +17,7 @@ use std::collections::BTreeSet;
 use std::num::NonZeroUsize;
 use std::process::ExitCode;
 
-/// What `rrecover backup list` takes.
+/// The arguments of `rrecover backup list`.
 #[derive(Debug, Args)]
 pub(super) struct ListArgs {
     #[command(flatten)]
@@ -29,7 +29,7 @@ pub(super) struct ListArgs {
     output: OutputForm,
 }
 
-/// What `rrecover backup show` takes.
+/// The arguments of `rrecover backup show`.
 #[derive(Debug, Args)]
 pub(super) struct ShowArgs {
     /// The backup's ID [default: the newest usable backup].
@@ -40,7 +40,7 @@ pub(super) struct ShowArgs {
     store: StoreArgs,
 }
 
-/// What `rrecover backup prune` takes.
+/// The arguments of `rrecover backup prune`.
 #[derive(Debug, Args)]
 #[command(group(ArgGroup::new("kept").required(true).multiple(true)))]
 pub(super) struct PruneArgs {
@@ -50,7 +50,7 @@ pub(super) struct PruneArgs {
     store: StoreArgs,
     #[command(flatten)]
     signer: SignerArgs,
-    /// How many complete backups signed by these keys to keep; damaged and unfinished ones don't count.
+    /// How many complete backups signed by a trusted key to keep; damaged and unfinished ones don't count.
     #[arg(long, value_name = "N", group = "kept")]
     keep: Option<NonZeroUsize>,
     /// Also keep one backup of each of the last N days (UTC) that have one.
@@ -132,7 +132,7 @@ fn row(listed: &Listed<'_>) -> Vec<String> {
         Err(BackupError::NoManifest { .. }) => (
             "-".to_owned(),
             "-".to_owned(),
-            "not usable: it is still being taken, or was cut off".to_owned(),
+            "not usable: it is still being taken, or was interrupted".to_owned(),
         ),
         Err(error) => ("-".to_owned(), "-".to_owned(), format!("not usable: {error}")),
     };
@@ -158,10 +158,10 @@ pub(super) async fn prune(args: &PruneArgs, screen: &Screen) -> Result<String, F
     let (store, trusted) = (located.open(screen)?, located.trusted(&args.signer)?);
     let (pruned, segments) = prune_by(&store, Retention { last, daily, weekly }, &trusted).await?;
     for (id, reason) in &pruned.left {
-        screen.talk(&format!("backup {id} is not counted, and kept: {reason}"));
+        screen.talk(&format!("backup {id} is kept, but not counted: {reason}"));
     }
     let changes = (segments > 0)
-        .then(|| format!("deleted {segments} segments of changes that no backup is left for"));
+        .then(|| format!("deleted {segments} segments of changes that no remaining backup needs"));
     let removed: Vec<String> =
         pruned.removed.iter().map(|id| format!("deleted backup {id}")).chain(changes).collect();
     Ok(if removed.is_empty() {

@@ -1,4 +1,4 @@
-//! `rrecover backup log`: when objects were created, changed and deleted.
+//! `rrecover backup log`: shows when objects were created, changed and deleted.
 
 use super::source::KeyArgs;
 use super::store::InventoryArg;
@@ -9,7 +9,7 @@ use crate::error::{Failure, Kind};
 use clap::Args;
 use serde_json::json;
 
-/// What `rrecover backup log` takes.
+/// The arguments of `rrecover backup log`.
 #[derive(Debug, Args)]
 pub(super) struct LogArgs {
     /// Show only this namespace and what is in it.
@@ -74,7 +74,7 @@ pub(super) async fn run(args: &LogArgs, screen: &Screen) -> Result<String, Failu
     };
     unlocked.log().read(&selection, args.since.unwrap_or(0), show).await?;
     Ok(if human && !any {
-        "no change of such Kubernetes objects is recorded; other keys of etcd are not shown"
+        "no changes to matching Kubernetes objects are recorded; other etcd keys are not shown"
             .to_owned()
     } else {
         String::new()

@@ -1,4 +1,4 @@
-//! `rrecover backup`: what a dead control plane needs, off the cluster.
+//! `rrecover backup`: takes, verifies and reads the off-cluster backups that rebuild a lost control plane.
 
 mod create;
 mod diff;
@@ -28,7 +28,7 @@ use async_trait::async_trait;
 use clap::{Args, Subcommand};
 use std::process::ExitCode;
 
-/// What `rrecover backup` takes.
+/// The arguments of `rrecover backup`.
 #[derive(Debug, Args)]
 pub struct BackupArgs {
     #[command(subcommand)]
@@ -37,11 +37,11 @@ pub struct BackupArgs {
 
 #[derive(Debug, Subcommand)]
 enum BackupCommand {
-    /// Set up backups of a cluster: create the keys, try the store, and write the settings beside the inventory.
+    /// Set up backups of a cluster: create the keys, test the store, and write the configuration next to the inventory.
     Init(init::InitArgs),
     /// Take a backup; change nothing on the hosts.
     Create(Box<create::CreateArgs>),
-    /// Record every change of etcd until stopped, so that the cluster can be restored to any second.
+    /// Record every change in etcd until stopped, so that the cluster can be restored to any second.
     Follow(Box<follow::FollowArgs>),
     /// Show when objects were created, changed and deleted, from the recorded changes.
     Log(log::LogArgs),
@@ -53,9 +53,9 @@ enum BackupCommand {
     Open(Box<open::OpenArgs>),
     /// Show what a restore of a snapshot or backup would bring back, and what it would lose.
     Diff(Box<diff::DiffArgs>),
-    /// Put single objects or a namespace back into the live cluster; touch nothing else.
+    /// Restore individual objects or a namespace into the live cluster; change nothing else.
     RestoreObjects(Box<restore_objects::RestoreArgs>),
-    /// Verify that a backup would save the cluster: open it, count its objects, and measure how long that takes.
+    /// Verify that a backup can restore the cluster: open it, count its objects, and measure how long that takes.
     Rehearse(Box<rehearse::RehearseArgs>),
     /// List all backups, oldest first.
     List(kept::ListArgs),

@@ -1,4 +1,4 @@
-//! `rrecover backup open`: asks a snapshot what `kubectl` can ask a cluster.
+//! `rrecover backup open`: runs `kubectl` against a snapshot or backup.
 
 use super::place::PlaceArgs;
 use super::source::StoredArgs;
@@ -13,10 +13,10 @@ use std::process::ExitCode;
 use tokio::io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader};
 use tokio::sync::mpsc::channel;
 
-/// What `rrecover backup open` takes.
+/// The arguments of `rrecover backup open`.
 #[derive(Debug, Args)]
 pub(super) struct OpenArgs {
-    /// A snapshot's file, a directory that `backup fetch` made, or the ID of a backup in the store [default: the newest
+    /// A snapshot file, a directory created by `backup fetch`, or the ID of a backup in the store [default: the newest
     /// complete backup].
     #[arg(value_name = "SNAPSHOT|BACKUP")]
     from: Option<String>,
@@ -32,7 +32,7 @@ pub(super) struct OpenArgs {
     place: PlaceArgs,
 }
 
-/// Runs the command beside the twin, and exits as it does.
+/// Runs the command against the sandbox API server, and returns the command's exit code.
 pub(super) async fn run(args: OpenArgs, screen: &Screen) -> Result<ExitCode, Failure> {
     let source = args
         .stored
@@ -65,7 +65,7 @@ async fn pass_on(twin: &Twin, command: &str) -> Result<u8, Failure> {
         Ok::<_, std::io::Error>(())
     };
     let run = twin.run(command, Input::Empty, Sink::Pieces(sender));
-    // Who closed the pipe has seen enough.
+    // A closed stdout pipe is not an error.
     let (output, _) = tokio::join!(run, print);
     let output = output?;
     said(&output.stderr);
@@ -79,7 +79,7 @@ async fn shell(twin: &Twin) -> Result<u8, Failure> {
     let mut code = 0;
     loop {
         said(prompt.as_bytes());
-        // What cannot be read is the end.
+        // A read error counts as the end of input.
         match lines.next_line().await.ok().flatten().as_deref().map(str::trim) {
             None | Some("exit") => return Ok(code),
             Some("") => {}
@@ -88,7 +88,7 @@ async fn shell(twin: &Twin) -> Result<u8, Failure> {
     }
 }
 
-/// Writes to stderr as it is; if nobody hears it, nothing can be said of that either.
+/// Writes to stderr, ignoring errors: there is nowhere to report them.
 fn said(text: &[u8]) {
     let _ = Log.write_all(text);
 }

@@ -1,4 +1,4 @@
-//! `--on`: the control plane that opens a snapshot or a backup.
+//! `--on`: selects the control plane on which a snapshot or backup is opened.
 
 use super::session;
 use crate::backup::{ControlPlane, Host};
@@ -7,13 +7,13 @@ use crate::cluster::groups::CONTROL_PLANE;
 use crate::error::{Failure, Kind};
 use clap::Args;
 
-/// Why there is no place, in a cluster without Kubernetes.
+/// The error for a cluster without Kubernetes.
 pub(super) const NO_CONTROL_PLANE: &str = "the inventory has no control plane";
 
-/// The control plane that runs the twin.
+/// The control plane that runs the sandbox API server.
 #[derive(Debug, Clone, Args)]
 pub(super) struct PlaceArgs {
-    /// Open it on this control plane [default: the first one that answers].
+    /// Open the snapshot or backup on this control plane [default: the first one that answers].
     #[arg(long, value_name = "HOST")]
     on: Option<String>,
     #[command(flatten)]

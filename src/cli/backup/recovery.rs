@@ -1,4 +1,4 @@
-//! A recovery whose files have to be unpacked first: a backup in the store (`-e backup=ID`, `-e backup=latest`, or
+//! Unpacks the input of a recovery before it runs: a backup from the store (`-e backup=ID`, `-e backup=latest`, or
 //! `--at`), or a zipped snapshot.
 
 use super::source::StoredArgs;
@@ -176,7 +176,7 @@ impl Fetched {
         }
         // A resumed run needs the very same files, and `latest` may be another backup by then.
         if std::env::var_os(RESUMES).is_none() || opened(&into).is_err() {
-            // What is wrong with either is said by the fetch.
+            // If either call fails, the fetch reports the problem.
             let _ = (std::fs::create_dir_all(&parent), std::fs::remove_dir_all(&into));
             fetch(&into).await?;
         }

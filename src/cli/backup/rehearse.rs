@@ -1,4 +1,4 @@
-//! `rrecover backup rehearse`: the proof that a backup would save the cluster, for a timer and its alerts.
+//! `rrecover backup rehearse`: verifies that a backup can restore the cluster, and writes the result for alerting.
 
 use super::place::{NO_CONTROL_PLANE, PlaceArgs};
 use super::source::StoredArgs;
@@ -11,15 +11,15 @@ use clap::Args;
 use std::path::PathBuf;
 use std::process::ExitCode;
 
-/// What `rrecover backup rehearse` takes.
+/// The arguments of `rrecover backup rehearse`.
 #[derive(Debug, Args)]
 pub(super) struct RehearseArgs {
-    /// The backup's ID [default: the newest usable backup that these keys signed].
+    /// The backup's ID [default: the newest usable backup signed by a trusted key].
     id: Option<String>,
     /// Write the result to this file as JSON.
     #[arg(long, value_name = "FILE")]
     report: Option<PathBuf>,
-    /// Write the result to this file for Prometheus, as its node exporter reads it: `….prom`.
+    /// Write the result as Prometheus metrics to this `….prom` file, for the node exporter's textfile collector.
     #[arg(long, value_name = "FILE")]
     metrics: Option<PathBuf>,
     #[command(flatten)]

@@ -1,4 +1,4 @@
-//! `rrecover backup restore-objects`: one namespace, or one object, back into the living cluster.
+//! `rrecover backup restore-objects`: restores a namespace or individual objects into the live cluster.
 
 use super::place::PlaceArgs;
 use super::source::StoredArgs;
@@ -8,12 +8,12 @@ use crate::error::Failure;
 use clap::{ArgGroup, Args};
 use std::time::Duration;
 
-/// What `rrecover backup restore-objects` takes.
+/// The arguments of `rrecover backup restore-objects`.
 #[derive(Debug, Args)]
 #[expect(clippy::struct_excessive_bools, reason = "each is a switch of the command line")]
 #[command(group(ArgGroup::new("chosen").required(true).multiple(true)))]
 pub(super) struct RestoreArgs {
-    /// A snapshot's file, a directory that `backup fetch` made, or the ID of a backup in the store [default: the newest
+    /// A snapshot file, a directory created by `backup fetch`, or the ID of a backup in the store [default: the newest
     /// complete backup].
     #[arg(value_name = "SNAPSHOT|BACKUP")]
     from: Option<String>,
@@ -32,16 +32,16 @@ pub(super) struct RestoreArgs {
     /// Restore the namespace under another name, next to the original.
     #[arg(long, value_name = "NAME", requires = "namespace")]
     rename_namespace: Option<String>,
-    /// Restore them as they were just before they, or their namespace, were last deleted; needs `backup follow`.
+    /// Restore objects as they were just before they, or their namespace, were last deleted; needs `backup follow`.
     #[arg(long, conflicts_with = "at")]
     before_deletion: bool,
-    /// Search for the deletion only from this time on, which has to be before it began.
+    /// Search for the deletion only from this time on, which must be before the deletion started.
     #[arg(long, value_name = "TIME", value_parser = super::log::time, requires = "before_deletion")]
     since: Option<i64>,
-    /// Wait so long for claims to be bound and workloads to be ready; 0 does not check them.
+    /// Wait this long for volume claims to be bound and workloads to be ready; 0 skips the check.
     #[arg(long, value_name = "SECONDS", default_value = "300")]
     wait: u32,
-    /// Also set fields that others have changed and manage since.
+    /// Also overwrite fields that another field manager has changed and now owns.
     #[arg(long)]
     force_conflicts: bool,
     /// Restore without being asked.

@@ -1,4 +1,4 @@
-//! What is opened: a snapshot, a backup, or a recorded moment, wherever it is.
+//! Resolves a command's input to a snapshot file, a backup, or a recorded point in time.
 
 use super::store::{HEADING, SignerArgs, StoreArgs, backup, named};
 use crate::backup::{
@@ -16,17 +16,17 @@ pub(super) struct KeyArgs {
     pub(super) store: StoreArgs,
     #[command(flatten)]
     pub(super) signer: SignerArgs,
-    /// Decrypt with this private key file of `age`.
+    /// Decrypt with this `age` private key file.
     #[arg(long, value_name = "FILE", help_heading = HEADING)]
     pub(super) identity: Option<PathBuf>,
 }
 
-/// The same with a moment.
+/// The store, its keys, and an optional point in time.
 #[derive(Debug, Clone, Args)]
 pub struct StoredArgs {
     #[command(flatten)]
     pub(super) keys: KeyArgs,
-    /// The cluster as it was at this time or etcd revision, from the changes that `backup follow` has recorded:
+    /// Use the cluster's state at this time or etcd revision, from the changes that `backup follow` has recorded:
     /// `2026-03-01T14:05:00Z`, `2026-03-01 15:05` in local time, `48113`, or `latest`.
     #[arg(long, value_name = "TIME|REVISION", help_heading = HEADING)]
     pub(super) at: Option<Point>,
@@ -94,7 +94,7 @@ impl Unlocked {
 }
 
 impl StoredArgs {
-    /// Finds out what `from` means. What is mistyped or damaged is said before any host is contacted.
+    /// Resolves `from` to a source. Typos and damaged files are reported before any host is contacted.
     pub(super) async fn source(
         &self,
         from: Option<&str>,
@@ -104,9 +104,9 @@ impl StoredArgs {
         match from.map(Path::new).filter(|path| path.exists()) {
             Some(path) if self.at.is_some() => Err(Failure::new(
                 Kind::Usage,
-                format!("`{}` has no recorded changes: only a store has", path.display()),
+                format!("`--at` needs a backup store, not the path `{}`", path.display()),
             )
-            .hint("leave it out, or name a backup by its ID")),
+            .hint("omit the path, or name a backup by its ID")),
             Some(path) if path.is_dir() => Ok(Source::Fetched(opened(path)?)),
             Some(path) => {
                 let message = match inspect(path).await {
@@ -131,7 +131,7 @@ impl StoredArgs {
     ) -> Result<Source, Failure> {
         if let Some(id) = named(id).filter(|_| self.keys.store.locate(inventory).is_err()) {
             return Err(Failure::new(Kind::Usage, format!("there is no file `{id}`")).hint(
-                "name a snapshot's file; or for a backup, give `--store PLACE --cluster NAME`",
+                "give the path of a snapshot file or, for a backup, `--store PLACE --cluster NAME`",
             ));
         }
         let unlocked = self.keys.unlock(inventory, screen)?;

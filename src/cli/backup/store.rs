@@ -1,4 +1,4 @@
-//! Which store, and whose keys: from the options, the environment, or the settings beside the inventory.
+//! Finds the backup store and the trusted keys in the options, the environment, or the backup configuration.
 
 use crate::backup::settings::{CLUSTER, SIGNERS, STORE};
 use crate::backup::{Backup, BackupError, Settings, Store, Trusted, newest};
@@ -15,7 +15,7 @@ pub(super) const HEADING: &str = "Backup store";
 #[derive(Debug, Clone, Args)]
 pub(super) struct StoreArgs {
     /// Where backups are kept: a directory, or `s3://BUCKET/PATH`, `gs://BUCKET/PATH` or `az://CONTAINER/PATH` with the storage's
-    /// usual `AWS_…`, `GOOGLE_…` or `AZURE_…` variables in the environment [default: as `backup init` has set it].
+    /// usual `AWS_…`, `GOOGLE_…` or `AZURE_…` variables in the environment [default: as set by `backup init`].
     #[arg(long, value_name = "PLACE", env = STORE, help_heading = HEADING)]
     store: Option<String>,
     /// The cluster's name in the store.
@@ -23,7 +23,7 @@ pub(super) struct StoreArgs {
     cluster: Option<String>,
 }
 
-/// Whose backups count.
+/// The keys whose signatures are trusted.
 #[derive(Debug, Clone, Args)]
 pub(super) struct SignerArgs {
     /// File with the public keys whose signatures are accepted, one per line, as in `id_ed25519.pub`.
@@ -34,7 +34,7 @@ pub(super) struct SignerArgs {
 /// `-i` of a command that contacts no host.
 #[derive(Debug, Args)]
 pub(super) struct InventoryArg {
-    /// The inventory beside which `backup init` has written the settings.
+    /// The inventory that was given to `backup init`; the backup configuration is next to it.
     #[arg(short, long, value_name = "INVENTORY")]
     pub(super) inventory: Vec<String>,
 }
@@ -93,13 +93,13 @@ impl Located {
             (Some(file), _) => Trusted::read(file)?,
             (None, Some(keys)) => Trusted::parse(&keys.replace(',', "\n"), &self.settings.path)?,
             (None, None) => {
-                return Err(lacks("the key that has to have signed backups", "`--signer FILE`"));
+                return Err(lacks("the key that verifies backup signatures", "`--signer FILE`"));
             }
         })
     }
 }
 
-/// The backup with this ID, if one of the keys has signed it; without one, or for `latest`, their newest whole one.
+/// Returns the backup `id` if a trusted key signed it; without an ID or for `latest`, the newest usable one.
 pub(super) async fn backup<'a>(
     store: &'a Store,
     trusted: &Trusted,

@@ -14,12 +14,12 @@ use std::path::PathBuf;
 use std::process::ExitCode;
 use std::sync::Arc;
 
-/// What `rrecover backup verify` takes.
+/// The arguments of `rrecover backup verify`.
 #[derive(Debug, Args)]
 pub(super) struct VerifyArgs {
-    /// The backup's ID [default: the newest usable backup that these keys signed].
+    /// The backup's ID [default: the newest usable backup signed by a trusted key].
     id: Option<String>,
-    /// Decrypt with this private key file of `age`; without it, only the stored files are checked.
+    /// Decrypt with this `age` private key file; without it, only the stored files are checked.
     #[arg(long, value_name = "FILE")]
     identity: Option<PathBuf>,
     /// Test the restore on this host of the inventory [default: this machine if it has etcd, else an etcd host].
@@ -33,7 +33,7 @@ pub(super) struct VerifyArgs {
     target: TargetOptions,
 }
 
-/// Proves a backup as far as the keys that are given allow. Exits with 6 if it is incomplete.
+/// Verifies a backup as far as the keys that are given allow. Exits with 6 if it is incomplete.
 pub(super) async fn run(args: VerifyArgs, screen: &Screen) -> Result<ExitCode, Failure> {
     let located = args.store.locate(&args.target.sources.inventory)?;
     let store = located.open(screen)?;

@@ -1,4 +1,4 @@
-//! Completion for bash, zsh and fish.
+//! Completes command lines in bash, zsh and fish.
 //!
 //! The scripts only pass the command line to the binary, which knows what static scripts cannot: hosts, runs, and the
 //! variables of the playbook that was typed. If it prints no candidate, the shell completes file names.

@@ -1,4 +1,4 @@
-//! The values that an argument can take. Nothing here contacts a host, asks a question or runs a program.
+//! Lists the values that an argument can take, without contacting a host, prompting or running a program.
 
 use super::{Candidate, Position, behind};
 use crate::cli::configuration::Configuration;

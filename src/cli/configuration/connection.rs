@@ -1,4 +1,4 @@
-//! How hosts are reached where neither their variables nor the command line say it.
+//! Resolves the connection options that apply where a host's variables do not set them.
 
 use super::Configuration;
 use crate::cli::options::{BecomeMethod, HostKeys, TargetOptions, ask};
@@ -9,7 +9,7 @@ use serde_json::{Map, Value};
 use std::path::Path;
 use std::time::Duration;
 
-/// How many hosts at a time, unless it is said.
+/// The default number of hosts to work on at a time.
 const FORKS: usize = 50;
 
 /// Settings that are a host's variable as well.
@@ -21,8 +21,8 @@ const VARIABLES: [(&str, &str, &str); 4] = [
 ];
 
 impl Configuration {
-    /// The command line, else what is configured, else what holds anyway. Asks for the passwords
-    /// that are to be asked for.
+    /// Takes each option from the command line, else the configuration, else its default. Prompts for
+    /// passwords where that is requested.
     pub fn defaults(&self, options: &TargetOptions) -> Result<Defaults, Failure> {
         let environment = Defaults::of_environment();
         let escalation = "privilege_escalation";
@@ -73,7 +73,7 @@ impl Configuration {
         set.collect()
     }
 
-    /// Without a word of ours `ssh_config` says.
+    /// Returns the host key policy; `None` leaves it to `ssh_config`.
     fn host_keys(&self, given: Option<HostKeys>) -> Result<Option<HostKeyPolicy>, Problem> {
         let checked = self.truth("defaults", "host_key_checking")?;
         Ok(match (given, checked) {

@@ -1,4 +1,4 @@
-//! Finding `ansible.cfg`, and reading it as Python's `configparser` does.
+//! Finds `ansible.cfg`, and parses it as Python's `configparser` does.
 
 use crate::error::{Location, Problem, Problems};
 use rustix::fs::Mode;
@@ -13,8 +13,7 @@ pub(super) struct Entry {
     pub(super) location: Location,
 }
 
-/// The `ansible.cfg` that counts, and the one that is left out because anybody could have put it
-/// there.
+/// The `ansible.cfg` in effect, and the one that is ignored because its directory is world-writable.
 #[derive(Debug, Default, PartialEq)]
 pub(super) struct Found {
     pub(super) file: Option<PathBuf>,
@@ -88,7 +87,7 @@ pub(super) fn parse(file: &str, text: &str) -> (Vec<Entry>, Problems) {
     (entries, problems)
 }
 
-/// A line without what stands behind `#` at its front or behind a `;` after a blank.
+/// Strips a comment: a line that starts with `#` or `;`, or the text from a `;` that follows whitespace.
 fn without_comment(line: &str) -> &str {
     let body = line.trim();
     if body.starts_with(['#', ';']) {

@@ -1,4 +1,4 @@
-//! Which inventory is meant when none is named, what of it is left out, and what opens it.
+//! Resolves the default inventory, the files that it ignores, and its vault passwords.
 
 use super::Configuration;
 use crate::cli::secret::ask_secret;
@@ -95,7 +95,7 @@ impl Configuration {
         let here = Path::new("");
         identities.extend(args.vault_id.iter().map(|text| self.identity(text, here)));
         identities.extend(args.vault_password_file.iter().cloned().map(Identity::file));
-        // What is configured for every run may be with somebody else tonight.
+        // The configured file may be missing on this machine; that matters only if a secret needs it.
         let configured = self.path("defaults", "vault_password_file").map(Identity::file);
         identities.extend(configured.map(Identity::optional));
         if args.ask_vault_pass {

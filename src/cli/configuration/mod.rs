@@ -1,7 +1,7 @@
-//! `ansible.cfg` and the `ANSIBLE_*` environment: what the operator has set already.
+//! Reads the operator's `ansible.cfg` and `ANSIBLE_*` environment variables.
 //!
-//! Where the command line says nothing, these say it, as for Ansible. A setting that would change
-//! what is done and is not supported is refused; see `docs/reference/configuration.md`.
+//! As in Ansible, they apply where the command line sets nothing. An unsupported setting that would
+//! change behaviour is refused; see `docs/reference/configuration.md`.
 
 mod connection;
 mod file;
@@ -69,7 +69,7 @@ impl Configuration {
         refused.or(configuration)
     }
 
-    /// The same for who only looks: [`Self::refused`] has the mistakes.
+    /// Like [`Self::of_process`], but never fails: [`Self::refused`] returns the errors. For read-only commands.
     pub fn what_can_be_read() -> Self {
         let directory = std::env::current_dir().unwrap_or_default();
         Self::load(&|name| std::env::var(name).ok(), &directory)

@@ -1,9 +1,9 @@
-//! Every setting of Ansible that we know, and what it means here.
+//! Lists the Ansible settings that rrecover supports or refuses.
 //!
 //! The list is `ansible/config/base.yml` of ansible-core 2.19 and the options of its `ssh` and `sudo`
-//! plugins. A key that Ansible does not know either says nothing, there as here.
+//! plugins. Unknown keys are ignored, as in Ansible.
 
-/// A setting: its places in `ansible.cfg` and its environment variables; these win over those.
+/// A setting: its keys in `ansible.cfg`, and its environment variables, which take precedence.
 #[derive(Debug)]
 pub(super) struct Setting {
     /// Section and key; of several the last one that is set wins.
@@ -18,8 +18,8 @@ pub(super) struct Setting {
 pub(super) enum Meaning {
     /// The same as in Ansible.
     Works,
-    /// Refused, because it would change what is done, unless it says what is done anyway: one of
-    /// these words, or in the first place `""` for nothing. The text is the way out.
+    /// Refused because it would change behaviour, unless its value is one of those listed, which match
+    /// rrecover's behaviour (`""` is an empty value). The string is the hint.
     Refused(&'static [&'static str], &'static str),
 }
 
@@ -82,7 +82,7 @@ pub(super) const SETTINGS: &[Setting] = &[
     works(&[("ssh_connection", "ssh_args")], &["ANSIBLE_SSH_ARGS"]),
     works(&[("ssh_connection", "ssh_common_args")], &["ANSIBLE_SSH_COMMON_ARGS"]),
     works(&[("ssh_connection", "ssh_extra_args")], &["ANSIBLE_SSH_EXTRA_ARGS"]),
-    // Whose variables win.
+    // Variable precedence.
     refused(
         &[("defaults", "hash_behaviour")],
         &["ANSIBLE_HASH_BEHAVIOUR"],

@@ -62,7 +62,7 @@ pub(super) async fn write(
 }
 
 fn failed(error: impl Display) -> Failure {
-    Failure::new(Kind::Usage, format!("cannot make the bundle: {error}"))
+    Failure::new(Kind::Usage, format!("cannot create the bundle: {error}"))
 }
 
 /// The services of a host, each with the script that prints the end of its log.

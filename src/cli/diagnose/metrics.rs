@@ -1,4 +1,4 @@
-//! `rrecover diagnose --metrics`.
+//! `rrecover diagnose --metrics`: writes the diagnosis as Prometheus metrics.
 
 use super::Diagnosed;
 use crate::cli::files;
@@ -78,7 +78,7 @@ impl MetricsArgs {
     }
 
     async fn newest_backup(&self, store: &str) -> Result<SeenBackup, String> {
-        let cluster = self.cluster.as_deref().ok_or("the store needs the name of the cluster")?;
+        let cluster = self.cluster.as_deref().ok_or("the backup store needs `--cluster NAME`")?;
         let newest = tokio::time::timeout(STORE_DEADLINE, newest_backup_in(store, cluster)).await;
         let late = |_| format!("the store did not answer in {} s", STORE_DEADLINE.as_secs());
         newest.map_err(late)?.map_err(|error| error.to_string())

@@ -1,4 +1,4 @@
-//! `rrecover diagnose`: probe and evaluate; strictly read-only.
+//! `rrecover diagnose`: probes the hosts and evaluates the cluster, without changing anything.
 
 mod bundle;
 mod metrics;
@@ -23,7 +23,7 @@ use serde_json::{Value, json};
 use std::path::PathBuf;
 use std::process::ExitCode;
 
-/// What `rrecover diagnose` takes.
+/// The arguments of `rrecover diagnose`.
 #[derive(Debug, Args)]
 pub struct DiagnoseArgs {
     /// First show how each host is set up, and which file sets each value of etcd's configuration.

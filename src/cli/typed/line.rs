@@ -1,4 +1,4 @@
-//! A command line taken apart, to be put together with another one.
+//! Parses a command line into its arguments, and merges it with another one.
 
 use crate::journal::clean_arguments;
 use crate::transport::quote;
@@ -32,11 +32,11 @@ const REACH: [&str; 21] = [
 ];
 const EXTRA_VARS: &str = "extra_vars";
 
-/// Variables that say what one playbook is to do: another one is not told.
+/// Variables that apply to one playbook only, and are not passed on to another.
 const OF_ONE_PLAYBOOK: [&str; 6] =
     ["node", "backup", "etcd_snapshot", "etcd_snapshot_sha256", "reset_nodes", "node_bootstrap"];
 
-/// What the operator says of this moment: a command for later is not told, because a host that was gone may be
+/// Statements that hold only for now, and are not passed on to a later command: a host that was gone may be
 /// back, and a member that was healthy may have to stay.
 const OF_THIS_MOMENT: [&str; 4] =
     ["rr_fence_confirmed", "rr_may_lack_writes", "skip_confirmation", "trust_declared"];

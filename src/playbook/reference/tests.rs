@@ -1,4 +1,4 @@
-//! The declaration is compared with what playbooks, their templates and the decision really read.
+//! Tests that `variables.yml` matches the variables that playbooks, templates and the decision read.
 
 use super::*;
 use crate::playbook::{TEMPLATES, built_in_texts};
