@@ -51,7 +51,7 @@ pub(super) async fn run(args: &VerifyArgs, runs: &Runs) -> Result<String, Failur
     if let Some((host, found)) = known.iter().find(|(_, known)| !has(&hashes, known)) {
         let what = format!("`{host}` has a different hash for record {}", found.record);
         let cut =
-            format!("`{host}` expects {} records, but there are {}", found.record, hashes.len());
+            format!("`{host}` knows of {} records, but there are {}", found.record, hashes.len());
         return Err(changed(&run, if found.record > hashes.len() as u64 { &cut } else { &what }));
     }
     let silent = silent.iter().fold(String::new(), |text, why| text + "\nnot compared: " + why);
