@@ -1,6 +1,6 @@
-//! What happens in a run, as data: reporters show it, the journal keeps it.
+//! Defines the events of a run, which reporters display and the journal records.
 //!
-//! `--output json` prints one object a line; the key `event` says its kind.
+//! `--output json` prints one object per line; the key `event` gives its type.
 
 use indexmap::IndexMap;
 use serde::{Deserialize, Serialize};

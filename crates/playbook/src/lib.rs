@@ -1,4 +1,4 @@
-//! Playbooks, inventories, vaults and templates as Ansible has them, run over SSH on hosts that need only `sh`.
+//! Runs Ansible playbooks, with inventories, vaults and templates, over SSH on hosts that need only `sh`.
 //!
 //! ```text
 //! exec -> plan, modules, template, event, journal      plan -> inventory, playbook, template, modules
@@ -6,8 +6,8 @@
 //! playbook, inventory, template -> yaml, vault         inventory, vault -> program
 //! ```
 //!
-//! What is beyond Ansible is handed in: modules and built-in playbooks by a [`playbook::Catalog`], what was
-//! decided as the variable `cluster` of a [`plan::PlanInput`], and edits of an inventory as [`inventory::ToSteps`].
+//! The caller supplies all extensions to Ansible: modules and built-in playbooks in a [`playbook::Catalog`], the
+//! decision as the variable `cluster` of a [`plan::PlanInput`], and inventory edits as [`inventory::ToSteps`].
 
 pub mod event;
 pub mod exec;

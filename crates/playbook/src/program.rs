@@ -1,4 +1,4 @@
-//! The operator's own programs that print what we read: inventory scripts, password scripts.
+//! Runs the operator's inventory scripts and password scripts, and captures their output.
 
 use std::io::{self, Read};
 use std::process::{Child, Command, Stdio};

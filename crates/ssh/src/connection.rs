@@ -1,4 +1,4 @@
-//! The seam between what is to be done on a host and how the host is reached.
+//! Defines the connection interface, which separates the commands for a host from how the host is reached.
 
 use super::TransportError;
 use crate::redact::Secret;

@@ -1,4 +1,4 @@
-//! Why a host could not be reached, or a command's outcome is not known.
+//! Defines transport errors: a host could not be reached, or a command's outcome is unknown.
 
 use std::time::Duration;
 

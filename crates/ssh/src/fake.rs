@@ -1,7 +1,7 @@
-//! A host that exists in tests only: answers by what a script contains, remembers what was sent.
+//! Provides a fake host for tests, which answers based on a script's content and records what was sent.
 //!
-//! Public, and not behind `cfg(test)`, because integration tests and the tests of other modules
-//! script hosts with it; it reaches nothing and holds no secrets of its own.
+//! It is public, and not behind `cfg(test)`, because integration tests and the tests of other modules use it. It makes
+//! no connections and holds no secrets of its own.
 //!
 //! ```
 //! # use rrecover_ssh::{Command, Connection, fake::FakeConnection};

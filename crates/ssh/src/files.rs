@@ -1,9 +1,8 @@
-//! Files to, from and between hosts: streamed, temporary beside the target, synced, renamed.
+//! Transfers files to, from and between hosts: streams to a temporary file next to the target, syncs and renames.
 //!
-//! Nothing but a POSIX shell and coreutils (or busybox) is needed on the host, not even sftp. The
-//! digest of what is sent is taken before it is sent, so that one command can write, compare and
-//! rename: what does not arrive whole never gets the target's name. A target that is a symbolic
-//! link is replaced, not followed. Extended attributes are not carried over; under SELinux the file gets
+//! The host needs only a POSIX shell and coreutils (or busybox), not even sftp. The digest is computed before sending,
+//! so that one command can write, compare and rename, and an incomplete file never gets the target's name. A target
+//! that is a symbolic link is replaced, not followed. Extended attributes are not copied; under SELinux the file gets
 //! the label that the policy has for its path.
 
 use super::{Command, Connection, Input, Output, RunAs, Sink, TransportError, quote};

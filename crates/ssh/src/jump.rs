@@ -1,4 +1,4 @@
-//! Bastions by name, as `-J` and `ProxyJump` list them.
+//! Parses lists of bastions in the format of `-J` and `ProxyJump`.
 
 use crate::error::Problem;
 

@@ -1,4 +1,4 @@
-//! This machine as a host (`ansible_connection: local`).
+//! Runs commands on this machine, for `ansible_connection: local`.
 
 use super::run_as::{LoginShell, Step, Talk, prepare};
 use super::streams::{Collected, Source};

@@ -1,4 +1,4 @@
-//! OpenSSH's patterns: `*`, `?` and, in lists, `!`.
+//! Matches OpenSSH's patterns: `*`, `?` and, in lists, `!`.
 
 /// Whether `pattern` is `text`; brackets stand for themselves, as in `[host]:port`.
 pub(super) fn matches(pattern: &str, text: &str) -> bool {

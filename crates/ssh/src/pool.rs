@@ -1,4 +1,4 @@
-//! The connections of a run: one a host, one a bastion, made when first wanted.
+//! Pools the connections of a run: one per host and one per bastion, each opened on first use.
 
 use super::local::LocalConnection;
 use super::settings::{Endpoint, Route, Target};

@@ -1,4 +1,4 @@
-//! Secrets: held so that they cannot be printed, and struck out of text that leaves the process.
+//! Wraps secrets so that they cannot be printed, and redacts them from text that leaves the process.
 
 use serde_json::Value;
 use std::fmt;

@@ -1,4 +1,4 @@
-//! What a command reads and writes, on our side: bytes or local files, in constant memory.
+//! Handles the local end of a command's input and output: bytes or local files, in constant memory.
 
 use super::{Input, Sink, TransportError};
 use bytes::{Bytes, BytesMut};

@@ -1,7 +1,7 @@
-//! The text of files that people write, whatever their editor made of it.
+//! Decodes hand-edited text files, whichever encoding and line endings the editor used.
 //!
-//! Notepad puts a byte-order mark in front, or writes UTF-16, which it calls "Unicode"; some programs end
-//! lines with a carriage return alone. None of that can be seen on a screen, so none of it may count.
+//! Notepad adds a byte-order mark or writes UTF-16, which it calls "Unicode", and some editors end lines with only a
+//! carriage return. These differences are invisible on screen, so they must not affect the result.
 
 use crate::error::{Location, Problem};
 

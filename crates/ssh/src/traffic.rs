@@ -1,4 +1,4 @@
-//! How many bytes the commands of this process have sent and received over SSH, for progress displays.
+//! Counts the bytes that this process's commands have sent and received over SSH, for progress displays.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 

@@ -1,4 +1,4 @@
-//! One item of a task on one host: prepared, tried until it is as wanted, judged.
+//! Runs one loop item of a task on one host: prepares it, retries it as needed and evaluates the result.
 
 use super::background::Background;
 use super::cancel::Level;

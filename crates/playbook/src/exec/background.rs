@@ -1,8 +1,8 @@
-//! `async`: a command that goes on by itself on its host.
+//! Implements `async`, which runs a command in the background on its host.
 //!
-//! The command is started in a session of its own, with what it reads and writes in a directory of
-//! `~/.ansible_async`, so that it outlives the connection. `poll` looks at it until it ended; with
-//! `poll: 0` the task ends at once, and `async_status` looks later.
+//! The command starts in its own session, with its input and output in a directory under `~/.ansible_async`, so that it
+//! outlives the connection. `poll` checks it until it exits; with `poll: 0` the task returns immediately, and
+//! `async_status` checks it later.
 
 use crate::modules::{Outcome, job_dir};
 use crate::transport::{BoxStream, Command, Connection, Output, RunAs, TransportError, quote};

@@ -1,8 +1,8 @@
-//! A play on a batch of hosts: sections, blocks, roles, and the way of each host through them.
+//! Runs the sections, blocks and roles of a play on one batch of hosts.
 //!
-//! Steps are walked as a tree with the set of hosts that are there. A task ends on all of them
-//! before the next one begins. Hosts that fail fall out of the set; the block around takes them to
-//! its `rescue`, else they fall further. In a free play each host walks alone.
+//! Steps are walked as a tree with the set of active hosts. A task finishes on all of them before the next one starts.
+//! A host that fails leaves the set and goes to the `rescue` of the nearest enclosing block that has one. With the
+//! `free` strategy, each host proceeds independently.
 
 use super::keywords::boolean;
 use super::state::{BatchState, RoleState, Run, locked, once_each};

@@ -1,4 +1,4 @@
-//! Stopping a run from outside, in two steps.
+//! Lets the caller cancel a run, in two stages.
 
 use tokio::sync::watch;
 

@@ -1,4 +1,4 @@
-//! `meta`: what concerns the run itself.
+//! Executes `meta` actions, which control the run itself.
 
 use super::batch::{Batch, Left, Nesting};
 use super::keywords::all_hold;

@@ -1,4 +1,4 @@
-//! `add_host` and `group_by`: what a task adds to the inventory of this run.
+//! Applies the results of `add_host` and `group_by` to the inventory of this run.
 
 use super::services::Services;
 use super::variables::NewHost;

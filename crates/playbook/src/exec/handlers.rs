@@ -1,4 +1,4 @@
-//! Handlers: who is notified by what, and when they run.
+//! Tracks which handlers were notified, and runs them.
 
 use super::batch::{Batch, Left, Nesting};
 use super::result::End;

@@ -1,4 +1,4 @@
-//! What a task needs to know of its host and its play.
+//! Holds the information that a task needs about its host and its play.
 
 use super::keywords::Keyed;
 use super::services::{Options, Services};

@@ -1,7 +1,7 @@
-//! `include_tasks` and `include_role`, while the run goes on.
+//! Executes `include_tasks` and `include_role` at run time.
 //!
-//! Each host says for each item of the loop what it includes. Hosts that include the same with the
-//! same item go through it together; what is included later is gone through later.
+//! Each host resolves the include for each loop item. Hosts with the same target and item run it together, and targets
+//! run in the order in which they were included.
 
 use super::batch::{Batch, Left, Nesting};
 use super::keywords::{Keyed, all_hold, item_names};

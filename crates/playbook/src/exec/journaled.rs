@@ -1,7 +1,7 @@
-//! Connections that let no command out before the journal says so.
+//! Wraps connections so that no command is sent before the journal has recorded its step.
 //!
-//! They connect when the first command wants to go out: a task that sends nothing (`debug`,
-//! `set_fact`) works for a host that is off, too.
+//! They connect when the first command is sent, so a task that sends nothing (`debug`, `set_fact`) also works for a
+//! host that is down.
 
 use super::services::Hosts;
 use crate::journal::Journal;

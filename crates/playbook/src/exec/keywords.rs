@@ -1,4 +1,4 @@
-//! The keywords of a task on a host, rendered: what the task says, else what its play says.
+//! Renders the keywords of a task for a host, falling back to those of the play.
 
 use super::background::{Limits, POLL};
 use super::variables::explained;

@@ -1,4 +1,4 @@
-//! Whether the process that took a lock or a lease on this machine has ended.
+//! Checks whether the local process that took a lock or a lease has exited.
 
 use jiff::{SignedDuration, Timestamp};
 

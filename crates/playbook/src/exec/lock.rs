@@ -1,7 +1,7 @@
-//! One run per cluster at a time: a lock on the hosts that it is about.
+//! Locks the hosts of a run, so that a cluster has only one run at a time.
 //!
-//! The lock is a file that says who holds it, put in place with `ln`: that is atomic, and unlike a
-//! directory that is filled later it is never there without its holder's name.
+//! The lock is a file that names its holder and is put in place with `ln`. That is atomic, and unlike a directory that
+//! is filled later, the lock never exists without its holder's name.
 
 use super::liveness::has_ended;
 use super::services::Hosts;

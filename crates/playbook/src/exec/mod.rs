@@ -1,9 +1,8 @@
 //! Runs a plan: plays, tasks, hosts, barriers.
 //!
-//! Linear: each task ends on every host before the next one begins; hosts of a task run in
-//! parallel up to `forks`; `serial` makes batches. A host that fails falls to the `rescue` around
-//! it, or else leaves the run, as does one that cannot be reached. A command whose outcome is not
-//! known stops the run: nothing is built on a guess.
+//! By default, each task finishes on every host before the next one starts. Up to `forks` hosts run in parallel, and
+//! `serial` splits them into batches. A failed host goes to the enclosing `rescue`, or else leaves the run, as does an
+//! unreachable host. A command whose outcome is unknown stops the run, so that no step relies on a guess.
 //!
 //! ```text
 //! Runner -> play -> batch -> steps -> task -> (hosts in parallel) -> item -> attempt -> module

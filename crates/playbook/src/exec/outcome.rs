@@ -1,4 +1,4 @@
-//! How a run ended.
+//! Describes the outcome of a run.
 
 use crate::error::Kind;
 use crate::event::Stats;

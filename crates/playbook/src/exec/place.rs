@@ -1,4 +1,4 @@
-//! Where a task runs: on its host or on the one that it is delegated to, and by which route.
+//! Determines the host that a task runs on (its own or a delegate) and the route to it.
 
 use super::host_task::HostTask;
 use super::services::TaskRoute;

@@ -1,4 +1,4 @@
-//! From what a module did to what is registered, counted and shown.
+//! Converts a module's outcome into the result that is registered, counted and displayed.
 
 use super::growing::ADDED;
 use crate::event::Status;

@@ -1,4 +1,4 @@
-//! The order of things: plays, batches, and who is left.
+//! Runs plays and their batches in order, and tracks the remaining hosts.
 
 use super::batch::Batch;
 use super::outcome::RunOutcome;

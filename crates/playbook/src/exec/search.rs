@@ -1,4 +1,4 @@
-//! Where the files of this machine are looked for.
+//! Builds the search path for local files.
 
 use super::keywords::Keyed;
 use crate::plan::{Play, Task};

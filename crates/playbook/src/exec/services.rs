@@ -1,4 +1,4 @@
-//! What a runner is given: hosts, variables, journal, reporters, options.
+//! Defines the inputs of a runner: hosts, variables, journal, reporters and options.
 
 use super::cancel::Cancel;
 use super::variables::Variables;

@@ -1,4 +1,4 @@
-//! What a run and a batch of hosts keep in mind. Hosts of a free play share it.
+//! Holds the state of a run and of a batch, which the hosts of a `free` play share.
 
 use super::outcome::RunOutcome;
 use super::result::End;

@@ -1,4 +1,4 @@
-//! One task on one host: its condition, its loop, what it tells.
+//! Runs one task on one host: evaluates its condition, iterates its loop and reports its result.
 
 use super::attempt::Attempt;
 use super::cancel::Level;

@@ -1,4 +1,4 @@
-//! One task on the hosts that are there: in parallel, then the barrier; and what follows from it.
+//! Runs one task on all active hosts in parallel, waits for them and applies the results.
 
 use super::batch::{Batch, Left, Nesting};
 use super::host_task::HostTask;

@@ -1,4 +1,4 @@
-//! The variables of a host while the run goes on: what the plan had, and what was learned since.
+//! Combines a host's variables from the plan with those that were set during the run.
 
 use crate::modules::{ModuleError, TemplateOptions, Templates, fact_variables};
 use crate::plan::{Layers, PlannedPlay, PlayHosts};

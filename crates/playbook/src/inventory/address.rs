@@ -1,7 +1,7 @@
-//! `host`, `host:port`, `[host]:port`, with ranges, as Ansible takes them apart.
+//! Parses `host`, `host:port` and `[host]:port`, including ranges, as Ansible does.
 //!
-//! A name that fits none of these is a name all the same (Ansible is that lenient), only without
-//! a port. In patterns the same rules decide whether `:` separates or belongs to an IPv6 address.
+//! As in Ansible, a name that matches none of these forms is accepted as a name without a port. In patterns, the same
+//! rules decide whether `:` is a separator or part of an IPv6 address.
 
 use regex::Regex;
 use std::sync::LazyLock;

@@ -1,4 +1,4 @@
-//! `group_vars/` and `host_vars/`, beside the inventory and beside the playbook.
+//! Loads `group_vars/` and `host_vars/` from next to the inventory and the playbook.
 
 use super::files::{self, Files};
 use super::tree::Tree;

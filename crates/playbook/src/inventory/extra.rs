@@ -1,4 +1,4 @@
-//! Extra variables: `-e key=value`, `-e '{…}'`, `-e @file`.
+//! Parses extra variables: `-e key=value`, `-e '{…}'` and `-e @file`.
 
 use super::files::Files;
 use super::{Variable, Variables, adjacent, key_values};

@@ -1,4 +1,4 @@
-//! Reading what the operator named, and the record of what was read.
+//! Reads the files that the operator named, and records which ones were read.
 
 use crate::error::{Location, Problem, Problems};
 use crate::text;

@@ -1,4 +1,4 @@
-//! `--graph`, as `ansible-inventory` draws it.
+//! Renders `--graph` as `ansible-inventory` does.
 
 use super::listing::shown;
 use super::tree::ALL;

@@ -1,4 +1,4 @@
-//! What a playbook adds to the inventory while it runs: `add_host`, `group_by`.
+//! Adds hosts and groups to the inventory at run time, for `add_host` and `group_by`.
 
 use super::tree::{ALL, UNGROUPED};
 use super::{Inventory, Variable};

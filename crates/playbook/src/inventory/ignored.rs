@@ -1,4 +1,4 @@
-//! What Ansible leaves out when a directory is the inventory.
+//! Decides which files in an inventory directory are ignored, as Ansible does.
 
 use regex::Regex;
 

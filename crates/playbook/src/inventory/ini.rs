@@ -1,4 +1,4 @@
-//! INI inventories: `[group]`, `[group:children]`, `[group:vars]`.
+//! Parses INI inventories: `[group]`, `[group:children]` and `[group:vars]`.
 
 use super::tree::{Tree, UNGROUPED};
 use super::{Variable, address, literal, range, words};

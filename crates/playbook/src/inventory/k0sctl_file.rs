@@ -1,4 +1,4 @@
-//! `k0sctl.yaml`, from which k0sctl builds clusters: its hosts, with their roles as groups.
+//! Reads k0sctl's `k0sctl.yaml` as an inventory, with the roles of its hosts as groups.
 
 use super::Variable;
 use super::tree::Tree;

@@ -1,5 +1,5 @@
-//! `key=value key="a value"` on the command line, cut as Ansible cuts it: every value is text, and
-//! spaces inside quotes, `{{ … }}`, `{% … %}` and `{# … #}` do not separate.
+//! Parses `key=value key="a value"` on the command line as Ansible does. Every value is a string, and spaces inside
+//! quotes, `{{ … }}`, `{% … %}` and `{# … #}` are not separators.
 
 /// The pairs of `text` in order.
 pub(super) fn parse(text: &str) -> Result<Vec<(String, String)>, String> {

@@ -1,4 +1,4 @@
-//! `--list` and `--host`, as `ansible-inventory` shows them.
+//! Renders `--list` and `--host` as `ansible-inventory` does.
 
 use super::magic::INTERNAL;
 use super::tree::{ALL, Group};

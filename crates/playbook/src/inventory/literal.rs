@@ -1,4 +1,4 @@
-//! Values in INI files: what Python's `ast.literal_eval` makes of them, else the text itself.
+//! Parses values in INI files like Python's `ast.literal_eval`, falling back to the text itself.
 //!
 //! So `5` is a number, `010` is text (Python knows no such number), `yes` is text, `True` is a
 //! boolean, `[1, 2]` and `1,2` are lists, `'5'` is text, and `5 # five` is a number, because `#`

@@ -1,4 +1,4 @@
-//! From the sources on the command line to an [`Inventory`].
+//! Loads an [`Inventory`] from the sources on the command line.
 
 use super::adjacent::{Adjacent, Owner, Place};
 use super::files::{self, Files};

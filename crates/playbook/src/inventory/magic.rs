@@ -1,4 +1,4 @@
-//! Variables that the inventory itself defines for a host.
+//! Provides the magic variables that the inventory itself defines for a host.
 
 use super::tree::{ALL, Tree};
 use super::{Variable, Variables, address};

@@ -1,4 +1,4 @@
-//! Which variables the inventory sets, and which its templates read.
+//! Lists the variables that the inventory sets and those that its templates read.
 
 use super::{Inventory, Variables};
 use serde_json::Value;

@@ -1,9 +1,8 @@
-//! What the operator wrote about hosts: groups, variables, patterns.
+//! Reads Ansible inventories: hosts, groups, variables and patterns.
 //!
-//! Everything here means what it means to ansible-core 2.19; `tests/inventory_differential.rs`
-//! asks `ansible-inventory` about the same files. What Ansible only warns about (a file that does
-//! not parse, a key it skips, a name it does not know) is an error here: the wrong host is the
-//! worst thing a recovery can touch.
+//! The semantics are those of ansible-core 2.19; `tests/inventory_differential.rs` compares them with
+//! `ansible-inventory`. Problems that Ansible only warns about (a file that does not parse, a skipped key, an unknown
+//! name) are errors here, because a recovery must never act on the wrong host.
 //!
 //! Encrypted values stay encrypted until they are read; see [`crate::vault`].
 

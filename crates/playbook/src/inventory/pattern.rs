@@ -1,7 +1,6 @@
-//! Host patterns: `a:b`, `a,b`, `:&`, `:!`, `group[0]`, `group[1:]`, `node*`, `~regex`, `@file`.
+//! Selects hosts by pattern: `a:b`, `a,b`, `:&`, `:!`, `group[0]`, `group[1:]`, `node*`, `~regex`, `@file`.
 //!
-//! The parts are taken in Ansible's order whatever the order written: first what adds, then the
-//! intersections, then the exclusions.
+//! As in Ansible, unions are applied first, then intersections, then exclusions, whatever their written order.
 
 use super::address;
 use super::magic::LOCALHOST;

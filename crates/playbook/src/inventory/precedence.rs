@@ -1,4 +1,4 @@
-//! Which variable wins: Ansible's precedence, as one list.
+//! Merges inventory variables in Ansible's order of precedence.
 
 use super::adjacent::Place;
 use super::tree::{ALL, Tree};

@@ -1,4 +1,4 @@
-//! Values spelled as Python spells them, so that output can be compared with Ansible's.
+//! Formats values as Python does, so that output can be compared with Ansible's.
 
 use crate::vault::Sealed;
 use serde_json::{Map, Value};

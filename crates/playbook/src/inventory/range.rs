@@ -1,4 +1,4 @@
-//! Host ranges: `node[01:20]`, `db-[a:f]`, `rack[1:9:2]-[01:40]`.
+//! Expands host ranges such as `node[01:20]`, `db-[a:f]` and `rack[1:9:2]-[01:40]`.
 
 /// More hosts than one range can sensibly mean; a typo must not eat the memory.
 const MAX_HOSTS: usize = 100_000;

@@ -1,4 +1,4 @@
-//! `cluster.yml`, from which RKE 1 builds clusters: its nodes as hosts, its roles as groups.
+//! Reads RKE 1's `cluster.yml` as an inventory, with its nodes as hosts and their roles as groups.
 
 use super::Variable;
 use super::tree::Tree;

@@ -1,4 +1,4 @@
-//! Inventory scripts: programs that print `--list` as JSON, and that JSON in a file.
+//! Runs inventory scripts and parses the JSON that they print for `--list`, also from a saved file.
 
 use super::Variable;
 use super::tree::Tree;

@@ -1,4 +1,4 @@
-//! Groups and hosts as they are collected from all sources, and how they hang together.
+//! Collects the groups and hosts of all sources into one hierarchy.
 
 use super::{Variable, Variables};
 use crate::error::Problem;

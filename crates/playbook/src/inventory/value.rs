@@ -1,4 +1,4 @@
-//! From YAML nodes to variables.
+//! Converts YAML nodes to variables.
 
 use super::{Variable, Variables};
 use crate::error::{Location, Problem, Problems};

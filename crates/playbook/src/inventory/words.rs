@@ -1,4 +1,4 @@
-//! A host line cut into words as Python's `shlex.split(comments=True)` cuts it.
+//! Splits a host line into words like Python's `shlex.split(comments=True)`.
 
 /// A word with its quotes removed, and the column (from 1) where it began.
 #[derive(Debug, PartialEq)]

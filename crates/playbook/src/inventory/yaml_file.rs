@@ -1,4 +1,4 @@
-//! YAML (and JSON) inventories: groups with `hosts`, `children` and `vars`.
+//! Parses YAML and JSON inventories: groups with `hosts`, `children` and `vars`.
 
 use super::tree::Tree;
 use super::{ini, k0sctl_file, rke_file, value};

@@ -1,4 +1,4 @@
-//! YAML in block style, spelled as PyYAML spells it, but long text is never folded.
+//! Writes block-style YAML as PyYAML does, except that long strings are never folded.
 
 use super::python;
 use crate::vault::Sealed;

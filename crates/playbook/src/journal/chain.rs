@@ -1,7 +1,7 @@
-//! One record as one line, bound to the line before it.
+//! Encodes each record as one line, chained to the previous line by a hash.
 //!
-//! The line is a JSON object whose last key is `hash`: SHA-256 of the hash before and of the line's
-//! bytes up to that key. So it can be checked without writing JSON again in the same way.
+//! The line is a JSON object whose last key is `hash`: the SHA-256 of the previous hash and of the line's bytes up to
+//! that key. It can therefore be verified without reproducing the JSON serialization.
 
 use super::record::{Line, VERSION};
 use sha2::{Digest, Sha256};

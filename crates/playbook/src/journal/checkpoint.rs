@@ -1,5 +1,5 @@
-//! How far a journal had come, for keeping elsewhere: a journal that was written anew, or cut at its end, is sound
-//! in itself, and no longer has that record.
+//! Records a journal's position, to be stored elsewhere. This detects a journal that was rewritten or truncated, which
+//! is consistent in itself but no longer has that record.
 
 use super::error::JournalError;
 use super::{FILE, chain};

@@ -1,4 +1,4 @@
-//! Why a journal cannot be written or believed.
+//! Defines the errors of writing, reading and verifying a journal.
 
 use std::path::{Path, PathBuf};
 

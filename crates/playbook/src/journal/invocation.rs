@@ -1,4 +1,4 @@
-//! How a run was called, without the secrets.
+//! Records how a run was invoked, with secrets removed.
 
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};

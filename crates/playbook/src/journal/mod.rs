@@ -1,8 +1,8 @@
-//! What a run meant to do and what it did, on disk before and after each step.
+//! Records on disk what a run is about to do before each step, and the result after it.
 //!
-//! An intent log for recovery after a crash, not a debug log: `step_started` is on disk before a
-//! command goes out, its result before the next step. Records are chained by hashes, so that a
-//! changed or lost record is noticed; only a torn last line, what a crash leaves, is tolerated.
+//! This is an intent log for crash recovery, not a debug log: `step_started` is on disk before a command is sent, and
+//! its result before the next step. Records are chained by hashes, so that a changed or lost record is detected. Only a
+//! torn last line, which a crash can leave, is tolerated.
 //!
 //! ```text
 //! $XDG_STATE_HOME/rrecover/runs/<ULID>/   0700

@@ -1,4 +1,4 @@
-//! The records of a journal as they stand on disk. Versioned: a change here is a new version.
+//! Defines the on-disk format of journal records. Any change here needs a new format version.
 
 use crate::event::{Stats, Status};
 use indexmap::IndexMap;

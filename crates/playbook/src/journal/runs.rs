@@ -1,4 +1,4 @@
-//! The runs of this machine's user.
+//! Lists and locates the local user's runs.
 
 use super::FILE;
 use super::error::JournalError;

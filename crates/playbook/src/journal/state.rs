@@ -1,4 +1,4 @@
-//! What a journal says, folded: what is done, what was in flight, what failed.
+//! Derives from a journal which steps are done, were in flight or failed.
 
 use super::chain::{self, Broken, ORIGIN};
 use super::error::JournalError;

@@ -1,4 +1,4 @@
-//! Writing a journal: appended, redacted, and on disk when it has to be.
+//! Appends redacted records to a journal, and syncs them to disk when required.
 
 use super::FILE;
 use super::chain::{self, ORIGIN};

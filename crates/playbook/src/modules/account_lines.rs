@@ -1,4 +1,4 @@
-//! Users and groups of a host as lines of its tables; for `user` and `group`.
+//! Parses a host's passwd and group entries, for `user` and `group`.
 
 use super::{Args, ModuleError};
 use serde_json::Value;

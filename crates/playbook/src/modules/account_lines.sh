@@ -1,4 +1,4 @@
-# Reads users and groups wherever the host has them: its own files, or a directory through getent.
+# Reads users and groups from the host's own files, or from a directory service through getent.
 
 PATH=$PATH:/sbin:/usr/sbin:/usr/local/sbin
 export PATH

@@ -1,4 +1,4 @@
-//! `add_host`: a host, with groups and variables, for the rest of the run.
+//! Implements `add_host`, which adds a host with groups and variables for the rest of the run.
 
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter};
 use async_trait::async_trait;

@@ -1,4 +1,4 @@
-//! A task's arguments, rendered, with typed and strict access.
+//! Provides strict, typed access to a task's rendered arguments.
 
 use super::ModuleError;
 use serde_json::{Map, Value};

@@ -1,4 +1,4 @@
-//! `assert`: conditions that have to hold.
+//! Implements `assert`, which fails unless all conditions are true.
 
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter};
 use async_trait::async_trait;

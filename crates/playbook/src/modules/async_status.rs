@@ -1,4 +1,4 @@
-//! `async_status`: what became of a command that runs in the background.
+//! Implements `async_status`, which reports the status of a background command.
 
 use super::command::{ended, guard};
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter};

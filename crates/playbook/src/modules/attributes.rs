@@ -1,4 +1,4 @@
-//! Mode, owner and group of a file, as several modules take them.
+//! Handles the `mode`, `owner` and `group` arguments that several modules share.
 
 use super::args::wrong;
 use super::look::Entry;

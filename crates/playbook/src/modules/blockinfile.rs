@@ -1,4 +1,4 @@
-//! `blockinfile`: lines between two marks are in a file, or are not.
+//! Implements `blockinfile`, which adds or removes a block of lines between two markers in a file.
 
 use super::args::{joined, wrong};
 use super::attributes::ATTRIBUTES;

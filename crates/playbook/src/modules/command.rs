@@ -1,4 +1,4 @@
-//! `command`: one program with its arguments, without a shell's interpretation.
+//! Implements `command`, which runs one program without shell interpretation of its arguments.
 
 use super::args::wrong;
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter};

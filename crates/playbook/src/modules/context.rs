@@ -1,4 +1,4 @@
-//! What a module may use: its host, other hosts, and how the task is to be run.
+//! Gives a module access to its host, to other hosts and to the task's execution options.
 
 use super::ModuleError;
 use crate::transport::{Command, Connection, Output, RunAs, TransportError};

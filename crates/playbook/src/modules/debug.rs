@@ -1,4 +1,4 @@
-//! `debug`: shows a message or a variable.
+//! Implements `debug`, which prints a message or a variable.
 
 use super::args::whole_number;
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter};

@@ -1,4 +1,4 @@
-//! A template's own delimiters, rewritten to the usual ones.
+//! Rewrites a template's custom delimiters to the default ones.
 
 /// The delimiters of a template.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -1,4 +1,4 @@
-//! What changes in a text, line by line.
+//! Computes the line-by-line difference between two texts.
 
 use serde_json::{Map, Value, json};
 use similar::{ChangeTag, TextDiff};

@@ -1,5 +1,5 @@
-//! Editing a text on the host: read with its attributes in one command, written back when it
-//! differs. `lineinfile`, `replace`, `blockinfile` and `ini_file` are this and a rule each.
+//! Edits a text file on the host: reads it with its attributes in one command, and writes it back if it changed.
+//! `lineinfile`, `replace`, `blockinfile` and `ini_file` each supply only their editing rule.
 
 use super::attributes::{WantedAttributes, settle};
 use super::look::{self, Entry, Look, Seen};

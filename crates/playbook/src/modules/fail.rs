@@ -1,4 +1,4 @@
-//! `fail`: ends the host's play with a message.
+//! Implements `fail`, which fails the host with a message.
 
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter};
 use async_trait::async_trait;

@@ -1,4 +1,4 @@
-//! `fetch`: a file from the host to this machine.
+//! Implements `fetch`, which copies a file from the host to this machine.
 
 use super::look::{Look, look};
 use super::source::Source;

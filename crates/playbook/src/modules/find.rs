@@ -1,4 +1,4 @@
-//! `find`: what stands in directories, by name, kind, age, size, mode and content.
+//! Implements `find`, which searches directories by name, type, age, size, mode and content.
 
 use super::args::{joined, whole_number, wrong};
 use super::look;

@@ -1,4 +1,4 @@
-//! `get_url`: a file from the network onto the host, fetched by the host's `curl`.
+//! Implements `get_url`, which downloads a file with the host's `curl`.
 
 use super::args::{joined, wrong};
 use super::attributes::{ATTRIBUTES, WantedAttributes};

@@ -1,6 +1,6 @@
-# Puts $d/body at $dest, a file or with $name a directory, when it is another file. With $check it
-# only says what it would do. $program and $digest are what the file must be, when they are given.
-# Says on lines of "name value" what it found and did.
+# Puts $d/body at $dest (a file, or a directory if $name is set) when the content differs. With $check, only reports
+# what it would do. $program and $digest, if given, are the checksum tool and the expected digest. Prints its findings
+# and actions as "name value" lines.
 # shellcheck shell=sh disable=SC2154
 sum() { "$1" < "$2" | cut -d ' ' -f 1; }
 if [ -n "$name" ]; then

@@ -1,4 +1,4 @@
-//! `group`: a group of accounts is there, with its number, or is not.
+//! Implements `group`, which creates, renumbers or removes a user group.
 
 use super::account_lines::{FUNCTIONS, GroupLine, account_name};
 use super::args::whole_number;

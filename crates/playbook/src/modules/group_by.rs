@@ -1,4 +1,4 @@
-//! `group_by`: puts the host into a group that is made for it.
+//! Implements `group_by`, which adds the host to a group that is created on demand.
 
 use super::add_host::{GROW, group};
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter};

@@ -1,4 +1,4 @@
-//! Scripts that stand in files of their own: their variables go in front, their refusals come back.
+//! Runs scripts that are kept in separate files: prepends their variables and reports their refusals.
 
 use super::{Args, Context, ModuleError};
 use crate::transport::{Input, Output, Sink, quote};

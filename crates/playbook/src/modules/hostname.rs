@@ -1,4 +1,4 @@
-//! `hostname`: the host's name, now and after the next boot.
+//! Implements `hostname`, which sets the current and the persistent hostname.
 
 use super::host_script::HostScript;
 use super::seen::Seen;

@@ -1,4 +1,4 @@
-# The host's name, by the ways in which distributions keep it. In front stand: name, use.
+# Reads and sets the hostname with the mechanism of each Linux distribution. Inputs: name, use.
 # shellcheck disable=SC2154
 
 PATH=$PATH:/sbin:/usr/sbin

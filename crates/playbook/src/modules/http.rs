@@ -1,7 +1,7 @@
-//! Requests that a host makes, with its `curl`.
+//! Makes HTTP requests with the host's `curl`.
 //!
-//! What may be secret (headers, passwords, bodies) goes over standard input into files of a
-//! directory that only the user may enter, never into an argument list.
+//! Anything that may be secret (headers, passwords, bodies) is sent over standard input into files in a directory that
+//! only the user can access. It never appears in an argument list.
 
 use super::args::{whole_number, wrong};
 use super::{Args, Context, ModuleError, Parameter};

@@ -1,4 +1,4 @@
-//! `include_vars`: variables from files on this machine, for the rest of the run.
+//! Implements `include_vars`, which loads variables from local files for the rest of the run.
 
 use super::source::unreadable;
 use super::{Args, Context, FACTS, Module, ModuleError, Outcome, Parameter};

@@ -1,4 +1,4 @@
-//! `ini_file`: one option of one section of an INI file has a value, or is not there.
+//! Implements `ini_file`, which sets or removes one option in a section of an INI file.
 
 use super::args::{joined, wrong};
 use super::attributes::ATTRIBUTES;

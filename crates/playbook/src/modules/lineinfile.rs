@@ -1,4 +1,4 @@
-//! `lineinfile`: one line is in a file, or is not.
+//! Implements `lineinfile`, which adds, replaces or removes one line in a file.
 
 use super::args::{joined, wrong};
 use super::attributes::ATTRIBUTES;

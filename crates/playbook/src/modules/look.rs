@@ -1,4 +1,4 @@
-//! One look at a path on the host: what is there, whose it is, what it holds.
+//! Inspects a path on the host with one command: its type, owner and content.
 
 use super::{Context, ModuleError};
 use crate::transport::quote;

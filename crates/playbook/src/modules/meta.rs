@@ -1,4 +1,4 @@
-//! `meta`: what concerns the run itself. The runner does it; here is what it takes.
+//! Declares the arguments of `meta`. The runner executes its actions.
 
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter};
 use async_trait::async_trait;

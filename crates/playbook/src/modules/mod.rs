@@ -1,7 +1,7 @@
-//! What a task can do: one file a module, each needs only POSIX `sh` and coreutils on the host.
+//! Implements Ansible's modules, one per file. Each needs only POSIX `sh` and coreutils on the host.
 //!
-//! A module looks before it changes, tells `changed` truly, and under check mode looks and writes
-//! nothing. Adding one is one new file and one line in [`REGISTRY`].
+//! A module inspects before it changes anything, reports `changed` accurately, and writes nothing in check mode. Adding
+//! a module takes one new file and one line in [`REGISTRY`].
 
 mod account_lines;
 mod add_host;

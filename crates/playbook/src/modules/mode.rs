@@ -1,4 +1,4 @@
-//! Permissions as operators write them: octal, or symbolic as `chmod` takes them.
+//! Parses file modes, in octal or in the symbolic notation of `chmod`.
 
 use super::args::wrong;
 use super::{Args, ModuleError};

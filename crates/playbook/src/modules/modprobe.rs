@@ -1,4 +1,4 @@
-//! `community.general.modprobe`: a module of the kernel is loaded, now and after the next boot.
+//! Implements `community.general.modprobe`, which loads or unloads a kernel module, now and at boot.
 
 use super::host_script::HostScript;
 use super::seen::Seen;

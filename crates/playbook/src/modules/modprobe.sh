@@ -1,5 +1,4 @@
-# Whether a module of the kernel is there, and what is said about it for the next boot. In front
-# stands: name.
+# Reports whether a kernel module is present and how it is configured for the next boot. Input: name.
 # shellcheck disable=SC2154
 
 record() {

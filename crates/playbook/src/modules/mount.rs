@@ -1,4 +1,4 @@
-//! `ansible.posix.mount`: a file system stands in the table, is mounted, or is not.
+//! Implements `ansible.posix.mount`, which manages mounts and their fstab entries.
 
 use super::args::whole_number;
 use super::host_script::HostScript;

@@ -1,4 +1,4 @@
-# What is mounted at a path, and what the table of file systems says. In front stand: place, fstab.
+# Reports what is mounted at a path, and the content of the fstab. Inputs: place, fstab.
 # shellcheck disable=SC2154
 
 record() {

@@ -1,4 +1,4 @@
-//! What a module did, or why it could not.
+//! Defines the results and errors of modules.
 
 use crate::transport::TransportError;
 use serde_json::{Map, Value};

@@ -1,4 +1,4 @@
-//! `package`: software, by whatever installs it on the host.
+//! Implements `package`, which manages software with the host's package manager.
 
 use super::apt::Apt;
 use super::host_script::HostScript;

@@ -1,5 +1,5 @@
-# Installs, updates or removes the packages in "$@" where that has to be done. In front stand:
-# installer, state, check (empty for no), update (empty for no), changed (what to print).
+# Installs, updates or removes the packages in "$@" as needed. Inputs: installer, state, check (empty for no), update
+# (empty for no), changed (what to print).
 # shellcheck disable=SC2154
 
 PATH=$PATH:/sbin:/usr/sbin

@@ -1,4 +1,4 @@
-//! Which paths a file-touching module accepts: never one that rendered empty, `/`, or a glob.
+//! Validates the paths that file modules act on: rejects empty paths, `/` and globs.
 
 use super::command::expand;
 use super::{Args, Context, ModuleError};

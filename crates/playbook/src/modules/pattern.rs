@@ -1,4 +1,4 @@
-//! Regular expressions as Python's `re` reads them, with look-around and back-references.
+//! Supports regular expressions in the syntax of Python's `re`, with look-around and back-references.
 
 use super::ModuleError;
 use super::args::wrong;

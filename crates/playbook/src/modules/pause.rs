@@ -1,4 +1,4 @@
-//! `pause`: waits. There is no prompt: what needs a yes asks before the run.
+//! Implements `pause`, which waits. It never prompts: all confirmations are requested before the run.
 
 use super::args::whole_number;
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter};

@@ -1,4 +1,4 @@
-//! `ping`: whether a command can be run on the host at all.
+//! Implements `ping`, which checks that a command can run on the host.
 
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter};
 use async_trait::async_trait;

@@ -1,4 +1,4 @@
-//! `raw`: a script as it is, without guards.
+//! Implements `raw`, which runs a script unmodified and without guards.
 
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter, command};
 use crate::transport::quote;

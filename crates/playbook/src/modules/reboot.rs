@@ -1,4 +1,4 @@
-//! `reboot`: the host boots anew, and is waited for until it has and runs commands again.
+//! Implements `reboot`, which reboots the host and waits until it runs commands again.
 
 use super::args::whole_number;
 use super::wait_for_connection::knock;

@@ -1,4 +1,4 @@
-//! `replace`: every occurrence of a pattern in a file becomes something else.
+//! Implements `replace`, which replaces every match of a pattern in a file.
 
 use super::args::joined;
 use super::attributes::ATTRIBUTES;

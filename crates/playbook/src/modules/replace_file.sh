@@ -1,4 +1,4 @@
-# Replaces a file by what is read, at once, so that it is never half there; its mode and owner stay.
+# Atomically replaces a file with standard input, keeping its mode and owner.
 replace_file() {
     target=$(readlink -f "$1" 2>/dev/null) || target=$1
     temporary=$target.rrecover-$$

@@ -1,4 +1,4 @@
-//! `script`: a script of this machine, run on the host.
+//! Implements `script`, which runs a local script on the host.
 
 use super::command::{ended, expand, split};
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter, source};

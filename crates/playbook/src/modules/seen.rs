@@ -1,4 +1,4 @@
-//! What the scripts printed of a host, by name, before anything is made of it.
+//! Holds the raw, named records that scripts printed about a host.
 
 use std::collections::HashMap;
 

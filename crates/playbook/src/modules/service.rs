@@ -1,8 +1,8 @@
-//! `service`, `systemd`, `systemd_service`: a systemd unit runs or does not, now and at boot.
+//! Implements `service`, `systemd` and `systemd_service`, which start, stop, enable and disable systemd units.
 //!
-//! What was done is verified by looking again: `systemctl` exiting with 0 proves little. A
-//! `Type=notify` unit that waits for other hosts may not get ready: a blocking start fails after
-//! `TimeoutStartSec` although the process is fine, so `no_block` starts without waiting.
+//! Each change is verified by inspecting the unit again, since exit code 0 from `systemctl` is not enough. A
+//! `Type=notify` unit that waits for other hosts may not become ready: a blocking start fails after `TimeoutStartSec`
+//! although the process is fine, so `no_block` starts without waiting.
 
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter};
 use crate::transport::quote;

@@ -1,4 +1,4 @@
-//! `service_facts`: which services a host has, and whether they run.
+//! Implements `service_facts`, which lists a host's services and their states.
 
 use super::seen::Seen;
 use super::{Args, Context, FACTS, Module, ModuleError, Outcome, Parameter};

@@ -1,4 +1,4 @@
-# Lists the services of a host, by whatever runs them there.
+# Lists the services of a host, using whichever init system it has.
 
 PATH=$PATH:/sbin:/usr/sbin
 LC_ALL=C

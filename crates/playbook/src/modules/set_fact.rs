@@ -1,4 +1,4 @@
-//! `set_fact`: variables of the host for the rest of the run.
+//! Implements `set_fact`, which sets host variables for the rest of the run.
 
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter};
 use async_trait::async_trait;

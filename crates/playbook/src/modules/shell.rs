@@ -1,4 +1,4 @@
-//! `shell`: a script for the host's shell.
+//! Implements `shell`, which runs a script in the host's shell.
 
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter, command};
 use crate::transport::quote;

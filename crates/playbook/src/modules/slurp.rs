@@ -1,4 +1,4 @@
-//! `slurp`: a file's content into a variable.
+//! Implements `slurp`, which reads a file on the host into a variable.
 
 use super::edit::failed;
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter, paths};

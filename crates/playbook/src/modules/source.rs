@@ -1,4 +1,4 @@
-//! Content that goes to a host, and where on this machine it is looked for.
+//! Locates and reads the local content that is sent to a host.
 
 use super::{Args, Context, ModuleError};
 use crate::transport::Input;

@@ -1,4 +1,4 @@
-//! `stat`: what stands at a path.
+//! Implements `stat`, which reports the status of a path.
 
 use super::args::wrong;
 use super::look::{self, Entry, Look};

@@ -1,4 +1,4 @@
-//! `ansible.posix.sysctl`: a setting of the kernel, in its file and now.
+//! Implements `ansible.posix.sysctl`, which sets a kernel parameter in its file and in the running kernel.
 
 use super::host_script::HostScript;
 use super::paths;

@@ -1,4 +1,4 @@
-//! `tempfile`: a new empty file or directory that only its owner may enter.
+//! Implements `tempfile`, which creates an empty file or directory that only its owner can access.
 
 use super::args::wrong;
 use super::look::{self, Look};

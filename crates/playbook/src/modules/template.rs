@@ -1,4 +1,4 @@
-//! `template`: a rendered template file onto the host.
+//! Implements `template`, which renders a template file and writes it to the host.
 
 use super::args::{joined, wrong};
 use super::attributes::ATTRIBUTES;

@@ -1,4 +1,4 @@
-//! `uri`: a request that the host makes with its `curl`, and what came back.
+//! Implements `uri`, which makes an HTTP request with the host's `curl` and returns the response.
 
 use super::args::{joined, wrong};
 use super::attributes::{ATTRIBUTES, WantedAttributes};

@@ -1,4 +1,4 @@
-# Keeps $d/body at $dest, a file or a directory; says where, or why not.
+# Saves $d/body to $dest, a file or a directory. Prints the resulting path, or the reason for failure.
 # shellcheck shell=sh disable=SC2154
 if [ -d "$dest" ]; then
     given=$(tr -d '\r' < "$d/headers" | sed -n 's/^[Cc]ontent-[Dd]isposition:.*filename="\{0,1\}\([^";]*\).*/\1/p' | tail -n 1)

@@ -1,4 +1,4 @@
-//! `validate`: a program on the host that looks at a file before it gets its name.
+//! Runs the `validate` command on a temporary file before that is renamed into place.
 
 use super::args::wrong;
 use super::command::{expand, split};

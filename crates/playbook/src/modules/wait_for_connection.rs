@@ -1,4 +1,4 @@
-//! `wait_for_connection`: until the host can be reached and runs commands.
+//! Implements `wait_for_connection`, which waits until the host is reachable and runs commands.
 
 use super::args::whole_number;
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter};

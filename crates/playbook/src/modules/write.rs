@@ -1,4 +1,4 @@
-//! Putting a file in place: compared first, kept aside when asked for, attributes set, renamed in.
+//! Writes a file on the host: compares it, backs it up if requested, sets attributes and renames it into place.
 
 use super::attributes::{Attributes, WantedAttributes};
 use super::look::{self, Entry, Look, Seen, look};

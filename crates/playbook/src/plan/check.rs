@@ -1,4 +1,4 @@
-//! What is wrong with templates and conditions before there are any variables.
+//! Checks templates and conditions for errors that can be found without variables.
 
 use super::names::task_name;
 use crate::error::{Location, Problem, Problems, did_you_mean, near_matches};

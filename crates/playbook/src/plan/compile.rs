@@ -1,4 +1,4 @@
-//! From playbooks to a [`Plan`].
+//! Compiles playbooks into a [`Plan`].
 
 use super::check::check;
 use super::hosts::{Chosen, PlayHosts, batches, choose};

@@ -1,4 +1,4 @@
-//! Which hosts a play is for, in which order, and in which batches.
+//! Selects the hosts of a play, orders them and splits them into batches.
 
 use super::known::{Known, is_local};
 use crate::error::{Problem, Problems};

@@ -1,4 +1,4 @@
-//! What is known before anything runs: inventory, decision, run. Scopes are made from it.
+//! Builds variable scopes from the data that is known in advance: the inventory, the decision and the run.
 
 use super::layers::Layers;
 use crate::inventory::{Inventory, LOCALHOST, Variable};

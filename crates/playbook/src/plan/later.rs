@@ -1,4 +1,4 @@
-//! What tasks leave behind while the run goes on: it cannot be known before.
+//! Tracks the variables that tasks set at run time, whose values are unknown during planning.
 
 use crate::playbook::Task;
 use crate::template::is_template;

@@ -1,4 +1,4 @@
-//! Which variable wins inside a play: Ansible's order, in one place for planning and running.
+//! Applies Ansible's variable precedence inside a play, for both planning and execution.
 
 use crate::playbook::{Play, Role, Task};
 use crate::template::{Open, Scope};

@@ -1,4 +1,4 @@
-//! From what a loop is over to its items.
+//! Expands a loop's value into its items.
 
 use crate::playbook::{Loop, LoopKind};
 use crate::template::{Scope, TemplateError};

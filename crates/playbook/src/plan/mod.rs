@@ -1,8 +1,8 @@
-//! A playbook compiled against an inventory and a decision into ordered steps.
+//! Compiles a playbook, an inventory and a decision into ordered steps.
 //!
-//! Everything that can be rendered now is rendered now, strictly, and all mistakes are reported at
-//! once. What depends on a result that is still to come is marked so and never guessed: such
-//! variables are [`TemplateError::Later`](crate::template::TemplateError::Later) for the planner.
+//! Everything that can be rendered in advance is rendered strictly, and all errors are reported at once. Values that
+//! depend on a future result are marked and never guessed: the planner sees such variables as
+//! [`TemplateError::Later`](crate::template::TemplateError::Later).
 
 mod check;
 mod compile;

@@ -1,4 +1,4 @@
-//! What will be done: plays, batches, tasks, hosts.
+//! Defines a plan: its plays, batches, tasks and hosts.
 
 use super::hosts::PlayHosts;
 use crate::playbook::{Block, Play, Role, Task};

@@ -1,4 +1,4 @@
-//! Names of plays and steps.
+//! Builds the names of plays and steps.
 
 use crate::playbook::{Play, Target, Task};
 use crate::template::Scope;

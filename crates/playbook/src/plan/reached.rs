@@ -1,4 +1,4 @@
-//! What a task's templates see of the host that the task runs on.
+//! Gives templates the connection variables of the host that a task runs on, and `ansible_delegated_vars`.
 
 use crate::template::Scope;
 use serde_json::Value;

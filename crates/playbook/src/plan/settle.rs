@@ -1,4 +1,4 @@
-//! What can be settled now: conditions and loops.
+//! Evaluates the conditions and loops that can be resolved during planning.
 
 use super::loops::{NoItems, loop_items};
 use super::model::Settled;

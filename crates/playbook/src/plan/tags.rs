@@ -1,4 +1,4 @@
-//! Which tasks `--tags`, `--skip-tags` and `--start-at-task` leave.
+//! Selects tasks by `--tags`, `--skip-tags` and `--start-at-task`.
 
 use crate::error::Problem;
 use crate::playbook::{Keywords, Task};

@@ -1,4 +1,4 @@
-//! One task on its hosts.
+//! Plans one task for its hosts.
 
 use super::known::{Known, is_local, playbook_dir};
 use super::later::Later;

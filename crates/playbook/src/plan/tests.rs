@@ -1,4 +1,4 @@
-//! Small playbooks and what becomes of them.
+//! Tests the plans that small playbooks compile to.
 
 use super::*;
 use crate::inventory::{Inventory, Sources};

@@ -1,4 +1,4 @@
-//! The plan for people.
+//! Renders a plan as human-readable text.
 
 use super::model::{Plan, PlannedHost, PlannedPlay, PlannedStep, PlannedTask, Settled};
 use serde_json::Value;

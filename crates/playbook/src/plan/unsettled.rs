@@ -1,4 +1,4 @@
-//! Tasks of which nothing is rendered before they run: handlers, and what is included.
+//! Plans the tasks that are not rendered until they run: handlers and included tasks.
 
 use super::model::{PlannedBlock, PlannedRole, PlannedStep, PlannedTask};
 use super::names::{step_id, task_name};

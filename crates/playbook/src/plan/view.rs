@@ -1,4 +1,4 @@
-//! The plan as data.
+//! Exposes a plan as structured data.
 
 use super::model::Plan;
 use serde_json::{Value, json};

@@ -1,4 +1,4 @@
-//! A module's arguments: mapping, `key=value` words, free form, and `args:`.
+//! Parses a module's arguments: a mapping, `key=value` words, free form, and `args:`.
 
 use super::catalog::{ParameterShape, Signature};
 use super::fields::data;

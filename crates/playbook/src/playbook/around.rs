@@ -1,4 +1,4 @@
-//! What stands around a task: blocks, imports and roles, not the play.
+//! Holds what a task inherits from enclosing blocks, imports and roles, but not from the play.
 
 use super::fields::{conditions, keyword, notified, templated};
 use super::model::{Keywords, Task, Templated, Text};

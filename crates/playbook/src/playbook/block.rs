@@ -1,4 +1,4 @@
-//! Lists of tasks: what blocks, imports and roles say is handed down to the tasks inside them.
+//! Loads task lists, passing the keywords of blocks, imports and roles down to their tasks.
 
 use super::around::Around;
 use super::fields::{boolean, string, title};

@@ -1,4 +1,4 @@
-//! What a playbook may name beside its own files: modules, lookups and built-in playbooks.
+//! Defines the catalog of modules, lookups and built-in playbooks that a playbook can refer to.
 
 use crate::modules::{self, Args, Module};
 use include_dir::Dir;

@@ -1,4 +1,4 @@
-//! Reading the values of keys.
+//! Parses the values of playbook keywords.
 
 use super::keys::entries;
 use super::model::{Keywords, Templated, Text, never_rendered};

@@ -1,7 +1,7 @@
-//! `include_tasks` and `include_role`: tasks that are put in place while the run goes on.
+//! Loads `include_tasks` and `include_role`, whose tasks are inserted at run time.
 //!
-//! What an include inherits is kept with it, so that its file can be read again for each use. Files
-//! whose name is known are read when the playbook is loaded, too: their mistakes are told then.
+//! An include stores what it inherits, so that its file can be read again for each use. Files whose names are known in
+//! advance are also read when the playbook is loaded, so that their errors are reported early.
 
 use super::around::Around;
 use super::library::Source;

@@ -1,4 +1,4 @@
-//! What `include_tasks` and `include_role` take.
+//! Parses the arguments of `include_tasks` and `include_role`.
 
 use super::block::{ROLE_ARGUMENTS, role_name};
 use super::fields::{boolean, templated};

@@ -1,4 +1,4 @@
-//! The keys of plays, tasks and blocks: those that there are, and those that are still to come.
+//! Lists the supported and the unsupported keywords of plays, tasks and blocks.
 
 use crate::error::{Problem, Problems, did_you_mean, near_matches};
 use crate::yaml::Node;

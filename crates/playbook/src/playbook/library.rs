@@ -1,4 +1,4 @@
-//! Where playbooks come from: those built in, and files.
+//! Finds playbooks, either built in or in files.
 
 use crate::error::{Problem, did_you_mean, near_matches};
 use include_dir::Dir;

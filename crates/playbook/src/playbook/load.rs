@@ -1,4 +1,4 @@
-//! From files to a [`Playbook`].
+//! Loads a [`Playbook`] from files.
 
 use super::around::Around;
 use super::fields::{conditions, data, is_name, string, tags, templated, title, vars};

@@ -1,4 +1,4 @@
-//! `loop`, `with_…` and `loop_control`.
+//! Parses `loop`, `with_…` and `loop_control`.
 
 use super::catalog::Catalog;
 use super::fields::{conditions, templated, variable};

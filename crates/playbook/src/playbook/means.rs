@@ -1,4 +1,4 @@
-//! What a playbook is loaded with, beside its files.
+//! Holds the resources, other than its files, that are needed to load a playbook.
 
 use super::catalog::Catalog;
 use crate::vault::Vault;

@@ -1,10 +1,9 @@
-//! The playbook language: what a file says, with its places.
+//! Parses the playbook language, keeping source locations.
 //!
-//! Loading is strict: an unknown key, module or argument is an error with its place, and so is
-//! whatever Ansible has and we have not built yet. Nothing is accepted and ignored. All mistakes of
-//! all files are reported at once. Imports, roles and plain blocks are flattened here, and what they say
-//! is handed down; blocks with `rescue` or `always` stay. Templates are checked and rendered later, by
-//! `plan`; what is included while running is read again then, by its [`Include`].
+//! Loading is strict: an unknown key, module or argument is an error with its location, and so is any unsupported
+//! Ansible feature. Nothing is silently ignored. The errors of all files are reported at once. Imports, roles and plain
+//! blocks are flattened here, and their tasks inherit their keywords; blocks with `rescue` or `always` are kept. `plan`
+//! checks and renders templates later. Files that are included at run time are read again by their [`Include`].
 
 mod arguments;
 mod around;

@@ -1,4 +1,4 @@
-//! One play.
+//! Parses one play.
 
 use super::around::Around;
 use super::catalog::LoadedWith;

@@ -1,4 +1,4 @@
-//! `vars_files` and `vars_prompt`.
+//! Parses `vars_files` and `vars_prompt`.
 
 use super::fields::{boolean, one_or_more, string, variable};
 use super::keys::{entries, unknown};

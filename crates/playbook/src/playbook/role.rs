@@ -1,4 +1,4 @@
-//! What a role says, and what its tasks see of it.
+//! Defines a role, and the variables and files that its tasks can see.
 
 use indexmap::IndexSet;
 use serde_json::{Map, Value};

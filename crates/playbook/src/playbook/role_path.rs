@@ -1,4 +1,4 @@
-//! Where roles are looked for, and which files of theirs count.
+//! Locates roles and selects which of their files are read.
 
 use super::library::Source;
 use super::load::Loader;

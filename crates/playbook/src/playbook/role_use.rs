@@ -1,4 +1,4 @@
-//! Roles as they are used: read with what they need, put together with what is around them.
+//! Loads a role with its dependencies, and combines it with the context in which it is used.
 
 use super::around::Around;
 use super::fields::{boolean, data, is_name, string};

@@ -1,4 +1,4 @@
-//! One task.
+//! Parses one task.
 
 use super::arguments::Arguments;
 use super::around::Around;

@@ -1,4 +1,4 @@
-//! What loads, as what; and what is refused, with its place.
+//! Tests how playbooks are loaded, and the errors and locations that are reported for invalid ones.
 
 use super::*;
 use crate::vault::Sealed;

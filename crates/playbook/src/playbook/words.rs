@@ -1,5 +1,4 @@
-//! Splitting `creates=/x name="a b" {{ c }}` into words as Ansible does: quotes and template
-//! braces hold a word together.
+//! Splits `creates=/x name="a b" {{ c }}` into words as Ansible does, never inside quotes or template braces.
 
 use crate::yaml::{Node, NodeKind};
 use serde_json::Value;

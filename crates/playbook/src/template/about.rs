@@ -1,4 +1,4 @@
-//! What a template file knows of itself.
+//! Builds the `template_*` variables that are available inside a template file.
 
 use serde_json::{Map, Value, json};
 use std::os::unix::fs::MetadataExt;

@@ -1,4 +1,4 @@
-//! Addresses and networks, as `ipaddr` of ansible.utils knows them.
+//! Models IP addresses and networks like `ipaddr` of ansible.utils.
 
 use super::numbers::Number;
 use super::value::refuse;

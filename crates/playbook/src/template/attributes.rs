@@ -1,5 +1,4 @@
-//! `a.b` and `a['b']` as Jinja looks: an attribute finds methods before entries, an item entries
-//! before methods.
+//! Resolves `a.b` and `a['b']` as Jinja does: the first prefers methods, and the second prefers entries.
 
 use super::methods;
 use super::numbers::Number;

@@ -1,5 +1,5 @@
-//! Calls: what was written in the parentheses, and how it meets what a filter, test, function or
-//! method takes. Arguments may be given by place or by name, as in Python.
+//! Binds the arguments of a call to the parameters of a filter, test, function or method. Arguments may be positional
+//! or named, as in Python.
 
 use super::error::TemplateError;
 use super::limits::{looked_at, made};

@@ -1,4 +1,4 @@
-//! How a lazy variable was reached: finds cycles, and tells the way in errors.
+//! Tracks the chain of lazy variables being evaluated, to detect cycles and to show it in errors.
 
 use super::error::TemplateError;
 use super::limits::Work;

@@ -1,4 +1,4 @@
-//! What can be said about a template before there are variables.
+//! Checks a template for errors that can be found without variables.
 
 use super::error::TemplateError;
 use super::escapes::{self, Kind};

@@ -1,4 +1,4 @@
-//! Moments and spans of time, as `now()` and `to_datetime` give them.
+//! Implements the timestamps and durations that `now()` and `to_datetime` produce.
 
 use super::numbers::Number;
 use super::value::refuse;

@@ -1,4 +1,4 @@
-//! Why a template or an expression has no value.
+//! Defines the errors of evaluating a template or an expression.
 
 use crate::error::{Location, Problem, did_you_mean};
 

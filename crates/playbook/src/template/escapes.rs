@@ -1,8 +1,8 @@
-//! Backslashes in string literals, as Ansible and Python read them.
+//! Handles backslashes in string literals as Ansible and Python do.
 //!
-//! In `{{ … }}` of a playbook or an inventory Ansible keeps every backslash of a string literal, so
-//! that `'(\d+)'` and `'\1'` are what they look like. In `{% … %}`, in conditions and in template
-//! files Python's rules hold: `\n` is a newline, an unknown escape keeps its backslash.
+//! In `{{ … }}` of a playbook or an inventory, Ansible keeps every backslash of a string literal, so that `'(\d+)'` and
+//! `'\1'` are taken literally. In `{% … %}`, in conditions and in template files, Python's rules apply: `\n` is a
+//! newline, and an unknown escape keeps its backslash.
 
 use std::borrow::Cow;
 

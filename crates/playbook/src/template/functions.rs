@@ -1,4 +1,4 @@
-//! Global functions.
+//! Implements the global functions.
 
 use super::call::{Arguments, Plugin, asking, plugin};
 use super::datetime::Moment;

@@ -1,4 +1,4 @@
-//! Files of this machine by pattern.
+//! Finds local files by glob pattern.
 
 use std::path::Path;
 

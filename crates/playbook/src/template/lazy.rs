@@ -1,4 +1,4 @@
-//! Variables as the engine sees them: containers whose parts are rendered when they are read.
+//! Represents variables as lazy containers, whose parts are rendered when they are read.
 
 use super::chain::Chain;
 use super::error::TemplateError;

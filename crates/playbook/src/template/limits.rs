@@ -1,5 +1,5 @@
-//! How much a template may make and do. Ansible has no such bounds and goes on until the memory is
-//! full; here a mistake in a playbook must not take the machine down that a recovery runs on.
+//! Limits the memory and work that a template may use. Ansible has no such limits and runs until memory is exhausted;
+//! here, a mistake in a playbook must not take down the machine that runs a recovery.
 
 use super::value::{Dict, List, refuse};
 use minijinja::{Error, Value};

@@ -1,9 +1,8 @@
-//! Templates and expressions, as Ansible means them.
+//! Renders templates and expressions with Ansible's semantics.
 //!
-//! [`Scope`] holds the variables of one host at one moment. Variables are lazy and recursive: one
-//! whose value holds a template is rendered when it is read, in the scope that reads it. Data
-//! (results of commands, loop items, what was decided) is never rendered, whatever stands in it:
-//! what a host prints must not become a program here.
+//! [`Scope`] holds the variables of one host at one point in a run. Variables are lazy and recursive: a value that
+//! contains a template is rendered when it is read, in the scope that reads it. Data (command results, loop items, the
+//! decision) is never rendered, whatever it contains, because a host's output must not be executed here.
 //!
 //! A string that is one `{{ expression }}` keeps the expression's type; everything else is text,
 //! with booleans and lists spelled as Python spells them. Undefined variables are errors unless

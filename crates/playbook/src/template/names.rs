@@ -1,4 +1,4 @@
-//! Names of filters, tests and lookups: short ones, and those with their collection.
+//! Resolves the short and the fully qualified names of filters, tests and lookups.
 
 use super::error::TemplateError;
 use crate::error::near_matches;

@@ -1,5 +1,5 @@
-//! How deep values stand inside each other. What a loop nests too deep would exhaust the stack when
-//! it is printed, compared or dropped; Python ends with a `RecursionError` there.
+//! Limits how deeply values are nested. A value that a loop nests too deeply would overflow the stack when it is
+//! printed, compared or dropped; Python raises a `RecursionError` in that case.
 
 use super::objects::{Cycler, Namespace};
 use super::value::{Dict, List, refuse};

@@ -1,5 +1,4 @@
-//! Numbers as Python computes them. Integers have 128 bits; beyond that is an error, never a wrong
-//! result.
+//! Implements Python's arithmetic. Integers have 128 bits; overflow is an error, never a wrong result.
 
 use super::value::refuse;
 use minijinja::value::ValueKind;

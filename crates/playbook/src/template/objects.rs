@@ -1,4 +1,4 @@
-//! What a template can hold that is no plain data.
+//! Defines the template values that are not plain data, such as callables, namespaces and loop state.
 
 use super::call::{Call, Plugin};
 use super::nesting::{self, Nesting};

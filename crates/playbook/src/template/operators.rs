@@ -1,4 +1,4 @@
-//! Operators as Python has them: what cannot be added or compared there cannot be here.
+//! Implements Python's operators, rejecting the same operand types as Python.
 
 use super::limits::{fits, repeated};
 use super::python::python_text;

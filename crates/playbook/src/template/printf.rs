@@ -1,4 +1,4 @@
-//! `'%s-%02d' % (a, b)` and `'{0}'.format(a)`: text with places for values.
+//! Implements Python's string formatting: `'%s-%02d' % (a, b)` and `'{0}'.format(a)`.
 
 use super::call::Call;
 use super::limits::fits;

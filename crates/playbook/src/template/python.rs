@@ -1,4 +1,4 @@
-//! Values spelled as Python spells them, because templates print them into files and commands.
+//! Formats values as Python does, because templates print them into files and commands.
 
 use super::value::{entries, is_list, is_map, items, present, refuse};
 use minijinja::value::ValueKind;

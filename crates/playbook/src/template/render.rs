@@ -1,4 +1,4 @@
-//! Rendering strings, values and conditions in a scope.
+//! Renders strings, values and conditions in a scope.
 
 use super::error::TemplateError;
 use super::escapes::{self, Kind};

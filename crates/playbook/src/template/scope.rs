@@ -1,4 +1,4 @@
-//! The variables of one host at one moment.
+//! Holds the variables of one host at one point in a run.
 
 use super::chain::Chain;
 use super::error::TemplateError;

@@ -1,4 +1,4 @@
-//! Tables: what a template gives.
+//! Tests template rendering with tables of inputs and expected results.
 
 use super::*;
 use serde_json::{Value, json};

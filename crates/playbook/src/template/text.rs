@@ -1,4 +1,4 @@
-//! Templates as they are shown in errors.
+//! Formats templates for error messages.
 
 /// A template in one line, not too long.
 pub(super) fn shorten(template: &str) -> String {

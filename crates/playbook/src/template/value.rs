@@ -1,5 +1,5 @@
-//! Values while a template runs: lists and mappings that can be changed in place, what is missing,
-//! and how Python would call and look into things.
+//! Defines the run-time values of templates: mutable lists and mappings, undefined values, and Python's rules for
+//! calling and indexing them.
 
 use super::error::TemplateError;
 use super::nesting::{self, Nesting};

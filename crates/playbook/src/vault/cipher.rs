@@ -1,7 +1,7 @@
-//! AES-256 in counter mode under HMAC-SHA-256, with keys from PBKDF2.
+//! Decrypts vault data: AES-256 in counter mode, authenticated by HMAC-SHA-256, with keys from PBKDF2.
 //!
-//! The body is hexadecimal for three lines: salt, authentication code, encrypted text, each of
-//! them hexadecimal again. The source is `ansible/parsing/vault` of ansible-core 2.19.
+//! The body is the hex encoding of three lines (salt, HMAC and ciphertext), each of which is hex-encoded too. The
+//! reference is `ansible/parsing/vault` of ansible-core 2.19.
 
 use aes::Aes256;
 use aes::cipher::{KeyIvInit, StreamCipher};

@@ -1,4 +1,4 @@
-//! The text form: a header line, then digits cut into lines.
+//! Parses the vault's text format: a header line, followed by lines of hex digits.
 
 use super::{HEADER, VaultError};
 

@@ -1,7 +1,7 @@
-//! Ansible Vault 1.1 and 1.2: whole files and single values, opened when they are read.
+//! Decrypts files and single values in Ansible Vault 1.1 and 1.2 format when they are read.
 //!
-//! A value nobody reads needs no password. What was opened is known to the [`Redactor`] before
-//! anybody can print it.
+//! A value that is never read needs no password. Plaintext is registered with the [`Redactor`] before it can be
+//! printed.
 
 mod cipher;
 mod envelope;

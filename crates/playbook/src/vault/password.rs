@@ -1,4 +1,4 @@
-//! Where vault passwords come from: files, programs, the terminal.
+//! Obtains vault passwords from files, scripts or the terminal.
 
 use super::envelope::DEFAULT_ID;
 use super::{Vault, is_sealed};

@@ -1,4 +1,4 @@
-//! One encrypted value among variables.
+//! Represents one encrypted variable value.
 
 use crate::error::Location;
 use serde_json::{Map, Value, json};

@@ -1,4 +1,4 @@
-//! The texts were written by `ansible-vault` of ansible-core 2.19.
+//! Tests decryption with data that `ansible-vault` of ansible-core 2.19 wrote.
 
 use super::*;
 

@@ -1,4 +1,4 @@
-//! Which quotes a text needs in YAML.
+//! Determines which quoting style a string needs in YAML.
 
 use super::scalar::resolve_plain;
 use regex::Regex;

@@ -1,4 +1,4 @@
-//! From parser events to [`Node`]s.
+//! Builds [`Node`]s from parser events.
 
 use super::scalar::resolve_plain;
 use super::{Node, NodeKind, mistakes, spaces};

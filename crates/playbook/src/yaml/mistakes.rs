@@ -1,4 +1,4 @@
-//! What the parser complains about, in the words of whoever has to mend the file.
+//! Translates parser errors into messages that explain how to fix the file.
 
 /// What helps where nothing better is known.
 pub(super) const LOOK: &str = "check indentation, colons and quotes here and on the lines above";

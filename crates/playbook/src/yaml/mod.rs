@@ -1,7 +1,7 @@
-//! YAML with positions, read as PyYAML reads it, because Ansible does.
+//! Parses YAML with source positions, following PyYAML as Ansible does.
 //!
-//! Every node keeps where it stands, so that each mistake can be shown with file:line:column.
-//! Plain scalars are resolved by YAML 1.1 rules (`yes` is true, `010` is 8): see [`scalar`].
+//! Every node keeps its position, so that each error can be shown with file:line:column. Plain scalars are resolved by
+//! YAML 1.1 rules (`yes` is true, `010` is 8): see [`scalar`].
 
 mod analysis;
 mod build;

@@ -1,4 +1,4 @@
-//! Plain scalars by the YAML 1.1 rules of PyYAML's `SafeLoader`.
+//! Resolves plain scalars by the YAML 1.1 rules of PyYAML's `SafeLoader`.
 //!
 //! Timestamps stay strings: Ansible prints them as text as well, and nothing here computes with them.
 

@@ -1,7 +1,7 @@
-//! No-break spaces where YAML needs plain ones.
+//! Detects no-break spaces where YAML needs plain ones.
 //!
-//! Web pages and word processors have them, and they look like any other space. To YAML they are letters:
-//! `key: value` is then one text, and what is below it belongs to something else.
+//! They come from web pages and word processors, and look like any other space. YAML treats them as letters, so
+//! `key: value` becomes one string, and the lines below it get the wrong parent.
 
 use crate::error::{Location, Problem};
 use crate::text;

@@ -1,4 +1,4 @@
-//! Text in YAML: plain, in single and in double quotes, broken where lines grow too long.
+//! Writes YAML strings in plain, single-quoted or double-quoted style, folding long lines.
 
 use super::analysis::is_break;
 use super::write::Writer;

@@ -1,4 +1,4 @@
-//! YAML as PyYAML's dumper (libyaml's, which Ansible uses where it is there) writes it, line breaks in long text included.
+//! Writes YAML like PyYAML's libyaml dumper, which Ansible uses if available, including the folding of long strings.
 
 use super::analysis::{Analysis, Style};
 use serde_json::{Map, Number, Value};

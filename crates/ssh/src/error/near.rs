@@ -1,4 +1,4 @@
-//! What the operator may have meant.
+//! Suggests similar names for one that the operator may have mistyped.
 
 use strsim::osa_distance;
 

@@ -1,4 +1,4 @@
-//! Host certificates: what an `@cert-authority` line vouches for.
+//! Verifies host certificates against `@cert-authority` lines.
 
 use super::{Distrust, HostKey, KnownHost, Mark};
 use russh::keys::ssh_key::public::KeyData;

@@ -1,4 +1,4 @@
-//! `known_hosts` files, line by line.
+//! Parses `known_hosts` files and appends lines to them.
 
 use super::index::lines_about;
 use super::{Distrust, HostKey};

@@ -1,5 +1,4 @@
-//! Which lines of a `known_hosts` file may name a host. Without it, each of ten thousand hosts would go through the
-//! lines of all others.
+//! Indexes a `known_hosts` file by host, so that each of ten thousand hosts need not scan the lines of all others.
 
 use std::collections::HashMap;
 use std::ops::Range;

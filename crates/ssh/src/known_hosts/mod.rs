@@ -1,9 +1,8 @@
-//! `known_hosts`: which keys a host is known by, and writing down those of new hosts.
+//! Verifies host keys against `known_hosts`, and records the keys of new hosts.
 //!
-//! Keys are compared as bytes, so a file may hold key types that we cannot use. Only key types a
-//! host is known by are asked for: a host that also has another type is no false alarm, and a
-//! stranger cannot step in with one. `file` reads lines, `certificate` checks what the
-//! `@cert-authority` lines vouch for.
+//! Keys are compared as bytes, so a file may contain unsupported key types. Only the key types recorded for a host are
+//! requested, so an additional type neither raises a false alarm nor lets an impostor in. `file` parses lines, and
+//! `certificate` verifies certificates against `@cert-authority` lines.
 
 mod certificate;
 mod file;

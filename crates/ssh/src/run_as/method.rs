@@ -1,4 +1,4 @@
-//! How `sudo`, `su` and `doas` are called: as Ansible calls them, but that none may ask anybody.
+//! Builds the command lines of `sudo`, `su` and `doas` as Ansible does, but never lets them prompt the operator.
 
 use super::Talk;
 use crate::ssh_config::shell_words;

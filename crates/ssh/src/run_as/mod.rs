@@ -1,9 +1,8 @@
-//! The talk before a script starts: becoming another user, and noise.
+//! Handles the exchange before a script starts: privilege escalation, and unrelated output.
 //!
-//! Every script first prints a random mark on both output streams. Whatever came before it is not
-//! the script's: a shell's rc file that prints, `sudo`'s prompt, lecture and warnings. It is taken
-//! out. Without the mark the script never ran, and what was said instead tells why. When a
-//! password is configured, standard input is held back until the mark, so that only the method
+//! Every script first prints a random marker on both output streams. Output before it (from a shell's rc file, or
+//! `sudo`'s prompt, lecture and warnings) is removed. If the marker is missing, the script never ran, and that output
+//! explains why. When a password is configured, standard input is held back until the marker, so that only the method
 //! that asked for the password ever reads it.
 
 mod method;

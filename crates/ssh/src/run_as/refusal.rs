@@ -1,4 +1,4 @@
-//! Why a script never ran.
+//! Explains why a script did not start.
 
 use super::{Stdout, Talk};
 use crate::{RunAs, RunAsMethod, TransportError};

@@ -1,8 +1,8 @@
-//! The login shell, which reads every command before `sh` does.
+//! Encodes commands for the login shell, which parses each of them before `sh` does.
 //!
-//! csh takes no line break between quotes and keeps `!` for itself, fish reads backslashes between
-//! quotes. So the first command of a connection is written in characters that all shells take
-//! alike, and says which shell that was; from then on Bourne shells are spared the detour.
+//! csh rejects line breaks inside quotes and expands `!`, and fish interprets backslashes inside quotes. So the first
+//! command of a connection uses only characters that all shells treat alike, and reports the login shell. If that is a
+//! Bourne shell, later commands are not encoded.
 
 /// What is known of a login shell.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -1,9 +1,9 @@
-//! A terminal for methods that ask on nothing else: `doas` with a password, `sudo` with
-//! `requiretty`, an old `su`.
+//! Runs scripts on a terminal for the methods that require one: `doas` with a password, `sudo` with `requiretty`, and
+//! old versions of `su`.
 //!
-//! A terminal is one stream that changes bytes. The script first makes it raw, takes as many bytes
-//! of input as there are, and says its standard error at its end, behind a mark. Its output goes
-//! through a pipe: `tar`, `gzip` and `zstd` refuse to write to a terminal, and others add colors or a pager.
+//! A terminal has a single stream and translates bytes. So the script sets raw mode, reads exactly the length of its
+//! input, and prints its standard error last, after a marker. Its output goes through a pipe, because `tar`, `gzip` and
+//! `zstd` refuse to write to a terminal, and other tools add colors or a pager.
 
 use super::quote;
 use crate::{Input, TransportError};

@@ -1,4 +1,4 @@
-//! One sshd, from the options that hold for it.
+//! Builds the connection parameters for one sshd from the options that apply to it.
 
 use super::{
     Algorithms, Credentials, Defaults, Endpoint, HostKeyPolicy, KEEPALIVE_EVERY, KEEPALIVES, Line,

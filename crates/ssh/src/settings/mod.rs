@@ -1,8 +1,8 @@
-//! How each host is to be reached, from its variables and the command line.
+//! Determines how to reach each host, from its variables and the command line.
 //!
-//! Variables win over the command line, as in Ansible. `vars` builds the command line that Ansible
-//! would call `ssh` with, `route` follows the jump hosts, `endpoint` reads what holds for one sshd.
-//! Nothing is contacted here: whatever is wrong is a [`Problem`](crate::error::Problem) before the first packet.
+//! Variables override the command line, as in Ansible. `vars` builds the command line that Ansible would pass to `ssh`,
+//! `route` follows the jump hosts, and `endpoint` reads the options for one sshd. No host is contacted here: every
+//! mistake is reported as a [`Problem`](crate::error::Problem) before the first packet.
 
 mod endpoint;
 mod route;

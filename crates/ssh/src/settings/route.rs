@@ -1,4 +1,4 @@
-//! The route to an sshd: the jump hosts in front of it, in every spelling.
+//! Resolves the jump hosts on the route to an sshd, however they are configured.
 
 use super::{Defaults, Endpoint, Jump};
 use crate::error::Problem;

@@ -1,4 +1,4 @@
-//! A host's variables, read into a [`Target`].
+//! Converts a host's variables into a [`Target`].
 
 use super::{Defaults, HostKeyPolicy, Route, Target};
 use crate::error::Problem;

@@ -1,5 +1,5 @@
-//! What is offered in the key exchange: our own order, changed by `Ciphers`, `MACs`,
-//! `KexAlgorithms` and `HostKeyAlgorithms`, and narrowed to the keys a host is known by.
+//! Selects the algorithms to offer in the key exchange: the default order, modified by `Ciphers`, `MACs`,
+//! `KexAlgorithms` and `HostKeyAlgorithms`, and restricted to the host's known key types.
 
 use crate::known_hosts::{Distrust, KnownHost};
 use crate::pattern;

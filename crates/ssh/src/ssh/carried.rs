@@ -1,4 +1,4 @@
-//! A session's bytes on a channel of its bastion's connection.
+//! Tunnels an SSH session through a channel of its bastion's connection.
 
 use bytes::{Buf as _, Bytes, BytesMut};
 use russh::ChannelStream;

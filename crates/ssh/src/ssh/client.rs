@@ -1,4 +1,4 @@
-//! What an SSH session asks us: whether the host's key is right, and what to do with its channels.
+//! Implements the callbacks of an SSH session, which verify the host key and handle channels.
 
 use super::Ended;
 use super::algorithms::{allows, kind};

@@ -1,4 +1,4 @@
-//! From nothing to a session that is logged in: connect, exchange keys, check the host's key.
+//! Establishes an SSH session: connects, exchanges keys, verifies the host key and authenticates.
 
 use super::algorithms::{self, NoOffer};
 use super::carried::Carried;

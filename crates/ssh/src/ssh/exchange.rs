@@ -1,4 +1,4 @@
-//! What goes to and fro on a command's channel: input and output at the same time.
+//! Sends a command's input and receives its output concurrently on its channel.
 
 use super::SshConnection;
 use crate::run_as::{Step, Talk};

@@ -1,4 +1,4 @@
-//! One command on one channel, under one deadline.
+//! Runs one command on one channel, with a single deadline.
 
 use super::SshConnection;
 use super::exchange::{End, Exchange, Write};

@@ -1,4 +1,4 @@
-//! What a host has taught us about sending it commands.
+//! Remembers the quirks of a host that affect how commands are sent to it.
 
 use crate::run_as::LoginShell;
 use crate::{RunAs, TransportError};

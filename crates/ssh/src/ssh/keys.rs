@@ -1,4 +1,4 @@
-//! Key files: read once in a run, their passphrases asked once, however many hosts need them.
+//! Loads key files. Each is read, and its passphrase requested, only once per run for all hosts.
 
 use crate::redact::Secret;
 use russh::keys::ssh_key::PrivateKey as OpenSshKey;

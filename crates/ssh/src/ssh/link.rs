@@ -1,5 +1,4 @@
-//! The byte stream under an SSH session: a TCP socket, a channel through a bastion, or
-//! a `ProxyCommand`.
+//! Provides the byte stream for an SSH session: a TCP socket, a channel through a bastion, or a `ProxyCommand`.
 
 use super::carried::Carried;
 use std::io::{Error, ErrorKind, Result};

@@ -1,7 +1,7 @@
-//! SSH in process: one connection a host, one channel a command.
+//! Implements an in-process SSH client, with one connection per host and one channel per command.
 //!
-//! `dial` makes the connection (deadlines, host key), `auth` logs in, `sessions` keeps the next
-//! channel open ahead so that a command costs one round trip, `exec` runs a command on a channel.
+//! `dial` connects (deadlines, host key), `auth` authenticates, `sessions` opens the next channel in advance so that a
+//! command costs one round trip, and `exec` runs a command on a channel.
 
 mod algorithms;
 mod auth;

@@ -1,4 +1,4 @@
-//! `ProxyCommand`: a local command whose standard input and output are the connection.
+//! Runs a `ProxyCommand`: a local command whose standard input and output carry the connection.
 
 use super::link::Wire;
 use std::io;

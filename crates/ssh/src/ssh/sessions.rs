@@ -1,5 +1,4 @@
-//! Session channels: the next one is opened while a command runs, so that a command costs one
-//! round trip instead of two.
+//! Opens the next session channel while a command runs, so that a command costs one round trip instead of two.
 
 use super::client::Client;
 use russh::Channel;

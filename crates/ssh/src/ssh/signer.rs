@@ -1,5 +1,5 @@
-//! Who signs when the server has accepted a key: the agent, or a key file that is only now
-//! decrypted, so that nobody is asked for the passphrase of a key the server does not want.
+//! Signs with the agent or a key file once the server has accepted the key. A key file is decrypted only then, so that
+//! the operator is never asked for the passphrase of a key that the server rejects.
 
 use super::keys::KeyRing;
 use russh::keys::agent::AgentIdentity;

@@ -1,7 +1,6 @@
-//! ssh's command line, as inventories put it into `ansible_ssh_common_args` and `ProxyCommand`.
+//! Parses ssh command lines from `ansible_ssh_common_args` and `ProxyCommand`.
 //!
-//! Whatever is not understood is an error that names it: an option that is passed over could be
-//! the one that the operator's safety hangs on.
+//! An unsupported option is an error that names it, because the operator's security could depend on that option.
 
 use super::file::Directive;
 use super::words;

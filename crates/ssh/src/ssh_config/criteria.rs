@@ -1,4 +1,4 @@
-//! `Match` lines.
+//! Parses and evaluates `Match` lines.
 
 use super::words;
 use crate::error::{Location, Problem};

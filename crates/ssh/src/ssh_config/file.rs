@@ -1,4 +1,4 @@
-//! Configuration files as they are written: lines with their places, `Include` followed.
+//! Reads ssh configuration files into lines with their locations, following `Include`.
 
 use super::criteria::{self, Criterion};
 use super::keywords::{self, Keyword, Takes};

@@ -1,4 +1,4 @@
-//! Every keyword of `ssh_config`: what it takes, and what it means here.
+//! Lists every `ssh_config` keyword with its arguments and how it is handled.
 
 /// What a keyword takes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -1,8 +1,8 @@
-//! `ssh_config`: the operator's and the system's files, and the options of ssh's command line.
+//! Reads the ssh configuration from the operator's files, the system's files and ssh's command line.
 //!
-//! All three are one language. `words` reads a line, `keywords` knows what may stand there and
-//! what it means here, `file` reads files, `options` says what holds for one host. Nothing is run
-//! and nothing is contacted. The oracle is `ssh -G` (`tests/transport/ssh_config.rs`).
+//! All three use the same syntax. `words` splits a line, `keywords` lists the valid keywords and their handling, `file`
+//! reads files, and `options` resolves the options for one host. No command is run and no host is contacted. Tests
+//! compare the results with `ssh -G` (`tests/transport/ssh_config.rs`).
 
 mod args;
 mod criteria;

@@ -1,4 +1,4 @@
-//! What the files and the command line say about one host: the first value of an option wins.
+//! Resolves one host's options from the files and the command line. The first value of an option wins.
 
 use super::criteria::{self, Subject};
 use super::file::{Directive, Line};

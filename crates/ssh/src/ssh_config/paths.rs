@@ -1,4 +1,4 @@
-//! What `~`, `%h` and `${NAME}` stand for.
+//! Expands `~`, tokens such as `%h`, and `${NAME}`.
 
 use sha1::{Digest as _, Sha1};
 use std::path::{Path, PathBuf};

@@ -1,4 +1,4 @@
-//! One line of `ssh_config`: a keyword, an optional `=`, and words with quotes.
+//! Splits one line of `ssh_config` into a keyword, an optional `=`, and words that may be quoted.
 
 /// The keyword in lower case and what follows it; `None` for a line that says nothing.
 pub(super) fn keyword(line: &str) -> Option<(String, &str)> {

@@ -1,4 +1,4 @@
-//! `async`, with a real `sh` on this machine.
+//! Tests `async` with a real local `sh`.
 
 use super::*;
 use crate::transport::LocalConnection;

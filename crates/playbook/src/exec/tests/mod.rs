@@ -1,4 +1,4 @@
-//! The runner, against scripted hosts.
+//! Tests the runner against scripted hosts.
 
 mod background;
 mod blocks;

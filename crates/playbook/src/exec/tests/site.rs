@@ -1,4 +1,4 @@
-//! Whole playbooks, loaded, planned and run against scripted hosts.
+//! Tests loading, planning and running whole playbooks against scripted hosts.
 
 use super::*;
 use crate::inventory::{Inventory, Sources};

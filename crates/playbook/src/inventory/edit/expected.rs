@@ -1,4 +1,4 @@
-//! What the inventory must be after a change, and whether it is.
+//! Computes the inventory that an edit should produce, and compares the result with it.
 
 use super::{Step, typed};
 use crate::error::Problem;

@@ -1,4 +1,4 @@
-//! Changes to INI files.
+//! Edits the text of INI inventories.
 
 use super::lines::Lines;
 use super::{in_range, is_range_with};

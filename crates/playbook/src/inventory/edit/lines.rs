@@ -1,4 +1,4 @@
-//! A text as lines that keep their ends.
+//! Splits text into lines, preserving their line endings.
 
 /// The lines of a text, each with its line end, and the line end that the text uses.
 pub(super) struct Lines<'a> {

@@ -1,7 +1,6 @@
-//! Changes to the operator's own inventory files, which keep every other byte as it is.
+//! Edits the operator's inventory files, preserving every byte outside the change.
 //!
-//! A change is made on the text, then read back: when the inventory that comes out is not exactly
-//! the one that was meant, nothing is written.
+//! The edited text is parsed again. If the result is not exactly the intended inventory, nothing is written.
 
 mod expected;
 mod ini_text;

@@ -1,4 +1,4 @@
-//! What an edit does, step by step.
+//! Breaks an inventory edit down into steps.
 
 use crate::error::{Problem, did_you_mean, near_matches};
 use crate::inventory::tree::{ALL, UNGROUPED};

@@ -1,4 +1,4 @@
-//! Writing a changed file so that it is either the old or the new one.
+//! Writes an edited file atomically.
 
 use super::Change;
 use crate::error::Problem;

@@ -1,4 +1,4 @@
-//! Changes to YAML files that are written in lines, not in braces.
+//! Edits the text of YAML inventories in block style; flow style is not supported.
 
 use super::lines::Lines;
 use super::{in_range, is_range_with, typed};

@@ -1,4 +1,4 @@
-//! Python's number tokens.
+//! Parses Python's number literals.
 
 use serde_json::{Number, Value};
 

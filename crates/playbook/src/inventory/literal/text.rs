@@ -1,4 +1,4 @@
-//! Python's string and bytes tokens.
+//! Parses Python's string and bytes literals.
 
 use crate::inventory::value::unsafe_text;
 use serde_json::Value;

@@ -1,5 +1,5 @@
-# Brings apt's lists up to date when they are too old, and looks at packages. In front stand: update
-# (empty for never), valid (seconds), check (empty for no), retries, longest_delay, names, debs.
+# Updates apt's package lists if they are too old, and inspects packages. Inputs: update (empty for never), valid
+# (seconds), check (empty for no), retries, longest_delay, names, debs.
 # shellcheck disable=SC2154
 
 PATH=$PATH:/sbin:/usr/sbin

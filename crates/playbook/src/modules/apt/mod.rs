@@ -1,7 +1,6 @@
-//! `apt`: packages of Debian and its descendants, without Python's bindings.
+//! Implements `apt`, which manages packages on Debian and its derivatives without the Python bindings.
 //!
-//! What would change is what `apt-get --simulate` says; so check mode tells the truth, and nothing is
-//! called changed that was not.
+//! Changes are predicted with `apt-get --simulate`, so check mode is accurate and only real changes are reported.
 
 mod wanted;
 

@@ -1,4 +1,4 @@
-//! What a task of `apt` wants, and the options of `apt-get` that say so.
+//! Parses the arguments of an `apt` task and translates them into `apt-get` options.
 
 use super::super::args::whole_number;
 use super::super::{Args, ModuleError, Parameter, paths};

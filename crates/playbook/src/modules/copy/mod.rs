@@ -1,4 +1,4 @@
-//! `copy`: a file, a text or a directory onto the host, or from one place of the host to another.
+//! Implements `copy`, which copies a file, text or directory to the host, or between two paths on the host.
 
 mod on_host;
 mod tree;

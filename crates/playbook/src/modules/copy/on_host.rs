@@ -1,4 +1,4 @@
-//! `remote_src`: from one place of the host to another.
+//! Copies between two paths on the host, for `remote_src`.
 
 use super::super::attributes::Attributes;
 use super::super::look::{self, Entry, Look, Seen};

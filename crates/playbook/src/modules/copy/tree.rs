@@ -1,4 +1,4 @@
-//! A directory of this machine onto the host: one look at all its places, then what differs.
+//! Copies a local directory to the host: inspects all target paths at once, then sends what differs.
 
 use super::super::attributes::WantedAttributes;
 use super::super::look::{self, Entry, Look, Seen};

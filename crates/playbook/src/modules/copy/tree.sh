@@ -1,6 +1,6 @@
-# Copies the tree $src to $dest: what is missing and what differs. Says each change on a line, and
-# with $check only that. With $follow a link is what it leads to. $owner and $group are those that
-# everything in $dest gets, when they are not empty.
+# Copies the entries of the tree $src that are missing or different in $dest. Prints one line per change; with $check,
+# changes nothing. With $follow, follows symbolic links. $owner and $group, if not empty, are applied to everything in
+# $dest.
 # shellcheck shell=sh disable=SC2154 disable=SC2016 disable=SC2086
 export src dest check
 cd "$src" || exit

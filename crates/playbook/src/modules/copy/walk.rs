@@ -1,4 +1,4 @@
-//! What a directory of this machine holds.
+//! Lists the contents of a local directory recursively.
 
 use super::super::ModuleError;
 use super::super::source::unreadable;

@@ -1,4 +1,4 @@
-//! Symbolic and hard links.
+//! Creates symbolic and hard links.
 
 use super::super::attributes::WantedAttributes;
 use super::super::look::{Entry, Look, Seen, look};

@@ -1,4 +1,4 @@
-//! `file`: directories, links, attributes, times, and absence.
+//! Implements `file`, which manages directories, links, attributes and timestamps, and removes paths.
 
 mod link;
 mod recurse;

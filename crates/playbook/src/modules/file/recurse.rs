@@ -1,4 +1,4 @@
-//! `recurse`: the attributes of a directory and of everything in it.
+//! Applies attributes to a directory and everything in it, for `recurse`.
 
 use super::super::look::Seen;
 use super::super::mode::{Base, Mode};

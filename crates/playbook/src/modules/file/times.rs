@@ -1,4 +1,4 @@
-//! Access and modification times.
+//! Sets access and modification times.
 
 use super::super::args::wrong;
 use super::super::look::Entry;

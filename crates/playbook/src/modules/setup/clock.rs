@@ -1,4 +1,4 @@
-//! The host's clock.
+//! Derives the date and time facts from the host's clock.
 
 use super::{Facts, object};
 use crate::modules::seen::Seen;

@@ -1,4 +1,4 @@
-//! Sections of names and values as Python's `configparser` reads them with its own defaults.
+//! Parses INI files like Python's `configparser` with its default options.
 
 use serde_json::{Map, Value};
 

@@ -1,4 +1,4 @@
-//! Which distribution the host runs, from the files by which distributions name themselves.
+//! Identifies the host's Linux distribution from its release files.
 
 use super::{Facts, object};
 use crate::modules::seen::Seen;

@@ -1,4 +1,4 @@
-//! What the machine's firmware says of the machine.
+//! Derives facts from the firmware's DMI data.
 
 use super::Facts;
 use crate::modules::seen::Seen;

@@ -1,7 +1,7 @@
-# Reads what facts are made of and prints it, raw: one record each, a line with a record separator
-# (octal 036) and its name, then its content. Nothing here is judged; that is done where it is typed.
+# Prints the raw data for facts. Each record is a line with a record separator (octal 036) and its name, followed by its
+# content. The Rust code interprets the records.
 #
-# In front stand: collectors (which are asked for), fact_path, patience (seconds for what may hang).
+# Inputs: collectors (those requested), fact_path, patience (timeout in seconds for commands that may hang).
 # shellcheck disable=SC2154
 
 record() {

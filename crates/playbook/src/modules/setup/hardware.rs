@@ -1,4 +1,4 @@
-//! Memory, processors, uptime, logical volumes; with the firmware's data and the mounts.
+//! Derives the hardware facts: memory, processors, uptime, logical volumes, DMI data and mounts.
 
 use super::{Facts, dmi, mounts, object};
 use crate::modules::seen::Seen;

@@ -1,4 +1,4 @@
-# The part of the facts that `gather_subset: hardware` names, in the records of `facts.sh`.
+# Prints the raw data for `gather_subset: hardware`, in the record format of `facts.sh`.
 # shellcheck disable=SC2154
 
 # Prints what stat says of the file systems that are mounted there.

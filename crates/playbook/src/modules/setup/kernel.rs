@@ -1,4 +1,4 @@
-//! What the kernel allows and was started with.
+//! Derives facts about the kernel's security features and boot configuration.
 
 use super::{Facts, object};
 use crate::modules::seen::Seen;

@@ -1,4 +1,4 @@
-//! Facts that the operator put on the host: files `*.fact` that are read, or run when they may be.
+//! Loads local facts from the host's `*.fact` files, which are run if executable and read otherwise.
 
 use super::{Facts, config, object};
 use crate::modules::seen::Seen;

@@ -1,7 +1,7 @@
-//! `setup` and `gather_facts`: what a host is and has, without Python on it.
+//! Implements `setup` and `gather_facts`, which gather facts without Python on the host.
 //!
-//! One script prints what there is to read; everything is judged here. Names, types and values are
-//! those of ansible-core 2.19, `tests/facts_differential.rs` compares them.
+//! One script prints the raw data, which is interpreted here. Names, types and values match ansible-core 2.19;
+//! `tests/facts_differential.rs` compares them.
 
 mod clock;
 mod config;

@@ -1,4 +1,4 @@
-//! The file systems that are mounted from a device or a server, with their sizes.
+//! Lists the file systems that are mounted from a device or a server, with their sizes.
 
 use super::{Facts, object};
 use crate::modules::seen::Seen;

@@ -1,4 +1,4 @@
-//! Interfaces and their addresses, the way out, name servers.
+//! Derives the network facts: interfaces, addresses, default routes and name servers.
 
 use super::{Facts, object};
 use crate::modules::seen::Seen;

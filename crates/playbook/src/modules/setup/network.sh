@@ -1,5 +1,4 @@
-# The parts of the facts that `gather_subset: network` and `virtual` name, in the records of
-# `facts.sh`.
+# Prints the raw data for `gather_subset: network` and `virtual`, in the record format of `facts.sh`.
 # shellcheck disable=SC2154
 
 if wants network && program ip; then

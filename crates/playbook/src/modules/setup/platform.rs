@@ -1,4 +1,4 @@
-//! The kernel, the machine, the host's names.
+//! Derives facts about the kernel, the architecture and the host's names.
 
 use super::{Facts, object};
 use crate::modules::seen::Seen;

@@ -1,4 +1,4 @@
-//! What starts services and what installs packages on the host.
+//! Identifies the host's service manager and package manager.
 
 use super::{Facts, distribution, object};
 use crate::modules::seen::Seen;

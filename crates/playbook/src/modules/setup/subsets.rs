@@ -1,4 +1,4 @@
-//! Which facts a task asks for: `gather_subset` chooses before they are gathered, `filter` after.
+//! Selects facts: `gather_subset` applies before they are gathered, and `filter` afterwards.
 
 use super::super::ModuleError;
 use regex::Regex;

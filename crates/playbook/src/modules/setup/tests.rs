@@ -1,4 +1,4 @@
-//! What has no host to be compared on: other distributions, odd files, a clock of the south.
+//! Tests cases that no test host covers: other distributions, unusual files, southern-hemisphere time zones.
 
 use super::*;
 use crate::modules::NoTemplates;

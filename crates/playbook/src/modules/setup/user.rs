@@ -1,4 +1,4 @@
-//! Whom the tasks run as on the host, with what environment, and what the host identifies by.
+//! Derives facts about the remote user, its environment and the host's SSH keys.
 
 use super::{Facts, object};
 use crate::modules::seen::Seen;

@@ -1,4 +1,4 @@
-//! How facts become variables: under `ansible_facts` without a prefix, and each by itself.
+//! Exposes facts as variables: under `ansible_facts` without a prefix, and each at the top level.
 
 use serde_json::{Map, Value};
 

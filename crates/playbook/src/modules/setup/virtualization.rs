@@ -1,4 +1,4 @@
-//! Whether the host is a machine, runs on one or in a container, and what it could run itself.
+//! Detects whether the host is physical, a virtual machine or a container, and whether it can host guests.
 
 use super::{Facts, object};
 use crate::modules::seen::Seen;

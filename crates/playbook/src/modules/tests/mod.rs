@@ -1,4 +1,4 @@
-//! The generic modules, against a real `sh` on this machine.
+//! Tests the generic modules against a real local `sh`.
 
 mod commands;
 mod edits;

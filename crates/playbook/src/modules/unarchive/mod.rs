@@ -1,4 +1,4 @@
-//! `unarchive`: what an archive holds, into a directory of the host, with its `tar` or `unzip`.
+//! Implements `unarchive`, which extracts an archive on the host with its `tar` or `unzip`.
 
 use super::args::{joined, wrong};
 use super::attributes::{ATTRIBUTES, WantedAttributes};

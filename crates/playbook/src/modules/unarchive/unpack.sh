@@ -1,7 +1,6 @@
-# Unpacks $archive (standard input when that is empty) into $dest, unless all of it is there already.
-# by_tar and by_unzip call the programs with what the operator asked for. $owner, $group and $mode
-# say that those are set afterwards, so they do not count as differences. Says what it found on
-# lines that begin with a control character.
+# Unpacks $archive (standard input if that is empty) into $dest, unless all of it is already there. by_tar and by_unzip
+# call those tools with the task's options. $owner, $group and $mode mean that those attributes are set afterwards, so
+# they do not count as differences. Prints its findings on lines that begin with a control character.
 # shellcheck shell=sh disable=SC2154 disable=SC2016
 export LC_ALL=C
 say() { printf "\001%s\n" "$1"; }

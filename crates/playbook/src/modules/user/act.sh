@@ -1,5 +1,5 @@
-# What is done to an account beside the host's own programs. Reads the password's hash, locked when
-# it is to be, from standard input. In front stand: name, and the functions of `account_lines.sh`.
+# Makes the account changes that the host's own tools do not cover. Reads the password hash, already locked if
+# requested, from standard input. Inputs: name, and the functions of `account_lines.sh`.
 # shellcheck disable=SC2154
 
 IFS= read -r hash || :

@@ -1,4 +1,4 @@
-//! From the account that is there to the one that is wanted, as commands of the host.
+//! Builds the commands that turn the existing account into the desired one.
 
 use super::super::ModuleError;
 use super::super::account_lines::{GroupLine, UserLine};

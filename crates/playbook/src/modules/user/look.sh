@@ -1,6 +1,6 @@
-# Looks at an account. Reads the wanted password's hash, without locks, from standard input: neither
-# it nor the account's own one is printed. In front stand: name, groups (a list with blanks), home,
-# and the functions of `account_lines.sh`.
+# Inspects an account. Reads the desired password hash, without its lock prefix, from standard input, and prints neither
+# that hash nor the current one. Inputs: name, groups (separated by spaces), home, and the functions of
+# `account_lines.sh`.
 # shellcheck disable=SC2154
 
 IFS= read -r wanted_hash || :

@@ -1,7 +1,7 @@
-//! `user`: an account is there as wanted, or is not.
+//! Implements `user`, which creates, changes or removes an account.
 //!
-//! A password's hash reaches the host over standard input and `chpasswd -e` only; whether it is the
-//! account's already is found out on the host, so that no hash comes back.
+//! A password hash reaches the host only through standard input and `chpasswd -e`. It is compared with the current hash
+//! on the host, so that no hash is sent back.
 
 mod commands;
 mod wanted;

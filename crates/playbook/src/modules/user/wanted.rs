@@ -1,4 +1,4 @@
-//! What a task of `user` wants.
+//! Parses the arguments of a `user` task into the desired account.
 
 use super::super::account_lines::{account_name, flag};
 use super::super::args::whole_number;

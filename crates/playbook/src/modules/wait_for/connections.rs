@@ -1,4 +1,4 @@
-//! The connections of a port, as `/proc/net/tcp` lists them.
+//! Finds the connections of a port in `/proc/net/tcp`.
 
 use super::super::args::wrong;
 use super::super::{Args, Context, ModuleError};

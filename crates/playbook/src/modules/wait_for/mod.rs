@@ -1,9 +1,7 @@
-//! `wait_for`: a port listens, a path is there or holds something, connections are gone, seen from
-//! the host.
+//! Implements `wait_for`, which waits on the host for a port, a path, a file's content or drained connections.
 //!
-//! Ports of the host itself are read from `/proc/net/tcp`, paths by looking: one command polls on
-//! the host, so a wait costs one round trip. Other machines' ports, and what they say, are tried
-//! through the host.
+//! For paths and the host's own ports (read from `/proc/net/tcp`), one command polls on the host, so a wait costs one
+//! round trip. Ports of other machines, and their responses, are checked by connecting through the host.
 
 mod connections;
 

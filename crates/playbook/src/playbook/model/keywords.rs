@@ -1,4 +1,4 @@
-//! What plays and blocks hand down to tasks.
+//! Defines the keywords that tasks inherit from plays and blocks.
 
 use super::Templated;
 use serde_json::Value;

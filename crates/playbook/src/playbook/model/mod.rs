@@ -1,4 +1,4 @@
-//! What a playbook says. Nothing is rendered here; every part knows where it stands.
+//! Defines a parsed playbook. Nothing is rendered yet, and every part has its source location.
 
 mod keywords;
 mod play;

@@ -1,4 +1,4 @@
-//! A play and its steps.
+//! Defines a play and its steps.
 
 use super::{Keywords, Prompt, Task, Templated, Text};
 use crate::error::Location;

@@ -1,4 +1,4 @@
-//! What the operator is asked.
+//! Defines an entry of `vars_prompt`.
 
 use crate::error::Location;
 use serde_json::Value;

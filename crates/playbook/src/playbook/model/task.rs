@@ -1,4 +1,4 @@
-//! A task and its loop.
+//! Defines a task and its loop.
 
 use super::{Keywords, Templated, Text};
 use crate::error::Location;

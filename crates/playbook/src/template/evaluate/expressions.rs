@@ -1,4 +1,4 @@
-//! Expressions.
+//! Evaluates expressions.
 
 use super::{Evaluator, Frame, settled};
 use crate::template::call::Call;

@@ -1,4 +1,4 @@
-//! Other files in a template file: `include`, `import`, `extends` and `block`.
+//! Evaluates `include`, `import`, `extends` and `block` in template files.
 
 use super::{Evaluator, Frame, Whitespace, parse_template, with_loop_tuples};
 use crate::template::error::TemplateError;

@@ -1,4 +1,4 @@
-//! `{% for … %}`.
+//! Evaluates `{% for … %}`.
 
 use super::{Evaluator, Frame};
 use crate::template::call::Call;

@@ -1,7 +1,7 @@
-//! Runs templates as Ansible's Jinja does: with Python's operators and methods, lists that can be
-//! changed in place, and missing values that may be asked about.
+//! Evaluates templates as Ansible's Jinja does: with Python's operators and methods, mutable lists, and undefined
+//! values that can be tested.
 //!
-//! The parser is minijinja's; what the tree means is here.
+//! minijinja parses the template, and this module interprets the syntax tree.
 
 mod calls;
 mod expressions;

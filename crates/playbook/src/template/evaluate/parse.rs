@@ -1,4 +1,4 @@
-//! Trees of templates and expressions, none of them too deep to be walked.
+//! Parses templates and expressions, rejecting syntax trees that are too deep to walk.
 
 use minijinja::machinery::ast::{Expr, Stmt};
 use minijinja::machinery::{Token, parse, parse_expr, tokenize};

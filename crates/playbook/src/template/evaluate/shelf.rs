@@ -1,4 +1,4 @@
-//! A place that only grows, so that what stands in it can be borrowed while more is added.
+//! Provides an append-only store whose items can stay borrowed while more are added.
 
 use std::cell::OnceCell;
 

@@ -1,4 +1,4 @@
-//! Statements.
+//! Evaluates statements.
 
 use super::{Evaluator, Frame};
 use crate::template::objects::Namespace;

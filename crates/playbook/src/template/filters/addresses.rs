@@ -1,4 +1,4 @@
-//! `ipaddr` and its kin of ansible.utils.
+//! Implements `ipaddr` and the related filters of ansible.utils.
 
 use crate::template::addresses::{Address, Network, answer};
 use crate::template::call::{Arguments, Plugin, plugin};

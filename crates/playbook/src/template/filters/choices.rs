@@ -1,4 +1,4 @@
-//! Filters that choose, ask, and convert between types.
+//! Implements the filters that select, check and convert values.
 
 use crate::template::call::{Arguments, Plugin, asking, plugin};
 use crate::template::error::TemplateError;

@@ -1,4 +1,4 @@
-//! Digests, base64 and UUIDs.
+//! Implements the filters for digests, base64 and UUIDs.
 
 use crate::template::call::{Arguments, Plugin, plugin};
 use crate::template::value::refuse;

@@ -1,4 +1,4 @@
-//! Filters that apply another filter or a test to each item.
+//! Implements the filters that apply another filter or a test to each item.
 
 use super::{apply, attribute_of};
 use crate::template::attributes;

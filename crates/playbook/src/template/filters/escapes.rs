@@ -1,4 +1,4 @@
-//! Filters that escape.
+//! Implements the filters that escape text.
 
 use crate::template::call::{Arguments, Plugin, plugin};
 use crate::template::python::python_text;

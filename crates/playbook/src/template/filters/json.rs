@@ -1,4 +1,4 @@
-//! JSON as Python's `json` writes it.
+//! Implements the JSON filters, whose output matches Python's `json`.
 
 use crate::template::call::{Arguments, Plugin, plugin};
 use crate::template::lazy::data;

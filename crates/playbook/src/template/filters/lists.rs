@@ -1,4 +1,4 @@
-//! Filters on lists.
+//! Implements the filters on lists.
 
 use super::seen::Seen;
 use crate::template::attributes;

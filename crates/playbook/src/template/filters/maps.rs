@@ -1,4 +1,4 @@
-//! Filters on mappings.
+//! Implements the filters on mappings.
 
 use super::lists::attribute_of;
 use super::seen::{Plain, Seen};

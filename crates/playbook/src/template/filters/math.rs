@@ -1,4 +1,4 @@
-//! Filters on numbers.
+//! Implements the filters on numbers.
 
 use crate::template::call::{Arguments, Plugin, plugin};
 use crate::template::numbers::{Number, too_big};

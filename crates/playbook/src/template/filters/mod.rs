@@ -1,4 +1,4 @@
-//! Filters (`x | …`) as Ansible has them.
+//! Looks up and applies Ansible's filters (`x | …`).
 
 mod addresses;
 mod choices;

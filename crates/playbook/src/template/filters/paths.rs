@@ -1,4 +1,4 @@
-//! Filters on paths.
+//! Implements the filters on paths.
 
 use crate::template::call::{Arguments, Plugin, plugin};
 use crate::template::glob::glob;

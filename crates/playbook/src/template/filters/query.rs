@@ -1,4 +1,4 @@
-//! `json_query` of community.general: JMESPath.
+//! Implements `json_query` of community.general, which evaluates JMESPath.
 
 use crate::template::call::{Arguments, Plugin, plugin};
 use crate::template::lazy::{data, to_json};

@@ -1,4 +1,4 @@
-//! Chance, and with a seed Python's own.
+//! Implements the random filters. With a seed, their results match Python's.
 
 use super::seeded::Seeded;
 use crate::template::call::{Arguments, Plugin, plugin};

@@ -1,4 +1,4 @@
-//! Regular expressions as Python's `re` reads them.
+//! Implements the regular expression filters, with the syntax of Python's `re`.
 
 use super::sets::limit;
 use crate::template::call::{Arguments, Call, Plugin, plugin};

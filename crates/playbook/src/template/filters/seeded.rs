@@ -1,5 +1,5 @@
-//! Python's random numbers from a seed (the Mersenne twister), so that what a playbook derives from
-//! a host's name is what Ansible derives from it.
+//! Reproduces Python's seeded random numbers (the Mersenne Twister), so that a value seeded with a host's name is the
+//! same as in Ansible.
 
 use sha2::{Digest, Sha512};
 

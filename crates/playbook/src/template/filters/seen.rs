@@ -1,4 +1,4 @@
-//! Values that are found again without comparing each with each.
+//! Detects duplicate values without comparing every pair.
 
 use crate::template::numbers::{Number, whole};
 use crate::template::operators::equal;

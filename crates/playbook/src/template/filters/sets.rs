@@ -1,4 +1,4 @@
-//! Lists as sets, and what combines several lists.
+//! Implements the filters that treat lists as sets or combine several lists.
 
 use super::lists::{MOST_ITEMS, at_or_none, attribute_of, distinct, folded, lists_of, whole_count};
 use super::seen::Seen;

@@ -1,4 +1,4 @@
-//! Sizes that people read.
+//! Implements the filters that format and parse human-readable sizes.
 
 use crate::template::call::{Arguments, Plugin, plugin};
 use crate::template::numbers::{Number, whole};

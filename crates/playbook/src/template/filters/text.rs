@@ -1,4 +1,4 @@
-//! Filters on text.
+//! Implements the filters on strings.
 
 use crate::template::call::{Arguments, Call, Plugin, plugin};
 use crate::template::limits::{fits, joined, repeated, replaced};

@@ -1,4 +1,4 @@
-//! Times.
+//! Implements the date and time filters.
 
 use crate::template::call::{Arguments, Plugin, plugin};
 use crate::template::datetime::{Moment, from_seconds, strftime};

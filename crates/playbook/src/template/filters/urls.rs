@@ -1,4 +1,4 @@
-//! Filters on URLs.
+//! Implements the filters on URLs.
 
 use crate::template::call::{Arguments, Plugin, plugin};
 use crate::template::methods::pairs;

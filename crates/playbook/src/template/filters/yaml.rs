@@ -1,4 +1,4 @@
-//! YAML in and out.
+//! Implements the filters that parse and write YAML.
 
 use crate::template::call::{Arguments, Plugin, plugin};
 use crate::template::lazy::{data, to_json};

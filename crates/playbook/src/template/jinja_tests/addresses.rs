@@ -1,4 +1,4 @@
-//! Tests of addresses, of ansible.utils; there are none without the collection's name.
+//! Implements the address tests of ansible.utils, which need their fully qualified names.
 
 use crate::template::addresses::Address;
 use crate::template::call::{Arguments, Plugin, plugin};

@@ -1,4 +1,4 @@
-//! Tests of paths on the machine that runs the playbook.
+//! Implements the Jinja tests for paths on the machine that runs the playbook.
 
 use crate::template::call::{Arguments, Plugin, plugin};
 use minijinja::{Error, Value};

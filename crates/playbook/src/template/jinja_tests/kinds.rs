@@ -1,4 +1,4 @@
-//! Tests of types.
+//! Implements the Jinja tests for types.
 
 use crate::template::call::{Arguments, Plugin, plugin};
 use crate::template::numbers::Number;

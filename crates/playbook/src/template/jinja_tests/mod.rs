@@ -1,4 +1,4 @@
-//! Tests (`x is …`) as Ansible has them.
+//! Looks up and applies Ansible's Jinja tests (`x is …`).
 
 mod addresses;
 mod files;

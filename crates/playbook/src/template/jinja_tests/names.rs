@@ -1,4 +1,4 @@
-//! Tests of names: of filters, tests and resources.
+//! Implements the Jinja tests for names of filters, tests and resources.
 
 use crate::template::call::{Arguments, Plugin, asking, plugin};
 use crate::template::filters;

@@ -1,4 +1,4 @@
-//! Tests of what tasks registered.
+//! Implements the Jinja tests for registered task results.
 
 use crate::template::call::{Arguments, Plugin, plugin};
 use crate::template::value::{entry, is_list, is_map, items, refuse, truth, type_name};

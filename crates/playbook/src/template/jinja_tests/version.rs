@@ -1,4 +1,4 @@
-//! `x is version(y, '>=')`.
+//! Implements `x is version(y, '>=')`.
 
 use crate::template::call::{Arguments, Plugin, plugin};
 use crate::template::python::python_text;

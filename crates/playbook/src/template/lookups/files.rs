@@ -1,4 +1,4 @@
-//! Lookups of files.
+//! Implements the lookups that find and read files.
 
 use super::Asked;
 use crate::template::about::about_template;

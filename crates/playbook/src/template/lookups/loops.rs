@@ -1,4 +1,4 @@
-//! Lookups that arrange lists for loops.
+//! Implements the lookups that arrange lists for loops.
 
 use super::Asked;
 use crate::template::call::Call;

@@ -1,5 +1,5 @@
-//! Lookups: values from files, programs, the environment and other variables of the machine that
-//! runs the playbook.
+//! Dispatches lookups, which read files, command output, the environment and variables on the machine that runs the
+//! playbook.
 
 mod files;
 mod loops;

@@ -1,4 +1,4 @@
-//! Lookups that run programs on the machine that runs the playbook.
+//! Implements the lookups that run commands on the machine that runs the playbook.
 
 use super::Asked;
 use crate::template::value::refuse;

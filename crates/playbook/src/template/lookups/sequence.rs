@@ -1,4 +1,4 @@
-//! Numbers in a row: `start=1 end=5 format=host%02d`, or short `1-5:host%02d`.
+//! Implements the `sequence` lookup: `start=1 end=5 format=host%02d`, or `1-5:host%02d` for short.
 
 use super::Asked;
 use crate::template::filters::compile;

@@ -1,4 +1,4 @@
-//! Lookups of variables and of the environment.
+//! Implements the lookups that read variables and the environment.
 
 use super::Asked;
 use crate::template::error::TemplateError;

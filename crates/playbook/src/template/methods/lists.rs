@@ -1,4 +1,4 @@
-//! Methods of lists and tuples.
+//! Implements Python's list and tuple methods.
 
 use crate::template::call::{Arguments, Plugin, plugin};
 use crate::template::operators::{equal, sort_by_key};

@@ -1,4 +1,4 @@
-//! Methods of mappings.
+//! Implements Python's dict methods.
 
 use crate::template::call::{Arguments, Plugin, plugin};
 use crate::template::value::{

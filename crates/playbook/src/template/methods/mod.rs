@@ -1,4 +1,4 @@
-//! Python's methods of text, lists, tuples, mappings and numbers.
+//! Dispatches Python's methods on strings, lists, tuples, mappings and numbers.
 
 mod lists;
 mod maps;

@@ -1,4 +1,4 @@
-//! Methods of text.
+//! Implements Python's string methods.
 
 use crate::template::call::{Arguments, Plugin, plugin};
 use crate::template::limits::{fits, joined, replaced};

@@ -1,5 +1,5 @@
-//! Logging in: what was configured for the host comes first (its keys, the password), then the
-//! agent's other keys, then the default key files.
+//! Authenticates to a host: first with its configured keys and password, then with the agent's other keys, then with
+//! the default key files.
 //!
 //! Every key that is refused counts against the server's `MaxAuthTries`, hence the order.
 

@@ -1,4 +1,4 @@
-//! The password: by itself, or as an answer to the server's questions.
+//! Authenticates with a password, by the `password` or `keyboard-interactive` method.
 
 use super::{Login, Outcome, PATIENCE, Proof};
 use russh::MethodKind;

@@ -1,4 +1,4 @@
-//! Keys and certificates: the agent's, and those of files.
+//! Authenticates with keys and certificates from the agent or from files.
 
 use super::super::algorithms::{allows, rsa_hashes};
 use super::super::keys::{asks, certificates, public_half};
