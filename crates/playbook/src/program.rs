@@ -26,7 +26,7 @@ pub enum ProgramError {
     #[error("cannot be run: {0}")]
     Start(#[source] io::Error),
     /// It did not end in time and was killed.
-    #[error("did not end within {} s and was stopped", .0.as_secs())]
+    #[error("did not exit within {} s and was stopped", .0.as_secs())]
     Deadline(Duration),
     /// It ended badly.
     #[error("ended with {status}{}", last_line(.stderr))]

@@ -106,7 +106,7 @@ impl Command {
             // The dot keeps the line ends before it.
             self.script = format!(
                 "whole_stdin=$(cat; echo .)\n\
-                 [ $(printf %s \"$whole_stdin\" | wc -c) -eq {} ] || {{ echo 'its input was cut off' >&2; exit 1; }}\n\
+                 [ $(printf %s \"$whole_stdin\" | wc -c) -eq {} ] || {{ echo 'its input was truncated' >&2; exit 1; }}\n\
                  printf %s \"${{whole_stdin%.}}\" 2>/dev/null | (unset whole_stdin\n{}\n)",
                 text.len() + 1,
                 self.script

@@ -17,7 +17,7 @@ pub enum TransportError {
         reason: String,
     },
     /// The host's key is not the one in `known_hosts`, or is revoked.
-    #[error("the host key of {} is not to be trusted: {reason}", named(host, address))]
+    #[error("the host key of {} is not trusted: {reason}", named(host, address))]
     HostKey {
         /// The inventory's name.
         host: String,
@@ -29,7 +29,7 @@ pub enum TransportError {
         hint: String,
     },
     /// The host answers but does not let us in.
-    #[error("`{host}` does not let `{user}` in: {reason}")]
+    #[error("`{host}` denied access to `{user}`: {reason}")]
     Auth {
         /// The inventory's name.
         host: String,

@@ -226,7 +226,7 @@ pub async fn download(
     let quoted = quote(path);
     // The digest is the last line of standard error, since the content is standard output.
     let script = format!(
-        "{SHA256}[ -f {quoted} ] || {{ echo 'it is not a file, or not there' >&2; exit 1; }}\n\
+        "{SHA256}[ -f {quoted} ] || {{ echo 'it is missing or not a file' >&2; exit 1; }}\n\
          cat < {quoted} || exit 1\nsha256 < {quoted} >&2"
     );
     let sink = Sink::File(temporary.to_path_buf());

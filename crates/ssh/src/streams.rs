@@ -90,7 +90,7 @@ impl Collected {
                 let sent = sender.send(Bytes::copy_from_slice(bytes)).await;
                 sent.map_err(|_| TransportError::Local {
                     what: "output of a command".into(),
-                    reason: "nobody takes it any more".into(),
+                    reason: "its receiver was closed".into(),
                 })
             }
         }

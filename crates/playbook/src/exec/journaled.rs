@@ -49,7 +49,7 @@ impl Journaled {
         if let Some(journal) = &self.journal {
             // Not sent: what cannot be recorded is not done.
             journal.sync().await.map_err(|error| TransportError::Local {
-                what: "the journal, without which nothing is sent".to_owned(),
+                what: "cannot write the journal, so the command was not sent".to_owned(),
                 reason: error.to_string(),
             })?;
         }

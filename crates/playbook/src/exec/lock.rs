@@ -260,7 +260,7 @@ impl Lock {
             }
             expected = Some(text);
         }
-        let text = "it keeps changing hands".to_owned();
+        let text = "its holder keeps changing".to_owned();
         Answer::Refused(LockError::Unreadable { host: host.to_owned(), text })
     }
 
@@ -275,7 +275,7 @@ impl Lock {
             let text = if text.is_empty() { "it is empty" } else { text };
             let (host, text) = (host.to_owned(), text.to_owned());
             if take_over.any {
-                return Ok(Some(format!("`{host}`: a lock that cannot be read was taken over")));
+                return Ok(Some(format!("`{host}`: an unreadable lock was taken over")));
             }
             return Err(LockError::Unreadable { host, text });
         };

@@ -44,7 +44,7 @@ fn host(source: &str, node: &Node, tree: &mut Tree) -> Result<String, Problem> {
     let address = login.and_then(|login| text(login, "address"));
     let (Some(login), Some(address)) = (login, address) else {
         return Err(wrong("this host has no address")
-            .hint("give it one below `ssh`: hosts are reached over SSH alone"));
+            .hint("set `address` under `ssh`; only SSH connections are supported"));
     };
     let name = text(node, "hostname").unwrap_or(address).to_owned();
     tree.add_host(&name, ALL_HOSTS, None, source);

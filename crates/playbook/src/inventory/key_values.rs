@@ -18,7 +18,7 @@ pub(super) fn parse(text: &str) -> Result<Vec<(String, String)>, String> {
         }
         pairs.push((key.to_owned(), unquote(value).to_owned()));
     }
-    if pairs.is_empty() { Err("nothing is set".into()) } else { Ok(pairs) }
+    if pairs.is_empty() { Err("no variable is given".into()) } else { Ok(pairs) }
 }
 
 /// The first `=` that is neither at the very front nor behind a backslash.

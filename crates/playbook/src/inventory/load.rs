@@ -378,7 +378,9 @@ fn other_kind(text: &str) -> Option<&'static str> {
         _ if text.lines().any(of_k0sctl) => None,
         _ if text.starts_with("-----BEGIN ") => Some("a key or a certificate"),
         _ if of_kubernetes => Some("a Kubernetes object"),
-        _ if text.starts_with('{') && text.contains("\"desiredState\"") => Some("the state of RKE"),
+        _ if text.starts_with('{') && text.contains("\"desiredState\"") => {
+            Some("an RKE state file")
+        }
         _ => None,
     }
 }
@@ -405,7 +407,7 @@ fn missing(source: &str) -> Problem {
             problem.hint(format!("`ls {}` shows what is there", directory.display()))
         }
         None => problem.hint(format!(
-            "check the path; if `{source}` is a host, put a comma behind it: `-i {source},`"
+            "check the path; if `{source}` is a host, put a comma after it: `-i {source},`"
         )),
     }
 }

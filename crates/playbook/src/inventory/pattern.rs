@@ -130,7 +130,7 @@ impl Selector<'_> {
                 Problem::new(format!("no host or group named `{expression}` in the inventory"));
             return Err(match perhaps(expression, self.tree) {
                 Some(hint) => problem.hint(hint),
-                None => problem.hint("`rrecover inventory --graph` shows what there is"),
+                None => problem.hint("`rrecover inventory --graph` lists all hosts and groups"),
             });
         }
         Ok(found)

@@ -60,7 +60,7 @@ pub(super) fn read(
 fn host(source: &str, top: &Node, node: &Node, tree: &mut Tree) -> Result<String, Problem> {
     let wrong = |what: String| Problem::at(node.location.clone(), what);
     let address = text(node, "address").ok_or_else(|| {
-        wrong("this node has no address".to_owned()).hint("RKE needs `address` of every node")
+        wrong("this node has no address".to_owned()).hint("RKE requires `address` for every node")
     })?;
     // As RKE calls it.
     let name = text(node, "hostname_override").unwrap_or(address).to_lowercase();
@@ -99,9 +99,10 @@ fn host(source: &str, top: &Node, node: &Node, tree: &mut Tree) -> Result<String
 /// How RKE logs in to a host.
 fn login(name: &str, node: &Node, top: &Node, tree: &mut Tree) -> Result<(), Problem> {
     if let Some(key) = node.get("ssh_key").filter(|_| text(node, "ssh_key").is_some()) {
-        let what = format!("the SSH key of `{name}` stands in this file, and is not read from it");
+        let what =
+            format!("the SSH key of `{name}` is embedded in this file, which is not supported");
         return Err(Problem::at(key.location.clone(), what)
-            .hint("save it to a file of its own, and name that with `ssh_key_path`"));
+            .hint("save the key to a separate file, and set `ssh_key_path` to it"));
     }
     let key = node.get("ssh_key_path").filter(|_| text(node, "ssh_key_path").is_some());
     tree.set_given(

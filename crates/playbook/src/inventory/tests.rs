@@ -411,7 +411,7 @@ fn mistakes_that_rke_would_refuse_are_named() {
     assert_eq!(said("[controlplane, etcd]", "[ETCD]"), ["7:10 RKE has no role `ETCD`"]);
     assert_eq!(said("role:\n", "roles:\n"), ["8:3 the node `192.0.2.2` has no role"]);
     assert_eq!(said("One", "192.0.2.2"), ["8:3 two nodes are called `192.0.2.2`"]);
-    let key = "8:12 the SSH key of `192.0.2.2` stands in this file, and is not read from it";
+    let key = "8:12 the SSH key of `192.0.2.2` is embedded in this file, which is not supported";
     assert_eq!(said("- address: 192.0.2.2", "- ssh_key: a\n  address: 192.0.2.2"), [key]);
     assert_eq!(problems("cluster.yml", "nodes: []\n"), ["1:8 this RKE file has no nodes"]);
 }

@@ -123,7 +123,7 @@ impl Reader<'_> {
         }
         let what = format!("`{section}` of the group `{group}`");
         let mapping = content.mapping(&what).map_err(|problem| {
-            problem.hint("write each name on its own line, with a colon behind it: `name:`")
+            problem.hint("write each name on its own line, followed by a colon: `name:`")
         });
         let mapping = self.note(mapping).unwrap_or_default();
         let mut members: IndexMap<String, (Node, Node)> = IndexMap::new();

@@ -36,7 +36,7 @@ pub(super) fn read(text: &str, previous: &str, n: u64) -> Result<(Line, String),
         text.rsplit_once(MARK).ok_or_else(|| Broken::Form("it has no hash".to_owned()))?;
     let hash = rest
         .strip_suffix("\"}")
-        .ok_or_else(|| Broken::Form("something follows the hash".to_owned()))?;
+        .ok_or_else(|| Broken::Form("it has unexpected data after the hash".to_owned()))?;
     let version = serde_json::from_str::<serde_json::Value>(&format!("{body}}}"))
         .map_err(|error| Broken::Form(error.to_string()))?["v"]
         .as_u64()
@@ -46,7 +46,7 @@ pub(super) fn read(text: &str, previous: &str, n: u64) -> Result<(Line, String),
         return Err(Broken::Newer(version));
     }
     if digest(previous, body) != hash {
-        return Err(Broken::Chain("its hash does not follow from the line before".to_owned()));
+        return Err(Broken::Chain("its hash does not match the hash chain".to_owned()));
     }
     let line: Line = serde_json::from_str(&format!("{body}}}"))
         .map_err(|error| Broken::Form(error.to_string()))?;

@@ -159,7 +159,7 @@ impl State {
                     *state = StepState::Finished { status, result };
                 }
                 Some(StepState::Finished { .. }) => return Err(format!("{step} ended twice")),
-                None => return Err(format!("{step} ended and never started")),
+                None => return Err(format!("{step} ended without having started")),
             },
             Record::Notice { .. } => {}
             Record::Verified { holds, findings } => self.verified = Some((holds, findings)),

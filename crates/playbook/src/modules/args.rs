@@ -130,12 +130,12 @@ impl Args {
                     Value::Bool(true) => Ok("True".to_owned()),
                     Value::Bool(false) => Ok("False".to_owned()),
                     Value::Null => Ok(String::new()),
-                    other => Err(unfit(name, "a list of texts", other)),
+                    other => Err(unfit(name, "a list of strings", other)),
                 })
                 .collect(),
             Some(Value::String(text)) => Ok(vec![text.clone()]),
             Some(Value::Number(number)) => Ok(vec![number.to_string()]),
-            Some(other) => Err(unfit(name, "a list of texts", other)),
+            Some(other) => Err(unfit(name, "a list of strings", other)),
         }
     }
 

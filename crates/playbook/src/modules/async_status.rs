@@ -42,7 +42,7 @@ impl Module for AsyncStatus {
             });
         }
         if args.text("mode")?.as_deref() == Some("cleanup") {
-            context.must("removing what a job left", format!("rm -rf {directory}")).await?;
+            context.must("removing the job's files", format!("rm -rf {directory}")).await?;
             return Ok(shown(Outcome::default()).with("erased", file));
         }
         let look = format!(
@@ -59,7 +59,7 @@ impl Module for AsyncStatus {
                 .with("finished", false)),
             _ => {
                 let rc =
-                    context.must("reading what a job left", format!("cat {directory}/rc")).await?;
+                    context.must("reading the job's result", format!("cat {directory}/rc")).await?;
                 let rc: i32 = rc.stdout_text().trim().parse().unwrap_or(-1);
                 let output = Output { rc, ..output };
                 let outcome = guard(false, &output.stdout_text());

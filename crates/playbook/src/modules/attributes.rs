@@ -19,7 +19,7 @@ pub(super) const ATTRIBUTES: &[Parameter] = &[
     Parameter::refused("serole", SELINUX),
     Parameter::refused("setype", SELINUX),
     Parameter::refused("selevel", SELINUX),
-    Parameter::off("unsafe_writes", "files are always written beside the target and renamed"),
+    Parameter::off("unsafe_writes", "files are always written next to the target and renamed"),
 ];
 
 /// What the operator wants of a file's attributes; `None` leaves as it is.
@@ -160,7 +160,7 @@ fn principal(args: &Args, name: &'static str) -> Result<Option<String>, ModuleEr
         !text.is_empty() && !text.starts_with('-') && !text.contains([':', '\n', ' ', '/'])
     };
     if text.as_deref().is_some_and(|text| !usable(text)) {
-        return Err(wrong(name, "must be one name or id, and rendered otherwise"));
+        return Err(wrong(name, "must be a single name or numeric ID"));
     }
     Ok(text)
 }

@@ -105,7 +105,7 @@ impl Edit {
             && pattern.split(')').next().is_some_and(|flags| flags.contains('m'));
         let place = match (after, before) {
             (Some(_), Some(_)) => {
-                return Err(wrong("insertbefore", "and `insertafter` exclude each other"));
+                return Err(wrong("insertbefore", "and `insertafter` are mutually exclusive"));
             }
             (None, None) => Place::End,
             (Some(text), None) if text == "EOF" => Place::End,

@@ -29,7 +29,7 @@ impl Module for Command {
                 Parameter::optional("stdin_add_newline"),
                 Parameter::optional("strip_empty_ends"),
                 Parameter::optional("expand_argument_vars"),
-                Parameter::refused("executable", "no shell runs it; write `shell:` for one"),
+                Parameter::refused("executable", "`command` runs no shell; use `shell:` instead"),
             ]
         }
     }
@@ -71,7 +71,7 @@ fn words(args: &Args) -> Result<Vec<String>, ModuleError> {
     let words = match args.text("cmd")? {
         Some(text) if argv.is_empty() => split(&text)?,
         None if !argv.is_empty() => argv,
-        Some(_) => return Err(wrong("argv", "and `cmd` exclude each other")),
+        Some(_) => return Err(wrong("argv", "and `cmd` are mutually exclusive")),
         None => return Err(wrong("cmd", "is missing or empty")),
     };
     if words.first().is_none_or(|word| word.trim().is_empty()) {

@@ -35,7 +35,7 @@ impl Module for Debug {
         match (args.0.get("msg"), args.0.get("var")) {
             (Some(_), Some(_)) => Err(ModuleError::Argument {
                 name: "var".to_owned(),
-                reason: "and `msg` exclude each other".to_owned(),
+                reason: "and `msg` are mutually exclusive".to_owned(),
             }),
             (_, Some(Value::String(expression))) => {
                 let value = context.templates.expression(expression)?;

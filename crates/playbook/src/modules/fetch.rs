@@ -26,7 +26,7 @@ impl Module for Fetch {
                 Parameter::required("dest"),
                 Parameter::optional("flat"),
                 Parameter::optional("fail_on_missing"),
-                Parameter::on("validate_checksum", "what was fetched is always compared"),
+                Parameter::on("validate_checksum", "the checksum is always verified"),
             ]
         }
     }

@@ -243,7 +243,9 @@ impl Checksum {
             "sha256" => "sha256sum",
             "sha384" => "sha384sum",
             "sha512" => "sha512sum",
-            other => return Err(wrong("checksum", format!("cannot be made with `{other}`"))),
+            other => {
+                return Err(wrong("checksum", format!("cannot use the algorithm `{other}`")));
+            }
         };
         Ok(Some(Self { program, digest: digest.to_owned() }))
     }

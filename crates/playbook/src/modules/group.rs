@@ -29,7 +29,7 @@ impl Module for Group {
                 Parameter::optional("non_unique"),
                 Parameter::optional("system"),
                 Parameter::optional("force"),
-                Parameter::refused("local", "the programs of libuser are not used; leave it out"),
+                Parameter::refused("local", "the libuser tools are not supported; leave it out"),
             ]
         }
     }
@@ -123,7 +123,7 @@ impl WantedGroup {
         let shared = if self.shared { "-o " } else { "" };
         if !seen.has("program groupadd") {
             return Err(ModuleError::Refused {
-                reason: "there is no `groupadd` on the host, nor what comes with it".to_owned(),
+                reason: "`groupadd` and its related tools are not installed on the host".to_owned(),
                 hint: "install `shadow` (or `passwd`) on the host first".to_owned(),
             });
         }

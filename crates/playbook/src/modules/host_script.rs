@@ -100,7 +100,7 @@ impl HostScript {
 /// A script's refusal: its last line but one is the reason, its last line the way out.
 fn refused(context: &Context, stderr: &str) -> ModuleError {
     let mut lines = stderr.lines().rev().filter(|line| !line.trim().is_empty());
-    let hint = lines.next().unwrap_or("look at the host").to_owned();
+    let hint = lines.next().unwrap_or("inspect the host").to_owned();
     let reason = lines.next().unwrap_or("the host refused").to_owned();
     ModuleError::Refused { reason: format!("`{}`: {reason}", context.connection.host()), hint }
 }
@@ -154,6 +154,6 @@ pub fn absolute(name: &str, path: &str) -> Result<String, ModuleError> {
     }
     Err(ModuleError::Argument {
         name: name.to_owned(),
-        reason: format!("must be an absolute path and no glob, not `{path}`"),
+        reason: format!("must be an absolute path without wildcards, not `{path}`"),
     })
 }

@@ -28,7 +28,7 @@ pub(super) const HTTP: &[Parameter] = &[
     Parameter::off("use_gssapi", "use `command: curl --negotiate …`"),
     Parameter::refused(
         "unredirected_headers",
-        "write `follow_redirects: none`, or the last address",
+        "set `follow_redirects: none`, or request the final URL directly",
     ),
 ];
 
@@ -170,7 +170,7 @@ impl Request {
     /// Adds a header.
     pub(super) fn header(&mut self, name: &str, text: &str) -> Result<(), ModuleError> {
         if name.contains(['\n', '\r', ':']) || text.contains(['\n', '\r']) {
-            return Err(wrong("headers", format!("cannot hold `{name}`: it is more than a line")));
+            return Err(wrong("headers", format!("has an invalid character in `{name}`")));
         }
         // `curl` sends an empty header only when it is written so.
         let header = if text.is_empty() { format!("{name};") } else { format!("{name}: {text}") };

@@ -96,7 +96,7 @@ impl Edit {
         };
         let (value, several) = (args.text("value")?, args.words("values")?);
         if value.is_some() && args.0.contains_key("values") {
-            return Err(wrong("value", "and `values` exclude each other"));
+            return Err(wrong("value", "and `values` are mutually exclusive"));
         }
         let mut values = Vec::new();
         for value in value.into_iter().chain(several) {

@@ -104,10 +104,10 @@ impl Edit {
         let search = args.text("search_string")?;
         let backrefs = args.boolean("backrefs", false)?;
         if regexp.is_some() && search.is_some() {
-            return Err(wrong("search_string", "and `regexp` exclude each other"));
+            return Err(wrong("search_string", "and `regexp` are mutually exclusive"));
         }
         if backrefs && search.is_some() {
-            return Err(wrong("search_string", "and `backrefs` exclude each other"));
+            return Err(wrong("search_string", "and `backrefs` are mutually exclusive"));
         }
         if !absent && backrefs && regexp.is_none() {
             return Err(wrong("regexp", "is missing, and `backrefs` needs it"));
@@ -221,7 +221,7 @@ impl Edit {
 fn place(args: &Args) -> Result<Place, ModuleError> {
     Ok(match (args.text("insertafter")?, args.text("insertbefore")?) {
         (Some(_), Some(_)) => {
-            return Err(wrong("insertbefore", "and `insertafter` exclude each other"));
+            return Err(wrong("insertbefore", "and `insertafter` are mutually exclusive"));
         }
         (None, None) => Place::End,
         (Some(text), None) if text == "EOF" => Place::End,

@@ -133,8 +133,9 @@ pub(super) async fn look(
 
 /// What the script said about a path.
 pub(super) fn read(path: &str, said: &str) -> Result<Seen, ModuleError> {
-    parse(&mut said.lines())
-        .ok_or_else(|| ModuleError::Failed(format!("what `stat` says of `{path}` cannot be read")))
+    parse(&mut said.lines()).ok_or_else(|| {
+        ModuleError::Failed(format!("cannot parse the output of `stat` for `{path}`"))
+    })
 }
 
 /// The look as a script, to be run in a subshell of its own where others follow. Its answer is one

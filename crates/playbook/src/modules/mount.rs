@@ -135,7 +135,7 @@ impl WantedMount {
             [("src", source.as_ref()), ("fstype", kind.as_ref()), ("opts", Some(&options))]
         {
             if value.is_some_and(|value| value.contains('\n') || value.starts_with('-')) {
-                let reason = "is not one field of a table".to_owned();
+                let reason = "must be one line and not start with `-`".to_owned();
                 return Err(ModuleError::Argument { name: name.to_owned(), reason });
             }
         }

@@ -85,7 +85,7 @@ impl WantedPackages {
         {
             return Err(ModuleError::Argument {
                 name: "name".to_owned(),
-                reason: "has to be a list of packages".to_owned(),
+                reason: "must be a list of packages".to_owned(),
             });
         }
         let state = match args.text("state")?.as_deref() {

@@ -50,7 +50,7 @@ pub(super) fn check(name: &str, text: &str) -> Result<String, ModuleError> {
         return refuse("is not one line");
     }
     if text.split('/').any(|part| part == "..") {
-        return refuse("goes up with `..`");
+        return refuse("contains `..`");
     }
     let parts: Vec<&str> =
         text.split('/').filter(|part| !part.is_empty() && *part != ".").collect();
@@ -64,7 +64,7 @@ pub(super) fn check(name: &str, text: &str) -> Result<String, ModuleError> {
 pub(super) fn check_removable(path: &str) -> Result<(), ModuleError> {
     if SYSTEM.contains(&path) {
         return Err(ModuleError::Refused {
-            reason: format!("`{path}` is a system directory and is not removed"),
+            reason: format!("`{path}` is a system directory and cannot be removed"),
             hint: "name the file or directory inside it".to_owned(),
         });
     }

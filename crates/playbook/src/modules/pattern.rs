@@ -133,7 +133,7 @@ pub(super) fn expanded(
             Some('g') => {
                 let rest: String = chars.clone().collect();
                 let name = rest.strip_prefix('<').and_then(|rest| rest.split_once('>'));
-                let (name, _) = name.ok_or_else(|| failed("a `\\g` without a group's name"))?;
+                let (name, _) = name.ok_or_else(|| failed("a `\\g` without a group name"))?;
                 for _ in 0..name.chars().count() + 2 {
                     chars.next();
                 }
@@ -151,7 +151,7 @@ pub(super) fn expanded(
                 }
                 if number >= captures.len() {
                     return Err(failed(&format!(
-                        "a reference to group {number}, which is not there"
+                        "a reference to group {number}, which does not exist"
                     )));
                 }
                 out.push_str(captures.get(number).map_or("", |group| group.as_str()));

@@ -26,7 +26,7 @@ impl Module for Pause {
             (None, Some(minutes)) => minutes * 60,
             _ => {
                 return Err(ModuleError::Failed(
-                    "`pause` takes `seconds` or `minutes`, and asks nothing".to_owned(),
+                    "`pause` takes `seconds` or `minutes`; prompts are not supported".to_owned(),
                 ));
             }
         };

@@ -18,7 +18,7 @@ impl Module for Ping {
     }
 
     async fn run(&self, context: &Context, args: &Args) -> Result<Outcome, ModuleError> {
-        context.must("asking for a sign of life", "true").await?;
+        context.must("pinging the host", "true").await?;
         let answer = args.text("data")?.unwrap_or_else(|| "pong".to_owned());
         Ok(Outcome::default().with("ping", answer))
     }

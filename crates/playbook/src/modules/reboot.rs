@@ -43,11 +43,11 @@ impl Module for Reboot {
             let outcome = Outcome::changed("would reboot the host");
             return Ok(outcome.with("rebooted", true).with("elapsed", 0));
         }
-        let before = context.must("asking when the host booted", wanted.boot_time.clone()).await?;
+        let before = context.must("reading the boot time", wanted.boot_time.clone()).await?;
         let before = before.stdout_text().trim().to_owned();
         if context.connection.is_local() {
             return Err(ModuleError::Refused {
-                reason: "the host is this machine, which the run itself needs".to_owned(),
+                reason: "cannot reboot the machine that runs the playbook".to_owned(),
                 hint: "reboot it by hand".to_owned(),
             });
         }

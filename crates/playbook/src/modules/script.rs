@@ -69,7 +69,7 @@ impl Module for Script {
             "d=$(mktemp -d \"$HOME/.rrecover-XXXXXX\" 2>/dev/null || mktemp -d) || exit\n\
              trap 'rm -rf -- \"$d\"' EXIT\ntrap 'exit 129' HUP; trap 'exit 143' TERM\n\
              cat > \"$d\"/{name} && chmod 700 \"$d\"/{name} || exit\n\
-             [ $(wc -c < \"$d\"/{name}) -eq {size} ] || {{ echo 'the script was cut off' >&2; exit 1; }}\n\
+             [ $(wc -c < \"$d\"/{name}) -eq {size} ] || {{ echo 'the script was truncated' >&2; exit 1; }}\n\
              {chdir}{environment}{program}\"$d\"/{name}{}\n",
             &text[first_word(&text)..],
             name = quote(&base),

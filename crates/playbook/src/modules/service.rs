@@ -28,10 +28,10 @@ const OF_SERVICE: &[Parameter] = &[
     Parameter::optional("scope").one_of(&["system", "user", "global"]),
     Parameter::optional("no_block"),
     Parameter::optional("missing_ok"),
-    Parameter::refused("arguments", "systemd has no use for it; leave it out").or(&["args"]),
-    Parameter::refused("pattern", "systemd has no use for it; leave it out"),
-    Parameter::refused("runlevel", "systemd has no use for it; leave it out"),
-    Parameter::refused("sleep", "systemd has no use for it; leave it out"),
+    Parameter::refused("arguments", "it does not apply to systemd; leave it out").or(&["args"]),
+    Parameter::refused("pattern", "it does not apply to systemd; leave it out"),
+    Parameter::refused("runlevel", "it does not apply to systemd; leave it out"),
+    Parameter::refused("sleep", "it does not apply to systemd; leave it out"),
 ];
 
 /// What `systemd_service` takes; `missing_ok` is ours.
@@ -66,7 +66,7 @@ impl Module for Service {
         let wanted = WantedService::read(args)?;
         let manager = if context.check { String::new() } else { wanted.of_manager() };
         if wanted.name.is_empty() {
-            context.must("asking systemd", format!("{}{manager}:", wanted.need())).await?;
+            context.must("querying systemd", format!("{}{manager}:", wanted.need())).await?;
             return Ok(Outcome::default().with("name", json!(null)).with("status", json!({})));
         }
         let script = format!("{}{manager}{}", wanted.need(), wanted.look());
@@ -122,7 +122,7 @@ impl WantedService {
         if !asked.iter().any(|name| given(name)) {
             return Err(ModuleError::Argument {
                 name: "state".to_owned(),
-                reason: format!("or another one of {} has to be given", asked.join(", ")),
+                reason: format!("is missing; at least one of {} is required", asked.join(", ")),
             });
         }
         // Without a unit there is only the manager to speak to.
@@ -132,7 +132,7 @@ impl WantedService {
         let wrong = name.is_empty() || name.starts_with('-') || !name.chars().all(usable);
         if of_unit && wrong {
             return Err(ModuleError::Refused {
-                reason: format!("argument `name` is not one unit: `{name}`"),
+                reason: format!("argument `name` must name a single unit: `{name}`"),
                 hint: "give the name of one service, without wildcards".to_owned(),
             });
         }
@@ -176,7 +176,7 @@ impl WantedService {
     /// Nothing here works without systemd.
     fn need(&self) -> String {
         format!(
-            "command -v systemctl >/dev/null || {{ echo 'the host is not run by systemd: there is no \
+            "command -v systemctl >/dev/null || {{ echo 'the host does not use systemd: there is no \
              `systemctl`' >&2; exit 1; }}\n{}",
             self.runtime()
         )
@@ -290,7 +290,7 @@ impl WantedService {
         };
         if !state_holds {
             return Err(ModuleError::Failed(format!(
-                "unit `{}` is to be {} but is {} ({}); look with `journalctl -u {}`",
+                "unit `{}` should be {} but is {} ({}); check `journalctl -u {}`",
                 self.name,
                 self.state.as_deref().unwrap_or_default(),
                 unit.active,
@@ -306,7 +306,7 @@ impl WantedService {
         if !enabled_holds {
             let word = if self.enabled == Some(true) { "enabled" } else { "disabled" };
             return Err(ModuleError::Failed(format!(
-                "unit `{}` is to be {word} but is {}",
+                "unit `{}` should be {word} but is {}",
                 self.name, unit.enabled
             )));
         }

@@ -25,8 +25,8 @@ impl Module for Shell {
                 Parameter::optional("stdin"),
                 Parameter::optional("stdin_add_newline"),
                 Parameter::optional("strip_empty_ends"),
-                Parameter::refused("argv", "a shell takes one text; write `command:` for a list"),
-                Parameter::refused("expand_argument_vars", "it is the shell that expands"),
+                Parameter::refused("argv", "`shell` takes one string; use `command:` for a list"),
+                Parameter::refused("expand_argument_vars", "the shell expands variables itself"),
             ]
         }
     }

@@ -48,7 +48,7 @@ impl Module for Stat {
         let said = output.stdout_text();
         let mut lines = said.lines();
         let seen = look::parse(&mut lines).ok_or_else(|| {
-            ModuleError::Failed(format!("what `stat` says of {} cannot be read", quote(&path)))
+            ModuleError::Failed(format!("cannot parse the output of `stat` for {}", quote(&path)))
         })?;
         let Some(entry) = seen.entry else {
             return Ok(Outcome::default().with("stat", json!({ "exists": false })));

@@ -40,7 +40,8 @@ impl Module for Sysctl {
 
     async fn run(&self, context: &Context, args: &Args) -> Result<Outcome, ModuleError> {
         let wanted = WantedSetting::read(args)?;
-        let output = wanted.look().run(context, "inspecting a setting", "sysctl -n").await?;
+        let output =
+            wanted.look().run(context, "inspecting a kernel parameter", "sysctl -n").await?;
         let seen = Seen::parse(&output.stdout_text());
         let before = seen.raw("file").unwrap_or_default();
         let now = seen.text("now").unwrap_or_default();
@@ -58,7 +59,7 @@ impl Module for Sysctl {
             let script = wanted.act(in_file, set);
             let essence = format!("sysctl {}={}", wanted.name, wanted.value);
             let stdin = Input::Bytes(after.unwrap_or_default().into());
-            script.run_with(context, "changing a setting", &essence, stdin).await?;
+            script.run_with(context, "changing a kernel parameter", &essence, stdin).await?;
         }
         Ok(outcome)
     }
@@ -83,7 +84,7 @@ impl WantedSetting {
         };
         let name = args.required_text("name")?.trim().to_owned();
         if name.is_empty() || name.starts_with('-') || name.contains(['=', '\n']) {
-            return Err(wrong("name", "is not the name of a setting"));
+            return Err(wrong("name", "is not a valid kernel parameter name"));
         }
         let absent = args.text("state")?.as_deref() == Some("absent");
         let value = args.text("value")?;

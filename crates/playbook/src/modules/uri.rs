@@ -101,7 +101,7 @@ fn method(args: &Args, request: &mut Request) -> Result<(), ModuleError> {
         "all" | "yes" | "urllib2" if !safe && method != "POST" => {
             return Err(wrong(
                 "follow_redirects",
-                format!("cannot follow a {method} here; write `safe`"),
+                format!("cannot follow redirects of a {method} request; use `safe`"),
             ));
         }
         "all" | "yes" | "urllib2" => true,
@@ -132,7 +132,7 @@ async fn body(context: &Context, args: &Args, request: &mut Request) -> Result<(
     }
     if let Some(src) = args.text("src")? {
         if body.is_some() {
-            return Err(wrong("src", "and `body` exclude each other"));
+            return Err(wrong("src", "and `body` are mutually exclusive"));
         }
         if args.boolean("remote_src", false)? {
             request.body_path = Some(paths::check("src", &paths::expanded(context, &src).await?)?);

@@ -12,7 +12,7 @@ const INVALID: i32 = 96;
 pub(super) fn script(args: &Args) -> Result<String, ModuleError> {
     let Some(text) = args.text("validate")? else { return Ok(String::new()) };
     if text.matches("%s").count() != 1 {
-        return Err(wrong("validate", "must contain `%s`, the file's place, just once"));
+        return Err(wrong("validate", "must contain `%s` (the file's path) exactly once"));
     }
     let words: Vec<String> = split(&text)?
         .iter()

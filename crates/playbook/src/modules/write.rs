@@ -82,7 +82,7 @@ impl Target {
             && !entry.is_link()
         {
             return Err(ModuleError::Failed(format!(
-                "`{}` is a {} and is not replaced by a file",
+                "`{}` is a {} and cannot be replaced by a file",
                 seen.path,
                 entry.kind()
             )));
@@ -338,7 +338,7 @@ async fn difference(
             value.insert("after".to_owned(), json!(after));
         }
         (before, after) => {
-            outcome.diff = format!("`{}`: too large or no text, not shown\n", seen.path);
+            outcome.diff = format!("`{}`: too large or binary, not shown\n", seen.path);
             let unseen = [("dst_binary", before.is_none()), ("src_binary", after.is_none())];
             for (name, _) in unseen.into_iter().filter(|(_, unseen)| *unseen) {
                 value.insert(name.to_owned(), json!(1));

@@ -73,7 +73,7 @@ fn named(
         Value::Null => Ok(Vec::new()),
         Value::String(pattern) => one_pattern(known, &pattern, templated),
         Value::Array(items) => several(known, &items, templated),
-        other => Err(Problem::new(format!("`hosts` must give names of hosts, not `{other}`"))),
+        other => Err(Problem::new(format!("`hosts` must evaluate to host names, not `{other}`"))),
     };
     hosts.map(Some).map_err(|problem| Problem { location: Some(location.clone()), ..problem })
 }
@@ -132,7 +132,7 @@ fn several(known: &Known, items: &[Value], strict: bool) -> Result<Vec<String>, 
         match item {
             Value::String(name) => names.push(name.as_str()),
             other => {
-                return Err(Problem::new(format!("`hosts` must be names of hosts, not `{other}`")));
+                return Err(Problem::new(format!("`hosts` must list host names, not `{other}`")));
             }
         }
     }

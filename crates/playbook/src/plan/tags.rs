@@ -54,8 +54,7 @@ pub(super) fn of_task(task: &Task, play: &Keywords, scope: &Scope) -> Result<Vec
             Ok(one) => tags.push(one),
             Err(error) => {
                 let problem = error.problem(&task.location);
-                let known = "tags are read before the variables of hosts: use those of the play, \
-                             of its roles or of `-e`";
+                let known = "tags cannot use host variables; use play, role or `-e` variables";
                 return Err(if problem.hint.is_some() { problem } else { problem.hint(known) });
             }
         }

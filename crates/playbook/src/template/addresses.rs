@@ -327,6 +327,6 @@ fn belonging(address: &Address, written: &Value, query: &str) -> Result<Value, E
     match Network::read(query) {
         Some(outer) if outer.0.contains(&network.0) => Ok(written.clone()),
         Some(_) => Ok(Value::from(())),
-        None => Err(refuse(format!("`ipaddr` knows no query `{query}` here"))),
+        None => Err(refuse(format!("`ipaddr` does not support the query `{query}`"))),
     }
 }

@@ -36,7 +36,9 @@ impl Moment {
 
     /// As `strptime` reads it.
     pub(super) fn parse(text: &str, format: &str) -> Result<Self, Error> {
-        let no = |error: jiff::Error| refuse(format!("`{text}` is not like `{format}`: {error}"));
+        let no = |error: jiff::Error| {
+            refuse(format!("`{text}` does not match the format `{format}`: {error}"))
+        };
         let parsed = jiff::fmt::strtime::parse(format, text).map_err(no)?;
         if let Ok(moment) = parsed.to_datetime() {
             return Ok(Self(moment));

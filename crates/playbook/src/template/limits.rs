@@ -64,7 +64,7 @@ fn count(value: &Value) -> usize {
 /// Refuses a text or a list that would be too long.
 pub(super) fn fits(length: usize) -> Result<(), Error> {
     if length > LONGEST {
-        return Err(refuse(format!("that would be longer than {LONGEST}")));
+        return Err(refuse(format!("the result would be longer than {LONGEST}")));
     }
     Ok(())
 }

@@ -132,7 +132,7 @@ impl Number {
 
 fn exponent_of_zero(exponent: Number) -> Result<(), Error> {
     if exponent.float() < 0.0 {
-        return Err(refuse("zero has no negative power"));
+        return Err(refuse("zero cannot be raised to a negative power"));
     }
     Ok(())
 }

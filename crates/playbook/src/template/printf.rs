@@ -20,7 +20,7 @@ pub(super) fn format(text: &str, values: &Value) -> Result<String, Error> {
     let map = is_map(values).then_some(values);
     let (out, used) = fill(text, &list, map)?;
     if used < list.len() && map.is_none() && !(is_list(values) && !values.is_tuple() && used > 0) {
-        return Err(refuse("not all values were used in the text"));
+        return Err(refuse("too many arguments for the format string"));
     }
     Ok(out)
 }
@@ -40,14 +40,14 @@ fn fill(text: &str, list: &[Value], map: Option<&Value>) -> Result<(String, usiz
         let mut take = || {
             let value = list.get(next).cloned();
             next += 1;
-            value.ok_or_else(|| refuse("there are too few values for the text"))
+            value.ok_or_else(|| refuse("not enough arguments for the format string"))
         };
         if place.width_given_as_value {
             place.width = width(&take()?)?;
         }
         let value = match (&place.key, map) {
             (Some(key), Some(map)) => entry(map, &Value::from(key.as_str()))
-                .ok_or_else(|| refuse(format!("there is no value `{key}` for the text")))?,
+                .ok_or_else(|| refuse(format!("no argument `{key}` for the format string")))?,
             (Some(_), None) => return Err(refuse("`%(name)s` takes a mapping")),
             (None, _) => take()?,
         };
@@ -96,7 +96,7 @@ impl<'a> Place<'a> {
             None => (None, text),
         };
         let text = text.trim_start_matches(['h', 'l', 'L']);
-        let kind = text.chars().next().ok_or_else(|| refuse("the text ends after `%`"))?;
+        let kind = text.chars().next().ok_or_else(|| refuse("the format string ends with `%`"))?;
         let rest = text.get(kind.len_utf8()..).unwrap_or_default();
         let width: usize = digits.parse().unwrap_or(0);
         if width > WIDEST || precision.is_some_and(|precision: usize| precision > MOST_PRECISE) {

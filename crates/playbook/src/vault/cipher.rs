@@ -32,7 +32,7 @@ pub(super) fn decrypt(body: &str, password: &[u8]) -> Result<Vec<u8>, CipherErro
     let mut line = || unhex(lines.next().unwrap_or_default());
     let (salt, code, mut text) = (line()?, line()?, line()?);
     if salt.is_empty() || code.is_empty() || text.is_empty() {
-        return Err(CipherError::Malformed("salt, code or text is missing"));
+        return Err(CipherError::Malformed("salt, HMAC or ciphertext is missing"));
     }
     let mut keys = Zeroizing::new([0; KEY + KEY + BLOCK]);
     pbkdf2::pbkdf2_hmac::<Sha256>(password, &salt, ROUNDS, keys.as_mut());

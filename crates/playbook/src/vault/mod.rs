@@ -185,7 +185,7 @@ impl VaultError {
                 "run `ansible-vault rekey` on it, which writes version 1.1 or 1.2 with AES256"
                     .to_owned()
             }
-            Self::NotText => "only text can be a variable, an inventory or a playbook".to_owned(),
+            Self::NotText => "variables, inventories and playbooks must be UTF-8 text".to_owned(),
         };
         Problem::at(location.clone(), self.to_string()).hint(hint)
     }

@@ -110,7 +110,7 @@ fn damaged_texts_are_told_from_wrong_passwords() {
     for (text, expected) in [
         (
             first_line.to_owned(),
-            "this Ansible Vault text is incomplete: salt, code or text is missing",
+            "this Ansible Vault text is incomplete: salt, HMAC or ciphertext is missing",
         ),
         (format!("{first_line}\nxyz\n"), "its lines must be hexadecimal digits"),
         ("$ANSIBLE_VAULT;1.1\n31\n".to_owned(), "the header is not `$ANSIBLE_VAULT;1.1;AES256`"),

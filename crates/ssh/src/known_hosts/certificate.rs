@@ -25,15 +25,15 @@ impl KnownHost {
                 certificate.key_id(),
                 signed_by.place()
             ),
-            hint: format!("have a new certificate made out to `{}`", self.principal),
+            hint: format!("have a new certificate issued for `{}`", self.principal),
         };
         if !certificate.cert_type().is_host() {
-            return Err(invalid("is one of a user".into()));
+            return Err(invalid("is a user certificate, not a host certificate".into()));
         }
         let principals = certificate.valid_principals();
         if !principals.is_empty() && !principals.contains(&self.principal) {
             let names = principals.join(", ");
-            return Err(invalid(format!("is not made out to `{}` but to {names}", self.principal)));
+            return Err(invalid(format!("is not issued for `{}` but for {names}", self.principal)));
         }
         if now < certificate.valid_after() {
             return Err(invalid("is not valid yet; is the clock right?".into()));
@@ -47,7 +47,7 @@ impl KnownHost {
         let fingerprint = certificate.signature_key().fingerprint(HashAlg::Sha256);
         certificate
             .validate_at(now, [&fingerprint])
-            .map_err(|_| invalid("does not bear its signature".into()))
+            .map_err(|_| invalid("has an invalid signature".into()))
     }
 }
 
@@ -55,7 +55,7 @@ fn host_key(data: &KeyData) -> Result<HostKey, Distrust> {
     let key = PublicKey::from(data.clone());
     let blob = key.to_bytes().map_err(|error| Distrust {
         reason: format!("its certificate cannot be read: {error}"),
-        hint: "look at the server's `HostCertificate`".into(),
+        hint: "check the server's `HostCertificate`".into(),
     })?;
     let kind = match data.algorithm() {
         russh::keys::Algorithm::Rsa { .. } => "ssh-rsa".to_owned(),

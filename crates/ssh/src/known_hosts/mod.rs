@@ -67,7 +67,7 @@ impl KnownHost {
         let name = &names[0];
         if name.contains(|c: char| c.is_whitespace() || c.is_control() || ",#|*?!@".contains(c)) {
             return Err(Distrust {
-                reason: format!("`{name}` cannot stand in a `known_hosts` file"),
+                reason: format!("`{name}` is not a valid name for a `known_hosts` file"),
                 hint: "give the host's name or address in `ansible_host`".into(),
             });
         }
@@ -132,8 +132,8 @@ impl KnownHost {
         match self.marked(Mark::Authority).next() {
             Some(authority) => Err(Distrust {
                 reason: format!(
-                    "it is known only through the certificate authority at {}, and shows no \
-                     certificate of it but the {} key {}",
+                    "it is known only through the certificate authority at {}, but presented no \
+                     certificate from it, only the {} key {}",
                     authority.place(),
                     key.kind,
                     key.fingerprint()
@@ -165,7 +165,7 @@ impl KnownHost {
         let (kind, known) = (&entry.key.kind, entry.key.fingerprint());
         Distrust {
             reason: format!(
-                "its key changed: it shows {offered}, known is {kind} {known} at {}",
+                "its key changed: it presented {offered}, but the known key is {kind} {known} at {}",
                 entry.place()
             ),
             hint: format!(

@@ -112,7 +112,7 @@ pub(super) fn prepare(
     };
     let script = shell.line(&talk.command_line(script, terminal), &talk.shell_mark());
     if script.len() > LONGEST || script.contains('\0') {
-        let reason = "it is longer than a host takes as one command, or has a zero byte in it";
+        let reason = "it is too long for one command, or contains a NUL byte";
         return Err(local("script", format!("{reason}; send it over standard input")));
     }
     Ok(Prepared { script, talk })

@@ -56,7 +56,7 @@ impl Talk {
         let password = run_as.password.is_some();
         let said = if words.is_empty() { String::new() } else { format!(" (`{words}`)") };
         if rc == Some(127) {
-            return format!("the command is not there{said}");
+            return format!("the command was not found{said}");
         }
         match run_as.method {
             RunAsMethod::Sudo if self.answered > 1 || words.contains("incorrect password") => {

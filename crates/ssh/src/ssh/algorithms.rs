@@ -44,7 +44,7 @@ pub(super) fn preferred(known: &KnownHost, options: &Algorithms) -> Result<Prefe
     }
     if keys.is_empty() {
         return Err(NoOffer::HostKey(Distrust {
-            reason: format!("it is known only by key types not offered: {}", kinds.join(", ")),
+            reason: format!("none of its known key types is enabled: {}", kinds.join(", ")),
             hint: "add its ed25519, ecdsa or rsa key to `known_hosts`".into(),
         }));
     }

@@ -135,7 +135,7 @@ impl client::Handler for Client {
     ) -> Result<(), Self::Error> {
         let (text, result) = match reason {
             DisconnectReason::ReceivedDisconnect(info) => {
-                (format!("the server said goodbye: {}", info.message), Ok(()))
+                (format!("the server disconnected: {}", info.message), Ok(()))
             }
             DisconnectReason::Error(HandshakeError::Ssh(error)) => {
                 let text = match &error {

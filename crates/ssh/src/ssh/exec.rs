@@ -119,10 +119,10 @@ async fn start(
         Ok(Ok(taken)) => taken,
         Ok(Err(russh::Error::ChannelOpenFailure(failure))) => {
             let why = super::refusal(&failure);
-            return Err(connection.refused(&format!("opens no channel: {why}")));
+            return Err(connection.refused(&format!("refuses to open a channel: {why}")));
         }
         Ok(Err(russh::Error::ConnectionTimeout)) | Err(_) if !connection.is_closed() => {
-            return Err(connection.refused("opens no further channel (`MaxSessions`?)"));
+            return Err(connection.refused("does not open another channel (`MaxSessions`?)"));
         }
         Ok(Err(_)) | Err(_) => return Err(connection.gone()),
     };

@@ -61,7 +61,7 @@ pub fn private_key(path: &Path, ask: Option<&Ask>) -> Result<Arc<PrivateKey>, St
     let text = std::fs::read_to_string(path).map_err(|error| format!("`{name}`: {error}"))?;
     if PublicKey::from_openssh(&text).is_ok() {
         return Err(format!(
-            "`{name}` is a public key, and the agent does not hold its private one"
+            "`{name}` is a public key, and the agent does not hold its private key"
         ));
     }
     let key = match decode_secret_key(&text, None) {

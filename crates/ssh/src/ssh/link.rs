@@ -39,7 +39,7 @@ impl Link {
         }
         let timer = self.stalled.get_or_insert_with(|| Box::pin(sleep(STALLED)));
         ready!(timer.as_mut().poll(cx));
-        Poll::Ready(Err(Error::new(ErrorKind::TimedOut, "the peer takes no more data")))
+        Poll::Ready(Err(Error::new(ErrorKind::TimedOut, "the peer no longer accepts data")))
     }
 }
 

@@ -124,8 +124,8 @@ pub(super) fn hold(
     }
     let Some(name) = asked else { return Ok(true) };
     let message = format!(
-        "`Match {name}` decides about `{}`, and it is not supported: nothing is run or looked up \
-         before the hosts are contacted",
+        "`Match {name}` affects `{}` but is not supported: no command or lookup is run \
+             before the hosts are contacted",
         subject.original
     );
     let hint = "use `Match host`, or set another file with `-F` in `ansible_ssh_common_args`";

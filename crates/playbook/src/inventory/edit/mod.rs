@@ -60,7 +60,7 @@ impl Inventory {
             _ => None,
         })?;
         let hint = self.scripts_hint().unwrap_or("change the inventory by hand".to_owned());
-        let message = format!("`{host}` stands in no file that this command can edit");
+        let message = format!("`{host}` is not in any file that this command can edit");
         Some(Problem::new(message).hint(hint))
     }
 

@@ -81,7 +81,7 @@ impl Inventory {
             own.get(name).is_none_or(|own| text(&own.value) != *value)
         };
         let Some((name, _)) = variables.iter().find(differs) else { return Ok(()) };
-        Err(Problem::new(format!("`{host}` is already in the inventory, without this value of `{name}`"))
+        Err(Problem::new(format!("`{host}` is already in the inventory, but `{name}` is unset or different"))
             .hint("change its variables in the inventory file, or leave out `--set` to only add it to groups"))
     }
 
@@ -102,7 +102,7 @@ impl Inventory {
             let through = self.named_in(host, group);
             if through.is_empty() {
                 return Err(Problem::new(format!("`{host}` is not in `{group}`"))
-                    .hint("`rrecover inventory --graph` shows who is"));
+                    .hint("`rrecover inventory --graph` shows the members of each group"));
             }
             if !through.contains(group) {
                 let through = through.join("`, `");
@@ -129,7 +129,7 @@ impl Inventory {
         let near = near_matches(host, self.tree.hosts.keys().map(String::as_str));
         Err(problem.hint(
             did_you_mean(&near)
-                .unwrap_or_else(|| "`rrecover inventory --graph` shows what there is".into()),
+                .unwrap_or_else(|| "`rrecover inventory --graph` lists valid names".into()),
         ))
     }
 

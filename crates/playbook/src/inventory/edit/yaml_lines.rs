@@ -47,7 +47,7 @@ fn parsed(file: &str, text: &str) -> Result<Option<Node>, Problem> {
     if let Some(number) = text.lines().position(|line| line.contains('\r')) {
         let place = Location::new(file, number + 1, 1);
         return Err(Problem::at(place, "a carriage return without a line feed ends a line here")
-            .hint("make all line ends the same, then run this again"));
+            .hint("make the line endings consistent, then run this again"));
     }
     Ok(yaml::parse(file, text)?.into_iter().next())
 }

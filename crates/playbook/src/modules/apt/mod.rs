@@ -155,7 +155,7 @@ impl WantedPackages {
     ) -> Result<Option<String>, ModuleError> {
         let field = |name: &str| seen.lines("deb").find_map(|line| line.strip_prefix(name));
         let (Some(name), Some(version)) = (field("Package: "), field("Version: ")) else {
-            return Err(ModuleError::Failed(format!("`{deb}` is not a package of Debian")));
+            return Err(ModuleError::Failed(format!("`{deb}` is not a Debian package")));
         };
         let state = seen.text(&format!("package {name}")).unwrap_or_default();
         let installed = state.split_once('|').filter(|(status, _)| status.starts_with("ii"));

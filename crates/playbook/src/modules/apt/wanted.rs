@@ -107,14 +107,14 @@ impl WantedPackages {
         let packages = !self.specs.is_empty() || self.everything;
         let kinds = [packages, self.deb.is_some(), self.upgrade.is_some()];
         if kinds.iter().filter(|given| **given).count() > 1 {
-            return Err(wrong("package", "`deb` and `upgrade` exclude each other"));
+            return Err(wrong("package", "`deb` and `upgrade` are mutually exclusive"));
         }
         let other = self.update || self.autoremove || self.autoclean || self.clean;
         if !kinds.contains(&true) && !other && self.state != "fixed" {
-            return Err(wrong("package", "or something else to do has to be given"));
+            return Err(wrong("package", "is required unless another action is given"));
         }
         if self.deb.is_some() && self.state != "present" {
-            return Err(wrong("deb", "only goes with `state: present`"));
+            return Err(wrong("deb", "requires `state: present`"));
         }
         let pinned = self.specs.iter().any(|spec| spec.version.is_some());
         if self.state == "absent" && pinned {
@@ -155,7 +155,7 @@ fn deb(args: &Args) -> Result<Option<String>, ModuleError> {
     match args.text("deb")? {
         None => Ok(None),
         Some(url) if url.contains("://") => {
-            Err(wrong("deb", "has to be a file on the host; fetch it with `get_url` first"))
+            Err(wrong("deb", "must be a file on the host; fetch it with `get_url` first"))
         }
         Some(path) => paths::check("deb", &path).map(Some),
     }

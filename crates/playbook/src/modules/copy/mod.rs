@@ -62,7 +62,7 @@ impl Module for Copy {
                 expect_checksum(args, &source)?;
                 write::put(context, source, &target).await
             }
-            _ => Err(wrong("src", "or `content` has to be given, and not both")),
+            _ => Err(wrong("src", "or `content` is required, but not both")),
         }
     }
 }
@@ -140,6 +140,6 @@ fn expect_checksum(args: &Args, source: &Source) -> Result<(), ModuleError> {
         return Ok(());
     }
     Err(ModuleError::Failed(format!(
-        "the file does not match the expected checksum {expected}, its own is {found}"
+        "the file does not match the expected checksum {expected}; it has {found}"
     )))
 }

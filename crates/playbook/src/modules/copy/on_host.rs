@@ -58,7 +58,7 @@ impl Both {
         let mut lines = said.lines();
         let mut next = || {
             look::parse(&mut lines)
-                .ok_or_else(|| ModuleError::Failed("what `stat` says cannot be read".to_owned()))
+                .ok_or_else(|| ModuleError::Failed("cannot parse the output of `stat`".to_owned()))
         };
         let (source, destination) = (next()?, next()?);
         let md5 = lines.next().and_then(|line| line.split_whitespace().next()).map(str::to_owned);

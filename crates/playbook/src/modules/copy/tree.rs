@@ -62,7 +62,7 @@ pub(super) async fn copy(
 
 fn broken(from: &Path) -> ModuleError {
     ModuleError::Failed(format!(
-        "what the host says of the copy of `{}` cannot be read",
+        "cannot parse the host's output while copying `{}`",
         from.display()
     ))
 }
@@ -178,5 +178,5 @@ fn new_directory(seen: &Seen, wanted: &WantedAttributes) -> String {
 }
 
 fn in_the_way(path: &str, entry: &Entry, wanted: &str) -> ModuleError {
-    ModuleError::Failed(format!("`{path}` is a {} and is not replaced by a {wanted}", entry.kind()))
+    ModuleError::Failed(format!("`{path}` is a {} and cannot become a {wanted}", entry.kind()))
 }

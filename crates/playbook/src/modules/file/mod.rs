@@ -112,16 +112,16 @@ impl Task {
     /// Whether the arguments go together.
     fn check(&self, state: &str) -> Result<(), ModuleError> {
         if self.recurse && state != "directory" {
-            return Err(wrong("recurse", "goes with `state: directory` only"));
+            return Err(wrong("recurse", "requires `state: directory`"));
         }
         if self.recurse && !self.times.preserved() {
             return Err(wrong(
                 "recurse",
-                "cannot be given together with times; use `command: touch`",
+                "cannot be combined with access or modification times; use `command: touch`",
             ));
         }
         if self.src.is_some() && !matches!(state, "link" | "hard") {
-            return Err(wrong("src", "goes with `state: link` or `state: hard` only"));
+            return Err(wrong("src", "requires `state: link` or `state: hard`"));
         }
         Ok(())
     }

@@ -109,7 +109,7 @@ fn time(
 async fn seconds(context: &Context, at: &str) -> Result<f64, ModuleError> {
     let script =
         format!("t=$(mktemp) || exit\ntouch -t {at} \"$t\" && stat -c %Y \"$t\"; rm -f \"$t\"");
-    let output = context.must("asking for a time", script).await?;
+    let output = context.must("converting a timestamp", script).await?;
     let said = output.stdout_text();
-    said.trim().parse().map_err(|_| ModuleError::Failed(format!("the host knows no time {at}")))
+    said.trim().parse().map_err(|_| ModuleError::Failed(format!("the host cannot parse {at}")))
 }

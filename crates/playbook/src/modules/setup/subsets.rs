@@ -165,10 +165,10 @@ fn parts(name: &str) -> &'static [&'static str] {
 
 fn bad(subset: &str) -> ModuleError {
     let reason = if ABSENT.contains(&subset) {
-        format!("cannot be `{subset}`: that program is not asked for facts")
+        format!("cannot be `{subset}`: facts from that tool are not supported")
     } else {
         let names: Vec<&str> = COLLECTORS.iter().map(|one| one.name).collect();
-        format!("knows no subset `{subset}`; there are all, min, {}", names.join(", "))
+        format!("has the unknown subset `{subset}`; valid subsets: all, min, {}", names.join(", "))
     };
     ModuleError::Argument { name: "gather_subset".to_owned(), reason }
 }

@@ -75,7 +75,7 @@ async fn a_stop_that_exits_with_zero_but_stops_nothing_is_a_failure() {
     std::fs::write(bench.host("stubborn"), "").unwrap();
     let error =
         bench.run("service", json!({"name": "nginx", "state": "stopped"})).await.unwrap_err();
-    assert!(error.to_string().contains("is to be stopped but is active"), "{error}");
+    assert!(error.to_string().contains("should be stopped but is active"), "{error}");
 }
 
 #[tokio::test]

@@ -26,7 +26,7 @@ const OWN: &[Parameter] = &[
     Parameter::optional("extra_opts"),
     Parameter::optional("decrypt"),
     Parameter::on("validate_certs", "fetch the archive with `get_url` first"),
-    Parameter::refused("io_buffer_size", "leave it out; the host's own programs read the archive"),
+    Parameter::refused("io_buffer_size", "leave it out; the host's own tools read the archive"),
 ];
 
 #[async_trait]
@@ -99,7 +99,7 @@ impl Job {
     async fn read(context: &Context, args: &Args) -> Result<Self, ModuleError> {
         let written = args.required_text("src")?;
         if written.contains("://") {
-            return Err(wrong("src", "cannot be an address here; fetch it with `get_url` first"));
+            return Err(wrong("src", "cannot be a URL; fetch it with `get_url` first"));
         }
         let (src, local) = if args.boolean("remote_src", false)? {
             (paths::check("src", &paths::expanded(context, &written).await?)?, None)
@@ -110,7 +110,7 @@ impl Job {
         };
         let (include, exclude) = (args.words("include")?, args.words("exclude")?);
         if !include.is_empty() && !exclude.is_empty() {
-            return Err(wrong("include", "and `exclude` exclude each other"));
+            return Err(wrong("include", "and `exclude` are mutually exclusive"));
         }
         Ok(Self {
             src,
@@ -219,7 +219,7 @@ impl Job {
             50 => return Err(missing("unzip")),
             51 => return Err(missing("tar")),
             52 => {
-                return Err(wrong("keep_newer", "needs GNU tar, and the host has another one"));
+                return Err(wrong("keep_newer", "needs GNU tar, but the host has a different tar"));
             }
             _ => format!("failed to unpack {} to {}", self.src, self.dest),
         };

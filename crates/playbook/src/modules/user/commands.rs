@@ -82,7 +82,7 @@ pub(super) fn commands(wanted: &WantedUser, found: &Found) -> Result<Vec<String>
     };
     if !found.has_programs && !commands.is_empty() {
         return Err(ModuleError::Refused {
-            reason: "there is no `useradd` on the host, nor what comes with it".to_owned(),
+            reason: "`useradd` and its related tools are not installed on the host".to_owned(),
             hint: "install `shadow` (or `passwd`) on the host first".to_owned(),
         });
     }

@@ -91,7 +91,7 @@ impl WantedUser {
             let state = if self.absent { "still there" } else { "not there" };
             let name = &self.name;
             return Err(ModuleError::Failed(format!(
-                "`{essence}` went well, but `{name}` is {state}"
+                "`{essence}` succeeded, but `{name}` is {state}"
             )));
         }
         Ok(user)

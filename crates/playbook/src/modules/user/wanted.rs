@@ -38,13 +38,13 @@ pub(super) const PARAMETERS: &[Parameter] = &[
     Parameter::optional("ssh_key_comment"),
     Parameter::optional("ssh_key_file"),
     Parameter::optional("ssh_key_type"),
-    Parameter::refused("ssh_key_passphrase", "it would show on the host; make such a key by hand"),
-    Parameter::refused("local", "the programs of libuser are not used; leave it out"),
-    Parameter::refused("authorization", "it means nothing on Linux; leave it out"),
-    Parameter::refused("hidden", "it means nothing on Linux; leave it out"),
-    Parameter::refused("login_class", "it means nothing on Linux; leave it out"),
-    Parameter::refused("profile", "it means nothing on Linux; leave it out"),
-    Parameter::refused("role", "it means nothing on Linux; leave it out"),
+    Parameter::refused("ssh_key_passphrase", "the host would see it; create the key by hand"),
+    Parameter::refused("local", "the libuser tools are not supported; leave it out"),
+    Parameter::refused("authorization", "it has no effect on Linux; leave it out"),
+    Parameter::refused("hidden", "it has no effect on Linux; leave it out"),
+    Parameter::refused("login_class", "it has no effect on Linux; leave it out"),
+    Parameter::refused("profile", "it has no effect on Linux; leave it out"),
+    Parameter::refused("role", "it has no effect on Linux; leave it out"),
 ];
 
 const SECONDS_OF_A_DAY: f64 = 86_400.0;
@@ -155,7 +155,7 @@ fn field(
     let text = args.text(name)?;
     match &text {
         Some(value) if value.chars().any(|c| c.is_control() || !usable(c)) => {
-            Err(wrong(name, "holds a character that cannot stand in an account"))
+            Err(wrong(name, "contains a character that is invalid in an account"))
         }
         _ => Ok(text),
     }
@@ -169,7 +169,7 @@ fn groups(args: &Args) -> Result<Option<Vec<String>>, ModuleError> {
     let names = items.iter().flat_map(|item| item.split(',')).map(|name| name.trim().to_owned());
     let names: Vec<String> = names.filter(|name| !name.is_empty()).collect();
     if names.iter().any(|name| !name.chars().all(is_of_a_name)) {
-        return Err(wrong("groups", "holds what is not the name of a group"));
+        return Err(wrong("groups", "contains an invalid group name"));
     }
     Ok(Some(names))
 }

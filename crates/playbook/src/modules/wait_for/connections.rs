@@ -29,7 +29,7 @@ impl Connections {
         for name in args.words("active_connection_states")? {
             let known = STATES.iter().find(|(known, _)| *known == name);
             let known = known.ok_or_else(|| {
-                wrong("active_connection_states", format!("cannot hold `{name}`"))
+                wrong("active_connection_states", format!("has the unknown state `{name}`"))
             })?;
             states.push(known.1);
         }
@@ -75,7 +75,7 @@ impl Connections {
 /// Names are not resolved: what they mean on the host is not known here.
 fn address(name: &str, host: &str) -> Result<IpAddr, ModuleError> {
     let host = if host == "localhost" { "127.0.0.1" } else { host };
-    host.parse().map_err(|_| wrong(name, format!("must be an address here, not `{host}`")))
+    host.parse().map_err(|_| wrong(name, format!("must be an IP address here, not `{host}`")))
 }
 
 /// An address as the kernel writes it, in words of four bytes, each turned round; an IPv4 address

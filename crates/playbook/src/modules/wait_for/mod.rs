@@ -275,15 +275,15 @@ async fn goal(
     let regex = args.text("search_regex")?;
     let regex = regex.map(|text| Pattern::new("search_regex", "m", &text)).transpose()?;
     if state != "drained" && args.0.contains_key("exclude_hosts") {
-        return Err(wrong("exclude_hosts", "goes with `state: drained` only"));
+        return Err(wrong("exclude_hosts", "requires `state: drained`"));
     }
     match (port, args.text("path")?) {
-        (Some(_), Some(_)) => Err(wrong("path", "and `port` exclude each other")),
+        (Some(_), Some(_)) => Err(wrong("path", "and `port` are mutually exclusive")),
         (None, Some(_)) if matches!(state, "stopped" | "drained") => {
-            Err(wrong("state", format!("`{state}` is about a port, not about a path")))
+            Err(wrong("state", format!("`{state}` applies to a port, not to a path")))
         }
         (None, None) if state == "drained" => Err(wrong("port", "is missing")),
-        (None, None) => Ok((Goal::Time, "the time to go by".to_owned())),
+        (None, None) => Ok((Goal::Time, "the timeout to elapse".to_owned())),
         (None, Some(path)) => {
             let path = paths::check("path", &paths::expanded(context, &path).await?)?;
             let goal = match regex.filter(|_| wanted) {

@@ -124,7 +124,7 @@ impl<'t> Evaluator<'t> {
             UnaryOpKind::Not => Ok(Value::from(!truth(&value)?)),
             UnaryOpKind::Neg => match Number::of(crate::template::value::present(&value)?) {
                 Some(number) => number.negate().map(Value::from),
-                None => Err(refuse(format!("`{}` has no negative", type_name(&value)))),
+                None => Err(refuse(format!("`{}` cannot be negated", type_name(&value)))),
             },
         }
     }

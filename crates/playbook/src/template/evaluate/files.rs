@@ -87,7 +87,7 @@ impl<'t> Evaluator<'t> {
     pub(super) fn block_at(&mut self, name: &str, level: usize) -> Result<(), Error> {
         let found = self.blocks.get(name).and_then(|known| known.get(level)).cloned();
         let Some((block, around)) = found else {
-            return Err(refuse(format!("there is no block above `{name}`")));
+            return Err(refuse(format!("the block `{name}` has no parent block")));
         };
         let frame = Frame::inside(&around);
         let above = Callable::Super { block: name.to_owned(), level: level + 1 };

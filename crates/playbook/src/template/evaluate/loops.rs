@@ -67,7 +67,7 @@ impl<'t> Evaluator<'t> {
             return Err(refuse("`loop` can only be called where the loop is `recursive`"));
         };
         let Some(over) = call.positional.into_iter().next() else {
-            return Err(refuse("`loop` needs what to go through"));
+            return Err(refuse("`loop` needs items to iterate over"));
         };
         if let Some(error) = why_missing(&over) {
             return Err(carry(error.clone()));

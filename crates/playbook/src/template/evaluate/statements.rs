@@ -73,7 +73,7 @@ impl<'t> Evaluator<'t> {
             Stmt::Include(inner) => self.include(frame, inner),
             Stmt::Import(inner) => self.import(frame, inner),
             Stmt::FromImport(inner) => self.import_names(frame, inner),
-            Stmt::Extends(_) => Err(refuse("`extends` must stand at the top of a template")),
+            Stmt::Extends(_) => Err(refuse("`extends` must be at the top of a template")),
             Stmt::Do(_) => Err(refuse("Ansible's templates have no `do` statement")),
         }
     }
@@ -114,12 +114,12 @@ impl<'t> Evaluator<'t> {
             }
             Expr::List(inner) => &inner.items,
             Expr::Tuple(inner) => &inner.items,
-            _ => return Err(refuse("nothing can be set there")),
+            _ => return Err(refuse("invalid assignment target")),
         };
         let values = items(&value)?;
         if values.len() != targets.len() {
             return Err(refuse(format!(
-                "{} values do not fit {} names",
+                "cannot unpack {} values into {} names",
                 values.len(),
                 targets.len()
             )));

@@ -57,7 +57,7 @@ fn each(call: &Arguments<'_>, value: &Value, version: Option<u8>) -> Result<Valu
         return Ok(list(found));
     }
     if value.is_none() {
-        return Err(refuse(format!("`{}` takes no `None`", call.name())));
+        return Err(refuse(format!("`{}` does not accept `None`", call.name())));
     }
     let address = match Number::of(value) {
         _ if value.kind() == ValueKind::Bool => None,
@@ -96,20 +96,20 @@ fn subnet(call: &Arguments<'_>) -> Result<Value, Error> {
         .parse()
         .ok()
         .filter(|prefix| *prefix <= network.bits())
-        .ok_or_else(|| refuse("`ipsubnet` takes the size of a prefix here"))?;
+        .ok_or_else(|| refuse("`ipsubnet` needs a valid prefix length"))?;
     let alone = network.prefix() == network.bits();
     let Some(index) = index else {
         if alone {
             return Ok(Value::from(address.supernet(prefix).to_string()));
         }
         if prefix < network.prefix() {
-            return Err(refuse(format!("`{network}` has no networks as large as /{prefix}")));
+            return Err(refuse(format!("`{network}` has no subnets as large as /{prefix}")));
         }
         return Ok(Value::from(network.subnets(prefix).to_string()));
     };
     let Some(Number::Integer(index)) = Number::of(index).filter(|_| prefix >= network.prefix())
     else {
-        return Err(refuse(format!("`{network}` has no such networks of /{prefix}")));
+        return Err(refuse(format!("`{network}` has no /{prefix} subnet with that index")));
     };
     let found = network.subnet(prefix, index);
     Ok(found.map_or_else(false_value, |subnet| Value::from(subnet.to_string())))

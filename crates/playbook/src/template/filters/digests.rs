@@ -65,7 +65,7 @@ fn b64decode(call: &Arguments<'_>) -> Result<Value, Error> {
     };
     let text: String = call.input_str()?.chars().filter(of_alphabet).collect();
     let decoded = if safe { URL_SAFE.decode(text) } else { STANDARD.decode(text) };
-    let bytes = decoded.map_err(|error| refuse(format!("no base64: {error}")))?;
+    let bytes = decoded.map_err(|error| refuse(format!("invalid base64: {error}")))?;
     let text = String::from_utf8(bytes).map_err(|_| refuse("the decoded bytes are not text"))?;
     Ok(Value::from(text))
 }

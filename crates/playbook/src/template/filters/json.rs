@@ -14,7 +14,7 @@ pub(super) const FILTERS: &[Plugin] = &[
     plugin("from_json", &["profile?"], |call| {
         let text = call.input_str()?;
         let parsed =
-            serde_json::from_str(text).map_err(|error| refuse(format!("no JSON: {error}")))?;
+            serde_json::from_str(text).map_err(|error| refuse(format!("invalid JSON: {error}")))?;
         Ok(data(&parsed))
     }),
     plugin("to_json", OPTIONS, |call| Style::of(call, None, false)?.text(&call.input)),
@@ -66,7 +66,7 @@ impl Style {
         if let Some(separators) = call.some("separators").filter(|_| call.name() == "to_json") {
             let parts = value::items(separators)?;
             let [item, key] = parts.as_slice() else {
-                return Err(refuse("`separators` takes two texts"));
+                return Err(refuse("`separators` takes two strings"));
             };
             (style.item, style.key) = (python_text(item)?, python_text(key)?);
         }
@@ -183,6 +183,6 @@ fn key_text(key: &Value) -> Result<String, Error> {
         ValueKind::Bool => Ok(if key.is_true() { "true" } else { "false" }.to_owned()),
         ValueKind::Number => Ok(number(key)),
         _ if is_map(key) => Err(refuse("a mapping cannot be a key")),
-        _ => Err(refuse(format!("`{}` cannot be a key of JSON", type_name(key)))),
+        _ => Err(refuse(format!("`{}` cannot be a JSON key", type_name(key)))),
     }
 }

@@ -202,7 +202,7 @@ fn sort(call: &Arguments<'_>) -> Result<Value, Error> {
 fn sum(call: &Arguments<'_>) -> Result<Value, Error> {
     let start = call.get("start").cloned().unwrap_or_else(|| Value::from(0));
     if start.as_str().is_some() {
-        return Err(refuse("`sum` adds no texts; use `join`"));
+        return Err(refuse("`sum` cannot add strings; use `join`"));
     }
     call.input_items()?.into_iter().try_fold(start, |sum, item| {
         let item = match call.some("attribute") {

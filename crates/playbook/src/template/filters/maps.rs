@@ -162,11 +162,11 @@ fn rekey(call: &Arguments<'_>) -> Result<Value, Error> {
     };
     let mut rekeyed: Vec<(Value, Value)> = Vec::new();
     for item in values {
-        let name = entry(&item, key)
-            .ok_or_else(|| refuse(format!("`{key}` is not in each of the items")))?;
+        let name =
+            entry(&item, key).ok_or_else(|| refuse(format!("`{key}` is missing from an item")))?;
         match rekeyed.iter_mut().find(|(known, _)| equal(known, &name)) {
             Some((_, known)) if overwrite => *known = item,
-            Some(_) => return Err(refuse(format!("`{name}` is there more than once"))),
+            Some(_) => return Err(refuse(format!("`{name}` occurs more than once"))),
             None => rekeyed.push((name, item)),
         }
     }
@@ -190,11 +190,11 @@ fn subelements(call: &Arguments<'_>) -> Result<Value, Error> {
         for key in &keys {
             let Some(holder) = &inner else { break };
             if !is_map(holder) {
-                return Err(refuse(format!("`{key}` should be in a mapping")));
+                return Err(refuse(format!("cannot look up `{key}` in a non-mapping")));
             }
             inner = entry(holder, key);
             if inner.is_none() && !skip_missing {
-                return Err(refuse(format!("`{key}` is not in each of the items")));
+                return Err(refuse(format!("`{key}` is missing from an item")));
             }
         }
         let Some(inner) = inner else { continue };

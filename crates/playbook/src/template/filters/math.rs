@@ -15,7 +15,7 @@ pub(super) const FILTERS: &[Plugin] = &[
     }),
     plugin("log", &["base?"], logarithm),
     plugin("pow", &["y"], |call| {
-        let power = argument(call, "y")?.ok_or_else(|| refuse("`pow` needs a power"))?;
+        let power = argument(call, "y")?.ok_or_else(|| refuse("`pow` needs an exponent"))?;
         finite(input(call)?.float().powf(power))
     }),
     plugin("root", &["base?"], |call| {
@@ -36,7 +36,7 @@ fn logarithm(call: &Arguments<'_>) -> Result<Value, Error> {
     let base = argument(call, "base")?.unwrap_or(std::f64::consts::E);
     let number = input(call)?.float();
     if number <= 0.0 || base <= 0.0 || is(base, 1.0) {
-        return Err(refuse("there is no such logarithm"));
+        return Err(refuse("the logarithm is undefined for these values"));
     }
     let log = match base {
         base if is(base, 10.0) => number.log10(),

@@ -65,11 +65,11 @@ static FILTERS: LazyLock<BTreeMap<&'static str, &'static Plugin>> = LazyLock::ne
 const REFUSED: &[(&str, &str)] = &[
     ("password_hash", "hash it once with `mkpasswd` and keep the hash in the vault"),
     ("vault", "encrypt it with `ansible-vault encrypt_string`"),
-    ("unvault", "write the value behind `!vault`, which is decrypted when it is read"),
+    ("unvault", "tag the value with `!vault`; it is then decrypted when it is read"),
     ("pprint", "use `to_nice_json` or `to_nice_yaml`"),
     ("x509_certificate_info", "read it on the host with `openssl x509 -noout -text`"),
-    ("xmlattr", "write the attributes out"),
-    ("urlize", "write the links out"),
+    ("xmlattr", "write the attributes explicitly"),
+    ("urlize", "write the links explicitly"),
     ("parse_xml", "use a command on the host that reads XML"),
     ("parse_cli", "use a command on the host that prints JSON"),
 ];

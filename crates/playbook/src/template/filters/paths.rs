@@ -142,7 +142,7 @@ fn path_join(call: &Arguments<'_>) -> Result<Value, Error> {
     let mut joined = String::new();
     for (at, part) in items(&call.input)?.iter().enumerate() {
         let Some(part) = part.as_str() else {
-            return Err(refuse("`path_join` joins texts"));
+            return Err(refuse("`path_join` can only join strings"));
         };
         if part.starts_with('/') || at == 0 {
             part.clone_into(&mut joined);
@@ -181,7 +181,7 @@ fn common_path(call: &Arguments<'_>) -> Result<Value, Error> {
 fn expand_user(path: &str) -> Result<String, Error> {
     let Some(rest) = path.strip_prefix('~') else { return Ok(path.to_owned()) };
     if !rest.is_empty() && !rest.starts_with('/') {
-        return Err(refuse("`expanduser` knows only the own home directory"));
+        return Err(refuse("`expanduser` supports only the current user's home directory"));
     }
     Ok(match std::env::var("HOME") {
         Ok(home) => format!("{}{rest}", home.trim_end_matches('/')),

@@ -161,7 +161,7 @@ impl Replacement {
                 (Some(name), behind)
             } else {
                 let Some(escaped) = after.chars().next() else {
-                    return Err(refuse("the replacement ends after a backslash"));
+                    return Err(refuse("the replacement ends with a backslash"));
                 };
                 plain.push_str(&unescaped(escaped)?);
                 (None, after.get(escaped.len_utf8()..).unwrap_or_default())
@@ -197,7 +197,7 @@ fn unescaped(escaped: char) -> Result<String, Error> {
         '0' => "\0".to_owned(),
         '\\' => "\\".to_owned(),
         letter if letter.is_ascii_alphabetic() => {
-            return Err(refuse(format!("`\\{letter}` means nothing in a replacement")));
+            return Err(refuse(format!("`\\{letter}` is not a valid escape in a replacement")));
         }
         other => format!("\\{other}"),
     })

@@ -37,7 +37,7 @@ pub(super) const FILTERS: &[Plugin] = &[
         let lists = all_lists(call)?;
         let shortest = lists.iter().map(Vec::len).min().unwrap_or(0);
         if call.flag("strict", false)? && lists.iter().any(|list| list.len() != shortest) {
-            return Err(refuse("`zip` with `strict` takes lists of one length"));
+            return Err(refuse("`zip` with `strict` takes lists of equal length"));
         }
         Ok(zipped(&lists, shortest, None))
     }),
@@ -82,7 +82,9 @@ fn unique(call: &Arguments<'_>) -> Result<Value, Error> {
 fn size(call: &Arguments<'_>) -> Result<Option<usize>, Error> {
     match call.some("r") {
         None => Ok(None),
-        Some(size) => whole_count(size).map(Some).ok_or_else(|| refuse("`r` must be a count")),
+        Some(size) => {
+            whole_count(size).map(Some).ok_or_else(|| refuse("`r` must be an integer >= 0"))
+        }
     }
 }
 
@@ -117,7 +119,7 @@ fn arrangements(
 /// Refuses what would be too many items to make.
 pub(super) fn limit(count: usize) -> Result<(), Error> {
     if count > MOST_ITEMS {
-        return Err(refuse(format!("that would be more than {MOST_ITEMS} items")));
+        return Err(refuse(format!("the result would have more than {MOST_ITEMS} items")));
     }
     Ok(())
 }

@@ -34,7 +34,7 @@ pub(super) const FILTERS: &[Plugin] = &[
     plugin("format", &["*", "**"], |call| {
         let Call { positional, named } = call.rest.clone();
         if !positional.is_empty() && !named.is_empty() {
-            return Err(refuse("`format` takes values by place or by name, not both"));
+            return Err(refuse("`format` takes positional or named arguments, not both"));
         }
         let values = if named.is_empty() {
             tuple(positional)

@@ -40,6 +40,6 @@ fn same_file(call: &Arguments<'_>) -> Result<Value, Error> {
         (Ok(left), Ok(right)) => {
             Ok(Value::from(left.dev() == right.dev() && left.ino() == right.ino()))
         }
-        _ => Err(crate::template::value::refuse("`same_file` takes paths of files that are there")),
+        _ => Err(crate::template::value::refuse("`same_file` takes paths of existing files")),
     }
 }

@@ -31,7 +31,7 @@ fn result(call: &Arguments<'_>) -> Result<(), Error> {
         return Ok(());
     }
     let found = type_name(&call.input);
-    Err(refuse(format!("only results of tasks are tested for `{}`, not `{found}`", call.name())))
+    Err(refuse(format!("the test `{}` takes a task result, not `{found}`", call.name())))
 }
 
 fn flag(call: &Arguments<'_>, name: &str, default: bool) -> Result<bool, Error> {

@@ -33,7 +33,7 @@ fn version(call: &Arguments<'_>) -> Result<Value, Error> {
         "<=" | "le" => Ordering::is_le,
         ">" | "gt" => Ordering::is_gt,
         ">=" | "ge" => Ordering::is_ge,
-        other => return Err(refuse(format!("`{other}` does not compare versions"))),
+        other => return Err(refuse(format!("`{other}` is not a version comparison operator"))),
     };
     let order = match kind.as_str() {
         "loose" => loose(&left, &right)?,

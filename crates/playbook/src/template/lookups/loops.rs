@@ -91,7 +91,7 @@ pub(super) fn subelements(asked: &Asked<'_>) -> Result<Vec<Value>, Error> {
     let (elements, path, flags) = match asked.terms.as_slice() {
         [elements, path] => (elements, path, None),
         [elements, path, flags] => (elements, path, Some(flags)),
-        _ => return Err(refuse("`subelements` takes a list, a key and perhaps flags")),
+        _ => return Err(refuse("`subelements` takes a list, a key and optional flags")),
     };
     let Some(path) = path.as_str() else { return Err(refuse("the key must be text")) };
     let skip_missing = match flags.and_then(|flags| entry(flags, &Value::from("skip_missing"))) {
@@ -135,7 +135,7 @@ fn take(
     let name = Value::from(*key);
     let inner = match entry(element, &name) {
         None if skip_missing => return Ok(None),
-        None => return Err(refuse(format!("`{key}` is not in each of the elements"))),
+        None => return Err(refuse(format!("`{key}` is missing from an element"))),
         Some(inner) => inner,
     };
     let others = |replaced: Option<Value>| -> Result<Value, Error> {

@@ -72,9 +72,9 @@ const LATER: [&str; 7] =
 
 /// Lookups that Ansible has and this does not, and what to do instead.
 const REFUSED: &[(&str, &str)] = &[
-    ("password", "make the password once and keep it in the vault"),
+    ("password", "generate the password once and keep it in the vault"),
     ("url", "use the module `uri` or `get_url`"),
-    ("config", "write the value down as a variable"),
+    ("config", "define the value as a variable"),
     ("csvfile", "keep the table as YAML"),
     ("ini", "keep the values as YAML, or use `lookup('file', …) | regex_search(…)`"),
 ];

@@ -34,7 +34,7 @@ pub(super) const METHODS: &[Plugin] = &[
         let wanted = call.value("value")?;
         let mut list = changeable(call)?;
         let at = list.iter().position(|item| equal(item, wanted));
-        let at = at.ok_or_else(|| refuse("the list does not hold what is to be removed"))?;
+        let at = at.ok_or_else(|| refuse("the value to remove is not in the list"))?;
         list.remove(at);
         Ok(none())
     }),
@@ -81,7 +81,7 @@ fn index(call: &Arguments<'_>) -> Result<Value, Error> {
     let found = list.iter().enumerate().skip(start).find(|(_, item)| equal(item, wanted));
     match found {
         Some((at, _)) if stop.is_none_or(|stop| at < stop) => Ok(Value::from(at)),
-        _ => Err(refuse("the list does not hold what is looked for")),
+        _ => Err(refuse("the value is not in the list")),
     }
 }
 

@@ -127,7 +127,7 @@ fn ends(call: &Arguments<'_>, name: &str, fits: fn(&str, &str) -> bool) -> Resul
     let mut found = false;
     for one in any {
         let Some(one) = one.as_str() else {
-            return Err(refuse(format!("`{}` takes text or a tuple of texts", call.name())));
+            return Err(refuse(format!("`{}` takes a string or a tuple of strings", call.name())));
         };
         found |= fits(text, one);
     }
@@ -142,7 +142,7 @@ fn find(call: &Arguments<'_>, last: bool) -> Result<Option<i64>, Error> {
 }
 
 fn found(at: Option<i64>) -> Result<Value, Error> {
-    at.map(Value::from).ok_or_else(|| refuse("the text does not hold what is looked for"))
+    at.map(Value::from).ok_or_else(|| refuse("substring not found"))
 }
 
 fn expand_tabs(call: &Arguments<'_>) -> Result<Value, Error> {
@@ -174,7 +174,7 @@ fn justify(call: &Arguments<'_>, before: fn(usize) -> usize) -> Result<Value, Er
     let text = call.input_str()?;
     let fill = call.some_text("fill")?.unwrap_or_else(|| " ".to_owned());
     if fill.chars().count() != 1 {
-        return Err(refuse("what fills must be one character"));
+        return Err(refuse("the fill must be a single character"));
     }
     let width = call.count("width")?.unwrap_or(0);
     if width > WIDEST {
@@ -195,7 +195,7 @@ fn join(call: &Arguments<'_>) -> Result<Value, Error> {
         match part.as_str() {
             Some(text) => parts.push(text.to_owned()),
             None => {
-                return Err(refuse(format!("`join` takes texts, not `{}`", type_name(&part))));
+                return Err(refuse(format!("`join` takes strings, not `{}`", type_name(&part))));
             }
         }
     }

@@ -171,7 +171,7 @@ impl Login<'_> {
         match result {
             Some(AuthResult::Success) => return Outcome::In,
             Some(AuthResult::Failure { remaining_methods, partial_success }) => {
-                let word = if partial_success { "accepted, not enough" } else { "refused" };
+                let word = if partial_success { "accepted, but not sufficient" } else { "refused" };
                 self.tried.push(format!("{what} {word}"));
                 let kind = match proof {
                     Proof::Password => MethodKind::Password,
