@@ -1,12 +1,12 @@
-//! Whether members accept each other's certificates.
+//! Checks whether etcd members accept each other's peer certificates.
 //!
-//! Connections that are open go on when nobody would accept their certificates any more, and the
-//! next restart takes the member. So each member's peer certificate is shown to each other one over
-//! a new connection. Only an answer counts: in TLS 1.3 a client has finished its handshake before
-//! the server judges its certificate.
+//! Open connections keep working with certificates that are no longer accepted, so the member fails only at its next
+//! restart. Each member's peer certificate is therefore presented to every other member over a new connection. Only a
+//! response proves acceptance: in TLS 1.3 the client finishes its handshake before the server has verified the client's
+//! certificate.
 //!
-//! Where no tunnel leads there, or TLS ends for a reason that is no certificate's, the programs on the
-//! host are asked: libraries differ in what they accept.
+//! If tunnels are forbidden, or TLS fails for a reason unrelated to certificates, the check is repeated with curl or
+//! openssl on the host, because TLS libraries differ in what they accept.
 
 use super::credentials::Credentials;
 use super::peer_port::{self, PeerError};
@@ -20,13 +20,13 @@ use tokio_rustls::rustls::{AlertDescription as Alert, CertificateError, Error as
 
 const SCRIPT: &str = include_str!("acceptance.sh");
 
-/// Starting a process for each question takes a while on a loaded host.
+/// Extra time for starting one process per request, which is slow on a loaded host.
 const FOR_PROCESSES: Duration = Duration::from_secs(2);
 
 const UNKNOWN_AUTHORITY: &str = "it is signed by a CA that is not trusted there";
 
-/// Asks the member behind a peer URL for its version, as the member with these credentials. `Err` is why
-/// nothing is known.
+/// Requests the version from the member at a peer URL, using the given peer credentials. `Err` means that the check was
+/// inconclusive.
 pub(super) async fn ask(
     connection: &dyn Connection,
     url: &str,
@@ -42,7 +42,7 @@ pub(super) async fn ask(
     }
 }
 
-/// Whether the programs on the host may know more.
+/// Whether to retry with curl or openssl on the host after this error.
 pub(super) fn is_worth_a_second_way(error: &PeerError) -> bool {
     matches!(
         error,
@@ -50,7 +50,7 @@ pub(super) fn is_worth_a_second_way(error: &PeerError) -> bool {
     )
 }
 
-/// The same with the programs on the host.
+/// Like [`ask`], but runs curl or openssl on the host, for all URLs at once.
 pub(super) async fn ask_with_programs(
     connection: &dyn Connection,
     run_as: Option<RunAs>,
@@ -82,14 +82,14 @@ fn judge(text: &str) -> Result<PeerAnswer, PeerError> {
         return Ok(PeerAnswer::Accepted);
     }
     if text.is_empty() {
-        // So etcd treats a certificate of the right authority for other addresses.
+        // etcd closes the connection silently if the certificate has the right CA but names other addresses.
         let reason = "it does not name the address that it is used from".to_owned();
         return Ok(PeerAnswer::Refused { reason, expired: false });
     }
     Err(PeerError::Lost("what answers is not etcd".to_owned()))
 }
 
-/// What is wrong with a certificate; `None` when something else is.
+/// Describes the certificate problem behind a TLS error; `None` if the error has another cause.
 fn fault(error: &TlsError) -> Option<PeerAnswer> {
     match error {
         TlsError::InvalidCertificate(fault) => shown(fault),
@@ -98,7 +98,7 @@ fn fault(error: &TlsError) -> Option<PeerAnswer> {
     }
 }
 
-/// What is wrong with the certificate that the other member shows.
+/// Describes why the other member's server certificate failed verification.
 fn shown(fault: &CertificateError) -> Option<PeerAnswer> {
     use CertificateError as Fault;
     let mut expired = false;
@@ -110,9 +110,9 @@ fn shown(fault: &CertificateError) -> Option<PeerAnswer> {
         Fault::NotValidYetContext { not_before, .. } => {
             format!("it is not valid before {}", day(seconds(*not_before)))
         }
-        // The latter where the authority has the same name, but another key.
+        // `BadSignature` occurs if the CA has the same name but a different key.
         Fault::UnknownIssuer | Fault::BadSignature => UNKNOWN_AUTHORITY.to_owned(),
-        // Old versions of etcd look for a name where nobody does today.
+        // Skips certificates without SANs: old etcd versions accept the common name instead, unlike rustls.
         Fault::NotValidForNameContext { expected, presented } if !presented.is_empty() => {
             format!("it does not name {}", expected.to_str())
         }
@@ -122,13 +122,13 @@ fn shown(fault: &CertificateError) -> Option<PeerAnswer> {
     Some(PeerAnswer::Distrusted { reason, expired })
 }
 
-/// What the other member says of the certificate that it was shown.
+/// Translates the TLS alert with which the other member rejected our certificate.
 fn told(alert: Alert) -> Option<PeerAnswer> {
     let reason = match alert {
         Alert::CertificateExpired => "it has expired",
         Alert::UnknownCA => UNKNOWN_AUTHORITY,
         Alert::CertificateRequired => "none was shown",
-        // Built with an older Go, etcd says no more than that, whatever the reason.
+        // An etcd built with an older Go sends a generic alert, whatever the reason.
         Alert::BadCertificate
         | Alert::UnsupportedCertificate
         | Alert::CertificateRevoked
@@ -140,8 +140,8 @@ fn told(alert: Alert) -> Option<PeerAnswer> {
     Some(PeerAnswer::Refused { reason: reason.to_owned(), expired })
 }
 
-/// A refusal in plainer words, where the member's own authority finds a fault as well: etcd tells its
-/// peers little.
+/// Makes a refusal more specific if the certificate also fails verification against the member's own CA. etcd gives its
+/// peers little detail.
 pub(super) fn explained(answer: PeerAnswer, credentials: Option<&Credentials>) -> PeerAnswer {
     if !matches!(answer, PeerAnswer::Refused { .. }) {
         return answer;
@@ -152,7 +152,7 @@ pub(super) fn explained(answer: PeerAnswer, credentials: Option<&Credentials>) -
     }
 }
 
-/// What curl or openssl say.
+/// Classifies the output of curl or openssl.
 fn said(lines: &[&str]) -> PeerAnswer {
     let text = lines.join("\n").to_lowercase();
     let has = |words: &[&str]| words.iter().any(|word| text.contains(word));
@@ -165,7 +165,7 @@ fn said(lines: &[&str]) -> PeerAnswer {
         ("alert certificate required", Alert::CertificateRequired),
         ("alert bad certificate", Alert::BadCertificate),
         ("alert certificate unknown", Alert::CertificateUnknown),
-        // Closed right after the handshake, before the alert or the question got through.
+        // The connection was closed right after the handshake, before the alert or the request got through.
         ("curl: (52)", Alert::BadCertificate),
         ("curl: (55)", Alert::BadCertificate),
     ];

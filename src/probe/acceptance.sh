@@ -1,15 +1,14 @@
 #!/bin/sh
-# Asks members at their peer ports for their version with the programs on this host, all at once, and
-# writes nothing. Parameters: CA CERTIFICATE KEY SECONDS, then the URLs.
+# Requests the version from members' peer ports in parallel, with curl or openssl on this host. Writes nothing.
+# Parameters: CA CERTIFICATE KEY SECONDS, then the URLs.
 #
-# For each URL prints a line "== URL", then what the program says, on lines that begin with "|". Then
-# "== end".
+# For each URL, prints "== URL" and then the tool's output with "|" before each line. Ends with "== end".
 ca=$1 certificate=$2 key=$3 seconds=$4
 shift 4
 
 version() {
 	if command -v curl >/dev/null 2>&1; then
-		# etcd speaks nothing newer with its peers.
+		# etcd's peer port supports no newer HTTP version.
 		curl -sS -m "$seconds" --http1.0 --no-alpn --noproxy '*' \
 			--cacert "$ca" --cert "$certificate" --key "$key" "${1%/}/version"
 	elif command -v openssl >/dev/null 2>&1; then
@@ -30,7 +29,7 @@ answer() {
 	} | sed 's/^/|/'
 }
 
-# Each question writes into the pipe that is read when the later ones are done.
+# Runs the requests in parallel: each writes into a pipe that is read once the later ones have finished.
 all() {
 	if [ $# -gt 1 ]; then
 		answer "$1" | {

@@ -1,4 +1,4 @@
-//! Asking etcd members from a host: through a tunnel, or with etcdctl where there is none.
+//! Queries etcd members from a host: through an SSH tunnel, or with etcdctl if tunnels are forbidden.
 
 use super::credentials::Credentials;
 use super::error::AccessError;
@@ -16,22 +16,22 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::OnceCell;
 
-/// etcd members as they answer on one host. Every question has a deadline of its own.
+/// Access to etcd members from one host. Every request has its own deadline.
 #[derive(Debug, Clone)]
 pub struct EtcdAccess {
     pub(super) connection: Arc<dyn Connection>,
     pub(super) run_as: Option<RunAs>,
-    /// Where they are on the host.
+    /// The directory of etcd's binaries on the host.
     programs: String,
     pub(super) credentials: Option<Credentials>,
-    /// Those of the host's own member.
+    /// The peer credentials of the host's own member.
     peer_credentials: Option<Credentials>,
-    /// Those of the user `root`, once etcd's authentication has denied the others.
+    /// Credentials for etcd's user `root`, issued once etcd has denied access with the normal ones.
     root: Arc<OnceCell<Option<Credentials>>>,
     pub(super) deadline: Duration,
 }
 
-/// What etcd answers if authentication is enabled, and the client is not its user `root`.
+/// Fragments of etcd's errors when authentication is enabled and the client is not the user `root`.
 const NOT_AUTHORIZED: [&str; 3] = ["permission denied", "user name", "user not found"];
 /// How long issuing a certificate may take.
 const ISSUING: Duration = Duration::from_secs(20);
@@ -42,8 +42,8 @@ pub(super) fn is_denied(reason: &str) -> bool {
 }
 
 impl EtcdAccess {
-    /// Looks for the host's client certificates and gives access with them. `name` is the
-    /// inventory's name of the host, which Kubespray names certificates after.
+    /// Finds the host's client certificates and returns access that uses them. `name` is the host's inventory name,
+    /// which Kubespray names certificates after.
     pub async fn open(
         connection: Arc<dyn Connection>,
         run_as: Option<RunAs>,
@@ -90,7 +90,7 @@ impl EtcdAccess {
         }
     }
 
-    /// Sets how long a question may take; 3 s otherwise.
+    /// Sets the deadline for each request. The default is 3 s.
     #[must_use]
     pub fn deadline(mut self, deadline: Duration) -> Self {
         self.deadline = deadline;
@@ -118,19 +118,18 @@ impl EtcdAccess {
         Some(Self { credentials: Some(root), ..self.clone() })
     }
 
-    /// What each of these members says of itself, all asked at once; `Err` is why it does not.
+    /// Queries these members in parallel. Returns each member's own view, or the reason why it did not answer.
     pub async fn views(&self, urls: &[String]) -> Vec<Result<MemberView, String>> {
         let answers = self.ask(urls, Questions::All).await;
         answers.into_iter().map(|answer| answer.map_err(|error| error.to_string())).collect()
     }
 
-    /// The member's status, answered by itself even without quorum. Members and the linearizable
-    /// read are not asked for.
+    /// Returns the member's status, which is available without quorum. Skips the member list and the linearizable read.
     pub async fn status(&self, url: &str) -> Result<MemberView, AccessError> {
         self.ask_one(url, Questions::Status).await
     }
 
-    /// The member list as this member knows it, answered by itself even without quorum.
+    /// Returns the member's local copy of the member list, which is available without quorum.
     pub async fn member_list(&self, url: &str) -> Result<Vec<Member>, AccessError> {
         let view = self.ask_one(url, Questions::Members).await?;
         view.members.ok_or_else(|| AccessError::Refused {
@@ -144,13 +143,13 @@ impl EtcdAccess {
         Ok(self.ask_one(url, Questions::All).await?.linearizable_read)
     }
 
-    /// What the member behind a peer URL tells its peers; `None` when it tells nothing.
+    /// Fetches the member list from a peer URL; `None` if the request fails.
     pub(super) async fn peer_list(&self, url: &str) -> Option<PeerList> {
         let credentials = self.credentials.as_ref()?;
         peer::list(&*self.connection, url, credentials, self.deadline).await.ok()
     }
 
-    /// What the members behind these peer URLs answer the host's own one, all asked at once.
+    /// Checks in parallel whether the members at these peer URLs accept this host's peer certificate.
     pub(super) async fn peer_answers(&self, urls: &[String]) -> IndexMap<String, PeerAnswer> {
         let own = self.peer_credentials.as_ref();
         let asked =
@@ -221,7 +220,7 @@ impl EtcdAccess {
         let again_urls: Vec<_> = again.iter().map(|at| urls[*at].clone()).collect();
         let second = self.etcdctl(self.deadline).ask(&again_urls).await;
         for (at, answer) in again.into_iter().zip(second) {
-            // When both ways failed, what TLS says is plainer than etcdctl's time-out.
+            // If both attempts failed, keep the TLS error: it is more informative than etcdctl's timeout.
             if answer.is_ok() || !matches!(answers[at], Err(AccessError::Handshake { .. })) {
                 answers[at] = answer;
             }
@@ -229,7 +228,7 @@ impl EtcdAccess {
         answers
     }
 
-    /// The host's etcdctl, with a deadline for each question.
+    /// Returns the host's etcdctl, with a deadline for each request.
     pub(super) fn etcdctl(&self, deadline: Duration) -> etcdctl::Tool<'_> {
         etcdctl::Tool {
             connection: &*self.connection,
@@ -241,8 +240,8 @@ impl EtcdAccess {
     }
 }
 
-/// A tunnel that is forbidden says nothing about the member, and TLS libraries differ in what they
-/// accept: what counts is what etcd's own does.
+/// Whether to retry with etcdctl. A forbidden tunnel says nothing about the member, and TLS libraries differ in what
+/// they accept, so etcd's own library decides.
 fn is_worth_a_second_way(error: &AccessError) -> bool {
     matches!(
         error,

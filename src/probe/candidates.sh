@@ -1,8 +1,8 @@
 # shellcheck shell=sh
-# Finds where etcd gets its settings from. Stands behind on_host.sh, and writes nothing.
+# Finds the sources of etcd's configuration. Runs after on_host.sh, and writes nothing.
 : inputs "${configured_by-} ${deployment-} ${env_file-} ${has_operator-} ${pod-} ${server_files-} ${unit-}"
 
-# The files that a text names as etcd's configuration file.
+# Prints the paths that standard input names as etcd's configuration file.
 config_files() {
 	sed -n -e 's/.*-config-file[= ]["'\'']*\(\/[^ "'\'';\\]*\).*/\1/p' \
 		-e 's/.*ETCD_CONFIG_FILE *= *["'\'']*\(\/[^ "'\'';\\]*\).*/\1/p'
@@ -12,18 +12,18 @@ config_files() {
 unit_files() {
 	printf '%s\n' "$loaded" | sed -n -e 's/^FragmentPath=//p' -e 's/^DropInPaths=//p' \
 		-e 's/^EnvironmentFiles\{0,1\}=\([^ ]*\).*/\1/p' | tr ' ' '\n'
-	# What was added since systemd last read its files counts from the next reload.
+	# Drop-ins that systemd has not loaded yet take effect at its next reload.
 	printf '%s\n' "/etc/systemd/system/$unit.service.d"/*.conf
 	for found in $(printf '%s\n' "$loaded" | sed -n 's/^ExecStart=.*argv\[\]=\([^;]*\).*/\1/p'); do
 		case $found in /*) [ "$(head -c 2 "$found" 2>/dev/null)" != '#!' ] || echo "$found" ;; esac
 	done
 }
 
-# print_unsafe_candidates PATTERN: every source that has the pattern, as ">NAME" and its lines behind a space.
+# print_unsafe_candidates PATTERN: prints each matching source as ">NAME", then its lines indented by one space.
 print_unsafe_candidates() {
 	loaded='' files=''
 	case $has_operator:$deployment:$pod in
-	# Under an operator, scripts restore with force-new-cluster, and the operator takes it out again.
+	# An operator's restore scripts set force-new-cluster, and the operator removes it again.
 	yes:* | *:process:*) return 0 ;;
 	*:container:*) loaded=$(docker inspect --format '{{.Args}} {{.Config.Env}}' etcd 2>/dev/null) ;;
 	*:pod) files="$(find_manifest) $env_file" ;;

@@ -1,4 +1,4 @@
-//! Certificates on a host: the part of the look that `kube_certificates` takes as well.
+//! Parses the certificates found on a host, for the probe and for the `kube_certificates` step.
 
 use super::sections::{FrameError, Sections};
 use crate::cluster::kube::status::Certificate;
@@ -8,18 +8,18 @@ use x509_cert::Certificate as X509;
 use x509_cert::der::DecodePem as _;
 use x509_cert::name::Name;
 
-/// Gives the shell function `certificates`; its first lines say what has to be set.
+/// Defines the shell function `certificates`. The script's header lists the variables that it needs.
 pub const CERTIFICATES: &str = include_str!("certificates.sh");
 
-/// Reads what the sections `certificates` and `end` hold, as a script of its own prints them.
+/// Parses the output of a standalone script that prints the sections `certificates` and `end`.
 ///
 /// # Errors
-/// The output is not whole, or something else is in it.
+/// The output is incomplete or contains unexpected lines.
 pub fn read_certificates(text: &str) -> Result<Vec<Certificate>, FrameError> {
     Ok(read(Sections::parse(text)?.lines("certificates")).0)
 }
 
-/// Certificates in files and in kubeconfigs, and the server of each kubeconfig by its path.
+/// Returns the certificates in files and kubeconfigs, and each kubeconfig's path with its server URL.
 pub(super) fn read(lines: &[&str]) -> (Vec<Certificate>, Vec<(String, String)>) {
     let (mut found, mut servers) = (Vec::new(), Vec::new());
     let (mut path, mut has_key) = ("", false);
@@ -57,7 +57,7 @@ pub(super) fn read(lines: &[&str]) -> (Vec<Certificate>, Vec<(String, String)>) 
 }
 
 fn certificate(path: &str, pem: &str) -> Option<Certificate> {
-    // Only the first: behind it a bundle may hold its CA.
+    // Only the first certificate: in a bundle, its CA may follow.
     let end = pem.find("-----END CERTIFICATE-----")? + "-----END CERTIFICATE-----".len();
     let one = X509::from_pem(pem.get(..end)?).ok()?;
     let body = one.tbs_certificate();

@@ -1,12 +1,12 @@
 # shellcheck shell=sh
-# Prints the certificates of this host, none of their keys, behind `|`. Set before these lines: config
-# certs etcd_certs, the directories of Kubernetes, of its certificates and of etcd's; kubelet, its own one.
+# Prints this host's certificates, without keys, with `|` before each line. Inputs: the directories config, certs,
+# etcd_certs and kubelet (Kubernetes' configuration, its certificates, etcd's certificates, the kubelet's files).
 : inputs "${config-} ${etcd_certs-} ${kubelet-} ${more_certificates-}"
 
 certificate() {
 	[ -f "$1" ] || return
 	printf '|file %s\n' "$1"
-	# Whoever has an authority's key can sign.
+	# Reports whether the key is here too: a host with a CA's key can sign certificates.
 	case $1 in
 	*.crt) key=${1%.crt}.key ;;
 	*) key=${1%.pem}-key.pem ;;

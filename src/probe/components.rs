@@ -1,4 +1,4 @@
-//! What `components.sh` prints: the parts of a cluster that applications need, and that do not work.
+//! Parses the output of `components.sh` to find failing cluster components that applications depend on.
 
 use crate::cluster::kube::status::{Components, NodeView, Outage};
 use jiff::Timestamp;
@@ -6,9 +6,9 @@ use jiff::Timestamp;
 /// The shell function `components`.
 pub(super) const COMPONENTS: &str = include_str!("components.sh");
 
-/// A pod of a workload that lacks ready ones.
+/// A pod of a workload that has too few ready pods.
 struct Pod<'a> {
-    /// Empty while it is not scheduled, unless it is meant for one node.
+    /// Empty while the pod is unscheduled, unless its affinity pins it to one node.
     node: &'a str,
     ready: bool,
     since: Option<i64>,
@@ -46,7 +46,7 @@ pub(super) fn read(lines: &[&str], nodes: Option<&[NodeView]>) -> Option<Compone
             }),
             ["lease", name, renewed, duration, now] => {
                 let held_until = seconds(renewed).zip(duration.parse::<i64>().ok());
-                // Twice as long, as the clocks of hosts differ.
+                // Allows twice the lease duration, because host clocks differ.
                 let held_until = held_until.map(|(renewed, duration)| renewed + 2 * duration);
                 if held_until.is_none_or(|until| until < now.parse().unwrap_or(0)) {
                     let reason = "does not renew its lease".to_owned();
@@ -71,8 +71,8 @@ fn pod<'a>(row: &[&'a str]) -> Pod<'a> {
     Pod { node: field(1), ready: field(2) == "True", since: seconds(field(3)) }
 }
 
-/// A pod on a node that is not ready is that node's problem. One replica of a Deployment is enough to serve, and others
-/// may wait for a node of their own.
+/// Returns a workload's outages. A pod on a node that is not ready counts as that node's problem. One ready replica of
+/// a Deployment is enough: the others may be waiting for a node of their own.
 fn workload(
     kind: &str,
     name: &str,
@@ -90,7 +90,7 @@ fn workload(
     });
     let mut outages: Vec<Outage> = unready.collect();
     let lacks_pods = kind == "DaemonSet" && pods.len() < wanted;
-    // One that works nowhere is a single outage, whichever nodes join.
+    // A workload without any ready pod is a single outage, so it stays the same outage when nodes join.
     let nowhere = ready == 0 && (kind != "DaemonSet" || !outages.is_empty());
     if nowhere || outages.is_empty() && lacks_pods {
         // A pod that is ready, as while it terminates, or that is not scheduled does not say when the outage began.

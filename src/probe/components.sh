@@ -1,9 +1,9 @@
 # shellcheck shell=sh
-# What applications need beyond nodes and API servers. `ask` is kubectl. Prints lines of fields between tabs:
+# Checks the components that applications depend on. `ask` is kubectl. Prints lines of tab-separated fields:
 #
 #   short      KIND NAMESPACE NAME WANTED READY   a DaemonSet of the system, or the cluster's DNS, that lacks ready pods
 #   pod        NODE READY SINCE                   each of its pods
-#   apiservice NAME SINCE MESSAGE                 one that is not available
+#   apiservice NAME SINCE MESSAGE                 an APIService that is not available
 #   lease      NAME RENEWED SECONDS NOW           of the scheduler and of the controller manager
 #   server     OBJECT HOST                        an API server that an object names
 #   unchecked  REASON                             instead of all these, if kubectl fails

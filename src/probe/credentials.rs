@@ -1,9 +1,9 @@
-//! The certificates that a host's etcd accepts from clients, and those that it shows its peers.
+//! Holds the TLS credentials with which a host connects to etcd, as a client or as a peer.
 
 use crate::redact::Secret;
 
-/// A CA, a client certificate and its key: where they are on the host, and what is in them. They
-/// stay in memory only.
+/// A CA certificate, a client certificate and its key: their paths on the host and their contents. The contents are
+/// kept only in memory.
 #[derive(Debug, Clone)]
 pub(super) struct Credentials {
     pub(super) ca_path: String,

@@ -1,4 +1,4 @@
-//! What goes wrong on the way to a member.
+//! Defines the errors that occur when querying an etcd member.
 
 use crate::transport::TransportError;
 use std::time::Duration;
@@ -6,7 +6,7 @@ use std::time::Duration;
 /// Why a member did not answer.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum AccessError {
-    /// The way to the member is not there: the tunnel, the SSH connection, or the member's port.
+    /// The member is unreachable: the tunnel, the SSH connection or the member's port failed.
     #[error(transparent)]
     Transport(#[from] TransportError),
     /// The URL cannot be used.
@@ -15,12 +15,12 @@ pub enum AccessError {
         /// The URL.
         url: String,
     },
-    /// The port answers, but TLS or HTTP/2 did not come about.
+    /// The port accepts connections, but the TLS or HTTP/2 handshake failed.
     #[error("`{url}`: {reason}")]
     Handshake {
         /// The client URL.
         url: String,
-        /// What the library said, outermost first.
+        /// The library's error chain, outermost first.
         reason: String,
     },
     /// No answer in time.
@@ -31,12 +31,12 @@ pub enum AccessError {
         /// The deadline.
         deadline: Duration,
     },
-    /// The member answered that it cannot or will not.
+    /// The member rejected the request or could not serve it.
     #[error("`{url}`: {reason}")]
     Refused {
         /// The client URL.
         url: String,
-        /// The member's words, or etcdctl's.
+        /// The error message from the member or from etcdctl.
         reason: String,
     },
 }

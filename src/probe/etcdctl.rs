@@ -1,4 +1,4 @@
-//! etcdctl on the host, for hosts whose sshd forbids tunnels: every question in one command.
+//! Queries members with etcdctl on hosts whose sshd forbids tunnels. One command makes all requests.
 
 use super::credentials::Credentials;
 use super::error::AccessError;
@@ -11,7 +11,7 @@ use std::time::Duration;
 
 const SCRIPT: &str = include_str!("etcdctl.sh");
 
-/// Starting a process for each question takes a while on a loaded host.
+/// Extra time for starting one process per request, which is slow on a loaded host.
 const FOR_PROCESSES: Duration = Duration::from_secs(2);
 
 /// etcdctl on one host.
@@ -20,7 +20,7 @@ pub(super) struct Tool<'a> {
     pub(super) run_as: Option<RunAs>,
     pub(super) bin_dir: &'a str,
     pub(super) credentials: Option<&'a Credentials>,
-    /// For each question.
+    /// The deadline for each request.
     pub(super) deadline: Duration,
 }
 
@@ -58,9 +58,9 @@ impl Tool<'_> {
         hashes.into_iter().next().ok_or_else(|| answer.stderr.join("; "))
     }
 
-    /// Asks each member each kind of question, and returns the script's output.
+    /// Sends each kind of request to each member, and returns the script's output.
     async fn run(&self, urls: &[String], kinds: &[&str]) -> Result<String, TransportError> {
-        // The member list is asked for in another way where the first got no answer.
+        // Twice the deadline: if the member list request gets no answer, it is retried with another tool.
         let command = Command::new(self.script(urls, kinds))
             .run_as(self.run_as.clone())
             .deadline(self.deadline * 2 + FOR_PROCESSES);
@@ -95,14 +95,14 @@ fn answer(sections: &Sections<'_>, number: usize, url: &str) -> Result<MemberVie
         return Err(AccessError::Refused { url: url.to_owned(), reason: status.reason() });
     };
     let members = etcd_json::member_list(&answers("members").stdout).ok();
-    // The member must be the one whose status it is: a balancer may stand in between.
+    // The list and the status must come from the same member: a load balancer may be in between.
     let members = members.filter(|list| list.member_id == view.member_id);
     view.members = members.map(|list| list.members);
     view.linearizable_read = answers("read").is_read();
     Ok(view)
 }
 
-/// What one question brought.
+/// The output of one request.
 struct Answer {
     stdout: String,
     stderr: Vec<String>,
@@ -119,13 +119,13 @@ impl Answer {
         }
     }
 
-    /// Whether a key-value answer with a header stands on standard output.
+    /// Whether standard output holds a key-value response with a header.
     fn is_read(&self) -> bool {
         let value = serde_json::from_str::<Value>(self.stdout.trim());
         value.is_ok_and(|value| value.get("header").is_some())
     }
 
-    /// Why there is no answer, from the last line that is no JSON log line.
+    /// Returns the failure reason: the last line of standard error that is not a JSON log line.
     fn reason(&self) -> String {
         let last = self.stderr.iter().rev().find(|line| !line.starts_with('{'));
         last.or(self.stderr.last()).cloned().unwrap_or_else(|| "no answer from etcdctl".to_owned())

@@ -1,9 +1,9 @@
 #!/bin/sh
-# Asks etcd members with the programs on this host, all at once, and writes nothing.
-# Parameters: BIN_DIR CA CERTIFICATE KEY SECONDS, then for each question: NUMBER KIND URL.
+# Queries etcd members in parallel with the tools on this host, and writes nothing.
+# Parameters: BIN_DIR CA CERTIFICATE KEY SECONDS, then for each request: NUMBER KIND URL.
 #
-# For each question prints a line "== NUMBER KIND", then lines that begin with "|": what came on
-# standard output, then what came on standard error with a "!" before it. Then "== end".
+# For each request, prints "== NUMBER KIND", then standard output with "|" before each line, then standard error with
+# "|!" before each line. Ends with "== end".
 PATH=$1:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin:$PATH
 ca=$2 certificate=$3 key=$4 seconds=$5
 shift 5
@@ -21,8 +21,8 @@ ctl() {
 		--command-timeout="${seconds}s" "$@" -w json
 }
 
-# The member list as this member knows it. etcdctl 3.5 asks the quorum for it and waits in vain
-# where there is none; the HTTP gateway answers from the member's own memory.
+# Prints the member's local member list. etcdctl 3.5 needs quorum for this and blocks without it, whereas the HTTP
+# gateway answers from the member's memory.
 members() {
 	with_curl "$1" 2>/dev/null | json || with_openssl "$1" 2>/dev/null | json ||
 		ctl "$1" member list
@@ -67,8 +67,8 @@ answer() {
 	} 3>&1 | sed 's/^/|/'
 }
 
-# Runs every question at the same time and prints the answers one after the other, without
-# temporary files: a question writes into the pipe that is read when the later ones are done.
+# Runs all requests in parallel and prints the responses in sequence, without temporary files: each request writes into
+# a pipe that is read once the later ones have finished.
 all() {
 	if [ $# -gt 3 ]; then
 		answer "$1" "$2" "$3" | {

@@ -1,4 +1,4 @@
-//! What fills a database that is nearly full: the directory of keys that most of it is in.
+//! Finds the key prefix ("directory") that takes the most space in a nearly full database.
 
 use super::access::EtcdAccess;
 use super::tunnel::connect;
@@ -8,22 +8,22 @@ use futures_util::stream::{self, StreamExt as _};
 use std::time::Duration;
 use tokio::time::{Instant, timeout_at};
 
-/// Where Kubernetes keeps everything, a directory for each kind.
+/// The prefix of all Kubernetes keys. It has one directory for each resource kind.
 const ROOT: &str = "/registry/";
-/// So many values stand for all of a directory. Each has up to 1.5 MiB, and no answer may have more than 4.
+/// Values sampled per directory to estimate its size. A value has up to 1.5 MiB, and a response at most 4 MiB.
 const SAMPLE: i64 = 2;
-/// So many kinds are looked through at a time.
+/// How many resource kinds are scanned concurrently.
 const KINDS: usize = 16;
-/// Whoever looks waits for it. What is found by then is told.
+/// The time limit for the scan, which delays the probe. The largest directory found by then is reported.
 const PATIENCE: Duration = Duration::from_secs(3);
 
-/// Whether there is time to act, or none any more.
+/// Whether the database has reached 80 % of its quota, or has raised the NOSPACE alarm.
 fn is_nearly_full(view: &MemberView) -> bool {
     let near = view.db_size_quota > 0 && view.db_size >= view.db_size_quota / 5 * 4;
     near || view.alarms.iter().any(|(_, alarm)| *alarm == Alarm::NoSpace)
 }
 
-/// Asks the host's own member if it leads a cluster whose database is nearly full: one answer is enough.
+/// Returns the largest directory of a nearly full database. Only the leader is scanned: one result is enough.
 pub(super) async fn fullest(
     access: &EtcdAccess,
     urls: &[String],
@@ -50,8 +50,8 @@ pub(super) async fn fullest(
     found.into_iter().flatten().max_by_key(|directory| directory.bytes)
 }
 
-/// The largest directory of one kind, as far as it is looked through in time. Each takes one question, whatever is in it: how
-/// many keys it has shows in how many are left behind it.
+/// Returns the largest directory of one kind found before the deadline. Each directory costs one request: its key count
+/// is the difference between the counts of remaining keys before and after it.
 async fn heaviest(client: &Client, kind: &str, until: Instant) -> Option<Directory> {
     let mut heaviest: Option<Directory> = None;
     let mut last: Option<(String, i64, u64)> = None;
@@ -78,7 +78,7 @@ fn text(key: &[u8]) -> String {
     String::from_utf8_lossy(key).into_owned()
 }
 
-/// The first key behind all of a directory: `0` comes after `/`.
+/// Returns the first key that sorts after everything in a directory: `0` follows `/`.
 fn after(directory: &str) -> String {
     format!("{}0", directory.strip_suffix('/').unwrap_or(directory))
 }

@@ -5,8 +5,8 @@ use crate::cluster::goal::NAMES;
 use crate::cluster::status::{DataCopy, RestoreRecord, RunMark, RunState, UnsafeSetting};
 use crate::cluster::unsafe_settings::{FORCE, NEW, Source, without_force, without_new};
 
-/// The token, the time, `given SHA-256` or `own`, `NAME=PEER_URL,…`, and by how much the revision was raised. Earlier
-/// versions did not write the last two.
+/// Parses a restore record. Its lines are the token, the time, `given SHA-256` or `own`, `NAME=PEER_URL,…`, and the
+/// revision bump. Earlier versions did not write the last two.
 pub(super) fn restored(lines: &[&str]) -> Option<RestoreRecord> {
     let [token, at, from, more @ ..] = lines else { return None };
     let members = more.first().into_iter().flat_map(|members| members.split(','));
@@ -22,7 +22,7 @@ pub(super) fn restored(lines: &[&str]) -> Option<RestoreRecord> {
     })
 }
 
-/// Lines `SECONDS PATH`, each of a database file.
+/// Parses lines of `SECONDS PATH`, one for each copy of the database.
 pub(super) fn copies(lines: &[&str]) -> Vec<DataCopy> {
     let copy = |line: &&str| {
         let (at, file) = line.split_once(' ')?;
@@ -37,7 +37,7 @@ pub(super) fn copies(lines: &[&str]) -> Vec<DataCopy> {
     lines.iter().filter_map(copy).collect()
 }
 
-/// Each unsafe setting with its file; with `systemd` or `docker` if no file has it.
+/// Returns each unsafe setting with its source: a file, or `systemd` or `docker` if no file has the setting.
 pub(super) fn unsafe_settings(sections: &Sections<'_>) -> Vec<UnsafeSetting> {
     let has_data = sections.lines("data").contains(&"member");
     let mut found: Vec<UnsafeSetting> = Vec::new();
@@ -53,8 +53,8 @@ pub(super) fn unsafe_settings(sections: &Sections<'_>) -> Vec<UnsafeSetting> {
     found
 }
 
-/// The holder of the lock, else the run that the mark names. Its ID and goal end up in commands that are advised, so
-/// they are checked here.
+/// Returns the run that holds the lock, or else the run in the last-run mark. Validates its ID and goal, because they
+/// appear in suggested commands.
 pub(super) fn last_run(sections: &Sections<'_>) -> Option<RunMark> {
     let read = |name| serde_json::from_str::<RunMark>(&sections.text(name)?).ok();
     let mut mark = match (read("locked"), read("last_run")) {

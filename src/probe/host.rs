@@ -1,4 +1,4 @@
-//! What one host shows of etcd: its layout, then one script that probes what the layout names.
+//! Probes etcd on one host: reads its layout, then runs one script that inspects the paths in that layout.
 
 use super::certificates::{self, CERTIFICATES};
 use super::credentials::Credentials;
@@ -17,26 +17,26 @@ use crate::transport::{Connection, RunAs, TransportError, quote};
 use indexmap::IndexMap;
 
 const SCRIPT: &str = include_str!("host.sh");
-/// Where etcd is not looked at, the user and the clock are all that counts. Most hosts are such.
+/// The script for hosts without etcd, which are the majority. It reports only the user and the clock.
 const WITHOUT_ETCD: &str =
     "date '+== begin%n|%s %N'; echo '== user'; echo \"|$(id -u)\"; date '+== end%n|%s %N'";
 
-/// What was seen on a host. Nobody has asked the members yet.
+/// The result of the host script, before any member has been queried.
 #[derive(Debug)]
 pub(super) struct Look {
     pub(super) etcd: EtcdHost,
     pub(super) clock_offset_ms: Option<i64>,
     /// `None` when the host has no usable client certificate.
     pub(super) credentials: Option<Credentials>,
-    /// What its member shows its peers, and the authority that it trusts them by.
+    /// The member's peer certificate, and the CA with which it verifies its peers.
     pub(super) peer_credentials: Option<Credentials>,
-    /// Where etcd's programs are.
+    /// The directory of etcd's binaries.
     pub(super) programs: Option<String>,
-    /// Where the key of etcd's CA is.
+    /// The path of etcd's CA key.
     ca_key: Option<String>,
-    /// The space quota by the settings, in bytes; 0 where it is not known.
+    /// The configured space quota, in bytes; 0 if unknown.
     pub(super) quota: i64,
-    /// The sections that were not answered in time.
+    /// The sections that timed out.
     pub(super) unanswered: Vec<String>,
     /// Whether the data directory was inspected. If not, `etcd.data` says nothing.
     pub(super) data_seen: bool,
@@ -45,7 +45,7 @@ pub(super) struct Look {
 /// etcd's quota where none is set, in bytes.
 const DEFAULT_QUOTA: i64 = 2 << 30;
 
-/// Why a host showed nothing.
+/// Why a host could not be probed.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum LookError {
     #[error(transparent)]
@@ -61,7 +61,7 @@ pub(crate) enum LookError {
     Unanswered(Vec<String>),
 }
 
-/// Looks at a host.
+/// Runs the etcd probe scripts on a host.
 pub(super) async fn look(
     connection: &dyn Connection,
     run_as: Option<RunAs>,
@@ -74,7 +74,7 @@ pub(super) async fn look(
         let look = read(&answer.text, &declared.data_dir, answer.our_ms)?;
         return Ok(Look { unanswered: answer.unanswered, ..look });
     }
-    // Without the layout, the member can still be asked where the inventory has it.
+    // If reading the layout times out, the member can still be queried with the inventory's values.
     let (layout, late) = match configuration(connection, run_as.clone(), declared, limits).await {
         Ok(configuration) => (Layout::of(&configuration, declared), Vec::new()),
         Err(LookError::Unanswered(late)) => (Layout::declared(declared), late),
@@ -95,8 +95,8 @@ pub(super) async fn look(
     Ok(Look { unanswered: [late, answer.unanswered].concat(), ..look })
 }
 
-/// Shell that prints where runs may have left data. It looks beside the data directory and inside it:
-/// a disk may have been mounted or unmounted since.
+/// Returns shell functions that print where runs may have left data. They check both next to the data directory and
+/// inside it, because a disk may have been mounted or unmounted since.
 fn left_places() -> String {
     let of = |kind: LeftoverKind| {
         let place = |mount_point| beside_data("\"$directory\"", mount_point, kind.word(), "*");
@@ -145,7 +145,7 @@ pub(super) fn read(text: &str, data_dir: &str, our_ms: i64) -> Result<Look, Look
         last_run: history::last_run(&sections),
         ..EtcdHost::default()
     };
-    // Both times stand equally far from that middle, however long the script took.
+    // The host's two timestamps are symmetric around `our_ms`, however long the script took.
     let times = [sections.lines("begin"), sections.lines("end")].map(clock_ms);
     let clock_offset_ms = match times {
         [Some(begin), Some(end)] => Some(i64::midpoint(begin, end) - our_ms),
@@ -165,7 +165,7 @@ pub(super) fn read(text: &str, data_dir: &str, our_ms: i64) -> Result<Look, Look
     })
 }
 
-/// Old and new addresses, from lines that have one of each.
+/// Parses lines of `OLD_ADDRESS NEW_ADDRESS`.
 fn moved(lines: &[&str]) -> IndexMap<String, String> {
     let pairs = lines.iter().filter_map(|line| line.split_once(' '));
     pairs.map(|(old, new)| (old.to_owned(), new.to_owned())).collect()
@@ -187,7 +187,7 @@ fn wal_dir<'a>(data: &[&'a str]) -> Option<&'a str> {
     data.iter().find_map(|line| line.strip_prefix("wal_dir "))
 }
 
-/// A negative one says that there is no limit.
+/// Returns the configured quota in bytes, or 0 for a negative value, which disables the quota.
 fn quota(settings: &EnvFile) -> i64 {
     let set = settings.get("ETCD_QUOTA_BACKEND_BYTES").and_then(|text| text.parse::<i64>().ok());
     match set {
@@ -201,7 +201,7 @@ fn deployment(lines: &[&str]) -> Option<Deployment> {
     Deployment::named(name).or_else(|| (*name == "process").then_some(Deployment::Process))
 }
 
-/// `SECONDS NANOSECONDS`; busybox has no nanoseconds and is then a second off at most.
+/// Parses `SECONDS NANOSECONDS` into milliseconds. BusyBox has no nanoseconds, so it is up to a second off.
 fn clock_ms(lines: &[&str]) -> Option<i64> {
     let (seconds, fraction) = lines.first()?.split_once(' ')?;
     let milliseconds = fraction.get(..3).and_then(|text| text.parse::<i64>().ok()).unwrap_or(0);
@@ -215,7 +215,7 @@ fn unit(lines: &[&str]) -> (Unit, bool) {
     };
     let state = match (property("LoadState"), property("ActiveState")) {
         ("not-found", "inactive") => Unit::Absent,
-        // While it stops or reloads, the process is there.
+        // The process still exists while the unit stops or reloads.
         (_, "active" | "reloading" | "refreshing" | "deactivating") => Unit::Active,
         (_, "activating") => Unit::Activating,
         (_, "failed") => Unit::Failed,
@@ -243,12 +243,12 @@ fn tools(lines: &[&str]) -> Tools {
     }
 }
 
-/// The revision of data that no etcd runs on; `None` when the tool could not say.
+/// Returns the revision of a database that no etcd has open; `None` if the tool could not read it.
 fn revision(sections: &Sections<'_>) -> Option<i64> {
     snapshot_status(&sections.text("database")?).ok().map(|status| status.revision)
 }
 
-/// The mark is `RUN PEER_URL`.
+/// Returns the run ID from the `joined` mark, whose format is `RUN PEER_URL`.
 fn recovered_by(lines: &[&str]) -> Option<String> {
     lines.first()?.split_whitespace().next().map(str::to_owned)
 }
@@ -298,7 +298,7 @@ struct Mount<'a> {
     read_only: bool,
 }
 
-/// The mount that `path` is on: the longest mount point wins, of equal ones the last.
+/// Returns the mount that contains `path`: the longest mount point, and among equals the last one.
 fn mount<'a>(lines: &[&'a str], path: &str) -> Option<Mount<'a>> {
     lines
         .iter()
@@ -314,8 +314,8 @@ fn mount<'a>(lines: &[&'a str], path: &str) -> Option<Mount<'a>> {
         .max_by_key(|mount| mount.point.len())
 }
 
-/// The size and what is free of it, the second and the fourth column of `df -Pk`, in bytes. Counted
-/// from the column with `%`, because the name of a file system may hold spaces.
+/// Returns the total and free bytes from a line of `df -Pk`. Columns are counted back from the one with `%`, because a
+/// file system's name may contain spaces.
 fn space(line: &str) -> Option<(u64, u64)> {
     let columns: Vec<_> = line.split_whitespace().collect();
     let used = columns.iter().position(|column| column.ends_with('%'))?;
@@ -325,7 +325,7 @@ fn space(line: &str) -> Option<(u64, u64)> {
     Some((bytes(3)?, bytes(1)?))
 }
 
-/// Lines `KIND SECONDS PATH`, newest last. The run is what stands behind the word for the kind.
+/// Parses lines of `KIND SECONDS PATH` and sorts them oldest first. The run ID is the suffix of the path.
 fn leftovers(lines: &[&str]) -> Vec<Leftover> {
     let mut found: Vec<(i64, Leftover)> = lines
         .iter()

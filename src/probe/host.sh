@@ -1,10 +1,9 @@
 # shellcheck shell=sh
-# Looks at etcd on this host and writes nothing, not even a temporary file. Stands behind
-# script.sh, on_host.sh, certificates.sh and candidates.sh; `data` is set, and left_rrecover and left_new print
-# where runs may have left data.
+# Probes etcd on this host and writes nothing, not even a temporary file. Runs after script.sh, on_host.sh,
+# certificates.sh and candidates.sh. `data` is set, and left_rrecover and left_new print where runs may have left data.
 #
 # Prints sections: a line "== NAME", then lines that begin with "|". The last section is "end":
-# without it the output is not whole.
+# without it the output is incomplete.
 : inputs "${bin_dir-} ${client_ca-} ${client_certificate-} ${client_key-} ${configured-} ${data-} ${deployment-}"
 : inputs "${env_file-} ${etcd_bin_dir-} ${image-} ${instance-} ${manifest-} ${pod-} ${profile-} ${programs-}"
 : inputs "${unit-}"
@@ -14,7 +13,7 @@ export LC_ALL
 
 file() { { cat -- "$1" && echo; } 2>/dev/null | lines; }
 
-# The seconds since the start of a process, whose time is given in hundredths since the boot.
+# Prints a process's age in seconds. The arguments are its stat fields; start time is in 1/100 s since boot.
 age() {
 	[ $# -ge 20 ] || return
 	shift 19
@@ -51,11 +50,11 @@ section unit
 state=$(service_state)
 printf '%s\n' "$state" | lines
 pid=$(printf '%s\n' "$state" | sed -n 's/^MainPID=//p')
-# Without the name in parentheses, which may hold anything, the start is the 20th field.
+# The start time is the 20th field after the process name, which is in parentheses and may contain anything.
 # shellcheck disable=SC2046 # fields
 [ "${pid:-0}" -gt 0 ] && age $(sed 's/.*) //' "/proc/$pid/stat" 2>/dev/null)
 
-# The last words of a service that systemd has started again and again, and that still doesn't run.
+# The last log line of a service that systemd keeps restarting and that still does not run.
 ends=$(printf '%s\n' "$state" | grep -x -e ActiveState=activating -e ActiveState=failed)
 case $deployment:${ends:+$(systemctl show "$unit" -p NRestarts 2>/dev/null)} in
 host:*=[1-9]* | server:*=[1-9]*)
@@ -85,7 +84,7 @@ timeout 2 etcdctl version 2>/dev/null | sed -n 's/^etcdctl version: */|etcdctl /
 timeout 2 etcdutl version 2>/dev/null | sed -n 's/^etcdutl version: */|etcdutl /p'
 command -v etcdutl | sed 's/^/|at /'
 
-# The settings, and what a pod's or a process's arguments say about the write-ahead log. The last one counts.
+# Prints the configuration, then any WAL directory in the pod's or process's arguments. The last value wins.
 wal_settings() {
 	settings && echo
 	[ -z "$configured" ] || return 0
@@ -119,7 +118,7 @@ if [ -d "$data" ]; then
 	for found in "${wal:-$data/member/wal}"/*.wal; do
 		[ -s "$found" ] && echo '|wal'
 	done | head -n 1
-	# A container may have the directory under another path than the host: a log that can't be found there isn't lost.
+	# A container may mount the WAL directory at another path, so a WAL that is not found on the host is not lost.
 	if [ -n "$wal" ] && [ ! -d "$wal" ] && [ -n "$pod$image" ]; then echo '|wal'; fi
 elif [ -e "$data" ] || [ -L "$data" ]; then
 	echo '|unreadable it is not a directory'
@@ -135,8 +134,8 @@ while read -r _ _ _ _ point options rest; do
 	esac
 done </proc/self/mountinfo
 
-# How far data goes that no etcd runs on. The tools open it read-only, but wait for a lock on it
-# without an end, and read all of it: where that takes too long it is not known.
+# Reads the revision of a database that no etcd has open. The tools open it read-only, but wait indefinitely for its
+# lock and read the whole file. If that times out, the revision stays unknown.
 if [ -s "$db" ] && ! grep -qs ":$(stat -c %i "$db") " /proc/locks; then
 	section database
 	if command -v etcdutl >/dev/null 2>&1; then
@@ -179,11 +178,11 @@ pattern=force.new.cluster
 section undone
 file "/var/lib/rrecover/undone$suffix"
 
-# It is gone once it has done its work.
+# The transient timer disappears once it has fired.
 if [ -e /run/systemd/transient/rrecover-override.timer ]; then section told; fi
 
-# The newest restore here: its token, when it was put in place, what it was made from, who began with it, and by how
-# much the revision was raised. The last is of use only with the snapshot that was restored.
+# The latest restore on this host: its token, time, source, initial members and revision bump. The bump is printed only
+# if the restored snapshot still exists, because it is meaningless without it.
 section restored
 records=/var/lib/rrecover/restored
 # shellcheck disable=SC2012 # their names are tokens: no blanks, no line breaks
@@ -215,10 +214,10 @@ fi
 section log
 etcd_log 2 | lines
 
-# What the settings name for TLS, as NAME=PATH.
+# The TLS files in the configuration, as NAME=PATH.
 own='' ca='' peer_certificate='' peer_key='' peer_ca=''
 for found in $(settings 2>/dev/null | tr -d "\"'\r " | sed -n 's/^ETCD_\([A-Z_]*\)_FILE=/\1=/p'); do
-	# A container sees its files elsewhere.
+	# A container's paths are relative to its own root.
 	path=${found#*=}
 	if [ "$deployment" = process ]; then path=/proc/${pid:-0}/root$path; fi
 	case $found in
@@ -234,8 +233,8 @@ if [ -n "$configured" ] && [ -s "${peer_ca:-$ca}" ]; then
 	ca_certificate=${peer_ca:-$ca}
 	ca_key=$(ca_key_of "$ca_certificate")
 fi
-# A key of another CA signs what nobody accepts. Without openssl it cannot be told, and nobody signs here. An intermediate
-# CA may be only in the chain of the host's own certificate.
+# Reports the CA key only if it matches the CA: another key would sign certificates that no member accepts. Without
+# openssl, nothing is checked or signed here. An intermediate CA may be only in the peer certificate's chain.
 if [ -s "$ca_key" ] && { ! command -v openssl ||
 	cat -- "$ca_certificate" "${peer_certificate:-/dev/null}" 2>/dev/null | certificate_of "$ca_key"; } >/dev/null; then
 	section ca_key

@@ -1,4 +1,4 @@
-//! What one host shows of Kubernetes: one script, and whether it reaches the API servers.
+//! Probes Kubernetes on one host with one script, and checks that the host reaches the API servers.
 
 use super::certificates::{self, CERTIFICATES};
 use super::components::{self, COMPONENTS};
@@ -18,16 +18,16 @@ use std::time::Duration;
 
 const SCRIPT: &str = include_str!("kube.sh");
 
-/// The runtimes, in the order in which one is believed to be the kubelet's.
+/// The container runtimes. The first one that is installed is assumed to be the kubelet's.
 const RUNTIMES: [&str; 3] = ["containerd", "crio", "docker"];
 
-/// The clients of runtimes.
+/// The command-line clients of container runtimes.
 const CLIENTS: [&str; 4] = ["crictl", "nerdctl", "ctr", "docker"];
 
-/// By host, the section `versions` of its last probe. The script checks whether that still holds.
+/// Caches the `versions` section of each host's last probe. The script checks whether it is still valid.
 static VERSIONS: Mutex<BTreeMap<String, String>> = Mutex::new(BTreeMap::new());
 
-/// Looks at a host's part of Kubernetes. `api_servers` are `host:port`.
+/// Probes Kubernetes on a host. `api_servers` are `host:port`.
 pub(super) async fn look(
     connection: &dyn Connection,
     run_as: Option<RunAs>,
@@ -93,7 +93,7 @@ async fn reaches(
     join_all(tries).await.into_iter().flatten().collect()
 }
 
-/// Reads the script's output. Nobody has tried the API servers yet.
+/// Parses the script's output. Leaves `reaches` empty: connectivity is checked separately.
 pub(super) fn read(text: &str) -> Result<KubeHost, FrameError> {
     let sections = Sections::parse(text)?;
     let pairs = |name: &str| -> Vec<(&str, &str)> {
@@ -155,7 +155,7 @@ pub(super) fn read(text: &str) -> Result<KubeHost, FrameError> {
     })
 }
 
-/// systemd's `ActiveState`; `absent` and nothing are no unit.
+/// Parses systemd's `ActiveState`. `absent` or an empty state means that the unit does not exist.
 fn unit(state: &str) -> Unit {
     match state {
         "active" | "reloading" | "refreshing" | "deactivating" => Unit::Active,
@@ -166,7 +166,7 @@ fn unit(state: &str) -> Unit {
     }
 }
 
-/// Each with the start of its first process.
+/// Maps each process name to the start time of its oldest process.
 fn processes(lines: &[(&str, &str)]) -> IndexMap<String, i64> {
     let mut processes: IndexMap<String, i64> = IndexMap::new();
     for (name, started) in lines {
@@ -209,7 +209,7 @@ fn disks(lines: &[&str]) -> Vec<Disk> {
     disks
 }
 
-/// `POD RESTARTS`, then its lines behind `-`.
+/// Parses pod logs: a line `POD RESTARTS`, then that pod's log lines, each prefixed with `-`.
 fn logs(lines: &[&str]) -> IndexMap<String, PodLog> {
     let mut logs: IndexMap<String, PodLog> = IndexMap::new();
     for line in lines {
@@ -225,7 +225,7 @@ fn logs(lines: &[&str]) -> IndexMap<String, PodLog> {
     logs
 }
 
-/// `None` where no proxy's manifest is.
+/// Returns the API proxy's upstream addresses; `None` if the host has no API proxy.
 fn upstreams(lines: &[&str]) -> Option<Vec<String>> {
     let (_, servers) = lines.split_first()?;
     let address = |line: &&str| {
@@ -238,7 +238,7 @@ fn upstreams(lines: &[&str]) -> Option<Vec<String>> {
     Some(servers.iter().filter_map(address).collect())
 }
 
-/// The exit code of `/readyz`, what it printed, and what was asked after it.
+/// Parses the exit code and output of the `/readyz` request, and the API queries that followed it.
 fn api(lines: &[&str], sections: &Sections<'_>) -> Result<ApiView, String> {
     let said = lines.get(1..).unwrap_or_default();
     let checks = |mark: &str| -> Vec<String> {

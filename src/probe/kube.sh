@@ -1,9 +1,9 @@
 #!/bin/sh
-# Looks at Kubernetes on this host and writes nothing, not even a temporary file.
+# Probes Kubernetes on this host and writes nothing, not even a temporary file.
 # Parameters: CONFIG_DIR MANIFEST_DIR CERT_DIR BIN_DIR PORT ETCD_CERT_DIR DATA_DIR SECONDS VERSIONS
-# SECONDS is what a question to the API server may take; VERSIONS is the section `versions` of an earlier probe.
+# SECONDS is the timeout of each API request; VERSIONS is the section `versions` of an earlier probe.
 #
-# Stands behind script.sh, and prints sections as host.sh does. Of files that hold keys only certificates are printed.
+# Runs after script.sh, and prints sections as host.sh does. Prints certificates, but never their keys.
 : outputs "${certs-} ${etcd_certs-} ${kubelet-}"
 
 config=$1 manifests=$2 certs=$3 port=$5 etcd_certs=$6 data=$7 patience=$8 known=${9-} kubelet=/var/lib/kubelet
@@ -11,7 +11,7 @@ PATH=$4:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin:$PATH:/opt/
 LC_ALL=C
 export PATH LC_ALL
 unset http_proxy https_proxy all_proxy HTTP_PROXY HTTPS_PROXY ALL_PROXY
-# What the `kubernetes.sh` of a distribution may set.
+# Variables that a distribution's `kubernetes.sh` may set.
 own_kubeconfig='' other_kubeconfig='' old_client='' api_server_file='' api_server_process='' namespace_prefix=''
 shared_balancer='' other_kubelet_units=''
 adapt_kubernetes
@@ -25,7 +25,7 @@ unit() {
 section machine
 uname -m | lines
 
-# What a run that was cut off left unfinished.
+# Marks of work that an interrupted run left unfinished.
 for one in rebuilding joining; do
 	section "$one"
 	[ ! -e "/var/lib/rrecover/$one" ] || echo '|yes'
@@ -40,7 +40,7 @@ for one in $other_kubelet_units; do
 	[ "$state" = absent ] || printf '|kubelet %s\n' "$state"
 done
 
-# version_of BINARY ARGUMENT...: sets `version`. These binaries are slow to start, so only a changed file is asked again.
+# version_of BINARY ARGUMENT...: sets `version`. These binaries start slowly, so only a changed one is run again.
 versions=
 version_of() {
 	file=$1:$(stat -L -c %i:%s:%Z "$(command -v "$1")" 2>/dev/null || echo $$)
@@ -75,8 +75,8 @@ for path in / "$data" /var/lib/kubelet /var/lib/containerd /var/lib/docker /var/
 		"$(df -Pi "$path" 2>/dev/null | sed -n 2p)"
 done
 
-# The age of a process in seconds; its start is given in hundredths since the boot, and the name before
-# it may hold anything.
+# Prints a process's age in seconds. Its start time is in 1/100 s since boot, and comes after the process name, which
+# may contain anything.
 age() {
 	read -r line 2>/dev/null <"$1/stat" || return
 	# shellcheck disable=SC2086 # fields
@@ -89,7 +89,7 @@ read -r uptime _ </proc/uptime
 now=$(date +%s)
 for process in /proc/[0-9]*; do
 	read -r name 2>/dev/null <"$process/comm" || continue
-	# The kernel keeps fifteen letters of a name.
+	# The kernel truncates process names to 15 characters.
 	case $name in
 	kubelet | kubeadm | kube-apiserver | kube-controller | kube-scheduler | "${api_server_process:-etcd}" | etcd | nginx | haproxy)
 		age=$(age "$process") && printf '|%s %s\n' "$name" $((now - age))
@@ -102,11 +102,11 @@ for manifest in "$manifests"/*.yaml "$manifests"/*.yml "$manifests"/*.json; do
 	[ -f "$manifest" ] || continue
 	name=${manifest##*/}
 	name=${name%.*}
-	# Some distributions put that after the names.
+	# Some distributions append `-pod` to the name.
 	printf '|%s %s\n' "${name%-pod}" "$(sed -n 's/.*--etcd-servers=\([^"]*\).*/\1/p' "$manifest" | head -n 1)"
 done
 
-# What every control plane should have alike.
+# Features that should be the same on every control plane.
 section features
 sed -n 's/^[ "'\''-]*\(--[a-z-]*\)=.*/|the API server argument \1/p' "$manifests"/kube-apiserver.y*ml 2>/dev/null
 [ ! -e /etc/systemd/system/timers.target.wants/k8s-certs-renew.timer ] &&
@@ -118,10 +118,10 @@ sed -n "s/.*--etcd-servers-overrides=\([^\"']*\).*/|\1/p" "$manifests"/kube-apis
 section version
 sed -n 's/^ *image: .*:v\([0-9.]*\).*/|\1/p' "$manifests"/kube-apiserver.y*ml 2>/dev/null | head -n 1
 
-# The runtime numbers the logs of a container by its restarts, whichever runtime it is.
+# With every runtime, a container's log file is named after its restart count.
 section logs
 for pod in kube-apiserver kube-controller-manager kube-scheduler etcd nginx-proxy haproxy; do
-	# shellcheck disable=SC2012 # their names are the kubelet's: no blanks, no line breaks
+	# shellcheck disable=SC2012 # the kubelet's names contain no spaces or newlines
 	last=$(ls -t /var/log/pods/kube-system_"$pod"-*/*/*.log "/var/log/pods/$namespace_prefix${pod}_$pod"-*/"$pod"/*.log \
 		2>/dev/null | head -n 1)
 	[ -n "$last" ] || continue
@@ -144,7 +144,7 @@ for one in nginx-proxy:/etc/nginx/nginx.conf haproxy:/etc/haproxy/haproxy.cfg; d
 		sed -n 's/^[[:space:]]*server[[:space:]]\{1,\}\(.*\)/|\1/p' "${one#*:}" 2>/dev/null
 	done
 done
-# A load balancer may stand in front of much else: what counts is the API servers' port.
+# A load balancer may have other backends too: only those on the API server port count.
 servers=$(sed -n "s/^[[:space:]]*server[[:space:]]\{1,\}\([^[:space:]]*[[:space:]]*[^[:space:]]*:$port\)\([[:space:]].*\)\{0,1\}\$/|\1/p" \
 	/etc/haproxy/haproxy.cfg 2>/dev/null)
 if [ -z "$proxy$shared_balancer" ] && [ -n "$servers" ] && [ "$(unit haproxy)" = active ]; then
@@ -168,7 +168,7 @@ if [ -n "$found" ] && [ -n "$kubeconfig" ] && command -v kubectl >/dev/null 2>&1
 		# shellcheck disable=SC2086 # several words
 		command timeout "$patience" kubectl --kubeconfig "$kubeconfig" $server --request-timeout "$((patience - 1))s" "$@" 2>&1
 	}
-	# One line a node: name, UID, readiness, why, cordoned, labels, addresses, version.
+	# One line per node: name, UID, readiness, its message, cordoned, labels, addresses, version.
 	tab='{{"\t"}}'
 	# shellcheck disable=SC2016 # the template's own variables
 	node_template='{{range .items}}{{.metadata.name}}'$tab'{{.metadata.uid}}'$tab\
@@ -178,10 +178,10 @@ if [ -n "$found" ] && [ -n "$kubeconfig" ] && command -v kubectl >/dev/null 2>&1
 '{{range .status.addresses}}{{if eq .type "InternalIP"}}{{.address}} {{end}}{{end}}'$tab'{{.status.nodeInfo.kubeletVersion}}{{"\n"}}{{end}}'
 	csr_template='{{range .items}}{{if not .status.conditions}}pending{{"\n"}}{{end}}{{end}}'
 	section api
-	# That check repeats the check `etcd`, and without quorum each takes two seconds.
+	# Excludes `etcd-readiness`: it repeats the `etcd` check, and without quorum each takes two seconds.
 	ready=$(ask get --raw "/$health?verbose&exclude=etcd-readiness")
 	printf '%s\n' "$?" "$ready" | lines
-	# One that does not answer at all is not asked again, nor one without etcd: each question would hang.
+	# Skips further requests if the API server did not answer or has no etcd: each of them would hang.
 	case $ready in
 	*'[-]etcd'*) ;;
 	*'[+]'*)

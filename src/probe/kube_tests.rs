@@ -1,4 +1,4 @@
-//! What the script prints, as hosts of the lab printed it.
+//! Tests the parsing of `kube.sh` output, with samples from lab hosts.
 
 use super::kube::{look, read};
 use crate::cluster::kube::paths::KubePaths;

@@ -12,10 +12,10 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use indexmap::IndexSet;
 
-/// A unit leads to a script, that to a file of variables, that to a configuration file, and that to a process.
+/// Limits the chain of references: unit, script, environment file, configuration file, process.
 const MOST_ROUND_TRIPS: usize = 6;
 
-/// Reads the configuration of the etcd that `declared` means. Changes nothing.
+/// Reads the configuration of the etcd instance that `declared` identifies. Changes nothing.
 ///
 /// # Errors
 /// The host did not answer, or systemd did not answer in time.
@@ -44,7 +44,7 @@ pub(crate) async fn configuration(
         }
         let mut facts = facts(&Sections::parse(&answer.text)?);
         if declared.deployment.is_some_and(|how| how != Deployment::Host) {
-            // Its unit, if it has one, is a server of Kubernetes.
+            // Ignores the unit, if there is one: it runs a Kubernetes server, not etcd.
             (facts.units, facts.files) = Default::default();
         }
         let configuration = Configuration::find(&facts, declared);
@@ -58,7 +58,7 @@ pub(crate) async fn configuration(
     }
 }
 
-/// The layout of the etcd that `declared` means. A host is only asked if systemd may run its etcd.
+/// Returns the layout of the etcd that `declared` identifies. Contacts the host only if systemd may run etcd.
 ///
 /// # Errors
 /// As [`configuration`].
@@ -100,11 +100,11 @@ fn facts(sections: &Sections<'_>) -> Facts {
     facts
 }
 
-/// A unit by what `systemctl show` prints of it; `None` unless it is loaded.
+/// Parses a unit from its `systemctl show` properties; `None` unless it is loaded.
 fn unit(properties: &[&str], facts: &Facts) -> Option<(String, UnitFacts)> {
     let property = |name: &str| properties.iter().find_map(|line| line.strip_prefix(name));
     let id = property("Id=").filter(|_| property("LoadState=") == Some("loaded"))?;
-    // One that was added since systemd last read its files counts from the next start.
+    // Includes drop-ins that systemd has not loaded yet: they take effect at the next start.
     let directory = format!("/etc/systemd/system/{id}.d/");
     let added = facts.files.keys().map(String::as_str).filter(|path| path.starts_with(&directory));
     let loaded = property("DropInPaths=").unwrap_or_default().split_whitespace();

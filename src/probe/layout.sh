@@ -1,5 +1,5 @@
 # shellcheck shell=sh
-# Reports the facts that a host's layout is concluded from, and writes nothing. Follows script.sh.
+# Prints the facts from which a host's layout is derived, and writes nothing. Runs after script.sh.
 : inputs "${bin_dir-} ${binaries-} ${env_file-} ${files-} ${unit-}"
 
 : "${unit?}" "${env_file?}" "${bin_dir?}" "${binaries?}"
@@ -48,10 +48,10 @@ fi
 section units
 shown=$(timeout 2 systemctl show --property=Id,LoadState,MainPID,FragmentPath,DropInPaths,EnvironmentFiles,ExecStart \
 	-- "$@" 2>/dev/null)
-# The command may have a password.
+# Omits ExecStart, which may contain a password.
 printf '%s\n' "$shown" | sed '/^ExecStart=/d; s/^/|/'
 
-# What is likely to be needed saves a second round trip.
+# Prints the files that are likely to be needed, to save a second round trip.
 while IFS='=' read -r name value; do
 	case $name in
 	Id) value="/etc/systemd/system/$value.d/*.conf" ;;

@@ -1,8 +1,8 @@
-//! Lines of the etcd log that say what is wrong.
+//! Recognizes known failure messages in etcd's log.
 
 use crate::cluster::status::LogSign;
 
-/// What stands in a line, in lower case, and what it means.
+/// Lower-case log fragments, each with the failure that it indicates.
 const SIGNS: &[(&str, LogSign)] = &[
     ("cluster id mismatch", LogSign::ClusterIdMismatch),
     ("permanently removed from the cluster", LogSign::PermanentlyRemoved),
@@ -32,11 +32,11 @@ const SIGNS: &[(&str, LogSign)] = &[
     ("input/output error", LogSign::DiskBroken),
 ];
 
-/// What etcd logs when it has come up: whatever kept it from that before is over.
+/// etcd logs this after a successful start, so earlier errors no longer apply.
 const CAME_UP: &str = "ready to serve client requests";
 
-/// The signs in a log, oldest line first, each once, in the order in which they first stand in it.
-/// Lines from before etcd last came up are history.
+/// Returns each failure in the log once, in order of first appearance. `lines` are oldest first; those before etcd's
+/// last successful start are ignored.
 pub(super) fn signs(lines: &[&str]) -> Vec<LogSign> {
     let since = lines.iter().rposition(|line| line.contains(CAME_UP)).map_or(0, |at| at + 1);
     let mut signs = Vec::new();

@@ -1,10 +1,9 @@
-//! Looks at hosts and fills a [`ClusterStatus`]: read-only, all at once, each look with a deadline.
+//! Probes hosts in parallel and builds a [`ClusterStatus`]. Every probe is read-only and has a deadline.
 //!
-//! On each host one script collects what the host itself shows (`host.sh`). Then its own member
-//! and every other one are asked from there, through a tunnel in the SSH connection, or with
-//! etcdctl where the host's sshd forbids tunnels: see [`EtcdAccess`]. Members that only the member
-//! lists know are asked last. What cannot be seen is a value in the status, never an error.
-//! At the same time each member's peer certificate is shown to the others: see `acceptance`.
+//! On each host, one script collects the local state (`host.sh`). Then all members are queried from that host, through
+//! a tunnel in the SSH connection, or with etcdctl if its sshd forbids tunnels: see [`EtcdAccess`]. Members that appear
+//! only in member lists are queried last. A failed probe is a value in the status, never an error. Each member's peer
+//! certificate is also presented to the other members: see `acceptance`.
 
 mod acceptance;
 mod access;
@@ -61,48 +60,48 @@ use std::time::Duration;
 
 /// Shell that lists the files and services that make a host a node. The file describes its inputs and output.
 pub const NODE_PARTS: &str = include_str!("node_parts.sh");
-/// Shell that lists what a node has besides, which no package has installed. It follows [`SYSCTLS`].
+/// Shell that lists a node's additional files that no package installed. Runs after [`SYSCTLS`].
 pub(crate) const NODE_EXTRAS: &str = include_str!("node_extras.sh");
 /// The shell function `configured_sysctls`.
 pub(crate) const SYSCTLS: &str = include_str!("sysctls.sh");
 
-/// Shell that defines `print_unsafe_candidates`. It follows the script of `EtcdPaths`.
+/// Shell that defines `print_unsafe_candidates`. Runs after the script from `EtcdPaths::script`.
 pub(crate) const CANDIDATES: &str = include_str!("candidates.sh");
 
-/// One host to be looked at.
+/// A host to probe.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ProbeHost {
-    /// The inventory's name.
+    /// The host's name in the inventory.
     pub name: String,
-    /// Where etcd is there.
+    /// etcd's paths on the host.
     pub paths: EtcdPaths,
-    /// The client URL of its own member as the inventory has it; empty when no address is known.
+    /// The client URL of the host's member according to the inventory; empty if no address is known.
     pub client_url: String,
-    /// The client URLs of all members that are wanted. Its own may be among them.
+    /// The client URLs of all desired members, possibly including the host's own.
     pub peers: Vec<String>,
-    /// Whether etcd is looked at.
+    /// Whether to probe etcd.
     pub etcd: bool,
-    /// Where Kubernetes is there; `None` where it is not looked at.
+    /// Kubernetes' paths on the host; `None` if Kubernetes is not probed.
     pub kube: Option<KubePaths>,
     /// The API servers as `host:port`.
     pub api_servers: Vec<String>,
 }
 
-/// How long each look may take. A whole observation takes no longer than connecting, the script,
-/// one question, and the same question once more with etcdctl where tunnels are forbidden; then the
-/// same again for members that the inventory does not know.
+/// The time and size limits of a probe. A whole probe takes at most the time for connecting, the script, one request,
+/// and its retry with etcdctl if tunnels are forbidden; then the request and retry again for members that are not in
+/// the inventory.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct ProbeLimits {
-    /// Connecting and logging in. The pool has a deadline of its own for that and remembers who
-    /// did not answer; this one only ends what hangs in spite of it, so it has to be longer.
+    /// The limit for connecting and logging in. It is a backstop, and must be longer than the pool's own deadline,
+    /// which also records the hosts that did not answer.
     pub connect: Duration,
     /// How long the script on a host may print nothing; twice as long once it has begun to answer.
     pub host: Duration,
-    /// How much longer than `host` it may print nothing in any case.
+    /// Extra time for a busy host: the script may always be silent for at least `host` plus this.
     pub busy_host: Duration,
-    /// The whole script, whatever progress it makes.
+    /// The limit for the whole script, even if it makes progress.
     pub total: Duration,
-    /// Asking a member, connecting to it included.
+    /// The limit for querying a member, including connecting to it.
     pub member: Duration,
     /// The size in bytes of the largest database that is hashed. etcd reads all of it, and delays writes meanwhile.
     pub hash_bytes: u64,
@@ -122,32 +121,31 @@ impl Default for ProbeLimits {
 }
 
 impl ProbeLimits {
-    /// For a step, which has nothing else to do than to wait for a busy host.
+    /// Returns limits for use in a step, which can afford to wait for a busy host.
     pub(crate) fn patient() -> Self {
         let usual = Self::default();
         Self { busy_host: usual.total, ..usual }
     }
 }
 
-/// What helps where a host let us in, and did not answer in time.
+/// The advice for a host that accepted the login but did not answer in time.
 pub const BUSY: &str =
     "wait until the load is lower, or allow more time with `--probe-timeout SECONDS`";
 
-/// A host whose script takes longer than this is slow. It is more than an idle host waits for its API server.
+/// A host counts as slow if its script takes longer. This exceeds an idle host's wait for its API server.
 const SLOW: Duration = Duration::from_secs(9);
-/// How many times as long members may take to answer a slow host.
+/// The factor by which the deadline for member requests grows on a slow host.
 const SLOW_MEMBERS: u32 = 3;
 
-/// A cluster has few control planes, but may have thousands of workers.
+/// How many hosts are probed concurrently. A cluster may have thousands of workers.
 const MOST_AT_ONCE: usize = 100;
 
-/// Looks at all of `targets` at once, thousands of them by the hundred, and gives what was seen, in
-/// their order. Changes nothing.
+/// Probes `targets`, up to 100 at a time, and returns their state in the same order. Changes nothing.
 pub async fn observe(pool: &Pool, targets: &[ProbeHost], limits: &ProbeLimits) -> ClusterStatus {
     observe_telling(pool, targets, limits, &|_| ()).await
 }
 
-/// The same; `slow` is called with the name of each host that keeps it waiting.
+/// Like [`observe`], and calls `slow` with the name of each host that is slow to answer.
 pub(crate) async fn observe_telling(
     pool: &Pool,
     targets: &[ProbeHost],
@@ -156,7 +154,7 @@ pub(crate) async fn observe_telling(
 ) -> ClusterStatus {
     let observed_at = jiff::Timestamp::now().to_string();
     let look = async |(at, target)| (at, Box::pin(observe_host(pool, target, limits, slow)).await);
-    // In any order: else all would wait behind each host that is off.
+    // Unordered, so that a host that is off does not hold up the others.
     let looks = stream::iter(targets.iter().enumerate().map(look)).buffer_unordered(MOST_AT_ONCE);
     let mut seen: BTreeMap<usize, _> = looks.collect().await;
     let again = like_their_peers(targets, seen.values().map(|(host, _)| host));
@@ -171,8 +169,8 @@ pub(crate) async fn observe_telling(
     ClusterStatus { observed_at, hosts, ..ClusterStatus::default() }
 }
 
-/// The hosts without a member that would get another data directory than the one that was probed, each with its index.
-/// A new host is set up like its peers, and its disk may have survived.
+/// Returns the hosts without a member to probe again with their peers' data directory, each with its index. A new
+/// member is configured like its peers, and old data may have survived in that directory.
 fn like_their_peers<'a>(
     targets: &[ProbeHost],
     seen: impl Iterator<Item = &'a HostStatus>,
@@ -189,8 +187,8 @@ fn like_their_peers<'a>(
     targets.iter().zip(layouts.iter().copied()).enumerate().filter_map(again).collect()
 }
 
-/// The inventory may know fewer members than there are, or other addresses of them. Nobody is dead
-/// because nobody asked: each host asks them, too, where the member lists have them.
+/// Queries, from every host, the members that the inventory lacks or has at other addresses, using the URLs in the
+/// member lists. A member must not count as dead only because it was never queried.
 async fn ask_the_unasked(
     hosts: &mut IndexMap<String, HostStatus>,
     ways: &[(String, EtcdAccess)],
@@ -208,7 +206,7 @@ async fn ask_the_unasked(
     }
 }
 
-/// The client URLs of members that did not answer, but for those that the inventory knows.
+/// Returns the client URLs of listed members that have not answered, except URLs that are in the inventory.
 fn unasked(hosts: &IndexMap<String, HostStatus>, targets: &[ProbeHost]) -> Vec<String> {
     let etcds = hosts.values().filter_map(|host| host.etcd.as_ref());
     let views: Vec<&MemberView> = etcds
@@ -227,7 +225,7 @@ fn unasked(hosts: &IndexMap<String, HostStatus>, targets: &[ProbeHost]) -> Vec<S
     urls
 }
 
-/// What was seen, and the way to ask members from there.
+/// Probes one host. Returns its status, and access for querying members from it.
 async fn observe_host(
     pool: &Pool,
     target: &ProbeHost,
@@ -268,7 +266,7 @@ async fn observe_host(
     let deadline = limits.member * if was_slow && whole { SLOW_MEMBERS } else { 1 };
     let access = EtcdAccess::new(connection, run_as, &target.paths, &look).deadline(deadline);
     let mut etcd = ask_from(&access, look, target).await;
-    // Without them nobody can ask it: a cluster that lives would be taken for a lost one.
+    // Without its configuration the member cannot be queried, and a live cluster could be mistaken for a lost one.
     if whole && etcd.config.is_none() && etcd.own_view.is_err() && etcd.unit == Unit::Active {
         let EtcdPaths { unit, env_file, .. } = &target.paths;
         let reason = format!(
@@ -280,7 +278,7 @@ async fn observe_host(
         ));
         return (HostStatus { remedy, ..HostStatus::unseen(Reach::Denied { reason }) }, None);
     }
-    // A data directory that was not inspected is not a missing one. A member that answers knows its size.
+    // A data directory that was not inspected must not count as missing. A member that answers reports its size.
     if !data_seen {
         let Ok(view) = &etcd.own_view else { return (seen, Some(access)) };
         let db_bytes = u64::try_from(view.db_size).unwrap_or(0);
@@ -289,7 +287,7 @@ async fn observe_host(
     (HostStatus { etcd: Some(etcd), ..seen }, Some(access))
 }
 
-/// A host whose probe lacks these sections. It counts as not reached, so that no decision rests on what is absent.
+/// Returns the status of a host whose probe timed out. It counts as not reached, so no decision uses partial data.
 fn unfinished(unanswered: Vec<String>) -> HostStatus {
     let unseen = HostStatus::unseen(Reach::Denied { reason: too_slow(&unanswered) });
     HostStatus { remedy: Some(BUSY.to_owned()), unanswered, ..unseen }
@@ -320,7 +318,7 @@ async fn scripts(
     (look, kube, true)
 }
 
-/// Adds what the members and their peer ports answer the host.
+/// Queries the members' client and peer ports from the host, and adds the results to its etcd state.
 async fn ask_from(access: &EtcdAccess, look: host::Look, target: &ProbeHost) -> EtcdHost {
     let known = other_peers(&look.etcd);
     let database = stored::database(&look.etcd);
@@ -332,14 +330,14 @@ async fn ask_from(access: &EtcdAccess, look: host::Look, target: &ProbeHost) -> 
     asked.stored_members = stored;
     Box::pin(stored::read_idle_data(&mut asked, access, &target.name, access.deadline)).await;
     asked.peer_answers.extend(answers);
-    // Those that joined after the settings were written.
+    // Also checks members that joined after this host's configuration was written.
     let more = unasked_peers(&asked);
     asked.peer_answers.extend(access.peer_answers(&more).await);
     size_up(&mut asked, look.quota, access, target).await;
     asked
 }
 
-/// Adds what a member doesn't tell of its database: the quota, before 3.6, and what fills it when that is near.
+/// Adds the quota, which etcd before 3.6 does not report, and the largest directory of a nearly full database.
 async fn size_up(etcd: &mut EtcdHost, quota: i64, access: &EtcdAccess, target: &ProbeHost) {
     let urls = own_urls(target, etcd.config.as_ref());
     if let Ok(view) = &mut etcd.own_view {
@@ -350,7 +348,7 @@ async fn size_up(etcd: &mut EtcdHost, quota: i64, access: &EtcdAccess, target: &
     }
 }
 
-/// The peer URLs of the other members, by the host's own settings.
+/// Returns the other members' peer URLs according to the host's configuration.
 fn other_peers(etcd: &EtcdHost) -> Vec<String> {
     let Some(config) = &etcd.config else { return Vec::new() };
     let mut urls: Vec<String> = config.initial_cluster.iter().map(|(_, url)| url.clone()).collect();
@@ -359,7 +357,7 @@ fn other_peers(etcd: &EtcdHost) -> Vec<String> {
     urls
 }
 
-/// The peer URLs of the other members that answer clients, but for those that were asked already.
+/// Returns the unchecked peer URLs of the other members that answer client requests.
 fn unasked_peers(etcd: &EtcdHost) -> Vec<String> {
     let Ok(own) = &etcd.own_view else { return Vec::new() };
     let answers = |member: &&Member| {
@@ -372,10 +370,10 @@ fn unasked_peers(etcd: &EtcdHost) -> Vec<String> {
     urls
 }
 
-/// A host that gave no sign of life may be off; one that answers and refuses certainly is not.
+/// Classifies a connection error. A silent host may be off; a host that refuses the login is certainly on.
 fn reach(error: &TransportError) -> Reach {
     match error {
-        // Whoever shows it names the host.
+        // Omits the host's name, which is added when the reason is displayed.
         TransportError::Unreachable { address, reason, .. } => {
             Reach::Unreachable { reason: format!("{address} does not answer: {reason}") }
         }
@@ -405,8 +403,8 @@ async fn ask_members(mut etcd: EtcdHost, access: &EtcdAccess, target: &ProbeHost
     etcd
 }
 
-/// Where the host's own member answers. The inventory may know no address, or an old one: what the member advertises counts
-/// as well.
+/// Returns the client URLs of the host's own member: the inventory's, which may be missing or outdated, and those that
+/// the member advertises.
 fn own_urls(target: &ProbeHost, config: Option<&EtcdConfig>) -> Vec<String> {
     let mut own = vec![target.client_url.clone()];
     own.extend(config.iter().flat_map(|config| config.client_urls.clone()));
@@ -415,7 +413,7 @@ fn own_urls(target: &ProbeHost, config: Option<&EtcdConfig>) -> Vec<String> {
     own
 }
 
-/// The first view that is one, else the first reason why there is none.
+/// Returns the first successful view, or else the first error.
 fn first_answer(views: Vec<Result<MemberView, String>>) -> Result<MemberView, String> {
     let mut reason = None;
     for view in views {

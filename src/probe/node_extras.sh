@@ -1,11 +1,11 @@
 # shellcheck shell=sh
-# What this node has beyond its operating system's packages and beyond node_parts.sh, whose words it prints, and these:
+# Lists what this node has beyond OS packages and node_parts.sh. Prints that script's keywords, and also:
 #
 #   timer       a timer that runs kubeadm
-#   configured  a sysctl setting of its own files
+#   configured  a sysctl setting from the host's own configuration files
 #   other       a file that no package has installed, and that does not seem to belong to the cluster
 #
-# Follows sysctls.sh. `proxy` is `yes` if the list is for a worker.
+# Runs after sysctls.sh. `proxy` is `yes` if the list is for a worker.
 : inputs "${bin_dir-} ${config_dir-} ${proxy-}"
 
 PATH=$bin_dir:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
@@ -23,13 +23,13 @@ unpackaged() {
 	done
 }
 
-# What is in these directories has no effect of its own, or only configures the operating system.
+# Files in these directories are safe to copy: they do nothing on their own, or only configure the OS.
 find "$bin_dir" /etc/modules-load.d /etc/modprobe.d /etc/bash_completion.d /etc/logrotate.d \
 	/etc/NetworkManager/conf.d /etc/systemd/resolved.conf.d /usr/local/share/ca-certificates \
 	/etc/pki/ca-trust/source/anchors -maxdepth 1 -type f ! -path '/usr/bin/*' 2>/dev/null | unpackaged |
 	while IFS= read -r path; do
 		case $proxy:${path##*/} in
-		# A member gets these itself, and a worker needs none.
+		# A member gets these files when it joins, and a worker needs none of them.
 		*:etcd | *:etcd-events | yes:etcd* | yes:k8s-certs-renew*) continue ;;
 		*:etcdctl | *:etcdutl) [ -e "$config_dir/manifests/etcd.yaml" ] || continue ;;
 		esac

@@ -1,11 +1,11 @@
 # shellcheck shell=sh
-# What makes this host a node, as it runs: one line each, `WORD<TAB>VALUE`. Set before: config_dir
-# manifest_dir bin_dir proxy, and docker where Docker alone is asked for: etcd may be in it without a kubelet.
+# Lists what makes this host a running node, as lines of `KEYWORD<TAB>VALUE`. Inputs: config_dir manifest_dir bin_dir
+# proxy, and docker=yes to list only Docker, which may run etcd without a kubelet.
 #
-#   program, file  a path that another node needs as it is
-#   own            a path whose text names this host
-#   link           a path and where it leads
-#   service, group, user, tool, module, sysctl, address, name, swap  what else is so here
+#   program, file  a path that another node needs unchanged
+#   own            a file whose content names this host
+#   link           a symbolic link and its target
+#   service, group, user, tool, module, sysctl, address, name, swap  other properties of this host
 : inputs "${bin_dir-} ${config_dir-} ${manifest_dir-} ${proxy-}"
 
 PATH=$bin_dir:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
@@ -38,7 +38,7 @@ case $endpoint in
 *crio*)
 	services=crio
 	programs='crio crio-status conmon conmonrs pinns crun runc skopeo'
-	# Its bundle has what it calls in a directory of its own.
+	# The CRI-O bundle keeps its helper binaries in a separate directory.
 	files /usr/libexec/crio | sed 's/^/program	/'
 	set -- /etc/crio /etc/containers
 	;;
@@ -60,12 +60,12 @@ esac
 for one in kubelet kubeadm kubectl crictl $programs; do
 	found "$one" | sed 's/^/program	/'
 done
-# Its settings may name others, such as the runtime of a graphics card's maker.
+# The runtime's configuration may name more binaries, such as a GPU vendor's runtime.
 find "$@" -type f -exec sed 's/#.*//' {} + 2>/dev/null | grep -o '"/[^"]*"' | tr -d '"' | sort -u |
 	while IFS= read -r one; do
 		[ ! -f "$one" ] || [ ! -x "$one" ] || say program "$one"
 	done
-# containerd 2 has a list of them.
+# The CNI plugin directory; containerd 2 takes a list of directories.
 plugins=$(sed -n 's/ *#.*//; s/^ *bin_dirs\{0,1\} *= *//p' /etc/containerd/config.toml 2>/dev/null |
 	tr -d "[]\"' \t" | tr , '\n')
 # shellcheck disable=SC2086 # several words
@@ -76,7 +76,7 @@ for one in $services; do
 	say service "$one"
 done
 case $services in
-# Its socket belongs to a group, without which it does not start.
+# Docker does not start without the group that owns its socket.
 *docker*) say group "$(property docker.socket SocketGroup)" ;;
 esac
 for one in kubelet.service $services docker.socket cri-docker.socket cri-dockerd.socket; do
@@ -119,7 +119,7 @@ stat -L -c %U "$config_dir" /opt/cni/bin 2>/dev/null | sort -u | while read -r o
 done
 [ ! -L "$config_dir/pki" ] || say link "$config_dir/pki	$(readlink "$config_dir/pki")"
 
-# What kubeadm cannot do without; it comes with the system's packages.
+# Tools that kubeadm requires. They come from OS packages.
 for one in conntrack ip iptables mount nsenter; do
 	[ -z "$(found "$one")" ] || say tool "$one"
 done

@@ -1,8 +1,7 @@
-//! Who is a member, asked as a peer asks.
+//! Reads the member list from a member's peer port.
 //!
-//! A member that was started without a quorum serves no client, but tells its peers the member list
-//! that is in its data. Its settings may know less: those of a static pod name who was there when it
-//! joined.
+//! A member that started without quorum serves no clients, but still gives peers the member list from its data. Its
+//! configuration may be outdated: a static pod's lists only the members at the time it joined.
 
 use super::credentials::Credentials;
 use super::error::AccessError;
@@ -29,7 +28,7 @@ pub(super) async fn list(
     })
 }
 
-/// Reads the whole HTTP answer; `None` when it is no member list.
+/// Parses a complete HTTP response; `None` if it is not a member list.
 fn read(answer: &str) -> Option<PeerList> {
     let (head, body) = answer.split_once("\r\n\r\n")?;
     let cluster_id = head.lines().find_map(|line| {

@@ -1,4 +1,4 @@
-//! A question to a member's peer port, over a new connection through the SSH connection.
+//! Sends an HTTP request to a member's peer port, over a new connection tunnelled through SSH.
 
 use super::credentials::Credentials;
 use super::error::AccessError;
@@ -15,10 +15,10 @@ use tokio_rustls::rustls::time_provider::TimeProvider;
 use tokio_rustls::rustls::{self, ClientConfig, RootCertStore};
 use tonic::transport::Uri;
 
-/// Longer than any member list.
+/// The response size limit, which exceeds any member list.
 const MOST_BYTES: u64 = 1 << 20;
 
-/// Why there is no answer.
+/// Why a request to a peer port failed.
 #[derive(Debug, Clone, PartialEq, thiserror::Error)]
 pub(super) enum PeerError {
     #[error(transparent)]
@@ -27,7 +27,7 @@ pub(super) enum PeerError {
     Url,
     #[error("the peer certificate on its host cannot be used: {0}")]
     Credentials(String),
-    /// One side ends the handshake, or the connection right after it.
+    /// One side aborted the handshake, or closed the connection right after it.
     #[error("{0}")]
     Tls(rustls::Error),
     #[error("{0}")]
@@ -52,7 +52,7 @@ impl From<std::io::Error> for PeerError {
     }
 }
 
-/// The whole HTTP answer to `GET path`; empty when the other side ends the connection without one.
+/// Returns the complete HTTP response to `GET path`; empty if the member closes the connection without one.
 pub(super) async fn get(
     connection: &dyn Connection,
     url: &str,
@@ -62,7 +62,7 @@ pub(super) async fn get(
     let uri: Uri = url.parse().map_err(|_| PeerError::Url)?;
     let address = uri.host().ok_or(PeerError::Url)?.trim_matches(['[', ']']).to_owned();
     let port = uri.port_u16().ok_or(PeerError::Url)?;
-    // etcd speaks nothing newer with its peers.
+    // etcd's peer port supports no newer HTTP version.
     let request = format!("GET {path} HTTP/1.0\r\nHost: {address}:{port}\r\n\r\n");
     if uri.scheme_str() != Some("https") {
         return exchange(connection.open_tcp(&address, port).await?, &request).await;
@@ -78,11 +78,10 @@ async fn exchange(
     mut stream: impl AsyncRead + AsyncWrite + Unpin,
     request: &str,
 ) -> Result<String, PeerError> {
-    // Who does not accept our certificate may have hung up by now; what it said of that is still to be
-    // read.
+    // The write may fail because the member rejected our certificate and closed. Its alert can still be read.
     let mut sent = stream.write_all(request.as_bytes()).await;
     if sent.is_ok() {
-        // TLS keeps what the tunnel does not take at once, and reading does not send it.
+        // TLS buffers data that the tunnel does not accept at once, and reading does not flush that buffer.
         sent = stream.flush().await;
     }
     let (mut stream, mut answer) = (stream.take(MOST_BYTES), Vec::new());
@@ -94,14 +93,14 @@ async fn exchange(
             Err(error) => break Err(error),
         }
     };
-    // Whoever ends the connection without a word has said all by then.
+    // Ignores an error after data was received: the member may close the connection without a TLS shutdown.
     match read.and(sent) {
         Err(error) if answer.is_empty() => Err(error.into()),
         _ => Ok(String::from_utf8_lossy(&answer).into_owned()),
     }
 }
 
-/// Whether all of an HTTP answer is there. etcd may end the connection only five seconds after it.
+/// Whether the HTTP response is complete. etcd may wait five seconds before it closes the connection.
 fn is_whole(answer: &[u8]) -> bool {
     let Some(head) = answer.windows(4).position(|end| end == b"\r\n\r\n") else { return false };
     let lines = String::from_utf8_lossy(&answer[..head]);
@@ -135,8 +134,8 @@ fn roots(credentials: &Credentials) -> Result<RootCertStore, String> {
     Ok(roots)
 }
 
-/// What is wrong with a member's certificate by the authority that it trusts itself; `None` also where
-/// that cannot be told.
+/// Verifies a member's certificate against its own trusted CA, and returns the error. `None` if the certificate is
+/// valid or cannot be checked.
 pub(super) fn own_fault(credentials: &Credentials) -> Option<rustls::Error> {
     let chain = certificates(&credentials.certificate).ok()?;
     let (own, others) = chain.split_first()?;
@@ -150,7 +149,7 @@ fn clock(credentials: &Credentials) -> HostClock {
     HostClock { offset_ms: credentials.clock_offset_ms }
 }
 
-/// The host's clock: by that its member judges whether a certificate has expired, not by ours.
+/// The host's clock. Members check certificate expiry against their own clock, not ours.
 #[derive(Debug)]
 struct HostClock {
     offset_ms: i64,

@@ -15,7 +15,7 @@ const TOO_LARGE: &str = "the database is too large to hash it in every probe";
 
 /// How often the revisions are read at most, while writes keep the members at different indexes.
 const REVISION_ROUNDS: usize = 8;
-/// How often the hashes are requested at most: a compaction can get between them, and a mismatch is checked again.
+/// The maximum number of hash attempts. A compaction can fall between two requests, and a mismatch is rechecked.
 const HASH_ROUNDS: usize = 3;
 /// How many bytes of its database a member on a slow disk hashes in a second.
 const HASHED_PER_SECOND: u64 = 32 << 20;
@@ -24,15 +24,15 @@ const HASHED_PER_SECOND: u64 = 32 << 20;
 struct Sampler<'a> {
     access: &'a EtcdAccess,
     url: String,
-    /// `None` where only etcdctl reaches it.
+    /// `None` if only etcdctl can reach the member.
     client: Option<Client>,
     /// Its latest status.
     status: MemberView,
     sample: DataSample,
 }
 
-/// Adds a sample to every view of each voter of the cluster that has quorum, and the indexes and revision that the voter
-/// had at the same moment as the others. Databases larger than `hash_bytes` are not hashed.
+/// Samples the voters of the cluster that has quorum. Every view of a voter gets the sample, and indexes and a revision
+/// that were read from all voters at the same time. Databases larger than `hash_bytes` are not hashed.
 pub(super) async fn add(
     hosts: &mut IndexMap<String, HostStatus>,
     ways: &[(String, EtcdAccess)],
@@ -120,7 +120,7 @@ async fn read_hashes(voters: &mut [Sampler<'_>]) {
         let timely = join_all(voters.iter_mut().map(|voter| voter.read_hash(revision))).await;
         let samples = || voters.iter().map(|voter| &voter.sample);
         let agree = samples().all(|one| samples().all(|other| one.same_hash(other)));
-        // A member that is still hashing gets no more work.
+        // Does not retry after a timeout, because that member is still hashing.
         if agree || timely.contains(&false) || samples().any(|one| one.hash_skipped.is_some()) {
             return;
         }
@@ -180,7 +180,7 @@ impl Sampler<'_> {
         }
         let Ok(answer) = answer else { return false };
         match answer {
-            // The answer names the current revision, whichever was hashed.
+            // The response header has the current revision, not the one that was hashed.
             Ok(hash) if revision > 0 => self.sample.hashes.push(HashSample { revision, ..hash }),
             Ok(hash) => self.sample.hashes.push(hash),
             Err(reason) if is_denied(&reason) => {

@@ -1,4 +1,4 @@
-//! Runs a probe script for as long as it makes progress, and keeps what it has answered by then.
+//! Runs a probe script for as long as it makes progress, and keeps the complete sections if it times out.
 
 use super::ProbeLimits;
 use super::host::LookError;
@@ -7,35 +7,35 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use tokio::time::{Instant, sleep_until};
 use zeroize::Zeroizing;
 
-/// Sections that may stay empty: without them a log sign or a revision is not known, and nothing is concluded.
+/// Sections that may time out. They only add a log message or a revision, and their absence implies nothing.
 const OPTIONAL: [&str; 3] = ["crash", "database", "log"];
-/// More bytes than any probe prints.
+/// The output limit, which exceeds what any probe prints.
 const MOST_BYTES: usize = 64 << 20;
 
-/// What a script has printed.
+/// The output of a probe script.
 pub(super) struct Answer {
-    /// Whole sections, with `end` as the last. They may hold a private key.
+    /// Complete sections, the last of which is `end`. They may contain a private key.
     pub(super) text: Zeroizing<String>,
     /// Our clock, in milliseconds since 1970, midway between the first and the last output.
     pub(super) our_ms: i64,
-    /// The sections that were not answered in time. Those after one that was cut off are absent.
+    /// The sections that timed out. If the script was aborted in a section, all later ones are absent.
     pub(super) unanswered: Vec<String>,
 }
 
-/// The shell code that a script needs in front of it.
+/// Returns the shell code that every probe script starts with.
 pub(super) fn prelude(limits: &ProbeLimits) -> String {
-    // Less than the silence that ends a probe, so that it goes on after a command that hangs.
+    // Shorter than the silence limit, so that the probe continues after a command hangs.
     let seconds = (silence(limits, true).min(limits.total) * 3 / 4).as_secs().max(1);
     format!("command_seconds={seconds}\n{}", include_str!("script.sh"))
 }
 
-/// How long a host may print nothing. One that has begun to answer is slow rather than frozen.
+/// Returns how long a host may print nothing. A host that has started to answer is only slow, so it gets longer.
 fn silence(limits: &ProbeLimits, begun: bool) -> Duration {
     let least = if begun { limits.host * 2 } else { Duration::ZERO };
     least.max(limits.host + limits.busy_host)
 }
 
-/// Runs `script` until it exits, falls silent, or reaches the end that `limits` set.
+/// Runs `script` until it exits, stays silent for too long, or exceeds `limits.total`.
 ///
 /// # Errors
 /// The connection failed, the script exited with an error, or it did not get past its first sections in time.
@@ -76,7 +76,7 @@ pub(super) async fn run(
     }
 }
 
-/// The output so far, and when it came by our clock.
+/// The output so far, and the local times of its first and last piece.
 #[derive(Default)]
 struct Printed {
     bytes: Zeroizing<Vec<u8>>,
@@ -111,7 +111,7 @@ impl Printed {
         Ok(self.answer(late))
     }
 
-    /// The sections before the one that was being printed; `None` unless the user is among them.
+    /// Returns the sections completed before a timeout; `None` unless they include `user`.
     fn cut_off(&self) -> Option<Answer> {
         let mut answer = self.answer(Vec::new());
         let (kept, last) = answer.text.rsplit_once("\n== ")?;

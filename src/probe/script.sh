@@ -1,22 +1,22 @@
 # shellcheck shell=sh
-# What the probe scripts begin with. Set before: command_seconds, how long one command may take.
+# Defines the helpers that every probe script starts with. Input: command_seconds, the timeout of one command.
 : inputs "${command_seconds-}"
 
-# A file or a log before it may end in the middle of a line.
+# Starts a section on a new line, because the preceding file or log may lack a final newline.
 section() {
 	current=$1
 	printf '\n== %s\n' "$1"
 }
 lines() { sed 's/^/|/'; }
 
-# Replaces the limit in every `timeout SECONDS COMMAND` that follows, which is meant for an idle host. A command that
-# is too slow even then is reported: its missing output would be read as "not installed".
+# Overrides the limit of every later `timeout SECONDS COMMAND`, which assumes an idle host. A command that still times
+# out is reported, because its missing output would otherwise be read as "not installed".
 exec 4>&2
 timeout() {
 	shift
 	command timeout "$command_seconds" "$@" 4>&-
 	status=$?
-	# The second is busybox's.
+	# BusyBox's timeout exits with 143.
 	case $status in 124 | 143) echo "unanswered $current" >&4 ;; esac
 	return $status
 }

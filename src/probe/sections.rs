@@ -1,14 +1,13 @@
-//! The framing that the probe scripts print: `== NAME`, then lines behind `|`, at last `== end`. Empty lines
-//! say nothing.
+//! Parses probe output: sections of `== NAME` and lines prefixed with `|`, then `== end`. Empty lines are ignored.
 
-/// Sections in the order in which they came.
+/// The sections of a probe script's output, in order.
 #[derive(Debug)]
 pub(super) struct Sections<'a>(Vec<(&'a str, Vec<&'a str>)>);
 
-/// The output is not what the script prints.
+/// The output does not have the format that probe scripts print.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum FrameError {
-    /// A line of somebody else's.
+    /// A line that the probe script did not print.
     #[error("the host printed a line that is not ours: `{0}`")]
     Foreign(String),
     /// The last section is missing.
@@ -17,8 +16,8 @@ pub enum FrameError {
 }
 
 impl<'a> Sections<'a> {
-    /// Reads the whole output. A line outside of the framing, from a login script for example, is
-    /// an error, as everything after it could be somebody else's.
+    /// Parses the whole output. A line outside the format, from a login script for example, is an error, because what
+    /// follows it may not be from the probe either.
     pub(super) fn parse(text: &'a str) -> Result<Self, FrameError> {
         let mut sections: Vec<(&str, Vec<&str>)> = Vec::new();
         for line in text.lines().filter(|line| !line.is_empty()) {
@@ -29,7 +28,7 @@ impl<'a> Sections<'a> {
             {
                 lines.push(content);
             } else {
-                // It may be anything, so no more of it is shown than is needed to find it.
+                // The line could contain anything, so only enough of it is shown to find its source.
                 return Err(FrameError::Foreign(line.chars().take(80).collect()));
             }
         }

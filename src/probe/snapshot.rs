@@ -1,5 +1,4 @@
-//! A member's whole database as it is now, streamed through the SSH connection: nothing is written
-//! on the host.
+//! Streams a snapshot of a member's database through the SSH connection, without writing on the host.
 
 use super::access::{EtcdAccess, is_denied};
 use super::error::AccessError;
@@ -12,8 +11,8 @@ use tokio::sync::mpsc::Sender;
 use tokio::time::timeout;
 
 impl EtcdAccess {
-    /// Sends a snapshot to `into`, piece by piece, and says whether it was whole. `silence` is how
-    /// long the member may take for the next piece; how long all of them take is the size's affair.
+    /// Streams a snapshot to `into` in chunks, and fails if it is incomplete. `silence` is the timeout for each chunk.
+    /// There is no overall timeout, because the duration depends on the size.
     pub async fn snapshot(
         &self,
         url: &str,
@@ -21,7 +20,7 @@ impl EtcdAccess {
         silence: Duration,
     ) -> Result<(), AccessError> {
         let result = self.stream(url, &into, silence).await;
-        // etcd denies before it sends anything.
+        // A retry is safe: etcd denies access before it sends any data.
         if result.as_ref().is_err_and(|error| is_denied(&error.to_string()))
             && let Some(root) = self.as_root().await
         {
@@ -30,7 +29,7 @@ impl EtcdAccess {
         result
     }
 
-    /// A client of the member at `url` that may read every key. It has read one through the quorum.
+    /// Returns a client for the member at `url` that may read every key, verified with a linearizable read.
     pub(crate) async fn client(&self, url: &str) -> Result<Client, AccessError> {
         let connect = async |access: &Self| {
             let client =
@@ -67,7 +66,7 @@ impl EtcdAccess {
         {
             digest.add(&piece.blob);
             if into.send(piece.blob).await.is_err() {
-                // Whoever takes the pieces has failed, and says why.
+                // The receiver has failed, and reports its own error.
                 break;
             }
         }

@@ -1,4 +1,4 @@
-//! The members that a host's database has and how far it goes, read from the few pages of it that hold them.
+//! Reads the member list and progress from a database file on a host, fetching only the pages that it needs.
 #![expect(
     clippy::redundant_closure_for_method_calls,
     reason = "a method is not generic over its type's lifetime"
@@ -14,19 +14,19 @@ use std::collections::HashMap;
 use std::io;
 use std::time::Duration;
 
-/// What is read at a time, in bytes, and where a piece may begin.
+/// The bytes fetched per read, and the alignment of each read.
 const PIECE: u64 = 16 * 1024;
 const STEP: u64 = 4096;
-/// Both copies of the meta data lie in here, whatever the page size.
+/// The size of the first read, which covers both meta pages at any page size.
 const BEGINNING: u64 = 64 * 1024 + STEP;
-/// More pieces than the tree of buckets and the path to the last key take.
+/// The limit on reads, which exceeds what the bucket tree and the path to the last key need.
 const MOST_PIECES: usize = 24;
-/// About how many commands it takes to read how far a database goes. Each may take as long as a member's answer.
+/// Roughly how many commands reading a database's progress takes. Each may take as long as a member request.
 const COMMANDS_PER_READ: u32 = 8;
-/// The end of such a file is found by reading.
+/// A placeholder for an unknown file size. A short read reveals the real size.
 const UNKNOWN_SIZE: u64 = 1 << 62;
 
-/// The pieces that were fetched, and the one that is missing.
+/// The pieces of the file fetched so far, and the offset of the next piece needed.
 #[derive(Default)]
 struct Pieces {
     fetched: HashMap<u64, Vec<u8>>,
@@ -48,7 +48,7 @@ impl Bytes for Pieces {
     }
 }
 
-/// A host's database and its size, where it may have other members than the cluster.
+/// Returns the database's path and size if this etcd version may store a member list that differs from the cluster's.
 pub(super) fn database(etcd: &EtcdHost) -> Option<(String, u64)> {
     let version = etcd.tools.etcd.as_deref().and_then(Version::parse)?;
     let DataContent::Present { db_bytes, .. } = etcd.data.content else { return None };
@@ -56,7 +56,7 @@ pub(super) fn database(etcd: &EtcdHost) -> Option<(String, u64)> {
     version.may_store_others().then_some((path, db_bytes))
 }
 
-/// The members of that database.
+/// Reads the member list stored in a database file, given as path and size.
 pub(super) async fn members(
     access: &EtcdAccess,
     database: Option<(String, u64)>,
@@ -67,7 +67,7 @@ pub(super) async fn members(
     tokio::time::timeout(deadline, file.read_twice(|database| database.members())).await.ok()?
 }
 
-/// Adds what no member tells: how far the host's data goes if its member does not answer, and how far its copies go.
+/// Reads from disk what no member reports: the progress of a silent member's data, and the revisions of copies.
 pub(super) async fn read_idle_data(
     etcd: &mut EtcdHost,
     access: &EtcdAccess,
@@ -104,7 +104,7 @@ pub(super) async fn read_idle_data(
     }
 }
 
-/// How far a database file goes that no process writes to; `None` if it is missing or cannot be read.
+/// Reads how far a stopped member's database has advanced; `None` if the file is missing or unreadable.
 pub(crate) async fn progress_of(
     connection: &dyn Connection,
     run_as: Option<RunAs>,
@@ -128,7 +128,7 @@ impl<'a> File<'a> {
         Self { connection: &*access.connection, run_as: access.run_as.clone(), path, bytes }
     }
 
-    /// When it was last written to: by its content, else by its modification time.
+    /// Returns the time of the last write, from the database's content or else from the file's modification time.
     async fn time(&self) -> Option<DataTime> {
         if let Some(at) = self.read(|database| database.last_renewal()).await.flatten() {
             return Some(DataTime { at, from_content: true });
@@ -138,7 +138,7 @@ impl<'a> File<'a> {
         Some(DataTime { at: output.stdout_text().trim().parse().ok()?, from_content: false })
     }
 
-    /// etcd may be writing: what is read twice the same is taken for true.
+    /// Reads twice and accepts the result only if both reads agree, because etcd may be writing to the file.
     async fn read_twice<T: PartialEq>(
         &self,
         ask: impl Fn(&mut Database<'_>) -> Result<T, BoltError>,
@@ -147,7 +147,7 @@ impl<'a> File<'a> {
         (first == self.read(&ask).await?).then_some(first)
     }
 
-    /// Asks the database, and fetches the pieces that the answer needs one by one.
+    /// Runs a query on the database, and fetches the pieces that it needs one by one.
     async fn read<T>(&self, ask: impl Fn(&mut Database<'_>) -> Result<T, BoltError>) -> Option<T> {
         let mut pieces = Pieces::default();
         let (mut start, mut length, mut bytes) = (0, BEGINNING, self.bytes);
@@ -166,7 +166,7 @@ impl<'a> File<'a> {
         None
     }
 
-    /// Up to `bytes` bytes of the file from `start` on, which lies on a page.
+    /// Fetches up to `bytes` bytes of the file from `start`, which must be page-aligned.
     async fn fetch(&self, start: u64, bytes: u64) -> Option<Vec<u8>> {
         let (file, skip, count) = (quote(self.path), start / STEP, bytes.div_ceil(STEP));
         let script = format!("dd if={file} bs={STEP} skip={skip} count={count} 2>/dev/null");

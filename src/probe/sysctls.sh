@@ -1,5 +1,5 @@
 # shellcheck shell=sh
-# Prints `net/ipv4/ip_forward=1` for each setting that this host's own files apply at boot; the last one of a name counts.
+# Prints `net/ipv4/ip_forward=1` for each setting that this host's own files apply at boot; the last value wins.
 configured_sysctls() {
 	awk '
 		/^[ \t]*[a-z]/ && (at = index($0, "=")) {

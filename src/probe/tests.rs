@@ -1,4 +1,4 @@
-//! What can be tried without etcd; `tests/etcd/probe.rs` has real clusters.
+//! Tests the parts of the probe that need no etcd. `tests/etcd/probe.rs` tests it on real clusters.
 
 use super::host::{LookError, read};
 use super::log::signs;

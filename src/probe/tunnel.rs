@@ -1,4 +1,4 @@
-//! etcd's gRPC through the SSH connection: no process on the host, no port opened anywhere.
+//! Calls etcd's gRPC API through the SSH connection, without starting a process or opening a port on the host.
 
 use super::credentials::Credentials;
 use super::error::AccessError;
@@ -13,7 +13,7 @@ use std::time::Duration;
 use tokio::time::{Instant, timeout_at};
 use tonic::transport::{Certificate, ClientTlsConfig, Endpoint, Identity, Uri};
 
-/// What a member is asked.
+/// The requests to send to a member.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Questions {
     /// Its status.
@@ -24,10 +24,10 @@ pub(super) enum Questions {
     All,
 }
 
-/// A key that nobody writes: the read shows that the quorum answers, not what is stored.
+/// A key that is never written. Reading it only verifies that there is quorum.
 const READ_KEY: &str = "rrecover-probe";
 
-/// Asks the member behind `url`. Connecting and all questions together may take `deadline`.
+/// Queries the member at `url`. `deadline` covers connecting and all requests together.
 pub(super) async fn ask(
     connection: &dyn Connection,
     url: &str,
@@ -43,7 +43,7 @@ pub(super) async fn ask(
         members(&client, questions != Questions::Status, until),
     );
     let status = status.map_err(late)?.map_err(|error| refused(url, &error))?;
-    // Without a leader a read waits in vain until its time is up. Who expects an election looks again.
+    // Without a leader, the read would block until the deadline. Callers that expect an election probe again.
     let reads = questions == Questions::All && status.leader != 0;
     let read = reads && linearizable_read(&client, until).await;
     Ok(MemberView { members, linearizable_read: read, ..view(&status) })
@@ -61,7 +61,7 @@ async fn members(client: &Client, wanted: bool, until: Instant) -> Option<Vec<Me
 async fn linearizable_read(client: &Client, until: Instant) -> bool {
     match timeout_at(until, client.range(RangeRequest::key(READ_KEY))).await {
         Ok(Ok(_)) => true,
-        // Whether we may read is looked at after the quorum has answered; etcdctl sees it so too.
+        // etcd checks permissions after the quorum has answered, so a denial proves quorum. etcdctl does the same.
         Ok(Err(status)) => status.code() == tonic::Code::PermissionDenied,
         Err(_) => false,
     }
@@ -85,7 +85,7 @@ pub(super) fn view(status: &StatusResponse) -> MemberView {
         version: status.version.clone(),
         learner: status.is_learner,
         linearizable_read: false,
-        // `alarm list` would write to the raft log and wait for the quorum; status knows them too.
+        // `alarm list` would write to the raft log and wait for quorum; the status includes the alarms too.
         alarms: status.errors.iter().filter_map(|error| alarm_in_error(error)).collect(),
         errors: status.errors.clone(),
     }
@@ -140,7 +140,7 @@ fn tls(credentials: &Credentials, address: &str) -> ClientTlsConfig {
         .identity(Identity::from_pem(&credentials.certificate, credentials.key.expose()))
 }
 
-/// Gives the stream to the first who asks. A lost connection is not made again behind our back.
+/// Returns a connector that hands out the stream once, so that a lost connection is never silently reopened.
 fn one_connection(
     stream: BoxStream,
 ) -> impl FnMut(Uri) -> std::future::Ready<Result<TokioIo<BoxStream>, std::io::Error>> {
@@ -156,7 +156,7 @@ pub(super) fn refused(url: &str, error: &tonic::Status) -> AccessError {
     AccessError::Refused { url: url.to_owned(), reason: error.message().to_owned() }
 }
 
-/// An error and what lies behind it, in one line.
+/// Formats an error and its causes on one line.
 pub(crate) fn with_causes(error: &dyn Error) -> String {
     let mut text = error.to_string();
     let mut cause = error.source();

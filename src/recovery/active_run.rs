@@ -1,4 +1,4 @@
-//! The part of a run that changes something: its journal, its lock, its runner.
+//! Manages the phase of a run that changes hosts: its journal, its lock and its task runner.
 
 use super::claim::Claim;
 use super::fence::Fence;
@@ -22,34 +22,34 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use tokio::task::JoinSet;
 
-/// What a run begins with.
+/// The arguments of `ActiveRun::begin`.
 pub(super) struct Begin<'b> {
-    /// What was loaded.
+    /// The loaded playbooks, session and options.
     pub run: &'b Run,
-    /// The way to the hosts.
+    /// The connections to the hosts.
     pub pool: &'b Arc<Pool>,
-    /// The hosts that hold the lock.
+    /// The hosts to lock.
     pub lock_hosts: Vec<String>,
-    /// What was decided, when the run rests on a decision.
+    /// The decision, if the playbooks use one.
     pub known: Option<&'b Decision>,
 }
 
-/// A run that changes something, or looks as if it did under check mode.
+/// A run that is changing hosts, or simulating the changes in check mode.
 pub(super) struct ActiveRun {
     runner: Runner,
     claim: Claim,
-    /// `None` unless the run rests on a decision and holds the lock.
+    /// Writes the last-run mark; `None` unless the run uses a decision and holds the lock.
     marker: Option<Marker>,
     events: Arc<dyn Operator>,
     variables: Arc<Current>,
     outcome: RunOutcome,
     run_id: String,
-    /// What goes on for as long as the run does.
+    /// Background tasks, which are aborted when the run is dropped.
     _companions: JoinSet<()>,
 }
 
 impl ActiveRun {
-    /// Takes the lock, begins the journal. Under check mode neither is written.
+    /// Takes the lock and starts the journal. In check mode neither is written.
     pub(super) async fn begin(begin: Begin<'_>) -> Result<Self, Failure> {
         let Begin { run, pool, lock_hosts, known } = begin;
         let cancel = Cancel::default();
@@ -101,7 +101,7 @@ impl ActiveRun {
         })
     }
 
-    /// Writes down what was decided; what follows reads it as `cluster`.
+    /// Records the decision in the journal, and exposes it to playbooks as `cluster`.
     pub(super) fn decided(&self, decision: &Decision, session: &Session) -> Result<(), Failure> {
         self.variables.decided(cluster(decision, session));
         match &self.claim.journal {
@@ -124,25 +124,25 @@ impl ActiveRun {
         Ok(self.outcome.clone())
     }
 
-    /// Forgets what failed: what follows is decided anew.
+    /// Clears earlier failures before a new round decides again.
     pub(super) fn again(&mut self) {
         self.outcome = self.runner.again();
     }
 
-    /// How the run stands.
+    /// Returns the outcome so far.
     pub(super) fn outcome(&self) -> RunOutcome {
         self.outcome.clone()
     }
 
-    /// Writes a verification down.
+    /// Records a verification result in the journal.
     pub(super) fn note(&self, event: &Event) {
         if let (Some(journal), Event::Verified { holds, findings }) = (&self.claim.journal, event) {
-            // A journal that cannot be written any more does not undo what holds.
+            // A failed journal write does not invalidate the verification.
             let _ = journal.append(Record::Verified { holds: *holds, findings: findings.clone() });
         }
     }
 
-    /// Lets go of the lock and ends the journal.
+    /// Closes the journal and releases the lock.
     pub(super) async fn finish(mut self, outcome: &RunOutcome, code: u8) -> Result<u8, Failure> {
         let written = self.write_end(outcome, code).await;
         if outcome.unknown.is_empty() {
@@ -174,7 +174,7 @@ impl ActiveRun {
 
     async fn write_end(&self, outcome: &RunOutcome, code: u8) -> Result<(), JournalError> {
         let Some(journal) = &self.claim.journal else { return Ok(()) };
-        // A run that failed for want of its journal has not finished: it is to be resumed.
+        // If an earlier journal write failed, the run is left unfinished so that it can be resumed.
         journal.sync().await?;
         let stats = outcome.stats.clone();
         journal.append(Record::RunFinished { stats, exit_code: code })?;
@@ -192,7 +192,7 @@ impl ActiveRun {
         self.events.send(Event::RunFinished { stats: self.outcome.stats.clone(), exit_code });
     }
 
-    /// Gives the hosts back. They keep how the journal ended, if it has: here, whoever changed it could change that as well.
+    /// Releases the lock. If the journal was closed, the hosts store its final hash: a local copy could be forged too.
     async fn unlock(&mut self, ended: bool, exit_code: u8) {
         if let Some(marker) = self.marker.as_mut().filter(|_| ended) {
             marker.end(exit_code).await;
@@ -211,7 +211,7 @@ impl ActiveRun {
     }
 }
 
-/// What the command line says of a run.
+/// Builds the runner's options from the command line.
 fn options(run: &Run) -> Options {
     Options {
         run_id: run.session.run_id.clone(),
@@ -224,12 +224,12 @@ fn options(run: &Run) -> Options {
     }
 }
 
-/// SIGINT once: finish what runs. Twice: let go.
+/// Handles SIGINT: the first lets the current task finish, and the second aborts it.
 async fn listen(cancel: Cancel, operator: Arc<dyn Operator>) {
     loop {
         operator.interrupts().await;
         let message = match cancel.escalate() {
-            // The question is answered by it, and says so.
+            // During a prompt, Ctrl-C is the answer, and the prompt reports it.
             _ if operator.is_asking() => continue,
             Level::Drop => "aborted: the current task may or may not have finished",
             _ => "stopping after the current task; press Ctrl-C again to abort it now",

@@ -1,4 +1,4 @@
-//! What a run holds while it changes something: its lease, the cluster's lock, its journal.
+//! Acquires what a run holds while it changes hosts: its lease, the cluster's lock and its journal.
 
 use super::journal::{directory, end, journal};
 use super::run::Run;
@@ -11,7 +11,7 @@ use crate::transport::{Pool, RunAs};
 use indexmap::IndexMap;
 use std::sync::Arc;
 
-/// Under check mode a run holds nothing.
+/// A run's journal, lock and lease. In check mode all three are `None`.
 #[derive(Default)]
 pub(super) struct Claim {
     pub journal: Option<Arc<Journal>>,
@@ -22,7 +22,7 @@ pub(super) struct Claim {
 }
 
 impl Claim {
-    /// Takes all of it, or nothing.
+    /// Acquires the lease, the journal and the lock. On failure, releases whatever was acquired.
     pub(super) async fn take(
         run: &Run,
         pool: &Arc<Pool>,
@@ -57,7 +57,7 @@ impl Claim {
             }
             Ok::<_, Failure>(Some(Arc::new(journal)))
         };
-        // A run that looks cut off may be at work: its journal is ours only once its lock is.
+        // A run that looks interrupted may still be active, so its journal is opened only after taking the lock.
         let continues = root.join(&holder.run).join(FILE).is_file();
         if !continues {
             self.journal = open()?;
@@ -80,7 +80,7 @@ impl Claim {
 }
 
 impl Run {
-    /// One run per cluster at a time. Hosts that are off are what a recovery is for: they only make a note.
+    /// Takes the lock, which allows one run per cluster. Unreachable hosts are expected, and only cause a notice.
     async fn lock(
         &self,
         pool: &Arc<Pool>,
@@ -97,7 +97,7 @@ impl Run {
         Ok(lock)
     }
 
-    /// Another run is named before somebody reads a plan that could not be carried out.
+    /// Fails early if another run holds the lock, so that the operator does not review a plan that cannot run.
     pub(super) async fn not_locked(
         &self,
         pool: &Arc<Pool>,
@@ -115,14 +115,14 @@ impl Run {
         }
     }
 
-    /// Those whose lease has expired.
+    /// Returns the lock holders whose lease has expired.
     async fn expired(&self) -> Result<Vec<Holder>, Failure> {
         let Some(state) = &self.state else { return Ok(Vec::new()) };
         Ok(state.holders().await?.expired)
     }
 }
 
-/// Why the cluster is not ours, and what to do about it.
+/// Converts a lock error into a refusal with hints.
 fn locked(error: &LockError) -> Failure {
     let failure = Failure::new(Kind::Refused, error.to_string()).hint("nothing was changed");
     match error {

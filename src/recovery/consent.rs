@@ -1,4 +1,4 @@
-//! What the operator agrees to: the questions, the answer, and whether the cluster is still what was shown.
+//! Asks the operator for confirmation, and checks that the decision is still the one that was shown.
 
 use super::operator::{Answer, Operator};
 use super::run::Run;
@@ -9,7 +9,7 @@ use crate::error::{Failure, Kind};
 use crate::report;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-/// Whether two decisions do the same to the same hosts. Revisions and sizes move on by themselves.
+/// Whether two decisions do the same to the same hosts. Ignores revisions and sizes, which change constantly.
 pub(super) fn same_way(shown: &Decision, now: &Decision) -> bool {
     let way = |decision: &Decision| {
         let etcd = decision.etcd.clone();
@@ -33,8 +33,8 @@ pub(super) fn same_way(shown: &Decision, now: &Decision) -> bool {
     way(shown) == way(now)
 }
 
-/// Why a run ends before its goal, and what it has done: `changed` says whether there was a round before.
-/// First rounds start members, make a host from a backup, or put back what they moved.
+/// Builds the failure for a run that stops before its goal. `changed` means that an earlier round ran, which may have
+/// started members, rebuilt a host from a backup or reverted a move.
 pub(super) fn ended(changed: bool, message: impl Into<String>) -> Failure {
     let (kind, so_far) = if changed {
         let stays = "what was done until here stays; etcd's old data is still there";
@@ -45,7 +45,7 @@ pub(super) fn ended(changed: bool, message: impl Into<String>) -> Failure {
     Failure::new(kind, message).hint(so_far)
 }
 
-/// A refusal ends the run; what it changed before is said.
+/// Converts a refusal into a failure that also says whether the run has changed anything.
 pub(super) fn refused(refusal: &Refusal, changed: bool) -> Failure {
     let mut failure = ended(changed, format!("refused ({}): {}", refusal.rule, refusal.reason));
     failure.causes.clone_from(&refusal.evidence);
@@ -53,14 +53,14 @@ pub(super) fn refused(refusal: &Refusal, changed: bool) -> Failure {
     failure
 }
 
-/// The operator pressed Ctrl-C while nothing ran on any host.
+/// Builds the failure for a Ctrl-C that was pressed while nothing was running on any host.
 pub(super) fn interrupted(changed: bool) -> Failure {
     Failure { kind: Kind::Interrupted, chosen: true, ..ended(changed, "Interrupted") }
 }
 
-/// What is asked, and what would come of it when nobody could be asked.
+/// A confirmation prompt, with what to report if there is no terminal.
 pub(super) struct Question {
-    /// What is agreed to, one a line.
+    /// The lines that the operator confirms.
     pub(super) about: Vec<String>,
     /// Whether the run has done something already.
     pub(super) changed: bool,
@@ -69,7 +69,7 @@ pub(super) struct Question {
 }
 
 impl Question {
-    /// Only a yes lets a run go on; `None` is that nobody could be asked.
+    /// Succeeds only for a yes. `None` means that there was no terminal to ask on.
     pub(super) fn answered(self, answer: Option<Answer>) -> Result<(), Failure> {
         match answer {
             Some(Answer::Yes) => Ok(()),
@@ -79,7 +79,7 @@ impl Question {
         }
     }
 
-    /// Says what would let the run go on without a terminal; never a `--yes` that is refused then.
+    /// Explains how to proceed without a terminal. Never suggests a `--yes` that would be refused.
     fn unasked(self) -> Failure {
         let message = "this needs confirmation, and there is no terminal to ask on";
         let mut failure = ended(self.changed, message);
@@ -88,7 +88,7 @@ impl Question {
             return failure.hint("to confirm what the plan shows: `--yes`");
         };
         failure.causes.push(reason);
-        // An option alone would lead to this question again.
+        // Adds `--yes`, because the option alone would lead to this prompt again.
         let with_yes = |way: Remedy| {
             let yes = if way.command.starts_with('-') { "--yes " } else { "" };
             Remedy { command: format!("{yes}{}", way.command), ..way }
@@ -99,7 +99,7 @@ impl Question {
 }
 
 impl Run {
-    /// Whether somebody was asked, who took their time.
+    /// Asks for confirmation unless `--yes` or `--check` is set. Returns whether the operator was prompted.
     pub(super) async fn confirm(&self, question: Question) -> Result<bool, Failure> {
         if self.options.yes || self.options.check {
             return Ok(false);
@@ -110,13 +110,13 @@ impl Run {
     }
 }
 
-/// Nothing is taken from anybody by starting members, or by joining.
+/// Whether a decision needs confirmation. Starting members and plain joins remove nothing, so they do not.
 pub(super) fn needs_a_yes(decision: &Decision) -> bool {
     let harmless = matches!(decision.action, Action::Join | Action::Follow);
     decision.action != Action::Start && (!harmless || !decision.confirm.is_empty())
 }
 
-/// What the operator is asked, and whether `--yes` would do in their place.
+/// Builds the prompt for a decision, including the reason if `--yes` would be refused.
 pub(super) fn question(
     decision: &Decision,
     wanted: &WantedCluster,
@@ -130,7 +130,7 @@ pub(super) fn question(
     }
 }
 
-/// Comes back when Ctrl-C is pressed before anything runs on the hosts.
+/// Returns when Ctrl-C is pressed before anything runs on the hosts.
 pub(super) async fn left_before(begun: &AtomicBool, operator: &dyn Operator) {
     loop {
         operator.interrupts().await;

@@ -1,4 +1,4 @@
-//! Copies of etcd's data that are not on the hosts: snapshots that runs have saved here, and backups.
+//! Finds copies of etcd's data outside the hosts: snapshots that runs saved on this machine, and backups.
 
 use super::journal::directory;
 use super::session::Session;
@@ -14,7 +14,7 @@ use std::time::Duration;
 const STORE_DEADLINE: Duration = Duration::from_secs(10);
 
 impl Session {
-    /// The copies of this cluster's data, if a host was probed and none has any in place.
+    /// Returns this cluster's copies, but only if at least one host was probed and no host has data in place.
     pub(super) async fn copies(&self, status: &ClusterStatus) -> Vec<DataCopy> {
         let mut hosts = status.hosts.values().flat_map(|host| &host.etcd).peekable();
         let probed = hosts.peek().is_some();

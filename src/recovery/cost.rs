@@ -1,4 +1,4 @@
-//! What going back to a snapshot costs, said before anybody agrees to it.
+//! Tells the operator what restoring a snapshot would lose, before asking for confirmation.
 
 use super::consent::question;
 use super::run::Run;
@@ -11,8 +11,8 @@ use std::fmt::Display;
 use std::path::Path;
 
 impl Run {
-    /// Asks for a yes to what was decided, with its cost; says whether somebody was asked. `changed`: the run has done
-    /// something already.
+    /// Shows what the decision would lose and asks for confirmation. Returns whether the operator was prompted.
+    /// `changed` means that the run has already changed something.
     pub(super) async fn agree(
         &self,
         pool: &Pool,
@@ -28,8 +28,8 @@ impl Run {
         self.confirm(question(decision, wanted, status, changed)).await
     }
 
-    /// Compares the snapshot that is to be restored with what the cluster has, as long as an API server is there to say
-    /// it. Nothing depends on it.
+    /// Reports how the snapshot to restore differs from the live cluster, if an API server is ready. The result is
+    /// informational only.
     pub(super) async fn tell_cost(&self, pool: &Pool, status: &ClusterStatus, decision: &Decision) {
         let restore = decision.etcd.restore.as_ref();
         let Some(snapshot) = restore.and_then(|restore| restore.snapshot.as_ref()) else { return };

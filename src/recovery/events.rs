@@ -1,4 +1,4 @@
-//! The second etcd, which keeps Kubernetes' events: it has members, a quorum and a plan of its own.
+//! Handles the separate etcd for Kubernetes events, which has its own members, quorum and plan.
 
 use super::run::Run;
 use super::session::Session;
@@ -13,22 +13,22 @@ use crate::transport::Pool;
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, Mutex, OnceLock};
 
-/// What stands above all that is about the second etcd.
+/// The heading of the output about the etcd for events.
 pub const EVENTS: &str = "the etcd for events (`etcd-events`)";
-/// What stands above all that follows on the first.
+/// The heading of the output about the main etcd.
 const MAIN: &str = "the main etcd and Kubernetes";
 
-/// What a run is about: one etcd after the other.
+/// The part of a run that deals with one etcd cluster. Parts run in sequence.
 pub(super) struct Part {
-    /// What it is about, when there are two.
+    /// The heading, if the run has two parts.
     pub(super) title: Option<&'static str>,
-    /// What it goes through in place of the run's own session.
+    /// The session that replaces the run's own for this part.
     pub(super) session: Option<Session>,
     pub(super) wanted: WantedCluster,
 }
 
 impl Session {
-    /// The same session about the second etcd of its hosts; `None` where there is none.
+    /// Returns a copy of this session that targets the etcd for events; `None` if the cluster has no such etcd.
     pub fn for_events(&self) -> Result<Option<Self>, Problem> {
         let lookup = |host: &str, name: &str| self.lookup(host, name);
         let variables = events::variables(&self.inventory, &lookup);
@@ -57,7 +57,7 @@ impl Session {
     }
 }
 
-/// A snapshot for the second etcd has a variable of its own.
+/// Rewrites hints to name `etcd_events_snapshot`, the snapshot variable of the etcd for events.
 fn of_events(mut failure: Failure) -> Failure {
     for hint in &mut failure.hints {
         *hint = hint.replace("etcd_snapshot=", "etcd_events_snapshot=");
@@ -66,8 +66,8 @@ fn of_events(mut failure: Failure) -> Failure {
 }
 
 impl Run {
-    /// What the run is about, in order. No API server is ready before it reaches both, so the second etcd comes
-    /// first; only when a host is made from a backup there is no other way round.
+    /// Returns the run's parts in order. The etcd for events comes first, because an API server needs both to become
+    /// ready. When hosts are rebuilt from a backup, the main etcd has to come first.
     pub(super) fn parts(&self, goal: &str) -> Result<Vec<Part>, Failure> {
         let limit = self.selection.limit.as_deref();
         let mut main = self.session.wanted(goal, limit)?;
@@ -96,7 +96,7 @@ impl Run {
             if let Some(title) = title {
                 self.notice(title);
             }
-            // Nothing runs on the hosts now: Ctrl-C ends it at once.
+            // Nothing is running on the hosts now, so Ctrl-C exits immediately.
             self.begun.store(false, Ordering::Relaxed);
             self.exchange(&mut session);
             let result = self.rounds(wanted, pool).await;
@@ -124,7 +124,7 @@ impl Run {
         Ok(())
     }
 
-    /// Goes through the part's own session, where it has one; the second time through the run's again.
+    /// Swaps in the part's own session, if it has one. A second call swaps the run's session back.
     fn exchange(&mut self, other: &mut Option<Session>) {
         if let Some(other) = other {
             std::mem::swap(&mut self.session, other);

@@ -1,7 +1,6 @@
-//! What is given with `-e` and does nothing: a misspelt variable, or a group that is taken for one.
+//! Detects `-e` variables that have no effect: misspelt names, and groups passed as variables.
 //!
-//! A false alarm at three in the morning is worse than none: where it cannot be known whether something
-//! reads a variable, nothing is said.
+//! A false alarm during an outage is worse than none, so a variable is not reported if something might read it.
 
 use super::session::Session;
 use super::wanted::{MARKS, groups_as_variables};
@@ -12,20 +11,20 @@ use crate::transport::Target;
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
-/// Ansible's own variables begin so. It knows many that have no meaning here.
+/// The prefix of Ansible's own variables, many of which have no meaning here.
 const ANSIBLE: &str = "ansible_";
 /// How many files of the operator's own playbooks are searched, and how large they may be.
 const MOST_FILES: usize = 2_000;
 const MOST_BYTES: u64 = 1 << 20;
-/// What reads variables by names that are made while running, or files from anywhere.
+/// Signs that a playbook may build variable names at run time, or read files outside its directory.
 const DYNAMIC: [&str; 6] = ["vars[", "'vars'", "\"vars\"", "varnames", "../", "collections"];
 
-/// What says which data is restored. Misspelt, other data would be: that ends the run. All else is warned of only, as
-/// many variables of Kubespray look like one of ours.
+/// The variables that select the data to restore. A misspelling would restore other data, so it is an error. Other
+/// misspellings are only warnings, because many Kubespray variables resemble ours.
 const RESTORED: [&str; 2] = ["backup", "etcd_snapshot"];
 
-/// Looks at the variables of `-e` before a run, and gives those that nothing reads. `typed` are the playbooks as
-/// they were named.
+/// Checks the `-e` variables before a run, and returns those that nothing reads. `typed` holds the playbook names from
+/// the command line.
 pub(super) fn check(
     session: &Session,
     playbooks: &[Playbook],
@@ -51,18 +50,18 @@ pub(super) fn check(
 }
 
 impl Session {
-    /// Names the variables of `-e` that nothing reads, for a command that runs no playbook.
+    /// Warns about `-e` variables that nothing reads, for a command that runs no playbook.
     pub fn warn_of_unread_variables(&self) {
         unread(self, &[], &[]).iter().for_each(Unread::warn);
     }
 
-    /// Their names.
+    /// Returns the names of the `-e` variables that nothing reads.
     pub(crate) fn unread_variables(&self) -> Vec<String> {
         unread(self, &[], &[]).into_iter().map(|variable| variable.name).collect()
     }
 }
 
-/// Variables that were typed in place of what a built-in playbook works out itself.
+/// Reports `-e` variables that would override a value that a built-in playbook computes.
 fn overridden(inventory: &Inventory, playbooks: &[Playbook]) -> Vec<Problem> {
     let plays = playbooks.iter().flat_map(|playbook| &playbook.entries);
     let plays = plays.filter_map(|entry| match entry {
@@ -86,9 +85,9 @@ fn overridden(inventory: &Inventory, playbooks: &[Playbook]) -> Vec<Problem> {
 /// A variable of `-e` that nothing reads.
 struct Unread {
     name: String,
-    /// What it may have been meant to be.
+    /// Similar known names, to suggest.
     near: Vec<String>,
-    /// Whether other tools may read it: files of variables are shared with them, and Ansible has its own.
+    /// Whether other tools may read it: it comes from a variables file, or has Ansible's prefix.
     shared: bool,
 }
 
@@ -134,8 +133,8 @@ fn unread(session: &Session, playbooks: &[Playbook], typed: &[String]) -> Vec<Un
     unread.collect()
 }
 
-/// Names like this one. What may be right for somebody else has to be as good as the same: then only
-/// the last word may differ, and hardly.
+/// Returns the known names that resemble `name`. With `strict`, for names that may be valid for another tool, only the
+/// last word may differ, and only slightly.
 fn near(name: &str, known: &BTreeSet<String>, strict: bool) -> Vec<String> {
     let (prefix, tail) = match name.rfind('_') {
         Some(at) if strict => name.split_at(at + 1),
@@ -151,25 +150,25 @@ fn variables() -> BTreeSet<&'static str> {
     declared.chain(Target::variables()).collect()
 }
 
-/// What a misspelt name may have been meant to be.
+/// Returns all variable names that can be suggested for a misspelt one.
 fn known(ours: &BTreeSet<&str>, inventory: &Inventory) -> BTreeSet<String> {
-    // The groups are refused as variables, with the command that marks hosts.
+    // Includes the `broken_*` groups: passing one as a variable is refused with the command that marks hosts.
     let mut known: BTreeSet<String> = ours.iter().chain(&MARKS).map(ToString::to_string).collect();
     known.extend(inventory.names().map(str::to_owned));
     known
 }
 
-/// The texts of the operator's own playbooks and of all that they may read; `None` when that cannot be known.
+/// Returns the text of the operator's own playbooks and all files they may read; `None` if that set is unknown.
 fn own_texts(session: &Session, playbooks: &[Playbook], typed: &[String]) -> Option<Vec<String>> {
     let extra = session.inventory.extra_vars().values();
-    // A built-in playbook imports what such a variable names.
+    // A built-in playbook may import a YAML file that a variable names.
     let named = extra.filter_map(|variable| variable.value.as_str().map(Path::new));
     let named =
         named.filter(|path| path.extension().is_some_and(|end| end == "yml" || end == "yaml"));
     let mut places: BTreeSet<PathBuf> =
         named.filter_map(Path::parent).map(Path::to_owned).collect();
     if playbooks.iter().any(|playbook| playbook.directory.is_some()) {
-        // What stands on the command line stands in no file.
+        // A task given on the command line is in no file that could be searched.
         if typed.iter().any(|name| name.contains(' ')) {
             return None;
         }
@@ -185,7 +184,7 @@ fn own_texts(session: &Session, playbooks: &[Playbook], typed: &[String]) -> Opt
     (!texts.iter().any(dynamic)).then_some(texts)
 }
 
-/// Reads every text below a directory; `None` when there is more than is worth it, or something unreadable.
+/// Reads all files below a directory; `None` if they are too many, too large or unreadable.
 fn read_below(directory: &Path, texts: &mut Vec<String>) -> Option<()> {
     for entry in std::fs::read_dir(directory).ok()? {
         let entry = entry.ok()?;
@@ -197,7 +196,7 @@ fn read_below(directory: &Path, texts: &mut Vec<String>) -> Option<()> {
             continue;
         }
         let metadata = std::fs::metadata(&path).ok()?;
-        // A link may lead anywhere.
+        // A symbolic link to a directory could lead anywhere.
         if texts.len() == MOST_FILES || metadata.len() > MOST_BYTES || metadata.is_dir() {
             return None;
         }

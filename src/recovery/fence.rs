@@ -1,5 +1,5 @@
-//! A run acts only while it holds the lock. One that slept, with its machine or cut off from its hosts, wakes up
-//! after another one has taken over, and must do nothing then.
+//! Lets a run execute commands only while it holds the lock. A run that was suspended or partitioned from its hosts may
+//! resume after another run has taken over, and must then do nothing.
 
 use crate::exec::lock::{Lock, PATH};
 use crate::transport::{BoxStream, Command, Connection, Output, TransportError, quote};
@@ -7,20 +7,20 @@ use async_trait::async_trait;
 use serde_json::json;
 use std::sync::Arc;
 
-/// The exit code of a command that was kept from running.
+/// The exit code of a command that was blocked because the lock was lost.
 const LOST: i32 = 76;
 
-/// What such a command says.
+/// The error output of a command that was blocked because the lock was lost.
 const SAYS: &str = "rrecover: the lock is lost";
 
-/// The hosts that a run has locked, and what asks them before each command.
+/// The hosts that a run has locked, and the shell code that checks the lock before each command.
 pub(super) struct Fence {
     hosts: Vec<String>,
     guard: String,
 }
 
 impl Fence {
-    /// Only root can read the lock; what another user does is not looked at.
+    /// Builds the check for `lock`. Only root can read the lock, so other users' commands are not checked.
     pub(super) fn of(lock: &Lock) -> Self {
         let holder = quote(&json!(lock.holder()).to_string());
         let guard = format!(
@@ -30,7 +30,7 @@ impl Fence {
         Self { hosts: lock.hosts().to_vec(), guard }
     }
 
-    /// The connection, through the fence where the host is locked.
+    /// Wraps the connection with the lock check if the host is locked.
     pub(super) fn around(
         &self,
         host: &str,

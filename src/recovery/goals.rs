@@ -1,10 +1,10 @@
-//! What playbooks rest on.
+//! Determines the goal that the playbooks name with `decide:`.
 
 use crate::cluster::goal;
 use crate::error::Problem;
 use crate::playbook::Playbook;
 
-/// The one decision that the playbooks rest on; `None` when they rest on none.
+/// Returns the goal that all the playbooks share; `None` if they name none.
 pub(super) fn goal(playbooks: &[Playbook]) -> Result<Option<String>, Problem> {
     let mut found: Option<&str> = None;
     for name in playbooks.iter().flat_map(Playbook::decisions) {

@@ -1,4 +1,4 @@
-//! A decision that has passed the guard, with what it and later rounds may lose.
+//! Makes a decision, checks it with the guard, and lists what this round and the next may lose.
 
 use crate::cluster::decide;
 use crate::cluster::decide::restore_after;
@@ -6,13 +6,13 @@ use crate::cluster::decision::{Decision, Refusal, WantedCluster};
 use crate::cluster::guard::{Change, Guard, Loss};
 use crate::cluster::status::ClusterStatus;
 
-/// What a round may do once the operator agrees.
+/// A decision that has passed the guard, and that may run once the operator agrees.
 pub(super) struct Guarded {
-    /// It names the losses in words, for the operator.
+    /// The decision, including descriptions of the losses for the operator.
     pub(super) decision: Decision,
     /// What this round may lose.
     pub(super) losses: Vec<Loss>,
-    /// What the next one may lose.
+    /// What the next round may lose.
     pub(super) may_follow: Vec<Loss>,
 }
 
@@ -43,7 +43,7 @@ pub(super) fn guarded(
             evidence: veto.evidence,
             way_out: veto.ways.iter().map(ToString::to_string).collect(),
         })?;
-    // A restore says in its own words what was written after its source.
+    // A restore already describes the writes that are newer than its source, so that loss is not repeated.
     let said =
         decision.etcd.restore.as_ref().is_some_and(|restore| !restore.expected_loss.is_empty());
     let unsaid = allowed.losses.iter().filter(|loss| loss.host.is_some() || !said);

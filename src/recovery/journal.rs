@@ -1,4 +1,4 @@
-//! Where a run writes down what it does.
+//! Opens and closes the journal in which a run records its steps.
 
 use super::run::Run;
 use super::shared::WITHOUT;
@@ -15,7 +15,7 @@ use std::sync::Arc;
 /// The environment variable in which `rrecover resume` names the run that it resumes.
 pub(crate) const RESUMES: &str = "RRECOVER_RESUMES";
 
-/// Where the journals of this user's runs are kept.
+/// Returns the directory of this user's run journals.
 pub fn directory() -> Result<PathBuf, Failure> {
     root(|name| std::env::var(name).ok()).ok_or_else(|| {
         Failure::new(Kind::Usage, "neither XDG_STATE_HOME nor HOME says where runs are kept")
@@ -23,7 +23,7 @@ pub fn directory() -> Result<PathBuf, Failure> {
     })
 }
 
-/// The journal of this run; a run that was cut off goes on in its own.
+/// Creates the run's journal, or reopens it if the run continues an interrupted one.
 pub(super) fn journal(run: &Run, root: &Path) -> Result<Journal, Failure> {
     let redactor = Arc::new(run.session.redactor.clone());
     let id = &run.session.run_id;
@@ -53,14 +53,14 @@ fn sources(paths: &[PathBuf]) -> Vec<String> {
     paths.iter().map(|path: &PathBuf| Path::display(path).to_string()).collect()
 }
 
-/// Ends the journal of a run that cannot go on. The failure itself is what is reported.
+/// Closes the journal of a failed run. Ignores write errors, so that the original failure is reported.
 pub(super) async fn end(journal: &Journal, failure: &Failure, stats: IndexMap<String, Stats>) {
     let _ = journal.append(Record::Notice { message: failure.message.clone() });
     let _ = journal.append(Record::RunFinished { stats, exit_code: failure.kind.exit_code() });
     let _ = journal.sync().await;
 }
 
-/// Without a journal nothing is changed: it could not be finished after a crash.
+/// Builds the failure for an unwritable journal. The run stops, because it could not be resumed after a crash.
 pub(super) fn unwritable(error: JournalError) -> Failure {
     let failure = Failure::new(Kind::Interrupted, "the run's journal cannot be written");
     let failure = match &error {

@@ -1,4 +1,4 @@
-//! The mark that tells any bastion whether the last run has finished.
+//! Writes the mark on the hosts that tells any bastion whether the last run finished.
 
 use super::journal::directory;
 use crate::cluster::status::{ClusterStatus, RunMark, RunState};
@@ -11,11 +11,11 @@ use serde_json::json;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// Where each host has the mark.
+/// The path of the mark on each host.
 const PATH: &str = "/var/lib/rrecover/last-run";
-/// The version of its format.
+/// The version of the mark's format.
 const VERSION: u32 = 1;
-/// Writing it is two file operations.
+/// The deadline for writing the mark, which takes only two file operations.
 const DEADLINE: Duration = Duration::from_secs(20);
 
 /// Writes the mark on the hosts that a run has locked.
@@ -23,13 +23,13 @@ pub(super) struct Marker {
     pool: Arc<Pool>,
     hosts: Vec<String>,
     mark: RunMark,
-    /// Shell that holds while the run has the lock.
+    /// A shell condition that is true while the run holds the lock.
     is_holder: String,
     started: bool,
 }
 
 impl Marker {
-    /// For the run that holds `lock` and has this goal. Nothing is written yet.
+    /// Creates a marker for the run that holds `lock`. Nothing is written yet.
     pub(super) fn new(pool: &Arc<Pool>, lock: &Lock, goal: &str) -> Self {
         let holder = lock.holder().clone();
         let is_holder =
@@ -46,14 +46,14 @@ impl Marker {
         }
     }
 
-    /// Before the first step: unless the run says otherwise later, it was interrupted.
+    /// Marks the run as interrupted before its first step. `end` overwrites that mark.
     pub(super) async fn start(&mut self) {
         if !std::mem::replace(&mut self.started, true) {
             self.write(RunState::Interrupted).await;
         }
     }
 
-    /// At the end of the run. One that has run no step and has not succeeded leaves the mark of the run before it.
+    /// Records the run's result. A run that failed before its first step leaves the previous run's mark in place.
     pub(super) async fn end(&mut self, exit_code: u8) {
         if exit_code == 0 {
             self.write(RunState::Finished).await;
@@ -62,7 +62,7 @@ impl Marker {
         }
     }
 
-    /// A host that cannot take the mark, as its disk is full, does not keep a recovery from going on.
+    /// Writes the mark on all locked hosts. Ignores errors, so that a full disk does not block a recovery.
     async fn write(&mut self, state: RunState) {
         self.mark.state = state;
         let mut mark = json!(self.mark);
@@ -80,7 +80,7 @@ impl Marker {
     }
 }
 
-/// Notes in the marks whether their run was interrupted on this machine, where `rrecover resume` finds its journal.
+/// Flags the marks as resumable if their run was interrupted on this machine, which has the journal to resume.
 pub(super) fn note_resumable(status: &mut ClusterStatus) {
     let (Some(id), Ok(journals)) =
         (status.unfinished_run().map(|mark| mark.run.clone()), directory())

@@ -1,4 +1,4 @@
-//! The rounds of a run on real hosts, with the operator's terminal.
+//! Implements the round loop's environment with real hosts and the operator's terminal.
 
 use super::active_run::{ActiveRun, Begin};
 use super::consent::needs_a_yes;
@@ -62,13 +62,13 @@ impl Run {
         }
     }
 
-    /// Says first that the last run did not finish, and continues it.
+    /// Tells the operator if the last run did not finish, and makes this run continue it.
     pub(super) fn succeed_unfinished(
         &mut self,
         status: &ClusterStatus,
         wanted: &mut WantedCluster,
     ) {
-        // With two etcds, the part about the first takes the lock and the mark away.
+        // Remembered across parts: with two etcd clusters, the first part clears the old lock and mark.
         wanted.resumes = self.resumes;
         if let Some(message) = succeed_unfinished(status, wanted) {
             self.notice(&message);
@@ -77,7 +77,7 @@ impl Run {
         self.session.run_id.clone_from(&wanted.run_id);
     }
 
-    /// Reports what was seen, and what was decided or what a refusal rests on.
+    /// Reports the probed state, and then the decision or the diagnosis behind a refusal.
     pub(super) fn report(&self, status: &ClusterStatus, decided: Result<&Decision, &Refusal>) {
         self.operator.send(Event::Observed { status: json!(status) });
         match decided {
@@ -95,7 +95,7 @@ impl Run {
 struct Live<'r> {
     run: &'r Run,
     pool: &'r Arc<Pool>,
-    /// `None` until it has taken the lock.
+    /// `None` until the run has taken the lock.
     active: Option<ActiveRun>,
 }
 
@@ -199,7 +199,7 @@ impl Environment for Live<'_> {
         Verification { holds, mut findings, .. }: Verification,
     ) {
         if holds {
-            // This run finishes the one before it.
+            // Ignores the last-run marks, because this run completes any unfinished one.
             let mut status = status.clone();
             status
                 .hosts

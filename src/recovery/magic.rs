@@ -1,11 +1,11 @@
-//! Magic variables that hold the command line, as playbooks read it.
+//! Provides the magic variables through which playbooks read the command line.
 
 use super::run::Run;
 use serde_json::{Map, Value, json};
 use std::path::Path;
 
-/// The release whose playbooks mean here what they mean there. Playbooks ask for it: Kubespray
-/// refuses versions that it was not tried with.
+/// The ansible-core release that rrecover is compatible with. Playbooks check it: Kubespray refuses versions that it
+/// was not tested with.
 const ANSIBLE: (u64, u64, u64) = (2, 19, 14);
 
 impl Run {
@@ -31,7 +31,7 @@ impl Run {
         magic
     }
 
-    /// The inventories as they were given, files and directories from the root.
+    /// Returns the inventory sources, with files and directories as absolute paths.
     fn sources(&self) -> Vec<String> {
         let absolute = |source: &String| {
             let path = Path::new(source);

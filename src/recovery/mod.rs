@@ -1,7 +1,7 @@
-//! A run of playbooks: observe, decide, plan, ask, act, verify, in rounds.
+//! Runs playbooks in rounds: probe, decide, plan, confirm, act, verify.
 //!
-//! A [`Session`] knows the inventory and the way to each host. A [`Run`] takes playbooks through it and talks to an
-//! [`Operator`]: the command line implements that trait, and so do the tests, which script hosts and answers.
+//! A [`Session`] holds the inventory and the route to each host. A [`Run`] executes playbooks in a session and talks to
+//! an [`Operator`]. The command line implements that trait, and so do the tests, with scripted answers.
 
 mod active_run;
 mod claim;

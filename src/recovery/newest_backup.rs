@@ -1,17 +1,17 @@
-//! The newest backup: whether there is a way back, for whoever is about to go on.
+//! Finds the newest backup, so that the operator knows whether a rollback is possible before proceeding.
 
 use crate::backup::{Backup, BackupError, Settings, Store};
 use crate::cluster::status::SeenBackup;
 use jiff::Timestamp;
 
-/// Looks into the store of these inventories, as `rrecover backup` does. Who has signed the backup is not asked: nothing is
-/// restored from it here.
+/// Returns the newest backup in these inventories' store, as `rrecover backup` finds it. The signer is not checked,
+/// because nothing is restored here.
 pub(super) async fn newest_backup(inventories: &[String]) -> Option<Result<SeenBackup, String>> {
     let store = Settings::of(inventories).ok()?.store()?;
     Some(async { newest_in(&store?).await }.await.map_err(|error| error.to_string()))
 }
 
-/// The newest usable backup of a cluster in a store, whoever signed it.
+/// Returns a cluster's newest usable backup in a store, without checking the signer.
 pub(crate) async fn newest_backup_in(
     place: &str,
     cluster: &str,

@@ -1,4 +1,4 @@
-//! What is looked at: every host that etcd or Kubernetes is wanted on.
+//! Probes every host that should run etcd or Kubernetes, and repeats the probe until the cluster settles.
 
 use super::last_run::note_resumable;
 use super::newest_backup::newest_backup;
@@ -19,22 +19,22 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Once};
 use std::time::{Duration, Instant};
 
-/// Seconds between two looks at a cluster that is not settled yet.
+/// Seconds between two probes of a cluster that has not settled yet.
 const BETWEEN_LOOKS: u32 = 1;
-/// How many seconds a cluster may take after a run until it is what was promised.
+/// How many seconds a cluster may take after a run to reach the planned state.
 pub(super) const SETTLING: u32 = 120;
-/// For how many seconds the cluster takes a node for ready at the most whose machine went off: a kubelet is missed
-/// after 40 s, and after 50 s from Kubernetes 1.32 on. When the controller that counts them went off with it,
-/// another one takes over after 15 s and begins to count anew.
+/// The maximum number of seconds for which a powered-off node still counts as ready. A missing kubelet is noticed after
+/// 40 s (50 s from Kubernetes 1.32). If the active controller manager went down too, another one takes over after 15 s
+/// and restarts that timer.
 pub(super) const MISSED: u32 = 120;
-/// How many times as long a host may take in a run that was too busy to answer in time: one under load then
-/// does, and one whose disk hangs costs half a minute.
+/// The factor by which a run extends the time limit for a busy host. That is enough for a loaded host, and costs half a
+/// minute for a host whose disk hangs.
 const MORE_TIME: u32 = 3;
-/// So many of them at the least, before a quorum counts as not proved: hosts under load answer slowly,
-/// and one look may take all the time that an election does.
+/// The minimum number of probes before quorum counts as unverified. Loaded hosts answer slowly, so a single probe may
+/// take as long as a whole election.
 const FEWEST_LOOKS: usize = 4;
 
-/// How long a command waits for slow hosts, and how it says so.
+/// How long a command waits for slow hosts, and the callback that tells the operator.
 #[derive(Clone)]
 pub(crate) struct Patience {
     /// `--probe-timeout`.
@@ -49,7 +49,7 @@ impl Patience {
         Self { timeout, say, said: Arc::new(Once::new()) }
     }
 
-    /// The limits of a probe; a silent host gets `more_time` times as long again, if that is more than 1.
+    /// Returns the probe limits. If `more_time` exceeds 1, a silent host gets that many extra `host` periods.
     fn limits(&self, more_time: u32) -> ProbeLimits {
         let usual = ProbeLimits::default();
         match self.timeout {
@@ -66,7 +66,7 @@ impl Patience {
         }
     }
 
-    /// Says once that a host is waited for.
+    /// Tells the operator, only once, that the probe is waiting for a slow host.
     fn waits_for(&self, host: &str, total: Duration) {
         self.said.call_once(|| {
             let how = if self.timeout.is_some() { "" } else { " while slow hosts make progress," };
@@ -84,15 +84,15 @@ pub(super) fn hashes_postponed(status: &ClusterStatus) -> bool {
     views.flat_map(|view| &view.sample).any(|one| one.hash_postponed)
 }
 
-/// Whether all hosts let us in and were too busy to answer in time: nothing can be told then.
+/// Whether every host accepted the login but timed out, so that nothing is known about the cluster.
 fn all_too_busy(status: &ClusterStatus) -> bool {
     let busy = |host: &HostStatus| !host.unanswered.is_empty() && host.etcd.is_none();
     !status.hosts.is_empty() && status.hosts.values().all(busy)
 }
 
-/// Whether somebody was too busy to answer in time and is asked once more: a host that let us in, or
-/// API servers that run, when not one of them says that it is ready and lists the components. While etcd says that it
-/// has no leader, none can be ready.
+/// Whether to probe again because of a slow answer: a host's Kubernetes probe failed, or API servers run but none
+/// reports ready and lists the components. The latter is ignored while etcd has no leader, because no API server can be
+/// ready then.
 fn too_slow(status: &ClusterStatus) -> bool {
     let kubes = || status.hosts.values().filter_map(HostStatus::kube);
     let ready = |kube: &KubeHost| {
@@ -108,8 +108,8 @@ fn too_slow(status: &ClusterStatus) -> bool {
 }
 
 impl Session {
-    /// Looks at every host that etcd or Kubernetes is wanted on or broken on, whatever `--limit`
-    /// says; again and again while an election may be under way or a leader has still to prove quorum.
+    /// Probes every etcd and Kubernetes host, including broken ones, regardless of `--limit`. Repeats the probe while
+    /// an election may be in progress or quorum is not yet verified.
     pub async fn observe(
         &self,
         pool: &Pool,
@@ -121,8 +121,8 @@ impl Session {
         self.look(pool, wanted, ProbeLimits { hash_bytes, ..limits }).await
     }
 
-    /// The same for somebody who waits for the answer: nobody gets more time the second time, as long as anybody has
-    /// answered.
+    /// Like [`Self::observe`], for a caller that needs a quick answer: silent hosts get no extra time, as long as any
+    /// host has answered.
     pub async fn observe_promptly(
         &self,
         pool: &Pool,
@@ -190,8 +190,8 @@ impl Session {
         }
     }
 
-    /// Looks again until what is waited for holds, or that many seconds are over: API servers that were
-    /// started a moment ago answer late on a busy host, and that is no failure.
+    /// Probes repeatedly until `holds` is true or `seconds` have passed. An API server that has just started answers
+    /// late on a busy host, which is not a failure.
     pub async fn observe_until(
         &self,
         pool: &Pool,
@@ -236,7 +236,7 @@ impl Session {
         self.look_until(pool, wanted, limits, SETTLING, holds).await
     }
 
-    /// What is looked at on each host of etcd, then on each other one of Kubernetes and in front of it.
+    /// Builds the probe targets: the etcd hosts first, then the other Kubernetes hosts and the load balancers.
     pub(crate) fn probe_hosts(&self, wanted: &WantedCluster) -> Result<Vec<ProbeHost>, Problem> {
         let peers: Vec<String> = wanted
             .hosts
@@ -248,7 +248,7 @@ impl Session {
         let mut names: IndexSet<&str> =
             wanted.hosts.iter().map(|host| host.host.as_str()).collect();
         names.extend(&senders);
-        // Of certificates and of what was lost, hosts have some that are no nodes.
+        // Certificate renewal and a rebuild from backup also affect hosts that are not nodes.
         let all = matches!(wanted.goal, Goal::Renew { .. } | Goal::Bootstrap);
         names.extend(wanted.others.iter().filter(|_| all).map(|other| other.host.as_str()));
         let api_servers: Vec<String> =
@@ -283,12 +283,12 @@ impl Session {
             .or_else(|error| self.usual(Problem::new(format!("host `{host}`: {error}"))))
     }
 
-    /// The usual paths, where the command goes on without what is wrong.
+    /// Falls back to the default paths if this command tolerates the problem.
     fn usual<T: Default>(&self, problem: Problem) -> Result<T, Problem> {
         self.go_on_without(problem).map(|()| T::default())
     }
 
-    /// Those of these variables that a host has.
+    /// Renders those of the named variables that the host defines.
     fn rendered(&self, host: &str, names: &[&str]) -> Result<Map<String, Value>, Problem> {
         let mut found = Map::new();
         for name in names {

@@ -1,4 +1,4 @@
-//! Who started a run and watches it.
+//! Defines the interface through which a run talks to the person or program that started it.
 
 use super::run::RunOptions;
 use crate::cluster::decision::{Decision, Diagnosis};
@@ -6,19 +6,19 @@ use crate::exec::EventSink;
 use crate::plan::Plan;
 use async_trait::async_trait;
 
-/// Hears what happens, is shown what is to be done, and answers questions.
+/// Receives a run's events, displays its plan, and answers its prompts.
 #[async_trait]
 pub trait Operator: EventSink {
     /// Shows the steps of a plan.
     fn plan(&self, plan: &Plan);
 
-    /// Shows what was decided, right above the question about it; `planned` says that the plan stands above.
+    /// Shows the decision directly before its confirmation prompt. `planned` means that the plan was just shown.
     fn decision(&self, decision: &Decision, planned: bool);
 
-    /// Is told beforehand that all playbooks are built in, so that people need not be shown every step.
+    /// Called before the run if all playbooks are built in, so that the output can omit individual steps.
     fn built_in(&self, _options: RunOptions) {}
 
-    /// Shows what a round is about to do, and the decision that it rests on; `first` is the run's first round.
+    /// Shows what a round is about to do, and its decision. `first` is true in the run's first round.
     fn propose(&self, plan: &Plan, decision: Option<&Decision>, first: bool) {
         if first {
             self.plan(plan);
@@ -31,41 +31,41 @@ pub trait Operator: EventSink {
     /// Shows people what the run is doing between its tasks.
     fn busy(&self, _with: &str) {}
 
-    /// Shows what a refusal rests on.
+    /// Shows the diagnosis behind a refusal.
     fn diagnosis(&self, diagnosis: &Diagnosis);
 
-    /// Asks for a yes to these lines; `None` when nobody can be asked.
+    /// Asks the operator to confirm these lines; `None` if there is no terminal to ask on.
     async fn ask_yes(&self, about: &[String]) -> Option<Answer>;
 
-    /// Whether Ctrl-C is an answer to a question now.
+    /// Whether a prompt is open, in which case Ctrl-C answers it.
     fn is_asking(&self) -> bool;
 
-    /// Asks for a line of text, which is not shown if it is secret; `None` when nobody can be asked.
+    /// Prompts for a line of text, without echo if it is secret; `None` if there is no terminal to ask on.
     fn ask_text(&self, prompt: &str, secret: bool) -> Option<String>;
 
-    /// Comes back when Ctrl-C is pressed.
+    /// Returns when Ctrl-C is pressed.
     async fn interrupts(&self);
 
-    /// Shows people the last line of a run. Programs do not get it: for them, `run_finished` is last.
+    /// Shows a run's closing line. Machine-readable output omits it, so that `run_finished` stays last.
     fn last_line(&self, _text: &str) {}
 
-    /// Says now and then what takes long, for as long as the run goes on.
+    /// Periodically reports slow tasks until the run ends.
     async fn watch(&self) {}
 }
 
-/// What the operator said to a question.
+/// The operator's answer to a confirmation prompt.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Answer {
-    /// Go on.
+    /// Proceed.
     Yes,
-    /// Anything else.
+    /// Any answer other than yes.
     No,
     /// Ctrl-C.
     Interrupted,
 }
 
 impl Answer {
-    /// `y` and `yes` count, in any letter case.
+    /// Parses an answer. Only `y` and `yes`, in any letter case, confirm.
     pub fn of(line: &str) -> Self {
         let word = line.trim().to_ascii_lowercase();
         if ["y", "yes"].contains(&word.as_str()) { Self::Yes } else { Self::No }

@@ -1,11 +1,11 @@
-//! Options of the command line that hosts' own settings overrule, as in Ansible: the operator is told.
+//! Warns about command-line options that a host's own variables override, as they do in Ansible.
 
 use crate::transport::Target;
 use crate::transport::settings::{Endpoint, Route};
 use std::path::PathBuf;
 
-/// What the command line itself says of the way to the hosts. `ansible.cfg` only fills gaps, and nobody
-/// expects more of it.
+/// The connection options from the command line. Values from `ansible.cfg` are not included, because they are only
+/// expected to be defaults.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Given {
     /// `-u`.
@@ -17,7 +17,7 @@ pub(crate) struct Given {
 }
 
 impl Given {
-    /// One sentence for each option that does not hold for some of these hosts.
+    /// Returns a warning for each option that some of these hosts override.
     pub(super) fn overruled(&self, targets: &[Target]) -> Vec<String> {
         let others = |differs: &dyn Fn(&Endpoint) -> bool| {
             let other = |target: &&Target| match &target.route {
@@ -36,7 +36,7 @@ impl Given {
             ))
         });
         let key = self.private_key.as_ref().and_then(|key| {
-            // The home directory is filled in by then.
+            // `~` has already been expanded in the endpoint's key paths.
             let named = key.strip_prefix("~").unwrap_or(key);
             let hosts = others(&|endpoint| {
                 !endpoint.credentials.keys.iter().any(|one| one.ends_with(named))

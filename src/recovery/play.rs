@@ -1,4 +1,4 @@
-//! Plans and plays the playbooks of a run.
+//! Implements the `plan` and `play` operations of a run.
 
 use super::active_run::{ActiveRun, Begin};
 use super::consent::{Question, interrupted, left_before, refused};
@@ -16,12 +16,12 @@ impl Run {
     /// Observes, decides and prints the plan.
     pub async fn plan(&mut self) -> Result<(), Failure> {
         self.ask()?;
-        // It knows the passwords, which are not to be shown.
+        // Creating the pool registers the passwords with the redactor, so that the plan does not show them.
         let pool = Arc::new(self.session.pool()?);
         self.plan_on(pool).await
     }
 
-    /// The same over connections that are there.
+    /// Like [`Self::plan`], with an existing connection pool.
     pub(super) async fn plan_on(&mut self, pool: Arc<Pool>) -> Result<(), Failure> {
         let Some(goal) = self.goal.clone() else {
             self.need_hosts_of_plays()?;
@@ -55,14 +55,14 @@ impl Run {
         Ok(())
     }
 
-    /// Runs the playbooks and gives the exit code.
+    /// Runs the playbooks and returns the exit code.
     pub async fn play(&mut self) -> Result<u8, Failure> {
         self.ask()?;
         let pool = Arc::new(self.session.pool()?);
         self.play_on(pool).await
     }
 
-    /// The same over connections that are there.
+    /// Like [`Self::play`], with an existing connection pool.
     pub(super) async fn play_on(&mut self, pool: Arc<Pool>) -> Result<u8, Failure> {
         let (begun, operator) = (Arc::clone(&self.begun), Arc::clone(&self.operator));
         let run = Box::pin(async {
@@ -80,7 +80,7 @@ impl Run {
         result
     }
 
-    /// Playbooks that rest on no decision are run once, as they are.
+    /// Runs playbooks that use no decision: once, without rounds.
     async fn run_plain(&mut self, pool: &Arc<Pool>) -> Result<u8, Failure> {
         self.need_hosts_of_plays()?;
         let plan = self.compile(None)?;

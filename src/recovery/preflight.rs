@@ -44,7 +44,7 @@ impl Run {
         };
         let mut all = needs_of(planned.plan);
         all.retain(|host, _| reached(host));
-        // What a host has before it is rebuilt says nothing.
+        // Hosts that will be rebuilt are not surveyed: their current state is irrelevant.
         let is_rebuilt = |host: &str| planned.decision.rebuild.iter().any(|one| one.host == host);
         let mut surveys = Vec::new();
         for need in all.values().flatten().collect::<BTreeSet<_>>() {
@@ -85,7 +85,7 @@ impl Run {
         Err(Failure { causes, ..failure }.hint(hint))
     }
 
-    /// What the checks on a host start with.
+    /// Returns the shell prelude for a host's checks.
     fn script(
         &self,
         host: &str,
@@ -132,7 +132,7 @@ fn needs_of(plan: &Plan) -> BTreeMap<String, BTreeSet<Need>> {
     all
 }
 
-/// What a host lacks, a line each. A host that does not answer is left to the steps, which say so.
+/// Returns one line for each thing that a host lacks. An unreachable host yields none: the steps report it later.
 async fn missing(pool: &Pool, host: &str, script: String) -> IndexSet<String> {
     let said = output(pool, host, script).await.map(|it| it.stdout_text()).unwrap_or_default();
     said.lines().map(str::to_owned).collect()

@@ -1,4 +1,4 @@
-//! `vars_prompt`: what a playbook asks the operator before the run.
+//! Implements `vars_prompt`, with which a playbook asks the operator for values before the run.
 
 use super::run::Run;
 use crate::error::{Failure, Problem};
@@ -6,11 +6,11 @@ use crate::playbook::Prompt;
 use crate::redact::Secret;
 use serde_json::Value;
 
-/// How often an answer that has to be given twice is asked for.
+/// How many attempts the operator gets to enter a confirmed value twice identically.
 const TRIES: usize = 3;
 
 impl Run {
-    /// Asks what the playbooks ask and `-e` does not say. Nothing has been contacted yet.
+    /// Prompts for the playbooks' variables that `-e` does not set. No host has been contacted yet.
     pub(super) fn ask(&mut self) -> Result<(), Failure> {
         let mut playbooks = std::mem::take(&mut self.playbooks);
         for playbook in &mut playbooks {
@@ -20,7 +20,7 @@ impl Run {
         Ok(())
     }
 
-    /// Keeps to the defaults, as where nothing is run.
+    /// Uses every prompt's default without asking, for commands that run nothing.
     pub(crate) fn ask_nothing(&mut self) {
         for playbook in &mut self.playbooks {
             // Nothing is asked, so nothing can go wrong.
@@ -48,7 +48,7 @@ impl Run {
         Err(Problem::at(prompt.location.clone(), problem).into())
     }
 
-    /// Reads one answer; `None` when nobody can be asked.
+    /// Reads one answer; `None` if there is no terminal to ask on.
     fn read(&mut self, prompt: &Prompt, word: &str) -> Option<String> {
         let default = prompt.default.as_ref().map(|default| match default.as_str() {
             Some(text) => format!(" [{text}]"),
@@ -63,7 +63,7 @@ impl Run {
     }
 }
 
-/// What an empty answer means.
+/// Returns the prompt's default for an empty or missing answer, and fails if there is none.
 fn default(prompt: &Prompt) -> Result<Option<Value>, Failure> {
     if let Some(default) = &prompt.default {
         return Ok(Some(default.clone()));

@@ -1,8 +1,8 @@
-//! The rounds of a recovery: observe, decide, guard, ask, act, verify.
+//! Runs the rounds of a recovery: probe, decide, guard, confirm, act, verify.
 //!
-//! A round that starts stopped members is followed by another; so is a run that was interrupted, because nothing is
-//! remembered between runs that the hosts do not show (`docs/decisions/0003-rounds.md`). Everything that touches a host
-//! or a person is behind [`Environment`], so the simulation runs this same loop.
+//! A round that starts stopped members is followed by another round. An interrupted run also continues with a new
+//! round, because the hosts hold all state between runs (`docs/decisions/0003-rounds.md`). All interaction with hosts
+//! and the operator goes through [`Environment`], so the simulation runs this same loop.
 
 use super::consent::{ended, needs_a_yes, refused, same_way};
 use super::guarded::{Guarded, guarded};
@@ -15,7 +15,7 @@ use crate::cluster::status::{ClusterStatus, EtcdHost, RunState};
 use crate::cluster::verify;
 use crate::error::{Failure, Kind};
 
-/// One that starts members, one more for members that hold older data, and the recovery itself with its second attempt.
+/// The round limit: one to start members, one for members with older data, the recovery itself, and one retry.
 const MOST_ROUNDS: usize = 4;
 
 /// The hosts and the operator of a run.
@@ -26,13 +26,13 @@ pub(super) trait Environment {
     fn notice(&self, message: &str);
     /// Probes all hosts.
     async fn observe(&mut self, wanted: &WantedCluster) -> Result<ClusterStatus, Failure>;
-    /// Probes them until `holds`, for as long as a cluster may take to settle.
+    /// Probes all hosts until `holds` is true, or the time for the cluster to settle has passed.
     async fn observe_result(
         &mut self,
         wanted: &WantedCluster,
         holds: impl Fn(&ClusterStatus) -> bool,
     ) -> Result<ClusterStatus, Failure>;
-    /// Waits for an API server that the decision needs, and that may only need time.
+    /// Waits for an API server that the decision needs, if it may still be starting.
     async fn wait_for_api(
         &mut self,
         wanted: &WantedCluster,
@@ -42,7 +42,7 @@ pub(super) trait Environment {
     fn decided(&mut self, status: &ClusterStatus, decided: Result<&Decision, &Refusal>);
     /// Shows the decision, in the first round with its plan.
     async fn show(&mut self, status: &ClusterStatus, decision: &Decision) -> Result<(), Failure>;
-    /// Fails unless the operator or `--yes` agrees; says whether somebody was asked.
+    /// Fails unless the operator or `--yes` confirms. Returns whether the operator was prompted.
     async fn agree(
         &mut self,
         wanted: &WantedCluster,
@@ -65,7 +65,7 @@ pub(super) trait Environment {
     );
 }
 
-/// What came of a plan.
+/// The result of running a plan.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Acted {
     /// Every step succeeded.
@@ -83,12 +83,12 @@ pub(super) struct Rounds<'e, E> {
     wanted: WantedCluster,
     /// The latest observation.
     status: ClusterStatus,
-    /// `None` only in the simulation, which shows what happens without it.
+    /// `None` only in the simulation, to show what happens without the guard.
     pub(super) guard: Option<Guard>,
 }
 
 impl<'e, E: Environment> Rounds<'e, E> {
-    /// A run that has observed the cluster once.
+    /// Creates the loop from the first probe of the cluster.
     pub(super) fn new(
         environment: &'e mut E,
         options: RunOptions,
@@ -98,7 +98,7 @@ impl<'e, E: Environment> Rounds<'e, E> {
         Self { environment, options, wanted, status, guard: Some(Guard::default()) }
     }
 
-    /// Rounds until the cluster is what was promised, or nothing more may be done. Returns the exit code.
+    /// Runs rounds until the cluster reaches the planned state or the run has to stop. Returns the exit code.
     pub(super) async fn run(mut self) -> Result<u8, Failure> {
         for _ in 0..MOST_ROUNDS {
             if let Some(code) = self.round().await? {
@@ -112,7 +112,7 @@ impl<'e, E: Environment> Rounds<'e, E> {
         .hint("find out what changes it, then run again; nothing was restored"))
     }
 
-    /// The exit code; `None` if another round follows.
+    /// Runs one round. Returns the exit code, or `None` if another round follows.
     async fn round(&mut self) -> Result<Option<u8>, Failure> {
         self.environment.wait_for_api(&self.wanted, &mut self.status).await?;
         let begun = self.environment.has_begun();
@@ -126,7 +126,7 @@ impl<'e, E: Environment> Rounds<'e, E> {
         }
         let asked = needs_a_yes(&plan.decision)
             && self.environment.agree(&self.wanted, &self.status, &plan.decision).await?;
-        // `--yes` was typed for the first plan and for what that says may follow.
+        // `--yes` covers only the first plan and the later losses that it announces.
         if let Some(guard) = self.guard.as_mut().filter(|_| asked || !begun) {
             guard.agree(plan.losses.iter().chain(&plan.may_follow).cloned());
         }
@@ -143,9 +143,9 @@ impl<'e, E: Environment> Rounds<'e, E> {
         self.act(&plan.decision).await
     }
 
-    /// Decides again under the lock: while the operator read and while another run ended, the cluster may have changed, and
-    /// only what was shown may be done. `None` if the next round decides: nothing is left to do, members were only to be
-    /// started, or `--yes` was given.
+    /// Decides again under the lock, because the cluster may have changed during the prompt or while another run
+    /// finished, and only what was shown may be done. Returns `None` to leave a changed decision to the next round: if
+    /// nothing is left to do, members were only to be started, or `--yes` was given.
     async fn decide_again(
         &mut self,
         shown: &Decision,
@@ -169,7 +169,7 @@ impl<'e, E: Environment> Rounds<'e, E> {
         }
     }
 
-    /// A yes covers the loss that was shown, and no other.
+    /// Fails if the plan loses anything beyond what the operator confirmed.
     fn must_be_agreed(&self, plan: &Guarded, changed: bool) -> Result<(), Failure> {
         let more = self.guard.iter().flat_map(|guard| guard.not_agreed(&plan.losses));
         let causes: Vec<String> = more.map(|loss| format!("it loses {loss}")).collect();
@@ -209,7 +209,7 @@ impl<'e, E: Environment> Rounds<'e, E> {
         Ok(Some(self.verify(decision)))
     }
 
-    /// Whether members that were restored together did not start together, and have their old data again.
+    /// Whether a simultaneous restore of all members was rolled back because they did not all start.
     async fn was_taken_back(&mut self) -> Result<bool, Failure> {
         self.status = self.environment.observe(&self.wanted).await?;
         let mut hosts = self.status.hosts.values().filter_map(|host| host.etcd.as_ref());
@@ -222,7 +222,7 @@ impl<'e, E: Environment> Rounds<'e, E> {
         Ok(undone)
     }
 
-    /// The round in which nothing is left to do, although something may still be on its way.
+    /// Ends a run that has nothing left to do, after waiting for the cluster to settle if necessary.
     async fn end_as_it_is(&mut self, decision: &Decision) -> Result<u8, Failure> {
         let verification = verify(decision, &self.status, &self.wanted);
         if !verification.holds {
@@ -233,12 +233,12 @@ impl<'e, E: Environment> Rounds<'e, E> {
         if !verification.holds || hashes_postponed(&self.status) {
             self.settle(decision).await?;
         }
-        // Its end takes the dead run's lock and mark away, and leaves nothing to resume.
+        // Starting and finishing this run clears the dead run's lock and mark, so that nothing is left to resume.
         if !self.environment.has_begun()
             && self.wanted.resumes
             && let Err(failure) = self.environment.begin(&self.status, decision).await
         {
-            // The restore that was asked for is another run's, which may not be over.
+            // The requested restore belongs to another run, which may still be in progress.
             if self.wanted.snapshot.is_some() && self.wanted.backup.is_none() {
                 return Err(failure);
             }
@@ -253,7 +253,7 @@ impl<'e, E: Environment> Rounds<'e, E> {
         Ok(())
     }
 
-    /// Compares what is seen now with what was promised and with the writes that were seen; success comes only from here.
+    /// Checks the cluster against the planned state and the writes seen earlier. Only this check can report success.
     fn verify(&mut self, decision: &Decision) -> u8 {
         let mut verification = verify(decision, &self.status, &self.wanted);
         let missing = |guard: &Guard| guard.missing_writes(&decision.etcd, &self.status);
@@ -267,8 +267,8 @@ impl<'e, E: Environment> Rounds<'e, E> {
 
 /// Makes a run the successor of one that did not finish, and returns what the operator is told first.
 ///
-/// An interrupted restore is continued under its own ID: the names of what lies on the hosts, and the new cluster's token,
-/// hold that ID.
+/// An interrupted restore continues under its original run ID, because that ID is part of the file names on the hosts
+/// and of the new cluster's token.
 pub(super) fn succeed_unfinished(
     status: &ClusterStatus,
     wanted: &mut WantedCluster,

@@ -1,5 +1,5 @@
-//! The routes to the hosts of a run: those of the inventory, those that a playbook adds while it runs,
-//! and those that a task reaches in another way than the inventory says.
+//! Tracks the routes to a run's hosts: inventory hosts, hosts that a playbook adds at run time, and hosts whose
+//! connection variables a task overrides.
 
 use super::fence::Fence;
 use super::targets::Targets;
@@ -12,22 +12,21 @@ use serde_json::{Map, Value};
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-/// A route, and the variables that it was found by.
+/// A route and the connection variables that it was resolved from.
 type Found = (Map<String, Value>, TaskRoute);
 
-/// The pool of a run, and what is known of the routes to its hosts.
+/// A run's connection pool and the known routes to its hosts.
 pub(super) struct Routes {
     pool: Arc<Pool>,
     targets: Targets,
     redactor: Redactor,
-    /// The latest route to each host, with the variables that it was found by: most tasks have the
-    /// same.
+    /// Caches the latest route to each host with its variables, which are the same for most tasks.
     known: Mutex<HashMap<String, Found>>,
-    /// The hosts that have another name in the pool for their route.
+    /// Maps a route's name in the pool to its host, where the two differ.
     hosts: Mutex<HashMap<String, String>>,
-    /// What keeps the run from acting on hosts whose lock it has lost.
+    /// Blocks commands on hosts whose lock the run has lost.
     fence: Option<Fence>,
-    /// Hosts that were added with variables that cannot be meant.
+    /// Hosts that were added with invalid connection variables.
     wrong: Mutex<HashMap<String, TransportError>>,
 }
 

@@ -1,4 +1,4 @@
-//! A run: playbooks, the session that they go through, and how far the operator lets them go.
+//! Defines a run: its playbooks, its session and its options.
 
 use super::extra_vars;
 use super::goals::goal;
@@ -17,15 +17,15 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 
-/// How far the operator lets a run go.
+/// The command-line options that control a run.
 #[derive(Debug, Clone, Copy, Default)]
 #[expect(clippy::struct_excessive_bools, reason = "four independent switches of the command line")]
 pub struct RunOptions {
-    /// Look and report, write nothing.
+    /// Report what would change, and write nothing.
     pub check: bool,
     /// Show line by line what changes.
     pub diff: bool,
-    /// Yes to what the plan shows.
+    /// Confirm the plan without a prompt.
     pub yes: bool,
     /// Take the lock from a run that is known to be dead.
     pub take_over: bool,
@@ -37,18 +37,18 @@ pub struct RunOptions {
 pub struct Run {
     pub(crate) session: Session,
     pub(super) playbooks: Vec<Playbook>,
-    /// What the playbooks rest on, `decide: NAME`; `None` when they rest on no decision.
+    /// The goal that the playbooks name with `decide: NAME`; `None` if they use no decision.
     pub(super) goal: Option<String>,
     pub(super) selection: Selection,
     pub(super) options: RunOptions,
     pub(super) operator: Arc<dyn Operator>,
-    /// Where its journal is kept; `None`: with those of all runs of this user.
+    /// The directory of journals; `None` for this user's default.
     pub(super) journals: Option<PathBuf>,
-    /// Whether an earlier run has not come to its end.
+    /// Whether this run continues an unfinished one.
     pub(super) resumes: bool,
-    /// Where other machines see it.
+    /// The shared state (`--state`) through which other machines see this run.
     pub(crate) state: Option<SharedState>,
-    /// Whether something may run on the hosts: from then on Ctrl-C ends the run in order.
+    /// Whether tasks may be running on the hosts. Once set, Ctrl-C stops the run gracefully instead of at once.
     pub(super) begun: Arc<AtomicBool>,
     /// Variables of `-e` that nothing reads.
     pub(crate) unread: Vec<String>,
@@ -57,7 +57,7 @@ pub struct Run {
 }
 
 impl Run {
-    /// Puts a run together, and refuses what cannot be meant. Nothing is contacted.
+    /// Creates a run, and rejects invalid variables and options. No host is contacted.
     pub fn through(
         mut session: Session,
         playbooks: Vec<Playbook>,
@@ -109,13 +109,13 @@ impl Run {
         })?)
     }
 
-    /// The hosts that `--limit` leaves; `None` is all.
+    /// Returns the hosts that `--limit` selects; `None` means all hosts.
     pub(super) fn limit(&self) -> Result<Option<Vec<String>>, Failure> {
         let pattern = self.selection.limit.as_deref();
         Ok(pattern.map(|pattern| self.session.inventory.select(pattern)).transpose()?)
     }
 
-    /// What is known before anything runs.
+    /// Returns the inventory and variables that are known before any task runs.
     pub(super) fn known(&self, decision: Option<&Decision>) -> Result<Known, Failure> {
         Ok(Known {
             inventory: Arc::clone(&self.session.inventory),
@@ -130,8 +130,8 @@ impl Run {
     }
 }
 
-/// What playbooks read as `cluster`. Every etcd host and control plane has a whole layout: what was not found there is as
-/// the inventory has it.
+/// Builds the playbook variable `cluster`. Every etcd host and control plane gets a complete layout: values that were
+/// not found on the host come from the inventory.
 pub(super) fn cluster(decision: &Decision, session: &Session) -> Value {
     let hosts =
         session.control_plane().into_iter().chain(session.inventory.group_hosts(BROKEN_ETCD));

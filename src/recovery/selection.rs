@@ -1,8 +1,8 @@
-//! What of the playbooks is run, and where.
+//! Selects the playbooks, tasks and hosts of a run.
 
 use crate::error::Problem;
 
-/// What of the playbooks is run, and where.
+/// The playbooks, tasks and hosts that the command line selects.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Selection {
     /// The playbooks as they were named.
@@ -13,12 +13,12 @@ pub struct Selection {
     pub tags: Vec<String>,
     /// No tasks with these tags.
     pub skip_tags: Vec<String>,
-    /// The task that the run begins at.
+    /// The task at which the run starts.
     pub start_at_task: Option<String>,
 }
 
 impl Selection {
-    /// The steps of a recovery rest on each other: none of them, least of all a proof, is left out.
+    /// Rejects options that skip tasks. Recovery steps depend on each other, and verification must never be skipped.
     pub(super) fn must_be_all(&self) -> Result<(), Problem> {
         let given = [
             ("--tags", !self.tags.is_empty()),

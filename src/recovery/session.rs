@@ -1,4 +1,4 @@
-//! What a run goes through: the inventory, its variables, and the way to the hosts.
+//! Holds the context of a run: the inventory, its variables, and the routes to the hosts.
 
 use super::overruled::Given;
 use crate::cluster::groups::{CONTROL_PLANE, ETCD};
@@ -15,13 +15,13 @@ use std::path::PathBuf;
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::Duration;
 
-/// Half of the hosts may hang, and a diagnosis is to be there within ten seconds.
+/// The timeout for a silent host. A diagnosis must finish within ten seconds even if half of the hosts hang.
 const SILENT_HOST: Duration = Duration::from_secs(7);
 
-/// Each host with the way to it, or why there is none.
+/// Each host with its connection target, or the reason why it has none.
 pub(super) type HostTargets = Vec<(String, Result<Target, Problem>)>;
 
-/// What one command line has loaded. Nothing has been contacted yet.
+/// The inventory and configuration loaded for one command. Creating a session contacts no host.
 pub struct Session {
     /// Groups, hosts and variables.
     pub inventory: Arc<Inventory>,
@@ -29,44 +29,44 @@ pub struct Session {
     pub sources: Vec<String>,
     /// The run's id.
     pub run_id: String,
-    /// What must not be shown or kept.
+    /// Removes secrets from output and journals.
     pub redactor: Redactor,
-    /// How many hosts at a time.
+    /// How many hosts a task runs on concurrently.
     pub forks: usize,
-    /// Where roles are looked for beside the playbook's own.
+    /// Directories searched for roles, in addition to the playbook's own.
     pub(crate) roles_path: Vec<PathBuf>,
     pub(crate) scopes: HostScopes,
     pub(crate) defaults: Defaults,
-    /// What `ansible.cfg` says in place of connection variables that a host does not have.
+    /// Defaults from `ansible.cfg` for connection variables that a host does not set.
     pub(crate) configured: Map<String, Value>,
-    /// What the command line itself says of the way to the hosts.
+    /// The connection options from the command line.
     pub(crate) given: Given,
-    /// How each host is reached, once somebody asks.
+    /// How each host is reached, resolved on first use.
     pub(crate) routes: OnceLock<HostTargets>,
-    /// What a command that changes nothing could not read and went on without; `None` where that ends it.
+    /// The problems that a read-only command has skipped; `None` if this command fails on such problems.
     pub(crate) not_read: Option<Mutex<Problems>>,
     /// Asks the operator for a secret, such as a key's passphrase.
     pub(crate) ask_secret: fn(&str) -> std::io::Result<Secret>,
-    /// What `etcd_snapshot` is, if it is known to be of this cluster.
+    /// Describes where `etcd_snapshot` came from, if it is known to belong to this cluster.
     pub(crate) snapshot_origin: Option<String>,
     /// How long probes wait for slow hosts.
     pub(crate) patience: super::Patience,
-    /// How long a second of waiting for the cluster is: tests make it short.
+    /// The real duration of one second of waiting for the cluster. Tests shorten it.
     pub(crate) second: Duration,
 }
 
 impl Session {
-    /// For looking at a broken cluster, and for recovering it: as root, unless something says
-    /// otherwise, and with less patience for hosts that are off than playbooks have.
+    /// Sets the defaults for diagnosis and recovery: commands run as root unless configured otherwise, and silent hosts
+    /// time out sooner than in ordinary playbooks.
     pub fn for_recovery(&mut self) {
         self.defaults.run_as = true;
         self.defaults.patience = SILENT_HOST;
     }
 
-    /// The same, with the groups that Kubespray creates at run time.
+    /// Like [`Self::for_recovery`], and also adds the groups that Kubespray creates at run time.
     ///
     /// # Errors
-    /// The inventory was named by a directory above it, and so lacks its variables.
+    /// `-i` named a parent directory of the inventory, so the inventory's variables were not loaded.
     pub(crate) fn for_its_cluster(&mut self) -> Result<(), Problem> {
         self.for_recovery();
         self.inventory.without_its_variables().map_or(Ok(()), Err)?;
@@ -81,26 +81,26 @@ impl Session {
         Ok(())
     }
 
-    /// Whether this command goes on without what cannot be read.
+    /// Whether this is a read-only command, which skips input that it cannot read.
     pub(crate) fn only_looks(&self) -> bool {
         self.not_read.is_some()
     }
 
-    /// Notes what cannot be read, where the command goes on without it.
+    /// Records the problem if this command skips unreadable input; otherwise returns it as an error.
     pub(crate) fn go_on_without(&self, problem: Problem) -> Result<(), Problem> {
         let Some(not_read) = &self.not_read else { return Err(problem) };
         not_read.lock().unwrap_or_else(PoisonError::into_inner).add(&problem);
         Ok(())
     }
 
-    /// What the command went on without, each with its place and what to type.
+    /// Returns the problems that the command skipped, each with its location and hint.
     pub fn not_read(&self) -> Vec<String> {
         let Some(not_read) = &self.not_read else { return Vec::new() };
         let not_read = not_read.lock().unwrap_or_else(PoisonError::into_inner);
         not_read.0.iter().map(Problem::in_one_line).collect()
     }
 
-    /// Who logs in where no variable says so.
+    /// Returns the login user for hosts whose variables set none.
     pub fn user(&self) -> Option<String> {
         self.defaults.user.clone()
     }

@@ -1,4 +1,4 @@
-//! What a run waits for, so that nothing is judged while it is still on its way.
+//! Waits for a cluster in transition to settle, so that no decision is based on a transient state.
 
 use super::observe::MISSED;
 use super::run::Run;
@@ -13,12 +13,12 @@ use crate::transport::Pool;
 /// Rules that refuse where no API server is ready.
 const NEED_API: [&str; 3] = ["P19", "P20", "P22"];
 
-/// For how many seconds `kubeadm join` goes on at the most, unless a playbook gives it longer.
+/// The maximum duration of `kubeadm join` in seconds, unless a playbook allows longer.
 const JOINING: u32 = 600;
 
 impl Run {
-    /// Whether a host that gives no sign of life is off is known when the cluster misses its kubelet.
-    /// What is done to it rests on that.
+    /// Makes the run's first probe. If a host is unreachable but its node is still ready, waits for Kubernetes to
+    /// notice whether the host is off, because the decision depends on that.
     pub(super) async fn first_look(
         &self,
         pool: &Pool,
@@ -40,7 +40,7 @@ impl Run {
         self.session.observe_until(pool, wanted, MISSED, known).await
     }
 
-    /// kubeadm outlives the run that started it. Until it ends, nobody can say whether its host is a node, or has to be reset.
+    /// Probes after waiting for another run's `kubeadm join`. Until that exits, its host may or may not need a reset.
     async fn look_after_joins(
         &self,
         pool: &Pool,
@@ -58,11 +58,11 @@ impl Run {
         ));
         let ended = |status: &ClusterStatus| still_joining(status).is_empty();
         self.session.observe_until(pool, wanted, JOINING, ended).await?;
-        // The other hosts may have been seen a moment before its end.
+        // Probes again: the other hosts may have been probed just before kubeadm exited.
         self.session.observe(pool, wanted).await
     }
 
-    /// Where nothing can be decided without an API server, one that may only need time is waited for.
+    /// Waits for an API server that may still be starting, if no decision is possible without one.
     pub(super) async fn wait_for_api(
         &self,
         pool: &Pool,

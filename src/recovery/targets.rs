@@ -1,7 +1,7 @@
-//! The way to each host, by its variables, the command line and `ssh_config`.
+//! Resolves how each host is reached, from its variables, the command line and `ssh_config`.
 //!
-//! A host whose way cannot be told (a variable that is not defined, a vault that stays closed, a mistake in its
-//! part of `ssh_config`) stops only who needs that host.
+//! If a host's route cannot be resolved (an undefined variable, a locked vault, an error in its part of `ssh_config`),
+//! only operations that need that host fail.
 
 use super::run::Run;
 use super::session::{HostTargets, Session, rendered};
@@ -16,8 +16,8 @@ use std::collections::BTreeSet;
 use std::path::Path;
 
 impl Session {
-    /// The way to every host of the inventory. Nothing is contacted before it is used. Refused only when
-    /// there is a way to none of them.
+    /// Creates the connection pool for all inventory hosts, which connects on first use. Fails only if no host's route
+    /// can be resolved.
     pub fn pool(&mut self) -> Result<Pool, Failure> {
         let (mut targets, mut without, mut problems) =
             (Vec::new(), Vec::new(), Problems::default());
@@ -46,13 +46,13 @@ impl Session {
         Ok(without.iter().fold(pool, |pool, (host, reason)| pool.without_route(host, reason)))
     }
 
-    /// Refuses what cannot be read of these hosts, before any host is contacted.
+    /// Fails if the variables or route of any of these hosts cannot be read. No host is contacted.
     pub(super) fn need(&self, hosts: &[String]) -> Result<(), Problems> {
         let needed: BTreeSet<&String> = hosts.iter().collect();
         let mut problems = self.inventory.unread_of(hosts.iter().map(String::as_str));
         let routes = self.routes().iter().filter(|(host, _)| needed.contains(host));
         for problem in routes.filter_map(|(_, route)| route.as_ref().err()) {
-            // One line of `ssh_config` or of a file of variables may hold for many hosts.
+            // Reports each location once: one line of `ssh_config` or of a variables file may affect many hosts.
             let told =
                 |known: &Problem| known.location.is_some() && known.location == problem.location;
             if !problems.0.iter().any(told) {
@@ -78,14 +78,14 @@ impl Session {
     }
 
     fn route(&self, known: &Targets, host: &str) -> Result<Target, Problem> {
-        // Who only looks goes on with the variables that can be read.
+        // A read-only command continues with the variables that can be read.
         match self.inventory.unread(host).0.into_iter().next().filter(|_| !self.only_looks()) {
             Some(unread) => Err(unread),
             None => known.target(&self.scopes, host),
         }
     }
 
-    /// How hosts of this run are reached.
+    /// Returns the resolver for the routes to this run's hosts.
     pub(super) fn targets(&self) -> Targets {
         let mut targets = Targets {
             defaults: self.defaults.clone(),
@@ -93,7 +93,7 @@ impl Session {
             bastions: self.inventory.group_hosts("bastion"),
             closed: None,
         };
-        // Without `-J`, the first host of the group `bastion` is the way in.
+        // Without `-J`, the first host of the group `bastion` is the jump host.
         let bastion = targets.bastions.first().filter(|_| !self.given.jump).cloned();
         match bastion.map(|bastion| targets.target(&self.scopes, &bastion)) {
             Some(Ok(Target { route: Route::Ssh { endpoint, jump }, .. })) => {
@@ -108,8 +108,8 @@ impl Session {
 }
 
 impl Run {
-    /// Refuses what cannot be read of hosts that a play runs on. Of a play whose hosts are known later,
-    /// those are told when they are connected to.
+    /// Fails if the variables or route of a play's host cannot be read. If a play's hosts are only known at run time,
+    /// their problems are reported when they are connected to.
     pub(super) fn need_hosts_of_plays(&self) -> Result<(), Failure> {
         let known = self.known(None)?;
         let plays = self.playbooks.iter().flat_map(|playbook| &playbook.entries);
@@ -123,19 +123,19 @@ impl Run {
     }
 }
 
-/// How hosts are reached, by what the command line, the environment and the inventory say.
+/// Resolves routes to hosts from the command line, the environment and the inventory.
 pub(super) struct Targets {
     defaults: Defaults,
-    /// What `ansible.cfg` says in place of connection variables that a host does not have.
+    /// Defaults from `ansible.cfg` for connection variables that a host does not set.
     configured: Map<String, Value>,
     /// Kubespray's group `bastion`.
     bastions: Vec<String>,
-    /// Why there is no way through them.
+    /// The error, if the route to the bastion cannot be resolved.
     closed: Option<Problem>,
 }
 
 impl Targets {
-    /// The way to one host, by its variables in the inventory.
+    /// Resolves the route to a host from its inventory variables.
     pub(super) fn target(&self, scopes: &HostScopes, host: &str) -> Result<Target, Problem> {
         let mut vars = Map::new();
         let scope = scopes.of(host);
@@ -146,7 +146,7 @@ impl Targets {
         self.of_variables(host, vars)
     }
 
-    /// The way to one host by the variables that say how it is reached.
+    /// Resolves the route to a host from the given connection variables.
     pub(super) fn of_variables(
         &self,
         host: &str,
@@ -154,7 +154,7 @@ impl Targets {
     ) -> Result<Target, Problem> {
         let mut vars = self.configured.clone();
         vars.extend(variables);
-        // The bastions are the way to all hosts but themselves.
+        // A bastion is reached directly, not through a bastion.
         if self.bastions.iter().any(|name| name == host) {
             let defaults = Defaults { bastion: Vec::new(), ..self.defaults.clone() };
             return Target::from_vars(host, &vars, &defaults);

@@ -1,4 +1,4 @@
-//! The variables of a run: what is known, with the decision of the round that goes on.
+//! Provides a run's variables to the task runner, including the current round's decision.
 
 use super::routes::Routes;
 use crate::exec::{NewHost, Variables};
@@ -8,7 +8,7 @@ use serde_json::{Map, Value};
 use std::path::Path;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-/// What is known now. A round's decision replaces that of the round before.
+/// The run's current variables. Each round's decision replaces the previous one.
 pub(super) struct Current {
     known: Mutex<Known>,
     routes: Arc<Routes>,
@@ -19,7 +19,7 @@ impl Current {
         Self { known: Mutex::new(known), routes }
     }
 
-    /// What playbooks read as `cluster` from now on.
+    /// Sets the value that playbooks read as `cluster`.
     pub(super) fn decided(&self, cluster: Value) {
         self.locked().decided(cluster);
     }
@@ -60,7 +60,7 @@ impl Variables for Current {
         let changed = known.inventory_mut().add_host(&new.name, &new.groups, &new.variables);
         let outside = known.limit.as_ref().is_some_and(|limit| !limit.contains(&new.name));
         if is_new && outside {
-            // As in Ansible, `--limit` is about the hosts that there were.
+            // As in Ansible, `--limit` does not exclude hosts that are added at run time.
             known.limit.get_or_insert_default().push(new.name.clone());
         }
         let scopes = HostScopes::new(&known.inventory, &known.run_id);

@@ -1,4 +1,4 @@
-//! What the operator wants of a run, by the inventory and the extra variables.
+//! Builds the desired state of the cluster from the inventory and the extra variables.
 
 use super::session::Session;
 use crate::backup;
@@ -13,12 +13,12 @@ use crate::inventory::{Inventory, Variable};
 use serde_json::Value;
 use std::path::Path;
 
-/// Groups that hosts are marked with. Old instructions give them as variables, which marks nobody.
+/// The groups that mark hosts as broken. Old instructions pass them as variables, which marks no host.
 pub(super) const MARKS: [&str; 3] = [BROKEN_ETCD, BROKEN_CONTROL_PLANE[0], BROKEN_CONTROL_PLANE[1]];
 
 impl Session {
-    /// What the operator wants, by the goal that a playbook names, with what `-e etcd_snapshot` and
-    /// `-e backup` name looked at.
+    /// Builds the desired state for a playbook's goal, and inspects the files that `-e etcd_snapshot` and `-e backup`
+    /// name.
     pub fn wanted(&self, goal: &str, limit: Option<&str>) -> Result<WantedCluster, Failure> {
         let lookup = |host: &str, name: &str| {
             let value = self.lookup(host, name)?;
@@ -57,7 +57,7 @@ impl Session {
             wanted.backup = Some(self.backup(&first)?);
         }
         let given = self.lookup(&first, "etcd_snapshot")?;
-        // What the operator names takes the place of the backup's own, even where it is the same file.
+        // An explicit `etcd_snapshot` replaces the backup's own snapshot, even if it is the same file.
         if let Some(backup) = wanted.backup.as_mut().filter(|_| given.is_some()) {
             backup.snapshot = None;
         }
@@ -90,7 +90,7 @@ impl Session {
         Ok(backup::opened(Path::new(&directory))?)
     }
 
-    /// Kubespray's `skip_confirmation`, which says what `--yes` does.
+    /// Whether Kubespray's `skip_confirmation` is set, which is equivalent to `--yes`.
     pub fn skips_confirmation(&self, wanted: &WantedCluster) -> Result<bool, Problem> {
         let Some(first) = wanted.hosts.first() else { return Ok(false) };
         let given = self.lookup(&first.host, "skip_confirmation")?;
@@ -98,7 +98,7 @@ impl Session {
     }
 }
 
-/// Gives a fetched snapshot the time of its backup, unless its content has one: its file is as new as the fetch.
+/// Dates a fetched snapshot by its backup, unless its content has a time. The file's time is only that of the fetch.
 fn date(file: &mut SnapshotFile) {
     let taken = backup::manifest_of(file).and_then(|manifest| manifest.taken_at.parse().ok());
     if let Some((time, taken)) = file.time.as_mut().filter(|time| !time.from_content).zip(taken) {
@@ -125,7 +125,7 @@ fn own_backup(file: &SnapshotFile, wanted: &WantedCluster) -> Option<String> {
         .then(|| format!("backup {}", manifest.id))
 }
 
-/// A member that the inventory does not have is named by its own name or id; a mistyped host by nothing.
+/// Warns about fenced names that look like mistyped hosts. Other unknown names may be a member's name or ID.
 fn warn_of_unknown(wanted: &WantedCluster) {
     let hosts: Vec<&str> = wanted.hosts.iter().map(|host| host.host.as_str()).collect();
     let of_kubernetes = |name: &String| wanted.nodes.iter().any(|node| node.host == *name);
@@ -158,7 +158,7 @@ pub(super) fn groups_as_variables(inventory: &Inventory) -> Vec<Problem> {
     given.map(problem).collect()
 }
 
-/// Checks the operator's snapshot here, before any host is asked for anything.
+/// Validates the operator's snapshot locally, before any host is contacted.
 fn snapshot(path: &Path, digest: Option<&Value>) -> Result<SnapshotFile, Failure> {
     let file = snapshot_file::inspect(path)
         .map_err(|error| refused(error.to_string()).hint(error.way_out()))?;
@@ -173,7 +173,7 @@ fn snapshot(path: &Path, digest: Option<&Value>) -> Result<SnapshotFile, Failure
     }
 }
 
-/// Refuses what a question would have to say, where nobody is asked: `--yes` is no answer to it.
+/// Refuses a snapshot without a checksum in an unattended run: `--yes` alone does not accept that risk.
 pub(super) fn agreed(wanted: &WantedCluster) -> Result<(), Failure> {
     match &wanted.snapshot {
         Some(file) if !file.has_digest && wanted.unattended && !wanted.without_digest => {

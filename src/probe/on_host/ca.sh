@@ -9,8 +9,8 @@ ca_key_of() {
 	echo "${1%.*}-key.pem"
 }
 
-# certificate_of KEY: prints the one of the certificates on standard input that belongs to a key. A file may have a
-# root and an intermediate CA in any order.
+# certificate_of KEY: prints the certificate on standard input that matches the key. A file may hold a root and an
+# intermediate CA in any order.
 certificate_of() {
 	public=$(openssl pkey -in "$1" -passin pass: -pubout 2>/dev/null </dev/null) || return 1
 	pem=
@@ -18,7 +18,7 @@ certificate_of() {
 		pem="$pem$line
 "
 		case $line in *'-END CERTIFICATE-'*) ;; *) continue ;; esac
-		# Else openssl first reads all CAs of the system, which takes six times as long as its work.
+		# Without SSL_CERT_FILE, openssl first loads all system CAs, which takes six times as long as the work itself.
 		if [ "$public" = "$(printf %s "$pem" | SSL_CERT_FILE=/dev/null openssl x509 -noout -pubkey 2>/dev/null)" ]; then
 			printf %s "$pem"
 			return
@@ -49,8 +49,8 @@ root_identity() (
 			END
 )
 
-# trust_new_root DIRECTORY: for an etcd on a copy of the data that runs there, a certificate of that user that is its own
-# CA. Sets etcd's flags in $root_flags and etcdctl's variables in $root_variables.
+# trust_new_root DIRECTORY: creates a self-signed certificate for `root`, for a temporary etcd that runs in DIRECTORY on
+# a copy of the data. Sets etcd's flags in $root_flags and etcdctl's variables in $root_variables.
 # shellcheck disable=SC2034
 trust_new_root() {
 	openssl req -x509 -newkey rsa:2048 -nodes -days 1 -subj /CN=root -keyout "$1/root.key" -out "$1/root.crt" 2>/dev/null || return

@@ -1,4 +1,4 @@
-//! The shell that finds etcd on a host, whichever way it is run. The probe's and the steps' scripts follow it.
+//! Builds the shell prelude that locates etcd on a host, however it is deployed. Probes and steps use it.
 
 #[cfg(test)]
 mod tests;
@@ -16,15 +16,15 @@ const ON_HOST: &str = include_str!("on_host.sh");
 pub(crate) const CA: &str = include_str!("ca.sh");
 
 impl EtcdPaths {
-    /// Shell that finds etcd on the host with that inventory name, where the inventory has it.
+    /// Returns shell that locates etcd at the inventory's paths. `host` is the host's inventory name.
     pub fn script(&self, host: &str) -> String {
         Layout::declared(self).script(self, host)
     }
 }
 
 impl Layout {
-    /// Shell that finds etcd on the host with that inventory name. A script after it may use `setting NAME`, and
-    /// `$unit`, `$cert_dir` and `$wal_dir`.
+    /// Returns shell that locates etcd by this layout. `host` is the host's inventory name. Code appended to it may use
+    /// `setting NAME`, `$unit`, `$cert_dir` and `$wal_dir`.
     pub(crate) fn script(&self, declared: &EtcdPaths, host: &str) -> String {
         let mut settings = EnvFile::default();
         for (key, setting) in &self.settings {

@@ -1,17 +1,17 @@
 # shellcheck shell=sh
-# Where etcd is on this host, whichever way it is run. Nothing here writes. Set by lines before these:
+# Locates etcd on this host, however it is deployed, and writes nothing. Inputs:
 #   deployment    `host`, a systemd unit, which may start a Docker container: then `etcd` in bin_dir is the script that
 #                 does it. `kubeadm`, a static pod, whose settings are the arguments in its manifest and whose binaries
 #                 are only in its image. `container`, whose settings Docker has. `embedded`, in a server that writes
 #                 etcd's configuration file. `server`, started by a server that passes it its settings. Empty: as found.
-#   unit env_file cert_dir host    of the first; `host` is the name that certificates are named after
-#   manifest pod_cert_dir          of the second
-#   bin_dir                        where programs are looked for before PATH
-#   distributions                  where they put it, a line `NAME MARK ENVIRONMENT-FILE UNIT DEPLOYMENT` each; the last
-#                                  two are there where a server runs etcd itself
+#   unit env_file cert_dir host    for a systemd unit; `host` is the name that certificates are named after
+#   manifest pod_cert_dir          for a static pod
+#   bin_dir                        searched for binaries before PATH
+#   distributions                  a line `NAME MARK ENVIRONMENT-FILE UNIT DEPLOYMENT` for each distribution; the last
+#                                  two fields are set only if its server runs etcd itself
 #   configured configured_by       of a member that systemd runs: its settings as an environment file, and their files
 #   configured_data wal_dir etcd_bin_dir    its directories for data, for a separate write-ahead log, and for its binaries
-#   client_cert_dir                cert_dir as the inventory has it, where a client's certificate is looked for first
+#   client_cert_dir                the inventory's cert_dir, which is searched first for a client certificate
 #   instance                       the unit as the inventory has it, which marks are named after
 # and the function adapt_etcd, which runs the `etcd.sh` of each distribution.
 : inputs "${bin_dir-} ${cert_dir-} ${client_cert_dir-} ${configured-} ${deployment-} ${distributions-}"
@@ -22,19 +22,19 @@
 PATH=${etcd_bin_dir:+$etcd_bin_dir:}$bin_dir:$PATH:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin:/opt/bin
 export PATH ETCDCTL_API=3
 
-# Where manifests are put to stop a pod: the kubelet runs whatever is in its own directory.
+# Moving the manifest here stops the pod: the kubelet runs every manifest in its own directory.
 stopped_manifest=/var/lib/rrecover/stopped/etcd.yaml
-# Programs out of the image, kept while the pod does not run.
+# Binaries copied from the image, for use while the pod is not running.
 kept_programs=/var/lib/rrecover/etcd
-# Where containerd, CRI-O and Docker unpack the programs of images.
+# Where containerd, CRI-O and Docker unpack the binaries of images.
 unpacked='/var/lib/containerd/io.containerd.snapshotter.v1.*/snapshots/*/fs/usr/local/bin
 /var/lib/docker/containerd/daemon/io.containerd.snapshotter.v1.*/snapshots/*/fs/usr/local/bin
 /var/lib/containers/storage/overlay/*/diff/usr/local/bin /var/lib/docker/overlay2/*/diff/usr/local/bin'
 
-# Behind all others: what a run brought here because the host has none.
+# Last in PATH: binaries that a run copied here because the host had none.
 PATH=$PATH:$kept_programs
 
-# The manifest: in its place, where we put it, or where an operator did.
+# Prints the manifest's path: its normal place, or where rrecover or an operator moved it.
 find_manifest() {
 	for found in "$manifest" "$stopped_manifest" "${manifest%/*/*}"/etcd.yaml*; do
 		[ -f "$found" ] && printf '%s\n' "$found" && return 0
@@ -53,7 +53,7 @@ if [ -z "$deployment" ]; then
 	fi
 fi
 
-# Of an installer whose etcd no unit of systemd runs only the process is known: deployment=process.
+# Detects the distribution by its mark. If no systemd unit runs its etcd, only the process is known: `process`.
 profile=
 if [ -z "$deployment" ]; then
 	while read -r name mark file server how; do
@@ -70,7 +70,7 @@ if [ -z "$deployment" ]; then
 	deployment=${deployment:-${configured:+host}}
 fi
 
-# Whether the kubelet runs it.
+# Non-empty if the kubelet runs etcd.
 pod=
 [ "$deployment" != kubeadm ] || pod=pod
 
@@ -82,9 +82,9 @@ elif [ ! -e "$ca_certificate" ] && [ -e "$cert_dir/ca.crt" ]; then
 	ca_certificate=$cert_dir/ca.crt ca_key=$cert_dir/ca/ca.key
 fi
 
-# What a distribution may change, along with the variables above.
+# Defaults that a distribution may override, like the variables above.
 kubelet_unit=kubelet pod_logs='/var/log/pods/kube-system_etcd-*/etcd/*.log'
-# Of a server that runs etcd: the files that it takes etcd's settings from, and a unit of etcd's own.
+# For a server that runs etcd: the files that configure etcd, and etcd's own unit if it has one.
 server_files='' server_etcd_unit=''
 has_operator=''
 server_settings() { :; }
@@ -92,7 +92,7 @@ server_etcd_version() { :; }
 other_client_certificate() { return 1; }
 adapt_etcd
 
-# The settings as an environment file has them: `--data-dir` is etcd's ETCD_DATA_DIR.
+# Prints etcd's configuration as an environment file: `--data-dir` becomes ETCD_DATA_DIR.
 settings() {
 	case $deployment in
 	kubeadm) found=$(find_manifest) && arguments <"$found" ;;
@@ -108,7 +108,7 @@ settings() {
 	esac
 }
 
-# Arguments as settings, out of a manifest or one a line.
+# Converts flags, from a manifest or one per line, to ETCD_* variables.
 arguments() {
 	awk '/^[ \t]*(-[ \t]+)?["\047]?--[a-z]/ {
 		sub(/^[ \t]*(-[ \t]+)?["\047]?--/, "")
@@ -121,7 +121,7 @@ arguments() {
 	}'
 }
 
-# etcd's own configuration file as settings. What its peers are shown and trusted by is below a name of its own.
+# Converts etcd's YAML configuration to ETCD_* variables. Keys under `peer-transport-security` get ETCD_PEER_*.
 configuration() {
 	awk '/^[a-z]/ { of = /^peer-transport-security:/ ? "PEER_" : "" }
 		match($0, /^ *[a-z][a-z-]*: */) {
@@ -132,7 +132,7 @@ configuration() {
 		}'
 }
 
-# The container sees its data elsewhere.
+# Prints a Docker container's configuration, with the data directory translated to its path on the host.
 container_settings() {
 	docker inspect --format '{{range .Config.Env}}{{println .}}{{end}}' etcd 2>/dev/null | grep '^ETCD_'
 	docker inspect --format '{{range .Args}}{{println .}}{{end}}' etcd 2>/dev/null | arguments |
@@ -158,8 +158,8 @@ usable() {
 	[ -s "$1" ] && [ -s "$2" ] && [ -s "$3" ]
 }
 
-# Sets client_ca, client_certificate and client_key: this host's own, then any other that is here,
-# because a host may have been renamed since they were made.
+# Sets client_ca, client_certificate and client_key. Prefers this host's own certificate, but accepts any other, because
+# the host may have been renamed since the certificates were issued.
 find_client_certificate() {
 	if [ "$deployment" = kubeadm ]; then
 		for kind in healthcheck-client server peer; do
@@ -173,19 +173,19 @@ find_client_certificate() {
 			usable "$client_place/ca.pem" "$found" "${found%.pem}-key.pem" && return
 		done
 	done
-	# A server's certificate may not be one for clients; that for peers always is.
+	# A server certificate may not allow client authentication; a peer certificate always does.
 	if [ -n "$configured" ] &&
 		openssl x509 -in "$(setting ETCD_CERT_FILE)" -noout -purpose 2>/dev/null | grep -q '^SSL client : No'; then
 		usable "$(setting ETCD_TRUSTED_CA_FILE)" "$(setting ETCD_PEER_CERT_FILE)" "$(setting ETCD_PEER_KEY_FILE)" && return
 	fi
-	# A container sees its files elsewhere.
+	# A container's paths are relative to its own root.
 	root=
 	if [ "$deployment" = process ]; then root=/proc/$(etcd_process)/root; fi
 	usable "$root$(setting ETCD_TRUSTED_CA_FILE)" "$root$(setting ETCD_CERT_FILE)" "$root$(setting ETCD_KEY_FILE)" && return
 	other_client_certificate
 }
 
-# The processes that are called so, without proxies.
+# Prints the PIDs of processes named etcd, except proxies and gateways.
 etcd_processes() {
 	for found in /proc/[0-9]*; do
 		{ read -r name <"$found/comm"; } 2>/dev/null || continue
@@ -196,8 +196,8 @@ etcd_processes() {
 
 etcd_process() { etcd_processes | head -n 1; }
 
-# The container's main process: the first one of a namespace of its own, that serves where the settings
-# say. An application's etcd may run on the same host.
+# Prints the PID of the container's etcd: PID 1 of its namespace, with the configured client URLs. The URLs matter
+# because an application's etcd may run on the same host.
 pod_process() {
 	if [ "$deployment" = process ]; then
 		etcd_processes | head -n 1
@@ -214,7 +214,7 @@ pod_process() {
 	done
 }
 
-# The service's state in systemd's words.
+# Prints etcd's state in the format of `systemctl show`, for every kind of deployment.
 service_state() {
 	loaded=loaded active=inactive enabled=disabled
 	case ${pod:-$deployment} in
@@ -242,7 +242,7 @@ MainPID={{.State.Pid}}' etcd 2>/dev/null || echo LoadState=not-found
 	if [ -n "$process" ]; then
 		active=active
 	elif [ $enabled = enabled ] && systemctl is-active --quiet "$kubelet_unit" 2>/dev/null; then
-		# The kubelet starts it, and starts it again.
+		# The kubelet keeps trying to start the pod.
 		active=activating
 	elif ! find_manifest >/dev/null; then
 		loaded=not-found
@@ -251,7 +251,7 @@ MainPID={{.State.Pid}}' etcd 2>/dev/null || echo LoadState=not-found
 		"MainPID=${process:-0}"
 }
 
-# The image that the script in etcd's place starts; none where etcd itself is there.
+# Prints the image if `etcd` is a wrapper script for `docker run`; nothing if it is the real binary.
 docker_image() {
 	script=$bin_dir/$unit
 	if [ "$(head -c 2 "$script" 2>/dev/null)" = '#!' ] && grep -q 'docker run' "$script"; then
@@ -259,7 +259,7 @@ docker_image() {
 	fi
 }
 
-# The file that its container logs to now. Their names are the kubelet's: no blanks, no line breaks.
+# Prints the path of the container's current log. The kubelet's names contain no spaces or newlines.
 pod_log() {
 	# shellcheck disable=SC2012,SC2086 # patterns
 	ls -t $pod_logs 2>/dev/null | head -n 1
@@ -277,8 +277,8 @@ etcd_log() {
 	fi
 }
 
-# The directory of the container's programs: in it while it runs, else kept, else where a runtime has
-# unpacked its image.
+# Prints the directory of the container's binaries: inside the running container, or else the saved copy, or else the
+# runtime's unpacked image.
 pod_programs() {
 	process=$(pod_process)
 	for found in /usr/local/bin /usr/bin; do
@@ -300,7 +300,7 @@ pod_programs() {
 	done
 }
 
-# What else is on the host may be of another version, so the container's own programs go first.
+# The container's binaries come first in PATH: those on the host may be of another version.
 if [ -n "$pod" ]; then
 	image=$(find_manifest) && image=$(sed -n 's/^ *image: *//p' "$image" | head -n 1)
 elif [ "$deployment" = container ]; then
@@ -311,17 +311,17 @@ fi
 if [ -n "$pod$image" ]; then
 	programs=$(pod_programs)
 	PATH=${programs:+$programs:}$kept_programs:$PATH
-	# Its image is the kubelet's matter.
+	# The kubelet manages a pod's image, so `image` is cleared for pods that are not kubeadm's.
 	[ -z "$pod" ] || [ "$deployment" = kubeadm ] || image=
 fi
 
-# Behind the host's own, since a container has many more than etcd's.
+# Appended to PATH, because the container has many other binaries that must not shadow the host's.
 if [ "$deployment" = process ]; then
 	process=$(etcd_process)
 	found=$(readlink "/proc/$process/exe" 2>/dev/null) && PATH=$PATH:/proc/$process/root${found%/*}
 fi
 
-# Whether etcd serves its old API, as it did by default before 3.4.
+# Whether etcd serves the v2 API, as it did by default before 3.4.
 has_v2() {
 	case $(setting ETCD_ENABLE_V2) in
 	true) ;;
@@ -330,7 +330,7 @@ has_v2() {
 	esac
 }
 
-# Whether `etcd` is etcd itself, and no script that would start its container.
+# Whether `etcd` is the real binary, and not a wrapper script that would start a container.
 has_etcd() {
 	[ -n "${programs:-}" ] || { [ -z "$image" ] && command -v etcd >/dev/null 2>&1; }
 }

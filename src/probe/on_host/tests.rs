@@ -1,3 +1,5 @@
+//! Tests how `on_host.sh` finds etcd and reads its configuration.
+
 use super::*;
 use crate::testing::write_script;
 use std::io::Read as _;

@@ -1,21 +1,21 @@
-//! Where shared state is: `etcd[s]://HOST[:PORT][,HOST[:PORT]…][/NAME]`.
+//! Parses the URL of the shared state: `etcd[s]://HOST[:PORT][,HOST[:PORT]…][/NAME]`.
 
 use tonic::codegen::http::uri::Authority;
 
 const CLIENT_PORT: u16 = 2379;
 
-/// An etcd, and a place in it.
+/// The endpoints of an etcd cluster, and a key prefix in it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Address {
     /// Each member as `HOST:PORT`.
     pub members: Vec<String>,
     pub tls: bool,
-    /// What all keys begin with.
+    /// The prefix of all keys.
     pub prefix: String,
 }
 
 impl Address {
-    /// Reads a URL. No error repeats it: somebody may have put a password there.
+    /// Parses a URL. Errors never quote it, because it may contain a password.
     pub(super) fn parse(url: &str) -> Result<Self, String> {
         let form = || {
             "write it as `etcds://HOST[:PORT][,HOST[:PORT]…][/NAME]`, or with `etcd://` where there is no TLS"

@@ -1,4 +1,4 @@
-//! Requests to the etcd that keeps shared state: each with a deadline, to whichever member answers.
+//! Sends requests to the etcd that holds the shared state, with a deadline and failover between members.
 
 use super::address::Address;
 use crate::etcd_api::{Client, RangeRequest};
@@ -15,14 +15,14 @@ const ROUNDS: usize = 4;
 const PAUSE: Duration = Duration::from_secs(1);
 /// The most bytes in one value; etcd takes 1.5 MiB in a request.
 pub(super) const PIECE: usize = 96 << 10;
-/// Values in one answer: together below the 4 MiB that gRPC takes.
+/// Values per response, chosen to stay below gRPC's 4 MiB limit.
 const PAGE: i64 = 32;
 
 /// A client of each member.
 pub(super) struct Etcd {
     pub address: Address,
     clients: Vec<Client>,
-    /// Who answered last, and is asked first.
+    /// The index of the member that answered last, which is tried first.
     answered: AtomicUsize,
 }
 
@@ -50,12 +50,12 @@ impl Etcd {
         Ok(Self { address, clients, answered: AtomicUsize::new(0) })
     }
 
-    /// The whole key.
+    /// Returns `name` with the key prefix.
     pub(super) fn key(&self, name: &str) -> String {
         format!("{}{name}", self.address.prefix)
     }
 
-    /// The first answer to a request that may be made twice; else what each member said last.
+    /// Sends an idempotent request to each member in turn until one answers. `Err` lists each member's last error.
     pub(super) async fn ask<'a, T, F>(
         &'a self,
         request: impl Fn(&'a Client) -> F,
@@ -86,18 +86,18 @@ impl Etcd {
         Err(reasons.join("; "))
     }
 
-    /// Its id, from a read that needs its quorum.
+    /// Returns the cluster ID, using a read that requires quorum.
     pub(super) async fn cluster_id(&self) -> Result<u64, String> {
         let read = self.ask(|client| client.range(RangeRequest::key(self.key(""))));
         Ok(read.await?.header.cluster_id)
     }
 
-    /// The first key behind all those in `directory`, which ends with a slash.
+    /// Returns the first key that sorts after everything in `directory`, which ends with a slash.
     pub(super) fn end_of(&self, directory: &str) -> String {
         self.key(&format!("{}0", directory.trim_end_matches('/')))
     }
 
-    /// All keys in `directory`, without it, and their values: in order, and as they were at one moment.
+    /// Returns the keys in `directory`, relative to it, with their values: sorted, and all from one revision.
     pub(super) async fn below(&self, directory: &str) -> Result<Vec<(String, Vec<u8>)>, String> {
         let prefix = self.key(directory);
         let (mut found, mut from, mut revision) = (Vec::new(), prefix.clone().into_bytes(), 0);
@@ -118,7 +118,7 @@ impl Etcd {
     }
 }
 
-/// Certificates are named by the environment: a command line is repeated on other machines, which have their own.
+/// Reads the TLS files named in the environment. Flags would not work: other machines reuse a run's command line.
 fn tls() -> Result<ClientTlsConfig, String> {
     let read = |name: &str| {
         let path = std::env::var(name).ok().filter(|path| !path.is_empty());

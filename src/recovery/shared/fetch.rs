@@ -1,4 +1,4 @@
-//! A run's files, from shared state to this machine.
+//! Downloads a run's files from the shared state to this machine.
 
 use super::etcd::Etcd;
 use crate::journal::{FILE, State, new_id};
@@ -8,11 +8,11 @@ use std::io::Write as _;
 use std::os::unix::fs::DirBuilderExt as _;
 use std::path::Path;
 
-/// Makes `root/RUN` have all that is shared of the run, and gives the length of its journal there, in bytes.
+/// Downloads the run's shared files to `root/RUN`, and returns the length of the shared journal in bytes.
 pub(super) async fn run(etcd: &Etcd, root: &Path, run: &str) -> Result<u64, String> {
     let mut files = put_together(etcd.below(&format!("runs/{run}/")).await?);
     let mut journal = files.remove("journal").unwrap_or_default();
-    // Its writer may have died between two pieces of a record.
+    // Drops an incomplete last record: the writer may have died between two of its pieces.
     journal.truncate(journal.iter().rposition(|byte| *byte == b'\n').map_or(0, |last| last + 1));
     let directory = root.join(run);
     keep(&directory, &journal, &files)
@@ -20,7 +20,7 @@ pub(super) async fn run(etcd: &Etcd, root: &Path, run: &str) -> Result<u64, Stri
     Ok(journal.len() as u64)
 }
 
-/// Files by name, from pieces called `NAME/OFFSET`. A piece replaces what stands at its offset.
+/// Reassembles files from pieces named `NAME/OFFSET`. A piece replaces everything from its offset on.
 fn put_together(pieces: Vec<(String, Vec<u8>)>) -> HashMap<String, Vec<u8>> {
     let mut files: HashMap<String, Vec<u8>> = HashMap::new();
     for (key, piece) in pieces {
@@ -35,7 +35,7 @@ fn put_together(pieces: Vec<(String, Vec<u8>)>) -> HashMap<String, Vec<u8>> {
     files
 }
 
-/// The shared journal counts, unless the one here is the same and goes further.
+/// Stores the shared journal and its files locally, unless the local journal already contains all of it.
 fn keep(directory: &Path, journal: &[u8], files: &HashMap<String, Vec<u8>>) -> std::io::Result<()> {
     let path = directory.join(FILE);
     let here = std::fs::read(&path).unwrap_or_default();
@@ -49,7 +49,7 @@ fn keep(directory: &Path, journal: &[u8], files: &HashMap<String, Vec<u8>>) -> s
         file.persist(directory.join(name))?.sync_all()
     };
     if !journal.starts_with(&here) {
-        // What a run wrote here after it had lost its lease.
+        // Preserves the records that a run wrote locally after it had lost its lease.
         write(&format!("superseded-{}.jsonl", new_id()), &here)?;
     }
     let plan = State::fold(&path, journal, |_| ()).ok().and_then(|state| state.plan);

@@ -1,5 +1,5 @@
-//! A run's lease. Its journal is shared only while that holds, and no step begins before its record is shared: so a
-//! run whose lease has expired does nothing more.
+//! Manages a run's lease. The journal is replicated only while the lease is valid, and no step starts before its record
+//! is replicated, so a run whose lease has expired can do nothing more.
 
 use super::address::Address;
 use super::etcd::{Etcd, PIECE};
@@ -33,8 +33,8 @@ pub(crate) struct Lease {
 }
 
 impl SharedState {
-    /// Takes the lease of the holder's run, and brings what others have written of it to `root`. Refused while
-    /// somebody else has it, unless `take_over`.
+    /// Takes the lease of the holder's run, and downloads that run's shared files to `root`. Refuses if another process
+    /// holds the lease, unless `take_over` is set.
     pub(in crate::recovery) async fn lease(
         &self,
         holder: &Holder,
@@ -51,7 +51,7 @@ impl SharedState {
             ));
         }
         let sent = fetch::run(&self.etcd, root, &holder.run).await.map_err(unusable)?;
-        // Pieces of a torn record would stand between those to come.
+        // Deletes the pieces of a partly written record, which would otherwise mix with new ones.
         let end = self.etcd.end_of(&format!("runs/{}/journal/", holder.run));
         lease
             .write(RequestOp::delete(lease.piece("journal", sent), end))
@@ -71,7 +71,7 @@ impl Lease {
         Ok(Self { etcd, id, run, sent: Mutex::new(Ok(0)), _renewal: renewal })
     }
 
-    /// Makes it the run's lease; else says who works on the run.
+    /// Registers this lease for the run, or returns the other holder that is working on the run.
     async fn claim(&self, holder: &Holder, take_over: bool) -> Result<Option<Holder>, String> {
         let read = self.etcd.ask(|client| client.range(RangeRequest::key(self.key()))).await?;
         let known = read.kvs.first();
@@ -86,11 +86,11 @@ impl Lease {
             RequestOp::put(self.key(), text.clone(), Some(self.id)),
             RequestOp::put(format!("{}/{}", self.key(), holder.since), text, None),
         ];
-        // Who was quicker shows at the first write.
+        // If another process wins the race, the first write with this lease fails.
         self.commit(unchanged, claim).await.map(|_| None)
     }
 
-    /// Ends it now. Where that fails, it expires.
+    /// Revokes the lease. If that fails, the lease expires on its own.
     pub(in crate::recovery) async fn revoke(&self) {
         if self.sent.lock().await.is_ok() {
             let _ = self.etcd.ask(|client| client.revoke_lease(self.id)).await;
@@ -127,7 +127,7 @@ impl Lease {
         Ok(())
     }
 
-    /// Shares the records from byte `sent` on, after the files that they speak of; gives where they end.
+    /// Replicates the journal from byte `sent` on, after the files that it refers to. Returns the new offset.
     async fn send_from(&self, directory: &Path, sent: u64) -> Result<u64, String> {
         let records = read(&directory.join(FILE), sent)?;
         if sent == 0 {
@@ -151,8 +151,8 @@ impl Replica for Lease {
     }
 }
 
-/// Renews until what it gives is dropped. On a thread of its own: the run's may wait long for a passphrase, or for the
-/// digest of a large file. A lease that is lost shows at the next write.
+/// Renews the lease until the returned sender is dropped. Uses its own thread, because the run's thread may block on a
+/// passphrase prompt or on hashing a large file. A lost lease is detected at the next write.
 fn renew(address: Address, id: i64) -> std::io::Result<oneshot::Sender<()>> {
     let (renewal, dropped) = oneshot::channel();
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;

@@ -1,12 +1,12 @@
-//! Shared state, `--state`: journals and leases in an etcd outside the cluster, so that every bastion sees the runs
-//! of the others and can resume them.
+//! Keeps journals and leases in an etcd outside the cluster (`--state`), so that every bastion sees the others' runs
+//! and can resume them.
 //!
 //! The lock stays on the cluster's hosts, where a run without this state sees it too. A lease says whether its
 //! holder is alive (`docs/decisions/0034-shared-state.md`).
 //!
 //! ```text
-//! /rrecover/v1/NAME/holders/RUN                   who works on the run; goes with the lease
-//!                   holders/RUN/SINCE             everybody who ever has
+//! /rrecover/v1/NAME/holders/RUN                   the current holder; deleted with the lease
+//!                   holders/RUN/SINCE             every past and present holder
 //!                   runs/RUN/journal/OFFSET       files, in pieces
 //!                   runs/RUN/invocation/OFFSET
 //!                   runs/RUN/plan-SHA256/OFFSET
@@ -28,7 +28,7 @@ use std::collections::BTreeSet;
 use std::path::Path;
 use std::sync::Arc;
 
-/// What helps where the state is in the way.
+/// The hint for when the shared state blocks a run.
 pub(super) const WITHOUT: &str =
     "to go on from this machine alone, run the playbook without `--state` and `RRECOVER_STATE`";
 
@@ -39,12 +39,12 @@ pub(crate) struct SharedState {
     cluster_id: u64,
 }
 
-/// Who has worked with this state.
+/// The processes that hold or have held a run in this shared state.
 #[derive(Debug, Default)]
 pub(crate) struct Holders {
-    /// Those whose lease holds.
+    /// Holders whose lease is valid.
     pub alive: Vec<Holder>,
-    /// All others: they begin no further step.
+    /// All other holders. They cannot start another step.
     pub expired: Vec<Holder>,
 }
 
@@ -69,10 +69,10 @@ impl SharedState {
         Ok(())
     }
 
-    /// Who works on a run now, and who has.
+    /// Returns the current and former holders of all runs.
     pub(crate) async fn holders(&self) -> Result<Holders, Failure> {
         let mut holders = Holders::default();
-        // A lease's key comes before those below it.
+        // `holders/RUN` sorts before `holders/RUN/SINCE`, so a live holder is seen first.
         for (key, value) in self.etcd.below("holders/").await.map_err(unusable)? {
             let holder = serde_json::from_slice::<Holder>(&value).ok();
             // The id becomes the name of a directory.
@@ -87,7 +87,7 @@ impl SharedState {
         Ok(holders)
     }
 
-    /// Brings the journals of all runs to `root`, and says who works on which of them now.
+    /// Downloads the journals of all runs to `root`, and returns the holders that are still alive.
     pub(crate) async fn fetch(&self, root: &Path) -> Result<Vec<Holder>, Failure> {
         let Holders { alive, expired } = self.holders().await?;
         let runs: BTreeSet<&str> = alive.iter().chain(&expired).map(|one| &*one.run).collect();

@@ -1,4 +1,4 @@
-//! A run to be, and what came of it.
+//! Sets up a run for a test, and collects its result.
 
 use super::cluster::{Cluster, name};
 use super::operator::Watcher;

@@ -1,4 +1,4 @@
-//! An etcd cluster on paper: its hosts answer what they are asked, and do what they are told.
+//! Fakes an etcd cluster whose hosts answer probes and apply commands.
 //!
 //! Hosts are `node1` to `node3` with members of the same number. A task of a test's playbook says `etcd-DO WHAT`,
 //! and the cluster is then as if that had been done.

@@ -1,6 +1,6 @@
-//! The rounds of a run, driven on hosts and by an operator that exist on paper only.
+//! Tests the round loop with fake hosts and a scripted operator.
 //!
-//! What the steps themselves do is proved on real hosts; here it is what a run makes of them.
+//! The steps themselves are tested on real hosts. These tests cover how a run reacts to their results.
 
 mod case;
 mod cluster;

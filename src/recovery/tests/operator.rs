@@ -1,4 +1,4 @@
-//! An operator who answers as the test says, and remembers what was said.
+//! Fakes an operator that gives scripted answers and records the output.
 
 use super::super::{Answer, Operator};
 use crate::cluster::decision::{Decision, Diagnosis};

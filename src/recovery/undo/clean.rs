@@ -1,4 +1,4 @@
-//! Removing what runs keep on hosts.
+//! Removes the data and files that runs have kept on hosts.
 //!
 //! Only [`Item`]s are removed. The lock and the marks in `/var/lib/rrecover`, which say which restore made the cluster,
 //! are not among them.
@@ -19,13 +19,13 @@ use crate::transport::{Command, Pool, RunAs, quote};
 use futures_util::future::join_all;
 use std::sync::Arc;
 
-/// What runs keep on the hosts of one cluster, and what of it may be removed.
+/// The items that runs keep on one cluster's hosts, and which of them may be removed.
 pub(crate) struct Cleaning {
     /// Every item, oldest run first, with the reason why it has to stay; `None` if it may be removed.
     pub items: Vec<(Item, Option<&'static str>)>,
     /// Why hosts could not be listed.
     pub unseen: Vec<String>,
-    /// Why nothing may be removed, or nothing but temporary copies.
+    /// Why nothing may be removed, or only temporary copies.
     pub obstacle: Option<Failure>,
 }
 
@@ -80,7 +80,7 @@ impl Cleaning {
         self.items.iter().filter(|(_, stays)| stays.is_none()).map(|(item, _)| item)
     }
 
-    /// Asks for a yes to these lines.
+    /// Asks the operator to confirm these lines.
     ///
     /// # Errors
     /// Unless the answer is yes.
@@ -138,12 +138,12 @@ impl Cleaning {
 fn removal(item: &Item) -> String {
     let path = quote(&item.path);
     match item.kind {
-        // A recovery would take a half-removed directory for data, so it becomes a temporary copy first.
+        // Renames the directory to a temporary copy first: a recovery would mistake a half-removed one for data.
         ItemKind::Aside | ItemKind::Unused => {
             let named = item.path.trim_end_matches(&item.run).trim_end_matches('-');
             let beside = named.trim_end_matches(|letter: char| letter.is_ascii_lowercase());
             let temporary = quote(&format!("{beside}scratch-{}", item.run));
-            // Its write-ahead log may be on another disk, under the same ending.
+            // Its write-ahead log may be on another disk, with the same suffix.
             let ending = quote(&item.path[beside.len()..]);
             format!(
                 "rm -rf {temporary}\n[ ! -e {path} ] || mv {path} {temporary}\n\
@@ -158,7 +158,7 @@ fn removal(item: &Item) -> String {
     }
 }
 
-/// Why the lock forbids cleaning. The lock of a dead run stays too: it marks that run as unfinished.
+/// Returns a refusal if the cluster is locked. A dead run's lock counts too: it marks that run as unfinished.
 async fn locked(
     session: &Session,
     pool: &Arc<Pool>,
@@ -181,7 +181,7 @@ async fn locked(
     )
 }
 
-/// Why the cluster is not healthy: until it is, any copy may be the only one of some data.
+/// Returns a refusal if the cluster is unhealthy, because any copy may then be the only one of some data.
 async fn unhealthy(session: &Session, pool: &Pool) -> Result<Option<Failure>, Failure> {
     let events = session.for_events()?;
     for session in [session].into_iter().chain(&events) {
@@ -189,7 +189,7 @@ async fn unhealthy(session: &Session, pool: &Pool) -> Result<Option<Failure>, Fa
         let status = session.observe(pool, &wanted).await?;
         let diagnosis = assess(&wanted, &status);
         let down = status.hosts.iter().find(|(_, host)| api_server_is_ready(host) == Some(false));
-        // It may have been started on another machine, whose journals are not here.
+        // The interrupted run may be from another machine, whose journals are not available here.
         let interrupted =
             status.unfinished_run().filter(|mark| mark.state == RunState::Interrupted);
         let reason = match (interrupted, down) {

@@ -1,4 +1,4 @@
-//! Undoing a restore: a rollback to the data from before it.
+//! Undoes a restore by rolling back to the data from before it.
 //!
 //! A restore saves a snapshot first, but a cluster with quorum goes on acknowledging writes until it is stopped. Only
 //! the directories that were set aside have those, each write on a majority of the members. So all of them are read,
@@ -26,7 +26,7 @@ const FETCHED: &str = "etcd-before.db";
 /// A copy of the data from before the run, on this machine.
 struct Candidate {
     file: SnapshotFile,
-    /// Where it comes from, for people.
+    /// A description of its source, for the operator.
     origin: String,
     /// Holds the file if it was fetched just now.
     fetched: Option<NamedTempFile>,
@@ -43,7 +43,7 @@ struct Search<'s> {
     problems: Vec<String>,
 }
 
-/// `None` in check mode, if only a directory that was set aside has the data: reading it writes to the host.
+/// Prepares the rollback. `None` in check mode if only a set-aside directory has the data: reading one needs writes.
 pub(super) async fn prepare(
     undo: &Undo<'_>,
     with: &Preparation<'_>,
@@ -108,7 +108,7 @@ pub(super) async fn prepare(
     Ok(Some(Prepared { playbook, variables, remarks, temporary }))
 }
 
-/// The inventory may lead to other hosts by now, and one cluster's data must never be restored on another.
+/// Refuses unless the hosts are the run's own cluster. The inventory may point to another cluster by now.
 fn must_be_its_cluster(
     operation: &Operation,
     decision: &Decision,
@@ -157,7 +157,7 @@ pub(super) fn asides<'k>(
         | MemberVerdict::Corrupt
         | MemberVerdict::StorageLost
         | MemberVerdict::NotAMember => false,
-        // Next to a quorum it is behind at best, and nobody has seen which cluster its data belongs to.
+        // With quorum, a stopped member is behind at best, and the cluster that its data belongs to is unknown.
         MemberVerdict::EtcdDown => !decision.diagnosis.quorum.present,
         _ => true,
     });
@@ -169,8 +169,8 @@ pub(super) fn asides<'k>(
     members.filter_map(|member| first(member.host.as_ref()?)).collect()
 }
 
-/// By how much clients have seen a higher revision than `seen`, according to the journals. The hosts no longer show
-/// it when the members are down or their data is lost.
+/// Returns how far the highest revision in the journals exceeds `seen`. Clients may have seen that revision, but the
+/// hosts no longer report it if the members are down or their data is lost.
 fn unseen_revisions(undo: &Undo<'_>, seen: i64) -> u64 {
     let operations = undo.history.after(undo.operation).chain([undo.operation]);
     let highest =
@@ -178,7 +178,7 @@ fn unseen_revisions(undo: &Undo<'_>, seen: i64) -> u64 {
     u64::try_from(highest.unwrap_or(0).saturating_sub(seen)).unwrap_or(0)
 }
 
-/// Where this machine may have the data: fetched by an earlier undo, or saved by the run itself.
+/// Returns the local paths that may hold the data: fetched by an earlier undo, or saved by the run itself.
 fn local_snapshots(main: &Attempt) -> Vec<PathBuf> {
     let survivor = main.decision.as_ref().and_then(|decision| decision.etcd.survivor.as_ref());
     let saved = survivor.map(|host| format!("etcd-snapshot-{host}.db"));
@@ -221,7 +221,7 @@ impl Search<'_> {
         }
     }
 
-    /// A run that is continued under its own ID saves a snapshot again, which is then one of the restored data.
+    /// Considers a snapshot unless it holds the restored data, as one that a resumed run saved again does.
     fn offer_snapshot(&mut self, candidate: Candidate) {
         if self.main.restored_revision().is_none_or(|restored| candidate.file.revision < restored) {
             self.offer(candidate);
@@ -287,7 +287,7 @@ impl Search<'_> {
 }
 
 impl Candidate {
-    /// The path of the snapshot, and the temporary file that has to outlive the run in check mode.
+    /// Saves a fetched snapshot and returns its path. In check mode, also returns the temporary file to keep alive.
     fn keep(self, main: &Attempt, check: bool) -> Result<(Value, Option<NamedTempFile>), Failure> {
         let path = main.run.directory.join(FETCHED);
         match self.fetched {

@@ -1,4 +1,4 @@
-//! Undoing changes to certificates and configuration: the files that a run kept go back, one host at a time.
+//! Undoes changes to certificates and configuration by restoring the files that a run kept, one host at a time.
 
 use super::history::{Change, Operation};
 use super::kept::{LISTING, send};
@@ -53,7 +53,7 @@ pub(super) async fn prepare(undo: &Undo<'_>, with: &Preparation<'_>) -> Result<P
             host.note_health(&diagnosis, status.hosts.get(&host.name));
         }
     }
-    // What is down has nothing to lose, and may have to be up before another member can be restarted.
+    // Hosts that are down go first: they have nothing to lose, and may be needed before another member can restart.
     hosts.sort_by_key(|host| (host.etcd != Some(false), host.api_server != Some(false)));
     let mut remarks =
         vec![format!("undo {label}: these files get the content that they had before it")];
@@ -75,7 +75,7 @@ pub(super) async fn prepare(undo: &Undo<'_>, with: &Preparation<'_>) -> Result<P
     Ok(Prepared { playbook, variables, remarks, temporary: None })
 }
 
-/// Certificates and configuration from before hosts were moved name addresses that are gone.
+/// Refuses if a later run changed host addresses: the old certificates and configuration name the old addresses.
 fn must_have_same_addresses(undo: &Undo<'_>) -> Result<(), Failure> {
     let moved = |later: &&Operation| {
         let kube = later.main().decision.as_ref().and_then(|decision| decision.kube.as_ref());
@@ -87,7 +87,7 @@ fn must_have_same_addresses(undo: &Undo<'_>) -> Result<(), Failure> {
     })
 }
 
-/// The hosts with files to put back, and why others could not be asked. One host that refuses stops all.
+/// Returns the hosts with files to restore, and errors for unreachable hosts. Fails if any host refuses the undo.
 async fn survey(
     operation: &Operation,
     runs: &[String],
@@ -128,7 +128,7 @@ fn refusal(operation: &Operation, host: &str, output: &Output) -> Failure {
 }
 
 impl Host {
-    /// `None` if it has nothing to put back.
+    /// Parses a host's survey; `None` if the host has no file to restore.
     fn read(name: &str, survey: &Output) -> Option<Self> {
         let text = survey.stdout_text();
         let paths = text

@@ -1,4 +1,4 @@
-//! What past runs changed, read from their journals.
+//! Reads from the journals what past runs changed.
 //!
 //! A run that is interrupted is continued by another run with an ID of its own. Such runs are one [`Operation`], and
 //! are undone together.
@@ -11,7 +11,7 @@ use indexmap::IndexSet;
 use serde_json::Value;
 use std::path::{Path, PathBuf};
 
-/// An undo has this in place of a playbook's name, followed by the ID of the run that it undoes.
+/// The prefix that an undo records instead of a playbook name, followed by the ID of the run that it undoes.
 pub(super) const UNDO: &str = "undo ";
 
 /// The modules that keep the files which they replace.
@@ -30,7 +30,7 @@ const KEEP_FILES: [&str; 9] = [
 /// What a run changed. Of several changes, the greatest counts.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Change {
-    /// Nothing that was there before is gone.
+    /// The run replaced and removed nothing.
     Nothing,
     /// It replaced files, which the hosts keep.
     Files,
@@ -40,7 +40,7 @@ pub(super) enum Change {
     Data,
 }
 
-/// One run.
+/// One run, as an attempt at an [`Operation`].
 #[derive(Debug)]
 pub(super) struct Attempt {
     pub run: Run,
@@ -124,8 +124,8 @@ impl Attempt {
         inventory(&self.call) == inventory(&other.call)
     }
 
-    /// Whether it finishes `earlier` although it was not started by `resume`: the same command was typed again, or a
-    /// recovery picked up what a restore had left.
+    /// Whether this run completes `earlier` without having been started by `resume`: the same command was run again, or
+    /// a recovery picked up an unfinished restore.
     fn finishes(&self, earlier: &Operation) -> bool {
         let (first, last) = (earlier.main(), earlier.last());
         let digest = |attempt: &Self| attempt.snapshot().map(|file| file.sha256.clone());
@@ -170,7 +170,7 @@ fn main_round(run: &Run) -> Option<Round> {
 }
 
 impl Round {
-    /// `None` if it changed files at the most.
+    /// Classifies the round's change; `None` if it changed nothing but files, if anything.
     fn change(&self, run: &Run) -> Option<Change> {
         let Decision { action, etcd, kube, .. } = &self.decision;
         let kube = kube.clone().unwrap_or_default();
@@ -185,7 +185,7 @@ impl Round {
             Action::Restore if !self.followed && !self.began_to_destroy(run) => {
                 Some(Change::Nothing)
             }
-            // The etcd for events holds nothing that is worth a rollback, and its data must not reach the other one.
+            // The etcd for events holds nothing worth a rollback, and its data must never be restored to the main etcd.
             Action::Restore if etcd.promised.iter().any(|one| one.name.ends_with("-events")) => {
                 Some(Change::Permanent)
             }
@@ -227,7 +227,7 @@ pub(super) struct Operation {
 }
 
 impl Operation {
-    /// Oldest first.
+    /// Returns the attempts, oldest first.
     pub(super) fn attempts(&self) -> impl DoubleEndedIterator<Item = &Attempt> {
         std::iter::once(&self.first).chain(&self.continued)
     }
@@ -241,7 +241,7 @@ impl Operation {
         self.continued.last().unwrap_or(&self.first)
     }
 
-    /// The ID by which it is named to the operator.
+    /// Returns the run ID that identifies this operation to the operator.
     pub(super) fn id(&self) -> &str {
         &self.main().run.id
     }
@@ -250,7 +250,7 @@ impl Operation {
         self.attempts().any(|attempt| attempt.run.id == run)
     }
 
-    /// `run 01M… (restore-cluster-state)`.
+    /// Returns a label such as `run 01M… (restore-cluster-state)`.
     pub(super) fn label(&self) -> String {
         format!("run {} ({})", self.id(), self.main().call.playbooks.join(" "))
     }

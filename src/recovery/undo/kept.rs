@@ -1,4 +1,4 @@
-//! What runs keep on hosts: data that was set aside, snapshots, and replaced files.
+//! Lists what runs keep on hosts: data that was set aside, snapshots, and replaced files.
 
 use super::super::session::Session;
 use crate::cluster::layout::Layout;
@@ -31,7 +31,7 @@ pub(crate) enum ItemKind {
 }
 
 impl ItemKind {
-    /// The name for people.
+    /// Returns the display name.
     pub(crate) fn name(self) -> &'static str {
         match self {
             Self::Aside => "data set aside",
@@ -167,7 +167,7 @@ pub(super) async fn send(pool: &Pool, host: &str, command: Command) -> Result<Ou
     connection.run(command.run_as(run_as)).await.map_err(|error| error.to_string())
 }
 
-/// The same for a command that has to succeed.
+/// Like [`send`], but a non-zero exit code is an error.
 pub(super) async fn as_root(pool: &Pool, host: &str, command: Command) -> Result<Output, String> {
     let output = send(pool, host, command).await?;
     if output.success() { Ok(output) } else { Err(files::words(&output)) }

@@ -1,8 +1,8 @@
-//! Undoing a run, and removing what runs keep on hosts for that purpose.
+//! Undoes a run, and removes what runs keep on hosts for that purpose.
 //!
-//! An undo is a run like any other, with a plan, a question, a journal and the lock, so it can be resumed and undone in
-//! turn. Data comes back through the playbook `restore-cluster-state` (`data`), files through
-//! `playbooks/parts/undo-files.yml` (`files`). `permanent` explains what cannot come back.
+//! An undo is an ordinary run, with a plan, a prompt, a journal and the lock, so it can be resumed and undone in turn.
+//! `data` restores etcd's data with the playbook `restore-cluster-state`, and `files` restores files with
+//! `playbooks/parts/undo-files.yml`. `permanent` explains what cannot be undone.
 
 mod clean;
 mod data;
@@ -44,13 +44,13 @@ struct Prepared {
     playbook: Playbook,
     /// Extra variables, which win over those of the command line.
     variables: Vec<(&'static str, Value)>,
-    /// What comes back and what is lost, shown above the question.
+    /// What is restored and what is lost, shown above the confirmation prompt.
     remarks: Vec<String>,
     /// A file that the variables name, and that is removed after the run.
     temporary: Option<tempfile::NamedTempFile>,
 }
 
-/// What an undo is prepared with.
+/// The context for preparing an undo.
 struct Preparation<'p> {
     session: &'p Session,
     pool: &'p Pool,
@@ -113,7 +113,7 @@ impl History {
     }
 }
 
-/// The last line of the run with this directory, if it replaced etcd's data or finished a run that did.
+/// Returns the undo hint that closes a run's output, if the run replaced etcd's data or completed a run that did.
 pub(super) fn last_line(directory: &Path) -> Option<String> {
     let (root, run) = (directory.parent()?, directory.file_name()?.to_str()?);
     // Most runs decide nothing, and need not read every journal.
@@ -132,12 +132,12 @@ impl Undo<'_> {
         self.operation.id()
     }
 
-    /// How that run, or the last one that continued it, was called.
+    /// Returns the command line of the run that is undone, or of the last run that continued it.
     pub(crate) fn invocation(&self) -> &Invocation {
         &self.operation.last().call
     }
 
-    /// Finds what the run kept, shows the plan, asks, and brings it back. Returns the exit code.
+    /// Finds what the run kept, shows the plan, asks for confirmation, and restores it. Returns the exit code.
     ///
     /// # Errors
     /// If nothing is left to bring back, if a safety rule or the operator refuses, or as any other run fails.
@@ -182,7 +182,7 @@ impl Undo<'_> {
         });
         let later = self.history.after(self.operation).filter(|one| one.main().change == change);
         let later = later.filter_map(|later| match later.main().undoes() {
-            // This run continues it.
+            // No warning for an unfinished undo of the same run: this run continues it.
             Some(run) if self.operation.has(run) && !later.last().succeeded() => None,
             Some(run) if self.operation.has(run) => Some(format!(
                 "run {} has undone this run already; what changed since then is lost",

@@ -1,4 +1,4 @@
-//! What cannot be undone, why, and the command that comes nearest.
+//! Explains why an operation cannot be undone, and suggests the closest alternative.
 
 use super::history::{Change, Operation};
 use super::refused;
@@ -30,7 +30,7 @@ pub(super) fn refusal(operation: &Operation) -> Option<Failure> {
     Some(failure)
 }
 
-/// What was done, and what comes nearest to undoing it.
+/// What the run did, and the closest alternative to undoing it.
 type Reason = (String, String);
 
 fn by_distribution(decision: &Decision, run: &str) -> Reason {
@@ -79,7 +79,7 @@ fn permanent(decision: &Decision) -> Vec<Reason> {
     vec![(reason.to_owned(), nearest.to_owned())]
 }
 
-/// Members and nodes that left or joined.
+/// Returns a reason for each kind of membership change: members and nodes that left or joined.
 fn membership(decision: &Decision, kube: &KubeDecision) -> Vec<Reason> {
     let etcd = &decision.etcd;
     let mut reasons = Vec::new();

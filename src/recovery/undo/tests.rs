@@ -1,4 +1,4 @@
-//! Which run is undone, and from which data, by journals that are written here.
+//! Tests which run is undone and from which data, using journals that the tests write.
 
 use super::History;
 use super::data::asides;

@@ -1,4 +1,4 @@
-//! A model of etcd on a few hosts: data, member lists, elections and writes.
+//! Models etcd on a few hosts: data, member lists, elections and writes.
 //!
 //! Replication is synchronous: between two events, every member that can follow a leader has the leader's data.
 

@@ -1,4 +1,4 @@
-//! Short histories with what has to come of them: those that the simulation found, and one for each rule of the guard.
+//! Checks short histories against expected outcomes: those that the simulation found, and one for each guard rule.
 
 use super::history::{Event, History};
 use super::operator::Turn;

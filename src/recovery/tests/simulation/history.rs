@@ -1,4 +1,4 @@
-//! Histories: making them from seeds, running them against the invariants, and shrinking those that fail.
+//! Generates histories from seeds, checks them against the invariants, and shrinks those that fail.
 
 use super::operator::{Operator, Turn};
 use super::run::During;

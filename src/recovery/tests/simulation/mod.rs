@@ -1,4 +1,4 @@
-//! Seeded histories of faults and commands on a model of etcd, against the real decision, guard and round loop.
+//! Tests the real decision, guard and round loop with seeded histories of faults and commands on a model of etcd.
 //!
 //! In every history: no acknowledged write is lost unless that was announced and agreed to; no step makes a second
 //! cluster serve; "nothing is lost" is true; and the advice leads to a healthy cluster within a few commands.

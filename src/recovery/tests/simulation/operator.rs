@@ -1,4 +1,4 @@
-//! An operator who does whatever the output says: the first way of `next:`, or of a refusal, that can be done.
+//! Simulates an operator who follows the first feasible option in `next:` or in a refusal.
 
 use super::etcd::{Host, Power};
 use super::probe::{self, named};

@@ -1,4 +1,4 @@
-//! What the inventory says of the model's hosts, and what a probe sees of them.
+//! Derives the inventory and the probe results from the model's hosts.
 
 use super::etcd::{Config, Data, Etcd, Host, Peer, Power, Process};
 use crate::cluster::decision::{WantedCluster, WantedHost};

@@ -1,4 +1,4 @@
-//! One command on the model: the product's round loop, with the model as its environment.
+//! Runs one command on the model, using the real round loop with the model as its environment.
 
 use super::etcd::{Power, Writes};
 use super::probe::{self, named};

@@ -1,4 +1,4 @@
-//! What `playbooks/parts/recover.yml` does to the model, one step at a time.
+//! Applies the steps of `playbooks/parts/recover.yml` to the model, one at a time.
 
 use super::etcd::{Config, Data, Host, Peer, Power, Process, hash};
 use super::probe::{identity, named};

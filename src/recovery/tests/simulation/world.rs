@@ -1,4 +1,4 @@
-//! The model with what happens to it, and the account of acknowledged writes.
+//! Applies events to the model, and tracks the acknowledged writes.
 
 use super::etcd::{Data, Etcd, Host, Power, Process, Writes};
 
