@@ -86,7 +86,7 @@ fn judge(text: &str) -> Result<PeerAnswer, PeerError> {
         let reason = "it does not name the address that it is used from".to_owned();
         return Ok(PeerAnswer::Refused { reason, expired: false });
     }
-    Err(PeerError::Lost("what answers is not etcd".to_owned()))
+    Err(PeerError::Lost("the response is not from etcd".to_owned()))
 }
 
 /// Describes the certificate problem behind a TLS error; `None` if the error has another cause.
@@ -116,7 +116,7 @@ fn shown(fault: &CertificateError) -> Option<PeerAnswer> {
         Fault::NotValidForNameContext { expected, presented } if !presented.is_empty() => {
             format!("it does not name {}", expected.to_str())
         }
-        Fault::InvalidPurposeContext { .. } => "it is not made for servers".to_owned(),
+        Fault::InvalidPurposeContext { .. } => "it is not a server certificate".to_owned(),
         _ => return None,
     };
     Some(PeerAnswer::Distrusted { reason, expired })
@@ -127,7 +127,7 @@ fn told(alert: Alert) -> Option<PeerAnswer> {
     let reason = match alert {
         Alert::CertificateExpired => "it has expired",
         Alert::UnknownCA => UNKNOWN_AUTHORITY,
-        Alert::CertificateRequired => "none was shown",
+        Alert::CertificateRequired => "no certificate was presented",
         // An etcd built with an older Go sends a generic alert, whatever the reason.
         Alert::BadCertificate
         | Alert::UnsupportedCertificate

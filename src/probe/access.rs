@@ -134,7 +134,7 @@ impl EtcdAccess {
         let view = self.ask_one(url, Questions::Members).await?;
         view.members.ok_or_else(|| AccessError::Refused {
             url: url.to_owned(),
-            reason: "it does not say who its members are".to_owned(),
+            reason: "it did not return its member list".to_owned(),
         })
     }
 

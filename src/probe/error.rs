@@ -10,7 +10,7 @@ pub enum AccessError {
     #[error(transparent)]
     Transport(#[from] TransportError),
     /// The URL cannot be used.
-    #[error("`{url}` is no client URL")]
+    #[error("`{url}` is not a valid client URL")]
     Url {
         /// The URL.
         url: String,

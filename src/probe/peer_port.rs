@@ -23,7 +23,7 @@ const MOST_BYTES: u64 = 1 << 20;
 pub(super) enum PeerError {
     #[error(transparent)]
     Transport(#[from] TransportError),
-    #[error("it is no peer URL")]
+    #[error("the peer URL is not valid")]
     Url,
     #[error("the peer certificate on its host cannot be used: {0}")]
     Credentials(String),

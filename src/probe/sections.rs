@@ -8,10 +8,10 @@ pub(super) struct Sections<'a>(Vec<(&'a str, Vec<&'a str>)>);
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum FrameError {
     /// A line that the probe script did not print.
-    #[error("the host printed a line that is not ours: `{0}`")]
+    #[error("the probe output contains an unexpected line: `{0}`")]
     Foreign(String),
     /// The last section is missing.
-    #[error("the host's answer ends too early")]
+    #[error("the probe output is truncated")]
     Short,
 }
 

@@ -73,7 +73,7 @@ impl EtcdAccess {
         if digest.holds() {
             return Ok(());
         }
-        let reason = "the snapshot did not arrive whole: its digest is another".to_owned();
+        let reason = "the snapshot is incomplete or corrupt: checksum mismatch".to_owned();
         Err(AccessError::Refused { url: url.to_owned(), reason })
     }
 }

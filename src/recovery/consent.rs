@@ -37,7 +37,7 @@ pub(super) fn same_way(shown: &Decision, now: &Decision) -> bool {
 /// started members, rebuilt a host from a backup or reverted a move.
 pub(super) fn ended(changed: bool, message: impl Into<String>) -> Failure {
     let (kind, so_far) = if changed {
-        let stays = "what was done until here stays; etcd's old data is still there";
+        let stays = "the changes made so far remain in place; etcd's old data is still there";
         (Kind::Unverified, stays)
     } else {
         (Kind::Refused, "nothing was changed")
@@ -157,7 +157,7 @@ mod tests {
             // In a second round members were started already.
             let second = question(true).answered(answer).unwrap_err();
             assert_eq!(second.kind.exit_code(), 6);
-            assert!(second.hints[0].starts_with("what was done until here stays"), "{second}");
+            assert!(second.hints[0].starts_with("the changes made so far remain"), "{second}");
         }
         assert!(question(true).answered(Some(Answer::Yes)).is_ok());
     }

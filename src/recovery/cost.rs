@@ -41,7 +41,7 @@ impl Run {
         match self.difference(pool, host, Path::new(&snapshot.path)).await {
             Ok(difference) => self.notice(&format!("the restore {}", difference.in_short())),
             Err(reason) => {
-                self.notice(&format!("it is not known what the restore loses: {reason}"));
+                self.notice(&format!("cannot determine what the restore would lose: {reason}"));
             }
         }
     }

@@ -12,7 +12,7 @@ pub(super) fn goal(playbooks: &[Playbook]) -> Result<Option<String>, Problem> {
             return Err(goal::unknown(name));
         }
         if found.is_some_and(|other| other != name) {
-            let message = format!("`{name}` cannot share a run with playbooks of another purpose");
+            let message = format!("`{name}` cannot run with playbooks that have another goal");
             return Err(Problem::new(message).hint("run them one after another"));
         }
         found = Some(name);

@@ -53,10 +53,10 @@ pub(super) fn guarded(
     if decision.action.looks_again() {
         let restore = restore_after(wanted, status).and_then(|(change, source)| {
             let losses = guard.check(wanted, status, &change).ok()?.losses;
-            Some((format!("if that brings no quorum: restore from {source}"), losses))
+            Some((format!("if there is still no quorum: restore from {source}"), losses))
         });
         let outsiders = Guard::outsiders(wanted, status);
-        let repair = ("with quorum: set aside data that is not a member's".to_owned(), outsiders);
+        let repair = ("with quorum: set aside the data of non-members".to_owned(), outsiders);
         for (what, losses) in restore.into_iter().chain([repair]).filter(|(_, all)| !all.is_empty())
         {
             let list: Vec<String> = losses.iter().map(ToString::to_string).collect();

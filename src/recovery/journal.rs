@@ -18,7 +18,7 @@ pub(crate) const RESUMES: &str = "RRECOVER_RESUMES";
 /// Returns the directory of this user's run journals.
 pub fn directory() -> Result<PathBuf, Failure> {
     root(|name| std::env::var(name).ok()).ok_or_else(|| {
-        Failure::new(Kind::Usage, "neither XDG_STATE_HOME nor HOME says where runs are kept")
+        Failure::new(Kind::Usage, "cannot locate the journal directory from XDG_STATE_HOME or HOME")
             .hint("set HOME to an absolute path")
     })
 }
@@ -65,7 +65,7 @@ pub(super) fn unwritable(error: JournalError) -> Failure {
     let failure = Failure::new(Kind::Interrupted, "the run's journal cannot be written");
     let failure = match &error {
         JournalError::Io { action: "share", .. } => failure
-            .hint("no further step was started; `rrecover resume` continues, unless another run has")
+            .hint("no further step was started; use `rrecover resume` unless another run took over")
             .hint(WITHOUT),
         JournalError::Io { reason, .. } if is_out_of_space(reason) => failure
             .hint("no further step was started; free up space under XDG_STATE_HOME, then run again"),

@@ -81,7 +81,7 @@ impl Run {
         }
         let failure =
             ended(changed, "refused (I-32): the plan needs something that hosts do not have");
-        let hint = "fix that, or take a host that only joins out of the inventory; then run the same command again";
+        let hint = "fix that, or remove the host from the inventory if it is only joining; then run the same command again";
         Err(Failure { causes, ..failure }.hint(hint))
     }
 

@@ -44,7 +44,7 @@ impl Run {
             }
             self.notice("the two values do not match");
         }
-        let problem = format!("`{}` was not entered twice the same", prompt.name);
+        let problem = format!("the two entries for `{}` did not match", prompt.name);
         Err(Problem::at(prompt.location.clone(), problem).into())
     }
 

@@ -30,7 +30,7 @@ use std::sync::Arc;
 
 /// The hint for when the shared state blocks a run.
 pub(super) const WITHOUT: &str =
-    "to go on from this machine alone, run the playbook without `--state` and `RRECOVER_STATE`";
+    "to continue on this machine only, run the playbook without `--state` and `RRECOVER_STATE`";
 
 /// The state of one cluster's runs.
 #[derive(Debug, Clone)]

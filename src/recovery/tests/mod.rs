@@ -120,7 +120,7 @@ async fn a_host_that_can_be_started_is_started_before_anything_is_restored() {
 async fn a_no_in_the_second_round_says_what_stays() {
     let ran = recover(Cluster::new().stopped(2).off(3)).broken(&[3]).says(&[NO]).run().await;
     assert_eq!(ran.code(), 6);
-    assert!(ran.failure().to_string().contains("what was done until here stays"));
+    assert!(ran.failure().to_string().contains("the changes made so far remain in place"));
     assert_eq!(ran.done(), ["start on node2"]);
     assert!(ran.is_unlocked());
 }
@@ -345,7 +345,7 @@ async fn playbooks_of_two_purposes_do_not_share_a_run() {
     let mut case = one_lost();
     case.playbook.push_str("- decide: scale\n");
     let failure = case.load().err().expect("must be refused");
-    assert!(failure.to_string().contains("another purpose"), "{failure}");
+    assert!(failure.to_string().contains("another goal"), "{failure}");
 }
 
 #[tokio::test]

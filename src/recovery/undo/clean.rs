@@ -69,7 +69,7 @@ impl Cleaning {
         items.sort_by(|(one, _), (other, _)| one.run.cmp(&other.run));
         let waiting = items.iter().find(|(item, _)| unfinished.contains(&item.run.as_str()));
         let waiting = waiting.map(|(Item { run, .. }, _)| {
-            refused(format!("run {run} is unfinished, and may need what it keeps"))
+            refused(format!("run {run} is unfinished, and may still need its saved data"))
                 .hint("to finish it: `rrecover resume`")
         });
         Ok(Self { items, unseen, obstacle: locked.or(waiting).or(unhealthy) })

@@ -78,12 +78,12 @@ pub(super) async fn prepare(
     };
     let mut remarks = vec![
         format!(
-            "undo {}: the data from before it comes back, at revision {}, from {}",
+            "undo {}: restores the data from before that run, at revision {}, from {}",
             operation.label(),
             best.file.revision,
             best.origin
         ),
-        "everything written since that run is lost; it is kept, so this undo can be undone"
+        "everything written since that run is lost; a copy is kept, so this undo can be undone"
             .to_owned(),
     ];
     if quorum.present && search.complete < enough && !with.check {

@@ -42,7 +42,7 @@ pub(super) async fn prepare(undo: &Undo<'_>, with: &Preparation<'_>) -> Result<P
         return Err(failure.hint("nothing was changed; restore SSH access, then run again"));
     }
     if hosts.is_empty() {
-        return Err(refused(format!("no host keeps a file of {label} that differs from the one in place"))
+        return Err(refused(format!("no file that {label} saved differs from the current one"))
             .hint("it was undone already, its files were removed by `rrecover runs clean`, or it only restarted services"));
     }
     if !with.session.control_plane().is_empty() {

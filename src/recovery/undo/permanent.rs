@@ -51,7 +51,7 @@ fn permanent(decision: &Decision) -> Vec<Reason> {
     let kube = decision.kube.clone().unwrap_or_default();
     let (reason, nearest) = match decision.action {
         Action::Restore => (
-            "it restored the etcd for events, which expire within an hour",
+            "it restored the etcd for events, and events expire within an hour",
             "a restore of the main etcd is a run of its own: `rrecover runs` lists it",
         ),
         Action::Rebuild => (

@@ -72,7 +72,7 @@ fn the_first_plan_names_the_restore_that_may_follow_and_yes_covers_no_more() {
     let stopped = [Write, Stop(0), Stop(1), Destroy(2), MarkBroken(2)];
     let mut world = after(&stopped, ALL);
     let (ended, shown) = unattended(&mut world, "", Some(During::Fault(2, Wipe(1))));
-    let named = "may follow: if that brings no quorum: restore from node1, which loses writes after revision 3";
+    let named = "may follow: if there is still no quorum: restore from node1, which loses writes after revision 3";
     assert!(shown.contains(named), "{shown}");
     assert_eq!(ended, "0", "{shown}");
 
