@@ -1,4 +1,4 @@
-//! Which member a backup is taken from: the one that can best spare it.
+//! Chooses the member to take a backup from, preferring one that can best afford the load.
 
 use super::quorum::{MAX_LAG, applied};
 use super::status::{Alarm, ClusterStatus, MemberView};
@@ -8,18 +8,18 @@ use std::collections::BTreeSet;
 /// Why there is no member to take a backup from.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum NoBackupSource {
-    /// None answers.
-    #[error("no healthy member of etcd answers")]
+    /// No healthy member responds.
+    #[error("no healthy etcd member answers")]
     Silent,
-    /// Some belong to other clusters than others.
+    /// The responding members belong to this many different clusters.
     #[error("members of {0} different clusters answer")]
     Clusters(usize),
 }
 
-/// The host whose own member is saved, and what that member says of itself.
+/// Returns the host whose member is backed up, and that member's status.
 ///
-/// With a quorum it is a follower that is up to date and has the majority's data, since the leader has the most to do;
-/// without one it is the most advanced member.
+/// With quorum, this is an up-to-date follower that has the majority's data, because the leader is the busiest member.
+/// Without quorum, it is the most advanced member.
 pub fn backup_source(status: &ClusterStatus) -> Result<(&str, &MemberView), NoBackupSource> {
     let members: Vec<(&str, &MemberView)> = status
         .hosts
@@ -48,7 +48,7 @@ pub fn backup_source(status: &ClusterStatus) -> Result<(&str, &MemberView), NoBa
             view.revision,
         )
     };
-    // Of equal ones the first, so that the same cluster always gives the same answer.
+    // Ties go to the first member, so that the choice is deterministic.
     let best = members.iter().enumerate().max_by_key(|(at, (_, view))| (rank(view), Reverse(*at)));
     best.map(|(_, member)| *member).ok_or(NoBackupSource::Silent)
 }

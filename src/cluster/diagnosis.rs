@@ -1,4 +1,4 @@
-//! The verdict on the whole cluster in one sentence, and what to do next.
+//! Summarizes the state of the whole cluster in one sentence, and picks the next step.
 
 mod troubles;
 
@@ -9,7 +9,7 @@ use super::kube_view::judge;
 use super::quorum_options::{QuorumOptions, has_no_data, with_data};
 use super::words::are;
 
-/// Judges what was seen; `ways` are the ways on from it.
+/// Builds the diagnosis from the probed state. `ways` are the recommended remedies, best first.
 pub(super) fn diagnosis(view: &EtcdView<'_>, ways: Vec<Remedy>) -> Diagnosis {
     let options = QuorumOptions::of(view);
     let verdict = verdict(view, &options);
@@ -49,13 +49,13 @@ fn severity(view: &EtcdView<'_>, verdict: Verdict, ways: &[Remedy]) -> Severity 
     }
 }
 
-/// The first way. A command that stands alone is given as it is typed, whatever it loses.
+/// Describes the first remedy. A remedy without a description is shown as its bare command, even if it loses data.
 fn next(view: &EtcdView<'_>, severity: Severity, ways: &[Remedy]) -> String {
     match ways.first() {
         Some(way) if way.what.is_empty() => way.command.clone(),
         Some(way) => way.to_string(),
         None if judge(view.wanted, view.status).is_some_and(|it| it.severity != Severity::Ok) => {
-            "nothing for etcd: see to Kubernetes".to_owned()
+            "nothing for etcd: fix the Kubernetes problems".to_owned()
         }
         None if severity == Severity::Ok && unchecked(view).is_empty() => {
             Diagnosis::ALL_IS_WELL.to_owned()
@@ -112,7 +112,7 @@ fn verdict(view: &EtcdView<'_>, options: &QuorumOptions<'_, '_>) -> Verdict {
     if with_data(view).is_empty() { Verdict::QuorumLostNoData } else { Verdict::QuorumLostSurvivor }
 }
 
-/// Whether etcd is what the inventory asks for: each of its hosts has a healthy member.
+/// Whether etcd matches the inventory: every etcd host has a healthy member.
 fn all_well(view: &EtcdView<'_>) -> bool {
     let well = |node: &EtcdNode<'_>| match &node.member {
         Some(_) => node.healthy(),
@@ -183,7 +183,7 @@ fn sentence(view: &EtcdView<'_>, options: &QuorumOptions<'_, '_>, verdict: Verdi
             names(&options.startable)
         ),
         Verdict::QuorumLostRecoverable => format!(
-            "quorum is lost, but no data is: {}; once that is fixed, quorum is back",
+            "quorum is lost, but no data is lost: {}; fixing that brings quorum back",
             troubles(view, &options.fixable)
         ),
         Verdict::QuorumLostSurvivor => lost(view, options),
@@ -203,7 +203,7 @@ fn sentence(view: &EtcdView<'_>, options: &QuorumOptions<'_, '_>, verdict: Verdi
     }
 }
 
-/// Enough members answer, but quorum is not proven.
+/// Describes a cluster in which enough members answer, but quorum is not confirmed.
 fn unconfirmed(view: &EtcdView<'_>) -> String {
     let mut leaders: Vec<u64> = view.voters().filter_map(|node| node.view?.leader).collect();
     let enough = leaders.len() >= view.quorum.needed;
@@ -217,17 +217,17 @@ fn unconfirmed(view: &EtcdView<'_>) -> String {
     format!("enough members run for quorum, {but}")
 }
 
-/// The host whose only member ends whenever it is started.
+/// Returns the host of a single-member cluster whose etcd crashes on every start.
 fn crashing(view: &EtcdView<'_>) -> Option<String> {
     view.nodes.iter().find(|node| view.crash(node).is_some()).map(EtcdNode::label)
 }
 
-/// No quorum, and nothing that a start or a repair would mend.
+/// Describes a loss of quorum that neither starting nor repairing members would fix.
 fn lost(view: &EtcdView<'_>, options: &QuorumOptions<'_, '_>) -> String {
     if let Some(idle) = super::quorum_options::only_unstarted(view) {
         let (idle, were) = (names(&idle), are(idle.len(), "was", "were"));
         return format!(
-            "quorum is lost, but no data is: it is only that {idle} {were} added and never started"
+            "quorum is lost, but no data is lost: the only cause is that {idle} {were} added and never started"
         );
     }
     let data = names(&with_data(view));
@@ -243,13 +243,13 @@ fn lost(view: &EtcdView<'_>, options: &QuorumOptions<'_, '_>) -> String {
     }
 }
 
-/// Whether the voters that nobody sees are enough for a quorum of their own.
+/// Whether the voters that could not be probed might have a quorum among themselves.
 fn may_have_quorum(view: &EtcdView<'_>) -> bool {
     let unseen = view.voters().filter(|node| !node.reached() && node.view.is_none());
     !view.membership_seen || unseen.count() >= view.quorum.needed
 }
 
-/// Too little was seen.
+/// Describes a cluster of which too little could be probed for a verdict.
 fn unknown(view: &EtcdView<'_>) -> String {
     let unseen: Vec<&EtcdNode<'_>> = view.nodes.iter().filter(|node| !node.reached()).collect();
     let why = troubles(view, &unseen);

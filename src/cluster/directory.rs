@@ -1,17 +1,17 @@
-//! Directories that variables name.
+//! Validates directory paths that come from variables.
 
-/// A variable that cannot be a directory that we read and move things in.
+/// A variable whose value is not a directory that rrecover can safely read and move files in.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("`{variable}` must be an absolute path other than `/`, not `{value}`")]
 pub struct PathError {
     /// The variable.
     pub variable: &'static str,
-    /// What it rendered to.
+    /// The variable's rendered value.
     pub value: String,
 }
 
-/// The directory, without a slash at its end. Refuses what is not an absolute path below `/`, has `..` in it, or
-/// holds a glob or a line break: these directories are moved about later.
+/// Returns the directory without a trailing slash. Rejects `/`, relative paths, and paths with `..`, a glob or a
+/// control character, because these directories are moved later.
 pub(super) fn checked(variable: &'static str, text: &str) -> Result<String, PathError> {
     let path = text.trim_end_matches('/');
     let usable = path.len() > 1

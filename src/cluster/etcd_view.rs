@@ -1,5 +1,4 @@
-//! etcd as all hosts and members together show it: which cluster has the say, who belongs to it, and
-//! which host each member runs on.
+//! Combines the probes of all hosts into one view of etcd: the authoritative cluster, its members, and their hosts.
 
 mod clusters;
 mod configured;
@@ -26,13 +25,13 @@ use super::url::{same_url, share_url};
 use crate::distribution::{Advice, Distribution, Manager, Strategy, Topic};
 use std::collections::BTreeSet;
 
-/// etcd reserves this much for each file of its log, and exits when it cannot.
+/// etcd preallocates this much for each WAL file, and exits if the allocation fails.
 const WAL_FILE_BYTES: u64 = 64 << 20;
 
-/// One member of the cluster that has the say, or one wanted host that is no member.
+/// A member of the authoritative cluster, or an inventory host that is not a member.
 pub(super) struct EtcdNode<'a> {
     pub(super) member: Option<Member>,
-    /// What the member says, in the cluster that has the say.
+    /// The status that the member reports, if it answers as part of the authoritative cluster.
     pub(super) view: Option<&'a MemberView>,
     pub(super) host: Option<&'a str>,
     pub(super) wanted: Option<&'a WantedHost>,
@@ -41,28 +40,28 @@ pub(super) struct EtcdNode<'a> {
     /// Whether it is counted as a healthy voter.
     pub(super) counted: bool,
     pub(super) reasons: Vec<String>,
-    /// The members whose data differs from its own, unless it is known to be the one that is right.
+    /// The members whose data differs from this member's. Empty if this member's data is known to be correct.
     pub(super) differs_from: Vec<String>,
 }
 
-/// All that was seen of etcd, put together.
+/// The combined results of all etcd probes.
 pub(super) struct EtcdView<'a> {
     pub(super) wanted: &'a WantedCluster,
     pub(super) status: &'a ClusterStatus,
     pub(super) distribution: Distribution,
-    /// Every cluster that was seen, the one that has the say first.
+    /// Every etcd cluster that was found, the authoritative one first.
     pub(super) clusters: Vec<Cluster<'a>>,
     /// Whether the membership was read from a real member, not from configuration.
     pub(super) membership_seen: bool,
     pub(super) quorum: Quorum,
     /// The snapshot that is to be restored, unless an earlier run restored it just before.
     pub(super) snapshot: Option<&'a SnapshotFile>,
-    /// Members, then wanted hosts that are none.
+    /// The members, followed by the inventory hosts that are not members.
     pub(super) nodes: Vec<EtcdNode<'a>>,
 }
 
 impl<'a> EtcdView<'a> {
-    /// Puts together what was seen.
+    /// Builds the view from the desired and the probed state.
     pub(super) fn new(wanted: &'a WantedCluster, status: &'a ClusterStatus) -> Self {
         let clusters = clusters(status);
         let answered = clusters.first().filter(|cluster| !cluster.members.is_empty());
@@ -99,9 +98,9 @@ impl<'a> EtcdView<'a> {
         view
     }
 
-    /// Whether a run was cut off while the second member joined what it had restored from the
-    /// snapshot: one member ever started, on a host with old data beside the new, and another is listed.
-    /// As voters these two have no quorum, and the one may hold more than any snapshot by now.
+    /// Whether a run restored the snapshot and was then interrupted while a second member was joining: the restored
+    /// host (old data moved aside) has the only started member, and another is listed. As voters the two have no
+    /// quorum, and the first may by now have newer data than any snapshot.
     fn grows_from_restore(&self) -> bool {
         let mut started =
             self.members().filter(|node| node.member.as_ref().is_some_and(Member::started));
@@ -117,27 +116,27 @@ impl<'a> EtcdView<'a> {
             && seed.etcd().is_some_and(replaced)
     }
 
-    /// The cluster that has the say.
+    /// Returns the authoritative cluster: the one that is treated as the real cluster if several were found.
     pub(super) fn authority(&self) -> Option<&Cluster<'a>> {
         self.clusters.first()
     }
 
-    /// Whether etcd is kubeadm's own: each member comes and goes with its control plane.
+    /// Whether etcd is kubeadm's stacked etcd, whose members are added and removed with their control planes.
     pub(super) fn stacked(&self) -> bool {
         is_stacked(self.status)
     }
 
-    /// How the cluster's distribution is changed.
+    /// Returns the recovery strategy of the cluster's distribution.
     pub(super) fn strategy(&self) -> &'static Strategy {
         self.distribution.strategy()
     }
 
-    /// The distribution's own advice.
+    /// Returns the distribution's advice on a topic, if it has any.
     pub(super) fn advice(&self, topic: Topic<'_>) -> Option<Advice> {
         (self.strategy().advice)(topic)
     }
 
-    /// Whether servers run etcd themselves, and add its members.
+    /// Whether etcd is embedded in the distribution's servers (as in k3s), which also add its members.
     pub(super) fn embedded(&self) -> bool {
         self.strategy().manager == Manager::Servers
     }
@@ -147,13 +146,13 @@ impl<'a> EtcdView<'a> {
         self.strategy().manager == Manager::Operator
     }
 
-    /// The last log line of a member that ends whenever it is started. One that is alone waits for nobody.
+    /// Returns the last log line of a crashing member. Only for a sole voter, which cannot be waiting for peers.
     pub(super) fn crash(&self, node: &EtcdNode<'a>) -> Option<&'a str> {
         node.etcd().filter(|_| self.quorum.voters == 1)?.crash.as_deref()
     }
 
-    /// What the log on a host says of its member. Members of two clusters both log a mismatch, and a removal may be that of
-    /// earlier data. Without quorum, neither counts against data that belongs to the cluster.
+    /// Returns the error signs in a host's etcd log. Without quorum, ID mismatches and removals are ignored if the data
+    /// belongs to the cluster: both sides log a mismatch, and a removal may refer to earlier data.
     pub(super) fn log_signs(&self, node: &EtcdNode<'_>) -> Vec<LogSign> {
         let Some((host, etcd)) = node.host.zip(node.etcd()) else { return Vec::new() };
         let is_outdated = |sign: &LogSign| {
@@ -169,7 +168,7 @@ impl<'a> EtcdView<'a> {
         if self.stacked() { "broken_kube_control_plane" } else { "broken_etcd" }
     }
 
-    /// Its id in hexadecimal.
+    /// Returns the cluster ID in hexadecimal.
     pub(super) fn cluster_id(&self) -> Option<String> {
         let told = || peer_list(self.status).map(|list| list.cluster_id);
         self.authority().map(|cluster| cluster.id).or_else(told).map(|id| format!("{id:x}"))
@@ -181,40 +180,38 @@ impl<'a> EtcdView<'a> {
         self.status.hosts.iter().filter(|(_, host)| runs(host)).map(|(name, _)| name).collect()
     }
 
-    /// The hosts whose members lead a quorum, if there are several in one cluster: one was started with `force-new-cluster`
-    /// and is cut off from the others. The highest revision comes first.
+    /// Returns the leaders' hosts, highest revision first, if several leaders share one cluster ID. That happens when a
+    /// member was started with `force-new-cluster` and is partitioned from the others.
     pub(super) fn rival_leaders(&self) -> Vec<&'a str> {
         let leads =
             |one: &Replica<'_>| one.serving().is_some_and(|own| own.leader == Some(own.member_id));
         let mut leaders: Vec<Replica<'a>> = Replica::all(self.status).filter(leads).collect();
         leaders.sort_by_key(|one| std::cmp::Reverse(one.revision()));
-        // Members are asked one after the other, so an election can show two leaders of the same members.
+        // Members are queried in turn, so an election can also show two leaders, but with the same member list.
         let differ = leaders.windows(2).any(|two| two[0].members(false) != two[1].members(false));
         leaders.iter().filter(|_| differ).map(|one| one.host).collect()
     }
 
-    /// Whether two clusters have quorum side by side.
+    /// Whether two clusters have quorum at the same time.
     pub(super) fn split_brain(&self) -> bool {
         self.clusters.iter().filter(|cluster| cluster.count.quorum.present).count() > 1
     }
 
-    /// The members.
     pub(super) fn members(&self) -> impl Iterator<Item = &EtcdNode<'a>> {
         self.nodes.iter().filter(|node| node.member.is_some())
     }
 
-    /// The voting members.
     pub(super) fn voters(&self) -> impl Iterator<Item = &EtcdNode<'a>> {
         self.nodes.iter().filter(|node| node.voter())
     }
 
-    /// Undeclared voters that run next to a quorum and do not see it.
+    /// Returns the running voters that have no leader and are not marked broken; with quorum, these are partitioned.
     pub(super) fn cut_off(&self) -> impl Iterator<Item = &EtcdNode<'a>> {
         self.voters()
             .filter(|node| node.verdict == MemberVerdict::NoQuorumSurvivor && !node.declared())
     }
 
-    /// Members that answer, and will stop because their disk has no space for the next file of their log.
+    /// Returns the running members that will stop because their disk has no space for the next WAL file.
     pub(super) fn full_disks(&self) -> Vec<&EtcdNode<'a>> {
         let full =
             |etcd: &EtcdHost| etcd.data.free_bytes < WAL_FILE_BYTES && etcd.data.size_bytes > 0;
@@ -227,7 +224,7 @@ impl<'a> EtcdView<'a> {
         views.flat_map(|view| view.alarms.iter().copied()).collect()
     }
 
-    /// Alarms of members that are gone, in words. They outlive them, and etcd takes no writes.
+    /// Describes the alarms of removed members. Such alarms stay raised, and make etcd reject writes.
     pub(super) fn stale_alarms(&self) -> Option<String> {
         let listed = |id: u64| self.members().flat_map(|node| &node.member).any(|one| one.id == id);
         let stale = self.alarms().into_iter().filter(|(id, _)| !listed(*id));
@@ -243,13 +240,13 @@ impl<'a> EtcdView<'a> {
         self.clusters.iter().flat_map(|one| one.views.values()).map(|view| view.revision).max()
     }
 
-    /// The oldest server version among the members that answer: what the cluster can do.
+    /// Returns the oldest etcd version among the responding members, which limits the features of the cluster.
     pub(super) fn version(&self) -> Option<super::version::Version> {
         let views = self.authority()?.views.values();
         views.filter_map(|view| super::version::Version::parse(&view.version)).min()
     }
 
-    /// Whether a host's clock is off by more than two seconds from the middle of all.
+    /// Whether a host's clock differs from the median of all hosts by more than two seconds.
     pub(super) fn clock_is_off(&self, host: &HostStatus) -> bool {
         let mut offsets: Vec<i64> =
             self.status.hosts.values().filter_map(|host| host.clock_offset_ms).collect();
@@ -302,8 +299,8 @@ impl<'a> EtcdView<'a> {
         node
     }
 
-    /// The host of a member: by what runs there, then by its peer URL, and by its name only where
-    /// no address is known. A default name is a place in a list and may be another host's.
+    /// Finds a member's host: by the ID of the running member, then by peer URL, and by name only if no address is
+    /// known. Default names derive from the inventory order, so a name may belong to another host.
     fn host_of(&self, member: &Member) -> Option<&'a str> {
         let id = self.authority().map(|cluster| cluster.id);
         let runs = |host: &HostStatus| {
@@ -315,7 +312,7 @@ impl<'a> EtcdView<'a> {
         let by = |test: &dyn Fn(&HostStatus) -> bool| {
             self.status.hosts.iter().find(|(_, host)| test(host)).map(|(name, _)| name.as_str())
         };
-        // Where a move was cut off, its settings have another address than the list.
+        // After an interrupted address change, the configured address differs from the one in the member list.
         let called = |host: &HostStatus| {
             self.wanted.goal == Goal::Move
                 && host.config().is_some_and(|config| config.name == member.name)
@@ -341,24 +338,24 @@ impl<'a> EtcdView<'a> {
 }
 
 impl HostStatus {
-    /// What its own member says.
+    /// Returns the status that the host's own member reports.
     pub(super) fn own(&self) -> Option<&MemberView> {
         self.etcd.as_ref().and_then(|etcd| etcd.own_view.as_ref().ok())
     }
 
-    /// Its etcd configuration.
+    /// Returns the host's etcd configuration.
     pub(super) fn config(&self) -> Option<&super::status::EtcdConfig> {
         self.etcd.as_ref().and_then(|etcd| etcd.config.as_ref())
     }
 }
 
 impl EtcdHost {
-    /// Whether member data is in its place.
+    /// Whether the data directory contains member data.
     pub(crate) fn has_data(&self) -> bool {
         matches!(self.data.content, DataContent::Present { .. })
     }
 
-    /// The revision of the data in its place, read from its file.
+    /// Returns the revision of the data directory, as read from the database file.
     pub(super) fn data_revision(&self) -> Option<i64> {
         match self.data.content {
             DataContent::Present { revision, .. } => revision,
@@ -366,7 +363,7 @@ impl EtcdHost {
         }
     }
 
-    /// Whether a leftover of this kind is there.
+    /// Whether an earlier run left a directory of this kind on the host.
     pub(super) fn has_left(&self, kind: LeftoverKind) -> bool {
         self.leftovers.iter().any(|leftover| leftover.kind == kind)
     }
@@ -377,7 +374,7 @@ impl EtcdHost {
         made_from == Some(&snapshot.sha256)
     }
 
-    /// Whether there is anything of etcd that could run or be mistaken for a member.
+    /// Whether the host has an etcd service or data that could run or be mistaken for a member.
     pub(super) fn has_traces(&self) -> bool {
         let runs = matches!(self.unit, Unit::Active | Unit::Activating | Unit::Failed);
         let data = !matches!(self.data.content, DataContent::Missing | DataContent::Empty);
@@ -386,7 +383,7 @@ impl EtcdHost {
 }
 
 impl<'a> EtcdNode<'a> {
-    /// Its host's name, else the member's, else its URL or id: what people know it by.
+    /// Returns the display name: the host name, or else the member's name, peer URL or ID.
     pub(super) fn label(&self) -> String {
         if let Some(host) = self.host {
             return host.to_owned();
@@ -398,7 +395,7 @@ impl<'a> EtcdNode<'a> {
         }
     }
 
-    /// The revision that its member answers with, or that its data has.
+    /// Returns the revision that the member reports or, if it does not answer, the revision of its data on disk.
     pub(super) fn revision(&self) -> Option<i64> {
         let stopped = || self.etcd().and_then(EtcdHost::data_revision);
         self.view.map(|view| view.revision).or_else(stopped)
@@ -408,7 +405,7 @@ impl<'a> EtcdNode<'a> {
         self.member.as_ref().is_some_and(|member| !member.learner)
     }
 
-    /// Whether its certificates keep it out, or the others' keep them out for it.
+    /// Whether a certificate problem, on either side, prevents the member from connecting to its peers.
     pub(super) fn is_refused(&self) -> bool {
         matches!(self.verdict, MemberVerdict::CertExpired | MemberVerdict::CertMismatch)
     }
@@ -437,35 +434,35 @@ impl<'a> EtcdNode<'a> {
         self.status.is_some_and(|status| !status.unanswered.is_empty())
     }
 
-    /// What would let us look at its host.
+    /// Returns advice on how to regain access to the host.
     pub(super) fn access(&self) -> String {
         let known = self.status.and_then(|status| status.remedy.clone());
         known.unwrap_or_else(|| format!("fix the access to {}, then try again", self.label()))
     }
 
-    /// What was found of etcd on its host.
+    /// Returns the etcd probe result of the host, if the host was reached.
     pub(super) fn etcd(&self) -> Option<&'a EtcdHost> {
         self.status.filter(|_| self.reached()).and_then(|status| status.etcd.as_ref())
     }
 
-    /// Whether its host was looked at, and etcd is run there in this way.
+    /// Whether the host was probed and runs etcd with this kind of deployment.
     pub(super) fn is_run(&self, by: Deployment) -> bool {
         self.etcd().is_some_and(|etcd| etcd.deployment == Some(by))
     }
 
-    /// Whether it works and may be relied on.
+    /// Whether the member is healthy, even if its host is not reachable over SSH.
     pub(super) fn healthy(&self) -> bool {
         matches!(self.verdict, MemberVerdict::Healthy | MemberVerdict::ServingWithoutSsh)
     }
 }
 
-/// Whether any host shows kubeadm's own etcd.
+/// Whether any host runs kubeadm's stacked etcd.
 pub(super) fn is_stacked(status: &ClusterStatus) -> bool {
     let etcd = status.hosts.values().filter_map(|host| host.etcd.as_ref());
     etcd.filter_map(|etcd| etcd.deployment).any(|one| one == Deployment::Kubeadm)
 }
 
-/// The longest member list that a member tells its peers, for when none answers clients.
+/// Returns the longest member list served on a peer port. Used when no member answers on its client port.
 fn peer_list(status: &ClusterStatus) -> Option<&PeerList> {
     let stragglers = stragglers(status);
     let hosts =

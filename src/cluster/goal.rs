@@ -1,4 +1,4 @@
-//! What a run is for: each playbook that rests on a decision names one.
+//! Defines the goals of a run. Each playbook that relies on a decision names one.
 
 use crate::error::{Problem, did_you_mean, near_matches};
 use serde::{Deserialize, Serialize};
@@ -29,83 +29,82 @@ pub const NAMES: [&str; 21] = [
     "tidy-after-restore",
 ];
 
-/// What to say of a name that is none of these.
+/// Returns the error for a name that is not in [`NAMES`].
 pub fn unknown(name: &str) -> Problem {
     Problem::new(format!("there is no decision `{name}`"))
-        .hint(format!("there are {}", NAMES.join(", ")))
+        .hint(format!("the decisions are {}", NAMES.join(", ")))
 }
 
-/// What a run is for.
+/// The state that a run is meant to reach.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Goal {
-    /// What the inventory wants is there and healthy.
+    /// Everything in the inventory exists and is healthy.
     #[default]
     Recover,
-    /// The same when every control plane is gone, from a backup.
+    /// Like `Recover`, but from a backup, after every control plane was lost.
     Bootstrap,
-    /// The cluster is what a snapshot says, although it has a quorum.
+    /// The cluster is rolled back to a snapshot, although it has quorum.
     RollBack,
-    /// These nodes are in the cluster no more.
+    /// These nodes are removed from the cluster.
     Remove(Removal),
     /// The hosts of `kube_node` are nodes of the cluster.
     Scale,
-    /// The hosts of `kube_control_plane` are control planes, beside those that are well.
+    /// The hosts of `kube_control_plane` are added as control planes, alongside the healthy ones.
     AddControlPlane,
-    /// The hosts of `etcd` are members, beside those that are well.
+    /// The hosts of `etcd` are added as members, alongside the healthy ones.
     GrowEtcd,
-    /// One of the two before, and then these are in the cluster no more.
+    /// Like `AddControlPlane` or `GrowEtcd`, after which these hosts are removed.
     Replace(Removal),
-    /// etcd's members look for each other where the inventory has them.
+    /// The peer URLs of etcd's members match the inventory.
     RepairPeerUrls,
-    /// Every host is known by the addresses that the inventory has.
+    /// Every host uses the addresses that the inventory gives it.
     Move,
-    /// Whatever depends on etcd's members and on the API servers has their addresses.
+    /// All clients of etcd and of the API servers are configured with their current addresses.
     Follow,
-    /// This control plane is what Kubespray takes the first of its group for.
+    /// This host takes over the role that Kubespray gives to the first control plane.
     Promote(String),
-    /// Every API proxy sends to the API servers that are there.
+    /// Every API proxy forwards to the current API servers.
     RestartProxies,
-    /// No certificate has expired, or expires within so many days.
+    /// No certificate has expired or expires within `days` days.
     Renew {
-        /// `renew_before`.
+        /// The renewal window in days, from `renew_before`.
         days: u32,
     },
-    /// A new authority (CA) of Kubernetes has signed all certificates, beside the old one.
+    /// A new Kubernetes CA has signed all certificates, and the old CA is still trusted.
     ReplaceAuthority,
-    /// Nobody trusts the old one any more.
+    /// The old Kubernetes CA is no longer trusted.
     RetireAuthority,
-    /// Nodes of the inventory have the certificates that they ask for.
+    /// The pending certificate signing requests of the inventory's nodes are approved.
     Approve,
-    /// Nothing runs that a restored snapshot does not have.
+    /// Nothing is left running that the restored snapshot does not contain.
     Tidy,
-    /// Nothing stands in the way of an upgrade.
+    /// Nothing blocks an upgrade.
     CheckUpgrade,
 }
 
 impl Goal {
-    /// Whether the host is one that others take the place of: it does not join again, although the
-    /// inventory still has it.
+    /// Whether the host is being replaced, and so must not rejoin although it is still in the inventory.
     pub fn leaves(&self, host: &str) -> bool {
         matches!(self, Self::Replace(removal) if removal.hosts.iter().any(|one| one == host))
     }
 }
 
-/// What is to be removed.
+/// The hosts to remove, and how to remove them.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Removal {
     /// The hosts, by their inventory names.
     pub hosts: Vec<String>,
-    /// `reset_nodes`: whether what answers is made a host without Kubernetes and etcd.
+    /// `reset_nodes`: whether Kubernetes and etcd are also wiped from the hosts that are reachable.
     pub reset: bool,
-    /// Whether only their members of etcd go, and the hosts stay nodes.
+    /// Whether only their etcd members are removed, while the hosts remain nodes.
     #[serde(default)]
     pub only_etcd: bool,
 }
 
 impl Removal {
-    /// Reads `node`, a list or one text with commas. Each has to be a host that `known` names, by its
-    /// inventory name or by its node's: then nothing that was mistyped is ever looked for.
+    /// Resolves the names given in the variable `node`. Each must be an inventory name or a node name in `known`, so
+    /// that a mistyped name is never acted on.
     pub fn read(
         names: &[String],
         reset: bool,

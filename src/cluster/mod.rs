@@ -1,4 +1,4 @@
-//! What a cluster is, what was seen of it, and what is to be done about it.
+//! Models a cluster's desired and probed state, and decides how to recover it.
 //!
 //! Everything here is pure: `crate::probe` reads the hosts and fills the status.
 //! `docs/reference/rules.md` explains the safety rules.

@@ -1,4 +1,4 @@
-//! Where etcd is on a host, whichever way it is run.
+//! Resolves etcd's paths on a host, for every kind of deployment.
 
 pub use super::directory::PathError;
 use super::directory::checked;
@@ -11,23 +11,23 @@ use serde_json::Value;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Deployment {
-    /// By systemd, with an environment file; the unit may start a container of Docker.
+    /// By systemd, with an environment file; the unit may start a Docker container.
     Host,
     /// By kubeadm, as a static pod on a control plane: "stacked".
     Kubeadm,
-    /// In a container of Docker that no unit starts, as RKE 1 does.
+    /// In a Docker container without a systemd unit, as in RKE 1.
     Container,
-    /// By the server of k3s or RKE2, with a configuration file that it writes at each start.
+    /// By the k3s or RKE2 server, which writes etcd's configuration file at each start.
     Embedded,
-    /// By the server of MicroShift or k0s, which tells it its settings at each start.
+    /// By the MicroShift or k0s server, which passes etcd its configuration at each start.
     Server,
-    /// By another installer, in a way that is not known: it is looked at through its process.
+    /// By an unknown distribution. The configuration is read from the running process.
     Process,
 }
 
 impl Deployment {
-    /// The deployment of that name in `etcd_deployment_type`: Kubespray's, RKE's `container`, `embedded` of k3s and
-    /// RKE2, and MicroShift's `server`.
+    /// Parses a value of `etcd_deployment_type`: Kubespray's values, `container` (RKE), `embedded` (k3s and RKE2) or
+    /// `server` (MicroShift).
     pub fn named(name: &str) -> Option<Self> {
         match name {
             "host" | "docker" => Some(Self::Host),
@@ -39,7 +39,7 @@ impl Deployment {
         }
     }
 
-    /// Its name there.
+    /// Returns the name used in `etcd_deployment_type`.
     pub fn name(self) -> &'static str {
         match self {
             Self::Host => "host",
@@ -52,7 +52,7 @@ impl Deployment {
     }
 }
 
-/// Where etcd's parts are on one host.
+/// The paths of etcd's files on one host.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct EtcdPaths {
     /// The data directory, `etcd_data_dir`.
@@ -61,7 +61,7 @@ pub struct EtcdPaths {
     pub env_file: String,
     /// The certificates, `etcd_cert_dir`.
     pub cert_dir: String,
-    /// Where the programs are looked for before `PATH`, `bin_dir`.
+    /// `bin_dir`: the directory that is searched for binaries before `PATH`.
     pub bin_dir: String,
     /// The systemd unit.
     pub unit: String,
@@ -69,7 +69,7 @@ pub struct EtcdPaths {
     pub manifest: String,
     /// kubeadm's certificates, `etcd` in `kube_cert_dir`.
     pub pod_cert_dir: String,
-    /// `etcd_deployment_type`; `None` is as it is found on the host.
+    /// `etcd_deployment_type`; `None` means that it is detected on the host.
     pub deployment: Option<Deployment>,
 }
 
@@ -85,7 +85,7 @@ impl Default for EtcdPaths {
 }
 
 impl EtcdPaths {
-    /// Kubespray names the files of an etcd after its unit.
+    /// Returns Kubespray's default paths, which derive from the unit's name.
     fn of_unit(unit: &str) -> Self {
         let kube = KubePaths::default();
         Self {
@@ -100,7 +100,7 @@ impl EtcdPaths {
         }
     }
 
-    /// The variables that [`EtcdPaths::from_variables`] reads, beside those of [`KubePaths`].
+    /// The variables that [`EtcdPaths::from_variables`] reads, in addition to those of [`KubePaths`].
     pub const VARIABLES: [&str; 6] = [
         "etcd_unit",
         "etcd_env_file",
@@ -110,11 +110,11 @@ impl EtcdPaths {
         "etcd_deployment_type",
     ];
 
-    /// The paths that the rendered variables of a host name, Kubespray's defaults for the rest.
-    /// `variable` gives the rendered value of a variable, `None` when it is not defined.
+    /// Reads the paths from a host's variables, with Kubespray's defaults for the rest. `variable` returns the rendered
+    /// value of a variable, or `None` if it is undefined.
     ///
     /// # Errors
-    /// For what cannot be a directory that we read and move things in.
+    /// Fails for a value that is not a directory in which files can safely be read and moved.
     pub fn from_variables(
         variable: impl Fn(&str) -> Option<Value>,
         kube: &KubePaths,
@@ -140,7 +140,7 @@ impl EtcdPaths {
         })
     }
 
-    /// Whether the kubelet may run an etcd that has the files of a unit, as on masters of OpenShift 3.10.
+    /// Whether etcd may run as a static pod although it is configured like a unit, as on OpenShift 3.10 masters.
     pub fn may_be_a_pod(&self) -> bool {
         Distribution::all(|one| one.pod_dirs).any(|directory| self.manifest.starts_with(directory))
     }

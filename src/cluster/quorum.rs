@@ -1,4 +1,4 @@
-//! Quorum, counted over the member list and never over the inventory.
+//! Computes quorum, always from etcd's member list and never from the inventory.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -8,41 +8,40 @@ use super::status::{Alarm, ClusterStatus, EtcdHost, Member, MemberView};
 /// How many applied log entries a healthy voter may be behind the most advanced one.
 pub const MAX_LAG: u64 = 1000;
 
-/// Three of Kubespray's election timeouts, in seconds: by then there is a leader or there will be
-/// none.
+/// How long to wait for a leader, in seconds: three of Kubespray's election timeouts.
 pub const ELECTION_SECONDS: u64 = 15;
 
-/// How long a leader may take to prove quorum, in seconds. A dead leader is forgotten after one
-/// election timeout, so one that is still followed lives: its hosts are only slow.
+/// How long a leader may take to confirm quorum, in seconds. Members drop a dead leader after one election timeout, so
+/// a leader that is still followed is alive and its hosts are merely slow.
 const PROOF_SECONDS: u64 = 60;
 
-/// How many of `voters` a quorum needs: ⌊voters/2⌋+1.
+/// Returns the quorum size for this many voters: ⌊voters/2⌋+1.
 pub fn needed(voters: usize) -> usize {
     voters / 2 + 1
 }
 
-/// Whether a member may be removed from `voters`, when `healthy` of the others are healthy: these
-/// have to be a quorum of what is left. The last voter stays.
+/// Whether one of `voters` can be removed: the `healthy` others must form a quorum of the remaining voters. The last
+/// voter can never be removed.
 pub fn keeps_quorum(voters: usize, healthy: usize) -> bool {
     voters > 1 && healthy >= needed(voters - 1)
 }
 
-/// The voters of one cluster, counted.
+/// The result of counting one cluster's voters.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Count {
-    /// The numbers.
+    /// The voter counts, and whether there is quorum.
     pub quorum: Quorum,
     /// The ids of the healthy voters.
     pub healthy: Vec<u64>,
     /// The leader that all healthy voters agree on.
     pub leader: Option<u64>,
-    /// Whether enough voters follow one leader. Without a linearizable read that is no proof of
-    /// quorum, but reason enough not to take it for lost.
+    /// Whether enough voters follow a leader. Without a linearizable read this does not confirm quorum, but it is
+    /// enough not to treat quorum as lost.
     pub led: bool,
 }
 
-/// Counts the voters of `members`, seen through `views` by member id. `read` says whether a
-/// linearizable read through any of them succeeded.
+/// Counts the healthy voters among `members`, given their statuses in `views` by member ID. `read` is whether a
+/// linearizable read through any member succeeded.
 pub fn count(members: &[Member], views: &BTreeMap<u64, &MemberView>, read: bool) -> Count {
     let voters: Vec<&Member> = members.iter().filter(|member| !member.learner).collect();
     let newest = views.values().map(|view| applied(view)).max().unwrap_or(0);
@@ -68,10 +67,10 @@ pub fn count(members: &[Member], views: &BTreeMap<u64, &MemberView>, read: bool)
     }
 }
 
-/// For how many seconds, from the first look on, what is seen may still change; 0 when it is settled. It
-/// is not when a member was just started, and answers when it has a leader; nor when one has still to hear
-/// of the leader; nor when nobody proves quorum, and yet a member follows a leader, or enough of them answer
-/// to elect one. Judging before would take a living cluster for a lost one, or a lost one for living.
+/// Returns for how many seconds after the first probe the state may still change; 0 if it is stable. It is unstable if
+/// a member has just started, if a member has not yet learned of the leader, or if quorum is unconfirmed although a
+/// member follows a leader or enough members answer to elect one. An earlier diagnosis could mistake a live cluster for
+/// a lost one, or the reverse.
 pub fn unsettled_for(status: &ClusterStatus) -> u64 {
     let etcd = || status.hosts.values().filter_map(|host| host.etcd.as_ref());
     let starts = |etcd: &EtcdHost| {
@@ -83,7 +82,7 @@ pub fn unsettled_for(status: &ClusterStatus) -> u64 {
         .filter_map(|view| view.as_ref().ok())
         .collect();
     if views.iter().any(|view| view.linearizable_read) {
-        // A read waits for the leader that others were asked for just before there was one, or another one.
+        // A read blocks until there is a leader, so statuses taken just before may show no leader or an old one.
         let led = enough(&views, |view| view.leader.is_some()) && !disagree(&views);
         return if led && !yet_to_follow(&views) { starting } else { ELECTION_SECONDS };
     }
@@ -93,7 +92,7 @@ pub fn unsettled_for(status: &ClusterStatus) -> u64 {
     if enough(&views, |_| true) { ELECTION_SECONDS } else { starting }
 }
 
-/// Whether a member has no leader beside a quorum that lists it. Right after an election that is no split network.
+/// Whether a member of a cluster with quorum has no leader. Right after an election, this is not a partition.
 fn yet_to_follow(views: &[&MemberView]) -> bool {
     let listed = |view: &MemberView| {
         let proved = |other: &&&MemberView| other.linearizable_read;
@@ -104,7 +103,7 @@ fn yet_to_follow(views: &[&MemberView]) -> bool {
     views.iter().any(|view| view.leader.is_none() && listed(view))
 }
 
-/// Whether members of one cluster follow two leaders: they were asked before and after an election.
+/// Whether members of one cluster name different leaders, because an election happened between the queries.
 fn disagree(views: &[&MemberView]) -> bool {
     let mut leaders = BTreeMap::new();
     views.iter().filter(|view| view.leader.is_some()).any(|view| {
@@ -113,7 +112,7 @@ fn disagree(views: &[&MemberView]) -> bool {
     })
 }
 
-/// Whether those of `views` that count are enough voters for a quorum, by any of the member lists.
+/// Whether the members in `views` that satisfy `counts` form a quorum under any reported member list.
 fn enough(views: &[&MemberView], counts: impl Fn(&MemberView) -> bool) -> bool {
     let there: BTreeSet<u64> =
         views.iter().filter(|view| counts(view)).map(|view| view.member_id).collect();
@@ -130,12 +129,12 @@ pub fn has_alarm(views: &BTreeMap<u64, &MemberView>, id: u64, alarm: Alarm) -> b
     views.values().any(|view| view.alarms.contains(&(id, alarm)))
 }
 
-/// The log entries that a member has applied. Versions before 3.4 only report the last index.
+/// Returns a member's applied raft index. Versions before 3.4 report only the last index.
 pub fn applied(view: &MemberView) -> u64 {
     if view.raft_applied_index == 0 { view.raft_index } else { view.raft_applied_index }
 }
 
-/// The one leader that all name, in the same term.
+/// Returns the leader, if all these members report the same leader and term.
 fn agreed_leader(healthy: &[&MemberView]) -> Option<u64> {
     let first = healthy.first()?;
     let same =

@@ -1,4 +1,4 @@
-//! What could bring quorum back without a restore, and what is left to restore from.
+//! Works out how quorum could return without a restore, and which members have data to restore from.
 
 use super::decision::MemberVerdict;
 use super::etcd_view::{EtcdNode, EtcdView};
@@ -8,25 +8,24 @@ use super::status::{EtcdHost, LeftoverKind, LogSign, Member, Unit};
 use super::url::same_urls;
 use super::words::listed;
 
-/// Until then a silent member may still be starting: a second voter needs an election or two more
-/// than a look waits for. As long as the recovery playbook waits for a quorum after a start.
+/// A member younger than this that does not answer may still be starting: a second voter can need an election or two
+/// more than a probe waits. Equal to the recovery playbook's wait for quorum after a start.
 const START_SECONDS: u64 = 60;
 
-/// What etcd needs on its disk to start: it lays out a log of 64 MB, twice.
+/// The free space that etcd needs to start: it preallocates two WAL files of 64 MB.
 const START_BYTES: u64 = 128 << 20;
 
-/// The ways back to quorum, seen from a cluster without it.
+/// The options for regaining quorum in a cluster that has lost it.
 pub(super) struct QuorumOptions<'p, 'a> {
-    /// Voters that answer, with a leader or without.
+    /// The number of voters that answer, with or without a leader.
     pub(super) answering: usize,
-    /// Voters that run with their data, and are silent only because there is no quorum.
+    /// The number of voters that run with their data, and fail to answer only because there is no quorum.
     pub(super) waiting: usize,
     /// Stopped members that can be started, declared broken or not.
     pub(super) startable: Vec<&'p EtcdNode<'a>>,
-    /// Voters with intact data that something else than a start keeps out, and that nobody
-    /// declared broken.
+    /// Voters with intact data that are not marked broken, and need a repair rather than just a start.
     pub(super) fixable: Vec<&'p EtcdNode<'a>>,
-    /// Hosts and members that could not be looked at, fenced and declared ones too.
+    /// Hosts and members that could not be probed, including those that are fenced or marked broken.
     pub(super) unseen: Vec<&'p EtcdNode<'a>>,
 }
 
@@ -39,8 +38,7 @@ impl<'p, 'a> QuorumOptions<'p, 'a> {
             .filter(|node| node.voter() && !node.declared() && !can_start(view, node))
             .filter(|node| can_be_fixed(node))
             .collect();
-        // A host that the member list does not name cannot hold a vote; without a list read from
-        // a member any host may.
+        // A host outside the member list cannot vote. If no member returned the list, any host might be a voter.
         let unseen = view
             .nodes
             .iter()
@@ -53,26 +51,25 @@ impl<'p, 'a> QuorumOptions<'p, 'a> {
         Self { answering, waiting, startable, fixable, unseen }
     }
 
-    /// How many voters come together when so many are started.
+    /// Returns how many voters would be running after `started` more are started.
     pub(super) fn voters_with(&self, started: usize) -> usize {
         self.answering + self.waiting + started
     }
 
-    /// Whether starting what is stopped brings enough voters together.
+    /// Whether starting the stopped members would restore quorum.
     pub(super) fn start_suffices(&self, view: &EtcdView<'_>) -> bool {
         let voters = self.startable.iter().filter(|node| node.voter()).count();
         voters > 0 && self.voters_with(voters) >= view.quorum.needed
     }
 
-    /// Whether fixing what keeps voters out brings enough together.
+    /// Whether repairing the fixable voters, and starting the stopped ones, would restore quorum.
     pub(super) fn fixing_suffices(&self, view: &EtcdView<'_>) -> bool {
         let voters = self.startable.iter().filter(|node| node.voter()).count();
         !self.fixable.is_empty()
             && self.answering + voters + self.fixable.len() >= view.quorum.needed
     }
 
-    /// The unreachable hosts that bring quorum back when they come back online; rather such that
-    /// nobody has given up.
+    /// Returns the unreachable hosts whose return would restore quorum, preferring those not marked broken or fenced.
     pub(super) fn comeback(&self, view: &EtcdView<'_>) -> Option<Comeback> {
         let label = |node: &&EtcdNode<'_>| node.label();
         let startable: Vec<String> = self.startable.iter().map(label).collect();
@@ -104,25 +101,25 @@ impl<'p, 'a> QuorumOptions<'p, 'a> {
         })
     }
 
-    /// The unseen that nobody declared broken or certified as off: they may still have data.
+    /// Returns the unprobed hosts that are neither marked broken nor fenced, and so may still have data.
     pub(super) fn unknown(&self, view: &EtcdView<'_>) -> Vec<&'p EtcdNode<'a>> {
         self.unseen.iter().copied().filter(|node| !node.declared() && !fenced(view, node)).collect()
     }
 }
 
-/// Unreachable hosts, of which some are enough for a quorum.
+/// Unreachable hosts that would restore quorum if enough of them came back.
 pub(super) struct Comeback {
     silent: Vec<String>,
-    /// How many of them it takes.
+    /// How many of the `silent` hosts must come back.
     missing: usize,
-    /// The voters that are there already.
+    /// The voters that are already available.
     here: Vec<String>,
-    /// Whether another member has removed one of those, and may have writes of its own.
+    /// Whether an available voter was removed by another member, which may have accepted writes of its own.
     divided: bool,
 }
 
 impl Comeback {
-    /// `node1`, `node1 or node2`, `2 of node1, node2 and node3`.
+    /// Names the hosts that must come back: `node1`, `node1 or node2`, `2 of node1, node2 and node3`.
     pub(super) fn who(&self) -> String {
         match self.missing {
             all if all == self.silent.len() => listed(&self.silent, "and"),
@@ -131,12 +128,12 @@ impl Comeback {
         }
     }
 
-    /// Whether it takes only one.
+    /// Whether one returning host is enough.
     pub(super) fn is_one(&self) -> bool {
         self.missing == 1
     }
 
-    /// What to do, and what comes of it.
+    /// Returns the advice to bring the hosts back, with the expected result.
     pub(super) fn advice(&self) -> String {
         let with = match self.here.as_slice() {
             // Only the unreachable hosts have the current member list.
@@ -149,8 +146,7 @@ impl Comeback {
     }
 }
 
-/// The members that were added and never started, when they alone keep the others from having quorum. They
-/// never had anything to lose.
+/// Returns the members that were added but never started, if they alone prevent quorum. They have no data to lose.
 pub(super) fn only_unstarted<'p, 'a>(view: &'p EtcdView<'a>) -> Option<Vec<&'p EtcdNode<'a>>> {
     let has_started = |node: &&EtcdNode<'_>| node.member.as_ref().is_some_and(Member::started);
     let (started, idle): (Vec<&EtcdNode<'a>>, Vec<&EtcdNode<'a>>) =
@@ -160,12 +156,12 @@ pub(super) fn only_unstarted<'p, 'a>(view: &'p EtcdView<'a>) -> Option<Vec<&'p E
     (view.membership_seen && !view.quorum.present && !idle.is_empty() && suffice).then_some(idle)
 }
 
-/// A member whose host let us in, but whose etcd could not be looked at.
+/// Whether a member's host was reached, but its etcd could not be probed.
 fn not_looked_at(node: &EtcdNode<'_>) -> bool {
     node.member.is_some() && node.view.is_none() && node.reached() && node.etcd().is_none()
 }
 
-/// Whether the operator certifies that it is powered off, by any name it goes by.
+/// Whether the operator has confirmed that the node is powered off, by host name, member name or member ID.
 pub(super) fn fenced(view: &EtcdView<'_>, node: &EtcdNode<'_>) -> bool {
     let names = |text: &String| {
         *text == node.label()
@@ -177,14 +173,14 @@ pub(super) fn fenced(view: &EtcdView<'_>, node: &EtcdNode<'_>) -> bool {
     view.wanted.fenced.iter().any(names)
 }
 
-/// Whether a start is worth trying: stopped, or failed without a reason in its log, or not up yet,
-/// and not tried by this run yet.
+/// Whether starting the member is worth trying: it is stopped, failed without a logged cause, or is still starting, and
+/// this run has not tried yet.
 pub(super) fn can_start(view: &EtcdView<'_>, node: &EtcdNode<'_>) -> bool {
     let (Some(host), Some(etcd)) = (node.host, node.etcd()) else { return false };
     let down = match etcd.unit {
         Unit::Inactive => true,
         Unit::Failed => nothing_in_the_way(view, node),
-        // Between two attempts systemd has no process and starts the next one by itself.
+        // Between restart attempts the unit has no process, and systemd starts the next one itself.
         Unit::Activating if etcd.running_for.is_none() => nothing_in_the_way(view, node),
         Unit::Active | Unit::Activating => {
             node.view.is_none()
@@ -196,19 +192,19 @@ pub(super) fn can_start(view: &EtcdView<'_>, node: &EtcdNode<'_>) -> bool {
     let tried = view.wanted.started.iter().any(|started| started == host);
     let complete =
         etcd.has_data() || node.member.as_ref().is_some_and(|it| is_prepared(view, node, it));
-    // systemd starts it by itself, as long as it doesn't give up.
+    // systemd keeps restarting a crashing unit until it reaches its start limit.
     let crashes = etcd.unit == Unit::Activating && view.crash(node).is_some();
     down && !tried && !crashes && complete && !etcd.data.read_only
 }
 
-/// Whether its log names no reason why it ended, or only a full disk that has room again.
+/// Whether the member's log shows no cause for its exit, other than a full disk that now has free space.
 fn nothing_in_the_way(view: &EtcdView<'_>, node: &EtcdNode<'_>) -> bool {
     let has_room = node.etcd().is_some_and(|etcd| etcd.data.free_bytes >= START_BYTES);
     view.log_signs(node).iter().all(|sign| *sign == LogSign::NoSpace && has_room)
 }
 
-/// Whether a member runs, and nothing speaks against it but that it serves no client. That is so of any
-/// that was started without a quorum: it will answer when enough others run.
+/// Whether a member is running and its only problem is that it serves no clients. That is normal for a member started
+/// without quorum, which answers once enough others are running.
 fn waits_for_quorum(view: &EtcdView<'_>, node: &EtcdNode<'_>) -> bool {
     node.view.is_none()
         && node.verdict == MemberVerdict::Unknown
@@ -218,9 +214,9 @@ fn waits_for_quorum(view: &EtcdView<'_>, node: &EtcdNode<'_>) -> bool {
         })
 }
 
-/// Whether a member that was added but never started only needs its start: its configuration
-/// names exactly the membership. Half a directory that a first attempt left is no hindrance:
-/// without a log etcd begins anew.
+/// Whether a member that was added but never started only needs to be started: its configuration matches the member
+/// list exactly. A partial data directory from an earlier attempt is harmless, because etcd starts afresh without a
+/// WAL.
 fn is_prepared(view: &EtcdView<'_>, node: &EtcdNode<'_>, member: &Member) -> bool {
     let (Some(cluster), Some(etcd)) = (view.authority(), node.etcd()) else { return false };
     let Some(config) = &etcd.config else { return false };
@@ -274,8 +270,8 @@ pub(super) fn is_survivor(node: &EtcdNode<'_>) -> bool {
     })
 }
 
-/// The members and hosts that can be restored from. Once the membership is known, a host outside it holds
-/// only what another cluster left.
+/// Returns the members and hosts that can be restored from. If the membership is known, hosts outside it are excluded,
+/// because their data is from another cluster.
 pub(super) fn survivors<'p, 'a>(view: &'p EtcdView<'a>) -> Vec<&'p EtcdNode<'a>> {
     let known = view.membership_seen;
     let belongs = |node: &&EtcdNode<'a>| node.member.is_some() || !known;

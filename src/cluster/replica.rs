@@ -1,11 +1,11 @@
-//! The etcd data on one host, and how it relates to that on the others.
+//! Relates the etcd data on one host to the data on the other hosts.
 //!
 //! Marks on a host can be wrong: an installer rewrites the token, a disk is put back by hand. The member IDs in the
 //! data cannot, so they overrule the marks wherever they can be read.
 
 use super::status::{ClusterStatus, DataContent, EtcdHost, MemberView, RestoreRecord};
 
-/// A host that has etcd data in place, whole or damaged.
+/// A host with member data, intact or damaged, in its etcd data directory.
 #[derive(Clone, Copy)]
 pub(super) struct Replica<'a> {
     pub(super) host: &'a str,
@@ -13,7 +13,7 @@ pub(super) struct Replica<'a> {
 }
 
 impl<'a> Replica<'a> {
-    /// All of them, in the inventory's order.
+    /// Returns all hosts that have etcd data, in inventory order.
     pub(super) fn all(status: &'a ClusterStatus) -> impl Iterator<Item = Self> + Clone {
         let hosts = status.hosts.iter();
         let hosts = hosts.filter_map(|(host, seen)| Some(Self { host, etcd: seen.etcd.as_ref()? }));
@@ -23,17 +23,17 @@ impl<'a> Replica<'a> {
         })
     }
 
-    /// What its member answers.
+    /// Returns the status that the host's member reports.
     pub(super) fn view(self) -> Option<&'a MemberView> {
         self.etcd.own_view.as_ref().ok()
     }
 
-    /// What its member answers, if it has quorum.
+    /// Returns the member's status if the member has quorum.
     pub(super) fn serving(self) -> Option<&'a MemberView> {
         self.view().filter(|view| view.linearizable_read)
     }
 
-    /// The revision that its member answers with, else that of its database.
+    /// Returns the revision that the member reports, or else the revision of its database file.
     pub(super) fn revision(self) -> Option<i64> {
         self.view().map(|view| view.revision).or_else(|| self.etcd.data_revision())
     }
@@ -51,8 +51,8 @@ impl<'a> Replica<'a> {
         members.into_iter().filter(|(_, learner)| learners || !learner).map(|(id, _)| id).collect()
     }
 
-    /// The ID of its own member; none if that is not known. A restore by etcd 3.4 leaves the old members in the
-    /// database, so there may be several.
+    /// Returns the ID of the host's member; empty if unknown. There may be several, because a restore by etcd 3.4
+    /// leaves the old members in the database.
     pub(super) fn ids(self) -> Vec<u64> {
         if let Some(view) = self.view() {
             return vec![view.member_id];
@@ -62,8 +62,8 @@ impl<'a> Replica<'a> {
         stored.filter(|one| Some(&one.name) == name).map(|one| one.id).collect()
     }
 
-    /// The record of the restore that made this data, if no member has ever had a leader with it. A restore writes one
-    /// raft entry for each member, and a leader adds more at once.
+    /// Returns the record of the restore that created this data, if the restored cluster has never had a leader. A
+    /// restore writes one raft entry per member, and a leader immediately adds more.
     pub(super) fn unused_restore(self) -> Option<&'a RestoreRecord> {
         let (record, progress) = (self.etcd.restored.as_ref()?, self.etcd.progress.as_ref()?);
         (1..=record.members.len() as u64).contains(&progress.index).then_some(record)
@@ -82,8 +82,8 @@ impl<'a> Replica<'a> {
         related.map_or(self.etcd.lineage().is_some(), |related| !related)
     }
 
-    /// Whether the member lists show that it belongs to the cluster: it is not superseded, and all other data that is not
-    /// lists its member.
+    /// Whether the member lists show that this data belongs to the cluster: it is not superseded, and every other
+    /// replica that is not superseded lists its member.
     pub(super) fn belongs(self, status: &ClusterStatus) -> bool {
         let ids = self.ids();
         let lists = |one: Replica<'_>| one.members(true).iter().any(|id| ids.contains(id));
@@ -91,7 +91,7 @@ impl<'a> Replica<'a> {
         !ids.is_empty() && !self.is_superseded(status) && current.all(lists)
     }
 
-    /// Whether it is of the same cluster as data that was restored; `None` if that is not known.
+    /// Whether this data is from the same cluster as the `restored` data; `None` if unknown.
     fn is_related_to(self, restored: Replica<'_>) -> Option<bool> {
         if let (Some(own), Some(other)) = (self.view(), restored.view()) {
             return Some(own.cluster_id == other.cluster_id);
@@ -108,8 +108,8 @@ impl<'a> Replica<'a> {
 }
 
 impl EtcdHost {
-    /// The run whose restore made the cluster that this host belongs to, by its token; empty if none did, and `None` if
-    /// nothing names a token.
+    /// Returns the ID of the run that restored this host's cluster, from the cluster token. Empty if the cluster was
+    /// never restored; `None` if no token is known.
     pub(super) fn lineage(&self) -> Option<&str> {
         let written = self.config.as_ref().map(|config| config.token.as_str());
         let recorded = self.restored.as_ref().map(|record| record.token.as_str());
@@ -119,13 +119,13 @@ impl EtcdHost {
     }
 }
 
-/// The newest run of which any host shows that it restored the cluster.
+/// Returns the newest run that restored the cluster, according to any host.
 pub(super) fn newest_restore(status: &ClusterStatus) -> Option<&str> {
     status.hosts.values().filter_map(|host| host.etcd.as_ref()?.lineage()).max()
 }
 
-/// The hosts whose data a restore has replaced, as long as any host has the data that replaced it. Without quorum, what
-/// their members say is not about the cluster.
+/// Returns the hosts whose data predates a restore, provided that some host has the restored data. Without quorum,
+/// their members' reports describe the old cluster and must be ignored.
 pub(super) fn stragglers(status: &ClusterStatus) -> Vec<Replica<'_>> {
     let (old, new): (Vec<_>, Vec<_>) =
         Replica::all(status).partition(|one| one.is_superseded(status));

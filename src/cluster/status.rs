@@ -1,6 +1,6 @@
-//! What was seen: one typed view of the cluster, as each host and each etcd member shows it.
+//! Defines the probed state of the cluster, as each host and each etcd member reports it.
 //!
-//! Unreachable is a value here, not an error. Nothing is derived: that is `decide`'s work.
+//! An unreachable host is a value here, not an error. These types hold raw facts; `decide` draws the conclusions.
 
 use super::kube::status::{Certificate, KubeHost};
 use super::layout::Layout;
@@ -17,17 +17,17 @@ pub use member::{Alarm, Directory, Member, MemberView, PeerAnswer, PeerList};
 pub use sample::{DataSample, HashSample, RevisionSample};
 use serde::{Deserialize, Serialize};
 
-/// Everything that was seen in one observation, by inventory name, in the inventory's order.
+/// The result of one probe of the whole cluster.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ClusterStatus {
     /// When the observation began, RFC 3339, UTC.
     pub observed_at: String,
-    /// Each host that was looked at: always every host of the relevant groups, whatever `--limit`.
+    /// The probed hosts by name, in inventory order: all hosts of the relevant groups, regardless of `--limit`.
     pub hosts: IndexMap<String, HostStatus>,
-    /// The newest backup, or why none can be read; `None` when nobody asked for it, or no store is named.
+    /// The newest backup, or why none can be read; `None` if it was not requested or no store is configured.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub backup: Option<Result<SeenBackup, String>>,
-    /// Copies of etcd's data on this machine and in the backup store; only looked for if no host has data.
+    /// Copies of etcd's data on this machine and in the backup store; only searched for if no host has data.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub copies: Vec<DataCopy>,
 }
@@ -51,36 +51,35 @@ impl ClusterStatus {
 pub struct SeenBackup {
     /// Its name.
     pub id: String,
-    /// When it was begun, in seconds since 1970.
+    /// When the backup started, in seconds since 1970.
     pub taken_at: i64,
-    /// Whether a rehearsal has proved that it would save the cluster.
+    /// Whether a rehearsal has verified that the cluster can be restored from it.
     pub rehearsed: bool,
 }
 
-/// One host.
+/// The probed state of one host.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct HostStatus {
-    /// Whether we got in.
+    /// Whether the host could be reached and probed.
     pub reach: Reach,
-    /// What would let us in, where that is known.
+    /// Advice on how to regain access, if the cause is known.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub remedy: Option<String>,
-    /// The sections of the probe that timed out. The host is then [`Reach::Denied`], and `etcd` has only what was
-    /// answered.
+    /// The sections of the probe that timed out. The host is then [`Reach::Denied`], and `etcd` has only the results of
+    /// the other sections.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub unanswered: Vec<String>,
-    /// The host's clock minus ours, in milliseconds.
+    /// The host's clock minus this machine's, in milliseconds.
     pub clock_offset_ms: Option<i64>,
-    /// What was found of etcd; `None` when we did not get in, and where none is wanted.
+    /// The etcd probe result; `None` if the host was not reached or is not meant to run etcd.
     pub etcd: Option<EtcdHost>,
-    /// What was found of Kubernetes, or why nothing was; `None` when we did not get in, and where
-    /// none is wanted.
+    /// The Kubernetes probe result or its error; `None` if the host was not reached or is not meant to be a node.
     #[serde(default)]
     pub kube: Option<Result<KubeHost, String>>,
 }
 
 impl HostStatus {
-    /// A host that was not looked at.
+    /// Returns the status of a host that could not be probed.
     pub fn unseen(reach: Reach) -> Self {
         Self {
             reach,
@@ -92,104 +91,103 @@ impl HostStatus {
         }
     }
 
-    /// What was found of Kubernetes.
+    /// Returns the Kubernetes probe result, if that probe succeeded.
     pub fn kube(&self) -> Option<&KubeHost> {
         self.kube.as_ref().and_then(|kube| kube.as_ref().ok())
     }
 }
 
-/// Whether a host let us look.
+/// Whether a host could be reached and probed over SSH.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case", tag = "state")]
 pub enum Reach {
-    /// Logged in, and root.
+    /// Logged in with root privileges.
     Reached,
-    /// No sign of life over SSH: it may be off, or only cut off from here.
+    /// No response over SSH: the host may be off, or only unreachable from this machine.
     Unreachable {
-        /// What the network said.
+        /// The network error.
         reason: String,
     },
-    /// It answers but does not let us look: host key, login, or becoming root.
+    /// The host answers, but the host key check, the login or becoming root failed.
     Denied {
-        /// What was refused.
+        /// The reason for the failure.
         reason: String,
     },
 }
 
-/// etcd on one host.
+/// The probed etcd state of one host.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[expect(clippy::struct_excessive_bools, reason = "independent facts of a host")]
 pub struct EtcdHost {
-    /// How it is run there; `None` where nothing of it is.
+    /// How etcd is deployed; `None` if there is no trace of it.
     #[serde(default)]
     pub deployment: Option<Deployment>,
-    /// The installer whose layout it is, where that is neither Kubespray's nor kubeadm's.
+    /// The detected distribution, unless it is Kubespray or kubeadm.
     #[serde(default)]
     pub profile: Option<String>,
-    /// Where the manifest lies when the kubelet runs etcd; `None` where it does not.
+    /// The path of the static pod manifest; `None` if the kubelet does not run etcd.
     #[serde(default)]
     pub manifest: Option<String>,
-    /// The service: of a static pod its process, and the manifest that has the kubelet start it.
+    /// The state of the service. For a static pod, it is derived from the process and the manifest.
     pub unit: Unit,
     /// Whether the service starts at boot.
     pub enabled: bool,
     /// How long the service's process has run, in seconds; `None` when there is none.
     #[serde(default)]
     pub running_for: Option<u64>,
-    /// The last line of its log, where the service ends and is started again and again.
+    /// The last log line, if the service is in a crash loop.
     #[serde(default)]
     pub crash: Option<String>,
     /// Its effective configuration.
     pub config: Option<EtcdConfig>,
     /// The data directory.
     pub data: DataDir,
-    /// The programs.
+    /// The installed etcd binaries.
     pub tools: Tools,
     /// Whether the etcd CA's private key is on this host.
     pub has_ca_key: bool,
-    /// What the host's own member says of itself; `Err` is why it does not answer.
+    /// The status that the host's own member reports, or the reason why it does not answer.
     pub own_view: Result<MemberView, String>,
-    /// What other members' client URLs answer when asked from this host.
+    /// The statuses of the other members, queried from this host, by client URL.
     pub peer_views: IndexMap<String, Result<MemberView, String>>,
-    /// What the peer ports of other members answer the host's own one over a new connection, by peer
-    /// URL.
+    /// The result of a new connection from this host's member to each other member, by peer URL.
     #[serde(default)]
     pub peer_answers: IndexMap<String, PeerAnswer>,
-    /// What the host's own member tells its peers, where it runs and does not answer clients.
+    /// The member list served on the peer port, if the host's member runs but does not answer clients.
     #[serde(default)]
     pub peer_list: Option<PeerList>,
-    /// What the etcd log says is wrong.
+    /// The problems found in etcd's log.
     pub log_signs: Vec<LogSign>,
-    /// Leftovers of earlier runs beside or inside the data directory, newest last.
+    /// Directories that earlier runs left next to or inside the data directory, newest last.
     pub leftovers: Vec<Leftover>,
-    /// The newest restore of a member here, by the record that it left.
+    /// The record of the newest restore on this host.
     #[serde(default)]
     pub restored: Option<RestoreRecord>,
-    /// The newest run that restored a member here and took that back, as the members found no quorum together.
+    /// The newest run that restored a member here and reverted it, because the restored members reached no quorum.
     #[serde(default)]
     pub undone_by: Option<String>,
-    /// Whether a run has its lock here.
+    /// Whether a run holds the lock on this host.
     #[serde(default)]
     pub locked: bool,
-    /// The run that made a member of this host, by the mark that it left: a member that is healthy
-    /// again although it is still declared broken. A reinstalled host has lost the mark.
+    /// The run that made this host a member, according to its mark. This identifies a member that has been recovered
+    /// but is still declared broken. Reinstalling the host removes the mark.
     #[serde(default)]
     pub recovered_by: Option<String>,
-    /// Whether a run that died has left word here to OpenShift's etcd operator, which is taken back after a while.
+    /// Whether a killed run left an override for OpenShift's etcd operator here. It is reverted after a while.
     #[serde(default)]
     pub told_operator: bool,
-    /// Addresses that hosts had before a move, and those that they got, as its run wrote them down here.
+    /// Maps old addresses to new ones, as recorded here by the run that changed them.
     #[serde(default)]
     pub moved: IndexMap<String, String>,
-    /// The members that its database has. Up to 3.5 etcd goes by another list, which is in its log, and from
-    /// 3.6 on by this one: `None` if its member answers and that makes no difference, or it could not be read.
+    /// The member list in the database. etcd uses it from 3.6 on; up to 3.5 it uses a separate list in the WAL. `None`
+    /// if it could not be read, or if the member answers and the stored list does not matter.
     #[serde(default)]
     pub stored_members: Option<Vec<StoredMember>>,
-    /// The certificates that its settings name, without their keys: its own, and the authorities
-    /// that it trusts. Of a file with several the first.
+    /// The certificates in etcd's configuration, without keys: its own and its trusted CAs. Only the first certificate
+    /// of each file is included.
     #[serde(default)]
     pub certificates: Vec<Certificate>,
-    /// How far its database goes; `None` if its member answers, or the database could not be read.
+    /// How far the database has advanced; `None` if the member answers or the database could not be read.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub progress: Option<Progress>,
     /// Directories set aside and snapshots that runs have left here; only listed if no data is in place.
@@ -209,7 +207,7 @@ pub struct EtcdHost {
     pub layout: Option<Box<Layout>>,
 }
 
-/// Nothing of etcd was found.
+/// A host without any trace of etcd.
 impl Default for EtcdHost {
     fn default() -> Self {
         Self {
@@ -249,8 +247,8 @@ impl Default for EtcdHost {
 }
 
 impl EtcdHost {
-    /// The newest run that was cut off between setting the old data aside and putting the restored
-    /// data in its place: both lie there under its id, and nothing is in place.
+    /// Returns the newest run that was interrupted between moving the old data aside and moving the restored data into
+    /// place: both directories exist with its ID, and the data directory has no data.
     pub fn cut_off_run(&self) -> Option<&str> {
         if matches!(self.data.content, DataContent::Present { .. }) {
             return None;
@@ -276,7 +274,7 @@ pub struct EtcdConfig {
     pub initial_cluster: Vec<(String, String)>,
     /// `ETCD_INITIAL_CLUSTER_STATE`.
     pub initial_cluster_state: String,
-    /// `ETCD_INITIAL_CLUSTER_TOKEN`, or the token of a restore that the host is marked with in its place.
+    /// `ETCD_INITIAL_CLUSTER_TOKEN`, unless a mark on the host records the token of a restore instead.
     pub token: String,
     /// `ETCD_DATA_DIR`; empty when not set.
     #[serde(default)]
@@ -291,7 +289,7 @@ pub struct EtcdConfig {
 pub struct DataDir {
     /// Its path.
     pub path: String,
-    /// The directory that `path` leads to, when `path` is a link.
+    /// The target of `path`, if that is a symbolic link.
     #[serde(default)]
     pub target: Option<String>,
     /// What is in it.
@@ -308,14 +306,14 @@ pub struct DataDir {
 }
 
 impl DataDir {
-    /// The directory itself. When `path` is a link, runs move what it leads to.
+    /// Returns the real directory. If `path` is a symbolic link, runs move its target.
     pub fn directory(&self) -> &str {
         self.target.as_deref().unwrap_or(&self.path)
     }
 }
 
-/// Where a run puts what belongs to a data directory: beside it, or inside it when it is a mount
-/// point, which can't be renamed. Both are on the same disk, so every move is a rename.
+/// Returns the path of a run's working directory: next to the data directory, or inside it if that is a mount point,
+/// which can't be renamed. Either is on the same disk, so every move is a rename.
 pub fn beside_data(directory: &str, mount_point: bool, what: &str, run: &str) -> String {
     let joint = if mount_point { '/' } else { '.' };
     format!("{directory}{joint}{what}-{run}")
@@ -346,7 +344,7 @@ pub enum DataContent {
     },
 }
 
-/// Versions of the etcd programs on a host, `3.5.16`; `None` when absent.
+/// The versions of the etcd binaries on a host, such as `3.5.16`; `None` if absent.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Tools {
     /// The server.
@@ -355,29 +353,29 @@ pub struct Tools {
     pub etcdctl: Option<String>,
     /// The offline tool, from 3.5 on.
     pub etcdutl: Option<String>,
-    /// Where the offline tool is.
+    /// The path of `etcdutl`.
     #[serde(default)]
     pub etcdutl_path: Option<String>,
-    /// The image that the server is in, where its unit starts a container of Docker.
+    /// The etcd image, if the unit starts a Docker container.
     #[serde(default)]
     pub image: Option<String>,
 }
 
-/// A member as a database has it.
+/// A member as recorded in an etcd database.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct StoredMember {
     /// Its id.
     pub id: u64,
     /// Its name; empty for one that never started.
     pub name: String,
-    /// Whether it is a learner there.
+    /// Whether it is recorded as a learner.
     pub learner: bool,
-    /// Whether the database also has it among those that were removed.
+    /// Whether the database also lists it as removed.
     #[serde(default)]
     pub removed: bool,
 }
 
-/// What a line of the etcd log says is wrong.
+/// A problem recognized in etcd's log.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum LogSign {
@@ -385,9 +383,9 @@ pub enum LogSign {
     ClusterIdMismatch,
     /// The member was removed and must not come back with its data.
     PermanentlyRemoved,
-    /// The data directory was emptied under a living member id.
+    /// The data directory was emptied while the member was still in the cluster.
     RaftLogLost,
-    /// A joiner's initial cluster does not equal the membership.
+    /// A joining member's initial cluster does not match the member list.
     MembershipMismatch,
     /// A certificate expired, or a clock is wrong.
     CertificateExpired,
@@ -401,7 +399,7 @@ pub enum LogSign {
     DiskBroken,
 }
 
-/// What an earlier run left on a host.
+/// A directory that an earlier run left on a host.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Leftover {
     /// The directory.
@@ -412,16 +410,16 @@ pub struct Leftover {
     pub run: String,
 }
 
-/// What a restore leaves on record on its host.
+/// The record that a restore writes on its host.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RestoreRecord {
     /// The new cluster's token, which names the run.
     pub token: String,
-    /// When it was put in place, in seconds since 1970 by the host's clock.
+    /// When the restored data was moved into place, in seconds since 1970 by the host's clock.
     pub at: i64,
     /// SHA-256 of the operator's snapshot, hexadecimal; `None` when it was the host's own data.
     pub snapshot: Option<String>,
-    /// Whether the member began alone. Else it has no quorum without others.
+    /// Whether the member was restored as the only member. Otherwise it needs the others for quorum.
     #[serde(default = "yes")]
     pub alone: bool,
     /// The members that the restored cluster starts with, as (name, peer URL); empty if they are not recorded.
@@ -447,7 +445,7 @@ pub enum LeftoverKind {
 }
 
 impl LeftoverKind {
-    /// The word for it in the names that [`beside_data`] makes.
+    /// Returns the suffix for this kind in the names that [`beside_data`] builds.
     pub fn word(self) -> &'static str {
         match self {
             Self::Aside => "rrecover",

@@ -1,4 +1,4 @@
-//! A service of systemd.
+//! Defines the states of a systemd service.
 
 use serde::{Deserialize, Serialize};
 
@@ -8,11 +8,11 @@ use serde::{Deserialize, Serialize};
 pub enum Unit {
     /// Running.
     Active,
-    /// Starting: with no quorum etcd's unit stays here although the process is fine.
+    /// Starting. Without quorum, etcd's unit stays in this state although the process is running.
     Activating,
     /// Stopped.
     Inactive,
-    /// Ended with an error.
+    /// Exited with an error.
     Failed,
     /// There is no such unit.
     #[default]
@@ -20,7 +20,7 @@ pub enum Unit {
 }
 
 impl Unit {
-    /// In one word for people.
+    /// Returns the state's name for messages.
     pub fn word(self) -> &'static str {
         match self {
             Self::Active => "active",

@@ -1,14 +1,13 @@
-//! When two etcd URLs are the same.
+//! Compares and parses etcd URLs.
 
 use std::net::IpAddr;
 
-/// Whether two URLs lead to the same place: scheme, host and port are equal; how an address is
-/// written, upper case and a slash at the end do not matter.
+/// Whether two URLs have the same scheme, host and port, ignoring IP address notation, case and a trailing slash.
 pub fn same_url(one: &str, other: &str) -> bool {
     !one.is_empty() && normal(one) == normal(other)
 }
 
-/// Whether any URL stands in both lists.
+/// Whether the two lists have a URL in common.
 pub fn share_url(some: &[String], others: &[String]) -> bool {
     some.iter().any(|one| others.iter().any(|other| same_url(one, other)))
 }
@@ -24,7 +23,7 @@ pub fn same_urls(some: &[String], others: &[String]) -> bool {
     set(some) == set(others)
 }
 
-/// The host in a URL, an address without brackets; `None` when the URL is empty.
+/// Returns the normalized host of a URL, without IPv6 brackets; `None` if the URL is empty.
 pub fn host(url: &str) -> Option<String> {
     let (_, host, _) = parts(url);
     (!host.is_empty()).then_some(host)
@@ -35,7 +34,7 @@ fn normal(url: &str) -> String {
     format!("{scheme}://{host}#{port}")
 }
 
-/// Scheme, host and port, each written in one way.
+/// Splits a URL into its normalized scheme, host and port.
 fn parts(url: &str) -> (String, String, String) {
     let lower = url.trim().trim_end_matches('/').to_lowercase();
     let (scheme, rest) = lower.split_once("://").unwrap_or(("", &lower));

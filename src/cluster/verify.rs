@@ -1,4 +1,4 @@
-//! Whether what was promised is so, judged from a new observation and nothing else.
+//! Verifies the outcome of a decision, using only a new probe of the cluster.
 
 use super::decide::{decide, diagnose, strangers};
 use super::decision::{
@@ -12,10 +12,9 @@ use super::paths::Deployment;
 use super::status::{ClusterStatus, EtcdHost, HostStatus, Member, Reach, Unit};
 use super::url::{same_url, same_urls};
 
-/// Compares a new observation with what the decision promised. Pure.
+/// Compares a new probe with the outcome that the decision promised. Pure.
 ///
-/// A decision to start is kept when what was started answers; whether quorum came back is the
-/// next round's question.
+/// A decision to start members passes if they answer; the next round checks whether quorum has returned.
 pub fn verify(decision: &Decision, after: &ClusterStatus, wanted: &WantedCluster) -> Verification {
     let view = EtcdView::new(wanted, after);
     let mut findings = Vec::new();
@@ -48,7 +47,7 @@ pub fn verify(decision: &Decision, after: &ClusterStatus, wanted: &WantedCluster
     Verification { holds: findings.is_empty(), findings, diagnosis: diagnose(&view) }
 }
 
-/// Without a list of nodes, it is not known whether one is ready, or has left.
+/// Checks that an API server listed the nodes if any were changed; otherwise their state cannot be verified.
 fn nodes_listed(decision: &Decision, view: &EtcdView<'_>, findings: &mut Vec<String>) {
     let Some(kube) = &decision.kube else { return };
     let unchanged = kube.joining.is_empty()
@@ -62,7 +61,7 @@ fn nodes_listed(decision: &Decision, view: &EtcdView<'_>, findings: &mut Vec<Str
     }
 }
 
-/// What applications need works, unless it did not before the run, and none of it asks an API server that is gone.
+/// Checks that no component has failed since the run started, and that none refers to a removed API server.
 fn components(decision: &Decision, view: &EtcdView<'_>, findings: &mut Vec<String>) {
     let Some(kube) = decision.kube.as_ref().filter(|_| decision.action != Action::Start) else {
         return;
@@ -78,7 +77,7 @@ fn components(decision: &Decision, view: &EtcdView<'_>, findings: &mut Vec<Strin
     }
 }
 
-/// Nothing is due any more, by the rule by which it was; who was started anew is ready.
+/// Checks that no certificate is still due for renewal, and that the restarted API servers and nodes are ready.
 fn certificates(decision: &Decision, view: &EtcdView<'_>, findings: &mut Vec<String>) {
     let Some(kube) = &decision.kube else { return };
     match decide(view.wanted, view.status) {
@@ -101,7 +100,7 @@ fn unready<'a>(kube_view: &KubeView<'_>, nodes: impl Iterator<Item = &'a String>
     unready.map(|node| format!("node `{node}` is not ready")).collect()
 }
 
-/// Who has to trust an authority does: API servers and nodes are ready.
+/// Checks that the API servers and nodes are ready after a CA change, which shows that they trust the CA.
 fn trusting(decision: &Decision, view: &EtcdView<'_>, findings: &mut Vec<String>) {
     let Some(kube) = &decision.kube else { return };
     let kube_view = KubeView::new(view.wanted, view.status);
@@ -111,7 +110,7 @@ fn trusting(decision: &Decision, view: &EtcdView<'_>, findings: &mut Vec<String>
     findings.extend(unready(&kube_view, kube.authority.nodes.values().map(|one| &one.node)));
 }
 
-/// Every host that was tidied is a node, and those that were to go are none.
+/// Checks that the tidied hosts are ready nodes, and that the nodes to be deleted are gone.
 fn tidied(decision: &Decision, view: &EtcdView<'_>, findings: &mut Vec<String>) {
     let Some(kube) = &decision.kube else { return };
     let kube_view = KubeView::new(view.wanted, view.status);
@@ -143,10 +142,10 @@ fn quorum(view: &EtcdView<'_>, findings: &mut Vec<String>) {
     findings.extend(view.stale_alarms());
 }
 
-/// Exactly the promised members, all healthy, none a learner.
+/// Checks that etcd has exactly the promised members, and that all of them are healthy voters.
 fn membership(decision: &Decision, view: &EtcdView<'_>, findings: &mut Vec<String>) {
     let promised = &decision.etcd.promised;
-    // A run that is not about etcd promises nothing of it.
+    // A run that does not concern etcd promises no members.
     if promised.is_empty() {
         return;
     }
@@ -164,7 +163,7 @@ fn membership(decision: &Decision, view: &EtcdView<'_>, findings: &mut Vec<Strin
             Some(_) => {}
         }
     }
-    // OpenShift's operator adds members when it likes.
+    // OpenShift's operator adds members on its own schedule.
     for node in view.voters().filter(|_| !view.operated()) {
         let Some(member) = &node.member else { continue };
         if promised.iter().all(|one| !is(member, one)) {
@@ -173,7 +172,7 @@ fn membership(decision: &Decision, view: &EtcdView<'_>, findings: &mut Vec<Strin
     }
 }
 
-/// The members that answer have the same hash at one revision.
+/// Checks that the responding members have the same hash at the same revision.
 fn same_data(view: &EtcdView<'_>, findings: &mut Vec<String>) {
     let diverged = view.members().filter(|node| !node.differs_from.is_empty());
     let diverged: Vec<String> = diverged.map(unhealthy).collect();
@@ -190,8 +189,8 @@ fn unhealthy(node: &EtcdNode<'_>) -> String {
     format!("{} is not healthy: {}", node.label(), node.reasons.join("; "))
 }
 
-/// Members that answer accept each other's certificates, promised or not: else the next restart takes
-/// one. Where certificates are what the run is about, so do the silent ones.
+/// Checks that all responding members accept each other's certificates, or the next restart would lose one. With
+/// `silent`, for certificate runs, members that do not answer are checked too.
 fn peers(view: &EtcdView<'_>, silent: bool, findings: &mut Vec<String>) {
     let refused = [MemberVerdict::CertMismatch, MemberVerdict::CertExpired];
     for node in view.members().filter(|node| silent || node.view.is_some()) {
@@ -213,8 +212,8 @@ fn removed(decision: &Decision, view: &EtcdView<'_>, findings: &mut Vec<String>)
     }
 }
 
-/// What was retired and did not join again neither runs, nor starts at boot, nor keeps its data in
-/// place: it would be a second cluster.
+/// Checks that retired members that did not rejoin are stopped, disabled and without data in place. Otherwise they
+/// would form a second cluster.
 fn retired(decision: &Decision, view: &EtcdView<'_>, findings: &mut Vec<String>) {
     let joined = |host: &String| decision.etcd.promised.iter().any(|one| one.host == *host);
     for host in decision.etcd.retire.iter().filter(|host| !joined(host)) {
@@ -232,7 +231,7 @@ fn retired(decision: &Decision, view: &EtcdView<'_>, findings: &mut Vec<String>)
     }
 }
 
-/// The members' settings name exactly the membership.
+/// Checks that each member's `ETCD_INITIAL_CLUSTER` lists exactly the promised members.
 fn converged(decision: &Decision, view: &EtcdView<'_>, findings: &mut Vec<String>) {
     let urls: Vec<String> =
         decision.etcd.promised.iter().map(|member| member.peer_url.clone()).collect();
@@ -243,7 +242,7 @@ fn converged(decision: &Decision, view: &EtcdView<'_>, findings: &mut Vec<String
             continue;
         };
         let Some(config) = status.config() else { continue };
-        // What a container was started with stays until its installer makes it anew. A server doesn't keep any.
+        // A container keeps its arguments until the distribution recreates it, and a server stores no member list.
         let deployment = status.etcd.as_ref().and_then(|etcd| etcd.deployment);
         if matches!(deployment, Some(Deployment::Container | Deployment::Server)) {
             continue;
@@ -257,7 +256,7 @@ fn converged(decision: &Decision, view: &EtcdView<'_>, findings: &mut Vec<String
     }
 }
 
-/// Nodes that were to leave are gone, and nobody who stays still counts on them.
+/// Checks that removed nodes are gone, and that no proxy, kubeconfig or API server still refers to them.
 fn nodes_left(decision: &Decision, view: &EtcdView<'_>, findings: &mut Vec<String>) {
     let Some(kube) = &decision.kube else { return };
     let kube_view = KubeView::new(view.wanted, view.status);
@@ -273,17 +272,17 @@ fn nodes_left(decision: &Decision, view: &EtcdView<'_>, findings: &mut Vec<Strin
         let stale =
             |upstream: &&String| kube.api_servers.iter().all(|one| one.address != **upstream);
         for upstream in upstreams.into_iter().flatten().filter(stale) {
-            findings.push(format!("the API proxy on {host} still sends to {upstream}"));
+            findings.push(format!("the API proxy on {host} still forwards to {upstream}"));
         }
         let knows = |one: &ApiServer| upstreams.is_none_or(|all| all.contains(&one.address));
         for server in kube.api_servers.iter().filter(|one| !knows(one)) {
-            findings.push(format!("the API proxy on {host} doesn't know {}", server.address));
+            findings.push(format!("the API proxy on {host} doesn't forward to {}", server.address));
         }
     }
     for host in &kube.control_plane {
         let astray = seen(host).into_iter().flat_map(|seen| kube.astray(seen));
         findings
-            .extend(astray.map(|(path, url)| format!("`{path}` on {host} still leads to {url}")));
+            .extend(astray.map(|(path, url)| format!("`{path}` on {host} still points to {url}")));
     }
     for host in kube.api_servers.iter().map(|one| &one.name) {
         let manifest = seen(host).and_then(|kube| kube.manifests.get("kube-apiserver"));
@@ -299,8 +298,8 @@ fn nodes_left(decision: &Decision, view: &EtcdView<'_>, findings: &mut Vec<Strin
     }
 }
 
-/// Hosts that joined are ready nodes of the cluster that was there before, with an API server of
-/// their own where they are control planes.
+/// Checks that the joined hosts are ready nodes of the same cluster as before, and that the control planes among them
+/// have a ready API server.
 fn nodes_joined(decision: &Decision, view: &EtcdView<'_>, findings: &mut Vec<String>) {
     let Some(kube) = &decision.kube else { return };
     let kube_view = KubeView::new(view.wanted, view.status);
@@ -314,7 +313,7 @@ fn nodes_joined(decision: &Decision, view: &EtcdView<'_>, findings: &mut Vec<Str
             }
             _ => {}
         }
-        // The cluster takes a node for ready for a while after its kubelet has stopped.
+        // A node stays `Ready` for a while after its kubelet has stopped.
         let seen = view.status.hosts.get(&joined.host).and_then(HostStatus::kube);
         if seen.is_some_and(|kube| kube.kubelet != Unit::Active) {
             findings.push(format!("the kubelet on {} does not run", joined.host));
@@ -335,12 +334,12 @@ fn nodes_joined(decision: &Decision, view: &EtcdView<'_>, findings: &mut Vec<Str
     }
     let (before, now) = (&kube.cluster_uid, kube_view.cluster_uid());
     if before.is_some() && now.is_some() && *before != now {
-        findings.push("the API servers answer for another cluster than before".to_owned());
+        findings.push("the API servers serve a different cluster than before".to_owned());
     }
 }
 
-/// After a recovery the control planes that the inventory wants are ready, but those that were given up
-/// or left out. Of one that could not be looked at nothing is claimed.
+/// Checks that the inventory's control planes are ready after a recovery. Skips those that are down and marked broken,
+/// are outside `--limit`, or could not be probed.
 fn planes_ready(decision: &Decision, view: &EtcdView<'_>, findings: &mut Vec<String>) {
     let wanted = view.wanted;
     if !matches!(wanted.goal, Goal::Recover | Goal::Bootstrap | Goal::RollBack) {
@@ -365,7 +364,7 @@ fn planes_ready(decision: &Decision, view: &EtcdView<'_>, findings: &mut Vec<Str
         findings.push("no API server is ready".to_owned());
     }
     let left_out = |host: &String| wanted.limit.as_ref().is_some_and(|limit| !limit.contains(host));
-    // These were looked at with what was done to them.
+    // `nodes_joined` has already checked the restarted and joined hosts.
     let changed = |host: &String| {
         kube.is_some_and(|kube| {
             kube.restart.contains(host) || kube.joining.iter().any(|one| one.host == *host)
@@ -378,13 +377,13 @@ fn planes_ready(decision: &Decision, view: &EtcdView<'_>, findings: &mut Vec<Str
     }
 }
 
-/// A restored cluster is a new one, and its revision has not gone back.
+/// Checks that a restored cluster has a new cluster ID, and that its revision has not decreased.
 fn restored(decision: &Decision, view: &EtcdView<'_>, findings: &mut Vec<String>) {
     let Some(restore) = &decision.etcd.restore else { return };
     if restore.cluster_id_before.is_some() && view.cluster_id() == restore.cluster_id_before {
         findings.push("the restored cluster has the old cluster's id".to_owned());
     }
-    // Without a bump a snapshot cannot reach what was written after it; the plan says so.
+    // Without a revision bump, a snapshot restores to its own, older revision; the plan warns of that.
     let expected = match &restore.snapshot {
         Some(snapshot) if restore.bump_revision == 0 => snapshot.revision,
         _ => restore.revision_before,

@@ -1,20 +1,20 @@
-//! What an etcd version can do.
+//! Parses etcd versions, and determines which features a version supports.
 
 use std::fmt;
 
-/// A version of an etcd program.
+/// The version of an etcd binary.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Version {
-    /// 3.
+    /// The major version: 3 in `3.5.16`.
     pub major: u32,
-    /// 4, 5, 6, …
+    /// The minor version: 5 in `3.5.16`.
     pub minor: u32,
-    /// The last number; 0 when there is none.
+    /// The patch version: 16 in `3.5.16`; 0 if it is omitted.
     pub patch: u32,
 }
 
 impl Version {
-    /// Reads `3.5.16`, also with a suffix such as `-rc.1`; `None` when it is no version.
+    /// Parses `3.5.16`, ignoring a suffix such as `-rc.1`; `None` if the text is not a version.
     pub fn parse(text: &str) -> Option<Self> {
         let mut numbers = text.trim().trim_start_matches('v').splitn(3, '.');
         let major = numbers.next()?.parse().ok()?;
@@ -29,22 +29,22 @@ impl Version {
         Some(Self { major, minor, patch })
     }
 
-    /// Whether data of one may be restored with the other: never across minor versions.
+    /// Whether both have the same major and minor version. Data is never restored across minor versions.
     pub fn same_minor(self, other: Self) -> bool {
         (self.major, self.minor) == (other.major, other.minor)
     }
 
-    /// Whether members can safely join as learners: from 3.4 on, but 3.5.1 to 3.5.19 forget a
-    /// promotion in their store, which breaks the upgrade to 3.6. Stores that they left behind are
-    /// mended by later ones; whether a member joins as a learner makes no difference to that.
+    /// Whether members can safely join as learners. True from 3.4 on, except for 3.5.1 to 3.5.19, which do not persist
+    /// promotions and so break the upgrade to 3.6. Later versions repair such stores, whether or not a member joins as
+    /// a learner.
     pub fn promotes_learners(self) -> bool {
         let forgets = (self.major, self.minor) == (3, 5) && (1..=19).contains(&self.patch);
         (self.major, self.minor) >= (3, 4) && !forgets
     }
 
-    /// Whether its database may have other members than its cluster, which 3.6 would then go by: restores of 3.4
-    /// leave the old members there, and 3.5.1 to 3.5.19 forget promotions. From 3.5.26 on that is repaired at
-    /// each start, which may leave a member among the removed ones.
+    /// Whether the member list in the database, which 3.6 relies on, may differ from the real one: 3.4 restores leave
+    /// old members there, and 3.5.1 to 3.5.19 do not persist promotions. From 3.5.26 on, each start repairs the list,
+    /// but may leave a member listed as removed.
     pub fn may_store_others(self) -> bool {
         matches!((self.major, self.minor), (3, 4 | 5))
     }
@@ -63,7 +63,7 @@ impl Version {
         (self.major, self.minor) < (3, 6)
     }
 
-    /// `3.5`.
+    /// Returns the major and minor version, such as `3.5`.
     pub fn short(self) -> String {
         format!("{}.{}", self.major, self.minor)
     }

@@ -1,8 +1,7 @@
-//! What the operator wants, read from groups and variables.
+//! Reads the desired state of the cluster from the inventory's groups and variables.
 //!
-//! Old and new group names mean the same. A host may stand in `broken_etcd` only, or there and in
-//! `etcd`: both are accepted, and neither the order nor the place in a group decides anything but
-//! the default member name. Where etcd is kubeadm's own, each control plane has a member of it.
+//! Old and new group names are equivalent. A broken host may be in `broken_etcd` alone, or in `etcd` too. A host's
+//! position in a group affects only its default member name. With stacked etcd, every control plane has a member.
 
 pub mod events;
 mod purpose;
@@ -28,20 +27,20 @@ pub(super) const CLIENT_PORT: u16 = 2379;
 pub(super) const PEER_PORT: u16 = 2380;
 /// The API servers' port by default.
 const API_PORT: u16 = 6443;
-/// By how much a restore raises the revision by default: about 11 days at 1000 writes a second.
+/// The default revision bump of a restore: about 11 days of writes at 1000 per second.
 const BUMP_REVISION: u64 = 1_000_000_000;
 
-/// Accepts a copied database as the snapshot to restore, where nobody is asked.
+/// The variable that allows restoring a raw database copy, which has no digest, without a prompt.
 const WITHOUT_DIGEST: &str = "etcd_snapshot_without_digest";
 
-/// Names the host whose data is restored, whatever the others have.
+/// The variable that selects the host to restore from, regardless of the other hosts' data.
 pub(crate) const RESTORE_FROM: &str = "rr_restore_from";
 
-/// openshift-ansible writes them into etcd's settings, at each of its runs.
+/// The variables that openshift-ansible writes into etcd's configuration on every run.
 pub(super) const INITIAL_CLUSTER: [&str; 2] =
     ["etcd_initial_cluster_state", "etcd_initial_cluster_token"];
 
-/// The variables that this file reads, beside those of [`super::paths`].
+/// The variables that this module reads, in addition to those of [`super::paths`].
 #[deprecated(note = "it is no longer updated; the help of each playbook lists its variables")]
 pub const VARIABLES: [&str; 26] = [
     "access_ip",
@@ -72,19 +71,19 @@ pub const VARIABLES: [&str; 26] = [
     "trust_declared",
 ];
 
-/// How many days before its end a certificate is renewed by default.
+/// The default number of days before expiry at which a certificate is renewed.
 const RENEW_BEFORE: u32 = 30;
 
-/// A variable of a host, rendered; `None` when it is not defined.
+/// Returns the rendered value of a variable, given the host and variable names; `None` if it is undefined.
 pub type Lookup<'a> = dyn Fn(&str, &str) -> Result<Option<Value>, Problem> + 'a;
 
-/// Who etcd is wanted on.
+/// The inventory's etcd hosts.
 struct Members {
-    /// The hosts that shall have a member, in order.
+    /// The hosts that are meant to have a member, in inventory order.
     hosts: Vec<String>,
-    /// Those that are declared broken.
+    /// The hosts that are declared broken.
     broken: Vec<String>,
-    /// Whether it is kubeadm's own: then each control plane has a member, whatever `etcd` says.
+    /// Whether etcd is stacked. Every control plane then has a member, regardless of the group `etcd`.
     stacked: bool,
 }
 
@@ -110,7 +109,7 @@ impl Members {
             let group =
                 distribution::distribution(inventory).unwrap_or_default().conventions().etcd_group;
             let what = format!("the group `{group}` has {hosts} hosts, and each is a cluster");
-            return Err(Problem::new(what).hint("give an inventory that has one of them alone"));
+            return Err(Problem::new(what).hint("use an inventory with only one of them"));
         }
         let stacked = match lookup(first, "etcd_deployment_type")? {
             Some(deployment) => deployment == "kubeadm",
@@ -128,10 +127,10 @@ impl Members {
     }
 }
 
-/// A variable of one host as text.
+/// Returns a variable of one host as text.
 type Text<'a> = dyn Fn(&str) -> Result<Option<String>, Problem> + 'a;
 
-/// Reads what is wanted of etcd. Variables are rendered only when they are really read.
+/// Reads the desired cluster from the inventory. Variables are rendered only when they are used.
 pub fn wanted(
     inventory: &Inventory,
     lookup: &Lookup<'_>,
@@ -196,7 +195,7 @@ pub fn wanted(
     })
 }
 
-/// The hosts of Kubernetes. One may stand in several of these groups.
+/// Builds the desired Kubernetes nodes. A host that is in several of the groups is listed once.
 fn nodes(
     control_plane: &[String],
     broken: &[String],
@@ -228,7 +227,7 @@ fn nodes(
     Ok(nodes)
 }
 
-/// The addresses that a node has by the inventory, in the cluster's families.
+/// Returns a node's addresses from the inventory, one for each IP family of the cluster.
 fn node_ips(host: &str, lookup: &Lookup<'_>) -> Result<Vec<String>, Problem> {
     let ipv4 = has_ipv4(host, lookup)?;
     let mut ipv6 = !ipv4;
@@ -243,7 +242,7 @@ fn node_ips(host: &str, lookup: &Lookup<'_>) -> Result<Vec<String>, Problem> {
     Ok(ips)
 }
 
-/// Whether the cluster has IPv4, as all have that do not say otherwise.
+/// Whether the cluster uses IPv4. The default is true.
 fn has_ipv4(host: &str, lookup: &Lookup<'_>) -> Result<bool, Problem> {
     match lookup(host, "ipv4_stack")? {
         None => Ok(true),
@@ -261,7 +260,7 @@ fn node_name(host: &str, text: &Text<'_>) -> Result<String, Problem> {
     Ok(text("kube_override_hostname")?.unwrap_or_else(|| host.to_lowercase()))
 }
 
-/// What of the cluster cannot be recovered.
+/// Returns an error for each part of the cluster's setup that rrecover cannot recover.
 pub fn unsupported(
     inventory: &Inventory,
     _goal: &str,
@@ -292,7 +291,7 @@ pub fn check_deployment(inventory: &Inventory, lookup: &Lookup<'_>) -> Result<()
     unsupported(inventory, "", lookup)?.into_iter().next().map_or(Ok(()), Err)
 }
 
-/// Every host that etcd or Kubernetes is wanted on or broken on, and the load balancers in front.
+/// Returns all etcd and Kubernetes hosts, including those marked broken, and the load balancers.
 pub fn hosts(inventory: &Inventory) -> Vec<String> {
     let etcd = [ETCD, BROKEN_ETCD];
     let groups = etcd.iter().chain(&CONTROL_PLANE).chain(&BROKEN_CONTROL_PLANE).chain(&WORKERS);
@@ -300,8 +299,8 @@ pub fn hosts(inventory: &Inventory) -> Vec<String> {
     hosts.collect::<IndexSet<_>>().into_iter().collect()
 }
 
-/// One host of etcd. Without a default name it is kubeadm's own, which is called as its node is and
-/// listens where its API server does, whatever etcd's own variables say.
+/// Builds one desired etcd host. No `default_name` means stacked etcd: the member then has its node's name and its API
+/// server's address, regardless of etcd's name and address variables.
 fn wanted_host(
     host: &str,
     default_name: Option<String>,
@@ -331,9 +330,9 @@ fn wanted_host(
     })
 }
 
-/// The first of these variables, or `ansible_host` or the host's name when that is an address. A host that is off has
-/// no facts, so nothing else is asked. IPv6 addresses have variables of their own, which come first where
-/// the cluster has no IPv4.
+/// Returns a host's address: the first of `variables` that is set, or else `ansible_host` or the host's name if that is
+/// an IP address. Facts are not used, because a host that is off has none. The IPv6 variables take precedence if the
+/// cluster has no IPv4.
 fn address_of(
     host: &str,
     variables: &[&str],
@@ -352,7 +351,7 @@ fn address_of(
         Some(0) => &["ip6", "access_ip6"],
         _ => &["access_ip6", "ip6"],
     };
-    // What names one address of the host, in whatever family, goes before both.
+    // The `*_address` variables hold an address of either family, and take precedence over both lists.
     let named = variables.iter().filter(|name| name.ends_with("_address"));
     let named: Vec<&str> = named.copied().collect();
     let families = if ipv4 { [variables, ipv6] } else { [ipv6, variables] };
@@ -391,7 +390,7 @@ fn text_of(value: &Value) -> Option<String> {
     }
 }
 
-/// Refuses an option of the run that cannot be meant; of other variables it says nothing.
+/// Validates the value of a run option. Other variables are accepted unchecked.
 pub fn check_option(name: &str, value: Option<&Value>) -> Result<(), Problem> {
     match name {
         "trust_declared" | WITHOUT_DIGEST => truth(name, value).map(|_| ()),
@@ -400,7 +399,7 @@ pub fn check_option(name: &str, value: Option<&Value>) -> Result<(), Problem> {
     }
 }
 
-/// A list of names, or one text with commas.
+/// Parses names from a list or from a comma-separated string.
 pub fn names(value: Option<&Value>) -> Vec<String> {
     match value {
         Some(Value::Array(items)) => items.iter().filter_map(text_of).collect(),
@@ -414,7 +413,7 @@ pub fn names(value: Option<&Value>) -> Vec<String> {
     }
 }
 
-/// A boolean wherever one is read: `-e name=false` is the text `false`.
+/// Parses a boolean variable. Strings are accepted, because `-e name=false` passes the string `false`.
 pub fn truth(name: &str, value: Option<&Value>) -> Result<bool, Problem> {
     let text = match value {
         None | Some(Value::Null) => return Ok(false),

@@ -1,6 +1,6 @@
-//! Lists, plurals and commands in sentences.
+//! Formats lists, plurals and commands for messages.
 
-/// `a, b and c`, or with another word between the last two.
+/// Joins names as `a, b and c`, with `word` between the last two.
 pub(super) fn listed(names: &[String], word: &str) -> String {
     match names {
         [] => String::new(),
@@ -9,12 +9,12 @@ pub(super) fn listed(names: &[String], word: &str) -> String {
     }
 }
 
-/// The form of a word for this number.
+/// Picks the singular or plural form for `count`.
 pub(super) fn are(count: usize, one: &'static str, more: &'static str) -> &'static str {
     if count == 1 { one } else { more }
 }
 
-/// A path as one word of a command.
+/// Quotes a path for the shell, if necessary.
 pub(super) fn shell_word(text: &str) -> String {
     let plain = |c: char| c.is_ascii_alphanumeric() || "/._-".contains(c);
     if text.chars().all(plain) {
@@ -24,5 +24,5 @@ pub(super) fn shell_word(text: &str) -> String {
     }
 }
 
-/// What brings a cluster back, whatever broke it.
+/// The general recovery command, for any kind of failure.
 pub(super) const PLAY: &str = "rrecover play recover-control-plane";

@@ -1,10 +1,10 @@
-//! What is wrong with members and hosts, in words: those with the same trouble in one part.
+//! Describes the problems of members and hosts, grouping those that have the same problem.
 
 use super::super::decision::MemberVerdict;
 use super::super::etcd_view::{EtcdNode, EtcdView, names};
 use super::super::words::are;
 
-/// What is not well, in the order of the nodes: `node2 and node3 are unreachable; etcd is stopped on node4`.
+/// Lists the problems in node order: `node2 and node3 are unreachable; etcd is stopped on node4`.
 pub(super) fn troubles(view: &EtcdView<'_>, nodes: &[&EtcdNode<'_>]) -> String {
     let mut groups: Vec<(&str, Vec<&EtcdNode<'_>>)> = Vec::new();
     for node in nodes {
@@ -20,7 +20,7 @@ pub(super) fn troubles(view: &EtcdView<'_>, nodes: &[&EtcdNode<'_>]) -> String {
     told.collect::<Vec<_>>().join("; ")
 }
 
-/// What is wrong with one, with `WHO` and `ARE` for its name and the verb.
+/// Returns the template for one node's problem; `WHO` and `ARE` are placeholders for the names and the verb.
 fn trouble(view: &EtcdView<'_>, node: &EtcdNode<'_>) -> &'static str {
     let member = node.member.is_some() || !view.membership_seen;
     match node.verdict {

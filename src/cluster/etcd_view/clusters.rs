@@ -1,20 +1,20 @@
-//! Which clusters there are, by what their members say, and which of them has the say.
+//! Groups members into clusters by cluster ID, and picks the authoritative cluster.
 
 use super::super::quorum::{Count, count};
 use super::super::replica::stragglers;
 use super::super::status::{ClusterStatus, LeftoverKind, Member, MemberView};
 use std::collections::BTreeMap;
 
-/// One etcd cluster, as its members show it.
+/// One etcd cluster, as reported by its members.
 pub(in crate::cluster) struct Cluster<'a> {
     pub(in crate::cluster) id: u64,
-    /// The best view of each member: its own before what a peer's host was told.
+    /// Each member's status, preferring the one queried on its own host to one queried from a peer's host.
     pub(in crate::cluster) views: BTreeMap<u64, &'a MemberView>,
     pub(in crate::cluster) members: Vec<Member>,
     pub(in crate::cluster) count: Count,
 }
 
-/// Every cluster that any member belongs to; the one that has the say first.
+/// Returns every cluster that any member belongs to, the authoritative one first.
 pub(super) fn clusters(status: &ClusterStatus) -> Vec<Cluster<'_>> {
     let mut seen: BTreeMap<u64, Vec<(bool, &MemberView)>> = BTreeMap::new();
     for etcd in status.hosts.values().filter_map(|host| host.etcd.as_ref()) {
@@ -56,9 +56,8 @@ fn cluster<'a>(id: u64, seen: &[(bool, &'a MemberView)]) -> Cluster<'a> {
     Cluster { id, views, members, count }
 }
 
-/// How much say a cluster has: quorum; then being the one that a recovery put in place of
-/// another, which can be seen by the record of the restore or the old data beside it; then the number of voters that answer;
-/// then the most advanced data.
+/// Returns the key that picks the authoritative cluster. In order of priority: has quorum; was created by a recovery (a
+/// host has a restore record or data moved aside); number of responding members; most advanced data.
 fn say(cluster: &Cluster<'_>, status: &ClusterStatus) -> (bool, bool, usize, (u64, u64, i64)) {
     let replaced = status.hosts.values().any(|host| {
         host.own().is_some_and(|own| own.cluster_id == cluster.id)

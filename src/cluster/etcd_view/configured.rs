@@ -1,4 +1,4 @@
-//! Who the members are where none of them answers: what settings and the inventory name.
+//! Infers the membership from etcd's configuration and the inventory when no member answers.
 
 use super::super::decision::{WantedCluster, WantedHost};
 use super::super::goal::Goal;
@@ -9,8 +9,7 @@ use super::super::url::same_url;
 use super::is_stacked;
 use std::collections::BTreeMap;
 
-/// The membership that the hosts' configuration names, for when no member answers. The one that
-/// most hosts with data have; it may be outdated.
+/// Returns the member list that most hosts with data are configured with. It may be outdated.
 pub(super) fn configured_members(wanted: &WantedCluster, status: &ClusterStatus) -> Vec<Member> {
     let mut found: BTreeMap<Vec<(String, String)>, usize> = BTreeMap::new();
     let stragglers = stragglers(status);
@@ -31,7 +30,7 @@ pub(super) fn configured_members(wanted: &WantedCluster, status: &ClusterStatus)
         }
         list.sort();
         let kept = etcd.has_data() || !etcd.leftovers.is_empty();
-        // Settings out of a backup name members whose hosts are gone.
+        // Configuration restored from a backup lists members whose hosts no longer exist.
         if !kept && wanted.goal == Goal::Bootstrap {
             continue;
         }
@@ -54,7 +53,7 @@ pub(super) fn configured_members(wanted: &WantedCluster, status: &ClusterStatus)
             }
         }
     }
-    // k0s tells etcd of the others once.
+    // k0s passes the member list to etcd only once, so later configurations do not have it.
     let told = |host: &HostStatus| {
         host.etcd.as_ref().is_some_and(|etcd| etcd.deployment == Some(Deployment::Server))
     };
@@ -72,8 +71,8 @@ fn learners(status: &ClusterStatus) -> Vec<&String> {
     stored.filter(|one| one.learner).map(|one| &one.name).collect()
 }
 
-/// A static pod's settings name who was there when it joined. Whoever came later is known by the
-/// inventory alone, unless its host shows that it never had a member.
+/// Returns the inventory hosts that may have joined after the `known` members, because a static pod's manifest lists
+/// only the members at the time it joined. Skips hosts that evidently never had a member.
 fn joined_later(wanted: &WantedCluster, status: &ClusterStatus, known: &[Member]) -> Vec<Member> {
     let has_none = |host: &WantedHost| {
         let etcd = status.hosts.get(&host.host).and_then(|seen| seen.etcd.as_ref());

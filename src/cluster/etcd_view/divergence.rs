@@ -1,4 +1,4 @@
-//! Voters whose data differs, although they applied the same log: which of them are wrong.
+//! Finds voters whose data differs although they applied the same log, and decides which of them are corrupt.
 
 use super::super::decision::MemberVerdict;
 use super::super::status::DataSample;
@@ -44,7 +44,7 @@ pub(super) fn judge(view: &mut EtcdView<'_>) {
     }
 }
 
-/// A member for which etcd has raised the alarm `CORRUPT` has no say.
+/// Returns a voter's data sample. Members with a `CORRUPT` alarm are excluded from the comparison.
 fn sample<'a>(node: &EtcdNode<'a>) -> Option<&'a DataSample> {
     let compared = node.verdict != MemberVerdict::Corrupt || !node.differs_from.is_empty();
     node.view.filter(|_| node.voter() && compared)?.sample.as_ref()
@@ -58,7 +58,7 @@ fn is_consistent(group: &[Sampled<'_>]) -> bool {
     !group.is_empty() && group.iter().all(|(_, one)| differing(one, group).is_empty())
 }
 
-/// At least `needed` members with no difference among them, if each of the others differs from as many of them.
+/// Returns a group of at least `needed` members that agree, if every other member differs from `needed` of them.
 fn majority<'a>(all: &[Sampled<'a>], needed: usize) -> Option<Vec<Sampled<'a>>> {
     let (group, others): (Vec<Sampled<'a>>, Vec<Sampled<'a>>) =
         all.iter().partition(|(_, one)| all.len() - differing(one, all).len() >= needed);
@@ -78,7 +78,7 @@ impl<'a> EtcdView<'a> {
         self.nodes.iter().filter_map(sample).find_map(|one| one.hash_skipped.as_deref())
     }
 
-    /// The sampled members, if they are not proven to have the same hash at one revision.
+    /// Names the sampled members, unless they are all verified to have the same hash at the same revision.
     pub(in crate::cluster) fn hashes_unconfirmed(&self) -> Option<String> {
         let nodes: Vec<&EtcdNode<'a>> =
             self.nodes.iter().filter(|node| sample(node).is_some()).collect();

@@ -1,4 +1,4 @@
-//! The state of each member and of each wanted host. The first match wins.
+//! Classifies the state of each member and each inventory host. The first matching rule wins.
 
 use super::super::decision::MemberVerdict;
 use super::super::quorum::{applied, has_alarm};
@@ -14,11 +14,11 @@ fn because(verdict: MemberVerdict, reason: impl Into<String>) -> Judgement {
     (verdict, vec![reason.into()])
 }
 
-/// Judges one member or host. Its verdict and reasons are not read.
+/// Returns the verdict and reasons for one member or host, ignoring those already in `node`.
 pub(super) fn judge(view: &EtcdView<'_>, node: &EtcdNode<'_>) -> Judgement {
     let (verdict, mut reasons) = match (&node.member, node.view) {
         (Some(member), Some(answer)) => answering(view, node, member, answer),
-        // All of a cluster that was just restored are without a name: those with its data have begun.
+        // Right after a restore, no member has a name yet; those that have the data count as started.
         (Some(member), None)
             if !member.started()
                 && (view.quorum.present || !node.etcd().is_some_and(EtcdHost::has_data)) =>
@@ -43,17 +43,17 @@ pub(super) fn judge(view: &EtcdView<'_>, node: &EtcdNode<'_>) -> Judgement {
     (verdict, reasons)
 }
 
-/// What a setting would do.
+/// Describes the risk of an unsafe etcd setting.
 fn unsafe_setting(UnsafeSetting { name, source }: &UnsafeSetting) -> String {
     let effect = if name == FORCE {
-        "at its next start, this member removes all others and goes on alone"
+        "at its next start, this member removes all others and continues alone"
     } else {
-        "started without data, this member may bootstrap an empty cluster"
+        "if started without data, this member may bootstrap an empty cluster"
     };
     format!("`{name}` is set in {source}: {effect}")
 }
 
-/// A member that answers, itself or through a peer's host.
+/// Classifies a member that answers, either on its own host or when queried from a peer's host.
 fn answering(
     view: &EtcdView<'_>,
     node: &EtcdNode<'_>,
@@ -104,7 +104,7 @@ fn answering(
     )
 }
 
-/// Whom a member follows, by name where it has one.
+/// Describes the member as the leader or as a follower, naming the leader if its name is known.
 fn role(answer: &MemberView, leader: u64) -> String {
     if leader == answer.member_id {
         return "is the leader".to_owned();
@@ -125,7 +125,7 @@ fn no_space(answer: &MemberView) -> String {
     format!("{text}; its database takes up {size} MiB of {quota} MiB, and {used} MiB are in use")
 }
 
-/// A member that does not answer.
+/// Classifies a member that does not answer.
 fn silent(view: &EtcdView<'_>, node: &EtcdNode<'_>) -> Judgement {
     let Some(host) = node.status else {
         return because(
@@ -159,7 +159,7 @@ impl EtcdView<'_> {
     }
 }
 
-/// A wanted host that is no member.
+/// Classifies an inventory host that is not a member.
 fn outsider(view: &EtcdView<'_>, node: &EtcdNode<'_>) -> Judgement {
     let Some(host) = node.status else {
         return because(MemberVerdict::HostDown, "wasn't checked");
@@ -209,7 +209,7 @@ fn not_reached(host: &HostStatus) -> Option<Judgement> {
     }
 }
 
-/// A member that does not answer on a host that does.
+/// Classifies a member that does not answer although its host is reachable.
 fn stopped(
     view: &EtcdView<'_>,
     host: &HostStatus,
@@ -221,8 +221,8 @@ fn stopped(
         DataContent::Damaged { reason } => {
             return because(MemberVerdict::StorageLost, format!("`{}`: {reason}", data.path));
         }
-        // A run that was cut off may have set aside the only copy: that is not lost. With quorum
-        // elsewhere it does not matter, and the member cannot come back with it.
+        // An interrupted run may have moved the only copy aside, so the data is not lost. If the others have quorum,
+        // that copy is irrelevant, because the member cannot rejoin with it.
         DataContent::Missing | DataContent::Empty => {
             return match etcd.leftovers.last() {
                 Some(left) if !view.quorum.present => because(
@@ -241,7 +241,7 @@ fn stopped(
         let text = format!("`{}` is mounted read-only", data.path);
         return because(MemberVerdict::StorageLost, text);
     }
-    // A stopped member's log is history; the start will tell.
+    // The log of a stopped member may be outdated; only starting it shows whether the errors persist.
     if etcd.unit != Unit::Inactive
         && let Some(judgement) = signs(logged)
     {
@@ -289,7 +289,7 @@ fn running_or_not(view: &EtcdView<'_>, host: &HostStatus, etcd: &EtcdHost) -> Ju
     }
 }
 
-/// What the log of a member that does not stay up says, worst first.
+/// Returns the verdict for the most serious error in the log of a failing member.
 fn signs(logged: &[LogSign]) -> Option<Judgement> {
     use LogSign as Sign;
     use MemberVerdict as Verdict;

@@ -1,12 +1,12 @@
-//! Whether members accept each other's certificates. Open connections carry a member that nobody would
-//! let in again; what is judged here is what its next restart comes to.
+//! Checks whether members accept each other's certificates. Established connections keep working with a rejected
+//! certificate, so this predicts what happens at a member's next restart.
 
 use super::super::decision::MemberVerdict;
 use super::super::status::PeerAnswer;
 use super::super::url::same_url;
 use super::EtcdNode;
 
-/// One member does not accept the certificate of another. Both are places among the nodes.
+/// Member `by` rejects the certificate of member `of`. Both are indexes into the list of nodes.
 struct Refusal {
     by: usize,
     of: usize,
@@ -14,8 +14,7 @@ struct Refusal {
     reason: String,
 }
 
-/// Takes back what was said of members that the others would not let in again, and says which pairs
-/// were not checked.
+/// Downgrades the verdict of members that could not reconnect to their peers, and notes the unchecked pairs.
 pub(super) fn judge(nodes: &mut [EtcdNode<'_>]) {
     let refusals = refusals(nodes);
     let names: Vec<String> = nodes.iter().map(EtcdNode::label).collect();
@@ -46,13 +45,13 @@ pub(super) fn judge(nodes: &mut [EtcdNode<'_>]) {
     }
 }
 
-/// Whether a member runs, and so speaks to the others.
+/// Whether a member is running, and so connects to its peers.
 fn runs(node: &EtcdNode<'_>) -> bool {
     let process = || node.etcd().is_some_and(|etcd| etcd.running_for.is_some());
     node.member.is_some() && (node.view.is_some() || process())
 }
 
-/// The other members that run with what their peer ports answered this one, by the place of each.
+/// Returns the index of each other running member, with the response of its peer port to the member at index `at`.
 fn answers<'s>(
     nodes: &'s [EtcdNode<'_>],
     at: usize,
@@ -68,7 +67,7 @@ fn answers<'s>(
     })
 }
 
-/// Every refusal once, in the words of the side that says more.
+/// Lists each certificate rejection once, preferring the more detailed reason given by the rejecting side.
 fn refusals(nodes: &[EtcdNode<'_>]) -> Vec<Refusal> {
     let mut refusals = Vec::new();
     for at in 0..nodes.len() {
@@ -87,9 +86,9 @@ fn refusals(nodes: &[EtcdNode<'_>]) -> Vec<Refusal> {
     refusals.into_iter().map(|(_, one)| one).collect()
 }
 
-/// Those without whom all others accept each other, and whether it is for an expired certificate. It is
-/// the one that is at odds with most, rather one that is not well anyway; where nothing tells two apart,
-/// both.
+/// Returns the members to blame for the rejections, each with whether its certificate has expired. After those with
+/// expired certificates, it repeatedly picks the member with the most conflicts, preferring unhealthy members; on a tie
+/// it picks all tied members.
 fn cut_off(refusals: &[Refusal], nodes: &[EtcdNode<'_>]) -> Vec<(usize, bool)> {
     let mut found: Vec<(usize, bool)> = Vec::new();
     for one in refusals.iter().filter(|one| one.expired) {
@@ -113,7 +112,7 @@ fn cut_off(refusals: &[Refusal], nodes: &[EtcdNode<'_>]) -> Vec<(usize, bool)> {
     }
 }
 
-/// The healthy members that a healthy one could not be tried with, by the place of each, and why.
+/// Returns the index of each healthy peer that the healthy member at `at` was not checked against, with the reason.
 fn untried<'s>(nodes: &'s [EtcdNode<'_>], at: usize) -> impl Iterator<Item = (usize, &'s str)> {
     answers(nodes, at).filter_map(move |(other, answer)| match answer {
         PeerAnswer::NotChecked { reason } if nodes[at].healthy() && nodes[other].healthy() => {
@@ -123,7 +122,7 @@ fn untried<'s>(nodes: &'s [EtcdNode<'_>], at: usize) -> impl Iterator<Item = (us
     })
 }
 
-/// Whom a healthy member could not be tried with, one sentence for each reason.
+/// Describes the peers that a healthy member was not checked against, in one sentence per reason.
 fn unchecked(nodes: &[EtcdNode<'_>], at: usize) -> Vec<String> {
     let mut reasons: Vec<(&str, Vec<String>)> = Vec::new();
     for (other, reason) in untried(nodes, at) {
@@ -139,7 +138,7 @@ fn unchecked(nodes: &[EtcdNode<'_>], at: usize) -> Vec<String> {
     reasons.into_iter().map(sentence).collect()
 }
 
-/// What the verdict on healthy members leaves open; `None` when all that run answered each other.
+/// Describes the skipped certificate checks between healthy members; `None` if every pair was checked.
 pub(in crate::cluster) fn not_checked(nodes: &[EtcdNode<'_>]) -> Option<String> {
     let pairs = (0..nodes.len())
         .flat_map(|at| untried(nodes, at).map(move |(other, _)| (at.min(other), at.max(other))));

@@ -1,4 +1,4 @@
-//! Members and hosts in sentences.
+//! Formats members and hosts for use in messages.
 
 use super::super::words::listed;
 use super::EtcdNode;
@@ -8,7 +8,7 @@ pub(in crate::cluster) fn names(nodes: &[&EtcdNode<'_>]) -> String {
     listed(&labels(nodes), "and")
 }
 
-/// The same as an option takes them: `node1,node2,node3`.
+/// Joins the names for use as an option value: `node1,node2,node3`.
 pub(in crate::cluster) fn option(nodes: &[&EtcdNode<'_>]) -> String {
     labels(nodes).join(",")
 }
@@ -17,7 +17,7 @@ fn labels(nodes: &[&EtcdNode<'_>]) -> Vec<String> {
     nodes.iter().map(|node| node.label()).collect()
 }
 
-/// What was seen of each member or host, one sentence each.
+/// Returns one line of findings for each member or host.
 pub(in crate::cluster) fn seen(nodes: &[&EtcdNode<'_>]) -> Vec<String> {
     nodes.iter().map(|node| format!("{}: {}", node.label(), node.reasons.join("; "))).collect()
 }

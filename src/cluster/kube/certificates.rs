@@ -1,29 +1,29 @@
-//! Certificates by the files that they are in: who renews one, and when that is due.
+//! Determines from a certificate's path what renews it, and when renewal is due.
 
 use super::status::{Certificate, KubeHost, ROUNDED};
 use crate::distribution::Distribution;
 
-/// Who renews a certificate.
+/// The component that renews a certificate.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Issuer {
-    /// An authority itself. It is never renewed, as everything trusts the old one.
+    /// A CA certificate. It is never renewed, because everything trusts the existing one.
     Nobody,
     /// kubeadm, on a control plane.
     Kubeadm,
-    /// The kubelet, by a request to the API server, as long as that lets it in.
+    /// The kubelet, through a signing request, as long as the API server still authenticates it.
     Kubelet,
-    /// etcd's own authority, where systemd runs etcd.
+    /// etcd's own CA, on clusters where systemd runs etcd.
     Etcd,
-    /// openshift-ansible or RKE. We sign it again as it is.
+    /// openshift-ansible or RKE. rrecover reissues the certificate with the same contents.
     Installer,
-    /// Somebody else, or nobody needs to: nothing of the cluster rests on it.
+    /// Some other tool, or nothing: the cluster does not depend on this certificate.
     Other,
 }
 
-/// What distributions call the certificates of their CAs, by the ends of the paths.
+/// Path suffixes of the CA certificates of other distributions.
 const THEIR_AUTHORITIES: &[&str] = &["ca.crt", "ca-bundle.crt", "service-signer.crt", "-ca.pem"];
 
-/// What kubeadm issues, by the ends of the paths.
+/// Path suffixes of the certificates that kubeadm issues.
 const OF_KUBEADM: &[&str] = &[
     "/apiserver.crt",
     "/apiserver-kubelet-client.crt",
@@ -38,17 +38,17 @@ const OF_KUBEADM: &[&str] = &[
     "/scheduler.conf",
 ];
 
-/// What each process of a control plane reads when it starts, and not again or not all of it. The
-/// kernel keeps fifteen letters of a name.
+/// The certificate files that each control plane process does not fully reload after it starts. Process names are
+/// truncated to 15 characters, as in the kernel.
 const READ_AT_START: &[(&str, &[&str])] = &[
-    // It reloads `apiserver.crt`, which Kubespray replaces under it.
+    // The API server reloads `apiserver.crt`, which Kubespray replaces while it runs.
     ("kube-apiserver", &["/apiserver-kubelet-client.crt", "/ssl/kube-apiserver.pem"]),
     ("kube-controller", &["/controller-manager.conf", "/ssl/kube-controller-manager.pem"]),
     ("kube-scheduler", &["/scheduler.conf", "/ssl/kube-scheduler.pem"]),
 ];
 
 impl Certificate {
-    /// Who renews it.
+    /// Returns the component that renews this certificate.
     pub fn issuer(&self) -> Issuer {
         let ends = |ends: &[&str]| ends.iter().any(|end| self.path.ends_with(end));
         let name = self.path.rsplit('/').next().unwrap_or_default();
@@ -72,27 +72,27 @@ impl Certificate {
         }
     }
 
-    /// Whether it has ended, or ends within so many seconds. What was just issued never does, however
-    /// short it lives; and a kubelet has its own renewed before the last tenth of its life.
+    /// Whether the certificate has expired or expires within `seconds`. The window is capped at 90 % of its lifetime,
+    /// so that a new certificate is never due, and at 10 % for a kubelet, which renews its own before then.
     pub fn is_due(&self, now: i64, seconds: i64) -> bool {
         let life = self.not_after.saturating_sub(self.not_before);
         let most = if self.issuer() == Issuer::Kubelet { life / 10 } else { life / 10 * 9 };
         self.not_after.saturating_sub(now) < seconds.min(most)
     }
 
-    /// Whether anybody minds its end. The kubelet signs this one itself and never again, and nobody
-    /// checks it.
+    /// Whether the certificate's expiry matters. The kubelet's self-signed serving certificate is never renewed, but no
+    /// client verifies it either.
     pub fn counts(&self) -> bool {
         !self.path.ends_with("/pki/kubelet.crt")
     }
 
-    /// Whose it is, of those that etcd's authority signs: `node-HOST.pem`.
+    /// Returns the host in the file name of a certificate signed by etcd's CA: `HOST` in `node-HOST.pem`.
     pub fn owner(&self) -> &str {
         let name = self.path.rsplit('/').next().unwrap_or_default();
         name.split_once('-').map_or("", |(_, rest)| rest.trim_end_matches(".pem"))
     }
 
-    /// The authority that signs it, or that it is, as kubeadm calls it.
+    /// Returns kubeadm's name for the CA that signs this certificate (or for the CA itself).
     pub fn authority(&self) -> &'static str {
         if self.path.contains("/etcd/") || self.path.ends_with("/apiserver-etcd-client.crt") {
             "etcd-ca"
@@ -104,7 +104,7 @@ impl Certificate {
     }
 }
 
-/// Those of one host that are due and are renewed on it. kubeadm works where an API server is.
+/// Returns a host's certificates that are due and can be renewed there. kubeadm's need an API server on the host.
 pub fn due(all: &[Certificate], now: i64, seconds: i64) -> impl Iterator<Item = &Certificate> {
     let serves = all.iter().any(|one| one.path.ends_with("/apiserver.crt"));
     all.iter().filter(move |one| {
@@ -117,18 +117,18 @@ pub fn due(all: &[Certificate], now: i64, seconds: i64) -> impl Iterator<Item = 
     })
 }
 
-/// The day of a time in seconds since 1970, for sentences.
+/// Formats a Unix time as a date, for messages.
 pub fn day(seconds: i64) -> String {
     let time = jiff::Timestamp::from_second(seconds);
-    time.map_or_else(|_| "in another age".to_owned(), |time| time.strftime("%F").to_string())
+    time.map_or_else(|_| "(invalid date)".to_owned(), |time| time.strftime("%F").to_string())
 }
 
 impl KubeHost {
-    /// Processes that still run with what they read before it was renewed.
+    /// Returns the processes that started before their certificates were renewed, and so still use the old ones.
     pub fn outdated(&self, now: i64) -> impl Iterator<Item = &str> {
         let newest = move |files: &[&str]| {
             let read = |one: &&Certificate| files.iter().any(|file| one.path.ends_with(file));
-            // A time to come was written under a wrong clock, and says nothing.
+            // Ignore modification times in the future: they come from a wrong clock.
             let written = self.certificates.iter().filter(read).map(|one| one.written);
             written.filter(|written| *written <= now).max()
         };

@@ -1,68 +1,66 @@
-//! What is to be done to Kubernetes. Serialized, [`KubeDecision`] is what playbooks read as
-//! `cluster.kube`.
+//! Defines the Kubernetes part of a decision. Playbooks read [`KubeDecision`] as `cluster.kube`.
 
 use super::super::url::same_url;
 use super::status::KubeHost;
 use indexmap::IndexMap;
 use serde::{Deserialize, Serialize};
 
-/// The details of a decision. Every list is in the order in which it is to be worked through.
+/// The Kubernetes part of a decision. Every list is in processing order.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct KubeDecision {
-    /// The host whose API server is asked: one that is ready and stays, wherever it stands in its
-    /// group.
+    /// The host whose API server the run uses: any ready control plane that stays in the cluster.
     pub coordinator: Option<String>,
     /// Nodes that leave the cluster.
     pub remove: Vec<LeavingNode>,
-    /// Hosts that answer and are made hosts without Kubernetes.
+    /// Reachable hosts from which Kubernetes is wiped.
     pub reset: Vec<String>,
-    /// Hosts of OpenShift 3 that answer and whose services are stopped for good; their files stay.
+    /// Reachable OpenShift 3 hosts whose services are stopped permanently; their files are kept.
     #[serde(default)]
     pub stop: Vec<String>,
-    /// The API servers that stay, for proxies.
+    /// The remaining API servers, which the API proxies forward to.
     pub api_servers: Vec<ApiServer>,
-    /// Hosts that stay, answer, and have an API proxy.
+    /// Reachable hosts that stay in the cluster and run an API proxy.
     pub proxies: Vec<String>,
-    /// Control-plane hosts that stay and can be told: their API servers are ready, or will be.
+    /// Remaining control plane hosts that can be reconfigured: their API servers are or will be ready.
     pub control_plane: Vec<String>,
-    /// What their API servers' `--etcd-servers` is to be; empty where it stays as it is.
+    /// The new value of the API servers' `--etcd-servers`; empty to leave it unchanged.
     pub etcd_servers: Vec<String>,
-    /// The same for `--etcd-servers-overrides`, which names the members of the second etcd.
+    /// The new value of `--etcd-servers-overrides`, which lists the members of the events etcd.
     #[serde(default)]
     pub etcd_overrides: String,
-    /// Where no API server is any more, or none yet, `host:port`: nobody may be sent there.
+    /// Addresses (`host:port`) where no API server runs any longer, or yet. No client may be pointed at them.
     pub gone: Vec<String>,
     /// Hosts that become nodes, control planes first.
     pub joining: Vec<JoiningNode>,
-    /// Nodes that are deleted, because their hosts are gone for good or were installed anew.
+    /// Nodes that are deleted because their hosts are permanently gone or were reinstalled.
     pub forget: Vec<String>,
-    /// Control-plane hosts whose pods are started anew, because etcd is restored under them, or made
-    /// anew beside them, or because their certificates are new.
+    /// Control plane hosts whose pods are restarted, because etcd was restored, their local member was recreated, or
+    /// their certificates were renewed.
     pub restart: Vec<String>,
-    /// The UID of the namespace `kube-system`, the cluster's identity, as it was seen.
+    /// The probed UID of the namespace `kube-system`, which identifies the cluster.
     pub cluster_uid: Option<String>,
-    /// The nodes that the inventory names: nobody else gets a certificate.
+    /// The nodes in the inventory. Certificates are issued to these nodes only.
     #[serde(default)]
     pub nodes: Vec<String>,
-    /// Certificates that have ended or are about to.
+    /// Certificates that have expired or are about to.
     #[serde(default)]
     pub renew: Renewal,
-    /// The exchange of the authority (CA).
+    /// The replacement of the Kubernetes CA.
     #[serde(default)]
     pub authority: Authority,
-    /// Hosts of OpenShift 4 whose kubelets ask for certificates, which somebody has to approve, and the node that each is.
+    /// OpenShift 4 hosts whose kubelets' signing requests need approval, mapped to their node names.
     #[serde(default)]
     pub kubelets: IndexMap<String, String>,
-    /// Hosts on which nothing may run that the API server doesn't have, and the node that each is.
+    /// Hosts on which pods unknown to the API server must be stopped, mapped to their node names.
     #[serde(default)]
     pub tidy: IndexMap<String, String>,
-    /// Hosts that get other addresses.
+    /// Hosts whose addresses change.
     #[serde(default)]
     pub moved: Moved,
 }
 
 impl KubeDecision {
-    /// The kubeconfigs of a host that lead to an API server that is gone for good, and its URL.
+    /// Returns the path and URL of each kubeconfig on a host that points to an API server that is permanently gone.
     pub fn astray<'a>(
         &'a self,
         host: &'a KubeHost,
@@ -75,18 +73,18 @@ impl KubeDecision {
     }
 }
 
-/// A cluster whose hosts have other addresses than those by which it knows them.
+/// The address changes of a cluster that is still configured with its hosts' old addresses.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Moved {
-    /// Addresses that hosts had, and those that they have now.
+    /// Maps each old address to the new one.
     pub addresses: IndexMap<String, String>,
-    /// Hosts whose files may name them, and the address that each has to have.
+    /// Hosts whose files may contain old addresses, mapped to their own new address.
     pub hosts: IndexMap<String, String>,
-    /// Those with a member of etcd or a control plane, in the order in which they are restarted.
+    /// The hosts that run an etcd member or a control plane, in restart order.
     pub one_by_one: Vec<String>,
-    /// Hosts that can't be reached, and go on naming the old ones.
+    /// Unreachable hosts, whose files keep the old addresses.
     pub left: Vec<String>,
-    /// Hosts that get their old addresses back first: without them etcd's members don't find each other.
+    /// Hosts that first get their old addresses back, because etcd's members cannot reach each other otherwise.
     pub stranded: Vec<String>,
 }
 
@@ -98,23 +96,23 @@ pub struct JoiningNode {
     pub host: String,
     /// The name that the node gets.
     pub node: String,
-    /// Where others reach it; `None` leaves it to the kubelet.
+    /// The address at which other hosts reach the node; `None` lets the kubelet choose.
     pub address: Option<String>,
-    /// The node's own addresses, one of each family of the cluster.
+    /// The node's own addresses, one for each IP family of the cluster.
     #[serde(default)]
     pub node_ips: Vec<String>,
     /// Whether it becomes a control plane.
     pub control_plane: bool,
-    /// Whether it carries workloads, which a control plane does only when it is in `kube_node` too.
+    /// Whether it runs workloads. A control plane does so only if it is also in `kube_node`.
     pub worker: bool,
-    /// The host that it gets programs, settings and images from: one of the same architecture,
-    /// and of the same kind where there is one.
+    /// The host to copy binaries, configuration and images from. It has the same architecture and, if possible, the
+    /// same role.
     pub from: Option<String>,
-    /// That host's node.
+    /// The node name of the `from` host.
     pub from_node: Option<String>,
-    /// Whether a join that was cut off left something on it, which goes first.
+    /// Whether an interrupted join left files on the host, which are removed first.
     pub leftovers: bool,
-    /// Whether it has joined already, and the run was cut off after that.
+    /// Whether the host already joined in a run that was then interrupted.
     #[serde(default)]
     pub joined: bool,
 }
@@ -122,72 +120,70 @@ pub struct JoiningNode {
 /// Certificates that are renewed.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Renewal {
-    /// Hosts whose certificates of an etcd under systemd are issued anew, and the addresses that they
-    /// have to name.
+    /// Hosts that get new certificates for a systemd-managed etcd, mapped to the addresses to put in them.
     pub etcd: IndexMap<String, Vec<String>>,
-    /// The host whose etcd CA signs these.
+    /// The host whose etcd CA signs the new etcd certificates.
     pub etcd_ca_host: Option<String>,
-    /// Certificates of other hosts for etcd, which are copied from these.
+    /// Copies of the new etcd certificates that other hosts keep, and that must be updated.
     pub copies: Vec<CopiedCertificate>,
-    /// Hosts on which certificates of Kubernetes are renewed, and the node that each is.
+    /// Hosts whose Kubernetes certificates are renewed, mapped to their node names.
     pub hosts: IndexMap<String, String>,
-    /// The host whose authority signs those of kubelets.
+    /// The host whose CA signs the kubelets' certificates.
     pub ca_host: Option<String>,
-    /// Files of certificates that openshift-ansible or RKE has issued, by their hosts. They are signed again as they
-    /// are.
+    /// Paths of certificates issued by openshift-ansible or RKE, by host. They are reissued with the same contents.
     #[serde(default)]
     pub again: IndexMap<String, Vec<String>>,
-    /// Certificates of the authorities that can sign these, by the hosts that have their keys.
+    /// The CA certificates that can sign the reissued certificates, by the host that has their keys.
     #[serde(default)]
     pub authorities: IndexMap<String, Vec<String>>,
 }
 
-/// The authority (CA) of Kubernetes, while it is exchanged.
+/// The parameters for replacing the Kubernetes CA.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Authority {
-    /// Whether all have yet to trust it beside the old one before it signs. An old one that has expired is no use.
+    /// Whether all nodes must trust the new CA alongside the old before it signs. Pointless if the old CA has expired.
     pub trust_first: bool,
-    /// Whether the old one can still sign, meanwhile.
+    /// Whether the old CA can still sign during the replacement.
     pub signs: bool,
-    /// Every host that has to trust it.
+    /// Every host that must trust the new CA.
     pub nodes: IndexMap<String, TrustingNode>,
 }
 
-/// A node that trusts an authority.
+/// A node that must trust the new CA.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct TrustingNode {
     /// Its name in Kubernetes.
     pub node: String,
     /// Whether it is a control plane.
     pub control_plane: bool,
-    /// Where its `ca.crt` is.
+    /// The directory that contains its `ca.crt`.
     pub directory: String,
 }
 
-/// A certificate that a host keeps of another one.
+/// A host's copy of another host's certificate.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct CopiedCertificate {
     /// The host that keeps the copy.
     pub host: String,
-    /// The host whose it is.
+    /// The host that the certificate belongs to.
     pub from: String,
-    /// Its file, the same on both; the key lies beside it.
+    /// The certificate's path, the same on both hosts. The key is in the same directory.
     pub path: String,
 }
 
-/// A node that leaves.
+/// A node that is removed from the cluster.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LeavingNode {
     /// The inventory's name of the host.
     pub host: String,
     /// The node's name.
     pub node: String,
-    /// Where others reach it, as the inventory and the API have it.
+    /// The node's addresses, from the inventory and from the API.
     #[serde(default)]
     pub addresses: Vec<String>,
-    /// Whether the API has it.
+    /// Whether its Node object exists.
     pub registered: bool,
-    /// Whether its kubelet is there, so that its pods end by themselves: its host answers, or it does.
+    /// Whether its pods can terminate normally, because the host is reachable or the kubelet still reports.
     pub online: bool,
     /// Whether it is a control plane.
     pub control_plane: bool,

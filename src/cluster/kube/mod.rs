@@ -1,6 +1,6 @@
-//! Kubernetes on the hosts and behind its API: what was seen, and what is to be done.
+//! Defines the probed Kubernetes state and the Kubernetes part of a decision.
 //!
-//! `crate::probe` fills the status, and `kube_view` judges it.
+//! `crate::probe` fills in the status, and `kube_view` evaluates it.
 
 pub mod certificates;
 pub mod decision;

@@ -1,29 +1,29 @@
-//! Where Kubernetes is on a host.
+//! Resolves the paths and the API port of Kubernetes on a host from inventory variables.
 
 use super::super::directory::{PathError, checked};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-/// Where Kubernetes' parts are on one host.
+/// The directories and the API server port of Kubernetes on one host.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct KubePaths {
     /// `kube_config_dir`.
     pub config_dir: String,
     /// `kube_manifest_dir`.
     pub manifest_dir: String,
-    /// `kube_cert_dir`; kubeadm's own `pki` is looked at where this one is not there.
+    /// `kube_cert_dir`. If it does not exist, kubeadm's default `pki` directory is used.
     pub cert_dir: String,
     /// `kube_apiserver_port`.
     pub port: u16,
 }
 
-/// A variable that cannot say where Kubernetes is.
+/// An invalid value in a variable for a Kubernetes path or port.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum KubePathError {
-    /// A directory.
+    /// A directory variable is invalid.
     #[error(transparent)]
     Directory(#[from] PathError),
-    /// `kube_apiserver_port`.
+    /// `kube_apiserver_port` is not a port number.
     #[error("`kube_apiserver_port` must be a port, not `{0}`")]
     Port(String),
 }
@@ -48,8 +48,8 @@ impl KubePaths {
     pub const VARIABLES: [&str; 4] =
         ["kube_config_dir", "kube_manifest_dir", "kube_cert_dir", "kube_apiserver_port"];
 
-    /// What the rendered variables of a host say, Kubespray's defaults for the rest. `variable`
-    /// gives the rendered value of a variable, `None` when it is not defined.
+    /// Reads the paths from a host's variables, with Kubespray's defaults for the rest. `variable` returns the rendered
+    /// value of a variable, or `None` if it is undefined.
     pub fn from_variables(variable: impl Fn(&str) -> Option<Value>) -> Result<Self, KubePathError> {
         let directory = |name: &'static str, default: &str| match variable(name) {
             None | Some(Value::Null) => Ok(default.to_owned()),

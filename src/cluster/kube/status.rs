@@ -1,85 +1,82 @@
-//! What was seen of Kubernetes on one host. Nothing is derived: that is `judge`'s work.
+//! Defines the raw Kubernetes probe results of one host. `kube_view` draws the conclusions.
 
 use super::super::unit::Unit;
 use indexmap::IndexMap;
 use serde::{Deserialize, Serialize};
 
-/// Kubernetes on one host.
+/// The probed Kubernetes state of one host.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct KubeHost {
-    /// The Kubernetes node that its kubelet is, by the kubelet's own certificate; `None` when it
-    /// has none.
+    /// The node name in the kubelet's client certificate; `None` if there is no certificate.
     pub node: Option<String>,
-    /// The processor's architecture, as `uname -m` has it.
+    /// The CPU architecture, as `uname -m` prints it.
     #[serde(default)]
     pub machine: String,
-    /// Whether a run was cut off while it made this host from a backup.
+    /// Whether a run was interrupted while rebuilding this host from a backup.
     #[serde(default)]
     pub rebuilding: bool,
-    /// Whether a run was cut off while it made this host a node, maybe after it had become one.
+    /// Whether a run was interrupted while joining this host, possibly after the join itself had succeeded.
     #[serde(default)]
     pub joining: bool,
-    /// The kubelet's service.
+    /// The state of the kubelet's service.
     pub kubelet: Unit,
-    /// The container runtime's service, `containerd active`; `None` when there is none.
+    /// The name and state of the container runtime's service; `None` if there is none.
     pub runtime: Option<(String, Unit)>,
     /// The file systems that Kubernetes and etcd write to.
     pub disks: Vec<Disk>,
-    /// Static pods by the name of their manifest's file without its ending.
+    /// Static pod manifests, by file name without extension.
     pub manifests: IndexMap<String, Manifest>,
-    /// Processes of the control plane, the proxy and kubeadm that run, by name, and when each started, in
-    /// seconds since 1970.
+    /// Running control plane, proxy and kubeadm processes by name, with their start times in Unix seconds.
     pub processes: IndexMap<String, i64>,
-    /// How often each static pod's container was started again, and its last words.
+    /// The restart count and the last log lines of each static pod's container.
     pub logs: IndexMap<String, PodLog>,
-    /// Certificates on disk, none of their keys.
+    /// The certificates on disk, without their keys.
     pub certificates: Vec<Certificate>,
-    /// What the API server of this very host answers; `None` where there is none by its manifests.
+    /// The response of this host's own API server; `None` if the host has no manifest for one.
     pub api: Option<Result<ApiView, String>>,
-    /// The API servers' addresses `host:port` and whether a connection from this host opens.
+    /// The result of connecting from this host to each API server, by `host:port`.
     pub reaches: IndexMap<String, Result<(), String>>,
-    /// The `host:port` behind which the local API proxy looks for API servers.
+    /// The upstream API servers (`host:port`) of the local API proxy.
     pub proxy_upstreams: Option<Vec<String>>,
-    /// The API server that the kubelet speaks to.
+    /// The API server that the kubelet connects to.
     pub kubelet_server: Option<String>,
-    /// The URL of the API server that each kubeconfig leads to, by its path.
+    /// The API server URL in each kubeconfig, by the kubeconfig's path.
     #[serde(default)]
     pub kubeconfigs: IndexMap<String, String>,
-    /// Versions of the programs that are there: `kubelet`, `kubeadm`, `kubectl`.
+    /// The versions of the installed binaries: `kubelet`, `kubeadm`, `kubectl`.
     pub tools: IndexMap<String, String>,
-    /// The paths of those binaries.
+    /// The paths of the binaries in `tools`.
     #[serde(default, skip_serializing_if = "IndexMap::is_empty")]
     pub binaries: IndexMap<String, String>,
-    /// The version of its API server, by the manifest; empty where that doesn't say it.
+    /// The API server version from the manifest; empty if the manifest does not show it.
     #[serde(default)]
     pub api_server_version: String,
-    /// The clients of container runtimes that are there, of `crictl`, `nerdctl`, `ctr`, `docker`.
+    /// The installed container runtime clients, out of `crictl`, `nerdctl`, `ctr` and `docker`.
     pub runtime_clients: Vec<String>,
-    /// What a control plane should have if another one has it: `k8s-certs-renew.timer`, and the names of its API server's
-    /// arguments.
+    /// Features that should be the same on all control planes: `k8s-certs-renew.timer` and the API server's flag names.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub features: Vec<String>,
 }
 
-/// How far a process' start and a file's time may be from the truth together, in seconds.
+/// The maximum combined rounding error of a process start time and a file time, in seconds.
 pub(super) const ROUNDED: i64 = 2;
 
-/// What keeps a copy of the cluster's state. The kernel keeps fifteen letters of a name.
+/// The processes that cache cluster state. Names are truncated to 15 characters, as in the kernel.
 const KEEP_STATE: [&str; 3] = ["kube-apiserver", "kube-controller", "kube-scheduler"];
 
 impl KubeHost {
-    /// Whether its kubelet was ever made a node: it has a certificate then, and knows its API server.
+    /// Whether the kubelet has ever joined a cluster: it has a certificate or a configured API server.
     pub fn is_node(&self) -> bool {
         self.node.is_some() || self.kubelet_server.is_some()
     }
 
-    /// Whether nothing of a node is there: not even what a join that was cut off leaves.
+    /// Whether the host has no trace of a node, not even the leftovers of an interrupted join.
     pub fn is_fresh(&self) -> bool {
         let runs = matches!(self.kubelet, Unit::Active | Unit::Activating);
         !runs && !self.is_node() && self.manifests.is_empty()
     }
 
-    /// Whether a part of its control plane runs since before this time, and knows what was then.
+    /// Whether a control plane process started before `time`, and so may have cached the earlier state.
     pub fn knows_from_before(&self, time: i64) -> bool {
         let started = KEEP_STATE.iter().filter_map(|name| self.processes.get(*name));
         started.min().is_some_and(|started| started + ROUNDED < time)
@@ -93,9 +90,9 @@ pub struct Disk {
     pub mount: String,
     /// Its size in bytes.
     pub size_bytes: u64,
-    /// What is free of it, in bytes.
+    /// Its free space in bytes.
     pub free_bytes: u64,
-    /// How many of its inodes are used, in percent; `None` where it has no fixed number of them.
+    /// Inode usage in percent; `None` if the file system has no fixed number of inodes.
     pub inodes_used_percent: Option<u8>,
 }
 
@@ -112,7 +109,7 @@ pub struct Manifest {
 /// The log of a static pod's container.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PodLog {
-    /// How often the container was started after its first time.
+    /// The container's restart count.
     pub restarts: u32,
     /// Its last lines.
     pub tail: Vec<String>,
@@ -125,31 +122,31 @@ pub struct Certificate {
     pub path: String,
     /// Its subject's common name.
     pub common_name: String,
-    /// That of the authority that has signed it.
+    /// The common name of its issuer.
     #[serde(default)]
     pub issued_by: String,
-    /// When it begins to hold, in seconds since 1970.
+    /// The start of its validity, in seconds since 1970.
     pub not_before: i64,
-    /// When it ends, in seconds since 1970.
+    /// Its expiry time, in seconds since 1970.
     pub not_after: i64,
     /// When its file was written, in seconds since 1970.
     pub written: i64,
-    /// Whether its key lies beside it: an authority can sign there.
+    /// Whether its private key is next to it. For a CA, this means that the host can sign.
     pub has_key: bool,
 }
 
-/// What an API server answers.
+/// The cluster state as one API server reports it.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ApiView {
     /// The checks of `/readyz` that fail; empty when it is ready.
     pub failing: Vec<String>,
     /// The UID of the namespace `kube-system`: the cluster's identity.
     pub cluster_uid: Option<String>,
-    /// The nodes; `None` when it would not say.
+    /// The nodes; `None` if listing them failed.
     pub nodes: Option<Vec<NodeView>>,
-    /// How many certificate signing requests wait for an answer.
+    /// The number of pending certificate signing requests.
     pub pending_csrs: Option<usize>,
-    /// What applications need besides; `None` when it would not say.
+    /// The state of other components that workloads need; `None` if it is not known.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub components: Option<Components>,
 }
@@ -158,11 +155,11 @@ pub struct ApiView {
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Components {
-    /// Those that do not work.
+    /// The components that are not working.
     pub outages: Vec<Outage>,
-    /// Objects that name an API server, each with its URL or host.
+    /// Objects that refer to an API server, each with the URL or host that it uses.
     pub api_clients: Vec<(String, String)>,
-    /// Why the API server did not list them. The other fields are empty then.
+    /// The error, if the components could not be listed. The other fields are then empty.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) unchecked: Option<String>,
 }
@@ -171,11 +168,11 @@ pub struct Components {
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Outage {
-    /// Which one: `DaemonSet kube-system/kube-proxy on node3`.
+    /// The component, such as `DaemonSet kube-system/kube-proxy on node3`.
     pub name: String,
-    /// The rest of a sentence about it: `is not ready`.
+    /// The problem, phrased to follow the name: `is not ready`.
     pub reason: String,
-    /// Since when, in seconds since 1970, if the cluster has recorded that.
+    /// The start of the outage in seconds since 1970, if the cluster recorded it.
     pub since: Option<i64>,
 }
 
@@ -188,11 +185,11 @@ pub struct NodeView {
     pub uid: String,
     /// The status of its condition `Ready`: `True`, `False` or `Unknown`.
     pub ready: String,
-    /// Why it is not ready, the API's words.
+    /// The API's message about why the node is not ready.
     pub message: String,
     /// Whether it is cordoned.
     pub unschedulable: bool,
-    /// Whether it carries a control plane's label, the old one or the new one.
+    /// Whether it has the control plane role label, under its old or new name.
     pub control_plane: bool,
     /// The version of its kubelet.
     #[serde(default)]

@@ -1,4 +1,4 @@
-//! What applications need beyond nodes and API servers, and control planes that differ from each other.
+//! Reports outages of the components that workloads need, and differences between control planes.
 
 use super::{KubeView, NodeVerdict};
 use crate::cluster::decision::{Baseline, WantedNode};
@@ -7,7 +7,7 @@ use crate::cluster::status::HostStatus;
 use crate::cluster::url::host_of;
 use ulid::Ulid;
 
-/// How many outages a sentence names.
+/// The maximum number of outages that a message lists by name.
 const MOST_NAMED: usize = 3;
 
 impl<'a> KubeView<'a> {
@@ -16,7 +16,7 @@ impl<'a> KubeView<'a> {
         answers.min_by_key(|components| components.unchecked.is_some())
     }
 
-    /// A sentence if every API server that was asked has failed to list the components.
+    /// Returns a message if every queried API server failed to list the components.
     pub(in crate::cluster) fn unchecked_components(&self) -> Option<String> {
         let reason = self.components()?.unchecked.as_ref()?;
         Some(format!("DNS, the pod network and other components could not be checked: {reason}"))
@@ -27,7 +27,7 @@ impl<'a> KubeView<'a> {
         self.components().map_or(&[], |components| &components.outages)
     }
 
-    /// What a run that starts now is not held responsible for. It answers for an interrupted run that it continues.
+    /// Returns the outages that predate this run. If it continues an interrupted run, that run's start time counts.
     pub(in crate::cluster) fn baseline(&self) -> Baseline {
         let interrupted =
             self.wanted.interrupted_run.as_ref().and_then(|run| run.parse::<Ulid>().ok());
@@ -49,7 +49,7 @@ impl<'a> KubeView<'a> {
         new.map(|outage| format!("{} {}", outage.name, outage.reason)).collect()
     }
 
-    /// A sentence for each object that names one of these API servers, which are `host:port`.
+    /// Describes each object that refers to one of these API servers, given as `host:port`.
     pub(in crate::cluster) fn clients_of(&self, servers: &[&String]) -> Vec<String> {
         let clients =
             self.components().iter().flat_map(|it| it.api_clients.clone()).collect::<Vec<_>>();
@@ -60,7 +60,7 @@ impl<'a> KubeView<'a> {
             .collect()
     }
 
-    /// A sentence for each object that names the API server of a host that is down or empty.
+    /// Describes each object that refers to the API server of a host that is down or no longer a node.
     pub(super) fn clients_of_lost(&self) -> Vec<String> {
         let is_lost = |node: &&WantedNode| {
             matches!(self.judged(node).0, NodeVerdict::HostDown | NodeVerdict::Fresh)
@@ -71,7 +71,7 @@ impl<'a> KubeView<'a> {
         )
     }
 
-    /// What other control planes have and this one lacks, each with a host that has it.
+    /// Describes each feature that this control plane lacks, naming another control plane that has it.
     pub(super) fn lacks(&self, own: &KubeHost) -> Vec<String> {
         let mut lacks: Vec<(&String, &String)> = Vec::new();
         let others = self.status.hosts.iter().filter(|_| !own.features.is_empty());
@@ -90,7 +90,7 @@ impl<'a> KubeView<'a> {
     }
 }
 
-/// The first outages in a few words; empty if there is none.
+/// Summarizes the first few outages; empty if there are none.
 pub(super) fn in_short(outages: &[Outage]) -> String {
     let named = outages.iter().take(MOST_NAMED).map(|it| format!("{} {}", it.name, it.reason));
     let more = outages.len().checked_sub(MOST_NAMED).filter(|more| *more > 0);

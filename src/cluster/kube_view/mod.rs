@@ -1,4 +1,4 @@
-//! The state of Kubernetes on each host, and as a whole.
+//! Evaluates the health of Kubernetes on each host and as a whole.
 
 mod components;
 mod signs;
@@ -18,23 +18,23 @@ use crate::distribution::{Distribution, Manager};
 use serde::{Deserialize, Serialize};
 use std::collections::{HashMap, HashSet};
 
-/// Kubernetes, judged: the second part of what `diagnose` prints.
+/// The diagnosis of Kubernetes: the second part of what `diagnose` prints.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct KubeDiagnosis {
-    /// The judgement on the whole.
+    /// The verdict on the whole cluster.
     pub verdict: KubeVerdict,
-    /// How urgent that is.
+    /// The severity of the verdict.
     #[serde(default)]
     pub severity: Severity,
     /// The verdict in one sentence.
     pub sentence: String,
-    /// Each wanted host, then each node that the API knows and the inventory does not.
+    /// One finding for each inventory host, then one for each node that is missing from the inventory.
     pub findings: Vec<KubeFinding>,
     /// The UID of the namespace `kube-system`, the cluster's identity.
     pub cluster_uid: Option<String>,
     /// The hosts whose API server answers and is ready.
     pub api_servers: Vec<String>,
-    /// What to do or type next; empty when all is well.
+    /// The recommended next step; empty if everything is healthy.
     pub next: String,
 }
 
@@ -44,43 +44,42 @@ pub struct KubeDiagnosis {
 pub enum KubeVerdict {
     /// Every API server answers and every node is ready.
     Ok,
-    /// The API answers, but something is not well.
+    /// The API answers, but a node or component is unhealthy.
     Degraded,
     /// No API server answers.
     ApiDown,
-    /// No control-plane host could be looked at.
+    /// No control plane host could be probed.
     Unknown,
 }
 
-/// One host or node, judged.
+/// The diagnosis of one host or node.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct KubeFinding {
     /// The inventory's name; `None` for a node that the inventory does not have.
     pub host: Option<String>,
     /// The node's name.
     pub node: String,
-    /// Whether it is, or shall be, a control plane.
+    /// Whether it is, or is meant to be, a control plane.
     pub control_plane: bool,
-    /// The judgement.
+    /// The verdict on this host.
     pub verdict: NodeVerdict,
-    /// Whether it stands in `broken_kube_control_plane`.
+    /// Whether it is listed in `broken_kube_control_plane`.
     pub declared_broken: bool,
     /// The evidence, one sentence each.
     pub reasons: Vec<String>,
 }
 
-/// The state of Kubernetes on one host. In the order in which they are looked for: the first that
-/// applies is the cause of what comes after it.
+/// The state of Kubernetes on one host. The variants are checked in order, because earlier problems cause later ones.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum NodeVerdict {
-    /// Unreachable: no sign of life over SSH, and the API does not hear it either. It may be off, or cut off.
+    /// Unreachable over SSH, and its kubelet does not report to the API. The host may be off or partitioned.
     HostDown,
-    /// No SSH, but the API hears its kubelet.
+    /// Unreachable over SSH, but its kubelet still reports to the API.
     ServingWithoutSsh,
-    /// It answers over SSH but does not let us look.
+    /// The host answers over SSH, but could not be probed.
     Denied,
-    /// It is no node of any cluster, yet or any more.
+    /// The host is not a node of any cluster.
     Fresh,
     /// A file system is full.
     DiskFull,
@@ -90,32 +89,31 @@ pub enum NodeVerdict {
     RuntimeDown,
     /// The kubelet does not run.
     KubeletDown,
-    /// The API server does not stay up.
+    /// The API server keeps crashing.
     ApiServerCrash,
-    /// The API server runs, or should, and does not answer or is not ready.
+    /// The API server is running or should be, but does not answer or is not ready.
     ApiServerDown,
-    /// It runs, and reaches no API server.
+    /// The kubelet is running, but the host cannot reach any API server.
     CutOff,
     /// Its kubelet runs, but no such node is in the API.
     NotJoined,
     /// The node is not ready, for another reason.
     NotReady,
-    /// All is well.
+    /// The node is ready and has no known problem.
     Healthy,
     /// The API knows the node, the inventory does not.
     Unlisted,
-    /// Too little was seen.
+    /// The probe returned too little for a verdict.
     Unknown,
 }
 
-/// How long before its end a certificate is worth a remark, in seconds.
+/// A certificate that expires within this many seconds is reported.
 const SOON: i64 = 30 * 86_400;
 
-/// What is left of a file system that counts as full: the kubelet evicts long before.
+/// A file system with fewer free bytes counts as full. The kubelet starts evicting pods much earlier.
 const FULL_BYTES: u64 = 64 << 20;
 
-/// Judges what was seen. `None` where the inventory has no Kubernetes. Pure: the time is the
-/// observation's own.
+/// Diagnoses Kubernetes; `None` if the inventory has no nodes. Pure: the time of the probe serves as the current time.
 pub fn judge(wanted: &WantedCluster, status: &ClusterStatus) -> Option<KubeDiagnosis> {
     if wanted.nodes.is_empty() {
         return None;
@@ -142,13 +140,13 @@ pub fn judge(wanted: &WantedCluster, status: &ClusterStatus) -> Option<KubeDiagn
     })
 }
 
-/// What is out of order when a run starts.
+/// Returns the outages that already exist when a run starts.
 pub(crate) fn baseline(wanted: &WantedCluster, status: &ClusterStatus) -> Baseline {
     KubeView::new(wanted, status).baseline()
 }
 
-/// Hosts that are to go or were given up, give no sign of life over SSH, and whose nodes are ready all
-/// the same: they are only cut off from here, or went off a moment ago.
+/// Returns the hosts that are being removed or are marked broken, are unreachable over SSH, but still have a ready
+/// node. They are either only unreachable from this machine, or were powered off moments ago.
 pub fn maybe_off(wanted: &WantedCluster, status: &ClusterStatus) -> Vec<String> {
     let kube_view = KubeView::new(wanted, status);
     let leaves = |host: &String| match &wanted.goal {
@@ -160,11 +158,10 @@ pub fn maybe_off(wanted: &WantedCluster, status: &ClusterStatus) -> Vec<String> 
     silent.map(|node| node.host.clone()).collect()
 }
 
-/// Kubelets pause so many seconds at the most before they start an API server again that has ended, as it does without
-/// etcd.
+/// The kubelet's longest back-off, in seconds, before it restarts an API server that exited, as it does without etcd.
 pub const LONGEST_PAUSE: u32 = 300;
 
-/// Control planes whose API server may only need time: its kubelet runs, and etcd has come back lately.
+/// Returns the control planes whose API server may just need time: the kubelet runs, and etcd started recently.
 pub fn apis_to_come(wanted: &WantedCluster, status: &ClusterStatus) -> Vec<String> {
     let members = status.hosts.values().filter_map(|host| host.etcd.as_ref());
     let youngest = members.filter_map(|etcd| etcd.running_for).min();
@@ -181,17 +178,17 @@ pub fn apis_to_come(wanted: &WantedCluster, status: &ClusterStatus) -> Vec<Strin
     planes.filter(comes).map(|node| node.host.clone()).collect()
 }
 
-/// All that was seen of Kubernetes, put together.
+/// The combined results of all Kubernetes probes.
 pub(super) struct KubeView<'a> {
     wanted: &'a WantedCluster,
     status: &'a ClusterStatus,
     /// The API servers that answer, by their hosts.
     apis: Vec<(&'a str, &'a ApiView)>,
-    /// The nodes as the first API server that lists them has them.
+    /// The nodes, from the first API server that could list them.
     nodes: Option<&'a [NodeView]>,
-    /// The same by name.
+    /// The entries of `nodes`, indexed by name.
     named: HashMap<&'a str, &'a NodeView>,
-    /// The addresses of all wanted hosts.
+    /// The addresses of all nodes in the inventory.
     addresses: HashSet<&'a str>,
     /// When the observation began, in seconds since 1970.
     now: i64,
@@ -205,7 +202,7 @@ impl<'a> KubeView<'a> {
                 apis.push((name, api));
             }
         }
-        // One that is ready knows better.
+        // Prefer the answers of ready API servers.
         apis.sort_by_key(|(_, api)| !api.failing.is_empty());
         let nodes = apis.iter().find_map(|(_, api)| api.nodes.as_deref());
         let now =
@@ -220,7 +217,7 @@ impl<'a> KubeView<'a> {
         self.now
     }
 
-    /// What the API server of a host answers.
+    /// Returns the response of a host's API server.
     pub(super) fn api(&self, host: &str) -> Option<&'a ApiView> {
         self.apis.iter().find(|(name, _)| *name == host).map(|(_, api)| *api)
     }
@@ -230,13 +227,13 @@ impl<'a> KubeView<'a> {
         self.apis.iter().filter(|(_, api)| api.failing.is_empty()).map(|(host, _)| *host)
     }
 
-    /// The name of a host's node: the kubelet's own certificate has it, else the inventory.
+    /// Returns a host's node name: from the kubelet's certificate, or else from the inventory.
     pub(super) fn name(&self, wanted: &WantedNode) -> String {
         let kube = self.status.hosts.get(&wanted.host).and_then(HostStatus::kube);
         kube.and_then(|kube| kube.node.clone()).unwrap_or_else(|| wanted.node.clone())
     }
 
-    /// The node of that name, where an API server lists it.
+    /// Returns the node with this name, if an API server lists it.
     pub(super) fn node(&self, name: &str) -> Option<&'a NodeView> {
         self.named.get(name).copied()
     }
@@ -246,7 +243,7 @@ impl<'a> KubeView<'a> {
         self.node(name).is_some_and(|node| node.ready == "True")
     }
 
-    /// Whether any API server says which nodes there are.
+    /// Whether any API server returned the list of nodes.
     pub(super) fn lists_nodes(&self) -> bool {
         self.nodes.is_some()
     }
@@ -270,7 +267,7 @@ impl<'a> KubeView<'a> {
         }
     }
 
-    /// The state of a wanted host, and the evidence.
+    /// Returns the verdict on an inventory host, with the reasons.
     pub(super) fn judged(&self, wanted: &WantedNode) -> (NodeVerdict, Vec<String>) {
         let seen = self.status.hosts.get(&wanted.host);
         let node = self.node(&self.name(wanted));
@@ -281,7 +278,8 @@ impl<'a> KubeView<'a> {
                 match seen.and_then(|seen| Distribution::recognized(seen.etcd.as_ref()?)) {
                     Some(other) if other.strategy().manager != Manager::Operator => {
                         let name = other.name();
-                        let reason = format!("`{name}` has installed it: only its etcd is probed");
+                        let reason =
+                            format!("it was installed by `{name}`: only its etcd is probed");
                         (NodeVerdict::Unknown, vec![reason])
                     }
                     _ => self.look(wanted, kube, node),
@@ -294,7 +292,7 @@ impl<'a> KubeView<'a> {
         }
     }
 
-    /// Judges a host that was looked at. `node` is its own, where an API server lists it.
+    /// Classifies a host that was probed. `node` is its Node object, if an API server lists one.
     fn look(
         &self,
         wanted: &WantedNode,
@@ -327,7 +325,7 @@ impl<'a> KubeView<'a> {
         match node {
             None if self.nodes.is_none() => (
                 NodeVerdict::Unknown,
-                vec!["no API server is there to say how the node is".to_owned()],
+                vec!["no API server is available to report the node's state".to_owned()],
             ),
             None => {
                 let reason = format!("its kubelet runs, but the API has no node `{}`", wanted.node);
@@ -344,14 +342,14 @@ impl<'a> KubeView<'a> {
         }
     }
 
-    /// Whether the member beside the host's API server, the only one that it asks, has no quorum.
+    /// Whether the host's stacked etcd member, the only one that its API server uses, has no quorum.
     fn lacks_its_etcd(&self, host: &str) -> bool {
         let etcd = self.status.hosts.get(host).and_then(|seen| seen.etcd.as_ref());
         etcd.filter(|etcd| etcd.deployment == Some(Deployment::Kubeadm))
             .is_some_and(|etcd| !etcd.own_view.as_ref().is_ok_and(|own| own.leader.is_some()))
     }
 
-    /// What to do about certificates that end soon, or were renewed and are not in use yet.
+    /// Returns advice for certificates that expire soon, or were renewed but are not in use yet.
     fn renewal(&self, findings: &[KubeFinding]) -> Option<String> {
         let is_due = |one: &&KubeFinding| {
             let host = one.host.as_ref().and_then(|host| self.status.hosts.get(host));
@@ -365,7 +363,7 @@ impl<'a> KubeView<'a> {
         (!due.is_empty()).then(|| fill(step, &due))
     }
 
-    /// What is worth saying of a node that is ready.
+    /// Returns the warnings for a node that is ready.
     fn remarks(&self, kube: &KubeHost, node: &NodeView) -> Vec<String> {
         let mut remarks = self.lacks(kube);
         if node.unschedulable {
@@ -374,7 +372,7 @@ impl<'a> KubeView<'a> {
         for upstream in kube.proxy_upstreams.iter().flatten() {
             let address = upstream.rsplit_once(':').map_or("", |(address, _)| address);
             if !self.addresses.contains(address.trim_matches(['[', ']'])) {
-                remarks.push(format!("its API proxy still sends to {upstream}"));
+                remarks.push(format!("its API proxy still forwards to {upstream}"));
             }
         }
         let renew = "`rrecover play recover-certificates`";
@@ -423,7 +421,7 @@ impl<'a> KubeView<'a> {
     }
 }
 
-/// A host that gave no sign of life over SSH.
+/// Classifies a host that is unreachable over SSH.
 fn silent(reason: &str, node: Option<&NodeView>) -> (NodeVerdict, Vec<String>) {
     let reason = reason.to_owned();
     match node {
@@ -436,7 +434,7 @@ fn silent(reason: &str, node: Option<&NodeView>) -> (NodeVerdict, Vec<String>) {
     }
 }
 
-/// What is wrong with the host's own API server; `None` where it is well, or there is none.
+/// Diagnoses the host's own API server; `None` if it is healthy or the host has none.
 fn api_server(kube: &KubeHost, lacks_etcd: bool) -> Option<(NodeVerdict, Vec<String>)> {
     let api = kube.api.as_ref()?;
     let log = kube.logs.get("kube-apiserver");
@@ -457,7 +455,7 @@ fn api_server(kube: &KubeHost, lacks_etcd: bool) -> Option<(NodeVerdict, Vec<Str
             if let Some((_, line)) = &sign {
                 reasons.push(format!("its last log line: {line}"));
             }
-            // An API server ends by itself when its etcd does not answer: that is no crash.
+            // An API server exits when etcd does not answer; that does not count as a crash.
             let of_etcd = lacks_etcd || sign.is_some_and(|(sign, _)| sign == ApiSign::EtcdAway);
             let crashed = !of_etcd && (restarts > 0 || !runs);
             let verdict =
@@ -474,7 +472,7 @@ fn not_ready(node: &NodeView) -> String {
     }
 }
 
-/// Whether the host reaches no API server at all. Unknown where forwarding is forbidden.
+/// Whether the host reaches no API server at all. False if unknown, as when SSH forwarding is disabled.
 fn cut_off(kube: &KubeHost) -> bool {
     !kube.reaches.is_empty() && kube.reaches.values().all(Result::is_err)
 }

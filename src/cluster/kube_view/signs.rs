@@ -1,8 +1,8 @@
-//! Telling lines in the log of an API server.
+//! Recognizes the cause of a failure in an API server's log.
 
 use serde::{Deserialize, Serialize};
 
-/// Why an API server does not stay up.
+/// The reason why an API server keeps exiting.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(super) enum ApiSign {
@@ -18,7 +18,7 @@ pub(super) enum ApiSign {
     EtcdAway,
 }
 
-/// Substrings by what they mean; the more telling ones first.
+/// Log substrings and their meanings, the most specific first.
 const SIGNS: &[(&str, ApiSign)] = &[
     ("unknown flag", ApiSign::BadArgument),
     ("invalid argument", ApiSign::BadArgument),
@@ -34,7 +34,7 @@ const SIGNS: &[(&str, ApiSign)] = &[
     ("etcdserver:", ApiSign::EtcdAway),
 ];
 
-/// What the last telling line of an API server's log means, and the line.
+/// Returns the most specific known cause in an API server's log, with the last line that shows it.
 pub(super) fn api_server(tail: &[String]) -> Option<(ApiSign, String)> {
     SIGNS.iter().find_map(|(text, sign)| {
         let line = tail.iter().rev().find(|line| line.to_lowercase().contains(text))?;
@@ -42,7 +42,7 @@ pub(super) fn api_server(tail: &[String]) -> Option<(ApiSign, String)> {
     })
 }
 
-/// The line without what the runtime puts in front: time, stream and a flag.
+/// Strips the container runtime's prefix (time, stream and flag) from a log line.
 fn words(line: &str) -> String {
     let mut fields = line.splitn(4, ' ');
     match (fields.next(), fields.next(), fields.next(), fields.next()) {

@@ -1,4 +1,4 @@
-//! One failure after another, and the verdict that names it.
+//! Tests the verdict for each kind of Kubernetes failure.
 
 use super::{KubeDiagnosis, KubeVerdict, NodeVerdict, judge};
 use crate::cluster::decision::{WantedCluster, WantedNode};
@@ -341,7 +341,7 @@ fn a_proxy_that_sends_to_a_host_that_is_gone_is_remarked() {
         whole().host("w1", |kube| kube.proxy_upstreams = Some(vec!["10.0.0.9:6443".to_owned()]));
     expect(&cluster, KubeVerdict::Ok, "w1", NodeVerdict::Healthy, "healthy");
     let finding = &cluster.judged().findings[3];
-    assert_eq!(finding.reasons, ["its API proxy still sends to 10.0.0.9:6443"]);
+    assert_eq!(finding.reasons, ["its API proxy still forwards to 10.0.0.9:6443"]);
 }
 
 #[test]

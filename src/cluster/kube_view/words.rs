@@ -1,11 +1,11 @@
-//! The judgement on Kubernetes in words, and what to do.
+//! Builds the summary sentence and the advice of the Kubernetes diagnosis.
 
 use super::super::words::{are, listed};
 use super::components::in_short;
 use super::{KubeFinding, KubeVerdict, KubeView, NodeVerdict};
 
-/// Every verdict that is told in the sentence, what is said of its hosts (`WHO`, and `ARE` for the verb), and
-/// what to do. What leads to the others stands first.
+/// The description and advice for each verdict, root causes first. `WHO` and `ARE` are placeholders for the hosts and
+/// the verb.
 const TOLD: &[(NodeVerdict, &str, &str)] = &[
     (NodeVerdict::HostDown, "WHO ARE unreachable", "bring WHO back online"),
     (NodeVerdict::DiskFull, "the disk of WHO is full", "free up disk space on WHO"),
@@ -27,7 +27,7 @@ const TOLD: &[(NodeVerdict, &str, &str)] = &[
     (
         NodeVerdict::ApiServerCrash,
         "the API server crashes on WHO",
-        "fix what its last log line names, in /etc/kubernetes/manifests/kube-apiserver.yaml on WHO",
+        "fix the error from its last log line in /etc/kubernetes/manifests/kube-apiserver.yaml on WHO",
     ),
     (
         NodeVerdict::ApiServerDown,
@@ -67,7 +67,7 @@ fn with(findings: &[KubeFinding], verdict: NodeVerdict) -> Vec<&KubeFinding> {
     findings.iter().filter(|finding| finding.verdict == verdict).collect()
 }
 
-/// A sentence with the names that it is about.
+/// Fills the placeholders of a message with the hosts and nodes of these findings.
 pub(super) fn fill(text: &str, findings: &[&KubeFinding]) -> String {
     let hosts = findings.iter().map(|one| one.host.as_ref().unwrap_or(&one.node).clone());
     let hosts: Vec<String> = hosts.collect();
@@ -110,12 +110,12 @@ pub(super) fn sentence(
         KubeVerdict::Degraded => format!("Kubernetes works ({count}), but is degraded: {told}"),
         KubeVerdict::ApiDown => format!("the Kubernetes API is down ({count}): {told}"),
         KubeVerdict::Unknown => {
-            "can't tell how Kubernetes is: no control-plane host can be probed".to_owned()
+            "the state of Kubernetes is unknown: no control-plane host can be probed".to_owned()
         }
     }
 }
 
-/// What to do about each, the causes first.
+/// Returns the advice for all findings, root causes first.
 pub(super) fn next(
     kube_view: &KubeView<'_>,
     verdict: KubeVerdict,

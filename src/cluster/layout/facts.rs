@@ -1,8 +1,8 @@
-//! What a host reports about its units and files, before anything is concluded.
+//! Defines the raw data that the layout probe reports about a host's units and files.
 
 use indexmap::IndexMap;
 
-/// The facts of one host.
+/// The raw results of the layout probe on one host.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Facts {
     /// As `uname -n` prints it.
@@ -21,7 +21,7 @@ pub(crate) struct Facts {
     pub(crate) files: IndexMap<String, File>,
 }
 
-/// A unit of systemd.
+/// A systemd unit.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct UnitFacts {
     /// Its unit file, then its drop-ins in the order in which systemd applies them.
@@ -48,7 +48,7 @@ impl std::fmt::Debug for File {
 }
 
 impl File {
-    /// A file with this content, in any encoding that has ASCII.
+    /// Creates a file from content in any ASCII-compatible encoding.
     pub(crate) fn new(bytes: Vec<u8>, permissions: Option<[String; 3]>) -> Self {
         let (text, is_latin1) = match String::from_utf8(bytes) {
             Ok(text) => (text, false),
@@ -57,7 +57,7 @@ impl File {
         Self { text, is_latin1, permissions }
     }
 
-    /// Its content, in the encoding that it had.
+    /// Returns the content in its original encoding.
     pub(crate) fn bytes(&self) -> Vec<u8> {
         if self.is_latin1 {
             return self.text.chars().map(|c| u8::try_from(c).unwrap_or(b'?')).collect();

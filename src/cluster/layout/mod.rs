@@ -1,7 +1,6 @@
-//! How etcd and Kubernetes are set up on one host.
+//! Determines how etcd and Kubernetes are set up on one host.
 //!
-//! `probe::layout` reports facts, and [`Layout::of`] concludes from them and from the inventory. Where the two disagree,
-//! the host counts.
+//! [`Layout::of`] combines the facts from `probe::layout` with the inventory. If they disagree, the host wins.
 
 mod configuration;
 mod facts;
@@ -31,9 +30,9 @@ pub struct Layout {
     pub architecture: String,
     /// The source address of the host's default route.
     pub address: Option<String>,
-    /// The paths of the binaries that are there, by name.
+    /// The paths of the installed binaries, by name.
     pub binaries: IndexMap<String, String>,
-    /// The systemd unit that runs etcd, or that would.
+    /// The systemd unit that runs etcd, or would run it once installed.
     pub unit: String,
     /// The user that the unit runs etcd as; `None` is root.
     pub user: Option<String>,
@@ -50,11 +49,11 @@ pub struct Layout {
     /// The files that configure a member under systemd: unit, drop-ins, environment files, wrapper script and
     /// configuration file.
     pub files: Vec<String>,
-    /// The one of them that lists the members.
+    /// The file among `files` that lists the members.
     pub members_file: String,
-    /// What these files set, by the name of etcd's variable. Passwords and discovery, whose URLs may have one, are left out.
+    /// The values that `files` set, by variable name. Omits passwords and discovery URLs, which may contain one.
     pub settings: IndexMap<String, Setting>,
-    /// Where the inventory says something else than the host, a sentence each.
+    /// One message for each value on which the inventory and the host disagree.
     pub disagreements: Vec<String>,
 }
 
@@ -69,7 +68,7 @@ pub struct Setting {
 }
 
 impl Layout {
-    /// The layout of a host that was not probed: what the inventory says.
+    /// Returns the layout of a host that was not probed, from the inventory's paths.
     pub(crate) fn declared(paths: &EtcdPaths) -> Self {
         Self {
             unit: paths.unit.clone(),
@@ -80,7 +79,7 @@ impl Layout {
         }
     }
 
-    /// The layout of a host with this configuration. What it does not say is as `declared` by the inventory.
+    /// Derives the layout from a host's configuration, falling back to the inventory's `declared` paths.
     pub(crate) fn of(configuration: &Configuration, declared: &EtcdPaths) -> Self {
         let facts = configuration.facts();
         let mut layout = Self {
@@ -128,7 +127,7 @@ impl Layout {
         }
     }
 
-    /// Notes where the inventory says something else. `variable` gives the value that the inventory has for this host.
+    /// Records where the inventory disagrees with the host. `variable` returns this host's value from the inventory.
     pub(crate) fn compare(&mut self, variable: impl Fn(&str) -> Option<String>) {
         let source = |key: &str| self.settings.get(key).map(|setting| &setting.source);
         let found = [
@@ -140,14 +139,14 @@ impl Layout {
             let declared = variable(name).filter(|it| it.trim_end_matches('/') != found)?;
             let source = source.map(|source| format!(" ({source})")).unwrap_or_default();
             Some(format!(
-                "the inventory has `{name}: {declared}`, but etcd has `{found}`{source}, which counts"
+                "the inventory has `{name}: {declared}`, but etcd has `{found}`{source}, which is used"
             ))
         };
         let found = found.into_iter().filter(|_| self.has_member());
         self.disagreements = found.filter_map(differs).collect();
     }
 
-    /// The layout with the paths that the inventory has for what was not found.
+    /// Fills in whatever the probe did not find with the inventory's paths.
     pub(crate) fn or_declared(mut self, declared: &EtcdPaths) -> Self {
         if self.unit.is_empty() {
             self = Self { binaries: self.binaries, ..Self::declared(declared) };
@@ -171,13 +170,13 @@ impl Layout {
     }
 }
 
-/// The files that have to be read before [`Layout::of`] knows everything.
+/// Returns the files that the probe still has to fetch for [`Layout::of`].
 pub(crate) fn files_needed(configuration: &Configuration) -> Vec<String> {
     let siblings = siblings(configuration).into_iter().map(|(_, path)| path);
     configuration.missing().cloned().chain(siblings).collect()
 }
 
-/// etcd's binaries in the directory of the one that the unit starts, unless `PATH` leads there.
+/// Returns the paths of etcd's binaries next to the one that the unit starts, unless that is the `etcd` in `PATH`.
 fn siblings(configuration: &Configuration) -> Vec<(&'static str, String)> {
     let in_path = configuration.facts().binaries.get("etcd").map(String::as_str);
     let Some(etcd) = configuration.binary().filter(|etcd| Some(*etcd) != in_path) else {

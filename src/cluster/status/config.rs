@@ -1,10 +1,10 @@
-//! A member's [`EtcdConfig`], read from its environment variables.
+//! Reads a member's [`EtcdConfig`] from its environment variables.
 
 use super::EtcdConfig;
 use crate::formats::env_file::{EnvFile, parse_initial_cluster};
 
 impl EnvFile {
-    /// The settings that recovery needs. What is not set is empty.
+    /// Extracts the configuration that a recovery needs. Unset values are empty.
     pub fn config(&self) -> EtcdConfig {
         let text = |key: &str| self.get(key).unwrap_or_default();
         EtcdConfig {

@@ -1,11 +1,11 @@
-//! What a host shows of its past: how far its data goes, which copies it keeps, and what was left behind there.
+//! Defines the history that a host shows: the progress of its data, its copies, and the marks of earlier runs.
 
 use super::ClusterStatus;
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 use std::fmt;
 
-/// How far a database goes. Its write-ahead log may have a few more writes.
+/// How far a database has advanced. Its write-ahead log may have a few more writes.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Progress {
     /// The revision of the key-value store.
@@ -47,11 +47,11 @@ pub struct DataCopy {
 pub struct UnsafeSetting {
     /// `force-new-cluster` or `initial-cluster-state=new`.
     pub name: String,
-    /// The path of the file that has it, or `systemd` or `docker` if only these have it.
+    /// The file that contains the setting, or `systemd` or `docker` if only the loaded unit or container has it.
     pub source: String,
 }
 
-/// What a run writes on its hosts when it starts to change them, and again when it has finished.
+/// The mark that a run writes on its hosts before the first change, and updates when it finishes.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RunMark {
     /// The run's ID.
@@ -65,7 +65,7 @@ pub struct RunMark {
     pub machine: String,
     /// When it started, RFC 3339, UTC.
     pub since: String,
-    /// How it stands.
+    /// The state of the run.
     #[serde(default)]
     pub state: RunState,
     /// Whether `rrecover resume` on this machine continues it. Hosts do not store this.
@@ -73,7 +73,7 @@ pub struct RunMark {
     pub resumable: bool,
 }
 
-/// How a run stands.
+/// The state of a run.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 #[non_exhaustive]
@@ -90,7 +90,7 @@ pub enum RunState {
 }
 
 impl ClusterStatus {
-    /// The newest run that any host knows, unless it has finished. A host that was off has an older mark.
+    /// Returns the newest run recorded on any host, unless it has finished. A host that was off has an older mark.
     pub(crate) fn unfinished_run(&self) -> Option<&RunMark> {
         let marks = self.hosts.values().filter_map(|host| host.etcd.as_ref()?.last_run.as_ref());
         let order = |mark: &&RunMark| {

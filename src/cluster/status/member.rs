@@ -1,27 +1,27 @@
-//! What members of etcd say of themselves, and of each other.
+//! Defines the status that etcd members report about themselves and each other.
 
 use super::DataSample;
 use serde::{Deserialize, Serialize};
 
-/// Keys that begin alike, as those of one kind and namespace do.
+/// A group of keys with a common prefix, such as the objects of one kind in one namespace.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Directory {
-    /// What they begin with: `/registry/configmaps/default/`.
+    /// The common prefix, such as `/registry/configmaps/default/`.
     pub path: String,
-    /// How many there are.
+    /// The number of keys.
     pub keys: u64,
-    /// About how many bytes they take.
+    /// Their approximate total size in bytes.
     pub bytes: u64,
 }
 
-/// What one member says of itself and of its cluster.
+/// The status that one member reports about itself and its cluster.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct MemberView {
     /// The cluster it belongs to.
     pub cluster_id: u64,
     /// Its own id.
     pub member_id: u64,
-    /// The member list as it knows it, served locally; `None` when it would not say.
+    /// The member's local copy of the member list; `None` if the request failed.
     pub members: Option<Vec<Member>>,
     /// The leader it follows; `None` without quorum.
     pub leader: Option<u64>,
@@ -33,62 +33,62 @@ pub struct MemberView {
     pub raft_applied_index: u64,
     /// The key-value store's revision.
     pub revision: i64,
-    /// The backend's size in bytes: with the pages that `etcdctl defrag` would give back.
+    /// The database size in bytes, including the free pages that `etcdctl defrag` would release.
     pub db_size: i64,
-    /// How much of it is in use, in bytes; 0 where it is not known.
+    /// The bytes of the database that are in use; 0 if unknown.
     #[serde(default)]
     pub db_size_in_use: i64,
-    /// The space quota in bytes, at which etcd raises `NOSPACE` and takes no more writes; 0 where it
-    /// is not known. Members before 3.6 do not say it: theirs is read from the settings on their host.
+    /// The space quota in bytes, at which etcd raises `NOSPACE` and rejects writes; 0 if unknown. Members before 3.6 do
+    /// not report it, so it is read from the configuration on their host.
     #[serde(default)]
     pub db_size_quota: i64,
-    /// Where most of the database is, if that is nearly full; only the leader is asked.
+    /// The key prefix that takes the most space. Only queried on the leader, when the database is nearly full.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub fullest: Option<Directory>,
-    /// What its data is compared by; `None` for a learner, for the only member that answers, and without quorum.
+    /// The sample for comparing members' data; `None` for a learner, a sole responding member, or without quorum.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub sample: Option<DataSample>,
     /// The server's version.
     pub version: String,
     /// Whether it is a learner.
     pub learner: bool,
-    /// Whether a linearizable read through it succeeded: the proof of quorum.
+    /// Whether a linearizable read through this member succeeded, which confirms quorum.
     pub linearizable_read: bool,
     /// Alarms that are raised, by member id.
     pub alarms: Vec<(u64, Alarm)>,
-    /// What it complains of itself.
+    /// The errors in the member's status response.
     pub errors: Vec<String>,
 }
 
-/// What one member's peer port answers another member that comes with the certificate and the
-/// authority in its settings. `reason` follows on "its certificate is not accepted: ".
+/// The result of connecting to a member's peer port with another member's configured certificate and CA. `reason` is
+/// phrased to follow "its certificate is not accepted: ".
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case", tag = "state")]
 pub enum PeerAnswer {
-    /// It answers: each accepts the other's certificate.
+    /// Each member accepts the other's certificate.
     Accepted,
-    /// The member that asks does not accept the certificate of the one that is asked.
+    /// The connecting member rejects the certificate of the member that it connects to.
     Distrusted {
-        /// What is wrong with it.
+        /// The problem with the certificate.
         reason: String,
-        /// Whether it is only that it has expired.
+        /// Whether the only problem is that the certificate has expired.
         expired: bool,
     },
-    /// The member that is asked does not accept the certificate of the one that asks.
+    /// The contacted member rejects the certificate of the connecting member.
     Refused {
-        /// What is wrong with it, as far as the other one tells.
+        /// The problem with the certificate, as far as the contacted member reports it.
         reason: String,
-        /// Whether it is only that it has expired.
+        /// Whether the only problem is that the certificate has expired.
         expired: bool,
     },
-    /// Nothing is known: it could not be tried.
+    /// The connection could not be tested.
     NotChecked {
-        /// Why.
+        /// Why it could not be tested.
         reason: String,
     },
 }
 
-/// The member list that a member tells its peers, from its own data.
+/// The member list that a member serves on its peer port, from its local data.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PeerList {
     /// The cluster it belongs to.
@@ -104,7 +104,7 @@ pub struct Member {
     pub id: u64,
     /// Empty for a member that never started.
     pub name: String,
-    /// Where peers reach it: the member's identity together with the id.
+    /// The peer URLs, which identify the member together with its ID.
     pub peer_urls: Vec<String>,
     /// Where clients reach it; empty for a member that never started.
     pub client_urls: Vec<String>,
@@ -118,7 +118,7 @@ impl Member {
         !self.name.is_empty()
     }
 
-    /// The id as etcdctl takes it.
+    /// Returns the ID in hexadecimal, as etcdctl expects it.
     pub fn hex_id(&self) -> String {
         format!("{:x}", self.id)
     }
@@ -135,7 +135,7 @@ pub enum Alarm {
 }
 
 impl Alarm {
-    /// As etcd calls it.
+    /// Returns etcd's name for the alarm.
     pub fn word(self) -> &'static str {
         match self {
             Self::NoSpace => "NOSPACE",

@@ -1,17 +1,17 @@
-//! Samples of a member's key-value store, and when two of them prove that members have different data.
+//! Compares samples of members' key-value stores to detect diverged data.
 
 use serde::{Deserialize, Serialize};
 
-/// What a member answered while all members were sampled together.
+/// One member's revisions and hashes, sampled at the same time as those of the other members.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DataSample {
     /// Its revisions, oldest first.
     pub revisions: Vec<RevisionSample>,
     /// Its hashes, oldest first. There are several if the members did not agree at once.
     pub hashes: Vec<HashSample>,
-    /// Why no hash can be had from it; `None` if one was requested, whether or not it came.
+    /// Why the hash was not requested; `None` if it was, even if the request failed.
     pub hash_skipped: Option<String>,
-    /// Whether the hash was skipped only for the size of the database, so that a more patient probe gets it.
+    /// Whether the hash was skipped only because of the database's size, so that a longer probe can get it.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub hash_postponed: bool,
 }
@@ -47,7 +47,7 @@ impl RevisionSample {
 }
 
 impl DataSample {
-    /// How this member's data differs from that of the member called `name`; `None` if no difference is proven.
+    /// Describes how this member's data differs from that of the member `name`; `None` if no difference is certain.
     pub(in crate::cluster) fn difference(&self, other: &Self, name: &str) -> Option<String> {
         let mut pairs =
             self.revisions.iter().flat_map(|own| other.revisions.iter().map(move |it| (own, it)));
@@ -66,7 +66,7 @@ impl DataSample {
         ))
     }
 
-    /// Whether a difference between the two members is proven.
+    /// Whether the two members' data is certain to differ.
     pub(in crate::cluster) fn differs(&self, other: &Self) -> bool {
         self.difference(other, "").is_some()
     }
@@ -76,7 +76,7 @@ impl DataSample {
         self.comparable(other).is_some_and(|(own, theirs)| own == theirs)
     }
 
-    /// The newest two hashes that can be compared.
+    /// Returns the newest pair of hashes, one from each member, that cover the same revisions.
     fn comparable(&self, other: &Self) -> Option<(HashSample, HashSample)> {
         let range = |one: &HashSample| (one.revision, one.compact_revision);
         self.hashes.iter().rev().find_map(|own| {

@@ -1,7 +1,6 @@
-//! Settings that break up a cluster when a member starts with them: finding them in any kind of file, and removing
-//! them.
+//! Finds and removes settings that break a cluster when a member starts with them, in any kind of file.
 //!
-//! `force-new-cluster` makes a member remove all others and go on alone. `initial-cluster-state=new` makes a member
+//! `force-new-cluster` makes a member remove all others and continue alone. `initial-cluster-state=new` makes a member
 //! without data start an empty cluster.
 
 #[cfg(test)]
@@ -18,8 +17,8 @@ pub(crate) const NEW: &str = "initial-cluster-state=new";
 /// Every spelling that etcd reads as true.
 const TRUE: &str = r"(?:1|t|T|true|True|TRUE|yes|on)";
 
-/// The setting as a variable (also as an option of `docker run`), as a flag, and as a key in YAML or JSON, with the
-/// quotes around it and a comma behind it.
+/// Matches `force-new-cluster` as a variable (also in a `docker run` option), a flag, or a YAML or JSON key, including
+/// surrounding quotes and a trailing comma.
 static FORCED: LazyLock<Option<Regex>> = LazyLock::new(|| {
     let value = format!(r#"(?:{TRUE}|"{TRUE}"|'{TRUE}')"#);
     let forms = format!(
@@ -30,7 +29,7 @@ static FORCED: LazyLock<Option<Regex>> = LazyLock::new(|| {
     Regex::new(&format!(r#"(?:^|[ \t="'\[{{,])((?:{setting}),?)(?:[ \t\r\n"'\]}};\\]|$)"#)).ok()
 });
 
-/// The variable in the `env` of a pod, which takes two lines.
+/// Matches `ETCD_FORCE_NEW_CLUSTER` in a pod's `env`, where it takes two lines.
 static POD_VARIABLE: LazyLock<Option<Regex>> = LazyLock::new(|| {
     let name = r#"["']?ETCD_FORCE_NEW_CLUSTER["']?"#;
     Regex::new(&format!(r#"(?m)^ *- name: *{name}\s+value: *["']?{TRUE}["']?[ \r]*\n"#)).ok()
@@ -40,10 +39,10 @@ static STATE_NEW: LazyLock<Option<Regex>> = LazyLock::new(|| {
     Regex::new(r#"(?im)^([^#;\n]*initial.cluster.state["']?[ \t]*[=: ][ \t]*["']?)new\b"#).ok()
 });
 
-/// What is left of a line that had only the setting. systemd would take `Environment=` for a reset of all variables.
+/// Remnants of a line that had only the setting. They are dropped: an empty `Environment=` resets all variables.
 const NOTHING: [&str; 4] = ["", "-", "export", "Environment="];
 
-/// A file that may have such a setting, or what systemd or Docker has loaded.
+/// A file, or the configuration loaded by systemd or Docker, that may contain an unsafe setting.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Source {
     /// Its path, or `systemd` or `docker`.
@@ -53,7 +52,7 @@ pub(crate) struct Source {
 }
 
 impl Source {
-    /// Reads what `print_unsafe_candidates` prints: `>NAME`, then each line of the source behind a space.
+    /// Parses the output of `print_unsafe_candidates`: `>NAME`, then the source's lines, each prefixed with a space.
     pub(crate) fn all<'a>(lines: impl Iterator<Item = &'a str>) -> Vec<Self> {
         let mut sources: Vec<Self> = Vec::new();
         for line in lines {
@@ -92,7 +91,7 @@ pub(crate) fn without_force(text: &str) -> Option<String> {
         if rest == line || !NOTHING.contains(&rest.trim().trim_end_matches('\\').trim_end()) {
             kept.push_str(&rest);
         } else if let Some(command) = kept.trim_end().strip_suffix('\\').filter(|_| !continues) {
-            // It was the last line of a command: the next line must not become a part of that.
+            // The removed line ended a command, so drop the backslash that would join the next line to it.
             kept = format!("{}\n", command.trim_end());
         }
     }

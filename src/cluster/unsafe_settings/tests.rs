@@ -1,4 +1,4 @@
-//! Each way to write the settings, and what is left when they are removed.
+//! Tests that every spelling of the unsafe settings is found and cleanly removed.
 
 use super::{without_force, without_new};
 

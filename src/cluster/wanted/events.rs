@@ -1,7 +1,6 @@
-//! The second etcd that Kubespray can install for Kubernetes' events, on the hosts of the first.
+//! Supports the second etcd cluster that Kubespray can install for Kubernetes events, on the same hosts.
 //!
-//! It is an etcd like the first one: with [`variables`] before the inventory's own, whoever reads about the etcd
-//! of a host reads about this one.
+//! With [`variables`] overriding the inventory, all code that handles the main etcd handles the events etcd instead.
 
 use super::{Lookup, Members, WantedHost, address_of, text_of, truth, url_at, wanted};
 use crate::cluster::goal::{Goal, Removal};
@@ -9,11 +8,11 @@ use crate::error::Problem;
 use rrecover_playbook::inventory::{Inventory, Variable, Variables};
 use serde_json::{Map, Value, json};
 
-/// Its client port.
+/// The client port of the events etcd.
 const CLIENT_PORT: u16 = 2383;
-/// Its peer port.
+/// The peer port of the events etcd.
 const PEER_PORT: u16 = 2382;
-/// Its unit, which its other files are named after.
+/// The systemd unit of the events etcd, which its other files are named after.
 const UNIT: &str = "etcd-events";
 
 /// The variables that this file reads.
@@ -26,7 +25,7 @@ pub const VARIABLES: [&str; 5] = [
     "etcd_events_snapshot",
 ];
 
-/// What sets a host's second etcd in the place of its first; `None` where there is no second one.
+/// Returns the variable overrides that select the events etcd; `None` if the cluster has none.
 pub fn variables(inventory: &Inventory, lookup: &Lookup<'_>) -> Result<Option<Variables>, Problem> {
     let members = Members::of(inventory, lookup)?;
     let mut enabled = false;
@@ -34,7 +33,7 @@ pub fn variables(inventory: &Inventory, lookup: &Lookup<'_>) -> Result<Option<Va
         let given = lookup(host, "etcd_events_cluster_enabled")?;
         enabled |= truth("etcd_events_cluster_enabled", given.as_ref())?;
     }
-    // With kubeadm's own etcd, Kubespray installs no other.
+    // Kubespray installs no events etcd alongside stacked etcd.
     if !enabled || members.stacked {
         return Ok(None);
     }
@@ -54,7 +53,7 @@ pub fn variables(inventory: &Inventory, lookup: &Lookup<'_>) -> Result<Option<Va
         ("etcd_peer_url", by_host(peers)),
         ("etcd_client_url", by_host(clients)),
         ("etcd_events_cluster_enabled", json!(false)),
-        // A snapshot of the first one is none of this.
+        // A snapshot of the main etcd must not be restored into the events etcd.
         ("etcd_snapshot", json!("{{ etcd_events_snapshot | default(none) }}")),
         ("etcd_snapshot_sha256", Value::Null),
     ];
@@ -62,7 +61,7 @@ pub fn variables(inventory: &Inventory, lookup: &Lookup<'_>) -> Result<Option<Va
     Ok(Some(variables.map(variable).into_iter().collect()))
 }
 
-/// The second member of a host, by the first.
+/// Derives a host's events member from its member of the main etcd.
 fn second(first: WantedHost, lookup: &Lookup<'_>) -> Result<WantedHost, Problem> {
     let host = first.host.as_str();
     let address = address_of(host, &["etcd_events_access_address", "access_ip", "ip"], lookup)?;
@@ -79,13 +78,13 @@ fn second(first: WantedHost, lookup: &Lookup<'_>) -> Result<WantedHost, Problem>
     })
 }
 
-/// A value that each host has its own of.
+/// Builds a template that selects the current host's entry from `values`.
 fn by_host(values: Map<String, Value>) -> Value {
     json!(format!("{{{{ {}[inventory_hostname] | default('') }}}}", Value::Object(values)))
 }
 
 impl Goal {
-    /// What it means for a second etcd on the hosts of the first; `None` when nothing.
+    /// Returns the corresponding goal for the events etcd; `None` if the goal does not affect it.
     #[must_use]
     pub fn for_events(self, members: &[WantedHost]) -> Option<Self> {
         let of_members = |removal: Removal| {
@@ -95,14 +94,14 @@ impl Goal {
         };
         match self {
             Self::Recover | Self::GrowEtcd | Self::RepairPeerUrls | Self::Follow => Some(self),
-            // The first member is there by then, and holds nothing: events are kept for an hour.
+            // By then the first member exists. It starts empty, as events are only kept for an hour.
             Self::Bootstrap => Some(Self::Recover),
             Self::AddControlPlane => Some(Self::GrowEtcd),
             Self::Replace(removal) => Some(Self::Replace(of_members(removal))),
             Self::Remove(removal) => {
                 Some(of_members(removal)).filter(|one| !one.hosts.is_empty()).map(Self::Remove)
             }
-            // A snapshot is one of the first etcd, and both have the same certificates. Members move with their hosts.
+            // Snapshots are of the main etcd, both share their certificates, and members move with their hosts.
             Self::RollBack
             | Self::Move
             | Self::Renew { .. }

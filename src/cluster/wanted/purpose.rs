@@ -1,4 +1,4 @@
-//! What a run is for, by its playbook and the variables that this reads.
+//! Derives the goal of a run from its playbook and variables.
 
 use super::super::decision::WantedCluster;
 use super::super::goal::{self, Goal, Removal};
@@ -6,7 +6,7 @@ use super::{Lookup, names, renew_before, truth};
 use crate::error::Problem;
 use serde_json::Value;
 
-/// What a playbook with `decide: NAME` is for, by the variables that it reads.
+/// Returns the goal of a playbook with `decide: NAME`, reading any variables that the goal needs.
 pub fn goal(name: &str, wanted: &WantedCluster, lookup: &Lookup<'_>) -> Result<Goal, Problem> {
     match name {
         "add-control-plane" => Ok(Goal::AddControlPlane),
@@ -42,7 +42,7 @@ pub fn goal(name: &str, wanted: &WantedCluster, lookup: &Lookup<'_>) -> Result<G
     }
 }
 
-/// A variable of the whole run, as the first host has it.
+/// Returns a run-wide variable, as rendered for the first host.
 fn option(
     wanted: &WantedCluster,
     lookup: &Lookup<'_>,
@@ -51,12 +51,12 @@ fn option(
     wanted.hosts.first().map_or(Ok(None), |first| lookup(&first.host, name))
 }
 
-/// Whose member of etcd is to leave, by `node`.
+/// Reads the hosts whose etcd members are to be removed from the variable `node`.
 fn members(wanted: &WantedCluster, lookup: &Lookup<'_>) -> Result<Removal, Problem> {
     Ok(Removal { only_etcd: true, ..removal(wanted, lookup)? })
 }
 
-/// Who is to leave, by `node` and `reset_nodes`.
+/// Reads the hosts to remove from the variables `node` and `reset_nodes`.
 fn removal(wanted: &WantedCluster, lookup: &Lookup<'_>) -> Result<Removal, Problem> {
     let Some(first) = wanted.hosts.first().map(|host| host.host.clone()) else {
         return Ok(Removal::default());

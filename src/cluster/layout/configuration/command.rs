@@ -1,6 +1,6 @@
-//! The command that starts etcd: its flags, and the wrapper script that it may be in.
+//! Parses the command that starts etcd: its flags and any wrapper script.
 //!
-//! A script is not run. What cannot be concluded from its text is taken from the process, if there is one.
+//! Scripts are never executed. Values that their text does not determine are read from the running process, if any.
 
 use super::read::{Reader, variable_of_flag};
 use super::syntax::{self, Span, inside_quotes};
@@ -12,7 +12,7 @@ const SWITCHES: [&str; 6] =
 /// Commands that start a container.
 const ENGINES: [&str; 5] = ["docker", "podman", "nerdctl", "ctr", "rkt"];
 
-/// A file that has commands.
+/// A unit file or script that contains commands.
 #[derive(Clone, Copy)]
 pub(super) struct Place<'a> {
     pub(super) path: &'a str,
@@ -26,7 +26,7 @@ impl<'a> Place<'a> {
     }
 }
 
-/// Words of a command.
+/// A file and the spans of one command's words in it.
 type Words<'a, 'w> = (Place<'a>, &'w [Span]);
 
 impl<'a> Reader<'a> {
@@ -49,7 +49,7 @@ impl<'a> Reader<'a> {
         }
     }
 
-    /// Reads a script if it starts etcd, and says whether it does. `arguments` are what it is called with.
+    /// Reads a script if it starts etcd, and returns whether it does. `arguments` are those passed to the script.
     fn read_script(&mut self, script: Place<'a>, arguments: Words<'a, '_>) -> bool {
         let before = (self.variables.clone(), self.found.assignments.clone());
         let commands = syntax::commands(script.text);
@@ -65,7 +65,7 @@ impl<'a> Reader<'a> {
             }
         }
         self.read_variables(script, exports_all);
-        // `cd /var/lib/etcd` has no arguments behind the name.
+        // Prefer a command with arguments after `etcd`, so that `cd /var/lib/etcd` is not mistaken for the start.
         let starts = commands.iter().filter_map(|it| Some((it, self.find_binary((script, it))?)));
         let Some((words, at)) = starts.max_by_key(|(words, at)| words.len() > at + 1) else {
             (self.variables, self.found.assignments) = before;
@@ -95,7 +95,7 @@ impl<'a> Reader<'a> {
         }
     }
 
-    /// Which word is etcd's binary: the first of that name that is not the value of an option.
+    /// Returns the index of etcd's binary: the first word named `etcd` that is not the value of an option.
     fn find_binary(&self, (place, words): Words<'_, '_>) -> Option<usize> {
         let program = |at: usize| self.program(place, &words[at]);
         (0..words.len()).find(|at| {
@@ -109,7 +109,7 @@ impl<'a> Reader<'a> {
         })
     }
 
-    /// A word as the name of a program, without the prefixes that systemd allows.
+    /// Evaluates a word as a binary's path, without systemd's `ExecStart=` prefixes such as `-` and `@`.
     fn program(&self, place: Place<'_>, word: &Span) -> String {
         let value = self.value(place, word).unwrap_or_default();
         let path = value.trim_start_matches(['@', '-', ':', '+', '!']);
@@ -168,7 +168,7 @@ impl<'a> Reader<'a> {
 
     /// Reads the flags that a variable such as `DAEMON_ARGS` holds.
     fn read_flags_in(&mut self, name: &str) {
-        // Taken out meanwhile: `OPTS="$OPTS --debug"` refers to itself.
+        // Remove the variable while reading it, because `OPTS="$OPTS --debug"` refers to itself.
         let Some(variable) = self.variables.shift_remove(name) else { return };
         if let Some((path, file)) = self.facts.files.get_key_value(&variable.file) {
             let mut inner = inside_quotes(&file.text, &variable.span);
@@ -182,7 +182,7 @@ impl<'a> Reader<'a> {
         self.variables.insert(name.to_owned(), variable);
     }
 
-    /// The assignment that a flag is. If its value is a variable that nothing else uses, it is that variable's.
+    /// Returns a flag's assignment. If its value is a variable used nowhere else, returns that variable's assignment.
     fn flag(&self, place: Place<'_>, flag: &Span, value: Option<&Span>) -> Assignment {
         let variable = value.and_then(|value| syntax::variable(place.word(value)));
         let uses = |name| ["$", "${"].map(|it| place.text.matches(&format!("{it}{name}")).count());
@@ -208,7 +208,7 @@ impl<'a> Reader<'a> {
         }
     }
 
-    /// What a word evaluates to; `None` if only a shell could tell.
+    /// Evaluates a word; `None` if that would require running a shell.
     fn value(&self, place: Place<'_>, word: &Span) -> Option<String> {
         let is_unit =
             self.facts.units.values().any(|it| it.files.iter().any(|it| it == place.path));
@@ -223,7 +223,7 @@ impl<'a> Reader<'a> {
         })
     }
 
-    /// Takes the values that are not known from the running etcd.
+    /// Fills in the unknown values from the running etcd process.
     pub(super) fn read_process(&mut self) {
         let unknown = self.found.assignments.values().any(|one| one.value.is_none());
         let pid = self.facts.units.get(self.unit).and_then(|unit| unit.pid).filter(|_| unknown);

@@ -1,6 +1,6 @@
-//! etcd's effective configuration under systemd: each value, where it comes from, and how it is changed there.
+//! Reads and edits etcd's effective configuration under systemd, tracking which file sets each value.
 //!
-//! Values have the names of etcd's variables, whether a variable, a flag or a configuration file sets them.
+//! Values are keyed by etcd's environment variable names, even if a flag or a configuration file sets them.
 
 mod command;
 mod read;
@@ -14,24 +14,24 @@ use crate::formats::env_file::spelled;
 use read::{Reader, Reading};
 use syntax::Span;
 
-/// The unit that is looked for under other names, too.
+/// The default unit name. Other units are searched for etcd only if the inventory uses this default.
 const USUAL_UNIT: &str = "etcd";
 
-/// One of these is set for every member of a cluster. A new value is written next to the first that is.
+/// Every member sets at least one of these. New values are written next to the first one that is set.
 const IDENTITY: [&str; 3] =
     ["ETCD_INITIAL_CLUSTER", "ETCD_INITIAL_ADVERTISE_PEER_URLS", "ETCD_ADVERTISE_CLIENT_URLS"];
 
-/// Where packages put their units. An upgrade would undo a change there.
+/// The directories of packaged units. A package upgrade would overwrite changes there.
 const PACKAGED: [&str; 2] = ["/lib/", "/usr/lib/"];
 
 /// The configuration of one etcd on one host. It may hold passwords, so it has no `Debug`.
 #[derive(Clone)]
 pub(crate) struct Configuration {
-    /// With the changes made so far.
+    /// The host's units and files, including the edits made so far.
     facts: Facts,
     /// The unit that starts it; `None` if only an environment file is known.
     unit: Option<String>,
-    /// An environment file that counts although the unit is not seen to read it.
+    /// An environment file that is applied even if the unit does not appear to read it.
     env_file: Option<String>,
     reading: Reading,
 }
@@ -39,13 +39,13 @@ pub(crate) struct Configuration {
 /// A value and its place in a file.
 #[derive(Debug, Clone)]
 struct Assignment {
-    /// `None` if only a shell could tell.
+    /// The value; `None` if only running a shell could determine it.
     value: Option<String>,
     file: String,
     syntax: Syntax,
-    /// What a new value replaces.
+    /// The bytes to replace when changing the value.
     span: Span,
-    /// What has to go to remove it.
+    /// The bytes to delete when removing the assignment.
     whole: Span,
     /// Where another assignment of the same syntax can be inserted.
     insert_at: usize,
@@ -62,8 +62,8 @@ enum Syntax {
 }
 
 impl Configuration {
-    /// Finds the etcd that `declared` means: its unit, else the only other unit that serves on etcd's usual port, else
-    /// its environment file. An environment file with a name of its own counts alone unless the unit reads it.
+    /// Finds the configuration of the `declared` etcd: its unit, or else the only other unit that serves on port 2379,
+    /// or else its environment file. An environment file with a custom name is used alone unless the unit reads it.
     pub(crate) fn find(facts: &Facts, declared: &EtcdPaths) -> Self {
         let read = |unit: Option<&String>, env_file: Option<&String>| {
             Self::read(facts.clone(), unit.cloned(), env_file.cloned())
@@ -160,12 +160,12 @@ impl Configuration {
         self.get("ETCD_ADVERTISE_CLIENT_URLS").is_some_and(|urls| urls.contains(":2379"))
     }
 
-    /// The files that it is made of.
+    /// Returns the files that make up the configuration.
     pub(crate) fn files(&self) -> impl Iterator<Item = (&String, &File)> {
         self.reading.files.iter().filter_map(|path| self.facts.files.get_key_value(path))
     }
 
-    /// Files that it refers to, and that were not read.
+    /// Returns the files that the configuration refers to, but that have not been read.
     pub(crate) fn missing(&self) -> impl Iterator<Item = &String> {
         self.reading.missing.iter()
     }
@@ -175,17 +175,17 @@ impl Configuration {
         self.reading.assignments.keys().cloned().collect()
     }
 
-    /// A value; `None` if it is not set, empty, or not known.
+    /// Returns a value; `None` if it is unset, empty or unknown.
     pub(crate) fn get(&self, key: &str) -> Option<&str> {
         self.reading.assignments.get(key)?.value.as_deref().filter(|value| !value.is_empty())
     }
 
-    /// The same for a path, which is made absolute.
+    /// Like `get`, but resolves the value to an absolute path.
     pub(crate) fn path(&self, key: &str) -> Option<String> {
         Some(self.reading.absolute(self.get(key)?.trim_end_matches('/')))
     }
 
-    /// The data directory, also where it is etcd's default.
+    /// Returns the data directory, falling back to etcd's default.
     pub(crate) fn data_dir(&self) -> Option<String> {
         const KEY: &str = "ETCD_DATA_DIR";
         let is_default = !self.reading.assignments.contains_key(KEY) && self.binary().is_some();
@@ -194,7 +194,7 @@ impl Configuration {
             .or_else(|| is_default.then(|| self.reading.absolute(&format!("{name}.etcd"))))
     }
 
-    /// The file that has the member's identity.
+    /// Returns the file that sets the member's identity (see `IDENTITY`).
     pub(crate) fn members_file(&self) -> Option<&str> {
         IDENTITY.iter().find_map(|key| Some(self.reading.assignments.get(*key)?.file.as_str()))
     }
@@ -206,10 +206,10 @@ impl Configuration {
         Some(format!("{file}:{line}"))
     }
 
-    /// Sets a value where it comes from, or next to the member's identity if it is not set.
+    /// Changes a value in the file that sets it, or adds it next to the member's identity if it is unset.
     ///
     /// # Errors
-    /// etcd would not get that value afterwards. The configuration is then of no further use.
+    /// Fails if etcd would not get the value afterwards. The configuration must then be discarded.
     pub(crate) fn set(&mut self, key: &str, value: &str) -> Result<(), String> {
         let value = value.replace(['\r', '\n'], " ");
         let is_set = |this: &Self| {
@@ -252,7 +252,7 @@ impl Configuration {
     /// Removes a setting wherever it is set to anything but `false`.
     ///
     /// # Errors
-    /// Another setting would go with it. The configuration is then of no further use.
+    /// Fails if that would also remove another setting. The configuration must then be discarded.
     pub(crate) fn remove(&mut self, key: &str) -> Result<(), String> {
         while let Some(one) = self.reading.assignments.get(key).cloned() {
             if matches!(one.value.as_deref(), Some("" | "false")) {
@@ -290,7 +290,7 @@ impl Configuration {
         self.read_again();
     }
 
-    /// Where a value goes in an environment file that has no member's identity.
+    /// Returns the end of the environment file, where values are added if no file sets the member's identity.
     fn end_of_last_file(&self) -> Option<Assignment> {
         let file = self.env_file.clone()?;
         let end = self.facts.files.get(&file)?.text.len();
@@ -338,13 +338,13 @@ impl Configuration {
     }
 }
 
-/// The value, if it means the same to systemd and to a shell, with quotes and without.
+/// Returns the value if it needs no quoting: systemd and a shell read it the same way, quoted or not.
 fn bare(value: &str) -> Option<&str> {
     let plain = |c: char| c.is_ascii_alphanumeric() || "_.,:=/@+-[]".contains(c);
     (!value.is_empty() && value.chars().all(plain)).then_some(value)
 }
 
-/// The value as YAML and as JSON.
+/// Formats the value as a scalar that is valid in both YAML and JSON.
 fn yaml_scalar(value: &str) -> String {
     let is_typed = value.parse::<i64>().is_ok() || value.parse::<bool>().is_ok();
     if is_typed { value.to_owned() } else { serde_json::Value::from(value).to_string() }

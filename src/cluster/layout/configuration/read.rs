@@ -12,19 +12,19 @@ use crate::yaml::{self, Node, NodeKind};
 use indexmap::{IndexMap, IndexSet};
 use serde_json::Value;
 
-/// What was found.
+/// The configuration that a [`Reader`] has found.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Reading {
-    /// The assignment that counts for each variable; a flag counts as its variable.
+    /// The effective assignment of each variable. A flag is stored under its variable's name.
     pub(super) assignments: IndexMap<String, Assignment>,
-    /// The files that were followed.
+    /// The configuration files that were read.
     pub(super) files: IndexSet<String>,
-    /// The files that are referred to and not among the facts.
+    /// The files that are referenced, but that the probe has not fetched.
     pub(super) missing: IndexSet<String>,
     /// The binary as the command names it.
     pub(super) binary: Option<String>,
     pub(super) user: Option<String>,
-    /// Absolute; empty for the root directory.
+    /// The unit's absolute working directory; empty for `/`.
     pub(super) working_directory: String,
     /// Whether the command is a proxy or a gateway, and not a member.
     pub(super) is_proxy: bool,
@@ -32,10 +32,10 @@ pub(super) struct Reading {
     pub(super) in_container: bool,
 }
 
-/// Reads the facts of one host.
+/// Derives etcd's configuration from the probed units and files of one host.
 pub(super) struct Reader<'a> {
     pub(super) facts: &'a Facts,
-    /// The unit's name, for its specifiers.
+    /// The unit's name, used to expand specifiers such as `%N`.
     pub(super) unit: &'a str,
     /// Every variable that a command can refer to, exported or not.
     pub(super) variables: IndexMap<String, Assignment>,
@@ -47,7 +47,7 @@ impl<'a> Reader<'a> {
         Self { facts, unit, variables: IndexMap::new(), found: Reading::default() }
     }
 
-    /// The text of a file, if the facts have it.
+    /// Returns the text of a file, or records the file as missing if the probe has not fetched it.
     pub(super) fn peek(&mut self, path: &str) -> Option<&'a str> {
         let file = self.facts.files.get(path);
         if file.is_none() {
@@ -56,7 +56,7 @@ impl<'a> Reader<'a> {
         file.map(|file| file.text.as_str())
     }
 
-    /// The same for a file that is part of the configuration.
+    /// Like `peek`, but also records the file as part of the configuration.
     pub(super) fn open(&mut self, path: &str) -> Option<&'a str> {
         let text = self.peek(path)?;
         self.found.files.insert(path.to_owned());
@@ -106,7 +106,7 @@ impl<'a> Reader<'a> {
                 file: path.to_owned(),
                 syntax: Syntax::Unit,
                 span,
-                // What is left of the directive must not be a reset.
+                // Removing the only assignment must remove the directive: an empty one resets the list.
                 whole: if words.len() == 1 { directive.whole.clone() } else { word.clone() },
                 insert_at: directive.whole.start,
             };
@@ -137,7 +137,7 @@ impl<'a> Reader<'a> {
         }
     }
 
-    /// Notes a variable that etcd gets.
+    /// Records a variable that is exported to etcd.
     pub(super) fn export(&mut self, name: &str, assignment: Assignment) {
         self.variables.insert(name.to_owned(), assignment.clone());
         self.found.assignments.insert(name.to_owned(), assignment);
@@ -220,12 +220,12 @@ impl Reading {
     }
 }
 
-/// `ETCD_DATA_DIR` for `data-dir`.
+/// Converts a flag name to its environment variable: `data-dir` to `ETCD_DATA_DIR`.
 pub(super) fn variable_of_flag(flag: &str) -> String {
     format!("ETCD_{}", flag.to_ascii_uppercase().replace('-', "_"))
 }
 
-/// The position of a node in bytes.
+/// Returns the byte offset of a YAML node in the text.
 fn offset(text: &str, node: &Node) -> Option<usize> {
     let lines = text.split_inclusive('\n').take(node.location.line.checked_sub(1)?);
     let line = lines.map(str::len).sum::<usize>();
@@ -233,7 +233,7 @@ fn offset(text: &str, node: &Node) -> Option<usize> {
     characters.map(|(at, _)| line + at).nth(node.location.column.checked_sub(1)?)
 }
 
-/// A value as it would stand in a flag.
+/// Formats a YAML value as it would be written in a flag.
 fn plain(node: &Node) -> String {
     match &node.kind {
         NodeKind::Scalar(Value::Null) | NodeKind::Mapping(_) => String::new(),

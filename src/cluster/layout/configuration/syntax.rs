@@ -8,7 +8,7 @@ use std::sync::LazyLock;
 /// A range of bytes in a file.
 pub(super) type Span = Range<usize>;
 
-/// A regular expression that is compiled on first use. The tests use each of them, so none is `None`.
+/// A regular expression that is compiled on first use. The tests ensure that each one compiles, so none is `None`.
 type Pattern = LazyLock<Option<Regex>>;
 
 macro_rules! pattern {
@@ -22,7 +22,7 @@ static ENVIRONMENT: Pattern = pattern!(
     r"(?m)^[ \t]*([A-Za-z_]\w*)[ \t]*=[ \t]*",
     r#"("(?:[^"\\]|\\(?s:.))*"|'[^']*'|(?:[^\r\n\\]|\\\r\n|\\(?s:.))*).*\n?"#
 );
-/// The same in a shell script, where it is one word or an array.
+/// `NAME=VALUE` in a shell script: the value is one word or an array.
 static SHELL: Pattern = pattern!(
     r"(?m)^[ \t]*(?:export[ \t]+)?([A-Za-z_]\w*)=",
     r#"(\((?:[^()]|\([^()]*\))*\)|(?:"(?:[^"\\]|\\(?s:.))*"|'[^']*'|\$\([^)]*\)|[^\s;"'])*).*\n?"#
@@ -45,7 +45,7 @@ static COMMAND: Pattern = pattern!(r"(?m)^[ \t]*([^#\s](?:\\\r?\n|[^\r\n])*)");
 /// `$NAME`, `${NAME}`, `${NAME:-DEFAULT}`, `${NAME[@]}`, or a command substitution.
 static REFERENCE: Pattern =
     pattern!(r"\$(?:(\w+)|\{(\w+)(?:\[[@*]\])?(?::?-([^}]*))?\}|\(([^)]*)\))|`([^`]*)`");
-/// The value behind a key's colon in YAML or JSON, as far as it is on that line.
+/// The value after a key's colon in YAML or JSON, up to the end of the line.
 static SCALAR: Pattern =
     pattern!(r#"^[ \t]*(?:"(?:[^"\\]|\\(?s:.))*"|'(?:[^']|'')*'|(?:[ \t]*(?:[^\s#,]|,\S)|\b#)*)"#);
 
@@ -54,7 +54,7 @@ pub(super) struct Pair<'a> {
     pub(super) name: &'a str,
     /// The value with its quotes.
     pub(super) value: Span,
-    /// What has to go to remove it.
+    /// The bytes to delete when removing the assignment.
     pub(super) whole: Span,
 }
 
@@ -113,13 +113,13 @@ pub(super) fn inside_quotes(text: &str, span: &Span) -> Span {
     start..start + rest.trim_end_matches(QUOTES).len()
 }
 
-/// The variable that the text is a reference to, and nothing else.
+/// Returns the variable's name if the text is exactly one variable reference.
 pub(super) fn variable(text: &str) -> Option<&str> {
     let found = REFERENCE.as_ref()?.captures(text).filter(|found| found[0].len() == text.len())?;
     Some(found.get(1).or(found.get(2))?.as_str())
 }
 
-/// The text with each reference replaced; `None` if one is not known. `value` gets a variable's name or a command.
+/// Expands all references; `None` if one is unknown. `value` resolves a variable name or a command substitution.
 pub(super) fn expanded(text: &str, value: impl Fn(&str) -> Option<String>) -> Option<String> {
     let (mut result, mut end) = (String::new(), 0);
     for found in REFERENCE.as_ref()?.captures_iter(text) {
@@ -133,7 +133,7 @@ pub(super) fn expanded(text: &str, value: impl Fn(&str) -> Option<String>) -> Op
     Some(result + &text[end..])
 }
 
-/// The value of the YAML key that starts at `key`, from behind the colon, with the lines that continue it.
+/// Returns the span of the value of the YAML key at offset `key`, from after the colon, with continuation lines.
 pub(super) fn yaml_value(text: &str, key: usize) -> Option<Span> {
     let start = key + text[key..].find(':')? + 1;
     let mut end = start + SCALAR.as_ref()?.find(&text[start..])?.end();
@@ -150,7 +150,7 @@ pub(super) fn yaml_value(text: &str, key: usize) -> Option<Span> {
     Some(start..end)
 }
 
-/// Where the line starts that `at` is in.
+/// Returns the offset of the start of the line that contains offset `at`.
 pub(super) fn line_start(text: &str, at: usize) -> usize {
     text[..at].rfind('\n').map_or(0, |at| at + 1)
 }
