@@ -1,4 +1,4 @@
-//! How a distribution lays out its hosts and its inventories.
+//! Describes a distribution's paths, units, inventory groups and variables.
 
 use crate::cluster::groups::ETCD;
 use crate::cluster::paths::Deployment;
@@ -84,7 +84,7 @@ impl Conventions {
     /// No difference from the defaults.
     pub(super) const DEFAULT: Self = Self {
         name: "kubespray",
-        guide: "give the inventory that the cluster was built from",
+        guide: "use the inventory that the cluster was built from",
         title: "Kubespray",
         group: None,
         etcd_group: ETCD,

@@ -1,4 +1,4 @@
-//! A distribution's inventory, as the steps read it: with their groups and variables.
+//! Adapts a distribution's inventory to the groups and variables that the steps read.
 
 use super::{Conventions, Distribution};
 use crate::cluster::groups::{CONTROL_PLANE, ETCD, WORKERS};

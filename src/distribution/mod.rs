@@ -1,7 +1,7 @@
-//! The distributions: one folder each, with its [`Conventions`], its [`Strategy`], its shell and its own steps. Its plays
-//! are in `playbooks/parts/`, in a folder of the same name.
+//! Registers and detects the distributions. Each has a folder with its [`Conventions`], [`Strategy`], shell scripts and
+//! steps, and a folder of the same name in `playbooks/parts/` for its plays.
 //!
-//! This file is the registry. Other code asks a distribution and never names one.
+//! Other code queries the detected distribution and never names a specific one.
 
 mod conventions;
 pub(crate) mod inventory;

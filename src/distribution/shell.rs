@@ -1,4 +1,4 @@
-//! The distributions' scripts, put together as functions that the shared scripts call.
+//! Assembles the distributions' scripts into functions that the shared scripts call.
 
 use super::conventions::Shell;
 use super::{Conventions, Distribution};

@@ -1,4 +1,4 @@
-//! How the clusters of a distribution are changed. Pure: `decide` reads it, and has one mechanism for each [`Manager`].
+//! Describes how a distribution's clusters are changed. Pure: `decide` has one mechanism for each [`Manager`].
 
 use crate::cluster::goal::Goal;
 

@@ -1,4 +1,4 @@
-//! The messages of etcd's gRPC API, with only the fields that rrecover uses.
+//! Defines the messages of etcd's gRPC API, with only the fields that rrecover uses.
 //!
 //! Names and tags are those of the packages `etcdserverpb` and `mvccpb`. Unknown fields are skipped, and a field that
 //! an older etcd does not send has its default value.

@@ -1,4 +1,4 @@
-//! A client for the few calls of etcd's gRPC API that rrecover makes.
+//! Implements a client for the few calls of etcd's gRPC API that rrecover makes.
 //!
 //! The crate `etcd-client` needs `protoc` to build, so only tests use it.
 

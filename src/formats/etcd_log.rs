@@ -1,7 +1,7 @@
-//! The line that says why, out of what etcd's programs print.
+//! Extracts the cause of a failure from the output of etcd's binaries.
 //!
-//! They log JSON, etcd 3.4 also plain lines: `2026-01-31 10:00:00.123456 C | etcdmain: …`. Where several
-//! lines complain, the last of the gravest says most.
+//! They log JSON; etcd 3.4 also logs plain lines: `2026-01-31 10:00:00.123456 C | etcdmain: …`. Of several errors, the
+//! last one with the highest severity is used.
 
 use serde_json::Value;
 

@@ -1,4 +1,4 @@
-//! Readers and writers of the files and the output of etcd. None of them reaches a host.
+//! Reads and writes etcd's file formats and output. Nothing here connects to a host.
 
 pub(crate) mod env_file;
 pub(crate) mod etcd_json;

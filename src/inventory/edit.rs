@@ -1,4 +1,4 @@
-//! What can be changed in an inventory, with the groups that mark hosts as broken.
+//! Defines the inventory edits, including those that mark hosts as broken.
 
 use crate::cluster::groups::{BROKEN_CONTROL_PLANE, BROKEN_ETCD, CONTROL_PLANE, ETCD};
 use crate::error::Problem;

@@ -1,4 +1,4 @@
-//! Ansible's inventory, with the edits that mark hosts as broken.
+//! Extends Ansible's inventory with the edits that mark hosts as broken.
 
 mod edit;
 

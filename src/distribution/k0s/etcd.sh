@@ -1,5 +1,5 @@
 # shellcheck shell=sh
-# A controller passes etcd its configuration as flags. Those of a stopped one are derived as k0s derives them.
+# Derives etcd's configuration on a k0s controller: from the flags if etcd is running, or else as k0s would.
 : inputs "${unit-}"
 : outputs "${server_files-}"
 

@@ -1,4 +1,4 @@
-//! k0s: its controllers start etcd, remove members and let new ones join. Each member serves clients on its own host only.
+//! Supports k0s, whose controllers start etcd and add and remove members. Members serve only local clients.
 
 use super::conventions::{Server, Shell};
 use super::{Advice, Conventions, Manager, Strategy, Topic};
@@ -7,7 +7,7 @@ use crate::cluster::paths::Deployment;
 
 pub(super) const CONVENTIONS: Conventions = Conventions {
     name: "k0s",
-    guide: "give k0sctl's `k0sctl.yaml` as the inventory, or one with a group `k0s`, its controllers in the group \
+    guide: "use k0sctl's `k0sctl.yaml` as the inventory, or one with a group `k0s` and its controllers in the group \
             `controller`",
     title: "k0s",
     group: Some("k0s"),
@@ -57,7 +57,7 @@ fn unsupported(goal: &Goal) -> Option<(&'static str, &'static str)> {
             "restart k0s on each worker, one after the other: it stops the pods that the API server doesn't have",
         ),
         _ => (
-            "etcd is run by k0s, whose members come with their controllers",
+            "etcd is run by k0s, whose members are added with their controllers",
             "to add one: put it into the inventory, then `rrecover play recover-control-plane`",
         ),
     })

@@ -1,9 +1,9 @@
 # shellcheck shell=sh
-# Makes a member on a controller of k0s, which has none of etcd's tools. Appended to commit.sh and scratch.sh; snapshot,
-# peer_url and seconds are set, too.
+# Creates a member's data on a k0s controller, which has none of etcd's tools. Appended to commit.sh and scratch.sh;
+# snapshot, peer_url and seconds are also set.
 #
-# From a snapshot, `k0s restore` makes it. What has no quorum any more, k0s leaves alone: from a directory with data, etcd
-# itself makes it. On a copy, reachable only for root, it becomes a cluster of one, with all that its log holds.
+# A snapshot is restored with `k0s restore`. k0s cannot recover a data directory that has lost quorum, so etcd itself
+# runs on a copy, accessible only to root, and turns it into a single-member cluster with every entry in its log.
 : inputs "${etcd_pid-} ${peer_url-} ${seconds-} ${snapshot-}"
 
 # make_member DIRECTORY

@@ -1,5 +1,5 @@
 # shellcheck shell=sh
-# What a server of k3s or RKE2 keeps next to etcd's certificates. Without its token, no snapshot can be read.
+# Adds the files of a k3s or RKE2 server to a backup. Without the server's token, no snapshot can be read.
 : inputs "${cert_dir-}"
 
 case ${cert_dir-} in

@@ -1,5 +1,5 @@
 # shellcheck shell=sh
-# The server of k3s or RKE2 writes etcd's configuration file at each start, from its own.
+# Lists the configuration files of a k3s or RKE2 server, from which it generates etcd's at each start.
 : inputs "${deployment-} ${unit-}"
 : outputs "${server_files-}"
 

@@ -1,7 +1,7 @@
-//! k3s: its servers run etcd themselves, and derive its members from their nodes. Its inventories are k3s-ansible's.
+//! Supports k3s, whose servers embed etcd and derive its members from their nodes. The inventory is k3s-ansible's.
 //!
-//! A server that lost quorum is reset by k3s, and the others join it when they start without data. So each keeps the name
-//! and the certificates that k3s has for it.
+//! After quorum is lost, k3s resets one server, and the others join it when they start without data. Each server thus
+//! keeps the name and the certificates that k3s has for it.
 
 use super::conventions::{Server, Shell};
 use super::{Advice, Conventions, Manager, Strategy, Topic};
@@ -10,7 +10,7 @@ use crate::cluster::paths::Deployment;
 
 pub(super) const CONVENTIONS: Conventions = Conventions {
     name: "k3s",
-    guide: "give the inventory that k3s-ansible has, or one with a group `k3s_cluster`, its servers in the group `server`",
+    guide: "use the inventory of k3s-ansible, or one with a group `k3s_cluster` and its servers in the group `server`",
     title: "k3s",
     group: Some("k3s_cluster"),
     etcd_group: "server",
@@ -66,10 +66,10 @@ fn unsupported(goal: &Goal) -> Option<(&'static str, &'static str)> {
         ),
         Goal::Tidy => (
             "the kubelets of k3s and RKE2 are part of their servers and agents",
-            "restart these on each host, one after the other: they stop the pods that the API server doesn't have",
+            "restart the server or agent on each host in turn: it stops the pods that the API server doesn't have",
         ),
         _ => (
-            "etcd is run by k3s or RKE2, whose members come with their servers",
+            "etcd is run by k3s or RKE2, whose members are added with their servers",
             "to add one: put it into the inventory, then `rrecover play recover-control-plane`",
         ),
     })

@@ -1,4 +1,4 @@
-//! Kubespray's inventory, read as Kubespray reads it.
+//! Reads Kubespray's inventory the way Kubespray does.
 //!
 //! Its role `dynamic_groups` creates groups at run time. The sample inventory relies on that: it has
 //! `group_vars/k8s_cluster/`, and no group of that name.

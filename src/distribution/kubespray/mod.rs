@@ -1,4 +1,4 @@
-//! Kubespray and kubeadm, whose paths, groups and variables are the defaults everywhere else.
+//! Supports Kubespray and kubeadm, whose paths, groups and variables are the defaults for all distributions.
 
 pub(crate) mod groups;
 

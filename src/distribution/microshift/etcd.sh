@@ -1,5 +1,5 @@
 # shellcheck shell=sh
-# MicroShift starts a binary of its own for etcd, with a configuration that is in no file.
+# Derives etcd's configuration on MicroShift, which starts its own etcd binary without a configuration file.
 : inputs "${unit-}"
 : outputs "${server_etcd_unit-}"
 

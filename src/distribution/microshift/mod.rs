@@ -1,6 +1,6 @@
-//! MicroShift: each host is a cluster of its own, whose server starts etcd and passes it its configuration.
+//! Supports MicroShift, where each host is a cluster of its own, whose server starts and configures etcd.
 //!
-//! `localhost` is the one address that its etcd has in every release: up to 4.20 it has no other.
+//! `localhost` is the only address that its etcd has in every release: up to 4.20 it has no other.
 
 use super::conventions::{Server, Shell};
 use super::{Conventions, Strategy, kubespray};
@@ -8,7 +8,7 @@ use crate::cluster::paths::Deployment;
 
 pub(super) const CONVENTIONS: Conventions = Conventions {
     name: "microshift",
-    guide: "give an inventory that has this host alone in a group `microshift`",
+    guide: "use an inventory with only this host in a group `microshift`",
     title: "MicroShift",
     group: Some("microshift"),
     etcd_group: "microshift",

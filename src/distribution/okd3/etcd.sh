@@ -1,5 +1,5 @@
 # shellcheck shell=sh
-# On masters of 3.10 and later the kubelet runs etcd, with the files of a unit.
+# Finds etcd on masters of OpenShift 3.10 and later, where it is a static pod that is configured like a unit.
 : inputs "${deployment-} ${manifest-}"
 : outputs "${pod-} ${stopped_manifest-}"
 

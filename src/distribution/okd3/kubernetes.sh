@@ -1,5 +1,5 @@
 # shellcheck shell=sh
-# A master's kubeconfig points at its own API server, which is older than 1.16, as is its kubectl.
+# Finds Kubernetes on OpenShift 3. A master's kubeconfig points at its own API server; that and kubectl predate 1.16.
 : inputs "${certs-} ${config-} ${etcd_certs-}"
 : outputs "${api_server_file-} ${api_server_process-} ${old_client-} ${other_kubelet_units-} ${own_kubeconfig-}"
 : outputs "${shared_balancer-}"

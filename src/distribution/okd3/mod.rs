@@ -1,4 +1,4 @@
-//! OKD and OpenShift 3, which openshift-ansible installs.
+//! Supports OKD and OpenShift 3, which openshift-ansible installs.
 //!
 //! systemd runs etcd up to 3.9, and on dedicated etcd hosts. On masters of 3.10 and later it is a static pod with the same
 //! files. The CA is on the first etcd host; openshift-ansible creates a new one if it finds none there, so each member
@@ -9,7 +9,7 @@ use super::{Advice, Conventions, Manager, Strategy, Topic};
 
 pub(super) const CONVENTIONS: Conventions = Conventions {
     name: "okd3",
-    guide: "give the inventory that openshift-ansible has, with its group `OSEv3`",
+    guide: "use the inventory of openshift-ansible, with its group `OSEv3`",
     title: "OpenShift",
     group: Some("OSEv3"),
     node_groups: Some(["masters", "nodes"]),
@@ -77,7 +77,7 @@ fn advice(topic: Topic<'_>) -> Option<Advice> {
              etcd's configuration and restarts all members at once"
         )),
         Topic::InterruptedRestore => Advice::new(
-            "a restore that was interrupted may not have put back the data of etcd's version 2, where Flannel keeps \
+            "an interrupted restore may not have restored the etcd v2 data, where Flannel keeps \
              its network; if that is missing: `rrecover play restore-etcd-v2 -e backup=DIRECTORY`",
         ),
         Topic::LostCaKey { certificate } => {
@@ -87,7 +87,8 @@ fn advice(topic: Topic<'_>) -> Option<Advice> {
                 "openshift-master/redeploy-openshift-ca.yml"
             };
             Advice {
-                what: "or have openshift-ansible make a new one, with all that it signs".to_owned(),
+                what: "or have openshift-ansible create a new CA and reissue its certificates"
+                    .to_owned(),
                 command: format!("ansible-playbook -i INVENTORY playbooks/{playbook}"),
             }
         }

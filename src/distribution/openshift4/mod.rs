@@ -1,5 +1,5 @@
-//! OpenShift 4: an operator runs etcd as static pods, and maintains its members. OpenShift's own scripts take backups
-//! and restore them.
+//! Supports OpenShift 4, where an operator runs etcd as static pods and maintains its members. OpenShift's own scripts
+//! take and restore backups.
 
 use super::conventions::Shell;
 use super::{Advice, Conventions, Manager, Strategy, Topic};
@@ -36,7 +36,7 @@ pub(super) const STRATEGY: Strategy = Strategy {
 fn unsupported(goal: &Goal) -> Option<(&'static str, &'static str)> {
     Some(match goal {
         Goal::Promote(_) => (
-            "no OpenShift control plane is the first one",
+            "OpenShift has no first control plane",
             "remove any of them: `rrecover play remove-node -e node=NAME`",
         ),
         Goal::Follow | Goal::RestartProxies => (

@@ -1,6 +1,6 @@
 # shellcheck shell=sh
-# Has OpenShift take a backup with its own script, and sends the snapshot. The other half, the resources of the static
-# pods, stays here until the host's files are sent.
+# Takes a backup with OpenShift's own script, and sends the snapshot. The other half of the backup, the static pod
+# resources, stays here until the host's files are sent.
 set -eu
 umask 077
 place=/var/lib/rrecover/openshift

@@ -1,5 +1,5 @@
 # shellcheck shell=sh
-# One CA signs the certificates of etcd and of Kubernetes.
+# Locates the CA on RKE 1, where one CA signs the certificates of both etcd and Kubernetes.
 : inputs "${cert_dir-} ${deployment-}"
 : outputs "${ca_certificate-} ${ca_key-}"
 

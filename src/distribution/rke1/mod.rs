@@ -1,7 +1,7 @@
-//! RKE 1: everything runs in Docker containers, from a list in its state file. Its `cluster.yml` is the inventory.
+//! Supports RKE 1, which runs everything in Docker containers listed in its state file. `cluster.yml` is the inventory.
 //!
-//! A container's arguments count only for an etcd without data, so a restored member keeps its container. New members are
-//! left to RKE, which creates their containers and certificates.
+//! A container's arguments matter only while etcd has no data, so a restored member keeps its container. New members
+//! are left to RKE, which creates their containers and certificates.
 
 pub(crate) mod steps;
 
@@ -11,7 +11,7 @@ use crate::cluster::paths::Deployment;
 
 pub(super) const CONVENTIONS: Conventions = Conventions {
     name: "rke1",
-    guide: "give RKE's `cluster.yml` as the inventory: `-i cluster.yml`",
+    guide: "use RKE's `cluster.yml` as the inventory: `-i cluster.yml`",
     title: "RKE",
     group: Some("rke"),
     node_groups: Some(["controlplane", "worker"]),
@@ -42,10 +42,10 @@ fn advice(topic: Topic<'_>) -> Option<Advice> {
         // RKE does not add a host that it takes for a member. It asks its hosts for the members in their order, and
         // hangs on one that does not answer.
         Topic::Waiting { hosts } => Advice::new(format!(
-            "take {hosts} out of `cluster.yml` (of a control plane that works, only `etcd` out of its `role`), run `rke up`, \
-             then put back at the end of `nodes` what has a new host, and run it again"
+            "take {hosts} out of `cluster.yml` (for a working control plane, only its `etcd` role), run `rke up`, \
+             then add the replaced hosts back at the end of `nodes`, and run it again"
         )),
-        Topic::AddMember => Advice::new("add it with `rke up`, which makes its container"),
+        Topic::AddMember => Advice::new("add it with `rke up`, which creates its container"),
         Topic::ThirdMember => {
             Advice::new("give a third host the role `etcd` in `cluster.yml`, then run `rke up`")
         }

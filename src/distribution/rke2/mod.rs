@@ -1,4 +1,4 @@
-//! RKE2: the server of k3s, whose strategy and plays it shares, with etcd in a static pod. Its inventories are
+//! Supports RKE2, which shares the strategy and plays of k3s but runs etcd in a static pod. The inventory is
 //! rke2-ansible's.
 
 use super::Conventions;
@@ -7,7 +7,7 @@ use crate::cluster::paths::Deployment;
 
 pub(super) const CONVENTIONS: Conventions = Conventions {
     name: "rke2",
-    guide: "give the inventory that rke2-ansible has, or one with a group `rke2_cluster`, its servers in the group \
+    guide: "use the inventory of rke2-ansible, or one with a group `rke2_cluster` and its servers in the group \
             `rke2_servers`",
     title: "RKE2",
     group: Some("rke2_cluster"),

@@ -1,6 +1,6 @@
-//! `/etc/etcd.env`: KEY=VALUE lines as systemd reads them, edited without losing a comment.
+//! Reads and edits systemd environment files such as `/etc/etcd.env`, preserving comments.
 //!
-//! There is no shell expansion. Of a key that stands twice the last one counts.
+//! There is no shell expansion. If a key is set twice, the last value wins.
 
 #[cfg(test)]
 mod tests;

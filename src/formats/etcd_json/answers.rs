@@ -1,4 +1,4 @@
-//! The answers, one function a command, each to be fed with standard output only.
+//! Parses the JSON output of etcd's tools, with one function per command. Each takes standard output only.
 
 use super::number::{signed, unsigned};
 use super::{JsonError, answer, answers, parse_go_duration};
@@ -249,7 +249,7 @@ fn go_duration<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<Dura
     if text.is_empty() {
         return Ok(None);
     }
-    let wrong = || D::Error::custom(format!("`{text}` is no duration"));
+    let wrong = || D::Error::custom(format!("`{text}` is not a duration"));
     parse_go_duration(&text).map(Some).ok_or_else(wrong)
 }
 
@@ -300,11 +300,11 @@ fn alarm<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<Alarm>, D:
         Spelling::Number(0) => Ok(None),
         Spelling::Number(1) => Ok(Some(Alarm::NoSpace)),
         Spelling::Number(2) => Ok(Some(Alarm::Corrupt)),
-        Spelling::Number(number) => Err(D::Error::custom(format!("there is no alarm {number}"))),
+        Spelling::Number(number) => Err(D::Error::custom(format!("unknown alarm {number}"))),
         Spelling::Name(name) if name == "NONE" => Ok(None),
         Spelling::Name(name) => alarm_named(name)
             .map(Some)
-            .ok_or_else(|| D::Error::custom(format!("there is no alarm `{name}`"))),
+            .ok_or_else(|| D::Error::custom(format!("unknown alarm `{name}`"))),
     }
 }
 

@@ -1,9 +1,8 @@
-//! What etcd's tools and its HTTP gateway print with `-w json`, read strictly.
+//! Strictly parses the JSON that etcd's tools (`-w json`) and its HTTP gateway return.
 //!
-//! etcdctl exits with 0 in cases where it did nothing (`etcdctl snapshot bogus` prints help), so an
-//! exit code proves nothing: a value counts only when its JSON stands on standard output. Numbers
-//! of 64 bits come as numbers from etcdctl and as strings from the gateway; both are read, and
-//! nothing is ever a float.
+//! etcdctl can exit with 0 without doing anything (`etcdctl snapshot bogus` prints help), so a result counts only if
+//! its JSON is on standard output. 64-bit values are numbers from etcdctl and strings from the gateway; both are
+//! accepted, and neither is ever parsed as a float.
 
 mod answers;
 mod number;
@@ -34,7 +33,7 @@ pub enum JsonError {
         text: String,
     },
     /// JSON, but not the answer to this command.
-    #[error("`{what}` printed JSON that is not its answer: {reason}: {}", excerpt(.text))]
+    #[error("`{what}` printed unexpected JSON: {reason}: {}", excerpt(.text))]
     Unexpected {
         /// The command.
         what: &'static str,

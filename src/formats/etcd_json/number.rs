@@ -1,4 +1,4 @@
-//! 64-bit numbers that are JSON numbers from etcdctl and strings from the HTTP gateway.
+//! Deserializes 64-bit integers, which etcdctl prints as JSON numbers and the HTTP gateway as strings.
 
 use serde::de::{Deserializer, Error, Unexpected, Visitor};
 use std::fmt;

@@ -1,10 +1,9 @@
-//! A read-only reader of bbolt databases, the format of etcd's backend.
+//! Reads bbolt databases, the format of etcd's backend.
 //!
-//! A database is pages of one size. Pages 0 and 1 hold the meta data twice, the valid one with the
-//! higher transaction id counts. Every other page is found by its number: branches point to pages,
-//! leaves hold keys and values, and a bucket is a tree whose root stands in a leaf of another one.
-//! Whatever is read may be wrong or hostile: every offset is checked against the file, a walk
-//! visits no more pages than there are, and nothing is kept but one window of bytes.
+//! A database consists of equally sized pages. Pages 0 and 1 each hold the metadata; the valid copy with the higher
+//! transaction ID is used. Other pages are addressed by number: branches point to pages, leaves hold keys and values,
+//! and a bucket is a tree whose root is stored in a leaf of another bucket. The input is untrusted: every offset is
+//! checked against the file, a walk visits no more pages than exist, and only one window of bytes is kept in memory.
 
 mod progress;
 mod time;
@@ -57,7 +56,7 @@ pub(crate) enum BoltError {
     NoBucket(&'static str),
     #[error("its bucket `key` has a key that is not a revision")]
     NotARevision,
-    #[error("its bucket `members` has a value that is no member")]
+    #[error("its bucket `members` has a value that is not a member")]
     NotAMember,
     #[error("it cannot be read: {0}")]
     Read(String),

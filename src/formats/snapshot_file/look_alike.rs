@@ -1,4 +1,4 @@
-//! What people keep as their snapshot and is something else: an archive, an encrypted file, an error page.
+//! Recognizes files that are mistaken for snapshots: archives, encrypted files and error pages.
 
 use std::fs::File;
 use std::io;
@@ -30,10 +30,7 @@ pub(super) fn recognize(path: &Path, file: &File) -> io::Result<Option<(String, 
     let packed = |what: &str, command: &str| {
         let path = crate::transport::quote(&path.display().to_string());
         let command = command.replace("{}", &path);
-        (
-            format!("it is {what}"),
-            format!("unpack it, and name the file that was in it: `{command}`"),
-        )
+        (format!("it is {what}"), format!("unpack it, and use the extracted file: `{command}`"))
     };
     if let Some((_, what, command)) = PACKED.iter().find(|(begin, ..)| head.starts_with(begin)) {
         return Ok(Some(packed(what, command)));

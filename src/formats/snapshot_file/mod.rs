@@ -1,7 +1,7 @@
-//! A snapshot file on this machine, looked at before anything trusts it.
+//! Validates a snapshot file on this machine before it is used.
 //!
-//! etcd's own `snapshot status` misses flipped bytes, so the trailing digest is recomputed here.
-//! What is inside is read with a small reader of bbolt's format that believes nothing it reads.
+//! etcd's own `snapshot status` misses flipped bytes, so the trailing digest is recomputed here. The content is read
+//! with a small bbolt reader that treats its input as untrusted.
 
 pub(crate) mod bolt;
 mod look_alike;

@@ -1,4 +1,4 @@
-//! The digest at a snapshot's end, checked while the snapshot passes by.
+//! Verifies a snapshot's trailing digest while the snapshot is streamed.
 
 use super::DIGEST_BYTES;
 use sha2::{Digest as _, Sha256};

@@ -1,4 +1,4 @@
-//! Made-up files; `tests/etcd/snapshot.rs` has real ones, whole and damaged.
+//! Tests snapshot validation with synthetic files; `tests/etcd/snapshot.rs` uses real ones, intact and damaged.
 
 use super::*;
 use std::path::PathBuf;

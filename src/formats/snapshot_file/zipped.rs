@@ -1,4 +1,4 @@
-//! Snapshots in zip archives, as k3s, RKE2 and RKE 1 write them.
+//! Unpacks snapshots from the zip archives that k3s, RKE2 and RKE 1 write.
 
 use std::fmt;
 use std::fs::{self, DirBuilder, File};

@@ -1,4 +1,4 @@
-//! etcd's write-ahead log: finds where it ends, and builds the record that marks all of its entries as committed.
+//! Finds the end of etcd's write-ahead log, and builds the record that marks all of its entries as committed.
 //!
 //! Only the tail of the last segment is read. Frames have no marker, so the reader tries each aligned offset until the
 //! CRCs of consecutive records agree. That is not enough: a power loss can leave a gap in the last write, etcd stops at

@@ -1,4 +1,4 @@
-//! One record of a write-ahead log, as etcd's package `wal` encodes it.
+//! Encodes and decodes one record of a write-ahead log, as etcd's package `wal` does.
 //!
 //! A frame is eight bytes of length, whose highest byte holds the padding, and a protobuf message that is padded to a
 //! multiple of eight bytes. Each record has the CRC-32C of all data in the log so far.

@@ -1,7 +1,7 @@
-//! `rke_state`: the certificates in the state file that RKE keeps beside its `cluster.yml`.
+//! Implements `rke_state`, which renews the certificates in the state file next to RKE's `cluster.yml`.
 //!
-//! `rke up` puts them on the hosts, and the administrator's is nowhere else but in a kubeconfig beside that file. All
-//! else in both files stays as it is. What they were is kept in the run's directory on this machine.
+//! `rke up` deploys them to the hosts. The administrator's certificate is otherwise only in a kubeconfig next to that
+//! file. Nothing else in the two files changes, and the originals are kept in the run's directory on this machine.
 
 mod nodes;
 #[cfg(test)]

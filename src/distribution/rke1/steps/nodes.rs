@@ -1,7 +1,7 @@
-//! `rke_nodes`: the nodes that RKE's state file says the cluster has.
+//! Implements `rke_nodes`, which removes nodes from the current state in RKE's state file.
 //!
-//! `rke up` makes members anew where that file knows their hosts already. Beside a restored etcd those would form an empty
-//! cluster of their own. Hosts that it doesn't know join the one that there is.
+//! `rke up` recreates the members of hosts that the file lists, and next to a restored etcd they would form an empty
+//! cluster of their own. Hosts that the file does not list join the existing cluster.
 
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter, failed, replace};
 use async_trait::async_trait;
@@ -40,7 +40,7 @@ impl Module for RkeNodes {
             serde_json::from_str(&text).map_err(|error| failed(&file, &error))?;
         let nodes =
             state.pointer_mut("/currentState/rkeConfig/nodes").and_then(Value::as_array_mut);
-        let Some(nodes) = nodes else { return Ok(Outcome::ok("it has no nodes yet")) };
+        let Some(nodes) = nodes else { return Ok(Outcome::ok("the state file has no nodes yet")) };
         let before = nodes.len();
         nodes.retain(|node| {
             let is = |key: &str| {
@@ -50,7 +50,7 @@ impl Module for RkeNodes {
             !is("hostnameOverride") && !is("address")
         });
         if nodes.len() == before {
-            return Ok(Outcome::ok("it doesn't know them"));
+            return Ok(Outcome::ok("these hosts are not in the state file"));
         }
         let what = format!("{} out of its current state", forget.join(", "));
         if context.check {

@@ -1,4 +1,4 @@
-//! How far a database goes, read from a few pages whatever its size.
+//! Reads how far a database has advanced, from only a few pages regardless of its size.
 
 use super::{BoltError, DEEPEST, Database, ELEMENT, IS_BRANCH, Node, PAGE_HEADER, revision_of};
 use crate::cluster::status::Progress;

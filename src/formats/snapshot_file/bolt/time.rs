@@ -1,6 +1,6 @@
-//! When a database was last written to, by its content.
+//! Determines from a database's content when it was last written to.
 //!
-//! etcd keeps no times. Kubernetes renews a Lease every few seconds, so one is among the last keys of its database.
+//! etcd stores no timestamps, but Kubernetes renews a Lease every few seconds, so one is among the newest keys.
 
 use super::{BoltError, Database, ELEMENT, Entry, IS_BRANCH, PAGE_HEADER};
 use prost::Message;

@@ -1,5 +1,5 @@
-//! The files `etcd-VERSION.wal` were written by that etcd: a single member, six writes, a clean stop. The zeros at their
-//! ends are removed.
+//! Tests the WAL reader. Each file `etcd-VERSION.wal` was written by that etcd version: a single member, six writes, a
+//! clean stop. Trailing zeros are removed.
 
 mod properties;
 

@@ -1,4 +1,4 @@
-//! Random logs. A failure names its seed.
+//! Tests the WAL reader with random logs. A failure prints its seed.
 
 use super::{Commit, Error, Log, NAME, STOPPED, Tail, commit_from, summary};
 use fastrand::Rng;
