@@ -1,8 +1,8 @@
-//! `embedded_etcd`: an etcd that the server of k3s or RKE2 runs itself is a new cluster of one member, or joins one, as
-//! that of k0s does.
+//! `embedded_etcd`: resets the etcd embedded in a k3s or RKE2 server to a one-member cluster, or joins that of a k3s,
+//! RKE2 or k0s server to a cluster.
 //!
-//! Both are done by the server, which then has its own records right: it is started once with more arguments than its
-//! unit has. What etcd's data was before a reset stays beside it.
+//! The server does both itself, so that its own records stay correct: it is started once with extra arguments. Before a
+//! reset, a copy of etcd's data is saved next to the data directory.
 
 use super::host_script::{HostScript, absolute, given, path_or};
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter};
@@ -10,7 +10,6 @@ use crate::clients::{data_dir, etcdctl};
 use crate::distribution::Distribution;
 use async_trait::async_trait;
 
-/// The module.
 pub(super) struct EmbeddedEtcd;
 
 const START: &str = include_str!("start.sh");
@@ -78,7 +77,7 @@ impl Module for EmbeddedEtcd {
     }
 }
 
-/// What stands behind the server's own arguments, as a unit of systemd has it.
+/// Returns the arguments to append to the server's command line in its systemd unit.
 fn arguments(args: &Args) -> Result<String, ModuleError> {
     if args.required_text("state")? == "joined" {
         let server = || Ok(format!("--server={}", given(args, "server")?.unwrap_or_default()));
@@ -86,11 +85,11 @@ fn arguments(args: &Args) -> Result<String, ModuleError> {
             Ok(format!("--token-file={}", absolute("token_file", &path)?))
         });
     }
-    // It refuses to reset itself while it knows another server.
+    // The server refuses to reset while `--server` is set.
     let reset = "--server= --cluster-reset".to_owned();
     Ok(match given(args, "snapshot")? {
         Some(path) => {
-            // With S3 configured, the path would be the name of an object there.
+            // With S3 configured, the path would be taken as the name of an S3 object.
             format!(
                 "{reset} --etcd-s3=false --cluster-reset-restore-path={}",
                 absolute("snapshot", &path)?

@@ -1,19 +1,19 @@
 # shellcheck shell=sh
-# Starts the server of k3s, RKE2 or k0s with arguments behind its own, which its unit does not get to keep. Set before:
-#   unit       its unit of systemd
+# Starts a k3s, RKE2 or k0s server once with extra arguments, which are not kept in its unit. Inputs:
+#   unit       the server's systemd unit
 #   data_dir   etcd's data directory
-#   kept       where a copy of the data is left, if any
-#   aside      where data is that was set aside, when none is in place
-#   snapshot   what it begins with in place of data, if anything
+#   kept       where to save a copy of the data, if there is data
+#   aside      data that was moved aside, used if the data directory has none
+#   snapshot   a snapshot to restore instead of the data, if any
 #   run        the run's id
-#   state      `reset`: it makes itself a new cluster of one member, and ends; `joined`: it joins another, and stays
-#   token_file the token that it joins with, if any
-#   arguments  what stands behind its own arguments
+#   state      `reset`: become a new one-member cluster and exit; `joined`: join a cluster and keep running
+#   token_file the file with the join token, if any
+#   arguments  the extra arguments
 : inputs "${aside-} ${data_dir-} ${kept-} ${run-} ${snapshot-} ${state-} ${token_file-} ${unit-}"
 
 set -eu
 drop_in=/run/systemd/system/$unit.service.d/rrecover.conf
-# What the server leaves when it has reset itself. It resets itself a second time only without it.
+# The server writes this file when it resets, and refuses another reset while the file exists.
 flag=${data_dir%/*}/reset-flag
 
 refuse() {
@@ -26,7 +26,7 @@ forget() {
 	systemctl daemon-reload
 }
 
-# The command of the unit, which may go on over several lines.
+# Prints the unit's ExecStart command, which may span several lines.
 command_line() {
 	systemctl cat "$unit" | awk '
 		/^ExecStart=/ { text = ""; reading = 1 }
@@ -37,7 +37,7 @@ command_line() {
 		END { sub(/^ ExecStart=/, "", text); print text }'
 }
 
-# start SETTING...: starts it once, with these settings of its unit
+# start SETTING...: starts the server once, with these additional unit settings
 start() {
 	begun=$(command_line)
 	[ -n "$begun" ] || refuse "systemd has no unit $unit" 'install the server, then try again'
@@ -48,7 +48,7 @@ start() {
 	systemctl start "$unit"
 }
 
-# Only a voter lists the members.
+# Waits until the member is a voter: only voters can list the members.
 wait_for_vote() {
 	end=$(($(date +%s) + 600))
 	until timeout 5 "${begun%% *}" etcd member-list >/dev/null 2>&1; do
@@ -62,7 +62,7 @@ explain() {
 	exit 1
 }
 
-# copy FROM TO: nobody ever takes half of it for data
+# copy FROM TO: copies under a temporary name, so that a partial copy is never mistaken for data
 copy() {
 	part=$data_dir.part-$run
 	rm -rf "$part"
@@ -70,7 +70,7 @@ copy() {
 	mv "$part" "$2"
 }
 
-# What the cluster began with, so that a later run knows it.
+# Records what the cluster was restored from, for later runs.
 record() {
 	from=own
 	[ -z "$snapshot" ] || from="given $(sha256sum <"$snapshot" | cut -d ' ' -f 1)"
@@ -87,13 +87,13 @@ reset)
 		[ ! -e "$data_dir" ] || mv "$data_dir" "$data_dir.empty-$run"
 		copy "$aside" "$data_dir"
 	fi
-	# Without data it would make a new, empty cluster.
+	# Without data the server would create a new, empty cluster.
 	[ -n "$snapshot" ] || [ -d "$data_dir/member" ] ||
 		refuse "there is no etcd data in $data_dir" "give a snapshot: \`-e etcd_snapshot=FILE\`"
 	[ ! -d "$data_dir/member" ] || [ -e "$kept" ] || copy "$data_dir" "$kept"
 	rm -f "$flag"
 	trap forget EXIT
-	# It ends with an error also when it has done it.
+	# The server exits with an error even after a successful reset.
 	since=$(date +%s)
 	start Type=oneshot Restart=no || :
 	# The flag is written before etcd starts, so it does not show that the reset has finished.
@@ -106,10 +106,10 @@ reset)
 joined)
 	token=${data_dir%/db/*}/token
 	[ ! -s "$token" ] || arguments="$arguments --token-file=$token"
-	# Without these arguments it would make a new cluster of its own.
+	# Stop the server on failure: restarted without these arguments, it would create its own cluster.
 	trap '[ $? = 0 ] || systemctl stop "$unit"; forget' EXIT
 	start || explain
-	# systemd takes a server that joins with a token, as that of k0s does, for started at once.
+	# systemd immediately reports a server that joins with a token (k0s) as started.
 	[ -z "$token_file" ] || wait_for_vote || explain
 	;;
 esac

@@ -1,17 +1,17 @@
 # shellcheck shell=sh
-# Stands behind on_host.sh.
+# Defines functions that query an etcd with this host's peer certificate. Requires on_host.sh.
 : inputs "${client_ca-} ${client_certificate-} ${client_key-}"
 
 unset http_proxy https_proxy all_proxy no_proxy HTTP_PROXY HTTPS_PROXY ALL_PROXY NO_PROXY
 unset ETCDCTL_CACERT ETCDCTL_CERT ETCDCTL_KEY
 
-# Sets client_ca, client_certificate and client_key to those that this host's member shows its peers.
+# Sets client_ca, client_certificate and client_key to the peer TLS files of this host's member.
 find_peer_certificate() {
 	usable "$(setting ETCD_PEER_TRUSTED_CA_FILE)" "$(setting ETCD_PEER_CERT_FILE)" \
 		"$(setting ETCD_PEER_KEY_FILE)" || find_client_certificate
 }
 
-# ask URL: who the etcd is that answers there
+# ask URL: prints the endpoint status of the etcd at URL
 ask() {
 	case $1 in
 	https:*)

@@ -1,19 +1,19 @@
-//! Which variable of the inventory an address came from.
+//! Finds the inventory variable that an address came from.
 
 use crate::cluster::url;
 use crate::steps::Context;
 
-/// Where addresses of a member come from, the first that is set counts.
+/// The variables that a member's address can come from, in order of precedence.
 const VARIABLES: [&str; 5] =
     ["etcd_peer_url", "etcd_access_address", "access_ip", "ip", "ansible_host"];
 
-/// The variable that says where peers look for the member.
+/// Returns the variable that supplies the host in the member's peer URL.
 pub(super) fn variable_of_url(context: &Context, peer_url: &str) -> Option<&'static str> {
     let host = url::host(peer_url)?;
     VARIABLES.into_iter().find(|name| says(context, name, &host))
 }
 
-/// The variable that says where the member listens: Kubespray's `ip` before all.
+/// Returns the variable that supplies the member's listen address, trying Kubespray's `ip` first.
 pub(super) fn variable(context: &Context, address: &str) -> Option<&'static str> {
     ["ip"].into_iter().chain(VARIABLES).find(|name| says(context, name, address))
 }

@@ -1,9 +1,9 @@
 # shellcheck shell=sh
-# Makes a throw-away certificate of the authority of kubeadm's etcd: member.crt and member.key in $scratch, a
-# directory that only root may enter. Stands behind on_host.sh.
+# Issues a temporary certificate from kubeadm's etcd CA: member.crt and member.key in $scratch, a directory that only
+# root can access. Requires on_host.sh.
 : inputs "${pod_cert_dir-} ${scratch-}"
 
-# It is valid since long ago, as kubeadm's are: clocks differ a little.
+# The certificate is backdated, like kubeadm's, to allow for clock skew.
 make_certificate() {
 	cat >"$scratch/settings" <<-END
 		[req]

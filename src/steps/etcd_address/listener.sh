@@ -1,27 +1,26 @@
 # shellcheck shell=sh
-# A throw-away etcd that listens where the member of this host will, with the member's certificates. It is
-# an empty cluster of its own, so it takes the port of the peers alone: an API server that asked it would
-# find nothing and act on that. Stands behind ask.sh.
-# The module sets: scratch seconds, and to start it: listen url token.
+# Runs a temporary etcd at the future member's peer address, with the member's certificates. It is an empty, separate
+# cluster, so it uses only the peer port: an API server that reached it would find no objects and act on that. Requires
+# ask.sh. Inputs: scratch and seconds; to start it, also listen, url and token.
 : inputs "${client_ca-} ${client_certificate-} ${client_key-} ${listen-} ${scratch-} ${seconds-} ${token-} ${url-}"
 
 stop_listener() {
 	{ read -r pid <"$scratch/pid"; } 2>/dev/null || pid=
 	if [ -n "$pid" ] && { tr '\0' ' ' <"/proc/$pid/cmdline"; } 2>/dev/null | grep -qF -e "$scratch"; then
 		kill "$pid" 2>/dev/null
-		# It ends late where peers are still connected: `timeout` kills it then.
+		# etcd is slow to exit while peers are connected; `timeout` then kills it.
 		while kill -0 "$pid" 2>/dev/null; do sleep 0.05 2>/dev/null || sleep 1; done
 	fi
 	rm -rf -- "$scratch"
 }
 
-# Ends by itself after a while, also when the connection is lost, and takes its data along.
+# Runs etcd for at most $seconds, even if the SSH connection is lost, and then deletes its data.
 run_listener() {
 	set -- --name "$token" --data-dir "$scratch/data" --initial-cluster-token "$token" \
 		--listen-client-urls "$listen" --advertise-client-urls "$url" --enable-grpc-gateway=false \
 		--listen-peer-urls http://127.0.0.1:0 --initial-advertise-peer-urls http://127.0.0.1:0 \
 		--initial-cluster "$token=http://127.0.0.1:0"
-	# It serves nobody until it has elected itself.
+	# Use short timeouts: etcd serves no requests until it has elected itself leader.
 	set -- "$@" --heartbeat-interval 10 --election-timeout 50
 	case $listen in
 	https:*)
@@ -37,19 +36,19 @@ run_listener() {
 	rm -rf -- "$scratch/data"
 }
 
-# Whether it has its address. Before that, somebody else may answer there, who must not be asked.
+# Succeeds once etcd has bound its address. Until then another process may answer there, and must not be queried.
 listens() { grep -qs 'ready to serve client requests' "$scratch/log"; }
 
-# Prints who it is as soon as it answers; else fails with its log.
+# Starts the listener and prints its status once it answers; otherwise fails with its log.
 start_listener() {
 	stop_listener
 	mkdir -p -- "$scratch" && chmod 0700 "${scratch%/*}" "$scratch" || exit 1
 	touch "$scratch/log" "$scratch/asked"
-	# With a redirection at the call the shell would keep our output open, and whoever reads it waiting.
+	# Redirect with exec: otherwise the subshell would keep our output open and block its reader.
 	(exec </dev/null >/dev/null 2>&1 && run_listener) &
 	runner=$!
 	end=$(($(date +%s) + seconds / 3))
-	# It may listen at every address, which no certificate names.
+	# The listener may be bound to a wildcard address, which no certificate lists.
 	export ETCDCTL_INSECURE_SKIP_TLS_VERIFY=true
 	until listens && kill -0 "$runner" 2>/dev/null && ask "${listen%%,*}" 2>"$scratch/asked"; do
 		if ! kill -0 "$runner" 2>/dev/null || [ "$(date +%s)" -ge "$end" ]; then

@@ -1,12 +1,10 @@
-//! `etcd_address`: proves that a host and etcd's members reach each other where the new member will be.
+//! `etcd_address`: verifies that a future member's host and the existing members can reach each other.
 //!
-//! A voter that nobody reaches counts for the quorum all the same: a cluster of one would lose it for good.
-//! So before a member is added, a throw-away etcd listens on its host at the address and port of its peers,
-//! with its certificates. Members ask it at the URL that will be in the member list, and the host asks theirs.
-//! No member and no setting is changed.
+//! An unreachable voter still counts towards quorum, so a one-member cluster would lose quorum permanently. Therefore,
+//! before a member is added, a temporary etcd listens on its peer address and port with its certificates. The members
+//! query it at the future peer URL, and the host queries their peer URLs. No member or configuration is changed.
 //!
-//! kubeadm brings its own etcd only when the host joins, and adds the member itself. There openssl listens, and
-//! stands in for it.
+//! kubeadm only installs etcd when the host joins, and adds the member itself. There, openssl listens instead of etcd.
 
 mod blame;
 mod own;
@@ -26,7 +24,6 @@ use futures_util::future::join_all;
 use own::Own;
 use serde_json::Value;
 
-/// The module.
 pub(super) struct EtcdAddress;
 
 const ASK: &str = include_str!("ask.sh");
@@ -34,7 +31,7 @@ const LISTENER: &str = include_str!("listener.sh");
 const STAND_IN: &str = include_str!("stand_in.sh");
 const CERTIFICATE: &str = include_str!("certificate.sh");
 
-/// The throw-away etcd ends by itself after so many seconds. Each question takes ten at most.
+/// The temporary etcd exits after this many seconds. Each query takes at most ten.
 const LISTENS: u64 = 60;
 
 const PARAMETERS: &[Parameter] = &[
@@ -84,30 +81,30 @@ impl Module for EtcdAddress {
         let members = proof.members().await?;
         let itself = proof.listen(&own).await?;
         let proved = proof.both_ways(&itself, &members).await;
-        // Where this fails it still ends by itself.
+        // If this fails, the listener still exits after its timeout.
         let stopped = proof.stop().await;
         let outcome = proved?;
         stopped.map(|()| outcome)
     }
 }
 
-/// What is to be proved of the task's host.
+/// The connectivity check for the task's host.
 struct Proof<'a> {
     context: &'a Context,
     args: &'a Args,
-    /// Where members will look for the new one.
+    /// The new member's peer URL.
     url: String,
     /// The hosts of members, and their peer URLs.
     hosts: Vec<(String, String)>,
-    /// Whether the new member will be kubeadm's own.
+    /// Whether the new member will be stacked etcd, run by kubeadm.
     stacked: bool,
 }
 
-/// Who listens where the new member will.
+/// The process that listens on the new member's peer address.
 enum Listener {
     /// An etcd with this member id.
     Etcd(u64),
-    /// Its stand-in, which answers with this word.
+    /// An openssl server that answers with this token.
     StandIn(String),
 }
 
@@ -126,7 +123,7 @@ impl<'a> Proof<'a> {
         self.context.connection.host()
     }
 
-    /// Looks where the member is to listen, and whether the host has that address.
+    /// Reads the member's listen URLs, and refuses if the host does not have one of their addresses.
     async fn look(&self) -> Result<Own, ModuleError> {
         let script = etcdctl::on_host(self.context, self.args).await?.then(include_str!("look.sh"));
         let output = script.run(self.context, "inspecting the host's addresses", "cat").await?;
@@ -155,16 +152,16 @@ impl<'a> Proof<'a> {
         let (host, url) = (self.host(), &self.url);
         Err(ModuleError::Refused {
             reason: format!(
-                "{url} is the member {}, not {host}. No member was added",
+                "{url} belongs to the member {}, not {host}. No member was added",
                 label(other)
             ),
             hint: format!("correct {}, then run the same command again", self.named_by_url()),
         })
     }
 
-    /// What to correct when peers do not find the host.
+    /// Names the inventory variable to correct when peers cannot reach the host.
     fn named_by_url(&self) -> String {
-        // kubeadm has its member where the host's own address is.
+        // kubeadm's member uses the host's own address.
         let own = url::host(&self.url).filter(|_| self.stacked);
         self.named(match own {
             Some(address) => blame::variable(self.context, &address),
@@ -191,7 +188,7 @@ impl<'a> Proof<'a> {
         Ok(if self.stacked { script.then(CERTIFICATE).then(STAND_IN) } else { script })
     }
 
-    /// Starts the throw-away etcd, or its stand-in; says who it is.
+    /// Starts the temporary etcd, or openssl in its place, and returns its identity.
     async fn listen(&self, own: &Own) -> Result<Listener, ModuleError> {
         let listen = own.listen.join(",");
         let token = format!("rrecover-{}", self.context.run_id);
@@ -227,7 +224,7 @@ impl<'a> Proof<'a> {
         script.run(self.context, "stopping the temporary etcd", "kill").await.map(drop)
     }
 
-    /// Members reach the new one, and it reaches them.
+    /// Checks that the members reach the new host, and that the new host reaches them.
     async fn both_ways(
         &self,
         itself: &Listener,
@@ -258,7 +255,7 @@ impl<'a> Proof<'a> {
         Ok(Outcome::ok(text))
     }
 
-    /// Lets the member on `host` ask the new one.
+    /// Queries the listener from the member on `host`.
     async fn asked_by(&self, host: &str, itself: &Listener) -> Result<(), Unproved> {
         let member = self.context.on(host).await.map_err(|_| Unproved::NotAsked)?;
         let script = etcdctl::on_host(&member, self.args).await.map_err(|_| Unproved::NotAsked)?;
@@ -296,11 +293,11 @@ impl<'a> Proof<'a> {
         }
     }
 
-    /// The new member's host asks the others.
+    /// Queries the existing members from the new member's host.
     async fn reaches(&self, members: &[Member]) -> Result<(), ModuleError> {
         let mut urls: Vec<&str> = members.iter().filter_map(first(|it| &it.peer_urls)).collect();
         if self.stacked {
-            // kubeadm asks there for the new member to be added.
+            // kubeadm uses the client URLs to add the new member.
             urls.extend(members.iter().filter_map(first(|it| &it.client_urls)));
         }
         let silent = silent(self.context, self.listener().await?, &urls, "").await?;
@@ -315,16 +312,16 @@ impl<'a> Proof<'a> {
     }
 }
 
-/// Why a member did not prove that it reaches the new one.
+/// Why a connection from a member to the new host was not verified.
 enum Unproved {
-    /// Its host is not reached over SSH, or has no client: that says nothing about the address.
+    /// The member's host is unreachable over SSH or has no client, which says nothing about the address.
     NotAsked,
-    /// It does not, for this reason.
+    /// The connection failed, for this reason.
     No(String),
 }
 
-/// Asks the URLs for etcd's version, from a host; gives the first that does not answer, with the reason. An
-/// answer has to hold `word`.
+/// Requests etcd's version at each URL from a host. Returns the first URL that fails, with the reason. A response only
+/// counts if it contains `word`.
 async fn silent(
     context: &Context,
     script: HostScript,
@@ -340,17 +337,17 @@ async fn silent(
     Ok(silent.map(|(url, reason)| (url.to_owned(), reason.to_owned())))
 }
 
-/// The first URL of a member, out of one of its lists.
+/// Returns a function that picks the first URL from the given list of a member.
 fn first(list: fn(&Member) -> &Vec<String>) -> impl Fn(&Member) -> Option<&str> {
     move |member| list(member).first().map(String::as_str)
 }
 
-/// Who answered.
+/// Parses the output of `endpoint status` to identify the member that answered.
 fn who(stdout: &str) -> Option<MemberView> {
     etcd_json::endpoint_status(stdout).ok()?.pop().map(|(_, view)| view)
 }
 
-/// `members` as host and peer URL.
+/// Parses the argument `members` into pairs of host and peer URL.
 fn hosts(args: &Args) -> Result<Vec<(String, String)>, ModuleError> {
     let wrong = || ModuleError::Argument {
         name: "members".to_owned(),

@@ -1,20 +1,20 @@
-//! The addresses that a host has, and those that its member is to listen at.
+//! Compares a host's IP addresses with the addresses that its member will listen on.
 
 use crate::cluster::url;
 use std::net::{IpAddr, Ipv6Addr};
 
-/// What the look at the host brought.
+/// The host's addresses and peer listen URLs, as `look.sh` reports them.
 #[derive(Debug, Default)]
 pub(super) struct Own {
-    /// The URLs that the member is to listen at for its peers.
+    /// The URLs on which the member will listen for peers.
     pub(super) listen: Vec<String>,
-    /// The host's addresses; empty when it does not say.
+    /// The host's addresses; empty if they could not be read.
     addresses: Vec<IpAddr>,
 }
 
 impl Own {
-    /// Reads what `look.sh` prints. Before there are settings the member is to listen at `address`, or
-    /// where its `peer_url` says.
+    /// Parses the output of `look.sh`. If etcd is not configured yet, the listen URL is derived from `address`, or else
+    /// is `peer_url`.
     pub(super) fn read(text: &str, peer_url: &str, address: Option<String>) -> Self {
         let mut own = Self::default();
         for line in text.lines() {
@@ -37,7 +37,7 @@ impl Own {
         own
     }
 
-    /// An address to listen at that the host does not have. A name is left to etcd.
+    /// Returns a listen address that the host does not have. Host names are not checked.
     pub(super) fn strange(&self) -> Option<String> {
         let is_strange = |ip: &IpAddr| {
             let same_kind = |own: &IpAddr| own.is_ipv4() == ip.is_ipv4();
@@ -48,7 +48,7 @@ impl Own {
         hosts.find(is_strange).map(|ip| ip.to_string())
     }
 
-    /// The addresses that may have been meant, for messages.
+    /// Lists up to six of the host's addresses, without loopback and link-local ones, for messages.
     pub(super) fn shown(&self) -> Option<String> {
         let local = |ip: &IpAddr| match ip {
             IpAddr::V4(ip) => ip.is_loopback() || ip.is_link_local(),

@@ -1,12 +1,12 @@
 # shellcheck shell=sh
-# Asks each member behind $urls (words) from this host, as its own member will: with its certificate, over
-# a new connection. Stands behind ask.sh. Prints a line for each, `URL answers` or `URL REASON`. With $word only an
-# answer that holds it counts, whatever the certificate names.
+# Queries each member in $urls (space-separated) as this host's member will: with its certificate, over a new
+# connection. Prints `URL answers` or `URL REASON` for each. If $word is set, the response must contain it, and the
+# names in the server's certificate are not checked. Requires ask.sh.
 : inputs "${client_ca-} ${client_certificate-} ${client_key-} ${urls-} ${word-}"
 
 ended='the connection has ended'
 
-# openssl goes on while its input does. etcd may keep a connection for five seconds after its answer.
+# Keeps openssl's input open until the response arrives; etcd may take five more seconds to close the connection.
 wait_for_answer() {
 	end=$(($(date +%s) + 9))
 	until grep -qsF -e "${word:-HTTP/1.}" -e "$ended" "$answer" || [ "$(date +%s)" -ge "$end" ]; do
@@ -14,7 +14,7 @@ wait_for_answer() {
 	done
 }
 
-# An answer proves more than a handshake: in TLS 1.3 a refused certificate is heard of only then.
+# Sends a full request: in TLS 1.3 a rejected client certificate is only reported after the handshake.
 request() {
 	place=${1#*://}
 	place=${place%/}
@@ -42,7 +42,7 @@ request() {
 	esac
 }
 
-# The line of an answer or of an error that tells most.
+# Prints `answers`, or the most informative line of the error on standard input.
 telling() {
 	answer=$(cat)
 	case $answer in
@@ -58,7 +58,7 @@ telling() {
 
 find_peer_certificate || :
 for one in $urls; do
-	# Without TLS there may be nothing here to ask with.
+	# Skip plain HTTP URLs if curl is not installed.
 	case $one in http:*) command -v curl >/dev/null 2>&1 || continue ;; esac
 	printf '%s %s\n' "$one" "$(request "$one" 2>&1 | telling)" &
 done

@@ -1,7 +1,7 @@
 # shellcheck shell=sh
-# Before a host joins it has nothing of kubeadm's etcd but the authority. So openssl listens in etcd's place, with
-# a certificate of that authority, and answers `GET /version` with $token. Stands behind listener.sh, of which it
-# replaces what starts etcd and asks it, and certificate.sh.
+# Runs openssl in place of etcd, because before a host joins it only has kubeadm's etcd CA. openssl uses a certificate
+# from that CA and answers `GET /version` with $token. Requires certificate.sh and listener.sh, and overrides the
+# functions that start and query etcd.
 : inputs "${listen-} ${pod_cert_dir-} ${scratch-} ${seconds-} ${token-}"
 
 find_peer_certificate() {
@@ -14,7 +14,7 @@ run_listener() {
 	make_certificate >log 2>&1 || return
 	printf '%s\n' "$token" >version
 	place=${listen#*://}
-	# It takes a port only.
+	# OpenSSL 1.0 accepts only a port.
 	case $(openssl version) in 'OpenSSL 1.0.'*) place=${place##*:} ;; esac
 	trap '' HUP
 	timeout -k 5 "$seconds" openssl s_server -accept "$place" -WWW \
@@ -22,12 +22,12 @@ run_listener() {
 	echo $! >pid
 	wait
 	rm -f member.key
-	# Out of `NUMBER:error:CODE:system library:FUNCTION:REASON:FILE:LINE:…` and much else.
+	# Extract REASON from `NUMBER:error:CODE:system library:FUNCTION:REASON:FILE:LINE:…`.
 	reason=$(sed -n 's/.*:system library:[^:]*:\([^:]*\):.*/\1/p' log | head -n 1)
 	[ -z "$reason" ] || printf '%s\n' "$reason" >log
 }
 
 listens() { grep -qs '^ACCEPT' "$scratch/log"; }
 
-# Whoever asks it looks for $token.
+# Does nothing: the members check for $token themselves.
 ask() { :; }

@@ -114,7 +114,7 @@ async fn an_address_that_the_host_does_not_have_is_refused_before_anybody_listen
 async fn the_address_of_another_member_is_refused() {
     let bench = Bench::new(newest_etcd());
     let (reason, _) = bench.refused(&bench.cluster.members[0].peer_url).await;
-    assert!(reason.contains("is the member etcd1, not node2"), "{reason}");
+    assert!(reason.contains("belongs to the member etcd1, not node2"), "{reason}");
     bench.is_over();
 }
 

@@ -1,24 +1,24 @@
-//! Turns a peer's configuration into that of another host.
+//! Adapts a peer's etcd configuration to another host.
 
 use crate::cluster::layout::Configuration;
 
-/// Whose the settings become.
+/// The member that a copied configuration is adapted to.
 pub(super) struct Identity {
-    /// Each name of the peer's host, with that of this host.
+    /// Pairs of a name of the peer's host and the corresponding name of this host.
     pub(super) hosts: Vec<(String, String)>,
     /// The member's name.
     pub(super) name: String,
     pub(super) peer_url: String,
     pub(super) client_url: String,
-    /// What etcd binds to, when it is not the address of the peer URL.
+    /// The address that etcd binds to, if it differs from that of the peer URL.
     pub(super) listen_address: Option<String>,
 }
 
-/// URLs that etcd binds to: their host becomes ours, unless it is the loopback's.
+/// The variables with listen URLs. Their host becomes this host's address, unless it is loopback or a wildcard.
 const LISTEN: &[&str] =
     &["ETCD_LISTEN_CLIENT_URLS", "ETCD_LISTEN_METRICS_URLS", "ETCD_LISTEN_PEER_URLS"];
 
-/// Makes the settings those of `identity`.
+/// Rewrites the configuration's names, URLs and certificate paths for `identity`.
 pub(super) fn adapt(file: &mut Configuration, identity: &Identity) -> Result<(), String> {
     let listen = match &identity.listen_address {
         Some(address) => bracketed(address),
@@ -47,8 +47,8 @@ pub(super) fn adapt(file: &mut Configuration, identity: &Identity) -> Result<(),
     file.set("ETCD_ADVERTISE_CLIENT_URLS", &identity.client_url)
 }
 
-/// Lets a host's own settings listen at `address`; without one, where they listened at the address that
-/// peers were told, at that of the new `peer_url`. Settings with several addresses are the operator's own.
+/// Changes a host's own listen URLs to `address`. Without `address`, listen URLs at the previously advertised peer
+/// address move to the address of the new `peer_url`. Variables that list several addresses are left unchanged.
 pub(super) fn relocate(
     file: &mut Configuration,
     peer_url: &str,
@@ -64,7 +64,7 @@ pub(super) fn relocate(
         let Some(urls) = file.get(key) else { continue };
         let hosts: Result<Vec<&str>, String> =
             urls.split(',').map(|url| Ok(split(url.trim())?.1)).collect();
-        // What etcd cannot read either is left to it.
+        // Leave invalid URLs for etcd to report.
         let mut hosts = hosts.unwrap_or_default();
         hosts.retain(|host| !is_everywhere(host));
         hosts.dedup();
@@ -75,12 +75,12 @@ pub(super) fn relocate(
     Ok(())
 }
 
-/// Whether etcd can listen there on any host.
+/// Returns whether the address is loopback or a wildcard, and so valid on every host.
 fn is_everywhere(host: &str) -> bool {
     host.starts_with("127.") || ["localhost", "[::1]", "0.0.0.0", "[::]"].contains(&host)
 }
 
-/// Each URL with our address in place of the peer's.
+/// Replaces the host of each URL with `address`, except for loopback and wildcard addresses.
 fn rebound(urls: &str, address: &str) -> Result<String, String> {
     let one = |url: &str| {
         let (scheme, host, rest) = split(url)?;
@@ -91,7 +91,7 @@ fn rebound(urls: &str, address: &str) -> Result<String, String> {
     Ok(urls?.join(","))
 }
 
-/// A URL as scheme, host (an IPv6 address keeps its brackets) and what follows, `:2380`.
+/// Splits a URL into scheme, host (an IPv6 address keeps its brackets) and the rest, such as `:2380`.
 pub(in crate::steps) fn split(url: &str) -> Result<(&str, &str, &str), String> {
     let (scheme, rest) = url.split_once("://").ok_or_else(|| format!("`{url}` is not a URL"))?;
     let end = match rest.strip_prefix('[') {
@@ -115,7 +115,7 @@ fn is_own_certificate(key: &str) -> bool {
     key.starts_with("ETCD") && (key.ends_with("_CERT") || key.ends_with("_KEY"))
 }
 
-/// The text with the first of these old names that it has, whole or without its domain, replaced by the new one.
+/// Applies the first `(old, new)` pair whose old name occurs in `text`, trying full names before short ones.
 pub(in crate::steps) fn renamed(text: &str, names: &[(String, String)]) -> String {
     let short = |name: &str| name.split('.').next().unwrap_or(name).to_owned();
     let short = names.iter().map(|(old, new)| (short(old), short(new)));

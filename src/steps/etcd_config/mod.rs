@@ -1,8 +1,8 @@
-//! `etcd_config`: changes etcd's configuration key by key, where each value comes from, and keeps the rest.
+//! `etcd_config`: changes individual values of etcd's configuration, each in the file that sets it.
 //!
-//! Under systemd that is an environment file, a unit, a wrapper script or a configuration file; a host that joins and has
-//! no configuration gets its peer's. kubeadm's etcd has arguments in its manifest. RKE's container has arguments, too:
-//! they count only for a member without data, and RKE creates those again.
+//! Under systemd that is an environment file, a unit, a wrapper script or a configuration file; a joining host without
+//! configuration gets a copy of its peer's. kubeadm's etcd has arguments in its manifest. RKE's container is left
+//! unchanged: its arguments only matter to a member without data, and RKE recreates such members.
 
 mod adapt;
 mod pod;
@@ -23,7 +23,6 @@ use async_trait::async_trait;
 use serde_json::Value;
 pub(super) use write::{Kept, write};
 
-/// The module.
 pub(super) struct EtcdConfig;
 
 const PARAMETERS: &[Parameter] = &[
@@ -39,8 +38,8 @@ const PARAMETERS: &[Parameter] = &[
     MANIFEST_DIR,
 ];
 
-/// Settings that make etcd begin or find another cluster: they must never stay in a file that is
-/// about to be used.
+/// Variables that make etcd bootstrap or discover another cluster. They are removed from every configuration that this
+/// module writes.
 const NEVER: &[&str] = &["ETCD_DISCOVERY", "ETCD_DISCOVERY_SRV", "ETCD_FORCE_NEW_CLUSTER"];
 
 #[async_trait]
@@ -63,7 +62,7 @@ impl Module for EtcdConfig {
     async fn run(&self, context: &Context, args: &Args) -> Result<Outcome, ModuleError> {
         let (settings, declared) = (settings(args)?, etcdctl::paths(context, args)?);
         if declared.deployment == Some(Deployment::Container) {
-            return Ok(Outcome::ok("its container keeps what it was started with"));
+            return Ok(Outcome::ok("etcd's container keeps its existing arguments"));
         }
         let own = unit::read(context, args).await?;
         if declared.deployment != Some(Deployment::Host) {
@@ -83,7 +82,7 @@ struct Change<'a> {
     after: &'a File,
 }
 
-/// Says which files are changed, with their differences if those are asked for.
+/// Builds the result that lists the changed files, with diffs in diff mode.
 fn outcome(context: &Context, changes: &[Change<'_>]) -> Outcome {
     if changes.is_empty() {
         return Outcome::ok("etcd's configuration is up to date");
@@ -104,28 +103,30 @@ fn missing(context: &Context, path: &str) -> Result<Outcome, ModuleError> {
             "would change {path} after an earlier step creates it"
         )));
     }
-    Err(ModuleError::Failed(format!("{path} is missing, and `like` names no host to take it from")))
+    Err(ModuleError::Failed(format!("{path} is missing, and `like` names no host to copy it from")))
 }
 
-/// `set` as key and value, strictly.
+/// Validates the argument `set` and returns its keys and values.
 fn settings(args: &Args) -> Result<Vec<(String, String)>, ModuleError> {
     let wrong = |reason: String| ModuleError::Argument { name: "set".to_owned(), reason };
     let map = match args.0.get("set") {
         None | Some(Value::Null) => return Ok(Vec::new()),
         Some(Value::Object(map)) => map,
-        Some(other) => return Err(wrong(format!("must be a map of settings, not {other}"))),
+        Some(other) => return Err(wrong(format!("must be a map of etcd variables, not {other}"))),
     };
     let mut settings = Vec::new();
     for (key, value) in map {
         let name = |c: char| c.is_ascii_uppercase() || c.is_ascii_digit() || c == '_';
         if key.is_empty() || !key.chars().all(name) {
-            return Err(wrong(format!("has `{key}`, which is not the name of a setting")));
+            return Err(wrong(format!("has `{key}`, which is not a valid variable name")));
         }
         let value = match value {
             Value::String(text) => text.clone(),
             Value::Number(number) => number.to_string(),
             Value::Bool(value) => value.to_string(),
-            other => return Err(wrong(format!("has `{key}`, which must be a text, not {other}"))),
+            other => {
+                return Err(wrong(format!("has `{key}`, which must be a string, not {other}")));
+            }
         };
         settings.push((key.clone(), value));
     }

@@ -1,6 +1,6 @@
-//! The configuration of kubeadm's etcd: arguments in a static pod's manifest.
+//! Edits the configuration of kubeadm's etcd: the arguments in its static pod manifest.
 //!
-//! The manifest is changed only while it is out of the kubelet's directory: there, each change would restart etcd.
+//! The manifest is only changed while it is outside the kubelet's directory, where a change would restart etcd.
 
 use super::{Change, Kept, NEVER, missing, outcome, write};
 use crate::cluster::layout::File;
@@ -24,7 +24,7 @@ pub(super) struct Manifest {
 }
 
 impl Manifest {
-    /// Reads it; `None` unless kubeadm runs etcd on the task's host.
+    /// Reads the manifest. Returns `None` unless kubeadm runs etcd on the task's host.
     pub(super) async fn find(
         context: &Context,
         on_host: HostScript,
@@ -39,7 +39,7 @@ impl Manifest {
         Ok(Some(Self { path, file: File::new(text.to_vec(), None), in_use: state == b"in-use" }))
     }
 
-    /// Writes these settings, each under the name of etcd's variable for it.
+    /// Sets these values, which are keyed by etcd's environment variable names, as arguments in the manifest.
     pub(super) async fn change(
         &self,
         context: &Context,
@@ -63,7 +63,7 @@ impl Manifest {
         if *in_use && !context.check {
             return Err(ModuleError::Refused {
                 reason: format!("{path} is in use: a change would restart etcd"),
-                hint: "stop it first, with `etcd_service`".to_owned(),
+                hint: "stop etcd first, with `etcd_service`".to_owned(),
             });
         }
         if !context.check {
@@ -73,7 +73,7 @@ impl Manifest {
     }
 }
 
-/// `ETCD_INITIAL_CLUSTER` is the argument `--initial-cluster`.
+/// Converts a variable name to an argument name: `ETCD_INITIAL_CLUSTER` becomes `initial-cluster`.
 fn argument(key: &str) -> String {
     key.trim_start_matches("ETCD_").to_ascii_lowercase().replace('_', "-")
 }

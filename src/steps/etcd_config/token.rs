@@ -1,16 +1,16 @@
 //! Keeps the token of a restore out of Kubespray's environment file, because Kubespray restarts a member whose file differs
 //! from its template.
 //!
-//! etcd reads the token only to start a new cluster. Later runs need it to tell the restored cluster from the old one, so
-//! it goes into the mark `tokens/KUBESPRAY'S TOKEN`, which the probe reads in its place.
+//! etcd only reads the token to bootstrap a cluster. Later runs need it to tell the restored cluster from the old one,
+//! so it is stored in the mark `tokens/<Kubespray's token>`, which the probe reads instead.
 
 use crate::cluster::layout::Configuration;
 use crate::steps::host_script::{HostScript, remote_directory};
 use crate::steps::{Args, Context, ModuleError};
 
-/// The setting.
+/// The variable that holds the cluster token.
 pub(super) const KEY: &str = "ETCD_INITIAL_CLUSTER_TOKEN";
-/// Kubespray's tokens, and its file for each.
+/// Kubespray's cluster tokens, each with its environment file.
 const KUBESPRAY: [(&str, &str); 2] =
     [("k8s_etcd", "/etc/etcd.env"), ("k8s_events_etcd", "/etc/etcd-events.env")];
 
@@ -24,8 +24,8 @@ sync "${mark%/*}/.new"
 mv "${mark%/*}/.new" "$mark"
 "#;
 
-/// Marks the host with the token of a restore that its new configuration has, or that the `peer` from which that was
-/// copied is marked with. Returns the token that belongs into the configuration, if it is Kubespray's.
+/// Records a restore's token in a mark on the host. The token comes from the new configuration, or from the mark of the
+/// `peer` it was copied from. Returns Kubespray's original token if the configuration should keep that instead.
 pub(super) async fn mark(
     context: &Context,
     args: &Args,

@@ -1,4 +1,4 @@
-//! The configuration of an etcd that systemd runs.
+//! Reads and changes the configuration of an etcd that systemd runs.
 
 use super::adapt::{Identity, adapt, relocate};
 use super::{Change, Kept, NEVER, missing, outcome, token, write};
@@ -8,7 +8,7 @@ use crate::probe::{self, ProbeLimits};
 use crate::steps::host_script::given;
 use crate::steps::{Args, Context, ModuleError, Outcome};
 
-/// The configuration on the task's host.
+/// Reads etcd's configuration on the task's host.
 pub(super) async fn read(context: &Context, args: &Args) -> Result<Configuration, ModuleError> {
     let (declared, limits) = (etcdctl::paths(context, args)?, ProbeLimits::patient());
     let (connection, run_as) = (&*context.connection, context.run_as.clone());
@@ -62,8 +62,8 @@ pub(super) async fn change(
     Ok(outcome(context, &changes))
 }
 
-/// The configuration of a host that joins, and whether it is a copy of the peer's. A host keeps its own if that lacks none of
-/// the peer's parts.
+/// Returns the configuration for a joining host, and whether it is a copy of the peer's. The host keeps its own
+/// configuration unless it lacks a unit or file that the peer has.
 async fn like(
     context: &Context,
     args: &Args,
@@ -76,14 +76,14 @@ async fn like(
     let listen_address = given(args, "listen_address")?;
     if own.is_member() && !lacks_unit && !lacks_file {
         let mut new = own.clone();
-        // It may have another address than before.
+        // The host's address may have changed.
         if let Some(peer_url) = given(args, "peer_url")? {
             relocate(&mut new, &peer_url, listen_address.as_deref()).map_err(unchanged)?;
         }
         return Ok((new, false));
     }
     if !theirs.is_member() {
-        return Err(unchanged(format!("`{peer}` has no configuration of a member to copy")));
+        return Err(unchanged(format!("`{peer}` has no etcd configuration to copy")));
     }
     let need = |name: &'static str| {
         given(args, name)?.ok_or_else(|| ModuleError::Argument {

@@ -12,13 +12,13 @@ use crate::transport::files::{self, Place};
 /// Where in the run's directory the old file is kept.
 #[derive(Debug, Clone, Copy)]
 pub(in crate::steps) enum Kept {
-    /// Under its name, where `undo` looks for the usual environment file.
+    /// Under its file name, where `undo` looks for the default environment file.
     ByName,
     /// Under its whole path, below `replaced`.
     ByPath,
 }
 
-/// Prints the path of the file behind any link, and `exists` if it does.
+/// Saves a copy of the file. Prints its path with links resolved, then `exists` if it exists.
 const KEEP: &str = r#"set -eu
 umask 022
 [ -d "${file%/*}" ] || { mkdir -p "${file%/*}"; relabel "${file%/*}"; }
@@ -35,10 +35,10 @@ mkdir -p "${kept%/*}"
 [ -e "$kept" ] || cp -p "$file" "$kept"
 "#;
 
-/// Writes a file. One that exists keeps its owner and mode, and a link stays a link.
+/// Writes a file. An existing file keeps its owner and mode, and a symbolic link stays a link.
 ///
 /// # Errors
-/// The old file cannot be kept, or the new one cannot be written; the file is then as it was.
+/// The old file cannot be saved, or the new one cannot be written; the file is then unchanged.
 pub(in crate::steps) async fn write(
     context: &Context,
     args: &Args,
@@ -53,7 +53,7 @@ pub(in crate::steps) async fn write(
         .set("kept", name.unwrap_or_default())
         .then(RELABEL)
         .then(KEEP)
-        .run(context, "keeping the old configuration", "cp -p")
+        .run(context, "saving the old configuration", "cp -p")
         .await?
         .stdout_text();
     let path = output.lines().next().unwrap_or(path);

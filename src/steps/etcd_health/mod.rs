@@ -1,4 +1,4 @@
-//! `etcd_health`: waits until etcd is what it is said to be.
+//! `etcd_health`: waits until etcd is healthy or has quorum, or verifies that it has no quorum.
 
 #[cfg(test)]
 mod tests;
@@ -10,14 +10,13 @@ use crate::clients::etcdctl::{self, Etcdctl, GOOD_POLLS, LISTENER, View, has_pee
 use async_trait::async_trait;
 use std::time::Duration;
 
-/// The module.
 pub(super) struct EtcdHealth;
 
-/// A leader needs up to three election timeouts, a started member a little more.
+/// The default wait in seconds. An election takes up to three election timeouts, a starting member a little longer.
 const DEADLINE: u64 = 60;
 
-/// Says "none" when etcd has no leader and elects none within a second. A watch that needs a leader ends at once
-/// then, where a read waits for one until its time is up.
+/// Prints "none" if etcd has no leader and elects none within a second. It uses a watch, which fails immediately
+/// without a leader, whereas a read would block until its timeout.
 const LEADERLESS: &str = "\
 leaderless() { timeout 2 etcdctl watch rrecover/quorum 2>&1 | grep -q 'etcdserver: no leader'; }
 leaderless && sleep 1 && leaderless && echo none
@@ -71,10 +70,10 @@ impl Module for EtcdHealth {
         }
         let whole = state == "healthy";
         if context.check {
-            // Nothing was changed, so what is wanted may not hold yet: only tell what is seen.
+            // Earlier steps changed nothing, so the conditions may not be met yet: only report the current state.
             let seen = etcdctl.view().await?;
             return Ok(Outcome::ok(match seen.map(|view| wanted.holds(&view, whole)) {
-                Ok(Ok(())) => "holds".to_owned(),
+                Ok(Ok(())) => "etcd is in the desired state".to_owned(),
                 Ok(Err(reason)) => format!("would wait: {reason}"),
                 Err(answer) => format!("would wait: {answer}"),
             }));
@@ -99,9 +98,9 @@ impl Module for EtcdHealth {
     }
 }
 
-/// What has to hold.
+/// The conditions that etcd must meet.
 struct WantedHealth {
-    /// Exactly these are the voters: peer URLs, or names. Empty: whoever is in the list.
+    /// The exact set of voters, as peer URLs or names. If empty, any membership is accepted.
     members: Vec<String>,
     cluster_id_not: Option<String>,
     min_revision: i64,
@@ -157,12 +156,12 @@ impl WantedHealth {
             }
         }
         let strange = view.members.iter().find(|one| !self.members.iter().any(|w| is(w, one)));
-        strange.map_or(Ok(()), |member| Err(format!("{} is a member too", member.hex_id())))
+        strange.map_or(Ok(()), |member| Err(format!("{} is an unexpected member", member.hex_id())))
     }
 }
 
-/// Proves that no quorum is there, right before a step that must not be taken while it is.
-/// A client that cannot ask, for whatever reason, proves nothing: that is refused too.
+/// Verifies that etcd has no quorum, right before a step that is only safe without one. Also refuses if the client
+/// cannot query etcd for any reason, because that shows nothing about quorum.
 async fn no_quorum(
     context: &Context,
     args: &Args,
@@ -202,19 +201,19 @@ async fn no_quorum(
     })
 }
 
-/// What a failed linearizable read says about the quorum: what proves its absence, or what leaves
-/// it in doubt.
+/// Interprets a failed linearizable read: `Ok` with the evidence that there is no quorum, or `Err` with the reason why
+/// the failure is inconclusive.
 fn evidence(stderr: &str) -> Result<&'static str, String> {
-    // Any of these means that etcd was there and did not talk to this client.
+    // Any of these means that etcd is running but rejected this client.
     const DOUBTS: [&str; 4] = ["x509", "tls: ", "certificate", "auth token"];
-    // With any other failure to connect it is not known what is there.
+    // Connection errors that mean etcd is down. Any other connection error is inconclusive.
     const DOWN: [&str; 3] = ["connection refused", "i/o timeout", "context deadline exceeded"];
     const PROOFS: [(&str, &str); 5] = [
         ("connection refused", "etcd does not listen"),
         ("etcdserver: no leader", "etcd has no leader"),
         ("etcdserver: request timed out", "a linearizable read is not answered in time"),
         ("Error: context deadline exceeded", "a linearizable read is not answered in time"),
-        // As etcdctl 3.4 says it under load: `rpc error: code = Unknown desc = …`.
+        // etcdctl 3.4 reports this under load: `rpc error: code = Unknown desc = …`.
         ("desc = context deadline exceeded", "a linearizable read is not answered in time"),
     ];
     let has = |line: &str, signs: &[&str]| signs.iter().any(|sign| line.contains(sign));
@@ -233,7 +232,7 @@ fn evidence(stderr: &str) -> Result<&'static str, String> {
     proof.map(|(_, meaning)| *meaning).ok_or_else(|| last().trim().to_owned())
 }
 
-/// Writes, reads and deletes a key outside Kubernetes' own.
+/// Writes, reads and deletes a key outside Kubernetes' prefix.
 async fn write_probe(context: &Context, etcdctl: &Etcdctl<'_>) -> Result<(), ModuleError> {
     let script = "client put \"$key\" \"$value\" >/dev/null\n\
                   read_back=$(client get \"$key\" --print-value-only)\n\

@@ -23,7 +23,7 @@ async fn what_does_not_hold_is_named_when_the_deadline_passes() {
     for (args, reason) in [
         (json!({"cluster_id_not": id, "deadline": 1}), "cluster id is still"),
         (json!({"min_revision": 1_000_000, "deadline": 1}), "at least 1000000 is required"),
-        (json!({"members": ["etcd1"], "deadline": 1}), "is a member too"),
+        (json!({"members": ["etcd1"], "deadline": 1}), "is an unexpected member"),
         (json!({"members": ["etcd1", "etcd2", "etcd3", "etcd4"], "deadline": 1}), "not a member"),
     ] {
         let error = cluster.task(0, "etcd_health", args).await.unwrap_err();

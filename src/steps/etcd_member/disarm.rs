@@ -1,4 +1,4 @@
-//! Taking back the alarms of members that are gone.
+//! Clears the alarms of members that were removed.
 
 use super::{Answer, Change};
 use crate::clients::etcdctl::View;
@@ -11,12 +11,12 @@ use std::time::Duration;
 /// etcd is given this long to settle: it may just have lost a member, or been restored.
 const SETTLE: Duration = Duration::from_secs(60);
 
-/// Every key is read for a hash, which takes a while on a large database.
+/// Gets each endpoint's data hash. The timeout is long because hashing reads every key.
 const HASHES: &str = "client_for 300 --command-timeout=290s endpoint hashkv -w json\n";
 
 impl Change<'_> {
-    /// Takes alarms back whose members are not in the list any more. Nobody else would, and etcd takes
-    /// no writes while one is raised. etcdctl only takes back all at once, so no member may have one.
+    /// Clears the alarms of members that are no longer listed. Nothing else clears them, and etcd rejects writes while
+    /// one is active. etcdctl can only clear all alarms at once, so no current member may have one.
     pub(super) async fn disarm(&self) -> Result<Outcome, ModuleError> {
         let view = if self.context.check {
             match self.etcdctl.view().await? {
@@ -70,13 +70,13 @@ impl Change<'_> {
     }
 }
 
-/// Alarms whose members are not in the list. One that etcd could not assign has the id 0.
+/// Returns the alarms of members that are not listed. An alarm that etcd could not attribute has the ID 0.
 fn stale(view: &View) -> Vec<(u64, Alarm)> {
     let listed = |id: u64| view.members.iter().any(|member| member.id == id);
     view.alarms.iter().copied().filter(|(id, _)| !listed(*id)).collect()
 }
 
-/// Whether each of `urls` has shown the same data; what was seen when not.
+/// Checks that all `urls` reported the same data. The error lists what each reported.
 fn same_data(urls: &[&str], hashes: &[EndpointHash]) -> Result<(), String> {
     let shown = |url: &str| hashes.iter().find(|hash| hash.endpoint == url);
     let data = |url: &str| shown(url).map(|one| (one.revision, one.compact_revision, one.hash));

@@ -1,4 +1,4 @@
-//! Adding a member and making it a voter.
+//! Adds a member and promotes it to a voter.
 
 use super::super::host_script::given;
 use super::newcomer::{Newcomer, STILL};
@@ -11,23 +11,23 @@ use crate::transport::quote;
 use std::time::Duration;
 use tokio::time::Instant;
 
-/// A learner this close behind the leader has caught up.
+/// A learner has caught up when it is at most this many entries behind the leader.
 const IN_SYNC: u64 = 100;
 
 /// A learner gets at least this long to catch up, and longer for a large database.
 const SYNC_FLOOR: Duration = Duration::from_secs(120);
 
-/// How fast a database may be expected to be sent, in bytes a second.
+/// The assumed transfer rate of a database, in bytes per second.
 const SYNC_RATE: u64 = 5_000_000;
 
-/// How long a learner whose name is known may serve nobody.
+/// How long to wait for a started learner to serve clients, before considering a restart.
 const UNHEARD: Duration = Duration::from_secs(2);
 
-/// A database of so many bytes is read in a moment; a member that reads a larger one is left alone.
+/// The largest database, in bytes, that loads instantly. A learner with a larger one is never restarted.
 const QUICKLY_READ: i64 = 100_000_000;
 
 impl Change<'_> {
-    /// Adds the member, or adopts it when an earlier run added it and was cut off.
+    /// Adds the member, or adopts it if an interrupted run already added it.
     pub(super) async fn add(&self) -> Result<Outcome, ModuleError> {
         let (name, url) = (self.member_name()?, self.peer_url()?);
         if self.context.check {
@@ -46,11 +46,13 @@ impl Change<'_> {
                 Err(reason) => reason,
                 Ok(()) => match self.add_to_list(learner).await? {
                     Ok(outcome) => return Ok(outcome),
-                    // Somebody was faster: look again, adopt or refuse.
+                    // Another client added it first: check again, then adopt or refuse.
                     Err(Answer::Exists) => "a member with this peer URL appeared".to_owned(),
-                    // An id is made of the peer URL and the second, and the id of a removed member is never
-                    // taken again: the next second gives another one.
-                    Err(Answer::NotFound) => "a member with its id was removed just now".to_owned(),
+                    // A member ID is derived from the peer URL and the time in seconds, and the ID of a removed member
+                    // is never reused. A retry in the next second gets a new ID.
+                    Err(Answer::NotFound) => {
+                        "a member with the same id was just removed".to_owned()
+                    }
                     Err(answer) if worth_another_try(&answer) => answer.to_string(),
                     Err(answer) => return Err(answer.error(&format!("cannot add {name}"))),
                 },
@@ -64,8 +66,8 @@ impl Change<'_> {
         }
     }
 
-    /// What would be registered if the member were added. The steps before were not really done, so
-    /// what now stands in the way, no quorum or a dead member, does not by then.
+    /// Returns the result of `add` in check mode. Earlier steps did not really run, so a current obstacle, such as lost
+    /// quorum or a dead member, is reported but is not an error.
     async fn would_add(&self, name: &str, url: &str) -> Result<Outcome, ModuleError> {
         let (mut members, obstacle) = match self.etcdctl.view().await? {
             Ok(view) => match view.by_peer(url) {
@@ -101,7 +103,7 @@ impl Change<'_> {
         Ok(Ok(describe(outcome, &added.member, &added.members, &name)))
     }
 
-    /// Waits until the learner has caught up and makes it a voter. With `host`, only while it gets on.
+    /// Waits until the learner has caught up, and promotes it. With `host`, fails early if it makes no progress.
     pub(super) async fn promote(&self) -> Result<Outcome, ModuleError> {
         let begun = Instant::now();
         let mut end = begun + self.sync_time(0);
@@ -118,8 +120,8 @@ impl Change<'_> {
                 serves = newcomer.serves(begun + UNHEARD).await;
             }
             let asked = |member: &Member| serves || !matches!(self.is_it(member), Ok(true));
-            // A voter that was added beside a single other one takes the quorum away until it has
-            // started: no answer is then part of the wait.
+            // Adding a voter to a one-member cluster breaks quorum until the new voter starts, so keep waiting if etcd
+            // does not answer.
             let reason = match self.etcdctl.view_of(asked).await? {
                 Ok(view) => {
                     let size = view.leader_answer().map_or(0, |leader| leader.db_size);
@@ -158,7 +160,7 @@ impl Change<'_> {
         }
     }
 
-    /// Whether the others know the learner's name, and it serves no clients.
+    /// Returns whether the learner has published its name to the cluster but does not answer clients.
     fn is_unheard(&self, view: &View) -> Result<bool, ModuleError> {
         let unheard = |member: &Member| {
             let url = member.client_urls.first();
@@ -167,14 +169,14 @@ impl Change<'_> {
         Ok(self.find(&view.members)?.is_some_and(unheard))
     }
 
-    /// What changes while the member gets on: whether it has started, and what it has applied.
+    /// Returns a string that changes as the member progresses: whether it has started, and its applied index.
     fn progress(&self, view: &View) -> Result<String, ModuleError> {
         let Some(member) = self.find(&view.members)? else { return Ok(String::new()) };
         let answer = member.client_urls.first().and_then(|url| view.answer(url));
         Ok(format!("{} {:?}", member.started(), answer.map(|answer| answer.raft_applied_index)))
     }
 
-    /// Promotes the member if it is time for it; `Err` says why it is not.
+    /// Promotes the member if it is ready; the inner `Err` says why it is not.
     async fn promote_once(&self, view: &View) -> Result<Result<Outcome, String>, ModuleError> {
         let Some(member) = self.find(&view.members)? else {
             if self.context.check {
@@ -197,7 +199,7 @@ impl Change<'_> {
         }
     }
 
-    /// Asks the leader: a follower would pass the request on without the client's identity, which authentication needs.
+    /// Promotes through the leader: a follower would forward the request without the identity that auth requires.
     async fn promote_now(
         &self,
         view: &View,
@@ -229,7 +231,7 @@ impl Change<'_> {
         Ok(Ok(describe(outcome, now, &list.members, &now.name)))
     }
 
-    /// How long the learner may take: by the size of the database, times the retries.
+    /// Returns the time allowed for catching up: `deadline`, or an estimate from the database size times `retries`.
     fn sync_time(&self, database_bytes: i64) -> Duration {
         if let Some(deadline) = self.deadline {
             return deadline;
@@ -239,7 +241,7 @@ impl Change<'_> {
     }
 }
 
-/// What is said of a member that is in the list already.
+/// Returns the result for a member that is already in the list.
 fn adopted(member: &Member) -> Outcome {
     Outcome::ok(match (member.started(), member.learner) {
         (true, true) => "is already a learner",
@@ -248,7 +250,7 @@ fn adopted(member: &Member) -> Outcome {
     })
 }
 
-/// Refuses when another member is half-way in, or has our name (never two pending members).
+/// Refuses if another member is still joining or has the same name: only one member may join at a time.
 fn nothing_pending(view: &View, name: &str, url: &str) -> Result<(), ModuleError> {
     let others = || view.members.iter().filter(|member| !has_peer(member, url));
     let Some((other, what)) = others().find_map(|member| {
@@ -272,7 +274,7 @@ fn nothing_pending(view: &View, name: &str, url: &str) -> Result<(), ModuleError
     })
 }
 
-/// Why the member cannot be promoted yet.
+/// Returns why the member cannot be promoted yet, or `None` if it can.
 fn behind(view: &View, member: &Member) -> Option<String> {
     if !member.started() {
         return Some("it has not started".to_owned());

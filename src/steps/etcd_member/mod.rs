@@ -1,7 +1,7 @@
-//! `etcd_member`: one change of etcd's membership, looked at before and waited for after.
+//! `etcd_member`: makes one change to etcd's membership, checking the cluster before and waiting for it afterwards.
 //!
-//! It runs `etcdctl` on the host it is delegated to. Members are known by peer URL or id, never by
-//! place or part of a name. One change at a time, and all are healthy before the next.
+//! It runs `etcdctl` on the host it is delegated to. Members are identified by peer URL or ID, never by position or
+//! partial name. Changes are made one at a time, and all members are healthy before the next.
 
 mod disarm;
 mod grow;
@@ -24,7 +24,6 @@ use crate::formats::etcd_json;
 use async_trait::async_trait;
 use std::time::Duration;
 
-/// The module.
 pub(super) struct EtcdMember;
 
 const PARAMETERS: &[Parameter] = &[
@@ -114,7 +113,7 @@ impl Module for EtcdMember {
     }
 }
 
-/// `member add NAME --peer-urls=URL [--learner]`.
+/// Returns the etcdctl arguments `member add NAME --peer-urls=URL [--learner]`.
 fn add_words(args: &Args, learner: bool) -> Vec<String> {
     let text = |name| args.text(name).ok().flatten().unwrap_or_default();
     let mut words = vec!["member".to_owned(), "add".to_owned(), text("name")];
@@ -125,14 +124,14 @@ fn add_words(args: &Args, learner: bool) -> Vec<String> {
     words
 }
 
-/// One change that a task asks for.
+/// The membership change that a task requests.
 struct Change<'a> {
     context: &'a Context,
     args: &'a Args,
     etcdctl: Etcdctl<'a>,
-    /// For how many times [`UNHEALTHY`] etcd's "not now" is answered with another try.
+    /// How long to retry while etcd reports an unhealthy cluster, in multiples of [`UNHEALTHY`].
     retries: u64,
-    /// How long a state is waited for after a change; `None` is the default of the state.
+    /// How long to wait for the cluster after a change; `None` uses the default for the requested state.
     deadline: Option<Duration>,
 }
 
@@ -147,8 +146,8 @@ impl<'a> Change<'a> {
         })
     }
 
-    /// Waits a moment before etcd's "not now" is answered with another try; `false` when that was done for long enough.
-    /// What the questions themselves take does not count: on a busy host that is most of the time.
+    /// Sleeps before a retry, or returns `false` if the retry time is used up. Only the pauses count towards that time:
+    /// on a busy host the requests themselves would use most of it.
     async fn tries_again(&self, paused: &mut Duration) -> bool {
         let patience = UNHEALTHY * u32::try_from(self.retries).unwrap_or(u32::MAX);
         if *paused >= patience {
@@ -159,7 +158,7 @@ impl<'a> Change<'a> {
         true
     }
 
-    /// The id argument, which etcdctl takes in hexadecimal without a prefix.
+    /// Parses the argument `id`, which is hexadecimal without a prefix, as in etcdctl.
     fn id(&self) -> Result<Option<u64>, ModuleError> {
         let Some(text) = given(self.args, "id")? else { return Ok(None) };
         etcd_json::parse_member_id(&text).map(Some).ok_or_else(|| ModuleError::Argument {
@@ -168,7 +167,7 @@ impl<'a> Change<'a> {
         })
     }
 
-    /// The member that the arguments name, by id or by peer URL.
+    /// Finds the member that the arguments name, by ID or by peer URL.
     fn find<'m>(&self, members: &'m [Member]) -> Result<Option<&'m Member>, ModuleError> {
         for member in members {
             if self.is_it(member)? {
@@ -193,7 +192,7 @@ impl<'a> Change<'a> {
         given(self.args, "name")?.ok_or_else(|| missing("name"))
     }
 
-    /// Says what the list holds of the member, and changes nothing.
+    /// Reports the member's entry in the member list, and changes nothing.
     async fn look_up(&self) -> Result<Outcome, ModuleError> {
         let no_member = |text: String| {
             Outcome::ok(text).with("found", false).with("started", false).with("learner", false)
@@ -214,7 +213,7 @@ impl<'a> Change<'a> {
     }
 }
 
-/// Registers what later tasks read of a member.
+/// Adds the member's details to the result, for later tasks.
 fn describe(outcome: Outcome, member: &Member, members: &[Member], name: &str) -> Outcome {
     outcome
         .with("found", true)
@@ -224,8 +223,8 @@ fn describe(outcome: Outcome, member: &Member, members: &[Member], name: &str) -
         .with("initial_cluster", initial_cluster(members, member.id, name))
 }
 
-/// `ETCD_INITIAL_CLUSTER` for the member with this id: the membership, its own name at its own
-/// URLs. etcdctl does not print it together with JSON.
+/// Builds `ETCD_INITIAL_CLUSTER` for the member `own_id`, using `own_name` as its name. etcdctl does not print this
+/// value with JSON output.
 fn initial_cluster(members: &[Member], own_id: u64, own_name: &str) -> String {
     let entries = members.iter().flat_map(|member| {
         let name = if member.id == own_id { own_name } else { &member.name };

@@ -1,4 +1,4 @@
-//! Whether a member that joins gets on, and what its host says when it does not.
+//! Tracks the progress of a joining member on its host, and explains why it has stalled.
 
 use crate::clients::etcdctl::{self, pause};
 use crate::formats::etcd_log;
@@ -8,30 +8,30 @@ use crate::transport::Output;
 use std::time::Duration;
 use tokio::time::Instant;
 
-/// A member that shows no progress for so long is not waited for any more.
+/// How long to wait for a member that makes no progress.
 pub(super) const STILL: Duration = Duration::from_secs(30);
 
-/// How fast a member may be expected to read its database, in bytes a second.
+/// The assumed rate at which a member reads its database, in bytes per second.
 const READ_RATE: u64 = 50_000_000;
 
-/// Ends the script unless etcd runs and serves nobody yet.
+/// Exits the script unless etcd is still starting: running, but not yet serving clients.
 const STARTING: &str = "service_state | grep -q '^ActiveState=activating' || exit 1";
 
-/// The leader's snapshot arrives as `*.snap.db`, is recorded as `*.snap`, and then becomes the database.
+/// Lists snapshot files. The leader's arrives as `*.snap.db`, is recorded as `*.snap`, then becomes the database.
 const SNAPSHOTS: &str = "ls \"$(setting ETCD_DATA_DIR)/member/snap\" 2>/dev/null || :";
 
 /// The new member, as seen on its own host.
 pub(super) struct Newcomer {
     host: Context,
-    /// The script that finds etcd there.
+    /// The script prefix that locates etcd on the host.
     on_host: HostScript,
-    /// How long it may stand still.
+    /// How long the member may go without progress.
     patience: Duration,
-    /// How much longer for the size of its database.
+    /// Extra time for reading the database.
     reading: Duration,
-    /// What was seen last, and since when.
+    /// The last observed progress, and when it was first seen.
     seen: Option<(String, Instant)>,
-    /// What etcd complains of in its log.
+    /// The problem that etcd reports in its log, if any.
     complaint: Option<String>,
     /// Whether its etcd was restarted.
     woken: bool,
@@ -56,15 +56,15 @@ impl Newcomer {
         })
     }
 
-    /// Nothing shows of a member while it reads a database of so many bytes, so it may stand still for longer.
+    /// Allows extra time for a database of this size: a member shows no progress while it reads its database.
     pub(super) fn reads(&mut self, bytes: u64) {
         self.reading = self.reading.max(Duration::from_secs(bytes / READ_RATE));
     }
 
-    /// Looks at it. `progress` is what its peers see of it. Says why it is not waited for any more.
+    /// Probes the member, and returns a reason to give up if it has stalled. `progress` is its state as peers see it.
     pub(super) async fn stands_still(&mut self, progress: &str) -> Option<String> {
         let script = self.on_host.clone().then(include_str!("newcomer.sh"));
-        // A look that fails says nothing about etcd.
+        // A failed probe says nothing about etcd.
         let output = script.output(&self.host).await.ok()?.stdout_text();
         let value =
             |name: &str| output.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix(' '));
@@ -81,8 +81,8 @@ impl Newcomer {
         }
     }
 
-    /// Whether its unit says that it has started, which etcd does when it serves clients. Waits for that until `end`,
-    /// or until a moment after it has taken the leader's snapshot.
+    /// Returns whether the unit has finished starting, which means that etcd serves clients. Waits for that until
+    /// `end`, or until shortly after the member has applied the leader's snapshot.
     pub(super) async fn serves(&self, end: Instant) -> bool {
         let starts = self.on_host.clone().then(STARTING).then(SNAPSHOTS);
         let (begun, mut has_data) = (Instant::now(), false);
@@ -97,14 +97,14 @@ impl Newcomer {
         true
     }
 
-    /// Restarts etcd once when it waits for its own word. A learner tells the others its name, and serves clients when it
-    /// hears that back. Where it came with the first data instead, etcd waits 15 s and tells it again.
+    /// Restarts a starting etcd, at most once. A learner publishes its name and serves clients once it applies that
+    /// entry. If the entry arrives inside the initial snapshot, etcd misses it and only publishes again after 15 s.
     pub(super) async fn wake(&mut self) {
         if std::mem::replace(&mut self.woken, true) {
             return;
         }
         let restart = "[ \"$deployment$pod\" != host ] || systemctl --no-block restart \"$unit\"";
-        // Where that fails, the wait is as long as etcd's own.
+        // If the restart fails, etcd still retries by itself.
         drop(self.on_host.clone().then(STARTING).then(restart).output(&self.host).await);
     }
 
@@ -119,7 +119,7 @@ impl Newcomer {
     }
 }
 
-/// What kubeadm's own etcd on the task's host complains of in its log.
+/// Returns the problem that kubeadm's etcd reports in its log on the task's host, if any.
 pub(in crate::steps) async fn complaint_of_pod(context: &Context, args: &Args) -> Option<String> {
     let script = etcdctl::on_host(context, args).await.ok()?;
     let script = script.then("[ \"$deployment\" = kubeadm ] || exit 0");

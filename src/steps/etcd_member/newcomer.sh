@@ -1,6 +1,6 @@
 # shellcheck shell=sh
-# How far a member that joins has come, as its host shows it: whether it runs, how much data it has, and
-# what it logged in the last minutes. Stands behind on_host.sh. Writes nothing.
+# Prints the progress of a joining member on its host: whether it runs, the size of its data, and its recent log.
+# Read-only. Requires on_host.sh.
 : inputs "${pod-} ${unit-}"
 
 service_state | sed -n 's/^ActiveState=/state /p'

@@ -1,4 +1,4 @@
-//! Where a member's peers look for it.
+//! Changes a member's peer URL.
 
 use super::{Change, missing};
 use crate::clients::etcdctl::{Answer, GOOD_POLLS, View, has_peer, label};
@@ -6,14 +6,14 @@ use crate::cluster::status::Member;
 use crate::steps::{ModuleError, Outcome};
 use std::time::Duration;
 
-/// Peers connect at once; a member that was cut off for long catches up.
+/// How long to wait after the change. Peers connect immediately, but a long-partitioned member has to catch up.
 const SETTLE: Duration = Duration::from_secs(120);
-/// A connection within one network takes milliseconds.
+/// The connection timeout. Connecting within one network takes milliseconds.
 const CONNECT: Duration = Duration::from_secs(5);
 
 impl Change<'_> {
-    /// Gives the member with this id its peer URL, and waits until it is healthy there. Without an id, it is the
-    /// host's own member, which gets the URL that its settings say.
+    /// Sets the peer URL of the member `id`, and waits until it is healthy. Without `id`, sets that of the host's own
+    /// member to the URL in its configuration.
     pub(super) async fn readdress(&self) -> Result<Outcome, ModuleError> {
         let list = self.etcdctl.must_members().await?;
         let (wanted, url) = match self.id()? {
@@ -34,7 +34,7 @@ impl Change<'_> {
         if member.learner {
             return Err(ModuleError::Refused {
                 reason: format!(
-                    "{name} is a learner, and an update would make etcd forget that (I-09)"
+                    "{name} is a learner, and updating it would clear its learner status (I-09)"
                 ),
                 hint: "wait until it is a voter, then run again".to_owned(),
             });
@@ -51,7 +51,7 @@ impl Change<'_> {
         let deadline = self.deadline.unwrap_or(SETTLE);
         let settled = self.etcdctl.settle(deadline, GOOD_POLLS, |view| is_healthy(view, id)).await;
         if let Err(error) = settled {
-            // What did not work before is not brought back.
+            // Only roll back to a URL that worked before.
             if !was_healthy {
                 return Err(error);
             }
@@ -64,7 +64,7 @@ impl Change<'_> {
         Ok(Outcome::changed(format!("set the peer URL of {name} to {url}")))
     }
 
-    /// The name and the peer URL that the settings of the host's own member say.
+    /// Returns the name and peer URL in the configuration of the host's own member.
     async fn own_settings(&self) -> Result<(String, String), ModuleError> {
         let script = "setting ETCD_NAME\nsetting ETCD_INITIAL_ADVERTISE_PEER_URLS\n";
         let output = self.etcdctl.script(script).output(self.context).await?.stdout_text();
@@ -80,8 +80,8 @@ impl Change<'_> {
         Ok(if output.success() { Ok(()) } else { Err(Answer::of(&output)) })
     }
 
-    /// A member that is sent to where nobody listens would be cut off. Where the host's sshd forbids
-    /// to look, the wait afterwards tells.
+    /// Refuses if nothing listens at `url`, because the change would partition the member. If sshd forbids port
+    /// forwarding, the check is skipped and the later health wait detects the problem.
     async fn listens(&self, url: &str) -> Result<(), ModuleError> {
         let place = url.split_once("://").map_or(url, |(_, rest)| rest).trim_end_matches('/');
         let place =

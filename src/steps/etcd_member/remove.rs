@@ -1,4 +1,4 @@
-//! Removing a member.
+//! Removes a member without endangering quorum.
 
 use super::{Change, missing, worth_another_try};
 use crate::clients::etcdctl::{Answer, GOOD_POLLS, View, label};
@@ -10,8 +10,8 @@ use std::time::Duration;
 pub(super) const SETTLE: Duration = Duration::from_secs(60);
 
 impl Change<'_> {
-    /// Removes the member with exactly this id, and waits until those that stay are as healthy as
-    /// before. One that is not in the list is gone already.
+    /// Removes the member with exactly this ID, and waits until the remaining members are as healthy as before.
+    /// Succeeds without a change if the member is not listed.
     pub(super) async fn remove(&self) -> Result<Outcome, ModuleError> {
         let id = self.id()?.ok_or_else(|| missing("id"))?;
         let list = match self.etcdctl.members().await? {
@@ -38,7 +38,7 @@ impl Change<'_> {
         Ok(outcome)
     }
 
-    /// How the members are. The one that goes is asked only where another one is not well either.
+    /// Reads the members' health. The member to remove is only queried if another voter is unhealthy.
     async fn others_first(&self, id: u64) -> Result<View, ModuleError> {
         let unread = |answer: Answer| answer.error("cannot read the member status");
         let others = self.etcdctl.view_of(|member| member.id != id).await?.map_err(unread)?;
@@ -68,7 +68,7 @@ impl Change<'_> {
     }
 }
 
-/// Refuses to take quorum or the last voter; gives the members that are healthy and stay.
+/// Refuses a removal that would break quorum or remove the last voter. Returns the healthy members that remain.
 pub(super) fn may_go(view: &View, id: u64) -> Result<Vec<u64>, ModuleError> {
     let refuse = |reason: String| {
         Err(ModuleError::Refused {
@@ -78,7 +78,7 @@ pub(super) fn may_go(view: &View, id: u64) -> Result<Vec<u64>, ModuleError> {
     };
     let stay = view.healthy_without(id);
     let Some(goes) = view.voters.iter().find(|voter| voter.member.id == id) else {
-        // A learner has no vote: it may go at any time.
+        // A learner has no vote, so it can always be removed.
         return Ok(stay);
     };
     let others = view.voters.len() - 1;

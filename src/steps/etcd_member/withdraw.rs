@@ -1,4 +1,4 @@
-//! Taking back a member that was added and did not make it.
+//! Rolls back the addition of a member that failed to join.
 
 use super::Change;
 use super::remove::{SETTLE, may_go};
@@ -7,9 +7,9 @@ use crate::cluster::status::Member;
 use crate::steps::{ModuleError, Outcome};
 
 impl Change<'_> {
-    /// Removes the member with this peer URL unless it is healthy, or etcd needs it for its quorum.
-    /// Registers `withdrawn`, whether it is no member now, and `msg`, why it still is. It never fails for what
-    /// it finds: whoever asks has a failure to report already.
+    /// Removes the member with this peer URL, unless it is healthy or needed for quorum. Registers `withdrawn` (true if
+    /// it is no longer a member) and `msg` (why it still is). The cluster's state never makes this fail, because the
+    /// caller already has a failure to report.
     pub(super) async fn withdraw(&self) -> Result<Outcome, ModuleError> {
         let url = self.peer_url()?;
         let stays = |why: String| Outcome::default().saying(why).with("withdrawn", false);
@@ -29,7 +29,7 @@ impl Change<'_> {
         if is_healthy_voter(&view, &url) {
             return Ok(stays(format!("{name} is a healthy member and stays")));
         }
-        // etcd 3.4 lists its members without one.
+        // etcd 3.4 lists its members even without quorum.
         if view.quorum().is_err() {
             return Ok(stays(self.no_quorum()));
         }
@@ -47,16 +47,16 @@ impl Change<'_> {
         Ok(outcome.with("withdrawn", true))
     }
 
-    /// Why it stays where nobody can change the member list. There was quorum until it was added.
+    /// Explains that the member cannot be removed because adding it broke quorum.
     fn no_quorum(&self) -> String {
         let name = self.member_name().unwrap_or_else(|_| "the new member".to_owned());
         format!(
             "etcd has no quorum until {name} runs, so the member list cannot change. No data is lost. Fix what \
-             keeps it from starting, or run `rrecover play recover-control-plane` to go on without it"
+             keeps it from starting, or run `rrecover play recover-control-plane` to continue without it"
         )
     }
 
-    /// One that never started has no name of its own yet.
+    /// Returns the member's name for messages. A member that never started has none, so `name` is used.
     fn called(&self, member: &Member) -> String {
         let given = self.member_name().ok();
         given.filter(|_| !member.started()).unwrap_or_else(|| label(member))

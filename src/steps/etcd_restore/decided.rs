@@ -1,10 +1,10 @@
-//! What the run has decided about the data on this host. It is read from `cluster`, not from the task's arguments, so it
-//! holds for playbooks that were exported earlier, too.
+//! Checks this host's data against the run's decision. The decision is read from `cluster` rather than from the task's
+//! arguments, so the check also applies to playbooks that were exported earlier.
 
 use crate::probe::progress_of;
 use crate::steps::{Args, Context, ModuleError};
 
-/// Refuses to move data that has got further than the plan was made for: a quorum has come back meanwhile.
+/// Refuses to move data that is newer than the plan assumed, which means that quorum returned in the meantime.
 pub(super) async fn must_not_be_newer(context: &Context, args: &Args) -> Result<(), ModuleError> {
     let limit = context.templates.expression("cluster.etcd.revision_limits[inventory_hostname]");
     let Some(limit) = limit.ok().and_then(|limit| limit.as_i64()) else { return Ok(()) };

@@ -1,10 +1,9 @@
-//! `etcd_restore`: makes one member from a snapshot, and never deletes what was there.
+//! `etcd_restore`: restores one member from a snapshot, without ever deleting the old data.
 //!
-//! `trial: true` proves on the host itself that the restore works, before anything is stopped.
-//! `state: restored` restores beside the data directory, moves the old data aside and puts
-//! the new in place; cut off anywhere and run again, it finishes. `state: aside` only moves
-//! a retired or joining host's old data aside. `state: undone` takes a restore of the same run back. The
-//! scripts beside this file say how.
+//! `trial: true` verifies on the host that the restore works, before anything is stopped. `state: restored` restores
+//! next to the data directory, moves the old data aside and moves the new data in; if interrupted, running it again
+//! completes it. `state: aside` only moves aside the old data of a retired or joining host. `state: undone` rolls back
+//! a restore of the same run. The scripts in this folder have the details.
 
 mod decided;
 mod place;
@@ -24,7 +23,6 @@ use crate::transport::quote;
 use async_trait::async_trait;
 use place::Planned;
 
-/// The module.
 pub(super) struct EtcdRestore;
 
 const TOOL: &str = include_str!("tool.sh");
@@ -96,11 +94,11 @@ fn state(args: &Args) -> Option<String> {
     args.text("state").ok().flatten()
 }
 
-/// The variables that `place.sh` reads, and it.
+/// Builds the script prefix for the data directory: `place.sh` and the variables that it reads.
 async fn data_script(context: &Context, args: &Args) -> Result<HostScript, ModuleError> {
     let mut data_dir = absolute("data_dir", &args.required_text("data_dir")?)?;
     let layout = etcdctl::layout(context, args).await?;
-    // Playbooks that were exported earlier pass what the inventory has, wherever the host keeps its data.
+    // Older exported playbooks pass the inventory's directory, even if the host keeps its data elsewhere.
     let usual = EtcdPaths::default().data_dir;
     let declared = path_or(context, &Args::default(), "data_dir", "etcd_data_dir", &usual)?;
     if layout.has_member() && !layout.in_container && data_dir == declared {
@@ -112,7 +110,7 @@ async fn data_script(context: &Context, args: &Args) -> Result<HostScript, Modul
 
 async fn move_aside(context: &Context, args: &Args) -> Result<Outcome, ModuleError> {
     if is_in_place(context) {
-        return Ok(Outcome::ok("the data here is the restored one, and stays"));
+        return Ok(Outcome::ok("this host has the restored data, which stays in place"));
     }
     decided::must_not_be_newer(context, args).await?;
     let output = data_script(context, args)
@@ -154,7 +152,7 @@ fn need(args: &Args, name: &'static str) -> Result<String, ModuleError> {
     })
 }
 
-/// The new cluster's token, which names files, too.
+/// Validates the new cluster's token, which is also used in file names.
 fn token(args: &Args) -> Result<String, ModuleError> {
     let token = need(args, "token")?;
     let plain = |c: char| c.is_ascii_alphanumeric() || "._-".contains(c);
@@ -167,7 +165,7 @@ fn token(args: &Args) -> Result<String, ModuleError> {
     })
 }
 
-/// What is restored.
+/// The parameters of a restore.
 struct Restore {
     snapshot: String,
     name: String,
@@ -175,7 +173,7 @@ struct Restore {
     initial_cluster: String,
     token: String,
     bump: u64,
-    /// Given, or else told by the file itself: a copied database carries no digest.
+    /// `None` detects it from the file: a copied database has no checksum.
     skip_hash_check: Option<bool>,
     tool: String,
 }
@@ -199,7 +197,7 @@ impl Restore {
         })
     }
 
-    /// The script that restores, if the tool is a distribution.
+    /// Returns the distribution's own restore script, if `tool` names a distribution.
     fn own_script(&self) -> Option<&'static str> {
         Distribution::named(&self.tool)?.conventions().shell.restore
     }
@@ -208,7 +206,7 @@ impl Restore {
     fn command(&self, data_dir: &str) -> String {
         if self.own_script().is_some() {
             let snapshot = quote(&self.snapshot);
-            return format!("make a member in {data_dir} from {snapshot}, alone");
+            return format!("create a single-member cluster in {data_dir} from {snapshot}");
         }
         let mut command = format!(
             "{} snapshot restore {} --data-dir {} --name {} --initial-cluster {} \
@@ -259,7 +257,7 @@ impl Restore {
             .then(TOOL))
     }
 
-    /// The trial. It leaves nothing behind, so it changes nothing.
+    /// Runs a trial restore. It leaves nothing behind, so it reports no change.
     async fn try_out(&self, context: &Context, args: &Args) -> Result<Outcome, ModuleError> {
         if is_in_place(context) {
             return Ok(Outcome::ok("the snapshot is restored here already"));
@@ -306,7 +304,7 @@ impl Restore {
     }
 }
 
-/// A snapshot that does not restore is a refusal: nothing was changed, nothing will be.
+/// Turns a failed trial restore into a refusal: nothing was changed, and the run stops.
 fn untried(error: ModuleError) -> ModuleError {
     let ModuleError::Command { command, stderr, .. } = &error else { return error };
     let reason = stderr.lines().rev().find(|line| !line.trim().is_empty()).unwrap_or("no reason");

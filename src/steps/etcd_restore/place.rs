@@ -1,17 +1,17 @@
-//! Where a run puts data, in the plan's words.
+//! Formats the paths and commands that the plan shows for a restore.
 
 use crate::cluster::status::beside_data;
 use crate::steps::Args;
 
-/// What the plan writes for the run's id.
+/// The placeholder for the run's ID in the plan.
 const RUN: &str = "(run)";
 
 /// The data directory as the plan knows it.
 pub(super) struct Planned {
     data_dir: String,
-    /// `None` when nobody has looked: then the plan names no place that may be wrong.
+    /// Whether the directory is a mount point. `None` if not probed; the plan then avoids paths that may be wrong.
     mount_point: Option<bool>,
-    /// The word in the name of where the restored data is before it is in place.
+    /// The label in the name of the staging directory for the restored data.
     new: &'static str,
 }
 
@@ -25,12 +25,12 @@ impl Planned {
         }
     }
 
-    /// Where the restored data is before it is in place.
+    /// Returns the staging directory for the restored data.
     pub(super) fn new_place(&self) -> String {
         self.place(self.new)
     }
 
-    /// Where this run puts what has such a name.
+    /// Returns the path of this run's directory with the label `word`.
     pub(super) fn place(&self, word: &str) -> String {
         match self.mount_point {
             Some(mount_point) => beside_data(&self.data_dir, mount_point, word, RUN),
@@ -60,7 +60,7 @@ impl Planned {
         }
     }
 
-    /// The commands that take the restored data out again, and put the old data back.
+    /// The commands that move the restored data out and the old data back.
     pub(super) fn undo(&self) -> Vec<String> {
         let (undone, aside, data_dir) =
             (self.place("undone"), self.place("rrecover"), &self.data_dir);

@@ -1,33 +1,33 @@
 # shellcheck shell=sh
-# Restores the snapshot beside the data directory and puts it in place. Appended to place.sh and
-# tool.sh. The module also sets: remote_dir follows, and gives the function sha256.
+# Restores the snapshot next to the data directory and moves it into place. Appended to place.sh and tool.sh. The module
+# also sets remote_dir and follows, and defines the function sha256.
 #
-# Run again after it was cut off anywhere, it finishes. What is done is read from what is there:
-#   $new without .complete      half restored, ours alone: removed and done again
+# If interrupted at any point, running it again completes it. The files on disk show the progress:
+#   $new without .complete      partly restored by this run: removed and restored again
 #   $new with .complete         restored; the old data is still in place, or already aside
-#   .complete without $new      in place, not yet on record  (on a mount point .complete stays in
-#                               $new, and $new/member is what has gone)
-#   $record                     done; etcd may have run since, nothing is touched any more
-# .complete holds the new cluster's token, which no other restore has, and what it was made from.
+#   .complete without $new      in place, not yet recorded  (on a mount point .complete stays in
+#                               $new, and $new/member has been moved)
+#   $record                     done; etcd may have run since, so nothing is changed
+# .complete holds the new cluster's token, which is unique to this restore, and the snapshot's origin.
 : inputs "${aside-} ${bump-} ${data_dir-} ${follows-} ${initial_cluster-} ${inner_log-} ${mounted-} ${parent-}"
 : inputs "${remote_dir-} ${run-} ${snapshot-} ${token-} ${trial-} ${wal_dir-}"
 
 record=$remote_dir/restored/$token
 
-# What is cut off beside old data in $new tells the next run to go on here. Only the member that the others follow
-# has the data to go on with.
+# An interrupted restore in $new tells the next run to resume on this host. Only the member that the others follow has
+# the data for that, so followers use $trial instead.
 [ "$follows" = no ] || new=$trial
 
-# The lock is a file descriptor's, so that a tool that outlives this script still holds it.
+# The lock is tied to a file descriptor, so a tool that outlives this script still holds it.
 mkdir -p "$remote_dir"
 if command -v flock >/dev/null 2>&1; then
 	exec 9>"$remote_dir/restore.lock"
-	# A run that was killed leaves its restore going on here: it is waited for, not raced.
+	# A killed run may have left its restore running on this host: wait for it.
 	flock -w 300 9 || refuse "another restore runs on this host" "wait until it has stopped"
 fi
 
-# The operator may give another file when the run is resumed. The host's own snapshot is taken
-# anew each time: its digest says nothing.
+# The operator may supply a different snapshot when resuming, so record its checksum. The host's own snapshot is retaken
+# each time, so its checksum would mean nothing.
 from=own
 case $snapshot in
 */etcd-snapshot-given.db)
@@ -44,19 +44,19 @@ made_from() {
 	sed -n 2p "$1"
 }
 
-# must_be_from FILE: what is in place already cannot be replaced by another file.
+# must_be_from FILE: refuses if the data already in place was restored from a different snapshot.
 must_be_from() {
 	made=$(made_from "$1")
 	case $from in
 	own | "$made") ;;
 	*)
-		refuse "this run put another snapshot in place in $data_dir ($made)" \
+		refuse "this run already restored another snapshot into $data_dir ($made)" \
 			"give that snapshot again, or start a new run"
 		;;
 	esac
 }
 
-# Etcd may have run again with old data that is still in place, and have written to it.
+# Succeeds if $new is missing or stale: etcd may have run again on the old data and written to it.
 must_restore() {
 	holds_token "$new" || return 0
 	[ "$(made_from "$new/.complete")" = "$from" ] || return 0
@@ -70,11 +70,11 @@ in_place() {
 	esac
 }
 
-# Where the restored log goes before the data is put in place; empty if it stays in member/wal.
+# The destination of the restored WAL before the data is moved into place; empty if it stays in member/wal.
 new_log=$wal_dir
 [ -z "$inner_log" ] || [ "$mounted" = yes ] || new_log=$new/$inner_log
 
-# Copies the restored log there. Until the restore is on record, its .complete tells it from an old one.
+# Copies the restored WAL to $new_log. Until the restore is recorded, .complete distinguishes it from an old WAL.
 place_log() {
 	[ -n "$new_log" ] || return 0
 	part=$new_log.new-$run
@@ -105,7 +105,7 @@ remove_marker() {
 	fi
 }
 
-# owner and mode of what will be replaced
+# Sets owner and mode to those of the directory that is being replaced.
 look_at_owner() {
 	for directory in "$data_dir/member" "$data_dir" "$aside"; do
 		[ "$mounted" = yes ] || [ "$directory" != "$data_dir/member" ] || continue
@@ -134,7 +134,7 @@ if in_place; then
 else
 	[ -z "$new_log" ] || ! holds_token "$new_log" || rm -rf "$new_log"
 	if must_restore; then
-		# First, because without member it would say that what was there is in place.
+		# Remove .complete first: .complete without member would mean that the data is already in place.
 		rm -f "$new/.complete"
 		sync_disks "$parent"
 		rm -rf "$new"
@@ -150,7 +150,7 @@ else
 		sync_disks "$parent"
 	fi
 	#@ complete
-	# The restore may have taken long.
+	# Check again: the restore may have taken a long time.
 	must_be_stopped
 	move_to "$aside"
 	#@ aside

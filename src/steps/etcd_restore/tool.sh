@@ -1,5 +1,5 @@
 # shellcheck shell=sh
-# restore_into DIRECTORY: has etcd's tool make a member from the snapshot, and looks at the result.
+# restore_into DIRECTORY: restores the snapshot with etcd's tool, and checks the result.
 : inputs "${bump-} ${initial_cluster-} ${name-} ${peer_url-} ${skip_hash_check-} ${snapshot-} ${token-} ${tool-}"
 
 unset ETCDCTL_ENDPOINTS ETCDCTL_CACERT ETCDCTL_CERT ETCDCTL_KEY
@@ -10,7 +10,7 @@ restore_into() {
 		make_member "$1"
 		return
 	fi
-	# A snapshot is pages of 512 bytes and a digest of 32; etcd_snapshot has checked which it is.
+	# A snapshot is 512-byte pages plus a 32-byte checksum, which a copied database lacks. etcd_snapshot verified it.
 	if [ "$skip_hash_check" = auto ]; then
 		skip_hash_check=no
 		[ $(($(stat -L -c %s "$snapshot") % 512)) -ne 0 ] || skip_hash_check=yes
@@ -22,10 +22,10 @@ restore_into() {
 	[ "$skip_hash_check" = no ] || set -- "$@" --skip-hash-check
 	directory=$5
 	"$tool" "$@" >&2
-	# An exit code of 0 alone is no proof: etcdctl also gives it for a subcommand that it does not have.
+	# Exit code 0 is not enough: etcdctl also returns it for an unknown subcommand.
 	for file in "$directory"/member/snap/db "$directory"/member/wal/*.wal; do
 		[ -s "$file" ] || {
-			echo "$tool made no $file" >&2
+			echo "$tool did not create $file" >&2
 			exit 1
 		}
 	done

@@ -1,7 +1,6 @@
 # shellcheck shell=sh
-# Restores the snapshot into a scratch directory on the data's own file system and removes that
-# again: the proof, before anything is stopped, that the restore will work.
-# Appended to place.sh and tool.sh.
+# Verifies that the restore will work before anything is stopped: restores the snapshot into a scratch directory on the
+# data's file system, then removes it. Appended to place.sh and tool.sh.
 : inputs "${data_dir-} ${inner_log-} ${needs_free-} ${parent-} ${snapshot-} ${trial-} ${wal_dir-}"
 
 log_must_be_movable
@@ -11,7 +10,7 @@ if [ -n "$wal_dir" ] && [ -z "$inner_log" ] && [ -d "${wal_dir%/*}/" ]; then
 		refuse "$free bytes are free next to $wal_dir, and a new write-ahead log needs 128 MiB" "free some space"
 fi
 bytes=$(stat -L -c %s "$snapshot")
-# The new database, the write-ahead log that etcd allocates ahead, and as much again to live with.
+# Twice the size of the new database and of the WAL that etcd preallocates, for headroom.
 [ "$needs_free" != 0 ] || needs_free=$((2 * bytes + 2 * 67108864))
 free=$(free_bytes "$parent")
 [ "$free" -ge "$needs_free" ] || refuse \

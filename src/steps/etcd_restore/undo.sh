@@ -1,13 +1,13 @@
 # shellcheck shell=sh
-# Takes a restore of this run back: what it had put in place goes beside, and the old data to where it was.
-# Appended to place.sh. Cut off anywhere and run again, it finishes.
+# Rolls back this run's restore: moves the restored data aside and the old data back. Appended to place.sh. If
+# interrupted at any point, running it again completes it.
 : inputs "${aside-} ${data_dir-} ${instance-} ${mounted-} ${parent-} ${remote_dir-} ${run-} ${token-} ${undone-}"
 : inputs "${wal_dir-}"
 
 must_be_stopped
 record=$remote_dir/restored/$token
 
-# What is on record, or stands in the place of old data, is what was restored.
+# The current data is the restored data if the restore is recorded or the old data was moved aside.
 if { [ -e "$record" ] || [ -d "$aside" ]; } && [ -n "$(old_entries)" ]; then
 	move_to "$undone"
 fi
@@ -31,7 +31,7 @@ fi
 #@ put_back
 [ -z "$wal_dir" ] || [ ! -L "$data_dir/member/wal" ] || rm "$data_dir/member/wal"
 
-# The next look sees that this was tried in vain.
+# Mark the host, so that the next probe knows that this restore was rolled back.
 mark=$remote_dir/undone
 [ "$instance" = etcd ] || mark=$mark-$instance
 printf '%s\n' "$run" >"$mark"

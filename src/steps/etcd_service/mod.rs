@@ -1,11 +1,10 @@
-//! `etcd_service`: etcd runs on this host or does not, now and at boot, whichever way it is run.
+//! `etcd_service`: starts or stops etcd on this host, now and at boot, however it is deployed.
 //!
-//! Under systemd it is a unit, and all is as in `service`. kubeadm's own etcd is a static pod, and so is that of
-//! OpenShift 4, and of OpenShift 3.10's masters: it runs, now and at boot, while its manifest is in the kubelet's
-//! directory. RKE's is a container, which Docker starts
-//! at boot as long as it may.
+//! A systemd unit is handled as by `service`. The etcd of kubeadm, OpenShift 4 and OpenShift 3.10 masters is a static
+//! pod, which runs while its manifest is in the kubelet's directory. RKE's is a container, which Docker starts at boot
+//! if its restart policy says so.
 //!
-//! etcd is never started with a setting that would break up the cluster. `state: restartable` only removes these.
+//! Settings that would break up the cluster are removed before etcd starts. `state: restartable` only removes them.
 
 #[cfg(test)]
 mod tests;
@@ -24,21 +23,20 @@ use async_trait::async_trait;
 use futures_util::future::join;
 use serde_json::{Map, json};
 
-/// The module.
 pub(super) struct EtcdService;
 
-/// Shell that stops and starts it; for other modules, too.
+/// Shell functions that stop and start etcd; other modules use them too.
 pub(super) const SERVICE: &str = include_str!("service.sh");
 
 /// Where `service.sh` keeps the manifest while etcd is stopped.
 const STOPPED: &str = "/var/lib/rrecover/stopped/";
 
-/// systemd does not start a unit that failed several times within seconds, and starts it as it last read it.
+/// Prepares the unit for a start: resets systemd's start rate limit, and reloads the unit if it changed on disk.
 const PREPARE: &str = r#"systemctl reset-failed "$unit" 2>/dev/null
 [ "$(systemctl show -p NeedDaemonReload "$unit" 2>/dev/null)" != NeedDaemonReload=yes ] || systemctl daemon-reload"#;
 
-/// Runs next to `systemctl stop`, and kills an etcd that is still stopping after `$grace` seconds. It would wait for the
-/// watches of API servers, 15 seconds with Kubespray's settings. A wrapper such as `docker run` is left alone.
+/// Runs alongside `systemctl stop`, and kills etcd if it is still stopping after `$grace` seconds. etcd would wait for
+/// the API servers' watches, 15 seconds with Kubespray's configuration. A wrapper such as `docker run` is not killed.
 const HURRY: &str = r#"process=$(systemctl show -p MainPID "$unit" | sed 's/^MainPID=//')
 is_etcd() { grep -qsx etcd "/proc/$process/comm"; }
 tries=0 stopping=0
@@ -73,7 +71,7 @@ impl Module for EtcdService {
             let unit = args.text("unit").ok().flatten();
             return Service("service").preview(&of_unit(args, unit.as_deref().unwrap_or("etcd")));
         }
-        // The host's variables may name another directory than the usual one.
+        // The host's variables may override the default directory.
         let directory = args.text("manifest_dir").ok().flatten();
         let directory = directory.as_deref().unwrap_or("(the kubelet's manifests)");
         vec![if is_started(args) {
@@ -127,11 +125,11 @@ async fn start_or_stop(
         return unit().await;
     };
     let says = |line: &str| seen.lines().any(|one| one == line);
-    // One that the kubelet is about to start may wait for minutes.
+    // Check both: the kubelet may back off for minutes before it starts an enabled pod.
     let (on, runs) = (says("UnitFileState=enabled"), says("ActiveState=active"));
     let started = is_started(args);
     if (on, runs) == (started, started) {
-        return Ok(Outcome::ok("is as it should be"));
+        return Ok(Outcome::ok("is already in the desired state"));
     }
     let (verb, done, step) =
         if started { ("start", "started", "start_etcd") } else { ("stop", "stopped", "stop_etcd") };
@@ -174,8 +172,8 @@ fn is_started(args: &Args) -> bool {
     state(args) == "started"
 }
 
-/// What `service` is asked for. The unit starts at boot when it runs now; its start is not waited for:
-/// without a quorum etcd never says that it has started.
+/// Builds the arguments for `service`. The unit is enabled if started and disabled if stopped. The start does not
+/// block, because without quorum etcd never reports that it is ready.
 fn of_unit(args: &Args, unit: &str) -> Args {
     let started = is_started(args);
     Args(Map::from_iter([

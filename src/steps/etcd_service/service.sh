@@ -1,9 +1,9 @@
 # shellcheck shell=sh
-# Stops and starts etcd, whichever way it is run. Stands behind on_host.sh.
+# Stops and starts etcd, however it is deployed. Requires on_host.sh.
 #
-# A static pod runs while its manifest is in the kubelet's directory. Out of it, the manifest and the
-# pod's programs are kept in /var/lib/rrecover: never beside it, where it would be run. Docker starts a container
-# after a boot only while it is told to.
+# A static pod runs while its manifest is in the kubelet's directory. While it is stopped, the manifest and the pod's
+# binaries are kept in /var/lib/rrecover, because the kubelet would run a copy in its own directory. Docker only starts
+# a container at boot if its restart policy says so.
 : inputs "${deployment-} ${kept_programs-} ${kubelet_unit-} ${manifest-} ${pod-} ${programs-} ${stopped_manifest-}"
 : inputs "${unit-}"
 
@@ -18,7 +18,7 @@ etcd_process() {
 	fi
 }
 
-# Whether it runs or is about to.
+# Succeeds if etcd is running or about to start.
 etcd_is_on() {
 	if [ -n "$pod" ]; then
 		[ -f "$manifest" ] || [ -n "$(pod_process)" ]
@@ -34,7 +34,7 @@ etcd_is_on() {
 	esac
 }
 
-# move_manifest FROM TO: nobody ever sees half of it, and it is never in no place.
+# move_manifest FROM TO: writes TO atomically and only then removes FROM, so a complete copy always exists.
 move_manifest() {
 	mkdir -p "${2%/*}"
 	new=${manifest%/*/*}/.rrecover-etcd.yaml.new
@@ -45,12 +45,12 @@ move_manifest() {
 	rm -- "$1"
 }
 
-# The programs of a pod that ends: from then on nothing keeps its image on the host.
+# Saves the pod's binaries before it stops: afterwards its image may be garbage-collected.
 keep_programs() {
 	case $programs in '' | "$kept_programs") return 0 ;; esac
 	mkdir -p "$kept_programs"
 	chmod 0700 "${kept_programs%/*}" "$kept_programs"
-	# What the image lacks may have been brought here from another host.
+	# Overwrite only these: binaries that the image lacks may have been copied here from another host.
 	for program in etcd etcdctl etcdutl; do
 		[ ! -f "$programs/$program" ] || cp -fL -- "$programs/$program" "$kept_programs/"
 	done
@@ -69,10 +69,10 @@ stop_etcd() {
 	[ ! -f "$manifest" ] || move_manifest "$manifest" "$stopped_manifest"
 	tries=0
 	while process=$(pod_process) && [ -n "$process" ]; do
-		# Without a kubelet nobody ends it, and nobody starts it again.
+		# If the kubelet is not running, kill etcd directly; nothing will restart it.
 		systemctl is-active --quiet "$kubelet_unit" || kill "$process" 2>/dev/null || :
 		[ "$tries" -lt 120 ] || {
-			echo "the kubelet does not end etcd's pod (process $process)" >&2
+			echo "the kubelet did not stop etcd's pod (process $process)" >&2
 			return 1
 		}
 		sleep 1
@@ -80,7 +80,7 @@ stop_etcd() {
 	done
 }
 
-# Does not wait for it: without a quorum etcd never says that it has started.
+# Starts etcd without waiting: without quorum it never reports that it is ready.
 start_etcd() {
 	if [ "$deployment" = container ]; then
 		docker update --restart=always etcd >/dev/null && docker start etcd >/dev/null
@@ -92,12 +92,11 @@ start_etcd() {
 	fi
 	if [ ! -f "$manifest" ]; then
 		found=$(find_manifest) || {
-			echo "there is no manifest of etcd's pod on this host" >&2
+			echo "etcd's static pod manifest was not found on this host" >&2
 			return 1
 		}
 		move_manifest "$found" "$manifest"
 	fi
-	# A kubelet that started it several times waits up to five minutes with the next time; one that was
-	# just started itself does not. Pods go on meanwhile.
+	# Restart the kubelet to clear its restart back-off of up to five minutes. Running pods are not affected.
 	[ -n "$(pod_process)" ] || systemctl --no-block restart "$kubelet_unit" >&2
 }

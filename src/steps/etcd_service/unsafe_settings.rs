@@ -7,11 +7,11 @@ use crate::steps::etcd_config::{Kept, write};
 use crate::steps::host_script::{HostScript, path_or};
 use crate::steps::{Args, Context, ModuleError};
 
-/// Whether the run has a cluster that a member without data is to join. A host that is rebuilt from a backup, and a
-/// playbook without a decision, may start a new one.
+/// A condition that is true if a member without data must join an existing cluster. A host that is rebuilt from a
+/// backup, or a playbook without a decision, may bootstrap a new one.
 const JOINS: &str = "cluster.etcd.action | default('rebuild') != 'rebuild'";
 
-/// Edits the files that have such a setting, and returns their names. The old files are kept in the run's directory.
+/// Removes unsafe settings, and returns the names of their sources. The old files are saved in the run's directory.
 ///
 /// # Errors
 /// Refuses if `force-new-cluster` is set where it cannot be removed.
@@ -36,7 +36,7 @@ pub(super) async fn remove(
                      would break up the cluster",
                     left.name
                 ),
-                hint: "remove that setting by hand (create a container again without it), then run the same command \
+                hint: "remove that setting by hand (recreate a container without it), then run the same command \
                        again"
                     .to_owned(),
             });
@@ -45,7 +45,7 @@ pub(super) async fn remove(
     Ok(found.into_iter().map(|source| source.name).collect())
 }
 
-/// The sources that have such a setting, each with the text that it has without.
+/// Returns the sources that have an unsafe setting, each with that setting removed from its text.
 async fn find(
     context: &Context,
     args: &Args,

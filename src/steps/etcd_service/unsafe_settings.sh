@@ -1,6 +1,6 @@
 # shellcheck shell=sh
-# Prints "empty" if etcd would start without data here, then the sources that may have an unsafe setting. Stands behind
-# on_host.sh and candidates.sh.
+# Prints "empty" if etcd would start without data on this host, then the sources that may have an unsafe setting.
+# Requires on_host.sh and candidates.sh.
 : inputs "${data_dir-} ${deployment-}"
 
 pattern=force.new.cluster

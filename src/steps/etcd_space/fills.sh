@@ -1,6 +1,6 @@
 # shellcheck shell=sh
-# What fills etcd: for the directories with the most keys their number, their bytes and their name. Stands behind
-# client.sh. Keys are read in pages: etcd holds the values of a whole answer in memory, too.
+# Prints the key count, estimated bytes and name of the 30 key prefixes with the most keys. Requires client.sh. Keys are
+# read in pages, because etcd loads the values of a whole response into memory too.
 keys() {
 	from=''
 	while :; do
@@ -12,7 +12,7 @@ keys() {
 	done
 }
 
-# Not by `client`: values are binary, and a shell's variable drops their zeros.
+# Does not use `client`: values are binary, and shell variables drop NUL bytes.
 values() { timeout 15 etcdctl --dial-timeout=3s --command-timeout=5s get "$1/" --prefix --limit "$2"; }
 
 keys | sed -n 's,/[^/]*$,,p' | sort | uniq -c | sort -rn | head -n 30 | while read -r count directory; do

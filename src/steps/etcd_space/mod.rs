@@ -1,6 +1,6 @@
-//! `etcd_space`: gives back the space that etcd's database doesn't need, and clears the alarm `NOSPACE`.
+//! `etcd_space`: reclaims unused space in etcd's database, and clears the `NOSPACE` alarm.
 //!
-//! A member answers nobody while its database is defragmented. So it is one at a time, and the leader comes last.
+//! A member serves no requests while it is defragmented, so members are done one at a time, the leader last.
 
 #[cfg(test)]
 mod tests;
@@ -13,20 +13,19 @@ use async_trait::async_trait;
 use serde_json::json;
 use std::time::Duration;
 
-/// The module.
 pub(super) struct EtcdSpace;
 
 const FILLS: &str = include_str!("fills.sh");
 
-/// A database of 8 GiB on a slow disk.
+/// The timeout for slow commands, enough for a database of 8 GiB on a slow disk.
 const LONG: Duration = Duration::from_secs(900);
-/// How long a member may take until it follows again.
+/// How long a member may take to become healthy again.
 const BACK: Duration = Duration::from_secs(120);
-/// Below this, in bytes, a database is not worth a pause.
+/// Databases smaller than this many bytes are not worth defragmenting.
 const SMALL: i64 = 16 << 20;
 /// etcd's quota where none is set, in bytes.
 const DEFAULT_QUOTA: i64 = 2 << 30;
-/// What etcd's makers advise at the most.
+/// The largest quota that etcd recommends.
 const LARGEST_QUOTA: i64 = 8 << 30;
 
 const PARAMETERS: &[Parameter] =
@@ -52,7 +51,7 @@ impl Module for EtcdSpace {
         let space = Space { context, etcdctl: Etcdctl::new(context, args).await? };
         let view = space.look().await?;
         let full = is_full(&view);
-        // While etcd is full it takes no writes: there, one more member that pauses costs nothing.
+        // A full etcd rejects writes anyway, so quorum is enough: pausing another member costs nothing.
         let enough = if full { view.quorum_or_full() } else { view.all_healthy_or_full() };
         if let Err(reason) = enough {
             return Err(ModuleError::Refused {
@@ -75,24 +74,24 @@ impl Module for EtcdSpace {
             return Ok(Outcome::changed(told(&text, &fills)));
         }
         if context.check || (due == 0 && !near) {
-            let text = format!("no member has much space to give back: {sizes}");
+            let text = format!("no member has much space to reclaim: {sizes}");
             return Ok(Outcome::ok(told(&text, &fills)));
         }
         space.make_room(&view, quota, &fills).await
     }
 }
 
-/// What fills a database: a directory of keys, their number, and their size in bytes.
+/// A key prefix, its number of keys, and their size in bytes.
 type Fill = (String, u64, u64);
 
-/// One etcd, through the client of one host.
+/// An etcd cluster, accessed through etcdctl on one host.
 struct Space<'a> {
     context: &'a Context,
     etcdctl: Etcdctl<'a>,
 }
 
 impl Space<'_> {
-    /// Gives space back, and says which quota would do where that is not enough.
+    /// Reclaims space, and registers a larger quota if that is not enough.
     async fn make_room(
         &self,
         view: &View,
@@ -107,7 +106,7 @@ impl Space<'_> {
         let after = largest(&self.look().await?, |view| view.db_size);
         let raise = if is_near(after, quota) { (quota * 2).min(LARGEST_QUOTA) } else { 0 };
         if raise > 0 && raise <= quota {
-            let text = "no quota should be larger: delete what is not needed";
+            let text = "the quota is at etcd's recommended maximum: delete what is not needed";
             return Err(ModuleError::Failed(told(
                 &format!("{} are in use, and {text}", mebibytes(after)),
                 fills,
@@ -139,7 +138,7 @@ impl Space<'_> {
         self.etcdctl.view().await?.map_err(|answer| answer.error("cannot inspect etcd"))
     }
 
-    /// The quota in bytes. Members before 3.6 don't tell: theirs is in the host's settings.
+    /// Returns the quota in bytes. Before 3.6 members don't report it, so it is read from the host's configuration.
     async fn quota(&self, view: &View) -> Result<i64, ModuleError> {
         let told = largest(view, |view| view.db_size_quota);
         if told > 0 {
@@ -156,7 +155,7 @@ impl Space<'_> {
         Ok(self.etcdctl.script("[ -n \"$has_operator\" ]\n").output(self.context).await?.success())
     }
 
-    /// What takes most space, the most first.
+    /// Returns the five key prefixes that use the most space, largest first.
     async fn fills(&self) -> Result<Vec<Fill>, ModuleError> {
         let output =
             self.etcdctl.script(FILLS).output_with(self.context, Input::Empty, LONG).await?;
@@ -171,7 +170,7 @@ impl Space<'_> {
         Ok(fills)
     }
 
-    /// Every key stays. Kubernetes does the same every five minutes, as long as etcd takes its writes.
+    /// Compacts old revisions, keeping every key. Kubernetes does the same every five minutes while etcd is writable.
     async fn drop_old_revisions(&self, view: &View) -> Result<(), ModuleError> {
         match self.long(&format!("compact --physical {}", view.revision()), None).await? {
             Err(Answer::Other(text)) if !text.contains("has been compacted") => {
@@ -181,7 +180,7 @@ impl Space<'_> {
         }
     }
 
-    /// Gives how many members were defragmented.
+    /// Defragments the members that need it, and returns their number.
     async fn defragment(&self, full: bool) -> Result<usize, ModuleError> {
         let view = self.look().await?;
         let (due, healthy) = (due(&view, full), view.healthy_or_full());
@@ -208,7 +207,7 @@ impl Space<'_> {
         self.etcdctl.settle(BACK, 1, writes).await.map(drop)
     }
 
-    /// An `etcdctl` command that may take long, at one endpoint.
+    /// Runs a slow `etcdctl` command, at the endpoint `url` if given.
     async fn long(
         &self,
         words: &str,
@@ -223,12 +222,12 @@ impl Space<'_> {
     }
 }
 
-/// Whether etcd takes no writes because of its quota.
+/// Returns whether etcd rejects writes because it has exceeded its quota.
 fn is_full(view: &View) -> bool {
     view.alarms.iter().any(|(_, alarm)| *alarm == Alarm::NoSpace)
 }
 
-/// At four fifths of the quota there is still time to act.
+/// Returns whether `size` has reached 80% of the quota, which still leaves time to act.
 fn is_near(size: i64, quota: i64) -> bool {
     size >= quota / 5 * 4
 }
@@ -238,7 +237,7 @@ fn largest(view: &View, of: impl Fn(&MemberView) -> i64) -> i64 {
     urls.filter_map(|url| view.answer(url)).map(of).max().unwrap_or(0)
 }
 
-/// The members that are worth a pause, by name and client URL, the leader last. When etcd is full, all are.
+/// Returns the name and client URL of each member worth defragmenting (all, if etcd is full), the leader last.
 fn due(view: &View, full: bool) -> Vec<(String, String)> {
     let pays = |answer: &MemberView| {
         let free = answer.db_size - answer.db_size_in_use;
@@ -257,7 +256,7 @@ fn due(view: &View, full: bool) -> Vec<(String, String)> {
     due.into_iter().map(|(_, name, url)| (name, url)).collect()
 }
 
-/// The message, with what fills the database behind it.
+/// Appends the largest key prefixes to the message.
 fn told(message: &str, fills: &[Fill]) -> String {
     let fills: Vec<String> = fills
         .iter()
@@ -271,7 +270,7 @@ fn told(message: &str, fills: &[Fill]) -> String {
     if fills.is_empty() {
         return message.to_owned();
     }
-    format!("{message}; what fills it: {}", fills.join(", "))
+    format!("{message}; largest key prefixes: {}", fills.join(", "))
 }
 
 fn mebibytes(bytes: i64) -> String {

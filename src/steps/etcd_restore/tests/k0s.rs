@@ -1,4 +1,4 @@
-//! A member on a controller of k0s.
+//! Tests restoring a member on a k0s controller.
 
 use super::{Cluster, task};
 use crate::testing::newest_etcd;

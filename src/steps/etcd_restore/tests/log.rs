@@ -1,4 +1,4 @@
-//! A write-ahead log in a directory of its own is set aside and restored with the data.
+//! Tests that a write-ahead log in a separate directory is moved aside and restored with the data.
 
 use super::super::{EtcdRestore, RESTORE};
 use super::{Bench, list, script};

@@ -1,4 +1,4 @@
-//! Where the plan says that data goes, and where it goes.
+//! Tests that a restore uses the paths that the plan shows.
 
 use super::{Bench, TOOL, task};
 use crate::testing::newest_etcd;

@@ -1,4 +1,4 @@
-//! A restore is taken back: the old data is where it was, and nothing is deleted.
+//! Tests that undoing a restore puts the old data back and deletes nothing.
 
 use super::super::undo_script;
 use super::{Bench, list};
