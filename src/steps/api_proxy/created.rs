@@ -1,4 +1,4 @@
-//! A proxy for a worker that could copy none: no other worker is left that has one.
+//! Creates an API proxy on a worker when no other worker has one to copy.
 
 use super::super::host_script::{HostScript, given};
 use super::super::kubeadm::host::Host;
@@ -11,16 +11,16 @@ use crate::cluster::url::host_of;
 use crate::transport::{Input, quote};
 use serde_json::{Map, Value, json};
 
-/// An image may have to be pulled before.
+/// Seconds to wait for the proxy to start. Its image may have to be pulled first.
 const WAIT: u64 = 300;
 
-/// What is written, and where.
+/// The parameters of the proxy to create.
 struct Created {
     proxy: Proxy,
     image: String,
-    /// Where it listens on the host itself.
+    /// The port that the proxy listens on, on localhost.
     port: u64,
-    /// Where it says that it is well.
+    /// The port of the proxy's health check.
     healthcheck_port: u64,
     manifest: String,
 }
@@ -37,7 +37,7 @@ impl Created {
         })
     }
 
-    /// Its settings, and its manifest. Kubelets may ask at another port than the inventory has for it.
+    /// Renders the configuration and the manifest. `asked` is the port that kubelets use, which may not be `port`.
     fn texts(
         &self,
         context: &Context,
@@ -74,8 +74,8 @@ impl Created {
     }
 }
 
-/// The port at which the kubelet of that control plane asks its own host, as Kubespray lets it: then workers
-/// have a proxy. `None` where it asks another host, or its own address and the inventory has not `declared` a proxy.
+/// Returns the port on which the kubelet of the control plane `like` connects to its own host, which in Kubespray means
+/// that workers have a proxy. `None` if it uses another host, or its own address without a `declared` proxy.
 async fn asked_at(context: &Context, args: &Args, like: &str) -> Result<Option<u64>, ModuleError> {
     let paths = kubernetes_paths(context, args)?;
     let host = Host::look(&paths, &context.on(like).await?).await?;
@@ -89,7 +89,7 @@ async fn asked_at(context: &Context, args: &Args, like: &str) -> Result<Option<u
     Ok(local.then(|| port.unwrap_or(443)))
 }
 
-/// What becomes of a host without a proxy: it gets the one that is asked for.
+/// Creates a proxy on a host that has none, if the argument `type` requests one.
 pub(super) async fn if_wanted(
     context: &Context,
     args: &Args,
@@ -102,13 +102,13 @@ pub(super) async fn if_wanted(
     };
     let missing = || ModuleError::Argument {
         name: "servers".to_owned(),
-        reason: "is missing: a new proxy needs them".to_owned(),
+        reason: "is missing: it is required to create a proxy".to_owned(),
     };
     create(context, args, proxy, servers.ok_or_else(missing)?).await
 }
 
-/// Writes the proxy and waits until the kubelet has started it. One that does not start is taken away again:
-/// the kubelet goes on asking the API server that it asks.
+/// Writes the proxy's files and waits for the kubelet to start it. If it does not start, the files are removed and the
+/// kubelet keeps using its current API server.
 async fn create(
     context: &Context,
     args: &Args,
@@ -118,8 +118,9 @@ async fn create(
     let created = Created::read(context, args, proxy)?;
     let like = args.required_text("like")?;
     let Some(asked) = asked_at(context, args, &like).await? else {
-        let message =
-            format!("no API proxy is needed: the kubelet of {like} asks a server by its address");
+        let message = format!(
+            "no API proxy is needed: the kubelet of {like} connects to an API server directly"
+        );
         return Ok(Outcome::ok(message).with("found", false));
     };
     let (settings, manifest) = created.texts(context, servers, asked)?;
@@ -131,7 +132,7 @@ async fn create(
     let there = context.sh(format!("cat {} 2>/dev/null", quote(config))).await?.stdout_text();
     if !there.is_empty() && there != settings {
         return Err(ModuleError::Failed(format!(
-            "{config} is there already, and is not this proxy's: nothing was written, and the kubelet asks one API \
+            "{config} already exists with other contents: nothing was written, and the kubelet uses one API \
              server directly"
         )));
     }
@@ -139,21 +140,21 @@ async fn create(
     write(context, path, manifest).await?;
     let pod = Pod { proxy, wait: whole_number(args, "deadline")?.unwrap_or(WAIT) };
     match pod.restart(context).await {
-        Ok(()) => Ok(Outcome::changed(format!("wrote {name}, which runs")).with("found", true)),
+        Ok(()) => Ok(Outcome::changed(format!("wrote and started {name}")).with("found", true)),
         Err(ModuleError::Transport(error)) => Err(error.into()),
         Err(error) => {
             let remove = format!("rm -f -- {} {}", quote(path), quote(config));
-            context.must("taking the API proxy away again", remove).await?;
+            context.must("removing the API proxy", remove).await?;
             Err(ModuleError::Failed(format!(
-                "{error}; {name} was taken away again, and the kubelet asks one API server directly: see \
-                 whether `{}` can be pulled there",
+                "{error}; {name} was removed, and the kubelet uses one API server directly: check \
+                 whether `{}` can be pulled on this host",
                 created.image
             )))
         }
     }
 }
 
-/// The kubelet never sees half a manifest: it passes over names that begin with a dot.
+/// Writes a file atomically, through a temporary name that starts with a dot so that the kubelet ignores it.
 async fn write(context: &Context, path: &str, text: String) -> Result<(), ModuleError> {
     let script = HostScript::default().set("FILE", path).then(RELABEL).then(
         "set -eu\n\

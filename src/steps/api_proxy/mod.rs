@@ -1,7 +1,7 @@
-//! `api_proxy`: what stands between kubelets and the API servers.
+//! `api_proxy`: updates the proxy or load balancer between kubelets and the API servers.
 //!
-//! Kubespray runs nginx or haproxy as a static pod on every node without a control plane; a load balancer
-//! is an haproxy that systemd runs. A host without one is left as it is, unless one is asked for.
+//! Kubespray runs nginx or haproxy as a static pod on every worker; a load balancer is an haproxy that systemd runs. A
+//! host with neither is left unchanged, unless `type` requests a proxy.
 
 mod created;
 #[cfg(test)]
@@ -20,13 +20,12 @@ use async_trait::async_trait;
 use serde_json::Value;
 use upstreams::{Proxy, Server, with_servers};
 
-/// The module.
 pub(super) struct ApiProxy;
 
-/// The kubelet starts again what ended, at once the first time and after a pause later.
+/// Seconds to wait for the kubelet to restart the proxy: immediate the first time, later with a back-off.
 const WAIT: u64 = 120;
 
-/// Connections that are open go on with the old process.
+/// Reloads haproxy. Open connections stay with the old process.
 const RELOAD: &str = "systemctl reload haproxy || systemctl restart haproxy";
 
 const PARAMETERS: &[Parameter] = &[
@@ -73,8 +72,8 @@ impl Module for ApiProxy {
         if !is_new && (service || !is_outdated(context, proxy, &path).await?) {
             return Ok(Outcome::ok(format!("{path} is up to date")).with("found", true));
         }
-        let would = if context.check { "would start" } else { "started" };
-        let message = format!("{would} {} again", proxy.pod());
+        let would = if context.check { "would restart" } else { "restarted" };
+        let message = format!("{would} {}", proxy.pod());
         let mut outcome = Outcome::changed(message).with("found", true);
         if context.diff {
             outcome.diff = super::diff::lines(&path, &before, &after);
@@ -94,10 +93,10 @@ impl Module for ApiProxy {
         }
         match pod.restart(context).await {
             Ok(()) => pod.update_checksum(context, args, &path).await.map(|()| outcome),
-            // Whether it runs is not known then.
+            // The connection was lost, so it is unknown whether the proxy runs.
             Err(ModuleError::Transport(error)) => Err(error.into()),
             Err(error) if was_up => {
-                // The kubelet of this host reaches no API server without it.
+                // Roll back: without the proxy, this host's kubelet cannot reach any API server.
                 replace(context, args, &path, &before, service).await?;
                 let name = proxy.pod();
                 Err(ModuleError::Failed(match pod.restart(context).await {
@@ -117,7 +116,7 @@ impl Module for ApiProxy {
 /// The static pod of a proxy.
 struct Pod {
     proxy: Proxy,
-    /// Seconds until the kubelet has to have started it again.
+    /// Seconds to wait for the kubelet to restart the pod.
     wait: u64,
 }
 
@@ -133,8 +132,8 @@ impl Pod {
         Ok(self.script().then("mains | grep -q .").output(context).await?.success())
     }
 
-    /// Kubespray keeps the configuration's SHA-1 in the manifest, and its next run would restart the proxy for an old one.
-    /// The kubelet replaces a pod only while it reaches an API server, so this follows the restart.
+    /// Updates the configuration's SHA-1 in the manifest; with a stale one, Kubespray's next run would restart the
+    /// proxy. Call this after the restart: the kubelet only replaces a pod while it can reach an API server.
     async fn update_checksum(
         &self,
         context: &Context,
@@ -147,27 +146,27 @@ impl Pod {
         script.run(context, "updating the API proxy's manifest", "sed").await.map(drop)
     }
 
-    /// One that does not like its settings ends again at once.
+    /// Restarts the proxy and checks that it stays up: with an invalid configuration it exits immediately.
     async fn restart(&self, context: &Context) -> Result<(), ModuleError> {
         let stays =
             "running=$(mains); sleep 2; [ -n \"$running\" ] && [ \"$(mains)\" = \"$running\" ]";
-        let what = format!("starting {} again", self.proxy.pod());
+        let what = format!("restarting {}", self.proxy.pod());
         let script = self.script().then("restart || exit 1").then(stays);
         script.run(context, &what, "kill -TERM").await.map(drop)
     }
 }
 
-/// The proxy of a host.
+/// The proxy found on a host.
 struct Found {
     proxy: Proxy,
-    /// Whether systemd runs it, and not the kubelet.
+    /// Whether systemd runs the proxy, rather than the kubelet.
     service: bool,
-    /// Its configuration's file, and the text of it.
+    /// The path of the configuration file, whose contents are in `text`.
     path: String,
     text: String,
 }
 
-/// The proxy that this host's manifests run, else the load balancer that it is.
+/// Finds the host's proxy: a static pod, or else an haproxy service that acts as a load balancer.
 async fn look(context: &Context, args: &Args) -> Result<Option<Found>, ModuleError> {
     let manifests = manifest_dir(context, args)?;
     let config = given(args, "config")?;
@@ -189,8 +188,8 @@ async fn look(context: &Context, args: &Args) -> Result<Option<Found>, ModuleErr
     Ok(None)
 }
 
-/// Whether the proxy still runs with older settings than the file has: neither nginx nor haproxy
-/// reads them again by itself.
+/// Returns whether the proxy started before its configuration file last changed. Neither nginx nor haproxy reloads the
+/// file by itself.
 async fn is_outdated(context: &Context, proxy: Proxy, path: &str) -> Result<bool, ModuleError> {
     let script = HostScript::default()
         .set("PROCESS", proxy.process())
@@ -201,10 +200,10 @@ async fn is_outdated(context: &Context, proxy: Proxy, path: &str) -> Result<bool
     Ok(output.stdout_text().contains("outdated"))
 }
 
-/// Puts the text in place with what the old file had as owner and mode, which is kept in the run's
-/// directory. The file is written in place: a container that mounts the file itself, and not its
-/// directory, would go on seeing the old one. A load balancer's is proved to be good before, and read
-/// in the same script: after a run that died in between, nothing would tell that it still has to be.
+/// Replaces the configuration, keeping its owner and mode, and saves the old file in the run's directory. The file is
+/// overwritten in place, because a container that mounts the file rather than its directory would not see a rename. For
+/// a load balancer, the same script validates the file first and reloads it afterwards: if a run died between writing
+/// and reloading, the next run could not tell that a reload is still due.
 async fn replace(
     context: &Context,
     args: &Args,
@@ -232,7 +231,7 @@ async fn replace(
     script.run_with(context, &format!("replacing {path}"), "cat", input).await.map(drop)
 }
 
-/// `servers` as a list of `{name, address}`; `None` leaves them as they are.
+/// Parses `servers`, a list of `{name, address}`. `None` means that the servers stay unchanged.
 fn servers(args: &Args) -> Result<Option<Vec<Server>>, ModuleError> {
     let wrong = |reason: String| ModuleError::Argument { name: "servers".to_owned(), reason };
     let list = match args.0.get("servers") {

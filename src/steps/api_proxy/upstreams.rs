@@ -1,16 +1,14 @@
-//! The servers in an API proxy's configuration, changed line by line.
+//! Edits the list of API servers in a proxy's configuration, line by line.
 
-/// The programs that stand in front of API servers.
+/// The kinds of proxy in front of API servers.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Proxy {
-    /// `nginx-proxy`.
     Nginx,
-    /// `haproxy`.
     HaProxy,
 }
 
 impl Proxy {
-    /// Its static pod.
+    /// Returns the name of the proxy's static pod.
     pub(super) fn pod(self) -> &'static str {
         match self {
             Self::Nginx => "nginx-proxy",
@@ -18,7 +16,7 @@ impl Proxy {
         }
     }
 
-    /// Its main process.
+    /// Returns the name of the proxy's main process.
     pub(super) fn process(self) -> &'static str {
         match self {
             Self::Nginx => "nginx",
@@ -26,7 +24,7 @@ impl Proxy {
         }
     }
 
-    /// Its configuration, as Kubespray puts it.
+    /// Returns the path at which Kubespray installs the configuration.
     pub(super) fn config(self) -> &'static str {
         match self {
             Self::Nginx => "/etc/nginx/nginx.conf",
@@ -34,7 +32,7 @@ impl Proxy {
         }
     }
 
-    /// `host:port` of a line `server …`.
+    /// Returns the `host:port` of a `server …` line.
     fn address(self, line: &str) -> Option<&str> {
         let mut words = line.split_whitespace();
         if words.next() != Some("server") {
@@ -47,13 +45,13 @@ impl Proxy {
         word.contains(':').then_some(word)
     }
 
-    /// A line like `model` for another server.
+    /// Builds a line for `server` with the indentation and options of the line `model`.
     fn line(self, model: &str, server: &Server) -> String {
         let indentation = &model[..model.len() - model.trim_start().len()];
         let rest: Vec<&str> = model.split_whitespace().collect();
         match self {
             Self::Nginx => {
-                // Options stand before the semicolon, which may touch the last of them.
+                // Options come before the semicolon, which may directly follow the last one.
                 let options = rest.get(2..).unwrap_or_default().join(" ");
                 let options = options.trim_end_matches(';').trim();
                 let blank = if options.is_empty() { "" } else { " " };
@@ -72,7 +70,7 @@ impl Proxy {
 /// An API server.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Server {
-    /// Its host, the name that haproxy shows.
+    /// The host's name, which haproxy displays.
     pub(super) name: String,
     /// `host:port`.
     pub(super) address: String,
@@ -81,14 +79,14 @@ pub(super) struct Server {
 /// Why a configuration cannot be changed.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub(super) enum ConfigError {
-    #[error("it has no line `server HOST:PORT`")]
+    #[error("it has no `server HOST:PORT` line")]
     NoServers,
-    #[error("its lines `server HOST:PORT` stand in more than one place")]
+    #[error("its `server HOST:PORT` lines are in more than one place")]
     Scattered,
 }
 
-/// The configuration with exactly these API servers. What is there already keeps its
-/// line; every other line stays, among them servers with other ports: a load balancer has many uses.
+/// Returns the configuration with exactly these API servers. A server that is already listed keeps its line. All other
+/// lines stay too, including servers on other ports: a load balancer may have other uses.
 pub(super) fn with_servers(
     proxy: Proxy,
     text: &str,
@@ -102,7 +100,7 @@ pub(super) fn with_servers(
     let (Some(&first), Some(&last)) = (places.first(), places.last()) else {
         return Err(ConfigError::NoServers);
     };
-    // Blank lines and comments may stand between them, another section may not.
+    // Only blank lines and comments may separate the server lines.
     let foreign = |line: &&str| {
         let line = line.trim();
         !line.is_empty() && !line.starts_with('#') && !is_one(line)
@@ -120,7 +118,7 @@ pub(super) fn with_servers(
             block.push(proxy.line(lines[first], server));
         }
     }
-    // In the order in which Kubespray's next run writes them, unless nothing else changes or a comment is between them.
+    // Sort as Kubespray's next run would, unless nothing changed or the block contains comments.
     if block != lines[first..=last] && block.iter().all(|line| is_one(line)) {
         block.sort_by_key(|line| {
             servers.iter().position(|one| proxy.address(line) == Some(&one.address))

@@ -1,9 +1,8 @@
-//! `container_images`: images that a node needs, from one that has them.
+//! `container_images`: copies the images that a node needs from a node that has them.
 //!
-//! Without the internet nobody else has them. What is missing goes through this machine, all at once,
-//! since images share layers. Needed is what runs on every node of its kind: static pods, of
-//! which the API may not know yet, daemons, and the pause container. What cannot be saved is left to the
-//! kubelet, which pulls it.
+//! In an air-gapped cluster, other nodes are the only source. Missing images pass through the local machine in one
+//! archive, since images share layers. A node needs the images that run on every node of its kind: static pods (which
+//! the API may not list yet), DaemonSets and the pause container. The kubelet pulls any that cannot be exported.
 
 mod name;
 #[cfg(test)]
@@ -21,7 +20,6 @@ use name::whole;
 use serde_json::Value;
 use std::path::Path;
 
-/// The module.
 pub(super) struct ContainerImages;
 
 const PARAMETERS: &[Parameter] = &[
@@ -83,7 +81,7 @@ impl Module for ContainerImages {
         };
         if !left.is_empty() {
             msg = format!(
-                "{msg}; these could not be copied, the kubelet pulls them: {}",
+                "{msg}; these could not be copied, so the kubelet will pull them: {}",
                 left.join(", ")
             );
         }
@@ -93,13 +91,13 @@ impl Module for ContainerImages {
     }
 }
 
-/// What a host's container runtime has.
+/// A host's container runtime and its images.
 #[derive(Debug, Clone, Default)]
 struct Runtime {
     script: HostScript,
     client: String,
     images: Vec<String>,
-    /// What its static pods run, and what holds pods together.
+    /// The images of the host's static pods, and the pause image.
     needs: Vec<String>,
 }
 
@@ -126,13 +124,12 @@ impl Runtime {
     }
 }
 
-/// Loads an archive of this machine, as a backup has it. What is there already is loaded again, which does
-/// no harm.
+/// Imports a local image archive, such as one from a backup. Importing an existing image again is harmless.
 async fn load(context: &Context, args: &Args, archive: &str) -> Result<Outcome, ModuleError> {
     if context.check {
         return Ok(Outcome::changed(format!("would load the images in `{archive}`")));
     }
-    // A host without containers does not show which client is the right one.
+    // The right client cannot be detected on a host that has no containers.
     let client = given(args, "client")?.unwrap_or_default();
     let runtime = Runtime::of(context, args, &client).await?;
     let load = runtime.script.then("load");
@@ -141,7 +138,7 @@ async fn load(context: &Context, args: &Args, archive: &str) -> Result<Outcome, 
     Ok(Outcome::changed(format!("loaded the images in `{archive}`")))
 }
 
-/// The whole names of the images that are to be here.
+/// Returns the fully qualified names of the images that this host should have.
 async fn wanted(
     context: &Context,
     args: &Args,
@@ -169,14 +166,14 @@ async fn wanted(
     Ok(named(&images))
 }
 
-/// Brings these images: those that came, and those that could not, with the reason.
+/// Copies the images. Returns those that were copied, and those that failed with the reason.
 async fn bring_all(
     from: &Context,
     to: &Context,
     runtime: &Runtime,
     images: Vec<String>,
 ) -> Result<(Vec<String>, Vec<String>), ModuleError> {
-    // Together they may need more room or time than each alone.
+    // Try all at once, then one by one: together they may need too much space or time.
     if images.is_empty() || bring(from, to, runtime, &images).await.is_ok() {
         return Ok((images, Vec::new()));
     }
@@ -190,7 +187,7 @@ async fn bring_all(
     Ok((brought, left))
 }
 
-/// What the runtimes refuse is no reason to end, and is told in their words.
+/// Makes a container runtime's error non-fatal, and returns its last line as the reason.
 fn is_brought(result: Result<(), ModuleError>) -> Result<Result<(), String>, ModuleError> {
     match result {
         Err(ModuleError::Command { stderr, .. }) => Ok(Err(last(&stderr).to_owned())),
@@ -198,15 +195,16 @@ fn is_brought(result: Result<(), ModuleError>) -> Result<Result<(), String>, Mod
     }
 }
 
-/// Brings images, through a file of this machine that is removed.
+/// Copies images between two hosts through a temporary local file.
 async fn bring(
     from: &Context,
     to: &Context,
     runtime: &Runtime,
     images: &[String],
 ) -> Result<(), ModuleError> {
-    let local =
-        |error: std::io::Error| ModuleError::Failed(format!("no space for an image here: {error}"));
+    let local = |error: std::io::Error| {
+        ModuleError::Failed(format!("cannot store images locally: {error}"))
+    };
     let resting = tempfile::tempdir().map_err(local)?;
     let archive = resting.path().join("image.tar");
     export(from, runtime, images, &archive).await?;
@@ -235,7 +233,7 @@ async fn export(
     })
 }
 
-/// The last thing that was said.
+/// Returns the last non-empty line of `text`.
 fn last(text: &str) -> &str {
     text.lines().rev().map(str::trim).find(|line| !line.is_empty()).unwrap_or("no reason was given")
 }

@@ -1,11 +1,11 @@
-//! The name of an image as a container runtime has it: runtimes leave different parts out.
+//! Normalizes image names, because container runtimes omit different parts of them.
 
-/// The whole name: registry, path, and tag or digest.
+/// Returns the fully qualified name: registry, path, and tag or digest.
 pub(super) fn whole(name: &str) -> String {
     let (path, end) = match name.split_once('@') {
         Some((path, digest)) => (path, format!("@{digest}")),
         None => match name.rsplit_once(':') {
-            // What stands behind the port of a registry is a path.
+            // A colon that is followed by a path introduces the registry's port, not a tag.
             Some((path, tag)) if !tag.contains('/') => (path, format!(":{tag}")),
             _ => (name, ":latest".to_owned()),
         },

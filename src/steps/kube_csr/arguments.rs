@@ -1,4 +1,4 @@
-//! What a task wants approved.
+//! Parses the arguments of `kube_csr`.
 
 use super::rules::{Nodes, Purpose};
 use crate::clients::kubectl::{node_name, timestamp};
@@ -10,18 +10,18 @@ use serde_json::Value;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-/// As long as OpenShift's procedure waits for the requests of new hosts, in seconds.
+/// The default deadline in seconds: as long as OpenShift's procedure waits for the requests of new hosts.
 const DEADLINE: u64 = 600;
 
 /// The task's arguments.
 #[derive(Debug)]
 pub(super) struct WantedApproval {
-    /// Whose requests may be approved, and at which addresses; none given: the node object's.
+    /// The nodes whose requests may be approved, with their addresses. Without addresses, the Node object's are used.
     pub(super) nodes: Nodes,
-    /// Which certificates every node has to get.
+    /// The kinds of certificate to wait for on every node.
     pub(super) wait_for: BTreeSet<Purpose>,
     pub(super) deadline: Duration,
-    /// Only what was asked for since then counts as having come.
+    /// Only requests created at or after this time satisfy `wait_for`.
     since: Option<Timestamp>,
 }
 
@@ -47,18 +47,18 @@ impl WantedApproval {
         })
     }
 
-    /// Whether something is waited for at all.
+    /// Returns whether the task waits for any certificate.
     pub(super) fn waits(&self) -> bool {
         !self.wait_for.is_empty()
     }
 
-    /// Whether a request of that time counts as having come.
+    /// Returns whether a request created at this time is recent enough for `since`.
     pub(super) fn recent(&self, created: Option<Timestamp>) -> bool {
         self.since.is_none_or(|since| created.is_some_and(|created| created >= since))
     }
 }
 
-/// Names, or names with their addresses.
+/// Parses `nodes`: a list of names, or a map from names to addresses.
 fn nodes(args: &Args) -> Result<Nodes, ModuleError> {
     let Some(Value::Object(map)) = args.0.get("nodes") else {
         let names = args.words("nodes")?;
@@ -80,7 +80,7 @@ fn nodes(args: &Args) -> Result<Nodes, ModuleError> {
 fn time(text: &str) -> Result<Timestamp, ModuleError> {
     let seconds = text.parse().ok().and_then(|seconds| Timestamp::from_second(seconds).ok());
     seconds.or_else(|| timestamp(text)).ok_or_else(|| {
-        let how = "must be seconds since 1970, or a time as `2026-01-02T03:04:05Z`";
+        let how = "must be seconds since 1970, or a time like `2026-01-02T03:04:05Z`";
         wrong("since", format!("{how}, not `{text}`"))
     })
 }

@@ -1,8 +1,7 @@
-//! `kube_csr`: approves the certificate requests of expected nodes, and of nobody else.
+//! `kube_csr`: approves the certificate requests of expected nodes, and no others.
 //!
-//! It runs on a control-plane host (docs/decisions/0019). What is approved is the very object that
-//! was judged: its version goes with the approval, so that another one of that name is refused by
-//! the API server.
+//! It runs on a control-plane host (docs/decisions/0019). The approval carries the resource version of the object that
+//! was checked, so the API server rejects it if another request has taken that name.
 
 mod arguments;
 mod request;
@@ -22,7 +21,6 @@ use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use tokio::time::Instant;
 
-/// The module.
 pub(super) struct KubeCsr;
 
 const PARAMETERS: &[Parameter] = &[
@@ -36,7 +34,7 @@ const PARAMETERS: &[Parameter] = &[
     kubectl::BIN_DIR,
 ];
 
-/// Kubernetes has it since 1.19.
+/// The CSR API, available since Kubernetes 1.19.
 const PATH: &str = "/apis/certificates.k8s.io/v1/certificatesigningrequests";
 
 #[async_trait]
@@ -64,26 +62,26 @@ impl Module for KubeCsr {
     }
 }
 
-/// What one task wants.
+/// The state of one approval task.
 struct Task<'a> {
     kubectl: Kubectl<'a>,
     wanted: WantedApproval,
-    /// What it has approved so far.
+    /// The requests approved so far.
     approved: Vec<Value>,
     check: bool,
 }
 
-/// What one look found.
+/// The result of one pass over the certificate requests.
 #[derive(Default)]
 struct Look {
-    /// What is pending and may not be approved, with the reason.
+    /// Pending requests that must not be approved, with the reason.
     refused: Vec<Value>,
-    /// Of a node and a purpose, whether its certificate was issued; it was approved at least.
+    /// For each node and purpose with an approved request: whether the certificate was issued.
     answered: BTreeMap<(String, Purpose), bool>,
 }
 
 impl Task<'_> {
-    /// Looks and approves until what is waited for has come.
+    /// Polls and approves until all awaited certificates are issued or the deadline passes.
     async fn approve(&mut self) -> Result<Outcome, ModuleError> {
         let end = Instant::now() + self.wanted.deadline;
         loop {
@@ -108,7 +106,7 @@ impl Task<'_> {
         }
     }
 
-    /// Looks once, and approves what may be approved.
+    /// Lists the requests once, and approves those that pass the rules.
     async fn look(&mut self) -> Result<Result<Look, Answer>, ModuleError> {
         let seen = match self.kubectl.get(PATH).await? {
             Ok(seen) => seen,
@@ -139,8 +137,8 @@ impl Task<'_> {
         Ok(Ok(look))
     }
 
-    /// The nodes with their addresses. Those of nodes that the task gives none for are the node
-    /// object's, which is asked only when a request needs them.
+    /// Returns the nodes with their addresses. If the task gives none for a node, they are read from its Node object,
+    /// but only when a request needs them.
     async fn known_addresses(
         &self,
         objects: &[Value],
@@ -181,7 +179,7 @@ impl Task<'_> {
             let object = approval(object, &seen.at.to_string());
             match self.kubectl.put(&path, &object).await? {
                 Ok(()) => {}
-                // Somebody was quicker, or withdrew it; another look tells.
+                // Another client changed or deleted the request; the next pass sees its new state.
                 Err(answer @ (Answer::Conflict(_) | Answer::NotFound(_))) => {
                     look.refused.push(told(csr, &answer.to_string()));
                     return Ok(());
@@ -196,7 +194,7 @@ impl Task<'_> {
         Ok(())
     }
 
-    /// What is waited for and has not come.
+    /// Describes the awaited certificates that have not been issued.
     fn missing(&self, look: &Look) -> Vec<String> {
         let mut missing = Vec::new();
         for node in self.wanted.nodes.keys() {
@@ -207,7 +205,9 @@ impl Task<'_> {
                     Some(false) => missing.push(format!(
                         "the {word} certificate of `{node}` is approved and not issued yet"
                     )),
-                    None => missing.push(format!("`{node}` has not asked for its {word} one")),
+                    None => {
+                        missing.push(format!("`{node}` has not requested its {word} certificate"));
+                    }
                 }
             }
         }
@@ -243,8 +243,8 @@ impl Task<'_> {
             format!("; left alone: {}", left(&look.refused))
         };
         let msg = format!(
-            "after {} s: {}{left}; a kubelet asks when it starts (`journalctl -u kubelet` on its \
-             host), and `kube-controller-manager` issues what is approved",
+            "after {} s: {}{left}; a kubelet sends its request when it starts (`journalctl -u kubelet` on its \
+             host), and `kube-controller-manager` issues approved certificates",
             self.wanted.deadline.as_secs(),
             missing.join(", ")
         );
@@ -253,7 +253,7 @@ impl Task<'_> {
     }
 }
 
-/// The object with its approval.
+/// Adds the `Approved` condition to the object.
 fn approval(mut object: Value, now: &str) -> Value {
     object["apiVersion"] = json!("certificates.k8s.io/v1");
     object["kind"] = json!("CertificateSigningRequest");
@@ -267,7 +267,7 @@ fn approval(mut object: Value, now: &str) -> Value {
     object
 }
 
-/// What is registered of a request that is left alone.
+/// Describes a request that was not approved, for the result.
 fn told(csr: &Csr, reason: &str) -> Value {
     json!({
         "name": csr.name,
@@ -286,7 +286,7 @@ fn text(value: &Value) -> &str {
     value.as_str().unwrap_or_default()
 }
 
-/// Under check mode the API server may be one that an earlier step would have brought back.
+/// Returns the check-mode result when the API server is down: an earlier step might have restored it.
 fn blind(answer: &Answer) -> Outcome {
     let text = "not known until the earlier steps have run";
     Outcome::changed(format!("{text}: {answer}"))

@@ -1,4 +1,4 @@
-//! What a certificate request asks for: PKCS#10 inside PEM inside base64.
+//! Parses a certificate request: PKCS#10 in PEM in base64.
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
@@ -14,8 +14,8 @@ const ORGANIZATION: ObjectIdentifier = ObjectIdentifier::new_unwrap("2.5.4.10");
 const EXTENSION_REQUEST: ObjectIdentifier = ObjectIdentifier::new_unwrap("1.2.840.113549.1.9.14");
 const SUBJECT_ALT_NAME: ObjectIdentifier = ObjectIdentifier::new_unwrap("2.5.29.17");
 
-/// The subject and the further names. Whatever else a request could hold makes it unreadable here:
-/// a kubelet asks for nothing else, and what is not understood is not approved.
+/// A request's subject and subject alternative names. A request with any other content fails to parse: kubelets request
+/// nothing else, and unknown content must not be approved.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(in crate::steps) struct Request {
     pub(super) organizations: Vec<String>,
@@ -23,7 +23,7 @@ pub(in crate::steps) struct Request {
     pub(super) names: Vec<Name>,
 }
 
-/// A name or an address that the certificate is to be good for.
+/// A subject alternative name.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum Name {
     Dns(String),
@@ -40,7 +40,7 @@ impl std::fmt::Display for Name {
 }
 
 impl Request {
-    /// What a node asks for to be let in.
+    /// Returns the request that a node makes for its client certificate.
     pub(in crate::steps) fn of_node(node: &str) -> Self {
         Self {
             organizations: vec!["system:nodes".to_owned()],
@@ -65,7 +65,7 @@ impl Request {
             match part.oid {
                 COMMON_NAME => read.common_names.push(value),
                 ORGANIZATION => read.organizations.push(value),
-                other => return Err(format!("the subject has a part {other} that nodes have not")),
+                other => return Err(format!("the subject has the unexpected attribute {other}")),
             }
         }
         read.names = names(&request)?;
@@ -73,7 +73,7 @@ impl Request {
     }
 }
 
-/// A part of a subject, in one of the two spellings that have one meaning only.
+/// Decodes a subject attribute. Only the two unambiguous string encodings are accepted.
 fn text(value: &x509_cert::der::Any) -> Result<String, String> {
     let unfit = |_| "the subject cannot be read".to_owned();
     match value.tag() {
@@ -83,16 +83,16 @@ fn text(value: &x509_cert::der::Any) -> Result<String, String> {
         Tag::PrintableString => {
             value.decode_as::<PrintableStringRef<'_>>().map(|text| text.as_str().to_owned())
         }
-        other => return Err(format!("the subject is written as {other}")),
+        other => return Err(format!("the subject uses the unsupported encoding {other}")),
     }
     .map_err(unfit)
 }
 
-/// The further names, which stand in the one extension that may be asked for.
+/// Returns the subject alternative names, the only extension that a request may have.
 fn names(request: &CertReq) -> Result<Vec<Name>, String> {
     let mut attributes = request.info.attributes.iter();
     let Some(attribute) = attributes.next() else { return Ok(Vec::new()) };
-    let extra = || "the request asks for more than names".to_owned();
+    let extra = || "the request contains more than subject alternative names".to_owned();
     if attribute.oid != EXTENSION_REQUEST
         || attribute.values.len() != 1
         || attributes.next().is_some()
@@ -100,7 +100,7 @@ fn names(request: &CertReq) -> Result<Vec<Name>, String> {
         return Err(extra());
     }
     let value = attribute.values.get(0).ok_or_else(extra)?;
-    let unfit = |_| "the names asked for cannot be read".to_owned();
+    let unfit = |_| "the requested names cannot be read".to_owned();
     let extensions: ExtensionReq = value.decode_as::<Vec<_>>().map(ExtensionReq).map_err(unfit)?;
     let [extension] = extensions.0.as_slice() else { return Err(extra()) };
     if extension.extn_id != SUBJECT_ALT_NAME {
@@ -117,8 +117,8 @@ fn name(name: &GeneralName) -> Result<Name, String> {
             let octets = octets.as_bytes();
             let v4 = <[u8; 4]>::try_from(octets).map(IpAddr::from);
             let address = v4.or_else(|_| <[u8; 16]>::try_from(octets).map(IpAddr::from));
-            address.map(Name::Address).map_err(|_| "an address is of no known length".to_owned())
+            address.map(Name::Address).map_err(|_| "an IP address has an invalid length".to_owned())
         }
-        _ => Err("it asks for a name that is neither a host's nor an address".to_owned()),
+        _ => Err("it requests a name that is neither a DNS name nor an IP address".to_owned()),
     }
 }

@@ -1,4 +1,4 @@
-//! Which requests may be approved. Pure.
+//! Decides which certificate requests may be approved. Does no I/O.
 
 use super::request::{Name, Request};
 use crate::clients::kubectl::timestamp;
@@ -9,9 +9,9 @@ use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
-/// Requests are younger than this, in seconds: nothing that lay around is let in.
+/// The maximum age of a request in seconds, so that stale requests are never approved.
 const OLDEST: i64 = 3600;
-/// The clocks of two control-plane hosts may be apart by this, in seconds.
+/// The allowed clock skew between control-plane hosts, in seconds.
 const SKEW: i64 = 60;
 
 /// The prefix of the users of bootstrap tokens, which request the first certificate of a node.
@@ -20,14 +20,14 @@ const BOOTSTRAP_TOKEN: &str = "system:bootstrap:";
 /// What a certificate is for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Purpose {
-    /// The kubelet shows it to the API server.
+    /// The kubelet presents it to the API server.
     Client,
-    /// The kubelet shows it to whoever asks it.
+    /// The kubelet presents it to its own clients.
     Serving,
 }
 
 impl Purpose {
-    /// As arguments and results spell it.
+    /// Returns the name used in arguments and results.
     pub(super) fn word(self) -> &'static str {
         match self {
             Self::Client => "client",
@@ -64,7 +64,7 @@ pub(super) struct Csr {
     pub(super) issued: bool,
 }
 
-/// The nodes that may be let in, each with its addresses.
+/// The nodes whose requests may be approved, each with its addresses.
 pub(super) type Nodes = BTreeMap<String, Vec<String>>;
 
 #[derive(Deserialize)]
@@ -125,22 +125,22 @@ impl Csr {
         })
     }
 
-    /// Whether nobody has decided yet: it has no condition.
+    /// Returns whether the request is still undecided: it has no conditions.
     pub(super) fn pending(&self) -> bool {
         self.conditions.is_empty()
     }
 
-    /// Whether somebody approved it, and nobody denied it.
+    /// Returns whether the request was approved and has no other condition.
     pub(super) fn approved(&self) -> bool {
         self.conditions == ["Approved"]
     }
 
-    /// What the certificate would be for, as its signer says.
+    /// Returns the certificate's purpose, derived from its signer name.
     pub(super) fn purpose(&self) -> Option<Purpose> {
         Purpose::of(&self.signer)
     }
 
-    /// Whose certificate it is to be, if it may be approved; else why not.
+    /// Returns the node and purpose if the request may be approved, or else the reason why not.
     pub(super) fn judge(&self, nodes: &Nodes, now: Timestamp) -> Result<(String, Purpose), String> {
         let purpose = self
             .purpose()
@@ -150,12 +150,12 @@ impl Csr {
         let request = Request::read(&self.request)?;
         let node = subject(&request)?;
         let Some(addresses) = nodes.get(&node) else {
-            return Err(format!("`{node}` is none of the nodes that are expected"));
+            return Err(format!("`{node}` is not one of the expected nodes"));
         };
         self.asked_by_itself(purpose, &node)?;
         match purpose {
             Purpose::Client if !request.names.is_empty() => {
-                Err("a client's certificate is asked for with names".to_owned())
+                Err("a client certificate must not have subject alternative names".to_owned())
             }
             Purpose::Client => Ok((node, purpose)),
             Purpose::Serving => {
@@ -166,19 +166,19 @@ impl Csr {
     }
 
     fn young_enough(&self, now: Timestamp) -> Result<(), String> {
-        let created = self.created.ok_or("it does not say when it was made")?;
+        let created = self.created.ok_or("it has no creation time")?;
         let age = now.as_second() - created.as_second();
         if age >= OLDEST {
-            return Err(format!("it is {} minutes old, an hour is too much", age / 60));
+            return Err(format!("it is {} minutes old, and the limit is one hour", age / 60));
         }
         if age < -SKEW {
-            return Err(format!("it was made {} s in the future: check the clocks", -age));
+            return Err(format!("it was created {} s in the future: check the clocks", -age));
         }
         Ok(())
     }
 
-    /// Exactly the three uses; `key encipherment` only means something to RSA keys, and since 1.27
-    /// kubelets leave it out when their key is another.
+    /// Requires exactly a kubelet's usages. `key encipherment` is optional: it only applies to RSA keys, and since 1.27
+    /// kubelets omit it for other key types.
     fn for_this_use_only(&self, purpose: Purpose) -> Result<(), String> {
         let needed = BTreeSet::from(["digital signature", purpose.usage()]);
         let usages: BTreeSet<&str> = self.usages.iter().map(String::as_str).collect();
@@ -188,7 +188,7 @@ impl Csr {
             return Ok(());
         }
         let usages: Vec<&str> = usages.into_iter().collect();
-        Err(format!("it is to be used for `{}`", usages.join("`, `")))
+        Err(format!("it requests the usages `{}`", usages.join("`, `")))
     }
 
     fn asked_by_itself(&self, purpose: Purpose, node: &str) -> Result<(), String> {
@@ -199,7 +199,7 @@ impl Csr {
         if itself || (purpose == Purpose::Client && bootstraps) {
             return Ok(());
         }
-        Err(format!("`{}` may not ask for a certificate of `{node}`", self.requestor))
+        Err(format!("`{}` may not request a certificate for `{node}`", self.requestor))
     }
 }
 
@@ -209,14 +209,14 @@ fn subject(request: &Request) -> Result<String, String> {
         return Err(format!("its organization is `{}`", request.organizations.join("`, `")));
     }
     let [name] = request.common_names.as_slice() else {
-        return Err("it has not exactly one common name".to_owned());
+        return Err("the request must have exactly one common name".to_owned());
     };
     let node = name.strip_prefix("system:node:").filter(|node| !node.is_empty());
     node.map(str::to_owned)
         .ok_or_else(|| format!("its common name is `{name}`, which is not a node's"))
 }
 
-/// Each name is the node's own name or one of its addresses.
+/// Checks that each name is the node's name or one of its addresses.
 fn own_names(names: &[Name], node: &str, addresses: &[String]) -> Result<(), String> {
     if names.is_empty() {
         return Err("it names neither a host nor an address".to_owned());

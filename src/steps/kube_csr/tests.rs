@@ -92,13 +92,13 @@ fn whoever_asks_for_somebody_else_or_is_unknown_is_refused() {
     let asks = |username: &str| but(client(), "username", username);
     let subject = |subject: &str| but(client(), "request", request(subject, &[]));
     refused(&[
-        ("may not ask", asks("system:node:w10")),
-        ("may not ask", asks("system:bootstrap:")),
-        ("may not ask", asks("kubernetes-admin")),
-        ("may not ask", asks("")),
-        ("may not ask", asks("system:serviceaccount:kube-system:node-bootstrapper")),
-        ("may not ask", but(serving(NAMES), "username", "system:bootstrap:abcdef")),
-        ("`w2` is none of", subject("/O=system:nodes/CN=system:node:w2")),
+        ("may not request", asks("system:node:w10")),
+        ("may not request", asks("system:bootstrap:")),
+        ("may not request", asks("kubernetes-admin")),
+        ("may not request", asks("")),
+        ("may not request", asks("system:serviceaccount:kube-system:node-bootstrapper")),
+        ("may not request", but(serving(NAMES), "username", "system:bootstrap:abcdef")),
+        ("`w2` is not one of", subject("/O=system:nodes/CN=system:node:w2")),
         ("is not a node's", subject("/O=system:nodes/CN=system:node:")),
         ("is not a node's", subject("/O=system:nodes/CN=kubernetes-admin")),
         ("one common name", subject("/O=system:nodes/CN=system:node:w1/CN=system:node:w10")),
@@ -114,14 +114,14 @@ fn whoever_asks_for_somebody_else_or_is_unknown_is_refused() {
 fn another_use_or_signer_is_refused() {
     let uses = |usages: Value| but(client(), "usages", usages);
     refused(&[
-        ("to be used for", uses(json!(["digital signature", "client auth", "server auth"]))),
-        ("to be used for", uses(json!(["client auth", "key encipherment"]))),
-        ("to be used for", uses(json!([]))),
-        ("to be used for", uses(json!(["any"]))),
+        ("requests the usages", uses(json!(["digital signature", "client auth", "server auth"]))),
+        ("requests the usages", uses(json!(["client auth", "key encipherment"]))),
+        ("requests the usages", uses(json!([]))),
+        ("requests the usages", uses(json!(["any"]))),
         ("not for nodes", but(client(), "signerName", "kubernetes.io/kube-apiserver-client")),
         ("not for nodes", but(client(), "signerName", "kubernetes.io/legacy-unknown")),
         ("not for nodes", but(client(), "signerName", "")),
-        ("to be used for", but(client(), "signerName", "kubernetes.io/kubelet-serving")),
+        ("requests the usages", but(client(), "signerName", "kubernetes.io/kubelet-serving")),
     ]);
 }
 
@@ -133,13 +133,13 @@ fn names_that_the_node_has_not_are_refused() {
         ("`w10.lan`", names("DNS:w10.lan,IP:10.0.0.1")),
         ("`kubernetes`", names("DNS:w1,DNS:kubernetes")),
         ("`*`", names("DNS:*")),
-        ("neither a host's nor", names("DNS:w1,email:a@b.c")),
-        ("neither a host's nor", names("DNS:w1,URI:spiffe://x")),
+        ("neither a DNS name", names("DNS:w1,email:a@b.c")),
+        ("neither a DNS name", names("DNS:w1,URI:spiffe://x")),
         ("neither a host nor", but(serving(NAMES), "request", request(W1, &[]))),
-        ("with names", but(client(), "request", request(W1, &[NAMES]))),
-        ("more than names", but(client(), "request", request(W1, &["keyUsage=keyCertSign"]))),
+        ("must not have subject", but(client(), "request", request(W1, &[NAMES]))),
+        ("more than subject", but(client(), "request", request(W1, &["keyUsage=keyCertSign"]))),
         (
-            "more than names",
+            "more than subject",
             but(serving(NAMES), "request", request(W1, &[NAMES, "basicConstraints=CA:TRUE"])),
         ),
     ]);
@@ -158,7 +158,7 @@ fn what_is_old_or_cannot_be_read_is_refused() {
     ]);
     let mut timeless = client();
     timeless["metadata"].as_object_mut().unwrap().remove("creationTimestamp");
-    refused(&[("when it was made", timeless)]);
+    refused(&[("no creation time", timeless)]);
 }
 
 /// As kubelets 1.20 made them: three when they joined, one for a serving certificate.
@@ -176,7 +176,7 @@ fn requests_that_real_kubelets_made_are_understood() {
         assert!(csr.approved() && csr.issued && !csr.pending());
         let late = csr.created.unwrap() + jiff::SignedDuration::from_hours(1);
         assert!(csr.judge(&nodes, late).is_err());
-        assert!(csr.judge(&Nodes::new(), soon).unwrap_err().contains("none of the nodes"));
+        assert!(csr.judge(&Nodes::new(), soon).unwrap_err().contains("not one of the expected"));
     }
     seen.sort();
     let client = |name: &str| (name.to_owned(), Purpose::Client);

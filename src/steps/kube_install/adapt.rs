@@ -1,6 +1,6 @@
-//! Settings of one node as another one needs them: its own name and addresses in place of theirs.
+//! Adapts one node's configuration to another node by replacing its name and addresses.
 
-/// What a kubelet's settings call their host.
+/// The name and addresses of a host in its kubelet's configuration.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(super) struct Identity {
     /// Its addresses, one of each family.
@@ -9,13 +9,13 @@ pub(super) struct Identity {
     pub(super) name: String,
 }
 
-/// Arguments that are about one node alone; what ours gets is said by the inventory.
+/// Node-specific arguments, which are not copied: the inventory supplies the new node's values.
 const OF_ONE_NODE: [&str; 2] = ["--node-labels=", "--register-with-taints="];
 
-/// The document of kubeadm's configuration that is about one host.
+/// Identifies the host-specific document in kubeadm's configuration.
 const INIT: &str = "kind: InitConfiguration";
 
-/// The text with our identity instead of theirs.
+/// Returns the text with the identity `theirs` replaced by `ours`.
 pub(super) fn adapted(text: &str, theirs: &Identity, ours: &Identity) -> Result<String, String> {
     if !text.lines().any(|line| line.trim_end() == INIT) {
         return adapted_part(text, theirs, ours);
@@ -45,7 +45,7 @@ fn adapted_part(text: &str, theirs: &Identity, ours: &Identity) -> Result<String
     let hostname = |name: &str| format!("--hostname-override={name}");
     if !theirs.name.is_empty() {
         text = replaced(&text, &hostname(&theirs.name), &hostname(&ours.name));
-        // Each host has its own client certificate of etcd.
+        // Each host has its own etcd client certificate.
         for end in [".pem", "-key.pem"] {
             let file = |name: &str| format!("/admin-{name}{end}");
             text = text.replace(&file(&theirs.name), &file(&ours.name));
@@ -65,7 +65,7 @@ fn adapted_part(text: &str, theirs: &Identity, ours: &Identity) -> Result<String
     Ok(text)
 }
 
-/// Whole words only: `10.0.0.1` is not in `10.0.0.10`.
+/// Replaces whole words only: `10.0.0.1` does not match in `10.0.0.10`.
 fn replaced(text: &str, from: &str, to: &str) -> String {
     let inside = |c: char| {
         c.is_ascii_alphanumeric() || c == '.' || c == '-' || (c == ':' && from.contains(':'))
@@ -84,7 +84,7 @@ fn replaced(text: &str, from: &str, to: &str) -> String {
     result + rest
 }
 
-/// The text without an argument and its value.
+/// Removes an argument and its value from the text.
 fn without(text: &str, flag: &str) -> String {
     let mut result = String::new();
     let mut rest = text;

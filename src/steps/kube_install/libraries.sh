@@ -1,5 +1,5 @@
 # shellcheck shell=sh
-# Standard input: paths of programs. Prints `PROGRAM<TAB>LIBRARY` for each library that is not there.
+# Reads paths of binaries from standard input. Prints `BINARY<TAB>LIBRARY` for each missing shared library.
 LC_ALL=C
 export LC_ALL
 command -v ldd >/dev/null 2>&1 || exit 0

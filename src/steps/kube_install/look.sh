@@ -1,6 +1,6 @@
 # shellcheck shell=sh
-# Says what this host has of what a node needs. Standard input: the lines of another one's survey.
-# The module sets: bin_dir, and gives the functions sha256 and configured_sysctls.
+# Compares this host with another node's survey, which is read from standard input. The module sets bin_dir, and defines
+# the functions sha256 and configured_sysctls.
 : inputs "${bin_dir-}"
 
 PATH=$bin_dir:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
@@ -19,7 +19,7 @@ while IFS=$tab read -r word value more; do
 	group) [ -z "$value" ] || getent group "$value" >/dev/null || printf 'no group\t%s\n' "$value" ;;
 	user) id -u "$value" >/dev/null 2>&1 || printf 'no user\t%s\t%s\n' "$value" "$more" ;;
 	other) [ -e "$value" ] || printf 'left out\t%s\n' "$value" ;;
-	# A setting that lasts over a reboot there has to last here.
+	# A sysctl that is persistent on the other node must be persistent here too.
 	configured)
 		case $value in net/bridge/*) ;; *) [ -e "/proc/sys/${value%%=*}" ] || continue ;; esac
 		printf '%s\n' "$configured" | grep -qxF -e "$value" || printf 'other\t%s\n' "$value"

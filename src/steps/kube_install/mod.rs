@@ -1,9 +1,8 @@
-//! `kube_install`: a host gets from a node what makes a node.
+//! `kube_install`: installs the Kubernetes node software on a host by copying it from an existing node.
 //!
-//! What the other one runs is the measure, whoever installed it and however: programs, units, the
-//! settings of kubelet and container runtime, CNI plugins, the proxy to the API servers. What is the
-//! same here by its digest stays; the rest comes through this machine, so neither host has to reach
-//! the internet, or the other one.
+//! The existing node is the reference, however it was installed: binaries, units, kubelet and container runtime
+//! configuration, CNI plugins and the API proxy. Files with the same checksum are skipped. The rest pass through the
+//! local machine, so neither host needs to reach the internet or the other host.
 
 mod adapt;
 
@@ -23,10 +22,9 @@ use serde_json::{Map, Value};
 use sha2::{Digest as _, Sha256};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The module.
 pub(super) struct KubeInstall;
 
-/// One file is fetched while another is sent, and a third is synced.
+/// How many files are copied in parallel: one is fetched while another is sent and a third is synced.
 const FILES_AT_ONCE: usize = 3;
 
 const PARAMETERS: &[Parameter] = &[
@@ -54,7 +52,7 @@ impl Module for KubeInstall {
     fn preview(&self, args: &Args) -> Vec<String> {
         let from = args.text("from").ok().flatten().unwrap_or_default();
         vec![format!(
-            "copy from `{from}` what differs of kubelet, container runtime and CNI plugins"
+            "copy the kubelet, container runtime and CNI plugin files that differ from `{from}`"
         )]
     }
 
@@ -63,7 +61,7 @@ impl Module for KubeInstall {
         let peer = context.on(&from).await?;
         let paths = kubernetes_paths(context, args)?;
         let survey = Survey::of(&peer, &paths, args).await?;
-        // A host of etcd alone is no node, and may have a name that no node can have.
+        // An etcd-only host is not a node, so its name need not be a valid node name.
         let name = match args.required_text("node")? {
             host if args.boolean("docker", false)? => host,
             node => node_name("node", &node)?,
@@ -96,7 +94,7 @@ impl Module for KubeInstall {
     }
 }
 
-/// What [`NODE_PARTS`] or [`NODE_EXTRAS`] says of a node.
+/// The output of [`NODE_PARTS`] or [`NODE_EXTRAS`] on the reference node.
 struct Survey {
     text: String,
 }
@@ -112,12 +110,12 @@ impl Survey {
         } else {
             NODE_PARTS
         });
-        let what = format!("inspecting what makes `{}` a node", peer.connection.host());
+        let what = format!("inspecting the node software on `{}`", peer.connection.host());
         let output = script.run(peer, &what, "systemctl show kubelet").await?;
         Ok(Self { text: output.stdout_text() })
     }
 
-    /// What stands behind a word, each once.
+    /// Returns the distinct values of the lines that start with `word`.
     fn values(&self, word: &str) -> Vec<String> {
         let lines = self.text.lines().filter_map(|line| line.split_once('\t'));
         let mut found: Vec<String> = Vec::new();
@@ -137,15 +135,15 @@ impl Survey {
     }
 }
 
-/// What `look.sh` says of a host.
+/// The output of `look.sh`: the surveyed files that a host has, and everything else that it lacks.
 #[derive(Default)]
 struct Looked {
     files: BTreeMap<String, Seen>,
     links: Vec<String>,
     groups: Vec<String>,
-    /// Each with its group.
+    /// Missing users, each with its group.
     users: Vec<(String, String)>,
-    /// What the other node has, and is not copied.
+    /// Paths that the other node has and that are not copied.
     left_out: Vec<String>,
     tools: Vec<String>,
     swap: bool,
@@ -188,7 +186,7 @@ impl Looked {
         Ok(looked)
     }
 
-    /// What no copy can mend is said before anything is copied.
+    /// Refuses, before anything is copied, if the host has a problem that copying files cannot fix.
     fn possible(&self, context: &Context, from: &str) -> Result<(), ModuleError> {
         let host = context.connection.host();
         let refuse = |reason: String, hint: &str| {
@@ -200,13 +198,13 @@ impl Looked {
                 format!(
                     "`{host}` has no `{tools}`, which kubelet and kubeadm need and `{from}` has"
                 ),
-                "install the packages that hold them, then run again; nothing was changed",
+                "install the packages that provide them, then run again; nothing was changed",
             );
         }
         if self.swap {
             return refuse(
-                format!("`{host}` swaps, and `{from}` does not: a kubelet does not start so"),
-                "`swapoff -a`, take swap out of /etc/fstab, then run again; nothing was changed",
+                format!("`{host}` has swap enabled, unlike `{from}`: the kubelet would not start"),
+                "run `swapoff -a`, remove swap from /etc/fstab, and run again; nothing was changed",
             );
         }
         Ok(())
@@ -215,9 +213,9 @@ impl Looked {
 
 /// One file that has to be written here.
 enum Change {
-    /// As it is there.
+    /// An exact copy of the other node's file.
     Copy(String, Seen),
-    /// With another text.
+    /// The other node's file with its text adapted to this host.
     Text(String, Seen, String),
     /// A symbolic link.
     Link(String, String),
@@ -256,7 +254,7 @@ impl Install<'_> {
                 self.peer.must("reading the configuration", format!("cat {}", quote(path))).await?;
             let text = adapted(&text.stdout_text(), &theirs, &self.ours).map_err(|reason| {
                 ModuleError::Failed(format!(
-                    "{path} of `{}` cannot be used here: {reason}",
+                    "{path} from `{}` cannot be used here: {reason}",
                     self.from
                 ))
             })?;
@@ -316,7 +314,7 @@ impl Install<'_> {
         Ok(())
     }
 
-    /// A program that was linked for the other host's system may not run here.
+    /// Fails if a copied binary needs a shared library that this host lacks.
     async fn libraries(&self) -> Result<(), ModuleError> {
         let programs = self.survey.values("program").join("\n") + "\n";
         let script = HostScript::default().then(include_str!("libraries.sh"));
@@ -331,7 +329,7 @@ impl Install<'_> {
         }
         Err(ModuleError::Failed(format!(
             "`{}` lacks libraries that the binaries of `{}` are linked with: {}; install the packages \
-             that hold them, then run again",
+             that provide them, then run again",
             self.context.connection.host(),
             self.from,
             missing.join(", ")

@@ -1,4 +1,4 @@
-//! Proof that the host is the one that is meant: whose certificate its kubelet has.
+//! Verifies from the kubelet's certificate that the host is the node that should be reset.
 
 use crate::steps::ModuleError;
 use x509_cert::Certificate;
@@ -7,25 +7,25 @@ use x509_cert::der::{DecodePem as _, Tag, Tagged as _};
 
 const COMMON_NAME: ObjectIdentifier = ObjectIdentifier::new_unwrap("2.5.4.3");
 
-/// What `identity.sh` says of a host.
+/// The parsed output of `identity.sh`.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 #[expect(clippy::struct_excessive_bools, reason = "each is a line of the script's answer")]
 pub(super) struct Identity {
-    /// Whether it ran as root.
+    /// Whether the script ran as root.
     root: bool,
     /// Whether there is a `kubelet.conf`.
     conf: bool,
-    /// Whether a static pod of etcd is there.
+    /// Whether there is a static pod manifest for etcd.
     etcd: bool,
-    /// Whether there is anything in the configuration's directory.
+    /// Whether the configuration directory has any files.
     files: bool,
-    /// Whether that is of Kubernetes.
+    /// Whether any of those files belong to Kubernetes.
     kubernetes: bool,
-    /// Whom the kubelet's certificates name; `Err` says why one cannot be read.
+    /// The common names of the kubelet's certificates; `Err` says why one cannot be read.
     names: Vec<Result<String, String>>,
 }
 
-/// What the task says of the host.
+/// The identity that the task expects the host to have.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Claim<'a> {
     pub(super) host: &'a str,
@@ -50,8 +50,8 @@ impl Identity {
         }
     }
 
-    /// Refuses a host that is not shown to be that node's. One without a kubelet's configuration
-    /// is nobody's: an earlier reset was cut off there, or a join did not get far.
+    /// Refuses a host that cannot be verified as the claimed node. A host without a kubelet configuration belongs to no
+    /// node and is accepted: an earlier reset was interrupted there, or a join failed early.
     pub(super) fn prove(&self, claim: Claim<'_>) -> Result<(), ModuleError> {
         let Claim { host, node, config_dir, .. } = claim;
         let refuse = |reason: String, hint: String| {
@@ -61,7 +61,7 @@ impl Identity {
             })
         };
         if !self.root {
-            let hint = "write `become: true` at the task".to_owned();
+            let hint = "set `become: true` on the task".to_owned();
             return refuse("only root can reset a node".to_owned(), hint);
         }
         let wanted = format!("system:node:{node}");
@@ -78,7 +78,7 @@ impl Identity {
                     return refuse(
                         format!("the certificate of its kubelet cannot be read: {reason}"),
                         format!(
-                            "move {config_dir}/kubelet.conf and /var/lib/kubelet/pki away when this is the host of `{node}`"
+                            "move {config_dir}/kubelet.conf and /var/lib/kubelet/pki aside if this is the host of `{node}`"
                         ),
                     );
                 }
@@ -86,19 +86,21 @@ impl Identity {
         }
         if self.conf && self.names.is_empty() {
             return refuse(
-                format!("{config_dir}/kubelet.conf leads to no certificate that says whose it is"),
-                format!("move that file away when this is the host of `{node}`"),
+                format!(
+                    "{config_dir}/kubelet.conf references no certificate that identifies the node"
+                ),
+                format!("move that file aside if this is the host of `{node}`"),
             );
         }
         if self.files && !self.kubernetes {
             return refuse(
-                format!("{config_dir} holds files, and none that Kubernetes has there"),
+                format!("{config_dir} is not empty but contains no Kubernetes files"),
                 "correct `kube_config_dir`".to_owned(),
             );
         }
         if self.etcd && !claim.stacked_etcd_removed {
             return refuse(
-                "it runs a member of etcd as a static pod".to_owned(),
+                "it runs an etcd member as a static pod".to_owned(),
                 "remove the member from the cluster first, then set `stacked_etcd_removed: true`; its \
                  data stays where it is"
                     .to_owned(),
@@ -111,7 +113,7 @@ impl Identity {
 fn common_name(pem: &str) -> Result<String, String> {
     let end =
         pem.find("-----END CERTIFICATE-----").map(|at| at + "-----END CERTIFICATE-----".len());
-    let pem = end.and_then(|end| pem.get(..end)).ok_or("it has no end")?;
+    let pem = end.and_then(|end| pem.get(..end)).ok_or("its PEM block is truncated")?;
     let certificate = Certificate::from_pem(pem).map_err(|error| error.to_string())?;
     let subject = certificate.tbs_certificate().subject();
     let mut names = subject.iter().filter(|part| part.oid == COMMON_NAME);
@@ -124,7 +126,7 @@ fn common_name(pem: &str) -> Result<String, String> {
             };
             text.map_err(|error| error.to_string())
         }
-        _ => Err("it has not one name".to_owned()),
+        _ => Err("it must have exactly one common name".to_owned()),
     }
 }
 

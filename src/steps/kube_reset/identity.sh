@@ -1,6 +1,6 @@
 # shellcheck shell=sh
-# Says whose kubelet this host has been: `is root`, `is conf` and so on where that is so, and the
-# certificates, never a key.
+# Prints the facts that identify this host's kubelet: `is root`, `is conf` and so on where they apply, and its
+# certificates. Never prints a key.
 : inputs "${config_dir-} ${manifest_dir-}"
 
 [ "$(id -u)" = 0 ] && echo 'is root'
@@ -15,7 +15,7 @@ value() {
 
 conf=$config_dir/kubelet.conf
 current=/var/lib/kubelet/pki/kubelet-client-current.pem
-# While it joins, a kubelet writes that file before it has the certificate: this host never was a node.
+# A joining kubelet writes kubelet.conf before it has a certificate. Ignore it then: the host never was a node.
 if [ -f "$conf" ] && { [ -e "$current" ] || [ ! -f "$config_dir/bootstrap-kubelet.conf" ]; }; then
 	echo 'is conf'
 	value client-certificate | while read -r path; do

@@ -1,12 +1,12 @@
-//! `kube_reset`: a host that was a node of Kubernetes is one no more.
+//! `kube_reset`: removes a Kubernetes node's containers, state and configuration from a host.
 //!
-//! What a cluster cannot make anew (certificates, kubeconfigs, manifests, the CNI's and the proxy's
-//! configuration) is moved into the run's directory and never deleted; etcd's data, configuration
-//! and certificates of an external etcd are left to the `etcd_` modules. The kubelet's unit and its
-//! drop-ins stay: they are of the installation, and a later join uses them.
+//! Files that the cluster cannot recreate (certificates, kubeconfigs, manifests, CNI and proxy configuration) are moved
+//! into the run's directory, never deleted. etcd's data, and the configuration and certificates of an external etcd,
+//! are left to the `etcd_` modules. The kubelet's unit and drop-ins stay: they belong to the installation, and a later
+//! join uses them.
 //!
-//! Each step looks before and after: what is left is an error, and the steps behind it are not
-//! begun. Running it again goes on from there.
+//! Each step checks the host before and after. Anything left over is an error, and later steps are not started. Running
+//! the module again continues from there.
 
 mod identity;
 
@@ -20,20 +20,19 @@ use async_trait::async_trait;
 use identity::{Claim, Identity};
 use std::time::Duration;
 
-/// The module.
 pub(super) struct KubeReset;
 
 const IDENTITY: &str = include_str!("identity.sh");
 const RESET: &str = include_str!("reset.sh");
 
-/// In this order: nothing starts containers any more, then nothing uses mounts, then nothing
-/// stands in what is removed. The files that say whose host this is go last.
+/// The steps in order: first stop what starts containers, then what uses mounts, then unmount before removing. The
+/// files that identify the node go last.
 const STEPS: &[&str] = &["kubelet", "containers", "mounts", "state", "network", "rules", "files"];
 
-/// Seconds for one step. A container gets a minute to end, and many end side by side.
+/// The timeout of one step in seconds. Each container gets a minute to stop, and several stop in parallel.
 const DEADLINE: u64 = 300;
 
-/// So many things of one step are named in a message, and the rest is counted.
+/// How many items of one step a message names; the rest are only counted.
 const NAMED: usize = 3;
 
 const PARAMETERS: &[Parameter] = &[
@@ -61,7 +60,10 @@ impl Module for KubeReset {
         let node = args.text("node").ok().flatten().unwrap_or_default();
         let reset = "systemctl disable --now kubelet; remove its containers, mounts and network; move \
                      its configuration aside";
-        vec![format!("check that the kubelet's certificate is of system:node:{node}"), reset.into()]
+        vec![
+            format!("check that the kubelet's certificate is for system:node:{node}"),
+            reset.into(),
+        ]
     }
 
     async fn run(&self, context: &Context, args: &Args) -> Result<Outcome, ModuleError> {
@@ -69,7 +71,7 @@ impl Module for KubeReset {
         host.prove(args).await?;
         let todo = host.look().await?;
         if todo.is_empty() {
-            return Ok(host.told("is not a node: nothing of Kubernetes is left", &[], &[]));
+            return Ok(host.told("is not a node: no Kubernetes state remains", &[], &[]));
         }
         if context.check {
             return Ok(host.told(format!("would {}", summary(&todo)), &todo, &[]));
@@ -78,7 +80,7 @@ impl Module for KubeReset {
     }
 }
 
-/// One thing that there is to do, and its step.
+/// One action of the reset, and the step that it belongs to.
 #[derive(Debug, Clone, PartialEq, Eq)]
 struct Item {
     step: String,
@@ -90,7 +92,7 @@ struct Host<'a> {
     context: &'a Context,
     config_dir: String,
     manifest_dir: String,
-    /// Where things are moved to.
+    /// The directory that files are moved to.
     kept: String,
     script: HostScript,
     limit: Duration,
@@ -108,7 +110,7 @@ impl<'a> Host<'a> {
             if inside(&kept, path) || inside(path, &kept) || path.matches('/').count() < 2 {
                 return Err(super::args::wrong(
                     config,
-                    format!("must be a directory of Kubernetes' own, not `{path}`"),
+                    format!("must be a directory that only Kubernetes uses, not `{path}`"),
                 ));
             }
         }
@@ -125,14 +127,14 @@ impl<'a> Host<'a> {
         Ok(Self { context, config_dir, manifest_dir, kept, script, limit })
     }
 
-    /// Refuses a host that is not the one that is meant.
+    /// Refuses unless the host is the node named in the task.
     async fn prove(&self, args: &Args) -> Result<(), ModuleError> {
         let node = node_name("node", &args.required_text("node")?)?;
         let script = HostScript::default()
             .set("config_dir", &self.config_dir)
             .set("manifest_dir", &self.manifest_dir)
             .then(IDENTITY);
-        let output = script.run(self.context, "checking whose kubelet it is", "sed").await?;
+        let output = script.run(self.context, "checking the kubelet's identity", "sed").await?;
         Identity::read(&output.stdout_text()).prove(Claim {
             host: self.context.connection.host(),
             node: &node,
@@ -165,7 +167,7 @@ impl<'a> Host<'a> {
         Ok(self.told(format!("done: {}", summary(&done)), &done, &[]))
     }
 
-    /// Not everything could be done: what was, what is left, and what the host said.
+    /// Builds the result of a failed reset: what was done, what is left, and the host's last error line.
     fn incomplete(&self, done: &[Item], left: &[Item], stderr: &str) -> Outcome {
         let mut msg = format!("`{}`: could not {}", self.context.connection.host(), summary(left));
         let said: Vec<&str> = stderr.lines().filter(|line| !line.trim().is_empty()).collect();
@@ -182,7 +184,7 @@ impl<'a> Host<'a> {
         Outcome { failed: true, stderr: stderr.to_owned(), ..outcome }
     }
 
-    /// What is registered; what was done, or would be, is a change.
+    /// Builds the result. It counts as changed if `done` is not empty, also in check mode.
     fn told(&self, msg: impl Into<String>, done: &[Item], left: &[Item]) -> Outcome {
         let texts = |items: &[Item]| items.iter().map(|it| it.text.clone()).collect::<Vec<_>>();
         Outcome { changed: !done.is_empty(), ..Outcome::default() }
@@ -192,11 +194,11 @@ impl<'a> Host<'a> {
             .with("kept", self.kept.clone())
     }
 
-    /// Runs a part of the script; gives its two outputs.
+    /// Runs a part of the script, and returns its stdout and stderr.
     async fn script(&self, part: &str) -> Result<(String, String), ModuleError> {
         let script = self.script.clone().then(SYNC_DISKS).then(RESET).then(part);
         let output = script.output_with(self.context, Input::Empty, self.limit).await?;
-        // The shell itself failed: what it printed may be half of the truth.
+        // The shell itself failed, so its output may be incomplete.
         if !output.success() {
             return Err(ModuleError::Command {
                 what: "resetting the node".to_owned(),
@@ -213,7 +215,7 @@ fn item((step, text): (&str, &str)) -> Option<Item> {
     STEPS.contains(&step).then(|| Item { step: step.to_owned(), text: text.to_owned() })
 }
 
-/// The things by step, so that a hundred containers do not hide the rest.
+/// Lists a few items of each step, so that a hundred containers do not hide the other steps.
 fn summary(items: &[Item]) -> String {
     let mut parts = Vec::new();
     for step in STEPS {

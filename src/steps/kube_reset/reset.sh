@@ -1,7 +1,7 @@
 # shellcheck shell=sh
-# What is left of a node of Kubernetes, and how each part of it goes. The module sets: config_dir
-# manifest_dir bin_dir kept limit flush, and calls `look` or `step NAME`. `look_…` prints what there is
-# to do, one line each, and nothing where nothing is; `do_…` does it.
+# Finds and removes the remains of a Kubernetes node. The module sets config_dir, manifest_dir, bin_dir, kept, limit and
+# flush, and calls `look` or `step NAME`. Each `look_…` function prints the pending actions, one per line; the matching
+# `do_…` function performs them.
 : inputs "${bin_dir-} ${config_dir-} ${flush-} ${kept-} ${limit-} ${manifest_dir-}"
 
 PATH=$bin_dir:$PATH:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
@@ -20,9 +20,9 @@ look_kubelet() {
 	*)
 		for found in /proc/[0-9]*; do
 			read -r name 2>/dev/null <"$found/comm" || continue
-			# One with further numbers is in a container, and belongs to another node.
+			# A process with more than one PID in NSpid is in a container, and belongs to another node.
 			[ "$name" = kubelet ] && grep -qs '^NSpid:[[:space:]]*[0-9]*$' "$found/status" &&
-				echo "end by hand: process ${found#/proc/} is a kubelet, and not kubelet.service"
+				echo "stop process ${found#/proc/}, a kubelet outside kubelet.service that must be stopped by hand"
 		done
 		;;
 	esac
@@ -44,8 +44,8 @@ crictl_at() {
 	timeout 60 crictl --runtime-endpoint "$endpoint" --timeout 50s "$@"
 }
 
-# `CLIENT SOCKET ID` of each pod or container of Kubernetes, by the first client of a runtime that
-# answers. What runs beside Kubernetes on the same runtime has no such label.
+# Prints `CLIENT SOCKET ID` for each Kubernetes pod or container, using the first client that works for each runtime.
+# Other containers on the same runtime lack the label and are skipped.
 containers() {
 	label=io.kubernetes.pod.uid
 	for socket in "$containerd" /run/crio/crio.sock /run/cri-dockerd.sock; do
@@ -82,8 +82,8 @@ remove_container() {
 	esac
 }
 
-# `PID NAME` of what runs in a container of the kubelet's. On a host that is a pod itself the word
-# stands in every process, and says nothing.
+# Prints `PID NAME` for each process in one of the kubelet's containers. Prints nothing if the host is itself a pod,
+# because then every process is in a kubepods cgroup.
 processes() {
 	grep -qs kubepods /proc/self/cgroup && return
 	for found in /proc/[0-9]*; do
@@ -100,11 +100,11 @@ look_containers() {
 			printf 'remove %.13s (%s)\n' "$id" "$client"
 		done
 	else
-		processes | while read -r pid name; do echo "end process $pid ($name)"; done
+		processes | while read -r pid name; do echo "kill process $pid ($name)"; done
 	fi
 }
 
-# Sends a signal and waits for what it does.
+# Sends a signal to those processes, and waits up to ten seconds for them to exit.
 end_processes() {
 	processes | while read -r pid _; do kill "-$1" "$pid" 2>/dev/null; done
 	tries=0
@@ -159,7 +159,7 @@ do_mounts() {
 	all_mounts | while IFS= read -r point; do timeout -k 5 20 umount "$point"; done
 }
 
-# --- what is made anew ---------------------------------------------------------------------------
+# --- recreatable state ---------------------------------------------------------------------------
 
 state() {
 	for name in pods plugins plugins_registry device-plugins pod-resources checkpoints \
@@ -169,7 +169,7 @@ state() {
 	printf '%s\n' /var/lib/cni /run/calico /run/flannel
 }
 
-# Whether something is there that is more than an empty directory.
+# Succeeds if the path exists and is not an empty directory.
 holds() {
 	[ -L "$1" ] || { [ -e "$1" ] && [ ! -d "$1" ]; } || [ -n "$(ls -A -- "$1" 2>/dev/null)" ]
 }
@@ -183,7 +183,7 @@ look_state() {
 do_state() {
 	state | while IFS= read -r path; do
 		holds "$path" || continue
-		# Behind a mount are a volume's files, and they may be on the same file system.
+		# Never delete through a mount: it holds a volume's files, and may be on the same file system.
 		if [ -L "$path" ] || [ -z "$(mounts_below "$path")" ]; then
 			rm -rf --one-file-system -- "$path"
 		else
@@ -205,8 +205,8 @@ interfaces() {
 	done
 }
 
-# The network namespaces of pods that are gone. A client that knows nothing of pods leaves them, and
-# with them the other ends of their interfaces.
+# Prints the network namespaces of deleted pods. A runtime client that is unaware of pods leaves them behind, together
+# with the other ends of their interfaces.
 namespaces() {
 	used=$(for found in /proc/[0-9]*/ns/net; do readlink "$found"; done 2>/dev/null | sort -u)
 	for found in /run/netns/cni-*; do
@@ -233,7 +233,7 @@ do_network() {
 			timeout 20 ip address flush dev tunl0
 			timeout 20 ip link set tunl0 down
 		else
-			# The other end may have taken it along.
+			# Deleting the other end may already have removed this interface.
 			[ ! -e "/sys/class/net/$name" ] || timeout 20 ip link delete "$name"
 		fi
 	done
@@ -241,18 +241,18 @@ do_network() {
 
 # --- packet filter -------------------------------------------------------------------------------
 
-# The chains of Kubernetes and its networks, and the rules that lead there.
+# Matches the chains of Kubernetes and its network plugins, and the rules that jump to them.
 ours='(^:|-A |-j |-g |--comment "?)(KUBE-|CNI-|cali-|cali:|FLANNEL-|flanneld)'
 
 look_rules() {
 	[ "$flush" = yes ] || return 0
 	for tool in iptables ip6tables; do
 		count=$(timeout 20 "$tool-save" 2>/dev/null | grep -cE -e "$ours")
-		[ "${count:-0}" -eq 0 ] || echo "take $count lines of Kubernetes out of $tool"
+		[ "${count:-0}" -eq 0 ] || echo "remove $count Kubernetes lines from $tool"
 	done
 }
 
-# The other rules are put back in one go, so that a policy never stands alone.
+# Restores the other rules in one operation, so that a chain's policy never applies without its rules.
 do_rules() {
 	mkdir -p -- "$kept"
 	for tool in iptables ip6tables; do
@@ -264,16 +264,16 @@ do_rules() {
 	done
 }
 
-# --- what cannot be made anew --------------------------------------------------------------------
+# --- irreplaceable files -------------------------------------------------------------------------
 
-# The directory with the manifests comes last: it tells that a proxy's configuration was Kubernetes'.
+# Lists the paths to move aside. The manifests come last: they show that a proxy's configuration is Kubernetes'.
 files() {
 	for proxy in nginx-proxy:/etc/nginx haproxy:/etc/haproxy; do
 		for manifest in "$manifest_dir/${proxy%%:*}.yml" "$manifest_dir/${proxy%%:*}.yaml"; do
 			[ ! -f "$manifest" ] || printf '%s\n' "${proxy#*:}"
 		done
 	done
-	# The last is what etcd_service keeps of a pod that it stopped.
+	# The last path is where etcd_service keeps the files of a stopped pod.
 	printf '%s\n' /etc/cni/net.d "$kubelet_dir/config.yaml" "$kubelet_dir/kubeadm-flags.env" \
 		"$kubelet_dir/pki" /var/lib/rrecover/stopped
 	case $manifest_dir in
@@ -293,12 +293,12 @@ exists() {
 	[ -e "$1" ] || [ -L "$1" ]
 }
 
-# Whether a directory stays when what is in it goes: it is watched, linked to, or mounted.
+# Succeeds if only the directory's contents may be moved, because it is watched, a symbolic link, or a mount point.
 stays() {
 	[ "$1" = /etc/cni/net.d ] || [ -L "$1" ] || mount_points | grep -qFx -e "$1"
 }
 
-# Moves one thing to its place below $kept; what an earlier run put there stays.
+# Moves a path below $kept, without overwriting anything that an earlier run put there.
 move() {
 	to=$kept$1
 	tries=0
@@ -332,7 +332,7 @@ look() {
 	done
 }
 
-# Does one step; prints `did` and what there was to do, and `left` and what there still is.
+# Runs one step. Prints a `did` line for each action that was pending, and a `left` line for each that still is.
 step() {
 	before=$("look_$1")
 	[ -n "$before" ] || return 0

@@ -1,4 +1,4 @@
-//! What kubeadm reads when a host joins.
+//! Builds the variables for kubeadm's join configuration and discovery kubeconfig.
 
 use crate::cluster::version::Version;
 use serde_json::{Map, Value, json};
@@ -8,13 +8,13 @@ use serde_json::{Map, Value, json};
 pub(super) struct Joiner {
     /// The name that its node gets.
     pub(super) node: String,
-    /// Its address, or one of each kind with a comma between them; empty leaves it to the kubelet.
+    /// Its address, or an IPv4 and an IPv6 address separated by a comma. If empty, the kubelet chooses.
     pub(super) address: String,
     /// The port of its API server; `None` for a worker.
     pub(super) api_port: Option<u64>,
     /// Whether it carries workloads.
     pub(super) worker: bool,
-    /// Where its container runtime listens; empty leaves it to kubeadm.
+    /// The container runtime's socket. If empty, kubeadm detects it.
     pub(super) runtime: String,
     /// The directory of the cluster's certificates.
     pub(super) cert_dir: String,
@@ -22,8 +22,8 @@ pub(super) struct Joiner {
     pub(super) patches: Option<String>,
 }
 
-/// The newest form of the configuration that this kubeadm reads: a newer one is refused, an older one
-/// is deprecated and then gone.
+/// Returns the newest configuration API version that this kubeadm supports. It rejects newer ones, and older ones are
+/// deprecated and later removed.
 fn api_version(kubeadm: Version) -> &'static str {
     match (kubeadm.major, kubeadm.minor) {
         (1, ..=21) => "v1beta2",
@@ -33,14 +33,14 @@ fn api_version(kubeadm: Version) -> &'static str {
 }
 
 impl Joiner {
-    /// What the template of the `JoinConfiguration` reads. `discovery` is a kubeconfig without a user.
+    /// Returns the variables of the `JoinConfiguration` template. `discovery` is a kubeconfig without a user.
     pub(super) fn variables(
         &self,
         kubeadm: Version,
         discovery: &str,
         token: &str,
     ) -> Map<String, Value> {
-        // Of two kinds the first one counts.
+        // On a dual-stack host, the first address is advertised.
         let advertised = self.address.split(',').next().unwrap_or_default().trim();
         Map::from_iter([
             ("api_version".to_owned(), json!(api_version(kubeadm))),
@@ -58,8 +58,7 @@ impl Joiner {
     }
 }
 
-/// What the template of the kubeconfig reads that says where the cluster is: an API server, and the
-/// authority that it has to be of.
+/// Returns the variables of the discovery kubeconfig's template: an API server, and the CA that verifies it.
 pub(super) fn discovery(server: &str, authority: &str) -> Map<String, Value> {
     let variables = [("server", server), ("authority", authority)];
     variables.into_iter().map(|(name, value)| (name.to_owned(), json!(value))).collect()

@@ -1,4 +1,4 @@
-//! How far a host is a node, and which API server it asks.
+//! Probes whether a host has joined as a node, and which API server it uses.
 
 use super::super::host_script::HostScript;
 use crate::cluster::url::host_of;
@@ -6,20 +6,20 @@ use crate::cluster::version::Version;
 use crate::steps::{Context, ModuleError};
 use std::net::IpAddr;
 
-/// What `look.sh` says.
+/// The output of `look.sh`.
 #[derive(Debug, Clone, Default)]
 pub(in crate::steps) struct Host {
     text: String,
 }
 
 impl Host {
-    /// `script` has the host's directories.
+    /// Probes the host. `script` sets the variables for the host's directories.
     pub(in crate::steps) async fn look(
         script: &HostScript,
         context: &Context,
     ) -> Result<Self, ModuleError> {
         let script = script.clone().then(include_str!("look.sh"));
-        let output = script.run(context, "checking whether it is a node", "sed").await?;
+        let output = script.run(context, "checking whether the host is a node", "sed").await?;
         Ok(Self { text: output.stdout_text() })
     }
 
@@ -27,7 +27,7 @@ impl Host {
         self.values("is").any(|value| value == word)
     }
 
-    /// What stands behind the word, empty when it was not said.
+    /// Returns the value of the first line that starts with `word`, or an empty string.
     pub(in crate::steps) fn value(&self, word: &str) -> &str {
         self.values(word).next().unwrap_or_default()
     }
@@ -37,8 +37,8 @@ impl Host {
         lines.filter(move |(name, _)| *name == word).map(|(_, value)| value)
     }
 
-    /// The first of these addresses, with commas between them, that the host does not have. One that does
-    /// not say what it has is not accused.
+    /// Returns the first of the comma-separated addresses that the host does not have. Returns `None` if the host's
+    /// addresses are unknown.
     pub(in crate::steps) fn lacks<'a>(&self, addresses: &'a str) -> Option<&'a str> {
         let own: Vec<IpAddr> = self.values("own").filter_map(|one| one.parse().ok()).collect();
         let is_strange = |one: &&str| one.parse::<IpAddr>().is_ok_and(|ip| !own.contains(&ip));
@@ -57,8 +57,8 @@ impl Host {
         })
     }
 
-    /// The API server that this host has to ask, when `other` is one of its kind, in place of the one
-    /// that kubeadm wrote down: a proxy or an API server of its own. `address` is its own.
+    /// Returns the local proxy or API server that the kubeconfig `conf` should use to match the similar node `other`,
+    /// if that differs from the server that kubeadm wrote. `address` is this host's address.
     pub(in crate::steps) fn server_like(
         &self,
         other: &Self,
@@ -80,12 +80,12 @@ impl Host {
         (!written.is_empty() && written != server).then_some(server)
     }
 
-    /// Whether its kubelet asks the API server at an address of this very host.
+    /// Returns whether the kubelet connects to the API server at one of this host's own addresses.
     pub(in crate::steps) fn asks_own_address(&self) -> bool {
         self.values("own").any(|address| address == host_of(self.value("kubelet")))
     }
 
-    /// This worker's API proxy, if its kubelet has yet to ask it, and `other` asks its own address.
+    /// Returns the URL of this worker's API proxy, if its kubelet does not use it yet and `other` uses its own address.
     pub(in crate::steps) fn own_proxy(&self, other: &Self, port: u64) -> Option<String> {
         let server = format!("https://localhost:{port}");
         let wanted = self.is("proxied") && other.asks_own_address();

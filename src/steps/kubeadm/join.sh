@@ -1,6 +1,6 @@
 # shellcheck shell=sh
-# Joins. Standard input: the kubeconfig of discovery, a line `---- join`, kubeadm's configuration. The
-# module sets: directory bin_dir limit.
+# Runs `kubeadm join`. Standard input: the discovery kubeconfig, a line `---- join`, then kubeadm's configuration. The
+# module sets directory, bin_dir and limit.
 : inputs "${bin_dir-} ${directory-} ${limit-}"
 
 PATH=$bin_dir:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
@@ -9,7 +9,7 @@ unset http_proxy https_proxy all_proxy HTTP_PROXY HTTPS_PROXY ALL_PROXY
 umask 077
 mkdir -p -- "$directory" && cd "$directory" || exit 1
 
-# Half a join is worse than none: it goes on when the connection is lost.
+# Keep running if the SSH connection is lost: a partial join is worse than none.
 trap '' HUP PIPE
 trap 'rm -f -- "$directory/discovery.conf" "$directory/join.yaml"' EXIT
 file=discovery.conf
@@ -22,7 +22,7 @@ while IFS= read -r line; do
 done
 umask 022
 systemctl enable --quiet kubelet.service || exit 1
-# What preflight looks for was brought from another node; it would want crictl, and an empty directory.
+# Skip preflight: the software was copied from a working node, and preflight would demand crictl and empty directories.
 timeout -k 10 "$limit" kubeadm join --config join.yaml --skip-phases=preflight >kubeadm.log 2>&1 </dev/null
 code=$?
 [ "$code" = 0 ] || cat kubeadm.log >&2

@@ -1,5 +1,5 @@
 # shellcheck shell=sh
-# Says how far this host is a node.
+# Prints this host's state as a node: its roles, kubeadm version, container runtime, API servers and addresses.
 : inputs "${bin_dir-} ${config_dir-} ${manifest_dir-}"
 
 PATH=$bin_dir:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin

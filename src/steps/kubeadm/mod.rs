@@ -1,8 +1,8 @@
-//! `kubeadm`: a host joins the cluster, as a worker or as a control plane.
+//! `kubeadm`: joins a host to the cluster, as a worker or as a control plane.
 //!
-//! kubeadm is told where a living API server is and whose authority it is of, and shows a token that
-//! is made for this host and taken back. What control planes share goes from one to the other through
-//! this machine, so that no Secret holds it (docs/decisions/0023-joining.md).
+//! kubeadm is given a live API server, the cluster's CA, and a token that is created for this host and deleted
+//! afterwards. The files that control planes share are copied through the local machine, so they are never stored in a
+//! Secret (docs/decisions/0023-joining.md).
 
 mod configuration;
 pub(super) mod host;
@@ -32,13 +32,12 @@ use std::time::Duration;
 use token::Token;
 use tokio::time::Instant;
 
-/// The module.
 pub(super) struct Kubeadm;
 
-/// kubeadm itself gives up earlier, wherever it may hang.
+/// The join's timeout in seconds, longer than all of kubeadm's own timeouts.
 const DEADLINE: u64 = 600;
 
-/// A kubelet that cannot reach its server tries again, and pulls its proxy's image before.
+/// How long to wait for the kubelet's heartbeat. It may have to pull its proxy's image and retry the connection.
 const HEARD: Duration = Duration::from_secs(180);
 
 const PARAMETERS: &[Parameter] = &[
@@ -92,7 +91,7 @@ impl Module for Kubeadm {
                 hint: "remove the node first: `rrecover play remove-node`".to_owned(),
             });
         }
-        // Its API server, its member of etcd and its kubelet would be told to others at that address.
+        // The host would advertise its API server, etcd member and kubelet at an address that it does not have.
         if let Some(strange) = host.lacks(&join.address) {
             let name = context.connection.host();
             return Err(ModuleError::Refused {
@@ -114,19 +113,19 @@ impl Module for Kubeadm {
     }
 }
 
-/// What the task wants.
+/// The arguments of a join.
 struct Join {
     node: String,
-    /// A control-plane host whose API server answers, and where that is reached.
+    /// A control-plane host with a working API server; `api_server` is that server's address.
     api_host: String,
     api_server: String,
     control_plane: bool,
     worker: bool,
     address: String,
     port: u64,
-    /// A node of the same kind.
+    /// An existing node with the same role, whose choice of API server is copied.
     like: Option<String>,
-    /// The port of a worker's API proxy, for where `like` does not show it.
+    /// The port of a worker's API proxy, used if `like` does not reveal it.
     proxy_port: Option<u64>,
     limit: u64,
     /// The host's directories, which the scripts read.
@@ -161,7 +160,7 @@ impl Join {
         })
     }
 
-    /// Makes a token, joins, and takes the token back, however that ends.
+    /// Creates a token, joins, and deletes the token whether or not the join succeeded.
     async fn join(
         &self,
         context: &Context,
@@ -171,8 +170,7 @@ impl Join {
     ) -> Result<(), ModuleError> {
         let version = host.kubeadm(context)?;
         let shared = Shared::of(api, &self.script, self.control_plane).await?;
-        // kubeadm would make an authority that is missing anew, and the host would be of another
-        // cluster.
+        // Copy the CAs first: kubeadm would generate a missing one, and the host would belong to a different cluster.
         shared.bring(api, context, Whole::Same).await?;
         let Shared { cert_dir, patches, .. } = shared;
         let authority =
@@ -197,24 +195,24 @@ impl Join {
             Ok(text) => self.run(context, args, text).await,
             Err(error) => Err(error),
         };
-        // One that cannot be deleted ends within an hour: that is no reason to call a join failed.
+        // A token that cannot be deleted expires within an hour, so that does not fail the join.
         let left = token.delete(&kubectl).await.err();
         joined.map_err(|error| match left {
             None => error,
-            Some(why) => ModuleError::Failed(format!("{error}; its token is still there: {why}")),
+            Some(why) => ModuleError::Failed(format!(
+                "{error}; its bootstrap token could not be deleted: {why}"
+            )),
         })
     }
 
-    /// The cluster's clock, which also says that the API server answers.
+    /// Reads the cluster's clock, which also verifies that the API server answers.
     async fn now(&self, kubectl: &Kubectl<'_>) -> Result<Seen, ModuleError> {
         let seen = kubectl.get("/version").await?;
-        seen.map_err(|answer| {
-            answer.error(&format!("`{}` cannot be joined through", self.api_host))
-        })
+        seen.map_err(|answer| answer.error(&format!("cannot join through `{}`", self.api_host)))
     }
 
-    /// kubeadm goes on with the server that `cluster-info` names. A load balancer's name may stand in
-    /// the hosts file of every other host only.
+    /// Adds the server name in `cluster-info` to this host's /etc/hosts if it does not resolve. kubeadm switches to
+    /// that server, and a load balancer's name may only exist in the other hosts' /etc/hosts.
     async fn resolve(&self, kubectl: &Kubectl<'_>, to: &Context) -> Result<(), ModuleError> {
         let path = "/api/v1/namespaces/kube-public/configmaps/cluster-info";
         let Ok(seen) = kubectl.get(path).await? else { return Ok(()) };
@@ -233,7 +231,7 @@ impl Join {
             return Ok(());
         };
         let write = format!("printf '%s\\n' {} >>/etc/hosts", quote(&line));
-        to.must("naming the load balancer in /etc/hosts", write).await.map(drop)
+        to.must("adding the load balancer to /etc/hosts", write).await.map(drop)
     }
 
     /// The two files that kubeadm reads, as `join.sh` takes them.
@@ -261,11 +259,11 @@ impl Join {
         let said = output.stderr_text();
         let lines = || said.lines().map(str::trim).filter(|line| !line.is_empty());
         let reason = lines().find(|line| line.starts_with("error")).or_else(|| lines().next_back());
-        // kubeadm only says that it waited for etcd.
+        // kubeadm only reports that it waited for etcd, so get the cause from etcd's log.
         let etcd = if self.control_plane { complaint_of_pod(context, args).await } else { None };
         Err(ModuleError::Failed(format!(
-            "`{}` could not join: {}{}; {}/kubeadm.log on it has all that kubeadm said, `journalctl -u \
-             kubelet` what the kubelet did",
+            "`{}` could not join: {}{}; on that host, see {}/kubeadm.log and `journalctl -u \
+             kubelet`",
             context.connection.host(),
             reason.unwrap_or("kubeadm gave no reason"),
             etcd.map(|complaint| format!("; its etcd logs: {complaint}")).unwrap_or_default(),
@@ -273,7 +271,7 @@ impl Join {
         )))
     }
 
-    /// Lets the host ask the API servers that others of its kind ask, and sees to it that its kubelet runs.
+    /// Points the host at the same API servers as similar nodes, and makes sure that its kubelet runs.
     async fn settle(
         &self,
         context: &Context,
@@ -282,7 +280,7 @@ impl Join {
     ) -> Result<Outcome, ModuleError> {
         let host = Host::look(&self.script, context).await?;
         let led = self.lead(context, &host).await?;
-        // A run that was cut off may have stopped it, and not started it again.
+        // An interrupted run may have stopped the kubelet without restarting it.
         let stopped = host.is("stopped");
         if (led || stopped) && !context.check {
             self.start(context, args).await?;
@@ -299,7 +297,7 @@ impl Join {
         })
     }
 
-    /// Whether its kubeconfigs had to be led to other API servers. Its kubelet may be stopped then.
+    /// Points the kubeconfigs at other API servers if needed, and returns whether it was. May stop the kubelet.
     async fn lead(&self, context: &Context, host: &Host) -> Result<bool, ModuleError> {
         let Some(like) = &self.like else { return Ok(false) };
         let other = Host::look(&self.script, &context.on(like).await?).await?;
@@ -316,21 +314,21 @@ impl Join {
         Ok(differs)
     }
 
-    /// Starts the kubelet and waits until it is heard on its new way: what the cluster says of a node
-    /// is true for another forty seconds after it was lost.
+    /// Starts the kubelet and waits for a new heartbeat. The node's status is not enough: it stays Ready for forty
+    /// seconds after the kubelet is lost.
     async fn start(&self, context: &Context, args: &Args) -> Result<(), ModuleError> {
         let api = context.on(&self.api_host).await?;
         let kubectl = Kubectl::new(&api, args)?;
         let before = self.heartbeat(&kubectl).await?;
         context.must("starting the kubelet", "systemctl start kubelet.service").await?;
         let end = Instant::now() + HEARD;
-        // An API server that is busy is asked again.
+        // Errors are retried, since the API server may be busy.
         while !matches!(self.heartbeat(&kubectl).await, Ok(last) if last > before) {
             if Instant::now() + POLL > end {
                 let host = context.connection.host();
                 return Err(ModuleError::Failed(format!(
-                    "the kubelet of `{host}` was started and is not heard after {} s: look at \
-                     `journalctl -u kubelet` on it, and whether its API proxy runs",
+                    "the kubelet on `{host}` started, but sent no heartbeat within {} s: check \
+                     `journalctl -u kubelet` there, and whether its API proxy runs",
                     HEARD.as_secs()
                 )));
             }

@@ -1,6 +1,6 @@
 # shellcheck shell=sh
-# Lets this host's kubeconfigs lead to other API servers; its kubelet is stopped then. The module sets:
-# config_dir kubelet admin, each a URL, or empty where it stays.
+# Points this host's kubeconfigs at other API servers, and stops the kubelet if its kubeconfig changed. The module sets
+# config_dir, and kubelet and admin: each a URL, or empty to leave that kubeconfig unchanged.
 : inputs "${admin-} ${config_dir-} ${kubelet-}"
 
 set -eu

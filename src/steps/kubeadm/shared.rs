@@ -1,5 +1,5 @@
-//! What control planes share and kubeadm does not make: authorities, keys, etcd's certificates, and what
-//! the operator gave them to read.
+//! Copies the files that control planes share and kubeadm does not create: CAs, keys, etcd's certificates, and files
+//! that the operator configured.
 
 use super::super::host_script::HostScript;
 use super::super::peer_copy::{carry, directories, look};
@@ -7,10 +7,10 @@ use super::host::Host;
 use crate::clients::kube_paths::kubernetes_paths;
 use crate::steps::{Args, Context, ModuleError, Outcome};
 
-/// A script that lists those files on a control plane.
+/// A script that lists the shared files on a control plane.
 pub(in crate::steps) const SHARED_FILES: &str = include_str!("shared.sh");
 
-/// The files as one control plane has them.
+/// The shared files found on one control plane.
 pub(super) struct Shared {
     /// The directory of the cluster's certificates.
     pub(super) cert_dir: String,
@@ -19,17 +19,17 @@ pub(super) struct Shared {
     paths: Vec<String>,
 }
 
-/// What a host has to have.
+/// Which existing files on the receiving host are acceptable.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Whole {
-    /// The very same files.
+    /// Only identical files; others are overwritten.
     Same,
-    /// Any files: those that it has may be its own.
+    /// Any existing file, because it may be specific to the host.
     Any,
 }
 
 impl Shared {
-    /// Looks on a control plane; a worker shares only kubeadm's patches.
+    /// Lists the shared files on a control plane. A joining worker only needs kubeadm's patches.
     pub(super) async fn of(
         api: &Context,
         paths: &HostScript,
@@ -37,7 +37,7 @@ impl Shared {
     ) -> Result<Self, ModuleError> {
         let plane = if control_plane { "yes" } else { "no" };
         let script = paths.clone().set("control_plane", plane).then(SHARED_FILES);
-        let output = script.run(api, "checking what control planes share", "sed").await?;
+        let output = script.run(api, "listing the shared control plane files", "sed").await?;
         let text = output.stdout_text();
         let after = |word| text.lines().find_map(|line| line.strip_prefix(word)).map(str::to_owned);
         let paths = text.lines().filter(|line| line.starts_with('/')).map(str::to_owned).collect();
@@ -48,7 +48,7 @@ impl Shared {
         })
     }
 
-    /// Brings what the host lacks, and gives the paths; under check mode it only looks.
+    /// Copies the files that the host lacks, and returns their paths. In check mode, nothing is copied.
     pub(super) async fn bring(
         &self,
         from: &Context,
@@ -65,7 +65,7 @@ impl Shared {
                 let host = from.connection.host();
                 return Err(ModuleError::Refused {
                     reason: format!("`{host}` has no {path}, which every control plane needs"),
-                    hint: "bring it back from another control plane or a backup, then run again"
+                    hint: "restore it from another control plane or a backup, then run again"
                         .to_owned(),
                 });
             };
@@ -82,11 +82,11 @@ impl Shared {
     }
 }
 
-/// A control plane gets back what it lost, and a host that is to become one what it needs.
+/// Copies the shared files to a control plane that lost some, or to a host that will become one.
 pub(super) async fn supply(context: &Context, args: &Args) -> Result<Outcome, ModuleError> {
     let api = context.on(&args.required_text("api_host")?).await?;
     let paths = kubernetes_paths(context, args)?;
-    // What lies on a host that is no node is of another cluster.
+    // On a host that is not a node, existing files belong to another cluster.
     let is_node = Host::look(&paths, context).await?.is("node");
     let whole = if is_node { Whole::Any } else { Whole::Same };
     let shared = Shared::of(&api, &paths, true).await?;

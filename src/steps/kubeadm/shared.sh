@@ -1,6 +1,6 @@
 # shellcheck shell=sh
-# What a joining host needs of this control plane, and kubeadm does not create. Prints `certs DIRECTORY`, `patches DIRECTORY`
-# if there are any, then the paths of files.
+# Lists the files that a joining host needs from this control plane and that kubeadm does not create. Prints
+# `certs DIRECTORY`, then `patches DIRECTORY` if there are patches, then the paths of the files.
 : inputs "${config_dir-} ${control_plane-} ${manifest_dir-}"
 
 LC_ALL=C
@@ -11,7 +11,7 @@ arguments() {
 	tr -d "\"'" <"$1" | sed -n 's,^ *- --\([a-z-]*\)=\(/.*\)$,\1 \2,p'
 }
 
-# mounts MANIFEST: `CONTAINER-PATH<TAB>HOST-PATH` of each volume of the host, the longest first
+# mounts MANIFEST: `CONTAINER-PATH<TAB>HOST-PATH` of each hostPath volume, the longest first
 mounts() {
 	tr -d "\"'" <"$1" | awk '
 		function keep() {
@@ -30,7 +30,7 @@ mounts() {
 		}' | sort -r
 }
 
-# on_host PATH: where a path of the container is on this host, by $volumes
+# on_host PATH: translates a container path to the host path, using $volumes
 on_host() {
 	printf '%s\n' "$volumes" | {
 		while IFS='	' read -r inside outside; do
@@ -53,7 +53,7 @@ is_generated() {
 	esac
 }
 
-# follow PATH DEPTH: the file that the container has at this path, and the files that it names as a configuration
+# follow PATH DEPTH: prints the host path of this container file, and of the files that it refers to, to DEPTH levels
 follow() (
 	file=$(on_host "$1")
 	[ -f "$file" ] && ! is_generated "$file" || exit 0
@@ -70,7 +70,7 @@ server=$manifest_dir/kube-apiserver.yaml
 volumes=$(mounts "$server")
 authority=$(on_host "$(arguments "$server" | sed -n 's/^client-ca-file //p' | head -n 1)")
 if [ ! -f "$authority" ]; then
-	echo "the API server's manifest here names no \`--client-ca-file\` that is there" >&2
+	echo "the API server's manifest on this host names no existing \`--client-ca-file\`" >&2
 	exit 1
 fi
 certs=${authority%/*}
@@ -88,7 +88,7 @@ stacked=
 if [ -f "$manifest_dir/etcd.yaml" ]; then
 	stacked=yes
 elif [ -f "$certs/etcd/ca.key" ] && grep -Eq -e '--etcd-servers=https://(127\.0\.0\.1|\[::1\])' "$server"; then
-	# Its manifest is elsewhere while it is stopped.
+	# etcd is stacked but stopped, so its manifest is elsewhere.
 	stacked=yes
 fi
 {

@@ -1,4 +1,4 @@
-//! A bootstrap token: what a kubelet shows for an hour at most, until it has its certificate.
+//! Creates and deletes the bootstrap token that a kubelet uses until it has its certificate.
 
 use crate::clients::kubectl::{Answer, Kubectl, Seen};
 use crate::steps::ModuleError;
@@ -8,17 +8,17 @@ use serde_json::{Value, json};
 
 const SECRETS: &str = "/api/v1/namespaces/kube-system/secrets";
 
-/// It is deleted as soon as the host has joined. This is for when nobody is left to do that.
+/// The token's lifetime. It is normally deleted right after the join; this limit covers an interrupted run.
 const LIFE: SignedDuration = SignedDuration::from_hours(1);
 
-/// A token that the cluster knows.
+/// A bootstrap token that exists in the cluster.
 pub(super) struct Token {
     id: String,
     secret: String,
 }
 
 impl Token {
-    /// Makes one and tells the cluster. `now` is its clock.
+    /// Generates a token and stores it in the cluster. `now` is the cluster's clock.
     pub(super) async fn create(
         kubectl: &Kubectl<'_>,
         now: &Seen,
@@ -30,15 +30,15 @@ impl Token {
         if output.success() {
             return Ok(token);
         }
-        Err(Answer::of(&output).error("cannot make a token to join with"))
+        Err(Answer::of(&output).error("cannot create a bootstrap token"))
     }
 
-    /// `abcdef.0123456789abcdef`.
+    /// Returns the token in the form `abcdef.0123456789abcdef`.
     pub(super) fn text(&self) -> String {
         format!("{}.{}", self.id, self.secret)
     }
 
-    /// Takes it back. One that has gone already is as good.
+    /// Deletes the token. Succeeds if it is already gone.
     pub(super) async fn delete(self, kubectl: &Kubectl<'_>) -> Result<(), String> {
         let path = format!("{SECRETS}/bootstrap-token-{}", self.id);
         match kubectl.call(&["delete", "--raw", &path], Input::Empty).await {
@@ -70,10 +70,10 @@ impl Token {
     }
 }
 
-/// So many random bytes, in hexadecimal: a token's letters are small ones and digits.
+/// Returns `N` random bytes in hexadecimal: a token may only contain lower-case letters and digits.
 fn random<const N: usize>() -> Result<String, ModuleError> {
     let mut bytes = [0_u8; N];
     getrandom::fill(&mut bytes)
-        .map_err(|error| ModuleError::Failed(format!("no random numbers: {error}")))?;
+        .map_err(|error| ModuleError::Failed(format!("cannot generate random bytes: {error}")))?;
     Ok(hex::encode(bytes))
 }

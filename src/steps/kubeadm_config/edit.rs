@@ -1,19 +1,19 @@
-//! kubeadm's YAML, changed in the lines concerned; every other byte stays.
+//! Edits kubeadm's YAML line by line, leaving every other byte unchanged.
 //!
-//! Positions come from the parser. What was written is read again and has to mean what was wanted
-//! and nothing else, so a spelling that is not foreseen here is refused and never spoilt.
+//! Positions come from the parser. The result is parsed again and must equal the desired document, so unexpected
+//! formatting causes an error rather than a corrupted file.
 
 use crate::yaml::{Node, NodeKind, parse};
 use serde_json::Value;
 
-/// Why a text is not changed.
+/// Why a YAML text cannot be edited.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub(super) enum EditError {
-    #[error("it is not YAML that can be read: {0}")]
+    #[error("it cannot be parsed as YAML: {0}")]
     NotYaml(String),
-    #[error("`{0}` is not there, or not what kubeadm writes there")]
+    #[error("`{0}` is missing, or is not in the form that kubeadm writes")]
     Missing(&'static str),
-    #[error("`{0}` is not written as kubeadm does it, in lines of its own: change it by hand")]
+    #[error("`{0}` is not on its own lines, as kubeadm writes it: change it by hand")]
     Shape(&'static str),
     #[error("`apiEndpoints` would be left without any control plane")]
     LastNode,
@@ -26,8 +26,8 @@ const API_ENDPOINTS: &str = "apiEndpoints";
 const ARGUMENTS: &str = "apiServer.extraArgs";
 const SERVER: &str = "clusters[].cluster.server";
 
-/// A kubeadm configuration with exactly these endpoints of an external etcd, and this endpoint of
-/// the control plane. Other documents of the file stay, and so does an etcd that is not external.
+/// Sets the external etcd endpoints and the control plane endpoint in a kubeadm configuration. Other documents in the
+/// file are left unchanged, and so is an etcd that is not external.
 pub(super) fn cluster_configuration(
     text: &str,
     etcd: Option<&[String]>,
@@ -46,7 +46,7 @@ pub(super) fn cluster_configuration(
     Ok(text)
 }
 
-/// A kubeadm configuration that starts API servers with this value of an argument that they have already.
+/// Changes the value of an existing API server argument in a kubeadm configuration.
 pub(super) fn api_server_argument(
     text: &str,
     name: &str,
@@ -59,7 +59,7 @@ pub(super) fn api_server_argument(
     Ok(text)
 }
 
-/// The `ClusterStatus` that kubeadm kept up to 1.21, without these nodes.
+/// Removes these nodes from the `ClusterStatus`, which kubeadm kept up to 1.21.
 pub(super) fn cluster_status(text: &str, forget: &[String]) -> Result<String, EditError> {
     let document = only_document(text)?;
     let Some(node) = document.get(API_ENDPOINTS) else { return Ok(text.to_owned()) };
@@ -87,7 +87,7 @@ pub(super) fn cluster_status(text: &str, forget: &[String]) -> Result<String, Ed
     proven(kept, 0, &wanted, API_ENDPOINTS)
 }
 
-/// A kubeconfig whose clusters have this server.
+/// Sets the server of every cluster in a kubeconfig.
 pub(super) fn kubeconfig_server(text: &str, server: &str) -> Result<String, EditError> {
     let document = only_document(text)?;
     let missing = || EditError::Missing(SERVER);
@@ -107,10 +107,10 @@ pub(super) fn kubeconfig_server(text: &str, server: &str) -> Result<String, Edit
     proven(lines.concat(), 0, &wanted, SERVER)
 }
 
-/// What an edit made of the lines and of the meaning, and the key that it was about.
+/// The edited lines, the value that they must parse to, and the edited key; `None` if nothing changed.
 type Edited = Option<(Vec<String>, Value, &'static str)>;
 
-/// Changes one document of a text, if that is a cluster's configuration.
+/// Applies `edit` to the document at index `at`, if that is a `ClusterConfiguration`.
 fn edit_document(
     text: &str,
     at: usize,
@@ -138,7 +138,7 @@ fn endpoints(lines: Vec<String>, document: &Node, wanted: &[String]) -> Result<E
     urls(lines, document, (ENDPOINTS, list), wanted)
 }
 
-/// From 1.36 on kubeadm keeps a second list, for health checks. It may have a scheme and a port of its own.
+/// Updates the health check endpoints that kubeadm keeps since 1.36, preserving their scheme and port.
 fn http_endpoints(
     lines: Vec<String>,
     document: &Node,
@@ -152,7 +152,7 @@ fn http_endpoints(
     urls(lines, document, (HTTP_ENDPOINTS, list), &wanted)
 }
 
-/// The host of one URL with the scheme and the port of another.
+/// Combines the host of `url` with the scheme and port of `model`.
 fn like(url: &str, model: &str) -> Option<String> {
     let (_, place) = url.split_once("://")?;
     let (host, _) = place.rsplit_once(':')?;
@@ -210,7 +210,7 @@ fn control(mut lines: Vec<String>, document: &Node, endpoint: &str) -> Result<Ed
         }
         Some(_) => return Err(shape),
         None => {
-            // Every document of kubeadm's has this key, in a line of its own.
+            // Insert after `apiVersion`, which every kubeadm document has on its own line.
             let entries = document.mapping("a document").map_err(|_| shape.clone())?;
             let version = entries.iter().find(|(key, _)| key.as_str() == Some("apiVersion"));
             let at = version.ok_or_else(|| shape.clone())?.0.location.line - 1;
@@ -226,7 +226,7 @@ fn control(mut lines: Vec<String>, document: &Node, endpoint: &str) -> Result<Ed
     Ok(Some((lines, value, CONTROL_PLANE)))
 }
 
-/// The arguments are a mapping, and from v1beta4 on a list of names and values.
+/// Changes one of `apiServer.extraArgs`, which is a mapping, or since v1beta4 a list of names and values.
 fn argument(
     mut lines: Vec<String>,
     document: &Node,
@@ -251,13 +251,13 @@ fn argument(
     Ok(Some((lines, meaning, ARGUMENTS)))
 }
 
-/// Puts another text in the place of a scalar that stands on one line.
+/// Replaces a single-line scalar.
 fn set_scalar(lines: &mut [String], node: &Node, new: &str) -> Option<()> {
     let line = lines.get_mut(node.location.line.checked_sub(1)?)?;
     let start = line.char_indices().nth(node.location.column.checked_sub(1)?)?.0;
     let rest = &line[start..];
     let length = match rest.chars().next()? {
-        // Neither quotes nor escapes stand in the addresses that are replaced here.
+        // The addresses that are replaced here contain no quotes or escapes.
         quote @ ('"' | '\'') => rest[1..].find(quote)? + 2,
         _ => rest.find(" #").unwrap_or(rest.len()).min(rest.trim_end().len()),
     };
@@ -266,12 +266,12 @@ fn set_scalar(lines: &mut [String], node: &Node, new: &str) -> Option<()> {
     Some(())
 }
 
-/// An address as it stands in YAML: a bracket in front would begin a list.
+/// Formats an address for YAML, quoting it if a leading bracket would start a list.
 fn scalar(address: &str) -> String {
     if address.starts_with('[') { format!("'{address}'") } else { address.to_owned() }
 }
 
-/// Whether a line belongs to the value below a key: it follows, and stands further in.
+/// Returns whether line `at` belongs to the value of `key`: it follows the key and is indented further.
 fn depends(lines: &[&str], key: &Node, at: usize) -> bool {
     let first = key.location.line;
     let further_in = |line: &&str| {
@@ -281,7 +281,7 @@ fn depends(lines: &[&str], key: &Node, at: usize) -> bool {
     at >= first && lines.get(first..=at).is_some_and(|lines| lines.iter().all(further_in))
 }
 
-/// The text, when its document `at` means exactly what is wanted.
+/// Returns the text if its document `at` parses to exactly `wanted`.
 fn proven(text: String, at: usize, wanted: &Value, key: &'static str) -> Result<String, EditError> {
     let documents = documents(&text).map_err(|_| EditError::Shape(key))?;
     let means = documents.get(at).map(Node::value);
@@ -297,7 +297,7 @@ fn only_document(text: &str) -> Result<Node, EditError> {
     let mut documents = documents(text)?;
     match documents.pop() {
         Some(node) if documents.is_empty() && matches!(node.kind, NodeKind::Mapping(_)) => Ok(node),
-        _ => Err(EditError::NotYaml("it is not one mapping".to_owned())),
+        _ => Err(EditError::NotYaml("it is not a single mapping".to_owned())),
     }
 }
 

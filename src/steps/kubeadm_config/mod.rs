@@ -1,9 +1,9 @@
-//! `kubeadm_config`: what kubeadm keeps of the cluster's membership, brought up to date.
+//! `kubeadm_config`: updates the cluster's membership in kubeadm's stored configuration.
 //!
-//! The next `kubeadm` run takes its list of etcd endpoints from a ConfigMap (or, with Kubespray, from
-//! a file on the host), a node that joins finds the cluster through another one, and both go stale
-//! when members change. Only the lines concerned are edited. An object is written back with the
-//! version that was looked at, and its old text is kept in the run's directory on the host.
+//! The next `kubeadm` run reads the etcd endpoints from a ConfigMap (or, with Kubespray, from a file on the host), and
+//! a joining node finds the cluster through another ConfigMap. Both go stale when members change. Only the affected
+//! lines are edited. Each object is written back with the resource version that was read, and its old text is saved in
+//! the run's directory on the host.
 
 mod edit;
 #[cfg(test)]
@@ -19,7 +19,6 @@ use async_trait::async_trait;
 use serde_json::Value;
 use wanted::WantedConfig;
 
-/// The module.
 pub(super) struct KubeadmConfig;
 
 const PARAMETERS: &[Parameter] = &[
@@ -35,10 +34,10 @@ const PARAMETERS: &[Parameter] = &[
     kubectl::BIN_DIR,
 ];
 
-/// A change that somebody else's came in between of is tried anew this often.
+/// How many times an update is attempted when it conflicts with another client's.
 const CONFLICTS: usize = 5;
 
-/// Keeps the old text beside those of earlier tries.
+/// Saves the old text, without overwriting the copies from earlier attempts.
 const KEEP: &str = "\
 set -eu
 umask 077
@@ -53,7 +52,7 @@ cat >\"$kept\"
 sync \"$kept\" 2>/dev/null || sync
 ";
 
-/// Replaces a file whole; owner and mode stay, and so does a link that leads to it.
+/// Replaces a file atomically, keeping its owner, its mode and any symbolic link to it.
 const REPLACE: &str = "\
 set -eu
 umask 077
@@ -105,7 +104,7 @@ impl Module for KubeadmConfig {
     }
 }
 
-/// One of the two objects.
+/// The two ConfigMaps that this module edits.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Map {
     KubeadmConfig,
@@ -130,7 +129,7 @@ impl std::fmt::Display for Map {
     }
 }
 
-/// A text and what becomes of it. The place is a key of an object, or a file.
+/// A text before and after an edit. `place` is a ConfigMap's key, or a file.
 #[derive(Debug, Clone, PartialEq, Eq)]
 struct Change {
     place: String,
@@ -147,17 +146,17 @@ struct Task<'a> {
 }
 
 impl Task<'_> {
-    /// The object as it is; `null` where a cluster may do without it.
+    /// Reads the ConfigMap. Returns `null` if the optional `cluster-info` does not exist.
     async fn look(&self, map: Map) -> Result<Result<Value, Answer>, ModuleError> {
         Ok(match self.kubectl.get(map.path()).await? {
             Ok(seen) => Ok(seen.value),
-            // Clusters without anonymous access have none, and nodes join them by a file.
+            // Clusters without anonymous access lack it; their nodes join with a discovery file.
             Err(Answer::NotFound(_)) if map == Map::ClusterInfo => Ok(Value::Null),
             Err(answer) => Err(answer),
         })
     }
 
-    /// Everything is looked at and edited before the first of it is written.
+    /// Computes all changes first, and only then writes them.
     async fn converge(&self, seen: Vec<(Map, Value)>) -> Result<Outcome, ModuleError> {
         let mut changes = Vec::new();
         for (map, object) in &seen {
@@ -183,7 +182,7 @@ impl Task<'_> {
         let written = self.write(seen, file, &mut done).await;
         match written {
             Err(error) if !done.is_empty() => Err(ModuleError::Failed(format!(
-                "{error}; changed before that: {}; run it again to go on",
+                "{error}; changed before that: {}; run it again to continue",
                 done.join(", ")
             ))),
             Err(error) => Err(error),
@@ -213,7 +212,7 @@ impl Task<'_> {
         Ok(())
     }
 
-    /// Writes an object back. When somebody wrote in between, it is looked at and edited anew.
+    /// Writes a ConfigMap back. After a conflict, it is read and edited again.
     async fn write_map(&self, map: Map, mut object: Value) -> Result<Vec<String>, ModuleError> {
         let failed = |answer: &Answer| answer.error(&format!("cannot change {map}"));
         for _ in 0..CONFLICTS {
@@ -235,7 +234,7 @@ impl Task<'_> {
         Err(failed(&Answer::Conflict(format!("{CONFLICTS} times in a row"))))
     }
 
-    /// The file's change; none when there is no such file.
+    /// Returns the change to the configuration file; `None` if there is none or the file does not exist.
     async fn file_change(&self) -> Result<Option<Change>, ModuleError> {
         let Some(path) = &self.file else { return Ok(None) };
         let script = format!("if [ -f {0} ]; then echo there; cat {0}; fi", quote(path));
@@ -249,7 +248,7 @@ impl Task<'_> {
         let name = format!("{kind}-{}", change.key());
         let input = Input::Bytes(change.before.clone().into_bytes().into());
         let script = HostScript::default().set("KEPT", &self.kept).set("NAME", &name).then(KEEP);
-        let what = format!("keeping the old text of {}", change.place);
+        let what = format!("saving the old text of {}", change.place);
         script.run_with(self.context, &what, "cat", input).await.map(drop)
     }
 }

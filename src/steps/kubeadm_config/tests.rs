@@ -1,4 +1,4 @@
-//! Edits of what was recorded from real clusters: 1.20 with external etcd, and the later shapes.
+//! Tests edits of configurations recorded from real clusters: 1.20 with external etcd, and later API versions.
 
 use super::edit::{
     EditError, api_server_argument, cluster_configuration, cluster_status, kubeconfig_server,
@@ -170,7 +170,7 @@ fn arguments_are_lists_of_addresses_and_names() {
     assert_eq!(read.maps().len(), 1);
     assert!(wanted(json!({"forget_nodes": []})).unwrap().maps().is_empty());
     for (args, reason) in [
-        (json!({}), "has to be given"),
+        (json!({}), "`cluster_info_server` is required"),
         (json!({"etcd_endpoints": ["a:2379"]}), "must be `https://HOST:PORT`"),
         (json!({"etcd_endpoints": ["https://a"]}), "must be `https://HOST:PORT`"),
         (json!({"etcd_endpoints": ["https://a:0"]}), "must be `https://HOST:PORT`"),

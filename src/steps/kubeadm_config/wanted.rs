@@ -1,4 +1,4 @@
-//! What a task wants of kubeadm's configuration, and what that changes.
+//! Parses the desired kubeadm configuration from a task's arguments, and computes the resulting changes.
 
 use super::{Change, Map, edit};
 use crate::clients::kubectl::node_name;
@@ -7,14 +7,14 @@ use crate::steps::host_script::given;
 use crate::steps::{Args, ModuleError};
 use serde_json::Value;
 
-/// Where an API server finds the second etcd, which keeps events.
+/// The API server argument that names the separate etcd for events.
 const OVERRIDES: &str = "etcd-servers-overrides";
 
-/// What is wanted; `None` and an empty list leave things as they are.
+/// The desired values. `None` or an empty list leaves a value unchanged.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(super) struct WantedConfig {
     pub(super) etcd_endpoints: Option<Vec<String>>,
-    /// What API servers have as `--etcd-servers-overrides`.
+    /// The value of the API servers' `--etcd-servers-overrides`.
     pub(super) etcd_overrides: Option<String>,
     pub(super) forget_nodes: Vec<String>,
     pub(super) control_plane_endpoint: Option<String>,
@@ -53,11 +53,11 @@ impl WantedConfig {
             "control_plane_endpoint",
             "cluster_info_server",
         ];
-        // An empty list is a way to say that there is nothing to forget, no name at all is not.
+        // An empty list is valid and means that there is nothing to do; giving none of these arguments is an error.
         if !wants.iter().any(|name| args.0.get(*name).is_some_and(|value| !value.is_null())) {
             return Err(wrong(
                 "etcd_endpoints",
-                "or `forget_nodes`, `control_plane_endpoint` or `cluster_info_server` has to be given",
+                "or `forget_nodes`, `control_plane_endpoint` or `cluster_info_server` is required",
             ));
         }
         Ok(wanted)
@@ -75,7 +75,7 @@ impl WantedConfig {
         maps
     }
 
-    /// What changes in an object.
+    /// Returns the changes to a ConfigMap.
     pub(super) fn changes(&self, map: Map, object: &Value) -> Result<Vec<Change>, ModuleError> {
         let keys: &[&str] = match map {
             Map::KubeadmConfig => &["ClusterConfiguration", "ClusterStatus"],
@@ -95,7 +95,7 @@ impl WantedConfig {
         Ok(changes)
     }
 
-    /// What changes in a file of kubeadm's.
+    /// Returns the change to a kubeadm configuration file, if any.
     pub(super) fn change_of_file(
         &self,
         path: &str,
@@ -126,7 +126,7 @@ fn change(
     Ok(differs.then(|| Change { place, before: before.to_owned(), after }))
 }
 
-/// A list, or a text with commas; what rendered empty is left out.
+/// Reads a list or a comma-separated string, skipping empty items.
 fn texts(args: &Args, name: &'static str) -> Result<Vec<String>, ModuleError> {
     let words = args.words(name)?.into_iter();
     Ok(words.map(|word| word.trim().to_owned()).filter(|word| !word.is_empty()).collect())
@@ -147,7 +147,7 @@ fn host(name: &str, text: String) -> Result<String, ModuleError> {
     Err(wrong(name, format!("must be `HOST` or `HOST:PORT`, not `{text}`")))
 }
 
-/// A name or an address that needs no quotes in YAML: a plain number would be one there.
+/// Returns whether `text` is a host or address that YAML reads as a string without quotes, unlike a plain number.
 fn is_host(text: &str) -> bool {
     let usable = |c: char| c.is_ascii_alphanumeric() || "-.:[]".contains(c);
     let name = text.rsplit_once(':').filter(|_| port(text).is_some()).map_or(text, |it| it.0);

@@ -1,15 +1,15 @@
-//! Arguments in a static pod's manifest, changed in their lines; every other byte stays.
+//! Edits the arguments in a static pod's manifest line by line, leaving every other byte unchanged.
 
 /// Why a manifest cannot be changed.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub(in crate::steps) enum ManifestError {
-    #[error("it has no line `- --NAME=VALUE`, so its arguments are not written as kubeadm does")]
+    #[error("it has no `- --NAME=VALUE` line, so its arguments are not in kubeadm's format")]
     NoArguments,
     #[error("it has `--{0}` more than once")]
     Twice(String),
 }
 
-/// The manifest with these arguments: a value to set, `None` to take the argument away.
+/// Returns the manifest with these arguments set; a value of `None` removes the argument.
 pub(in crate::steps) fn set(
     text: &str,
     arguments: &[(String, Option<String>)],
@@ -43,7 +43,7 @@ pub(super) fn get(text: &str, name: &str) -> Option<String> {
     Some(value.trim_end_matches(['"', '\'']).to_owned())
 }
 
-/// The indentation with the dash, and the argument's name: `    - --name=value`.
+/// Returns the indentation and the argument's name from a line like `    - --name=value`.
 fn argument(line: &str) -> Option<(&str, &str)> {
     let body = line.trim_start();
     let rest = body.strip_prefix("- ")?.trim_start().trim_start_matches(['"', '\'']);
@@ -52,7 +52,7 @@ fn argument(line: &str) -> Option<(&str, &str)> {
     Some((&line[..line.len() - body.len()], &name[..end]))
 }
 
-/// A line like `model` with another argument, quoted where YAML would read it as something else.
+/// Builds an argument's line with the indentation of `model`, quoted if YAML would misread it.
 fn line(model: &str, name: &str, value: &str) -> String {
     let indentation = argument(model).map_or("", |(indentation, _)| indentation);
     let argument = format!("--{name}={value}");

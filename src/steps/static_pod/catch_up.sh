@@ -1,6 +1,6 @@
 # shellcheck shell=sh enable=check-unassigned-uppercase
-# Waits for the kubelet, which ends a pod when its manifest changes. Its kubeconfig and the files that this script is
-# given are read only at the start: who has old ones is restarted. MANIFEST and CHECK are set by lines before these.
+# Makes sure that a static pod runs with its current files. If the manifest is newer than the process, waits for the
+# kubelet to replace the pod. If the kubeconfig or a file given as an argument is newer, restarts the process.
 : inputs "${KUBECONFIG_DIR-} ${MANIFEST-} ${PROCESS-} ${WAIT-}"
 
 outdated() {
@@ -13,7 +13,7 @@ outdated() {
 if started_before "$MANIFEST"; then
 	echo outdated
 	[ -n "$CHECK" ] || wait_for_new "$(mains)" || {
-		echo "the kubelet does not start $PROCESS with its new manifest within $WAIT s" >&2
+		echo "the kubelet did not start $PROCESS with its new manifest within $WAIT s" >&2
 		exit 1
 	}
 elif outdated "$KUBECONFIG_DIR/${PROCESS#kube-}.conf" "$@"; then

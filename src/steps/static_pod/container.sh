@@ -1,27 +1,27 @@
 # shellcheck shell=sh enable=check-unassigned-uppercase
-# Finds and restarts the container of a static pod by its main process, so that no client of any
-# container runtime is needed: the kubelet starts again what ends. PROCESS and WAIT are set by lines
-# before these; with AT_ONCE, the process gets no time to finish its requests.
+# Finds and restarts a static pod's container through its main process, so that no container runtime client is needed:
+# the kubelet restarts a container that exits. Inputs: PROCESS and WAIT. With AT_ONCE, the process gets no time to
+# finish its requests.
 : inputs "${AT_ONCE-} ${PROCESS-} ${WAIT-}"
 
-# The kernel keeps fifteen letters of a process's name.
+# The kernel truncates process names to 15 characters.
 comm=$(printf '%.15s' "$PROCESS")
 
-# `PID START` of each main process of that name in a container of the kubelet's.
+# Prints `PID START` for each main process with that name in one of the kubelet's containers.
 mains() {
 	for found in /proc/[0-9]*; do
 		read -r name 2>/dev/null <"$found/comm" || continue
 		[ "$name" = "$comm" ] || continue
 		grep -qs kubepods "$found/cgroup" || continue
-		# In its own namespace the main process is the first one.
+		# The main process is PID 1 in its own namespace.
 		[ "$(sed -n 's/^NSpid:.*[[:space:]]//p' "$found/status" 2>/dev/null)" = 1 ] || continue
 		start=$(sed 's/.*) //' "$found/stat" 2>/dev/null | cut -d ' ' -f 20)
 		[ -n "$start" ] && printf '%s %s\n' "${found#/proc/}" "$start"
 	done
 }
 
-# Whether a main process started before this file was written, so that it cannot have read it as it
-# is now. Both times are whole seconds: within one of them nobody can say.
+# Succeeds if a main process started before this file was last written, and so has not read its current contents. Both
+# times are whole seconds, so a difference of up to one second does not count.
 started_before() {
 	boot=$(sed -n 's/^btime //p' /proc/stat)
 	second=$(getconf CLK_TCK 2>/dev/null || echo 100)
@@ -33,7 +33,7 @@ started_before() {
 
 # The last line that the pod's newest container has logged, without the runtime's prefix.
 last_log_line() {
-	# shellcheck disable=SC2012 # their names are the kubelet's: no blanks, no line breaks
+	# shellcheck disable=SC2012 # the kubelet's file names have no spaces or line breaks
 	log=$(ls -t /var/log/pods/*_"$PROCESS"-*/*/*.log 2>/dev/null | head -n 1)
 	[ -z "$log" ] || tail -n 1 "$log" | sed 's/^[^ ]* std[a-z]* [FP] //; s/^/; its last log line: /' | cut -c 1-400
 }
@@ -47,15 +47,15 @@ has_arguments() {
 	done
 }
 
-# signal NAME OLD: to those of the OLD lines that still run
+# signal NAME OLD: sends the signal to each process in OLD (`PID START` lines) that is still running
 signal() {
 	printf '%s\n' "$2" | while read -r pid start; do
 		mains | grep -qFx "$pid $start" && kill -"$1" "$pid" 2>/dev/null
 	done
 }
 
-# end_if_idle OLD, once a second. An API server that has stopped listening waits only for watches, which never end. It
-# gets three seconds for other requests, instead of the thirty after which the kubelet would kill it.
+# end_if_idle OLD: call once a second. Kills an API server three seconds after it stops listening, rather than after the
+# kubelet's thirty: once other requests have finished, it only waits for watches, which never end.
 idle=0
 end_if_idle() {
 	[ "$PROCESS" = kube-apiserver ] || return 0
@@ -67,15 +67,15 @@ end_if_idle() {
 	[ "$idle" -le "$grace" ] || signal KILL "$1"
 }
 
-# Whether the kubelet has just said that it delays the container's next start. It forgets that when it restarts.
+# Succeeds if the kubelet has just logged a restart back-off for the container. Restarting the kubelet clears it.
 is_backing_off() {
 	timeout 5 journalctl --unit kubelet --since=-3s --output cat 2>/dev/null | grep -q "back-off .* container=$PROCESS "
 }
 
 # Waits until a main process runs that is not among the OLD lines and has the given arguments.
 #
-# A kubelet ends the pod of the old manifest only after it has reached an API server since its start. That may be this
-# very one, which is of no use any more: then neither ever happens, until a kubelet starts that knows the new one alone.
+# The kubelet only stops the old pod once it has reached an API server. If that server is this very pod and is broken,
+# the kubelet is stuck, so after 45 s it is restarted and then sees only the new manifest.
 wait_for_new() {
 	old=$1
 	shift
@@ -104,9 +104,9 @@ $pid $start
 restart() {
 	old=$(mains)
 	if [ -z "$old" ]; then
-		# It is down, perhaps in the kubelet's pause between two attempts.
+		# The process is not running, perhaps because of the kubelet's restart back-off.
 		wait_for_new '' || {
-			echo "the kubelet does not start $PROCESS within $WAIT s$(last_log_line)" >&2
+			echo "the kubelet did not start $PROCESS within $WAIT s$(last_log_line)" >&2
 			return 1
 		}
 		return 0
@@ -122,7 +122,7 @@ restart() {
 	done
 	signal KILL "$old"
 	wait_for_new "$old" || {
-		echo "$PROCESS was stopped, and the kubelet does not start it again within $WAIT s$(last_log_line)" >&2
+		echo "$PROCESS was stopped, but the kubelet did not restart it within $WAIT s$(last_log_line)" >&2
 		return 1
 	}
 }

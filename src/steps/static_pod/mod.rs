@@ -1,9 +1,9 @@
-//! `static_pod`: a pod that the kubelet runs from a manifest, its arguments and its restart.
+//! `static_pod`: changes the arguments of a static pod, or restarts it.
 //!
-//! The manifest is replaced whole from a file outside its directory, and its old text is kept in
-//! the run's directory: a backup beside it would be run as a pod. Restarting goes by the
-//! container's main process, which the kubelet starts again, so it needs no client of a container
-//! runtime (docs/decisions/0020-static-pods-by-their-process.md).
+//! The manifest is replaced atomically from a file outside its directory, and the old one is saved in the run's
+//! directory, because the kubelet would run a backup next to it as a pod. A restart signals the container's main
+//! process, which the kubelet then starts again, so no container runtime client is needed
+//! (docs/decisions/0020-static-pods-by-their-process.md).
 
 mod arguments;
 #[cfg(test)]
@@ -20,13 +20,12 @@ use crate::transport::{Input, quote};
 use async_trait::async_trait;
 use serde_json::Value;
 
-/// The module.
 pub(super) struct StaticPod;
 
 pub(super) const CONTAINER: &str = include_str!("container.sh");
 const READY: &str = include_str!("ready.sh");
 
-/// The kubelet looks at its manifests every twenty seconds, and a pod takes its time to start.
+/// The default wait in seconds. The kubelet checks its manifests every twenty seconds, and a pod takes time to start.
 const WAIT: u64 = 120;
 
 const PARAMETERS: &[Parameter] = &[
@@ -90,7 +89,7 @@ impl Module for StaticPod {
             });
             let words: Vec<String> = words.collect();
             match pod.wait(context, &old, &words).await {
-                // Whether it runs is not known then.
+                // The connection was lost, so it is unknown whether the pod runs.
                 Err(ModuleError::Transport(error)) => return Err(error.into()),
                 Err(error) if was_well => {
                     return Err(pod
@@ -115,11 +114,11 @@ struct Pod {
     bin_dir: String,
     port: u64,
     wait: u64,
-    /// Whether it may finish its requests before it ends.
+    /// Whether the process may finish its requests before it is killed.
     graceful: bool,
 }
 
-/// A manifest as it is.
+/// A manifest's path and current contents.
 struct Manifest {
     path: String,
     text: String,
@@ -149,7 +148,7 @@ impl Pod {
         })
     }
 
-    /// Its manifest, of which there has to be exactly one.
+    /// Reads the pod's manifest, `NAME.yaml` or `NAME.yml`.
     async fn manifest(&self, context: &Context) -> Result<Manifest, ModuleError> {
         let place = format!("{}/{}", self.manifest_dir, self.name);
         let script = format!(
@@ -170,7 +169,7 @@ impl Pod {
         }
     }
 
-    /// Waits until it runs as its manifest, its kubeconfig and the files in `reads` are now, whoever wrote them.
+    /// Makes sure that the pod runs with its current manifest, kubeconfig and `reads` files, whatever wrote them.
     async fn catch_up(
         &self,
         context: &Context,
@@ -191,14 +190,14 @@ impl Pod {
         let what = format!("waiting for {}", self.name);
         let output = self.when_ready(script).run(context, &what, "kill -TERM").await?;
         Ok(match (output.stdout_text().contains("outdated"), context.check) {
-            (false, _) => Outcome::ok(format!("{} runs as {manifest} says", self.name)),
+            (false, _) => Outcome::ok(format!("{} is up to date with {manifest}", self.name)),
             (true, true) => Outcome::changed(format!("would restart {}", self.name)),
             (true, false) => Outcome::changed(format!("restarted {}", self.name)),
         })
     }
 
-    /// Puts the new text in place; the old one is kept in the run's directory. Gives the main
-    /// processes that ran before.
+    /// Replaces the manifest, and saves the old one in the run's directory. Returns the main processes that were
+    /// running before.
     async fn replace(
         &self,
         context: &Context,
@@ -233,13 +232,13 @@ impl Pod {
         Ok(output.stdout_text().trim_end().to_owned())
     }
 
-    /// Whether it runs now, and as an API server is ready.
+    /// Returns whether the pod is running and, for an API server, ready.
     async fn is_well(&self, context: &Context) -> Result<bool, ModuleError> {
         let script = self.script().set("WAIT", "1").then("mains | grep -q . || exit 1");
         Ok(self.when_ready(script).output(context).await?.success())
     }
 
-    /// Waits until the kubelet runs it anew, with these arguments.
+    /// Waits until the kubelet runs a new process with these arguments.
     async fn wait(
         &self,
         context: &Context,
@@ -247,7 +246,7 @@ impl Pod {
         arguments: &[String],
     ) -> Result<(), ModuleError> {
         let wait = format!(
-            "wait_for_new {} {} || {{ echo \"the kubelet does not start it with its new arguments \
+            "wait_for_new {} {} || {{ echo \"the kubelet did not start it with its new arguments \
              within $WAIT s\" >&2; exit 1; }}",
             quote(old),
             arguments.join(" ")
@@ -255,7 +254,7 @@ impl Pod {
         self.run(context, &wait).await
     }
 
-    /// It was well with its old manifest and is not with the new one: the old one comes back.
+    /// Rolls back to the old manifest, when a pod that was healthy fails with the new one.
     async fn put_back(
         &self,
         context: &Context,
@@ -265,7 +264,7 @@ impl Pod {
     ) -> ModuleError {
         let (path, name) = (&before.path, &self.name);
         let back = match self.replace(context, args, before, &before.text).await {
-            // The kubelet may not have stopped it yet: then it is no new process that has them.
+            // Accept any process with the old arguments: the kubelet may not have stopped the old one yet.
             Ok(_) => self.wait(context, "", &lost_arguments(&before.text, after)).await,
             Err(why) => {
                 return ModuleError::Failed(format!("{error}; {path} is still the new one: {why}"));
@@ -297,13 +296,13 @@ impl Pod {
             .then(READY)
     }
 
-    /// An API server that runs may still be of no use.
+    /// Appends a readiness wait for the API server, which can be running without being ready.
     fn when_ready(&self, script: HostScript) -> HostScript {
         if self.name == "kube-apiserver" { script.then("api_server_ready") } else { script }
     }
 }
 
-/// The arguments that a manifest has and its successor has not, as shell words.
+/// Returns the arguments that are in `before` but not in `after`, quoted for the shell.
 fn lost_arguments(before: &str, after: &str) -> Vec<String> {
     let lost = before.lines().filter(|line| after.lines().all(|new| new != *line));
     let argument = |line: &str| {
@@ -313,7 +312,7 @@ fn lost_arguments(before: &str, after: &str) -> Vec<String> {
     lost.filter_map(argument).collect()
 }
 
-/// `arguments` as names without dashes and their values; `null` takes one away.
+/// Parses `arguments`, a map from names without dashes to values; `null` removes an argument.
 fn wanted_arguments(args: &Args) -> Result<Vec<(String, Option<String>)>, ModuleError> {
     let wrong = |reason: String| ModuleError::Argument { name: "arguments".to_owned(), reason };
     let map = match args.0.get("arguments") {
@@ -326,7 +325,7 @@ fn wanted_arguments(args: &Args) -> Result<Vec<(String, Option<String>)>, Module
         let usable = |c: char| c.is_ascii_alphanumeric() || c == '-';
         if name.is_empty() || name.starts_with('-') || !name.chars().all(usable) {
             return Err(wrong(format!(
-                "has `{name}`, which is not an argument without its dashes"
+                "has `{name}`, which is not an argument name without leading dashes"
             )));
         }
         let value = match value {
@@ -337,7 +336,9 @@ fn wanted_arguments(args: &Args) -> Result<Vec<(String, Option<String>)>, Module
             Value::String(text) => Some(text.clone()),
             Value::Number(number) => Some(number.to_string()),
             Value::Bool(value) => Some(value.to_string()),
-            other => return Err(wrong(format!("has `{name}`, which must be a text, not {other}"))),
+            other => {
+                return Err(wrong(format!("has `{name}`, which must be a string, not {other}")));
+            }
         };
         found.push((name.clone(), value));
     }

@@ -1,6 +1,5 @@
 # shellcheck shell=sh enable=check-unassigned-uppercase
-# Waits until the API server of this host says that it is ready. KUBECONFIG_DIR, PORT and BIN_DIR
-# are set by lines before these.
+# Waits until this host's API server reports that it is ready. Inputs: KUBECONFIG_DIR, PORT, BIN_DIR and WAIT.
 : inputs "${BIN_DIR-} ${KUBECONFIG_DIR-} ${PORT-} ${WAIT-}"
 
 PATH=$BIN_DIR:/usr/local/bin:/usr/bin:/bin:/usr/sbin:/sbin:$PATH
@@ -17,6 +16,6 @@ api_server_ready() {
 		sleep 1
 		tries=$((tries + 1))
 	done
-	printf 'the API server is not ready within %s s: %s\n' "$WAIT" "$said$(last_log_line)" >&2
+	printf 'the API server did not become ready within %s s: %s\n' "$WAIT" "$said$(last_log_line)" >&2
 	return 1
 }
