@@ -7,7 +7,6 @@ use crate::clients::signer::{Certificate, PEM, Signer};
 use crate::transport::{Input, quote};
 use async_trait::async_trait;
 
-/// The module.
 pub(super) struct CrossSign;
 
 const PARAMETERS: &[Parameter] =
@@ -35,7 +34,7 @@ impl Module for CrossSign {
         let read = format!("{PEM}first_certificate <{}", quote(&src));
         let pem = context.must("reading a certificate", read).await?.stdout_text();
         let certificate = Certificate::read(&pem).ok_or_else(|| {
-            ModuleError::Failed(format!("{src} has no certificate that can be read"))
+            ModuleError::Failed(format!("{src} contains no readable certificate"))
         })?;
         let signed = Signer::new(context, &ca).cross_sign(&certificate).await?;
         HostScript::default()

@@ -1,6 +1,6 @@
-//! What each step needs on a host, so that a plan can be refused before its first change.
+//! Declares what each step needs on a host, so that a plan can be refused before its first change.
 //!
-//! Free space and etcd's own binaries are part of the decision, which can choose another host for them.
+//! Free space and etcd's binaries are checked by the decision instead, which can choose another host.
 //! A step never declares what an earlier step of a plan may supply, such as the `kubeadm` that `kube_install` copies:
 //! that would refuse a recovery that works.
 
@@ -16,43 +16,43 @@ pub(crate) enum Need {
     Binary(&'static str),
     /// A file that is copied from this host.
     File(String),
-    /// The right to create a file that is not there yet.
+    /// Permission to create a file that does not exist yet.
     Creatable(String),
-    /// The right to replace a file, or the one that a link leads to.
+    /// Permission to replace a file, or the target of a symbolic link.
     Replaceable(String),
-    /// The right to write to the run's directory.
+    /// Permission to write to the run's directory.
     RunDirectory,
-    /// The right to rename the data directory, and its write-ahead log.
+    /// Permission to rename the data directory and its write-ahead log.
     MovableData,
-    /// The right to write certificates.
+    /// Permission to write certificates.
     CertificateDirectory,
-    /// A configuration of etcd, in files that can be replaced.
+    /// An etcd configuration, in files that can be replaced.
     Configuration,
     /// A unit that can be started.
     Unit,
-    /// The right to write the configuration of Kubernetes and of its kubelet.
+    /// Permission to write the Kubernetes and kubelet configuration.
     NodeDirectories,
-    /// What renews a control plane's certificates, if they expire within this many days.
+    /// kubeadm and a writable certificate directory, if the certificates expire within this many days.
     KubeadmRenewal(u64),
-    /// What a node on another host has and that cannot be copied, and the right to copy the rest.
+    /// The prerequisites of a peer node that cannot be copied, and permission to create the files that can.
     LikeNode {
-        /// That host.
+        /// The peer node's host.
         peer: String,
         /// Whether only its Docker is copied.
         docker: bool,
     },
-    /// The files that control planes share, on the one that this host gets them from.
+    /// The files that control planes share must exist on this named peer, from which they are copied.
     SharedFiles(String),
-    /// What a peer has beyond its packages, and is not copied. Its absence is only a [`NOTE`].
+    /// A peer's files that belong to no package and are not copied. Their absence is only a [`NOTE`].
     Uncopied {
-        /// That host.
+        /// The peer's host.
         peer: String,
         /// Whether this host becomes a worker.
         worker: bool,
     },
 }
 
-/// The needs of a step on the task's host, and on other hosts by name. `args` are empty if they are not known yet.
+/// Lists a step's needs, each with its host (`None` for the task's host). `args` is empty if not known yet.
 pub(crate) fn needs(module: &str, args: &Map<String, Value>) -> Vec<(Option<String>, Need)> {
     use Need::{Binary, CertificateDirectory, Configuration, MovableData, RunDirectory};
     let text = |name: &str| args.get(name).and_then(Value::as_str);
@@ -115,8 +115,8 @@ pub(crate) fn needs(module: &str, args: &Map<String, Value>) -> Vec<(Option<Stri
 }
 
 impl Need {
-    /// The other host that this need depends on, and a script that reads from it without changing it. The script follows
-    /// `needs.sh`. If it fails, the host may not be ready yet, and the need is left to the step.
+    /// Returns the peer that this need depends on, and a read-only script to run there after `needs.sh`. If the script
+    /// fails, the peer may not be ready yet, and the check is left to the step itself.
     pub(crate) fn survey(&self) -> Option<(&str, String)> {
         match self {
             Self::LikeNode { peer, docker } => {
@@ -135,7 +135,7 @@ impl Need {
         }
     }
 
-    /// Shell that prints what is missing. It follows `needs.sh`. `survey` is what [`Self::survey`] printed.
+    /// Returns shell, to run after `needs.sh`, that prints what is missing. `survey` is [`Self::survey`]'s output.
     pub(crate) fn check(&self, survey: &str) -> String {
         match self {
             Self::Binary(name) => format!("need_binary {name}"),
@@ -164,7 +164,7 @@ impl Need {
     }
 }
 
-/// Shell that defines the functions of [`Need::check`]. It follows a layout's script.
+/// Shell that defines the functions for [`Need::check`]. It runs after a layout's script.
 pub(crate) const CHECKS: &str = include_str!("needs.sh");
-/// What begins a line of [`Need::check`] that is shown with the plan, and refuses nothing.
+/// The prefix of output lines of [`Need::check`] that are only shown with the plan and cause no refusal.
 pub(crate) const NOTE: &str = "note: ";

@@ -1,5 +1,5 @@
 # shellcheck shell=sh
-# Prints a line for each need of a plan that this host does not meet, and writes nothing. Follows on_host.sh.
+# Prints a line for each need of a plan that this host does not meet. Read-only. Requires on_host.sh.
 : inputs "${configured_by-} ${data_parent-} ${deployment-} ${env_file-} ${joins-} ${pod-} ${unit-} ${wal_dir-}"
 : inputs "${config_dir-} ${kube_cert_dir-}"
 
@@ -15,7 +15,7 @@ need_binary() { command -v "$1" >/dev/null || echo "\`$1\` is not installed"; }
 
 need_file() { [ -f "$1" ] || echo "$1 is missing"; }
 
-# Of a path that is not there, the nearest directory that is.
+# Checks that the path is writable, or its nearest existing ancestor if the path does not exist.
 need_writable() {
 	path=$1
 	while [ -n "$path" ] && [ ! -e "$path" ]; do path=${path%/*}; done
@@ -38,7 +38,7 @@ need_configuration() {
 	case $deployment in host | '') ;; *) return 0 ;; esac
 	[ "$joins" = yes ] || [ -n "$(settings 2>/dev/null)" ] || echo "etcd has no configuration, in its unit or in $env_file"
 	for file in ${configured_by:-$env_file}; do
-		# A package's unit is never changed, and neither is a file without a member's identity.
+		# Skip files that are never changed: a package's unit, and files without the member's identity.
 		case $file in /lib/* | /usr/lib/*) continue ;; esac
 		[ ! -e "$file" ] || grep -qi initial.cluster "$file" || continue
 		need_writable "$file"
@@ -59,7 +59,7 @@ need_node_directories() {
 	need_writable /var/lib/kubelet
 }
 
-# need_kubeadm_renewal SECONDS: only a control plane has this certificate.
+# need_kubeadm_renewal SECONDS: applies only if apiserver.crt exists (a control plane) and expires within SECONDS.
 need_kubeadm_renewal() {
 	[ -d "$kube_cert_dir" ] || kube_cert_dir=$config_dir/pki
 	[ -s "$kube_cert_dir/apiserver.crt" ] && command -v openssl >/dev/null || return 0
@@ -68,7 +68,7 @@ need_kubeadm_renewal() {
 	need_writable "$kube_cert_dir"
 }
 
-# need_like_node PEER PARTS: the output of node_parts.sh on that peer.
+# need_like_node PEER PARTS: PARTS is the output of node_parts.sh on PEER.
 need_like_node() {
 	printf '%s\n' "$2" | while IFS='	' read -r word value; do
 		case $word in
@@ -84,7 +84,7 @@ missing_files() {
 	grep '^/' | while IFS= read -r path; do [ -f "$path" ] || printf '%s\n' "$path"; done
 }
 
-# need_shared_files PEER MISSING: a host that has joined has its own.
+# need_shared_files PEER MISSING: reports the files that PEER lacks, unless this host has joined and so has its own.
 need_shared_files() {
 	[ ! -f "$config_dir/kubelet.conf" ] || return 0
 	printf '%s\n' "$2" | while IFS= read -r path; do
@@ -92,9 +92,9 @@ need_shared_files() {
 	done
 }
 
-# note_uncopied PEER SURVEY: the output of node_parts.sh and node_extras.sh on that peer.
+# note_uncopied PEER SURVEY: SURVEY is the output of node_parts.sh and node_extras.sh on PEER.
 note_uncopied() {
 	copied=$(printf '%s\n' "$2" | grep -v '^other' | cut -f 2)
 	files=$(printf '%s\n' "$2" | sed -n 's/^other	//p' | grep -vxF -e "$copied" | missing_files | sed 's/^/, /' | tr -d '\n')
-	[ -z "$files" ] || echo "note: will not get these files of $1: ${files#, }"
+	[ -z "$files" ] || echo "note: will not get these files from $1: ${files#, }"
 }

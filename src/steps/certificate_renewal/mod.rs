@@ -1,7 +1,7 @@
-//! `certificate_renewal`: certificates of another installer, signed again as they are.
+//! `certificate_renewal`: reissues another distribution's certificates with unchanged contents.
 //!
-//! Key, subject, names and usages stay, so whoever trusts the old one trusts the new one, and the installer finds its
-//! files as it left them. Only certificates travel to the hosts with the authorities' keys.
+//! Key, subject, names and usages are kept, so clients that trust the old certificate trust the new one, and the
+//! distribution finds its files as it left them. Only certificates are sent to the hosts that have the CA keys.
 
 #[cfg(test)]
 pub(crate) mod tests;
@@ -15,7 +15,6 @@ use crate::transport::Input;
 use async_trait::async_trait;
 use indexmap::IndexMap;
 
-/// The module.
 pub(super) struct CertificateRenewal;
 
 const PARAMETERS: &[Parameter] = &[
@@ -36,7 +35,7 @@ impl Module for CertificateRenewal {
 
     fn preview(&self, args: &Args) -> Vec<String> {
         let paths = args.list("paths").unwrap_or_default();
-        paths.iter().map(|path| format!("openssl x509 -req, as {path} is")).collect()
+        paths.iter().map(|path| format!("openssl x509 -req, to reissue {path}")).collect()
     }
 
     async fn run(&self, context: &Context, args: &Args) -> Result<Outcome, ModuleError> {
@@ -58,14 +57,14 @@ impl Module for CertificateRenewal {
             .then(SYNC_DISKS)
             .then(PEM)
             .then(include_str!("place.sh"))
-            .run_with(context, "putting certificates in place", "mv", written(&new))
+            .run_with(context, "installing certificates", "mv", written(&new))
             .await?;
         Ok(Outcome::changed(format!("renewed {all}")))
     }
 }
 
-/// Has each certificate reissued by its issuer, for as long as it was valid. The argument `authorities` has the CAs'
-/// files, by the hosts that have their keys.
+/// Reissues each certificate from the same CA with the same lifetime. The argument `authorities` maps each host that
+/// has CA keys to the files of those CAs.
 pub(crate) async fn signed(
     context: &Context,
     args: &Args,
@@ -75,13 +74,13 @@ pub(crate) async fn signed(
     let authorities: IndexMap<String, Vec<String>> =
         serde_json::from_value(authorities).map_err(|_| ModuleError::Argument {
             name: "authorities".to_owned(),
-            reason: "must have a list of files for each host".to_owned(),
+            reason: "must map each host to a list of files".to_owned(),
         })?;
     let own = context.connection.host();
     let mut new = Certificates::new();
     'files: for (path, pem) in old {
         let certificate = Certificate::read(&pem).ok_or_else(|| {
-            ModuleError::Failed(format!("{path} of `{own}` has no certificate that can be read"))
+            ModuleError::Failed(format!("{path} on `{own}` contains no readable certificate"))
         })?;
         for (host, cas) in &authorities {
             let host = context.on(host).await?;
@@ -92,7 +91,7 @@ pub(crate) async fn signed(
             }
         }
         return Err(ModuleError::Refused {
-            reason: format!("no CA whose key was found has signed {path} of `{own}`"),
+            reason: format!("cannot find the key of the CA that signed {path} on `{own}`"),
             hint: "put the CA's key back next to its certificate, or have the certificate's issuer renew it"
                 .to_owned(),
         });

@@ -1,6 +1,6 @@
 # shellcheck shell=sh
-# Puts certificates (standard input, each behind a line `file PATH`) in place of those that the files have. What else is
-# in a file stays, such as a key or an authority's certificate.
+# Replaces the certificate in each file with one from standard input, where each follows a line `file PATH`. The rest of
+# the file, such as a key or a CA certificate, is kept.
 : inputs "${directory-}"
 
 set -eu
@@ -13,7 +13,7 @@ awk -v work="$work" '
 	{ print >(name ".pem") }
 '
 
-# write FILE: what comes on standard input, whole or not at all; owner and mode stay
+# write FILE: atomically replaces FILE with standard input, keeping its owner and mode
 write() {
 	if [ ! -e "$kept$1" ]; then
 		mkdir -p "$kept${1%/*}"
@@ -36,7 +36,7 @@ for new in "$work"/*.pem; do
 	case $path in
 	*.kubeconfig | *.conf)
 		old=$(data "$path")
-		# The administrator's is there twice. The copy is first: it is known by what the other still has.
+		# The admin kubeconfig has a copy. Update the copy first: it is recognized by the original's old certificate.
 		for copy in /root/.kube/config "$path"; do
 			grep -qsF "$old" "$copy" || continue
 			sed "s#$old#$(base64 -w 0 "$new")#" "$copy" >"$work/kubeconfig"

@@ -1,5 +1,5 @@
 # shellcheck shell=sh
-# Prints the first certificate of each file in `paths`, one a line, behind a line `file PATH`.
+# Prints a line `file PATH` and the file's first certificate for each line of `paths`.
 : inputs "${paths-}"
 
 set -eu

@@ -1,5 +1,5 @@
 # shellcheck shell=sh
-# Prints the machine number in the ELF header of a file; nothing if it is no ELF binary.
+# Prints the machine number in a file's ELF header, or nothing if the file is not an ELF binary.
 architecture() {
 	od -An -v -tx1 -N20 "$1" 2>/dev/null | tr -d ' \n' | sed -n 's/^7f454c46.*\(....\)$/\1/p'
 }
@@ -8,6 +8,6 @@ architecture() {
 need_own_architecture() {
 	[ -n "$2" ] && [ "$2" != "$(architecture /bin/sh)" ] || return 0
 	echo "$1 was not installed: it is built for another architecture than $(uname -m)" >&2
-	echo "use a host of the same architecture as the one that the binary comes from" >&2
+	echo "use a host with the same architecture as the binary's source host" >&2
 	exit 3
 }

@@ -1,5 +1,5 @@
 # shellcheck shell=sh
-# Creates the directories that are its arguments. `looks` has a line for each: `MODE OWNER GROUP`, or nothing.
+# Creates the directories given as arguments. `looks` has one line for each: `MODE OWNER GROUP`, or an empty one.
 : inputs "${looks-}"
 
 umask 022

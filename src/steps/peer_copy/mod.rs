@@ -1,6 +1,6 @@
-//! `peer_copy`: a file from another host of the inventory, when it is missing or differs here.
+//! `peer_copy`: copies a file from another host of the inventory, if it is missing or differs on this host.
 //!
-//! A joining host gets etcd's programs from a member, so that it runs the very same version.
+//! A joining host gets etcd's binaries from a member, so that it runs exactly the same version.
 
 #[cfg(test)]
 pub(super) mod tests;
@@ -16,7 +16,6 @@ use futures_util::future::join_all;
 use serde_json::Value;
 use std::collections::BTreeSet;
 
-/// The module.
 pub(super) struct PeerCopy;
 
 const PARAMETERS: &[Parameter] = &[
@@ -48,10 +47,10 @@ impl Module for PeerCopy {
             return copy(context, args, path).await;
         }
         if given(args, "src")?.is_some() {
-            let reason = "is for one `path` only".to_owned();
+            let reason = "can only be used with a single `path`".to_owned();
             return Err(ModuleError::Argument { name: "src".to_owned(), reason });
         }
-        // None is cut off because another one fails.
+        // Let every copy finish, even if another one fails.
         let copies = join_all(paths.iter().map(|path| copy(context, args, path))).await;
         let copies = copies.into_iter().collect::<Result<Vec<_>, _>>()?;
         let said: Vec<&str> = copies.iter().map(|copy| copy.msg.as_str()).collect();
@@ -60,7 +59,7 @@ impl Module for PeerCopy {
     }
 }
 
-/// A text is one path, also with a comma in it.
+/// Parses `path`. A string is a single path, even if it contains a comma.
 fn paths(args: &Args) -> Result<Vec<String>, ModuleError> {
     match args.0.get("path") {
         Some(Value::Array(_)) => args.list("path"),
@@ -119,7 +118,7 @@ async fn need_same_architecture(
     check.run(target, what, "od").await.map(drop)
 }
 
-/// A file as it is on a host.
+/// A file's checksum, mode and ownership on a host.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Seen {
     pub(super) digest: String,
@@ -142,7 +141,7 @@ impl Seen {
     }
 }
 
-/// Looks at a file; links are followed, because what they point to is what is needed.
+/// Inspects a file, following symbolic links because their target is what is needed. `None` if it is missing.
 pub(super) async fn look(context: &Context, path: &str) -> Result<Option<Seen>, ModuleError> {
     let script = format!(
         "{SHA256}[ -f {0} ] || exit 0; stat -L -c '%a %U %G' {0} && sha256 <{0}",
@@ -159,7 +158,7 @@ pub(super) async fn directories(
     files: &[&str],
 ) -> Result<(), ModuleError> {
     let above = files.iter().flat_map(|file| file.match_indices('/').map(|(at, _)| &file[..at]));
-    // In this order, each follows its parent.
+    // Sorting puts each directory after its parent.
     let above: BTreeSet<&str> = above.filter(|directory| !directory.is_empty()).collect();
     if above.is_empty() {
         return Ok(());
@@ -176,7 +175,7 @@ pub(super) async fn directories(
         .map(drop)
 }
 
-/// Carries the file over, whole or not at all.
+/// Copies the file from one host to the other atomically, and verifies its checksum.
 pub(super) async fn carry(
     (source, src): (&Context, &str),
     target: &Context,
@@ -193,9 +192,9 @@ pub(super) async fn carry(
     Ok(())
 }
 
-/// Where the file goes on the target, looking as it does on the source.
+/// Returns the destination on the target, with the file's mode and ownership from the source.
 pub(super) async fn place(target: &Context, path: &str, file: &Seen) -> Result<Place, ModuleError> {
-    // The owner's name may not exist on a host that was set up anew.
+    // Fall back to root: the owner may not exist on a freshly installed host.
     let known = format!(
         "id -u {0} >/dev/null 2>&1 && echo {0} || echo root; \
          getent group {1} >/dev/null 2>&1 && echo {1} || echo root",

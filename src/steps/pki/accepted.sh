@@ -1,7 +1,7 @@
 # shellcheck shell=sh
-# Proves that etcd here accepts the new certificate (standard input), while it still has its old one. It trusts
-# the CA that it was started with, whatever `ca.pem` says now: with a certificate of another one it would be cut
-# off at its next connection. Where it does not run there is nothing to prove. Stands behind on_host.sh.
+# Verifies that the running etcd accepts the new certificate (standard input) before the old one is replaced. etcd
+# trusts the CA that it was started with, whatever `ca.pem` contains now, so a certificate from another CA would
+# partition the member at its next connection. Skipped if etcd is not running. Requires on_host.sh.
 : inputs "${cert_dir-} ${directory-} ${host-} ${kind-} ${signer-}"
 
 umask 077
@@ -20,11 +20,11 @@ while [ "$tries" -lt 3 ]; do
 		timeout 10 openssl s_client -quiet -connect "${place%/}" \
 			-cert "$new.pem.proof" -key "$new-key.pem.new" 2>&1)
 	case $answer in *HTTP/1.[01]\ 200*) exit 0 ;; esac
-	# The signer's clock may be ahead a little.
+	# The signer's clock may be slightly ahead.
 	sleep 1
 	tries=$((tries + 1))
 done
 printf '%s\n' "$answer" >&2
-printf '%s\n' "etcd does not accept a certificate of the CA on $signer, so its own was not replaced" \
+printf '%s\n' "etcd does not accept a certificate from the CA on $signer, so the current one was not replaced" \
 	"put the CA that etcd was started with back into $cert_dir on $signer, then run again" >&2
 exit 3

@@ -1,10 +1,10 @@
-//! A directory on this machine in which requests wait for a CA whose key is on no host.
+//! Exchanges requests and certificates through a local directory, for a CA whose key is on none of the hosts.
 
 use crate::steps::ModuleError;
 use std::io::ErrorKind;
 use std::path::PathBuf;
 
-/// `NAME.csr` is written to it, and `NAME.crt` is read from it.
+/// The exchange directory: requests are written as `NAME.csr`, and certificates are read from `NAME.crt`.
 pub(super) struct Exchange(PathBuf);
 
 impl Exchange {
@@ -15,7 +15,7 @@ impl Exchange {
     /// The certificate that was signed for a request, as PEM.
     ///
     /// # Errors
-    /// There is none yet; the request is then in the directory.
+    /// The certificate does not exist yet; the request is then written to the directory.
     pub(super) async fn signed(&self, name: &str, request: &str) -> Result<String, ModuleError> {
         let [csr, crt] = ["csr", "crt"].map(|end| self.0.join(format!("{name}.{end}")));
         let failed =

@@ -1,10 +1,10 @@
-//! Which certificates an etcd host has, and where.
+//! Determines an etcd host's certificates and their paths.
 
 use crate::cluster::layout::Layout;
 
-/// The kinds of certificates that a host of Kubespray has.
+/// The kinds of certificates on a Kubespray host.
 pub(super) const KINDS: [&str; 3] = ["member", "admin", "node"];
-/// Those of openshift-ansible, which does not name files after their host.
+/// The kinds of certificates on an openshift-ansible host, whose file names do not include the host.
 pub(super) const UNNAMED_KINDS: [&str; 2] = ["server", "peer"];
 
 /// The files of one certificate.
@@ -18,8 +18,8 @@ pub(super) struct Files {
 }
 
 impl Files {
-    /// The certificates of a host: these `kinds` under their usual names, or those that etcd's configuration names
-    /// otherwise.
+    /// Returns a host's certificates: these `kinds` at their default paths, or, if etcd's configuration uses other
+    /// paths, the configured ones.
     pub(super) fn of(layout: &Layout, host: &str, kinds: &[&'static str]) -> Vec<Self> {
         let directory = &layout.cert_dir;
         let usual = |kind: &&'static str| {
@@ -42,7 +42,7 @@ impl Files {
         configured
     }
 
-    /// The certificates for peers and for clients; one file may be both.
+    /// Returns the peer and server certificates in etcd's configuration; one file may serve as both.
     fn configured(layout: &Layout) -> Vec<Self> {
         let files = |(kind, prefix)| {
             let path =

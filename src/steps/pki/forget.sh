@@ -1,12 +1,12 @@
 # shellcheck shell=sh
-# Removes exactly the six files of each host that is gone for good, after copying them.
+# Saves and then removes exactly the six certificate and key files of each permanently removed host.
 : inputs "${cert_dir-} ${check-} ${config_dir-} ${directory-} ${hosts-} ${manifest_dir-}"
 
 set -eu
 umask 077
 
-# Kubespray lets API servers of other hosts read a certificate through a link: a file that one
-# points to is still in use.
+# Succeeds if a symbolic link points to the file, which is then still in use. Kubespray uses such links to give a
+# certificate to other hosts' API servers.
 is_linked_to() {
 	for link in "$cert_dir"/*; do
 		[ -L "$link" ] || continue
@@ -16,8 +16,8 @@ is_linked_to() {
 	return 1
 }
 
-# Kubespray's API servers all show etcd the certificate of the first control plane, and kubeadm's
-# settings name it for those to come: the host may be gone and its certificate still be needed.
+# Succeeds if a manifest or kubeadm's configuration names the file. In Kubespray all API servers, including future ones,
+# use the first control plane's etcd certificate, so it may be needed after that host is gone.
 is_named() {
 	grep -qsF "$1" "$manifest_dir"/*.y*ml "$config_dir"/*.yaml
 }

@@ -1,18 +1,18 @@
 # shellcheck shell=sh
-# Checks a certificate of this host against the CA on standard input. Prints `valid` if it is, whether the host has the same
-# CA, and the certificate.
+# Checks a certificate on this host against the CA on standard input. Prints `valid` if it is valid, `ca=same` or
+# `ca=other` for the host's own CA file, and the certificate.
 : inputs "${certificate-} ${check_seconds-} ${key-} ${own_ca-}"
 
 set -eu
 : "${certificate?}" "${key?}" "${own_ca?}" "${check_seconds?}"
 umask 077
-# Else each `openssl x509` first reads all CAs of the system, which takes six times as long as its work.
+# Otherwise each `openssl x509` loads all system CAs first, which takes six times as long as its actual work.
 export SSL_CERT_FILE=/dev/null
 ca=$(mktemp)
 trap 'rm -f "$ca"' EXIT
 cat >"$ca"
 
-# As for etcd, a CA that is trusted need not be a root.
+# As in etcd, the trusted CA need not be a root CA.
 is_valid() {
 	[ -s "$certificate" ] && [ -s "$key" ] &&
 		openssl verify -partial_chain -CAfile "$ca" -untrusted "$certificate" "$certificate" &&

@@ -47,8 +47,8 @@ pub(super) async fn issue(context: &Context, args: &Args) -> Result<Outcome, Mod
     if context.check {
         return Ok(Outcome::changed(format!("would issue {list}")));
     }
-    // Creating a key is slow, so all are created at once. They are put in place one at a time, each with its CA.
-    // Every request is written, even if the first has no certificate yet.
+    // Key generation is slow, so it runs in parallel; certificates are then installed one at a time, each with its CA.
+    // With `signing_dir`, every request is written, even if the first has no certificate yet.
     let signed = join_all(due.iter().map(|found| issue.signed(found))).await;
     let signed = signed.into_iter().collect::<Result<Vec<_>, _>>()?;
     for (found, certificate) in due.iter().zip(signed) {
@@ -74,7 +74,7 @@ fn kinds(args: &Args) -> Result<Vec<&'static str>, ModuleError> {
     if let Some(strange) = kinds.iter().find(|kind| !known.contains(&kind.as_str())) {
         return Err(ModuleError::Argument {
             name: "kinds".to_owned(),
-            reason: format!("has `{strange}`, and there are {}", known.join(", ")),
+            reason: format!("has `{strange}`, but the valid kinds are {}", known.join(", ")),
         });
     }
     let needed = |kind: &&str| kinds.is_empty() || kinds.iter().any(|one| one == kind);
@@ -103,7 +103,7 @@ impl<'a> Host<'a> {
         self.context.connection.host()
     }
 
-    /// Its names: in the inventory, and as a member.
+    /// Returns the host's inventory name and its member name.
     fn names(&self) -> [String; 2] {
         [self.name(), self.layout.setting("ETCD_NAME").unwrap_or_default()].map(str::to_owned)
     }
@@ -120,7 +120,7 @@ impl<'a> Host<'a> {
 /// One of the host's certificates as it is now.
 struct Found<'a> {
     files: &'a Files,
-    /// The same kind on the signer.
+    /// The signer's certificate of the same kind.
     theirs: &'a Files,
     /// The CA's file on the signer, as PEM.
     ca: String,
@@ -135,14 +135,14 @@ struct Issue<'a> {
     signer: Host<'a>,
     /// The run's directory on the host.
     directory: String,
-    /// What the certificates have to name.
+    /// The addresses that the certificates must cover.
     addresses: Vec<String>,
-    /// Where requests are left for a CA whose key is elsewhere. `signer` is then only the model.
+    /// The exchange directory for an external CA. If set, `signer` does not sign and only serves as the model.
     exchange: Option<Exchange>,
 }
 
 impl Issue<'_> {
-    /// Checks a certificate against the signer's CA. The model for a new one is the old one, else the signer's own.
+    /// Checks a certificate against the signer's CA, and picks a model for a new one: the old one, else the signer's.
     async fn inspect<'f>(&'f self, files: &'f Files) -> Result<Found<'f>, ModuleError> {
         let same = self.signer.files.iter().find(|theirs| theirs.kind == files.kind);
         let theirs = same.or(self.signer.files.first()).unwrap_or(files);
@@ -178,7 +178,7 @@ impl Issue<'_> {
         })
     }
 
-    /// A new certificate with its chain, which a running etcd accepts.
+    /// Creates a key and returns its signed certificate and chain. Peer certificates are tried on the running etcd.
     async fn signed(&self, found: &Found<'_>) -> Result<String, ModuleError> {
         let Host { context, layout, .. } = &self.own;
         let for_peers = found.files.is_for_peers();
@@ -218,7 +218,7 @@ impl Issue<'_> {
         Ok(certificate)
     }
 
-    /// Has the signer sign a request.
+    /// Signs a request on the signer's host.
     async fn sign(
         &self,
         found: &Found<'_>,
@@ -238,10 +238,10 @@ impl Issue<'_> {
         format!("{}-{}", found.files.kind, self.own.name())
     }
 
-    /// Puts a certificate in place of the old one.
+    /// Installs a certificate and its key in place of the old ones.
     async fn place(&self, found: &Found<'_>, certificate: &str) -> Result<(), ModuleError> {
         let Files { certificate: path, key, ca, kind } = found.files;
-        // Kubespray's directory has nothing else in it.
+        // Kubespray's directory holds only these certificates, so its owner can be set too.
         let owned = if KINDS.contains(kind) { parent(path) } else { "" };
         self.script(found)
             .set("ca", &found.ca)
@@ -255,14 +255,14 @@ impl Issue<'_> {
             .then(SYNC_DISKS)
             .then(CA)
             .then(include_str!("place.sh"))
-            .run_with(self.own.context, "putting a certificate in place", "mv", bytes(certificate))
+            .run_with(self.own.context, "installing a certificate", "mv", bytes(certificate))
             .await?;
         Ok(())
     }
 
-    /// The variables that name the files of a certificate in the making.
+    /// Returns a script with the variables that locate the new certificate's working files.
     fn script(&self, found: &Found<'_>) -> HostScript {
-        // A key whose request is signed elsewhere has to outlast the run.
+        // A key whose request is signed externally must outlive the run.
         let pending =
             format!("{}/requests/{}-key.pem", parent(&self.directory), self.file_name(found));
         let pending = if self.exchange.is_some() { &pending } else { "" };
@@ -277,7 +277,7 @@ impl Issue<'_> {
     }
 }
 
-/// A command of sed that prints the certificates of a file, and not a key that may be in it.
+/// A sed command that prints a file's certificates, but not any key in it.
 const PEM: &str = "/-BEGIN CERTIFICATE-/,/-END CERTIFICATE-/p";
 
 fn bytes(text: &str) -> Input {

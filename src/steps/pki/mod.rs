@@ -1,7 +1,7 @@
-//! `pki`: etcd's certificates of one host.
+//! `pki`: issues or removes the etcd certificates of one host.
 //!
-//! `action: issue` issues what is missing or not valid, modelled on the old certificate or on a peer's. A CA is never
-//! created, as members trust the old one. `action: forget` removes exactly the six files of a host that is gone for good.
+//! `action: issue` replaces missing or invalid certificates, modelled on the old one or a peer's. It never creates a
+//! CA, as members trust the old one. `action: forget` removes exactly the six files of a permanently removed host.
 
 mod exchange;
 mod files;
@@ -17,7 +17,6 @@ use super::{Args, Context, Module, ModuleError, Outcome, Parameter};
 use crate::clients::etcdctl::{BIN_DIR, CERT_DIR, DEFAULT_CERT_DIR, ENV_FILE, cert_dir};
 use async_trait::async_trait;
 
-/// The module.
 pub(super) struct Pki;
 
 const PARAMETERS: &[Parameter] = &[

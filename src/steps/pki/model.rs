@@ -1,4 +1,4 @@
-//! A certificate as the model for a new one: its subject, key type, usages, names and chain.
+//! Extracts the subject, key type, usages, names and chain of a certificate, as the model for a new one.
 
 use crate::clients::signer::{Certificate, ip_address};
 use crate::steps::etcd_config::renamed;
@@ -22,10 +22,10 @@ const USAGES: [(KeyUsages, &str); 5] = [
     (KeyUsages::DataEncipherment, "dataEncipherment"),
     (KeyUsages::KeyAgreement, "keyAgreement"),
 ];
-/// No smaller RSA key is created, in bits.
+/// The minimum size of a new RSA key, in bits.
 const RSA_BITS: usize = 2048;
 
-/// What a new certificate is to be like.
+/// The properties to give a new certificate.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Model {
     /// Each attribute's object identifier and value.
@@ -41,7 +41,7 @@ pub(super) struct Model {
 }
 
 impl Model {
-    /// A certificate as Kubespray issues it, for servers and clients.
+    /// Returns Kubespray's default model, valid for both servers and clients.
     pub(super) fn usual(common_name: String) -> Self {
         Self {
             subject: vec![(COMMON_NAME.to_owned(), common_name)],
@@ -53,7 +53,7 @@ impl Model {
         }
     }
 
-    /// The first certificate of a file; `None` if it has none that can be read.
+    /// Reads the first certificate of a file; `None` if there is no readable one.
     pub(super) fn read(file: &str) -> Option<Self> {
         let Certificate { body: certificate, chain, .. } = Certificate::read(file)?;
         let subject = certificate.subject().iter().map(|part| {
@@ -66,7 +66,7 @@ impl Model {
             CURVES.iter().find(|(oid, _)| *oid == curve).map(|(_, name)| *name)
         });
         let named = curve.or((key.algorithm.oid.to_string() == ED25519).then_some("ed25519"));
-        // The modulus and a few bytes.
+        // The encoded key is the modulus plus a few bytes, so round down to a multiple of 1024 bits.
         let bits = (key.subject_public_key.raw_bytes().len() / 128 * 1024).max(RSA_BITS);
         let usage = certificate.get_extension::<KeyUsage>().ok()?;
         let usages = USAGES.iter().filter(|it| usage.is_some_and(|(_, has)| has.0.contains(it.0)));
@@ -86,7 +86,7 @@ impl Model {
         })
     }
 
-    /// The model for another host. `names` are the peer's, each with the other host's; `addresses` are the peer's own.
+    /// Adapts a peer's model to another host: drops the peer's `addresses`, and applies the `(old, new)` `names`.
     pub(super) fn for_other_host(
         mut self,
         names: &[(String, String)],
@@ -101,7 +101,7 @@ impl Model {
         self
     }
 
-    /// Gives it the first of these comma-separated common names, unless it has one of them.
+    /// Sets the common name to the first of the comma-separated `allowed` names, unless it already is one of them.
     pub(super) fn with_common_name_of(mut self, allowed: &str) -> Self {
         let allowed: Vec<&str> = allowed.split(',').collect();
         let is_allowed =

@@ -1,10 +1,10 @@
-//! The names that a certificate carries.
+//! Builds and checks the subject alternative names of etcd's certificates.
 
 use super::super::etcd_config::split;
 use crate::steps::ModuleError;
 use std::net::IpAddr;
 
-/// The hosts of URLs and plain addresses.
+/// Returns the distinct hosts of these URLs and plain addresses.
 pub(super) fn hosts_of(addresses: &[String]) -> Result<Vec<String>, ModuleError> {
     let mut hosts = Vec::new();
     for address in addresses {
@@ -28,7 +28,7 @@ pub(super) fn hosts_of(addresses: &[String]) -> Result<Vec<String>, ModuleError>
     Ok(hosts)
 }
 
-/// Whether a text can be a host's name; nothing else may get into a file's name.
+/// Returns whether `name` is a valid host name, and therefore safe to use in a file name.
 pub(super) fn is_host(name: &str) -> bool {
     let inside = |c: char| c.is_ascii_alphanumeric() || "-_.".contains(c);
     !name.is_empty() && !name.starts_with(['-', '.']) && name.chars().all(inside)
@@ -50,7 +50,7 @@ pub(super) fn alternative_names(host: &str, addresses: &[String], more: &[String
     entries.join(",")
 }
 
-/// Whether a certificate's names hold every address.
+/// Returns whether a certificate's names include every address.
 pub(super) fn covers(names: &[String], addresses: &[String]) -> bool {
     addresses.iter().all(|address| match address.parse::<IpAddr>() {
         // An IPv6 address has several spellings.

@@ -1,15 +1,15 @@
 # shellcheck shell=sh
-# Puts a signed certificate (standard input) and its key in place, after they were proved to fit
-# each other and the CA. Follows ca.sh.
+# Installs a signed certificate (standard input) and its key, after verifying that they match each other and the CA.
+# Requires ca.sh.
 : inputs "${ca-} ${check_seconds-} ${directory-} ${host-} ${kind-} ${own_ca-} ${own_certificate-} ${own_key-}"
 : inputs "${owned-} ${owner-} ${pending-}"
 
 set -eu
 : "${directory?}" "${kind?}" "${host?}" "${ca?}" "${owner?}" "${own_certificate?}" "${own_key?}" "${own_ca?}"
-# A directory that belongs to the owner even if it exists; may be empty.
+# A directory to chown to the owner even if it already exists; may be empty.
 : "${owned?}"
 umask 077
-# Else each `openssl x509` first reads all CAs of the system, which takes six times as long as its work.
+# Otherwise each `openssl x509` loads all system CAs first, which takes six times as long as its actual work.
 export SSL_CERT_FILE=/dev/null
 key=$directory/pki/$kind-$host-key.pem.new
 certificate=$directory/pki/$kind-$host.pem.new
@@ -24,14 +24,14 @@ openssl x509 -in "$certificate" -noout -checkend "${check_seconds?}" >/dev/null 
 	exit 1
 }
 [ "$(openssl x509 -in "$certificate" -noout -pubkey)" = "$(openssl pkey -in "$key" -pubout)" ] || {
-	echo "the certificate of $kind-$host does not fit its key" >&2
+	echo "the certificate of $kind-$host does not match its key" >&2
 	exit 1
 }
 
 id "$owner" >/dev/null 2>&1 || owner=root
 for parent in "${own_ca%/*}" "${own_certificate%/*}" "${own_key%/*}"; do
 	[ ! -d "$parent" ] || continue
-	# Kubespray closes the directory above it, too.
+	# Kubespray restricts access to the parent directory too.
 	[ "$parent" != /etc/ssl/etcd/ssl ] || [ -d "${parent%/*}" ] || install -d -m 0700 -o "$owner" "${parent%/*}"
 	(umask 022 && mkdir -p "${parent%/*}")
 	mkdir -m 0700 "$parent"
@@ -40,7 +40,7 @@ for parent in "${own_ca%/*}" "${own_certificate%/*}" "${own_key%/*}"; do
 done
 [ -z "$owned" ] || chown "$owner" "$owned"
 
-# put NEW TARGET: beside the target first, so that the target is whole at every moment
+# put NEW TARGET: saves the old TARGET, then replaces it atomically
 put() {
 	if [ -e "$2" ] || [ -L "$2" ]; then
 		[ -e "$directory/pki/${2##*/}" ] || cp -pP "$2" "$directory/pki/"
@@ -51,10 +51,10 @@ put() {
 	mv "$2.new" "$2"
 	relabel "$2"
 }
-# A run that is cut off between the two leaves a pair that does not fit, which the next look finds.
+# An interruption between these files leaves a mismatched pair, which the next check detects.
 if ! cmp -s "$directory/pki/ca.pem.new" "$own_ca"; then
 	put "$directory/pki/ca.pem.new" "$own_ca"
-	# With the key of the CA that was there before, this host would sign what nobody accepts.
+	# Move the previous CA's key aside: members would reject anything that this host signed with it.
 	own_ca_key=$(ca_key_of "$own_ca")
 	if [ -e "$own_ca_key" ] && ! cat "$own_ca" "$certificate" | certificate_of "$own_ca_key" >/dev/null; then
 		mv "$own_ca_key" "$directory/pki/"

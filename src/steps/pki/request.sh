@@ -4,7 +4,7 @@
 
 set -eu
 : "${directory?}" "${kind?}" "${host?}" "${subject?}" "${extensions?}"
-# Where the key waits until a later run gets its certificate; may be empty.
+# Where to keep the key until a later run receives its certificate; may be empty.
 : "${pending?}"
 # The size of an RSA key in bits, the name of a curve, or ed25519.
 : "${key_type?}"

@@ -8,7 +8,6 @@ use crate::clients::etcdctl;
 use crate::cluster::paths::EtcdPaths;
 use async_trait::async_trait;
 
-/// The module.
 pub(in crate::steps) struct KeptFiles;
 
 const PARAMETERS: &[Parameter] = &[Parameter::required("runs"), Parameter::optional("remote_dir")];
@@ -31,7 +30,7 @@ impl Module for KeptFiles {
     async fn run(&self, context: &Context, args: &Args) -> Result<Outcome, ModuleError> {
         let runs = args.words("runs")?;
         if let Some(other) = runs.iter().find(|run| ulid::Ulid::from_string(run).is_err()) {
-            let reason = format!("must be IDs of runs, not `{other}`");
+            let reason = format!("must be run IDs, not `{other}`");
             return Err(ModuleError::Argument { name: "runs".to_owned(), reason });
         }
         let script = script(settings(context, args)?, &etcdctl::paths(context, args)?, &runs);

@@ -1,8 +1,8 @@
 # shellcheck shell=sh
-# Puts back the files that runs replaced on this host and kept. The function `restore` is restore.sh. Set before:
-#   runs                              their IDs, oldest first; the oldest copy of a file counts
+# Puts back the saved copies of files that earlier runs replaced. The function `restore` is restore.sh. Inputs:
+#   runs                              the runs' IDs, oldest first; the oldest copy of a file is used
 #   directory                         this run's directory, next to theirs
-#   cert_dir env_file manifest_dir    where files belong that are kept without their path
+#   cert_dir env_file manifest_dir    the destinations of files that were saved without their path
 : inputs "${cert_dir-} ${check-} ${directory-} ${env_file-} ${manifest_dir-} ${runs-}"
 
 set -eu
@@ -17,14 +17,14 @@ refuse() {
 	exit 3
 }
 
-# Whether a file has a certificate that has expired, in PEM or as a kubeconfig has it.
+# Succeeds if the file, PEM or a kubeconfig, contains an expired certificate.
 is_expired() {
 	pem=$({ sed -n 's/^ *client-certificate-data: *//p' "$1" | head -n 1 | base64 -d; cat "$1"; } 2>/dev/null |
 		openssl x509 2>/dev/null) || return 1
 	! printf '%s\n' "$pem" | openssl x509 -noout -checkend 0 >/dev/null
 }
 
-# add KEPT PATH
+# add KEPT PATH: stages the saved copy KEPT to be restored at PATH, unless an older copy is staged
 add() {
 	{ [ -f "$1" ] || [ -L "$1" ]; } && [ ! -e "$stage$2" ] && [ ! -L "$stage$2" ] || return 0
 	if ! cmp -s "$1" "$2"; then
@@ -40,7 +40,7 @@ add() {
 	fi
 	mkdir -p "$stage${2%/*}"
 	cp -a "$1" "$stage$2"
-	# A process that started before its file was written is known to need a restart.
+	# Update the modification time, so that processes that started earlier are seen to need a restart.
 	touch -h "$stage$2"
 }
 
@@ -51,7 +51,7 @@ for run in $runs; do
 		find "$tree" -type f -o -type l | while IFS= read -r kept; do add "$kept" "${kept#"$tree"}"; done
 	done
 	for kept in "$from"/pki/*.pem "$from"/pki/*.crt "$from"/pki/*.key; do
-		# openshift-ansible has the key of the CA in a directory of its own.
+		# openshift-ansible keeps the CA's key in a separate directory.
 		if [ "$kept" = "$from/pki/ca.key" ]; then add "$kept" "$cert_dir/ca/ca.key"; else add "$kept" "$cert_dir/${kept##*/}"; fi
 	done
 	for kept in "$from/${env_file##*/}" "$from"/etcd*.env; do add "$kept" "${env_file%/*}/${kept##*/}"; done
@@ -62,7 +62,7 @@ done
 
 said=$(tar -C "$stage" -cf - . | restore)
 printf '%s\n' "$said"
-# The copies have the SELinux context of the place where they were kept.
+# The copies have the SELinux context of the directory where they were saved.
 if [ "$check" = no ] && command -v restorecon >/dev/null 2>&1; then
 	printf '%s\n' "$said" | sed -n 's/^file //p' | restorecon -f - >&2 || :
 fi

@@ -1,4 +1,4 @@
-//! `restore_files`: files of a backup go back to where they were.
+//! `restore_files`: restores the files of a backup to their original paths.
 
 mod kept;
 mod own;
@@ -18,7 +18,6 @@ use async_trait::async_trait;
 use readdress::{Moves, Origin};
 use std::path::{Path, PathBuf};
 
-/// The module.
 pub(super) struct RestoreFiles;
 
 const PARAMETERS: &[Parameter] = &[
@@ -34,11 +33,11 @@ const PARAMETERS: &[Parameter] = &[
 const FROM_INPUT: &str = "archive() { cat; }";
 /// Unpacks a `tar` into a temporary directory.
 const UNPACK: &str = include_str!("unpack.sh");
-/// Puts what was unpacked in place.
+/// Installs the unpacked files.
 const RESTORE: &str =
     concat!(include_str!("../peer_copy/architecture.sh"), include_str!("restore.sh"));
 
-/// Which service has to be started anew to read what lies there.
+/// Paths, each with the service that must be restarted when a file there changes.
 const READ_BY: [(&str, &str); 14] = [
     ("/etc/default/etcd", "etcd"),
     ("/etc/etcd", "etcd"),
@@ -105,7 +104,7 @@ async fn restore(
     Ok(script.run_with(context, "putting files back", "tar -x", input).await?.stdout_text())
 }
 
-/// What the script says that it has put in place. `verb` is what that is called before and after.
+/// Builds the result from the output of `restore.sh`. `verb` holds the present and past tense for the message.
 fn outcome(text: &str, context: &Context, verb: [&str; 2]) -> Outcome {
     let said = |word: &str| -> Vec<&str> {
         text.lines().filter_map(|line| line.strip_prefix(word)).collect()
@@ -126,7 +125,7 @@ fn outcome(text: &str, context: &Context, verb: [&str; 2]) -> Outcome {
         .with("files", files)
 }
 
-/// Refuses an archive that has another digest than `sha256`, where that is given.
+/// Refuses an archive whose checksum differs from the argument `sha256`, if that is given.
 fn whole(src: &Path, args: &Args) -> Result<(), ModuleError> {
     let Some(saved) = args.text("sha256")? else { return Ok(()) };
     if Source::File(src.to_owned()).digests()?.sha256 == saved {
@@ -138,7 +137,7 @@ fn whole(src: &Path, args: &Args) -> Result<(), ModuleError> {
     })
 }
 
-/// What the script is told, whosever files it puts in place.
+/// Returns the script variables that all modules in this folder share.
 fn settings(context: &Context, args: &Args) -> Result<HostScript, ModuleError> {
     Ok(HostScript::default()
         .set("directory", &run_directory(context, args)?)
@@ -147,7 +146,7 @@ fn settings(context: &Context, args: &Args) -> Result<HostScript, ModuleError> {
         .set("except", &args.words("except")?.join("\n")))
 }
 
-/// The services that read these files, each once. Static pods are started anew by the kubelet itself.
+/// Returns the distinct services that read these files. Static pods are omitted: the kubelet restarts them.
 fn readers(files: &[&str]) -> Vec<String> {
     let mut services: Vec<String> = Vec::new();
     for file in files {

@@ -1,4 +1,4 @@
-//! `host_addresses`: hosts have moved, and this one's own files say so.
+//! `host_addresses`: replaces old addresses in this host's own files after hosts have changed address.
 
 use super::super::{Args, Context, Module, ModuleError, Outcome, Parameter};
 use super::{Origin, UNPACK, outcome, restore, settings};
@@ -7,7 +7,6 @@ use crate::clients::kube_paths::kubernetes_paths;
 use crate::transport::Input;
 use async_trait::async_trait;
 
-/// The module.
 pub(in crate::steps) struct HostAddresses;
 
 const PARAMETERS: &[Parameter] = &[

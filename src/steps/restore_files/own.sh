@@ -1,6 +1,6 @@
 # shellcheck shell=sh
-# Sends the files of this host in which Kubernetes, etcd and whoever asks them may name addresses, as a tar. Set before:
-#   config_dir cert_dir
+# Prints a tar of this host's files in which Kubernetes, etcd or their clients may store addresses. Inputs: config_dir
+# cert_dir
 : inputs "${cert_dir-} ${config_dir-}"
 
 for path in "$config_dir" "$cert_dir" /etc/etcd*.env /etc/hosts \

@@ -1,4 +1,4 @@
-//! Gives unpacked files new addresses before they are put in place: texts are edited, and certificates are reissued.
+//! Replaces old addresses in unpacked files before they are installed: edits text files and reissues certificates.
 
 use super::super::host_script::HostScript;
 use super::super::{Args, Context, ModuleError};
@@ -8,21 +8,21 @@ use crate::transport::{Input, quote};
 use serde_json::Value;
 use std::net::IpAddr;
 
-/// Where a certificate's CA may be, from its directory.
+/// The paths to try for a certificate's CA, relative to the certificate's directory.
 const CAS: [&str; 4] = ["ca.pem", "ca.crt", "../ca.crt", "etcd/ca.crt"];
 
-/// Days for which a certificate is reissued if it has expired. Any other keeps its expiry.
+/// The validity in days when an expired certificate is reissued. Other certificates keep their expiry date.
 const DAYS_IF_EXPIRED: u64 = 365;
 
 /// Where the files come from.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Origin {
     Backup,
-    /// The host itself. Its certificates keep an old address for as long as it does.
+    /// The host itself. Its certificates keep an old address as long as the host still has it.
     Host,
 }
 
-/// The addresses that have changed, each with its successor.
+/// The changed addresses, as pairs of old and new.
 pub(super) struct Moves(Vec<(String, String)>);
 
 impl Moves {
@@ -59,7 +59,7 @@ impl Moves {
         let work = output.lines().find_map(|line| line.strip_prefix("work "));
         let work = work.ok_or_else(|| ModuleError::Failed("no files were unpacked".to_owned()))?;
         if let Err(error) = self.reissue(context, work, &output, origin).await {
-            // If this fails too, the first error says why.
+            // Ignore a failed cleanup: the original error is the one to report.
             let _ = context.sh(format!("rm -rf -- {}", quote(work))).await;
             return Err(error);
         }
@@ -91,7 +91,7 @@ impl Moves {
             let signer = Signer::new(context, &cas);
             match signer.reissue(&certificate, days.unwrap_or(DAYS_IF_EXPIRED)).await? {
                 Some(new) => write(context, work, &file, new).await?,
-                // Clients of etcd have these without its CA's key, and a client's address is not checked.
+                // etcd clients have these certificates without the CA key, and their addresses are not checked.
                 None if origin == Origin::Host && is_etcd_client(&path) => {}
                 None => return Err(no_key(context, &path, origin)),
             }

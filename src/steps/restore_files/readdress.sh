@@ -1,10 +1,10 @@
 # shellcheck shell=sh
-# Writes new addresses into the text files that unpack.sh has unpacked, and leaves them there. Prints `work DIRECTORY`,
-# `has ADDRESS` for each old address that this host still has, then each certificate after a line `file PATH`. Follows
+# Replaces old addresses in the text files that unpack.sh unpacked, and keeps the directory. Prints `work DIRECTORY`,
+# `has ADDRESS` for each old address that this host still has, then each certificate after a line `file PATH`. Requires
 # unpack.sh and pem.sh. `addresses` has lines `OLD NEW`.
 : inputs "${addresses-} ${work-}"
 
-# Whole addresses only: 10.0.0.1 is not in 10.0.0.10.
+# Replaces whole addresses only: 10.0.0.1 does not match in 10.0.0.10.
 replace_addresses() {
 	addresses=$addresses awk '
 		function replaced(rest, old, new,    word, done, at, inside) {
@@ -26,7 +26,7 @@ replace_addresses() {
 	' <"$1"
 }
 
-# The kubelet asks for new ones.
+# Delete the kubelet's serving certificates; it obtains new ones.
 rm -f ./var/lib/kubelet/pki/kubelet-server-* ./var/lib/kubelet/pki/kubelet.crt ./var/lib/kubelet/pki/kubelet.key
 old=$(printf '%s\n' "$addresses" | cut -d ' ' -f 1)
 find . -type f -exec grep -lF -e "$old" {} + | while IFS= read -r text; do

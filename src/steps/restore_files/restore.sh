@@ -1,10 +1,10 @@
 # shellcheck shell=sh
-# Puts the files that unpack.sh has unpacked back where they were, and removes $work. Says `file PATH` of each that is not
-# the same, `before PATH` of each that an earlier run has put back without having restarted its readers, and `unit NAME` of
-# each service in the archive. Follows architecture.sh.
-#   directory     where this run keeps what it replaces
-#   check         yes only says what would change
-#   only, except  paths, one a line; nothing in `only` is all
+# Installs the files that unpack.sh unpacked at their original paths, and removes $work. Prints `file PATH` for each
+# file that differs, `before PATH` for each file that an earlier run restored without restarting its readers, and
+# `unit NAME` for each service in the archive. Requires architecture.sh.
+#   directory     where this run saves the files that it replaces
+#   check         yes: only report what would change
+#   only, except  paths, one per line; an empty `only` selects all
 : inputs "${check-} ${directory-} ${except-} ${only-} ${work-}"
 
 set -eu
@@ -14,13 +14,13 @@ trap 'exit 1' HUP INT TERM
 cd "$work/tree"
 printf '%s\n' "$only" | while IFS= read -r path; do
 	if [ -n "$path" ] && [ ! -e ".$path" ] && [ ! -L ".$path" ]; then
-		echo "the backup has no $path of this host" >&2
-		echo "name files and directories by their whole paths, with commas between them" >&2
+		echo "the backup has no $path for this host" >&2
+		echo "give absolute paths of files and directories, separated by commas" >&2
 		exit 3
 	fi
 done
 
-# The largest binary decides: another one, such as a plugin's BPF object, is no reason to refuse.
+# Check only the largest binary: others, such as a plugin's BPF object, may have another architecture.
 largest=$(find . -type f -path '*bin/*' -exec ls -S {} + | sed -n 1p)
 [ -z "$largest" ] || need_own_architecture "${largest#.}" "$(architecture "$largest")"
 
@@ -32,7 +32,7 @@ same() {
 	fi
 }
 
-# make_directory PATH: as it was, where it is missing
+# make_directory PATH: creates a missing directory with the mode and owner from the archive
 make_directory() {
 	[ -n "$1" ] && [ ! -d "$1" ] || return 0
 	make_directory "${1%/*}"
@@ -42,14 +42,14 @@ make_directory() {
 	relabel "$1"
 }
 
-# What is replaced is kept with its whole path, away from directories that somebody watches.
+# Installs a file. The old one is saved under its full path in the run's directory, outside any watched directory.
 place() {
 	if { [ -e "$1" ] || [ -L "$1" ]; } && [ ! -e "$directory/replaced$1" ]; then
 		(umask 077 && mkdir -p "$directory/replaced${1%/*}")
 		cp -a "$1" "$directory/replaced$1"
 	fi
 	make_directory "${1%/*}"
-	# Whoever watches the directory leaves names with a dot alone.
+	# Processes that watch the directory ignore names that start with a dot.
 	beside=${1%/*}/.rrecover-new
 	rm -f "$beside"
 	cp -a ".$1" "$beside"
@@ -59,7 +59,7 @@ place() {
 	cat ".$1" >"$1"
 }
 
-# Whoever has started their readers anew removes this list.
+# This list of restored files is removed once the services that read them have been restarted.
 unread=${directory%/*}/unread
 [ ! -e "$unread" ] || sed 's/^/before /' "$unread"
 find . -type f -o -type l | sed 's/^\.//' | sort | only=$only except=$except awk '

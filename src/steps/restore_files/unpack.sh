@@ -1,6 +1,6 @@
 # shellcheck shell=sh
-# Unpacks the tar that the function `archive` prints into $work/tree, with owners, modes and SELinux contexts, and goes
-# there. Only its owner may enter $work, which is removed on exit.
+# Unpacks the tar that the function `archive` prints into $work/tree, with owners, modes and SELinux contexts, and
+# changes to that directory. $work is accessible only to its owner, and is removed on exit.
 # With `check` set to yes, no accounts are created.
 : inputs "${addresses-} ${check-} ${directory-}"
 : outputs "${work-}"
@@ -8,7 +8,7 @@
 set -eu
 umask 022
 if [ -n "${addresses-}" ] && [ "$check" != yes ]; then
-	# The files outlive this script, and have keys. If the run is killed, `resume` or `runs clean` removes them from here.
+	# These files contain keys and outlive this script. If the run is killed, `resume` or `runs clean` removes them.
 	work=$directory/unpacked
 	rm -rf "$work"
 	(umask 077 && mkdir -p "$work")
@@ -19,7 +19,7 @@ trap 'rm -rf "$work"' EXIT
 trap 'exit 1' HUP INT TERM
 archive >"$work/archive.tar"
 
-# Owners are names, and a new host may not know them. Where nothing can make accounts the numbers stay.
+# Succeeds if an owner's name is unknown on this host. If the account cannot be created, tar keeps the numeric ID.
 account() {
 	case $1 in *[!0-9]*) ! getent "$2" "$1" >/dev/null 2>&1 ;; *) return 1 ;; esac
 }
