@@ -1,5 +1,5 @@
-//! What was concluded and what is to be done. Serialized, [`EtcdDecision`] is what playbooks read
-//! as `cluster.etcd`.
+//! Defines the diagnosis of a cluster and the decision that follows from it. Playbooks read the serialized
+//! [`EtcdDecision`] as `cluster.etcd`.
 
 use super::kube::decision::KubeDecision;
 use super::layout::Layout;
@@ -23,21 +23,21 @@ pub use wanted::*;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Verdict {
-    /// All voters healthy, and nothing that the inventory wants is missing.
+    /// All voters are healthy, and no member that the inventory lists is missing.
     Ok,
-    /// Quorum, but members are not healthy or missing.
+    /// etcd has quorum, but some members are unhealthy or missing.
     DegradedQuorumKept,
-    /// No quorum, but starting or fixing members with intact data brings it back. No disaster.
+    /// No quorum, but starting or fixing members with intact data brings it back without a restore.
     QuorumLostRecoverable,
-    /// No quorum and no way back to it; at least one member's data is intact.
+    /// No quorum, and only a restore can bring it back; at least one member's data is intact.
     QuorumLostSurvivor,
     /// No quorum and no data on any host.
     QuorumLostNoData,
-    /// Members see each other only in part.
+    /// A network partition separates some members from the others.
     SplitPartition,
     /// Two clusters, both with quorum.
     SplitBrain,
-    /// Too little could be seen to say.
+    /// The probe returned too little information for a verdict.
     Unknown,
 }
 
@@ -45,23 +45,23 @@ pub enum Verdict {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum MemberVerdict {
-    /// Answers, has a leader, no alarms.
+    /// The member responds, has a leader, and has no alarms.
     Healthy,
-    /// A learner.
+    /// The member is a learner: it replicates the log but does not vote.
     Learner,
-    /// Answers and its data is fine, but it has no leader.
+    /// The member responds and its data is intact, but it has no leader.
     NoQuorumSurvivor,
-    /// The host is fine, etcd is stopped or failed, the data is there.
+    /// The host is up and has its data, but etcd is stopped or has failed.
     EtcdDown,
     /// Its data is gone, damaged or cannot be read.
     StorageLost,
-    /// CORRUPT alarm, corrupt backend, or other data than the majority.
+    /// The member has a CORRUPT alarm, a corrupt backend, or data that differs from the majority's.
     Corrupt,
     /// NOSPACE alarm or full disk.
     NoSpace,
-    /// An expired certificate keeps it out.
+    /// An expired certificate keeps the member out of the cluster.
     CertExpired,
-    /// A certificate that the others refuse keeps it out.
+    /// The other members reject this member's certificate.
     CertMismatch,
     /// Its clock is off by more than two seconds.
     ClockSkew,
@@ -69,36 +69,35 @@ pub enum MemberVerdict {
     Unstarted,
     /// Runs with data of a cluster that removed it, or of another cluster.
     ForeignCluster,
-    /// Unreachable: no sign of life over SSH, and no other member hears it. It may be off, or cut off.
+    /// The host is unreachable over SSH and by the other members. It may be powered off or partitioned.
     HostDown,
-    /// No SSH, but other members hear it: counted as healthy.
+    /// The host is unreachable over SSH, but other members reach its etcd, so it counts as healthy.
     ServingWithoutSsh,
-    /// It answers over SSH but does not let us look.
+    /// The host responds over SSH, but denies the access needed to probe it.
     Denied,
-    /// Wanted by the inventory, but no member yet.
+    /// The inventory lists the host for etcd, but it is not a member yet.
     NotAMember,
-    /// Too little was seen.
+    /// The probe returned too little information for a verdict.
     Unknown,
 }
 
 /// The voters, and how many of them are a quorum.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Quorum {
-    /// Voting members of the member list, never of the inventory.
+    /// The number of voters, taken from etcd's member list and never from the inventory.
     pub voters: usize,
-    /// ⌊voters/2⌋+1.
+    /// The number of voters that form a quorum: ⌊voters/2⌋+1.
     pub needed: usize,
     /// Healthy voters.
     pub healthy: usize,
-    /// Whether quorum was proved: enough healthy voters that agree on a leader, and a linearizable
-    /// read.
+    /// Whether quorum was verified: enough healthy voters agree on a leader, and a linearizable read succeeded.
     pub present: bool,
 }
 
-/// One member or wanted host, judged.
+/// The diagnosis of one etcd member, or of a host that should be a member.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Finding {
-    /// The inventory's name, when the member could be matched to a host.
+    /// The host's inventory name, if the member could be matched to a host.
     pub host: Option<String>,
     /// The member id in hexadecimal, when it is a member.
     pub id: Option<String>,
@@ -106,49 +105,49 @@ pub struct Finding {
     pub name: String,
     /// Its peer URLs.
     pub peer_urls: Vec<String>,
-    /// The judgement.
+    /// The state of the member or host.
     pub verdict: MemberVerdict,
-    /// Whether it stands in `broken_etcd`.
+    /// Whether the host is in the inventory group `broken_etcd`.
     pub declared_broken: bool,
     /// The evidence, one sentence each.
     pub reasons: Vec<String>,
-    /// Whether its member was removed from this cluster, and has left its data behind.
+    /// Whether the host's member was removed from this cluster, but its data is still on the host.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub removed: bool,
 }
 
 impl Finding {
-    /// Whether it holds data that the cluster does not have: another cluster's.
+    /// Returns whether the host holds the data of a different cluster.
     pub fn has_other_data(&self) -> bool {
         self.verdict == MemberVerdict::ForeignCluster && !self.removed
     }
 }
 
-/// The state of etcd, judged: what `diagnose` prints.
+/// The evaluated state of etcd, as `diagnose` prints it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Diagnosis {
-    /// The judgement on the cluster.
+    /// The state of the whole cluster.
     pub verdict: Verdict,
-    /// How urgent that is.
+    /// How urgently the cluster needs an operator.
     #[serde(default)]
     pub severity: Severity,
     /// The verdict in one sentence.
     pub sentence: String,
-    /// The count.
+    /// The voter counts, and whether quorum is present.
     pub quorum: Quorum,
-    /// Each member, then each wanted host that is no member.
+    /// One finding for each member, then one for each inventory host that is not a member.
     pub findings: Vec<Finding>,
     /// The authoritative cluster's id in hexadecimal.
     pub cluster_id: Option<String>,
-    /// The host whose member leads.
+    /// The host of the etcd leader.
     pub leader: Option<String>,
     /// The highest revision that was seen.
     pub revision: Option<i64>,
     /// The server version of the authoritative members.
     pub version: Option<String>,
-    /// What to do next: the first of `ways`.
+    /// The recommended next step: the first entry of `ways`.
     pub next: String,
-    /// Every way on, the one that loses the least first. Empty when all is well.
+    /// All remediations, ordered from least to most data loss. Empty if the cluster is healthy.
     #[serde(default)]
     pub ways: Vec<Remedy>,
     /// The last run that changed the cluster, if it has not finished.
@@ -157,20 +156,20 @@ pub struct Diagnosis {
     /// Every known copy of the data, the newest first; only listed if no member has data.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub copies: Vec<DataCopy>,
-    /// The checks that could not be made on members that answer, one phrase each.
+    /// The checks that could not be run on responding members, one phrase each.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub unchecked: Vec<String>,
 }
 
-/// One way out of a state that is not as it should be.
+/// One remediation that is offered to the operator.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Remedy {
-    /// What to do, or when to take this way; empty when the command says it all.
+    /// The action to take, or when this option applies; empty if the command needs no explanation.
     pub what: String,
-    /// What to type. One that begins with `-` is an option for the command that was typed. Empty when
-    /// it is not done with a single command.
+    /// The command to run. If it starts with `-`, it is an option to add to the original command. Empty if no single
+    /// command does the job.
     pub command: String,
-    /// What may be lost by it; empty when nothing is.
+    /// The data that this option may lose; empty if none.
     pub loses: String,
 }
 
@@ -181,14 +180,14 @@ impl From<Advice> for Remedy {
 }
 
 impl Remedy {
-    /// Adds what to type.
+    /// Sets the command to run.
     #[must_use]
     pub fn by(mut self, command: impl Into<String>) -> Self {
         self.command = command.into();
         self
     }
 
-    /// Adds what may be lost.
+    /// Sets the data that may be lost.
     #[must_use]
     pub fn losing(mut self, what: impl Into<String>) -> Self {
         self.loses = what.into();
@@ -208,7 +207,7 @@ impl From<&str> for Remedy {
     }
 }
 
-/// As people read it. A command that stands alone is bare, so that it can be copied as a line.
+/// Formats the remedy for the operator. A command on its own has no backticks, so that the line can be copied.
 impl fmt::Display for Remedy {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { what, command, loses } = self;
@@ -222,45 +221,44 @@ impl fmt::Display for Remedy {
     }
 }
 
-/// What is to be done.
+/// The changes that one round of a run will make to the cluster.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Decision {
-    /// What it rests on.
+    /// The diagnosis that the decision is based on.
     pub diagnosis: Diagnosis,
-    /// The way.
+    /// The kind of operation to perform.
     pub action: Action,
     /// The name of the cluster's distribution, which playbooks read as `cluster.distribution`.
     #[serde(default)]
     pub distribution: String,
-    /// The details, which playbooks read as `cluster.etcd`.
+    /// The changes to etcd, which playbooks read as `cluster.etcd`.
     pub etcd: EtcdDecision,
-    /// The details that playbooks read as `cluster.kube`; `None` where there is no Kubernetes to be
-    /// changed.
+    /// The changes to Kubernetes, which playbooks read as `cluster.kube`; `None` if there are none.
     #[serde(default)]
     pub kube: Option<KubeDecision>,
-    /// New hosts that are made from a backup, which playbooks read as `cluster.rebuild`.
+    /// New hosts to rebuild from a backup, which playbooks read as `cluster.rebuild`.
     #[serde(default)]
     pub rebuild: Vec<Rebuilt>,
     /// The layout of each etcd host and control plane that was probed, which playbooks read as `cluster.layout`.
     #[serde(default, skip_serializing_if = "IndexMap::is_empty")]
     pub layout: IndexMap<String, Layout>,
-    /// What the operator should know and need not confirm.
+    /// Messages that are shown to the operator and need no confirmation.
     pub warnings: Vec<String>,
-    /// What the operator has to say yes to, one sentence each.
+    /// Statements that the operator must confirm, one sentence each.
     pub confirm: Vec<String>,
-    /// What it may lose beyond `expected_loss` of a restore, one phrase each. A run fills this in; `decide` does not.
+    /// Possible data loss beyond a restore's `expected_loss`, one phrase each. Set by the run, not by `decide`.
     #[serde(default)]
     pub losses: Vec<String>,
-    /// What a later round of the run may lose, one sentence each. A run fills this in, too.
+    /// Possible data loss in a later round, one sentence each. Set by the run, not by `decide`.
     #[serde(default)]
     pub may_follow: Vec<String>,
-    /// What is left to the operator after the run. Each is among the `warnings` too.
+    /// Manual steps for the operator after the run. Each is also in `warnings`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub afterwards: Vec<String>,
-    /// A way that needs no run and loses nothing, if there may be one. It is among the `warnings` or in `confirm` too.
+    /// A possible remediation that needs no run and loses no data. It is also in `warnings` or `confirm`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub alternative: Option<String>,
-    /// For lines of `warnings` and `confirm`, what is left to say below the hosts, phases and losses of a summary.
+    /// Maps lines of `warnings` and `confirm` to shorter forms, without what the summary already shows above them.
     #[serde(default, skip_serializing_if = "IndexMap::is_empty")]
     pub abridged: IndexMap<String, String>,
 }
@@ -277,87 +275,87 @@ impl Decision {
     }
 }
 
-/// The ways of a recovery.
+/// The kind of operation that a round performs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Action {
-    /// All is as the inventory wants it.
+    /// The cluster already matches the inventory.
     Nothing,
-    /// Start stopped members, then look and decide again.
+    /// Start stopped members, then probe and decide again.
     Start,
-    /// Make a new host what a backup has of an old one, then look and decide again.
+    /// Rebuild a lost host on a new machine from a backup, then probe and decide again.
     Rebuild,
-    /// Quorum is there: remove dead members, grow back.
+    /// etcd has quorum: remove dead members and add replacements.
     Repair,
-    /// Quorum is lost for good: restore all members, or one and grow back.
+    /// Quorum is permanently lost: restore all members, or restore one and add the others.
     Restore,
-    /// Nodes and members leave for good.
+    /// Permanently remove nodes and etcd members.
     Remove,
-    /// Nobody comes or goes: those who count on others are told who is there.
+    /// Update the endpoints that point to etcd members and API servers, without adding or removing any.
     Follow,
-    /// etcd is left as it is: hosts join Kubernetes, or who counts on its API servers follows.
+    /// Join hosts to Kubernetes, or update the clients of its API servers, without changing etcd.
     Join,
-    /// Certificates are renewed.
+    /// Renew certificates.
     Renew,
-    /// A new authority (CA) signs all certificates of Kubernetes.
+    /// Reissue all Kubernetes certificates from a new CA.
     ReplaceAuthority,
-    /// The old authority is trusted no more.
+    /// Stop trusting the old CA.
     RetireAuthority,
-    /// Nodes get the certificates that they ask for.
+    /// Approve the nodes' certificate signing requests.
     Approve,
-    /// What runs is made what the API server has.
+    /// Reconcile the running pods and nodes with the API server's objects.
     Tidy,
 }
 
 impl Action {
-    /// Whether it only leads to a state that has to be looked at and decided on again.
+    /// Returns whether the action is an intermediate step, after which the run probes and decides again.
     pub fn looks_again(self) -> bool {
         matches!(self, Self::Start | Self::Rebuild)
     }
 }
 
-/// A new host that is made from a backup. Paths are those of this machine.
+/// A new host that is rebuilt from a backup. Paths refer to the machine that runs rrecover.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Rebuilt {
     /// The inventory's name of the host.
     pub host: String,
     /// The archive of its files.
     pub files: String,
-    /// Archives of programs.
+    /// Archives of binaries.
     pub programs: Vec<String>,
     /// Archives of container images.
     pub images: Vec<String>,
-    /// Whether it becomes a node, and not only a host of etcd.
+    /// Whether the host becomes a Kubernetes node, rather than only an etcd host.
     pub node: bool,
-    /// Its member of the second etcd, which begins anew with it alone.
+    /// The host's member of the events etcd, which is bootstrapped again with this member alone.
     #[serde(default)]
     pub events: Option<WantedHost>,
-    /// Its old address and its new one, where they differ.
+    /// Maps the host's old address to its new one, if they differ.
     pub addresses: IndexMap<String, String>,
 }
 
-/// Whether what a run promised holds, seen in a new observation.
+/// The result of probing the cluster again to check that a run reached its goal.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Verification {
-    /// Whether everything that was promised is so. Success is printed only from this.
+    /// Whether all checks passed. A run reports success only if this is true.
     pub holds: bool,
-    /// What does not hold, one sentence each; empty when all does.
+    /// The failed checks, one sentence each.
     pub findings: Vec<String>,
-    /// What the new observation shows.
+    /// The diagnosis from the new probe.
     pub diagnosis: Diagnosis,
 }
 
-/// Why nothing is done.
+/// Explains why a safety rule stopped the run.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Refusal {
-    /// What it rests on.
+    /// The diagnosis that the refusal is based on.
     pub diagnosis: Diagnosis,
     /// The rule's code, `I-02`; `docs/reference/rules.md` explains each.
     pub rule: String,
     /// The reason in one sentence.
     pub reason: String,
-    /// What was seen that leads to it.
+    /// The observations that led to the refusal.
     pub evidence: Vec<String>,
-    /// What the operator can do or type, the way that loses the least first.
+    /// The operator's options, ordered from least to most data loss.
     pub way_out: Vec<String>,
 }

@@ -1,6 +1,6 @@
-//! What whoever only looks is told to do: the ways on, the one that loses the least first.
+//! Computes the remediations that a diagnosis recommends, ordered from least to most data loss.
 //!
-//! They are what a recovery would do or be refused with, so that no advice is refused when it is followed.
+//! The advice comes from planning a real recovery, so following it does not lead to a refusal.
 
 use super::super::decision::{Action, MemberVerdict, Remedy, WantedCluster};
 use super::super::etcd_view::{EtcdNode, EtcdView, names};
@@ -13,7 +13,7 @@ use super::guards::{self, Stage};
 use super::{drift, join, last_resort, no_data, recovery, refuse, unfinished, unsafe_settings};
 use crate::distribution::Topic;
 
-/// Every way on from what was seen; none when all is well with etcd.
+/// Returns all remediations for the probed state; empty if etcd is healthy.
 pub(super) fn ways_out(view: &EtcdView<'_>) -> Vec<Remedy> {
     if let Some(way) = left(view).or_else(|| left_to_installer(view)) {
         return vec![way];
@@ -25,7 +25,7 @@ pub(super) fn ways_out(view: &EtcdView<'_>) -> Vec<Remedy> {
         limit: None,
         restore_from: None,
         unattended: false,
-        // No command that is advised has it.
+        // No recommended command sets this option.
         trust_declared: false,
         ..view.wanted.clone()
     };
@@ -47,7 +47,7 @@ pub(super) fn ways_out(view: &EtcdView<'_>) -> Vec<Remedy> {
     ways.into_iter().map(whole).collect()
 }
 
-/// Hosts that were just removed and are still in the inventory: a recovery would add them again.
+/// Advises deleting just-removed hosts from the inventory, because a recovery would add them again.
 fn left(view: &EtcdView<'_>) -> Option<Remedy> {
     let Goal::Remove(removal) = &view.wanted.goal else { return None };
     let has_left = |node: &&EtcdNode<'_>| {
@@ -67,7 +67,7 @@ fn left(view: &EtcdView<'_>) -> Option<Remedy> {
     })
 }
 
-/// Hosts that only wait to become members, where the distribution adds those itself.
+/// Advises on hosts that are waiting to become members, if the distribution adds members itself.
 fn left_to_installer(view: &EtcdView<'_>) -> Option<Remedy> {
     let members: Vec<&EtcdNode<'_>> = view.members().collect();
     let waits = |node: &&EtcdNode<'_>| node.member.is_none() && node.in_etcd();
@@ -78,13 +78,13 @@ fn left_to_installer(view: &EtcdView<'_>) -> Option<Remedy> {
     view.advice(Topic::Waiting { hosts: &names(&waiting) }).map(Remedy::from)
 }
 
-/// What a recovery decides on etcd.
+/// Plans the etcd part of a recovery, with the safety rules applied.
 fn etcd(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuilder> {
     guards::before(Stage::Goal, view)?;
     guards::after(Stage::Decided, view, recovery::etcd(view))
 }
 
-/// A recovery has something to do. Where a host is only unreachable, it may come back by itself.
+/// Returns the advice when a recovery has work to do. An unreachable host may come back without one.
 fn acting(view: &EtcdView<'_>, draft: DecisionBuilder) -> Vec<Remedy> {
     let etcd = draft.etcd.clone();
     if let Err(veto) = Guard::default().check(view.wanted, view.status, &Change::from(&etcd)) {
@@ -130,7 +130,7 @@ fn acting(view: &EtcdView<'_>, draft: DecisionBuilder) -> Vec<Remedy> {
     ways.map(Remedy::from).chain([Remedy::from(remove).by(PLAY)]).collect()
 }
 
-/// Quorum is lost, and nobody else can give it back.
+/// Returns the advice when quorum is lost and a recovery would restore etcd.
 fn restoring(view: &EtcdView<'_>, loss: String) -> Vec<Remedy> {
     if let Some(idle) = only_unstarted(view).filter(|_| loss.is_empty()) {
         let what = format!("go on without {}, which never started; nothing is lost", names(&idle));
@@ -146,7 +146,7 @@ fn play() -> Remedy {
     Remedy::default().by(PLAY)
 }
 
-/// Whoever only looks has not typed the command that an option is for.
+/// Expands a bare option into a full command, because the reader of a diagnosis has no command to add it to.
 fn whole(way: Remedy) -> Remedy {
     if way.command.starts_with('-') {
         let command = format!("{PLAY} {}", way.command);

@@ -1,4 +1,4 @@
-//! Nodes' requests for certificates.
+//! Plans the approval of the nodes' certificate signing requests.
 
 use super::super::decision::Action;
 use super::super::etcd_view::EtcdView;
@@ -6,7 +6,7 @@ use super::super::kube::decision::KubeDecision;
 use super::super::kube_view::KubeView;
 use super::draft::{DecisionBuilder, RefusalBuilder};
 
-/// Requests of nodes that the inventory names are approved, on a control plane that is ready.
+/// Plans to approve the requests of the inventory's nodes, through a ready control plane.
 pub(super) fn decide(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuilder> {
     let kube_view = KubeView::new(view.wanted, view.status);
     let coordinator = coordinator(&kube_view)?;
@@ -25,7 +25,7 @@ pub(super) fn decide(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuil
     Ok(draft)
 }
 
-/// The control plane that is asked: one whose API server is ready.
+/// Returns a control plane with a ready API server, to which requests are sent.
 pub(super) fn coordinator<'a>(kube_view: &KubeView<'a>) -> Result<&'a str, RefusalBuilder> {
     kube_view.ready_apis().next().ok_or_else(|| {
         RefusalBuilder::new("P19", "no API server is ready")
@@ -33,7 +33,7 @@ pub(super) fn coordinator<'a>(kube_view: &KubeView<'a>) -> Result<&'a str, Refus
     })
 }
 
-/// The nodes that the inventory wants.
+/// Returns the names of the inventory's nodes, except those marked broken.
 pub(super) fn expected(view: &EtcdView<'_>) -> Vec<String> {
     let nodes = view.wanted.nodes.iter().filter(|node| !node.declared_broken);
     nodes.map(|node| node.node.clone()).collect()

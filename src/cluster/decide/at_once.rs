@@ -1,10 +1,9 @@
-//! Whether all members are restored at once, or one that the others then join.
+//! Decides whether all members are restored at once, or one is restored and the others join it.
 
 use super::super::decision::{JoiningMember, Restore};
 use super::super::etcd_view::EtcdView;
 
-/// Whether all members can begin together from the snapshot: then nothing else stands between the restore and
-/// the quorum.
+/// Returns whether all members can start together from the snapshot, which gives quorum right after the restore.
 pub(super) fn is_possible(
     view: &EtcdView<'_>,
     restore: &Restore,
@@ -13,7 +12,7 @@ pub(super) fn is_possible(
     !joining.is_empty() && joining.iter().all(|member| begins_with_it(view, restore, &member.host))
 }
 
-/// Whether a host's member can begin together with the restored one.
+/// Returns whether the member on `host` can start together with the restored member.
 pub(super) fn begins_with_it(view: &EtcdView<'_>, restore: &Restore, host: &str) -> bool {
     let etcd = view.status.hosts.get(host).and_then(|host| host.etcd.as_ref());
     restore.tool_from.is_none()
@@ -21,7 +20,7 @@ pub(super) fn begins_with_it(view: &EtcdView<'_>, restore: &Restore, host: &str)
         && etcd.is_some_and(|etcd| etcd.data.free_bytes >= restore.needs_free_bytes)
 }
 
-/// Whether this run has taken a restore back, or was cut off in one.
+/// Returns whether this run has already reverted a restore, or was interrupted during one.
 pub(super) fn is_second_attempt(view: &EtcdView<'_>) -> bool {
     let run = Some(view.wanted.run_id.as_str());
     let mut hosts = view.status.hosts.values().filter_map(|host| host.etcd.as_ref());

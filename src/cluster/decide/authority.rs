@@ -1,7 +1,7 @@
-//! The authority (CA) of Kubernetes is exchanged: a new one signs beside the old one, then the old one goes.
+//! Plans the rotation of the Kubernetes CA: a new CA is trusted alongside the old one, which is retired later.
 //!
-//! How far an exchange is can be seen on control planes. `next-ca.crt` lies there until the new authority has signed all
-//! certificates, and `signing-ca.crt` as long as two are trusted (docs/decisions/0033).
+//! Files on the control planes show the progress: `next-ca.crt` exists until the new CA has signed all certificates,
+//! and `signing-ca.crt` exists while both CAs are trusted (docs/decisions/0033).
 
 use super::super::decision::{Action, WantedNode};
 use super::super::etcd_view::EtcdView;
@@ -13,7 +13,7 @@ use super::super::words::listed;
 use super::draft::{DecisionBuilder, RefusalBuilder};
 use super::{endpoints, grow};
 
-/// Makes a new authority, lets all trust it beside the old one, and lets it sign.
+/// Plans to create a new CA, trust it alongside the old one on all nodes, and reissue the certificates with it.
 pub(super) fn replace(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuilder> {
     let cluster = Cluster::seen(view)?;
     let begun = cluster.planes().find(|(_, kube)| has_key(kube, "next-ca.crt"));
@@ -50,7 +50,7 @@ pub(super) fn replace(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBui
     Ok(draft)
 }
 
-/// Stops trusting the old authority.
+/// Plans to stop trusting the old CA.
 pub(super) fn retire(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuilder> {
     let cluster = Cluster::seen(view)?;
     if cluster.planes().any(|(_, kube)| has_key(kube, "next-ca.crt")) {
@@ -72,7 +72,7 @@ pub(super) fn retire(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuil
     Ok(draft)
 }
 
-/// Certificates that the authority of their host has not signed, as sentences.
+/// Returns one sentence for each certificate that was not signed by its host's CA.
 pub(in crate::cluster) fn strangers(view: &EtcdView<'_>) -> Vec<String> {
     let nodes = view.wanted.nodes.iter();
     let hosts =
@@ -80,7 +80,7 @@ pub(in crate::cluster) fn strangers(view: &EtcdView<'_>) -> Vec<String> {
     hosts
         .flat_map(|(host, kube)| {
             let strange = leaves(kube).filter(|one| {
-                // Workers have nothing of the front proxy's.
+                // Workers do not have the front proxy CA.
                 authority(kube, &format!("{}.crt", one.authority()))
                     .is_some_and(|ca| ca.common_name != one.issued_by)
             });
@@ -89,14 +89,14 @@ pub(in crate::cluster) fn strangers(view: &EtcdView<'_>) -> Vec<String> {
         .collect()
 }
 
-/// Every node of the inventory, looked at.
+/// Every node of the inventory, with its probed state.
 struct Cluster<'a> {
     kube_view: KubeView<'a>,
     nodes: Vec<(&'a WantedNode, &'a KubeHost)>,
 }
 
 impl<'a> Cluster<'a> {
-    /// A node that is left out would be shut out.
+    /// Collects all nodes. Refuses if one is unprobed or excluded, because the rotation would lock it out.
     fn seen(view: &EtcdView<'a>) -> Result<Self, RefusalBuilder> {
         let kube_view = KubeView::new(view.wanted, view.status);
         let (mut nodes, mut unseen) = (Vec::new(), Vec::new());
@@ -141,13 +141,13 @@ impl<'a> Cluster<'a> {
         self.planes().any(|(_, kube)| authority(kube, "signing-ca.crt").is_some())
     }
 
-    /// Whether an authority has ended on a control plane.
+    /// Returns whether the named CA certificate has expired on any control plane.
     fn has_ended(&self, name: &str) -> bool {
         let now = self.kube_view.now();
         self.planes().any(|(_, kube)| authority(kube, name).is_some_and(|one| one.not_after < now))
     }
 
-    /// The control plane that makes the new authority. None is exchanged while something else is wrong.
+    /// Picks the control plane that creates the new CA. All API servers must be ready, unless the CA has expired.
     fn beginning(&self, ended: bool) -> Result<(&'a WantedNode, &'a KubeHost), RefusalBuilder> {
         let ready = self.ready();
         let down = self.planes().map(|(node, _)| node.host.clone());
@@ -170,7 +170,7 @@ impl<'a> Cluster<'a> {
         });
         let own = ["ca.crt", "front-proxy-ca.crt"].map(|name| authority(kube, name));
         let own = own.into_iter().flatten().map(|one| one.path.clone()).collect();
-        // Keys follow when all control planes have it in front.
+        // The keys are switched once the new CA comes first in `ca.crt` on all control planes.
         let is_first = |kube| authority(kube, "ca.crt").is_some_and(|one| is_new(&one.common_name));
         let in_front = self.planes().any(|(_, kube)| is_first(kube));
         let mut decision = self.decision(&node.host);
@@ -184,7 +184,7 @@ impl<'a> Cluster<'a> {
         decision
     }
 
-    /// Every node, and the control planes with `host` in front.
+    /// Builds a decision that lists every node, with `host` first among the control planes.
     fn decision(&self, host: &str) -> KubeDecision {
         let nodes = self.nodes.iter().filter_map(|(node, kube)| {
             let directory = authority(kube, "ca.crt")?.path.strip_suffix("/ca.crt")?.to_owned();
@@ -203,7 +203,7 @@ impl<'a> Cluster<'a> {
     }
 }
 
-/// A certificate in the directory of those of Kubernetes, by its name there.
+/// Finds a certificate by file name in the Kubernetes certificate directory, excluding `etcd/`.
 fn authority<'a>(kube: &'a KubeHost, name: &str) -> Option<&'a Certificate> {
     let is = |one: &&Certificate| {
         let directory = one.path.strip_suffix(name).and_then(|path| path.strip_suffix('/'));
@@ -216,7 +216,7 @@ fn has_key(kube: &KubeHost, name: &str) -> bool {
     authority(kube, name).is_some_and(|one| one.has_key)
 }
 
-/// What the authorities of Kubernetes sign on a node.
+/// Returns the node's leaf certificates that a Kubernetes CA signs.
 fn leaves(kube: &KubeHost) -> impl Iterator<Item = &Certificate> {
     kube.certificates.iter().filter(|one| {
         let is_signed = matches!(one.issuer(), Issuer::Kubeadm | Issuer::Kubelet)

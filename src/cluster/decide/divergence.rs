@@ -1,4 +1,4 @@
-//! Members with different data and no majority: only the operator can say which data to keep.
+//! Handles members whose data differs without a majority, where the operator must choose which data to keep.
 
 use super::super::decision::Remedy;
 use super::super::etcd_view::{EtcdNode, EtcdView, names, seen};
@@ -28,7 +28,7 @@ pub(super) fn undecided(view: &EtcdView<'_>) -> Result<(), RefusalBuilder> {
     Err(RefusalBuilder::new("I-05", reason).seen(seen(&disputed)).ways(ways))
 }
 
-/// How the members called `wrong` are rebuilt from the other disputed ones.
+/// Returns the remedy that rebuilds the `wrong` members from the other disputed members.
 fn keep(disputed: &[&EtcdNode<'_>], wrong: &[String]) -> Remedy {
     let right: Vec<&EtcdNode<'_>> =
         disputed.iter().copied().filter(|node| !wrong.contains(&node.label())).collect();
@@ -40,7 +40,7 @@ fn keep(disputed: &[&EtcdNode<'_>], wrong: &[String]) -> Remedy {
         .losing(format!("what is only on {}", listed(wrong, "or")))
 }
 
-/// Whether members have to be removed while they still run: they have the wrong data, but quorum needs their votes.
+/// Returns whether members must be removed before being stopped: their data diverged, but quorum needs their votes.
 pub(super) fn remove_first(view: &EtcdView<'_>, voting: &[&EtcdNode<'_>]) -> bool {
     let diverged = voting.iter().all(|node| !node.differs_from.is_empty());
     let left = view.quorum.healthy.saturating_sub(voting.len());

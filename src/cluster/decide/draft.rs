@@ -1,4 +1,4 @@
-//! A decision or a refusal while it is worked out.
+//! Provides the builders for a decision and a refusal.
 
 use super::super::decision::{
     Action, Decision, Diagnosis, EtcdDecision, JoiningMember, Rebuilt, Remedy,
@@ -6,15 +6,15 @@ use super::super::decision::{
 use super::super::kube::decision::KubeDecision;
 use indexmap::IndexMap;
 
-/// What a planner comes to.
+/// The result of a planner: a decision or a refusal.
 pub(super) type Outcome = Result<DecisionBuilder, RefusalBuilder>;
 
-/// A decision in the making.
+/// A decision under construction.
 pub(super) struct DecisionBuilder {
     pub(super) action: Action,
     pub(super) etcd: EtcdDecision,
     pub(super) kube: Option<KubeDecision>,
-    /// Members of kubeadm's own etcd that come with their control planes, when those join.
+    /// Stacked etcd members that are added when their control planes join.
     pub(super) with_planes: Vec<JoiningMember>,
     pub(super) rebuild: Vec<Rebuilt>,
     pub(super) warnings: Vec<String>,
@@ -45,7 +45,7 @@ impl DecisionBuilder {
         self.warnings.push(text.into());
     }
 
-    /// A warning that the summary leaves out, as it says the same in another place.
+    /// Adds a warning that the summary omits, because the summary shows the same fact elsewhere.
     pub(super) fn warn_in_plan(&mut self, text: String) {
         self.abridged.insert(text.clone(), String::new());
         self.warn(text);
@@ -73,19 +73,19 @@ impl DecisionBuilder {
     }
 }
 
-/// A refusal in the making.
+/// A refusal under construction.
 pub(super) struct RefusalBuilder {
     pub(super) rule: &'static str,
     pub(super) reason: String,
     pub(super) evidence: Vec<String>,
     pub(super) way_out: Vec<Remedy>,
-    /// A way out after all others. `last_resort::ways_out` words it.
+    /// The option that is listed after all others. `last_resort::ways_out` produces its text.
     pub(super) last_resort: Option<LastResort>,
-    /// Whether it is only for `--yes`: an operator who reads the question may agree.
+    /// Whether the refusal applies only with `--yes`; an operator at the prompt may confirm instead.
     pub(super) only_unattended: bool,
 }
 
-/// A way out that gives hosts up. What it loses depends on the decision that would follow.
+/// An option that gives up hosts. Its data loss depends on the decision that would follow.
 pub(super) enum LastResort {
     /// The operator confirms that these unreachable hosts are powered off.
     Fence(Box<[String]>),

@@ -1,4 +1,4 @@
-//! What is out of order in a cluster that works: it has quorum, and a recovery would find nothing to do.
+//! Finds problems in a cluster that has quorum and in which a recovery would change nothing.
 
 use super::super::decision::Remedy;
 use super::super::etcd_view::{EtcdNode, EtcdView, names, option};
@@ -10,7 +10,7 @@ use super::seed::{missing_tools, tool};
 use super::{early_warnings, remedy};
 use crate::distribution::{Manager, Topic};
 
-/// Everything that keeps a cluster from being all well, what weighs most first.
+/// Returns a remedy for each problem found, the most serious first.
 pub(super) fn of(view: &EtcdView<'_>) -> Vec<Remedy> {
     let nodes = |test: &dyn Fn(&EtcdNode<'_>) -> bool| -> Vec<&EtcdNode<'_>> {
         view.nodes.iter().filter(|node| test(node)).collect()
@@ -38,7 +38,7 @@ pub(super) fn of(view: &EtcdView<'_>) -> Vec<Remedy> {
     ends
 }
 
-/// A server that etcd is a part of may end although etcd works.
+/// Reports a server with embedded etcd that keeps exiting, which can happen even though etcd works.
 fn crashing(view: &EtcdView<'_>) -> Option<Remedy> {
     let node = view.nodes.iter().find(|node| view.crash(node).is_some())?;
     let (host, line) = (node.label(), view.crash(node)?);
@@ -47,7 +47,7 @@ fn crashing(view: &EtcdView<'_>) -> Option<Remedy> {
     Some(Remedy::from(what).by(remedy::log(view, node)))
 }
 
-/// Members that only a database has, and voters that are learners there: etcd 3.6 would go by it.
+/// Reports a database that lists removed members, or lists voters as learners. etcd 3.6 would trust that list.
 fn other_members_stored(view: &EtcdView<'_>) -> Option<Remedy> {
     let members: Vec<&Member> = view.members().filter_map(|node| node.member.as_ref()).collect();
     let others = |node: &EtcdNode<'_>| -> Vec<String> {
@@ -85,8 +85,8 @@ fn other_members_stored(view: &EtcdView<'_>) -> Option<Remedy> {
     Some(Remedy::from(what).by("rrecover play update-etcd -e etcd_programs=DIRECTORY"))
 }
 
-/// Members that the database of another one has among the removed ones, too. When etcd 3.5.26 and later repair a
-/// database, they take a member for removed that had joined since the last snapshot.
+/// Reports current members that another member's database also lists as removed. When etcd 3.5.26 or later repairs a
+/// database, it wrongly records members that joined after the last snapshot as removed.
 fn stored_as_removed(view: &EtcdView<'_>) -> Option<Remedy> {
     let refused = |node: &EtcdNode<'_>| -> Vec<String> {
         let stored = node.etcd().and_then(|etcd| etcd.stored_members.as_deref());
@@ -107,8 +107,8 @@ fn stored_as_removed(view: &EtcdView<'_>) -> Option<Remedy> {
     )
 }
 
-/// Hosts on which no snapshot could be restored on the day that it is needed. Kubernetes 1.34.0 and 1.34.1 came
-/// with an image of etcd 3.6 that lacks `etcdutl`.
+/// Reports hosts that lack the tools to restore a snapshot. Kubernetes 1.34.0 and 1.34.1 shipped an etcd 3.6 image
+/// without `etcdutl`.
 fn without_tool(view: &EtcdView<'_>) -> Option<Remedy> {
     if !view.strategy().needs_restore_tool {
         return None;
@@ -125,7 +125,7 @@ fn without_tool(view: &EtcdView<'_>) -> Option<Remedy> {
     )
 }
 
-/// Unreachable hosts of `etcd` without which the cluster has enough members, as it has after they were replaced.
+/// Advises removing unreachable non-members from the inventory if etcd has enough members without them.
 fn replaced(view: &EtcdView<'_>, hosts: &[&EtcdNode<'_>]) -> Option<Remedy> {
     let voters = view.quorum.voters;
     let enough = voters >= 3 && voters % 2 == 1 && view.strategy().manager == Manager::Rrecover;
@@ -144,7 +144,7 @@ fn replaced(view: &EtcdView<'_>, hosts: &[&EtcdNode<'_>]) -> Option<Remedy> {
     Some(way.into())
 }
 
-/// Hosts of `etcd` that are no members, and could not join.
+/// Reports hosts of the group `etcd` that are not members and could not join.
 fn missing(view: &EtcdView<'_>, hosts: &[&EtcdNode<'_>]) -> Option<Remedy> {
     if hosts.is_empty() {
         return None;
@@ -175,7 +175,7 @@ fn missing(view: &EtcdView<'_>, hosts: &[&EtcdNode<'_>]) -> Option<Remedy> {
     Some(way.into())
 }
 
-/// The command that adds a host to the groups that this one is in; `None` where the distribution adds hosts.
+/// Returns the command that adds a new host to the groups of `old`; `None` if the distribution adds hosts.
 pub(super) fn add_in_place_of(view: &EtcdView<'_>, old: &EtcdNode<'_>) -> Option<String> {
     let host = &old.wanted.filter(|_| view.strategy().manager == Manager::Rrecover)?.host;
     let node = view.wanted.nodes.iter().find(|node| node.host == *host);
@@ -187,20 +187,20 @@ pub(super) fn add_in_place_of(view: &EtcdView<'_>, old: &EtcdNode<'_>) -> Option
     Some(format!("rrecover inventory add NEWHOST -g etcd{groups} --set ansible_host=ADDRESS"))
 }
 
-/// The group of etcd's hosts, as the distribution's inventories call it.
+/// Returns the name of the etcd group in this distribution's inventories.
 fn etcd_group(view: &EtcdView<'_>) -> &'static str {
     if view.embedded() { view.distribution.conventions().etcd_group } else { "etcd" }
 }
 
-/// Whether hosts that nobody has seen since a restore may have a quorum of the old cluster among them.
+/// Returns whether hosts that have been unreachable since a restore could form a quorum of the old cluster.
 fn together_they_return(view: &EtcdView<'_>, hosts: &[&EtcdNode<'_>]) -> bool {
     let restored = |node: &EtcdNode<'_>| node.etcd().is_some_and(|etcd| etcd.restored.is_some());
-    // Under an operator, the distribution's script restores, and leaves no mark of ours.
+    // With an etcd operator, the distribution's script restores and leaves no rrecover mark.
     let was_restored = view.operated() || view.members().any(restored);
     hosts.iter().filter(|node| !node.reached()).count() > 1 && was_restored
 }
 
-/// Two members are as easily lost as one.
+/// Advises adding a third member: two members tolerate no more failures than one.
 fn too_few(view: &EtcdView<'_>) -> Option<Remedy> {
     let wanted = view.wanted.hosts.iter().filter(|host| host.in_etcd).count();
     if view.quorum.voters != 2 || wanted > 2 {
@@ -233,7 +233,7 @@ fn unlisted(view: &EtcdView<'_>, members: &[&EtcdNode<'_>]) -> Option<Remedy> {
     })
 }
 
-/// Settings that the distribution's next run would change.
+/// Reports etcd configuration that the distribution's next run would change.
 fn rewritten(view: &EtcdView<'_>) -> Option<Remedy> {
     let next = view.wanted.initial_cluster.as_ref()?;
     let config = |node: &EtcdNode<'_>| node.etcd()?.config.clone();
@@ -243,7 +243,7 @@ fn rewritten(view: &EtcdView<'_>) -> Option<Remedy> {
         .map(|config| [config.initial_cluster_state, config.token])
         .collect();
     now.dedup();
-    // Members that it has added itself differ from the others.
+    // The values differ between members if the distribution added some of them itself.
     let [now] = &now[..] else { return None };
     let names = INITIAL_CLUSTER.iter().zip(now.iter().zip(next));
     let lines = names.filter(|(_, (now, next))| now != next);
@@ -269,7 +269,7 @@ fn clocks(hosts: &[&EtcdNode<'_>]) -> Option<Remedy> {
     })
 }
 
-/// An upgrade that was begun is finished first: etcd allows for one minor version between its members.
+/// Advises finishing a partial upgrade: etcd members may differ by at most one minor version.
 pub(super) fn versions(view: &EtcdView<'_>) -> Option<Remedy> {
     let version = |node: &EtcdNode<'_>| node.view.map(|view| view.version.clone());
     let newest = view.members().filter_map(version).max_by_key(|version| numbers(version))?;

@@ -1,4 +1,4 @@
-//! What is due soon in a cluster that works: certificates, the database's quota, the disk below it.
+//! Warns early about expiring certificates, a database near its quota, and low disk space.
 
 use super::super::decision::Remedy;
 use super::super::etcd_view::{EtcdNode, EtcdView, names};
@@ -7,16 +7,16 @@ use super::super::kube::status::Certificate;
 use super::super::kube_view::KubeView;
 use super::space;
 
-/// How long before its end a certificate is due, in seconds.
+/// The time before expiry at which a certificate is due for renewal, in seconds.
 const SOON: i64 = 30 * 86_400;
 
-/// What is due, what comes first before the rest.
+/// Returns the early warnings, the most urgent first.
 pub(super) fn soon(view: &EtcdView<'_>) -> Vec<Remedy> {
     let ways = [certificates(view), quota(view), disks(view)];
     ways.into_iter().flatten().collect()
 }
 
-/// Certificates of members. Where there is Kubernetes, its own part of the diagnosis names them.
+/// Warns of expiring member certificates. If there is Kubernetes, its part of the diagnosis lists them.
 fn certificates(view: &EtcdView<'_>) -> Option<Remedy> {
     let due = certificates_due(view, SOON);
     let ends = due.iter().flat_map(|node| own_certificates(node)).map(|one| one.not_after);
@@ -28,7 +28,7 @@ fn certificates(view: &EtcdView<'_>) -> Option<Remedy> {
     Some(Remedy::from(what).by("rrecover play recover-certificates"))
 }
 
-/// Members with a certificate that ends within so many seconds.
+/// Returns the members with a certificate that expires within `seconds`.
 pub(super) fn certificates_due<'p, 'a>(
     view: &'p EtcdView<'a>,
     seconds: i64,
@@ -38,13 +38,13 @@ pub(super) fn certificates_due<'p, 'a>(
     view.members().filter(is_due).collect()
 }
 
-/// Those of the member itself, without the authorities'.
+/// Returns the member's own certificates, without CA certificates.
 fn own_certificates<'a>(node: &EtcdNode<'a>) -> impl Iterator<Item = &'a Certificate> {
     let all = node.etcd().into_iter().flat_map(|etcd| &etcd.certificates);
     all.filter(|one| one.issuer() != Issuer::Nobody)
 }
 
-/// At four fifths of the quota there is time to act; at all of it etcd takes no writes.
+/// Warns at 80% of the quota, which leaves time to act: at 100%, etcd rejects writes.
 fn quota(view: &EtcdView<'_>) -> Option<Remedy> {
     let near = |node: &&EtcdNode<'_>| {
         let seen = node.view.filter(|view| view.db_size_quota > 0);

@@ -1,5 +1,5 @@
-//! Servers that run etcd themselves: one becomes a new cluster of one member, and the others join it when they start
-//! without data.
+//! Plans restores and renewals for embedded etcd (k3s, RKE2, k0s). In a restore, one server becomes a new single-member
+//! cluster, and the others join it when they start without data.
 
 use super::super::decision::{Action, EmbeddedEtcd};
 use super::super::etcd_view::{EtcdNode, EtcdView, names};
@@ -10,7 +10,7 @@ use super::restore_checks::{room, usable_snapshot};
 use super::restore_consent::{confirm, confirm_unseen};
 use super::{early_warnings, names as identities, repair, seed};
 
-/// The way out of a lost quorum, or back to a snapshot; `None` on other clusters.
+/// Plans a restore after quorum loss, or a rollback to a snapshot; `None` if etcd is not embedded.
 pub(super) fn restore(view: &EtcdView<'_>) -> Option<Result<DecisionBuilder, RefusalBuilder>> {
     view.embedded().then(|| reset(view))
 }
@@ -46,8 +46,8 @@ fn reset(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuilder> {
     Ok(draft)
 }
 
-/// The servers make certificates anew when they start, with the authorities that they have: k0s all of them, k3s and RKE2
-/// those that end soon.
+/// Plans a renewal by restarting the servers, which reissue certificates from their existing CAs on startup: k0s
+/// reissues all of them, k3s and RKE2 those that expire soon.
 pub(super) fn renew(view: &EtcdView<'_>, days: u32) -> DecisionBuilder {
     let ending = early_warnings::certificates_due(view, i64::from(days) * 86_400);
     let is_due = |node: &&EtcdNode<'_>| {

@@ -1,4 +1,4 @@
-//! What depends on the API servers and on etcd's members, and is updated when they change.
+//! Decides which clients of the API servers and of etcd need updating when those endpoints change.
 
 use super::super::decision::{Action, JoiningMember, WantedNode};
 use super::super::etcd_view::{EtcdView, is_stacked};
@@ -9,7 +9,7 @@ use super::super::status::{ClusterStatus, HostStatus};
 use super::super::url::{same_url, same_urls};
 use super::draft::{DecisionBuilder, RefusalBuilder};
 
-/// Every API proxy is looked at, and sends to the API servers that the inventory has.
+/// Plans to point every API proxy at the inventory's API servers.
 pub(super) fn proxies(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuilder> {
     let nodes = &view.wanted.nodes;
     let api_servers: Vec<ApiServer> = nodes
@@ -32,14 +32,14 @@ pub(super) fn proxies(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBui
     Ok(draft)
 }
 
-/// Hosts that answer, and have a proxy or load balancer in front of the API servers.
+/// Returns the probed hosts that run a proxy or load balancer in front of the API servers.
 pub(super) fn senders<'a>(view: &EtcdView<'a>) -> impl Iterator<Item = &'a String> {
     let status = view.status;
     let sends = |kube: &KubeHost| kube.proxy_upstreams.is_some();
     view.wanted.senders().filter(move |host| kube(status, host).is_some_and(sends))
 }
 
-/// Warns of load balancers that can't be looked at: they may still send to API servers that are gone.
+/// Warns of load balancers that can't be probed: they may still forward to API servers that are gone.
 pub(super) fn unseen_balancers(view: &EtcdView<'_>, draft: &mut DecisionBuilder) {
     let unseen = |host: &&String| kube(view.status, host).is_none();
     for host in view.wanted.balancers.iter().filter(unseen) {
@@ -49,19 +49,19 @@ pub(super) fn unseen_balancers(view: &EtcdView<'_>, draft: &mut DecisionBuilder)
     }
 }
 
-/// What was seen of Kubernetes on a host.
+/// Returns the probed Kubernetes state of a host.
 pub(super) fn kube<'a>(status: &'a ClusterStatus, host: &str) -> Option<&'a KubeHost> {
     status.hosts.get(host).and_then(HostStatus::kube)
 }
 
-/// The API server that a host has, or shall have, as proxies name it.
+/// Returns the host's current or future API server, as a proxy upstream.
 pub(super) fn api_server(node: &WantedNode) -> Option<ApiServer> {
     let address = node.api_server.clone()?;
     Some(ApiServer { name: node.host.clone(), address })
 }
 
-/// The members' client URLs, where an API server of these nodes names other ones. One beside a member
-/// of kubeadm's own etcd asks that member alone.
+/// Returns the members' client URLs if an API server on `nodes` is configured with different ones. Empty for stacked
+/// etcd, where each API server uses only its local member.
 pub(super) fn etcd_servers<'a>(
     status: &ClusterStatus,
     nodes: impl Iterator<Item = &'a WantedNode>,
@@ -78,8 +78,8 @@ pub(super) fn etcd_servers<'a>(
     if other { urls } else { Vec::new() }
 }
 
-/// What `--etcd-servers-overrides` is to be, where an API server of these nodes names other members of the second
-/// etcd than there are.
+/// Returns the new `--etcd-servers-overrides` if an API server on `nodes` has outdated members of the events etcd, and
+/// otherwise an empty string.
 pub(super) fn etcd_overrides<'a>(
     view: &EtcdView<'_>,
     mut nodes: impl Iterator<Item = &'a WantedNode>,
@@ -93,7 +93,7 @@ pub(super) fn etcd_overrides<'a>(
     if urls.is_empty() { String::new() } else { nodes.find_map(stale).unwrap_or_default() }
 }
 
-/// The text with these servers for events; `None` when it has them. Other resources keep theirs.
+/// Replaces the servers for `/events` in `text` with `urls`, keeping other resources; `None` if nothing changes.
 fn overridden(text: &str, urls: &[String]) -> Option<String> {
     let mut changed = false;
     let part = |part: &str| match part.split_once('#') {
@@ -108,8 +108,8 @@ fn overridden(text: &str, urls: &[String]) -> Option<String> {
     changed.then(|| parts.join(","))
 }
 
-/// Whether the control plane on a host can be told who is there: its API server is ready, or is not
-/// because it asks none of etcd's members. One that is sick would fail, and keep the run from all others.
+/// Returns whether the control plane on `host` can be reconfigured: its API server is ready, or points to no current
+/// etcd member. Updating one that is unhealthy for another reason would fail and block all others.
 pub(super) fn listens(view: &EtcdView<'_>, host: &str, members: &[JoiningMember]) -> bool {
     let kube_view = KubeView::new(view.wanted, view.status);
     let manifest = kube(view.status, host).and_then(|kube| kube.manifests.get("kube-apiserver"));
@@ -119,7 +119,7 @@ pub(super) fn listens(view: &EtcdView<'_>, host: &str, members: &[JoiningMember]
     kube_view.ready_apis().any(|ready| ready == host) || (astray && !members.is_empty())
 }
 
-/// Says which control planes are not updated, and why.
+/// Warns of control planes that are not updated because their API server is not ready.
 pub(super) fn warn_untold<'a>(
     hosts: impl Iterator<Item = &'a String>,
     draft: &mut DecisionBuilder,
@@ -133,15 +133,14 @@ pub(super) fn warn_untold<'a>(
     }
 }
 
-/// Whether the API proxy of a host sends to exactly these API servers; so does one that is not
-/// there.
+/// Returns whether the host's API proxy forwards to exactly these API servers; true if it has no proxy.
 pub(super) fn proxy_follows(status: &ClusterStatus, host: &str, servers: &[ApiServer]) -> bool {
     let servers: Vec<String> = servers.iter().map(|one| one.address.clone()).collect();
     let upstreams = kube(status, host).and_then(|kube| kube.proxy_upstreams.as_ref());
     upstreams.is_none_or(|upstreams| same_urls(upstreams, &servers))
 }
 
-/// Whether proxies, API servers and kubeconfigs follow already.
+/// Returns whether the proxies, API servers and kubeconfigs already have the decided endpoints.
 pub(super) fn follow(status: &ClusterStatus, decision: &KubeDecision) -> bool {
     let mut planes = decision.control_plane.iter().filter_map(|host| kube(status, host));
     decision.etcd_servers.is_empty()

@@ -1,4 +1,4 @@
-//! The restore that may follow on a round that only starts members or rebuilds a host.
+//! Predicts the restore that may follow a round that only starts members or rebuilds a host.
 
 use super::super::decision::WantedCluster;
 use super::super::etcd_view::EtcdView;
@@ -7,8 +7,8 @@ use super::super::quorum_options::QuorumOptions;
 use super::super::status::ClusterStatus;
 use super::{rebuild, seed};
 
-/// The restore that the next round would decide on if there is still no quorum, and its source in words. `None` if there
-/// is quorum, or that round would be refused.
+/// Returns the restore that the next round would plan if quorum is still missing, with a description of its source.
+/// `None` if there is quorum, or that round would be refused.
 pub(crate) fn restore_after(
     wanted: &WantedCluster,
     status: &ClusterStatus,

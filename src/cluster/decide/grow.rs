@@ -1,4 +1,4 @@
-//! Growing to the membership that the inventory wants.
+//! Plans adding etcd members until the cluster matches the inventory.
 
 use super::super::decision::{EtcdOperator, JoiningMember, MemberVerdict, Remedy, WantedHost};
 use super::super::etcd_view::{EtcdNode, EtcdView, names};
@@ -9,14 +9,14 @@ use super::draft::{DecisionBuilder, RefusalBuilder};
 use super::{at_once, names as identities};
 use crate::distribution::Topic;
 
-/// Clocks may differ by this much: a new certificate has to be valid on every host at once.
+/// The maximum clock difference between hosts: a new certificate must be valid on all of them immediately.
 const MAX_SKEW_MS: i64 = 2000;
 
-/// What there is to grow from.
+/// The cluster that new members join.
 pub(super) struct Base {
     /// The members that stay, or the seed of a restore.
     pub(super) kept: Vec<JoiningMember>,
-    /// The server version that joiners meet.
+    /// The etcd server version of that cluster.
     pub(super) version: Option<Version>,
     /// The size of the database that each joiner receives.
     pub(super) db_bytes: u64,
@@ -30,8 +30,8 @@ impl Base {
     }
 }
 
-/// A member that was added as a learner and never finished: it is taken up where it stands. Of
-/// kubeadm's own etcd it is taken back, and the control plane joins again.
+/// Returns whether the node is a learner whose interrupted join can be continued. With stacked etcd, such a learner is
+/// removed instead, and its control plane joins again.
 pub(super) fn is_adopted(node: &EtcdNode<'_>) -> bool {
     if node.etcd().is_some_and(|etcd| etcd.deployment == Some(Deployment::Kubeadm)) {
         return false;
@@ -41,7 +41,7 @@ pub(super) fn is_adopted(node: &EtcdNode<'_>) -> bool {
     learner && waits && node.in_etcd() && node.reached() && !node.declared()
 }
 
-/// Fills in who joins and what the run promises.
+/// Adds the joining members and the final membership to `draft`.
 pub(super) fn grow(
     view: &EtcdView<'_>,
     base: &Base,
@@ -96,7 +96,7 @@ pub(super) fn grow(
     draft.etcd.ca_host = ca_host(view, near.as_deref());
     draft.etcd.programs_from = programs_from(view, near.as_deref(), &joiners);
     draft.etcd.image = image_of(view, draft.etcd.programs_from.as_deref());
-    // A container's host has its certificates.
+    // Hosts that run etcd in a container already have their certificates.
     if joiners.iter().all(|node| node.is_run(Deployment::Container)) {
         return Ok(());
     }
@@ -150,8 +150,8 @@ fn joiners<'p, 'a>(
     Ok(joiners)
 }
 
-/// Whether a restore gives its data back to a container that is still there. What RKE starts that with counts for an
-/// etcd without data only.
+/// Returns whether a restore puts data back into the host's existing etcd container. The options that RKE created the
+/// container with matter only when etcd has no data.
 fn keeps_container(view: &EtcdView<'_>, node: &EtcdNode<'_>, draft: &DecisionBuilder) -> bool {
     let is_there = node.etcd().is_some_and(|etcd| etcd.unit != Unit::Absent);
     let begins = |host| {
@@ -161,12 +161,12 @@ fn keeps_container(view: &EtcdView<'_>, node: &EtcdNode<'_>, draft: &DecisionBui
     node.is_run(Deployment::Container) && is_there && node.host.is_some_and(begins)
 }
 
-/// How a host becomes a member where only its installer can make it one.
+/// Returns instructions for adding the host, if only its distribution can make it a member.
 pub(super) fn left_to_installer(view: &EtcdView<'_>, node: &EtcdNode<'_>) -> Option<String> {
     node.etcd().and(view.advice(Topic::AddMember)).map(|advice| advice.what)
 }
 
-/// What keeps a host from joining.
+/// Returns the reason why a host cannot join, if there is one.
 fn unfit(node: &EtcdNode<'_>, base: &Base) -> Option<String> {
     let data = &node.etcd()?.data;
     let present = matches!(data.content, DataContent::Present { .. });
@@ -206,7 +206,7 @@ fn warn_of_growth(base: &Base, draft: &mut DecisionBuilder) {
     }
 }
 
-/// How many of an even number of members may fail.
+/// Describes the fault tolerance of a cluster with an even number of members.
 pub(super) fn tolerance(members: usize) -> String {
     match members {
         2 => "losing either of them takes quorum away".to_owned(),
@@ -228,7 +228,7 @@ fn reached(view: &EtcdView<'_>, members: &[JoiningMember]) -> Vec<String> {
     hosts.filter(|host| answers(host)).collect()
 }
 
-/// Hosts that will not come back under their name: their certificates are removed, and no others.
+/// Returns the hosts that are permanently gone. Only their certificates are removed.
 fn gone(view: &EtcdView<'_>, promised: &[JoiningMember]) -> Vec<String> {
     let wanted = view.wanted.hosts.iter();
     wanted
@@ -238,7 +238,7 @@ fn gone(view: &EtcdView<'_>, promised: &[JoiningMember]) -> Vec<String> {
         .collect()
 }
 
-/// Hosts whose etcd was looked at, the one that speaks to the cluster first, declared ones last.
+/// Returns the probed etcd hosts, with the coordinator `near` first and hosts marked broken last.
 fn sources<'a>(view: &EtcdView<'a>, near: Option<&str>) -> Vec<(&'a str, &'a EtcdHost)> {
     let declared = |host: &str| {
         view.wanted.hosts.iter().any(|wanted| wanted.host == host && wanted.declared_broken)
@@ -254,8 +254,8 @@ fn sources<'a>(view: &EtcdView<'a>, near: Option<&str>) -> Vec<(&'a str, &'a Etc
     hosts
 }
 
-/// The host that has the CA's key. A new CA is never created: the members trust this one. One whose certificates the
-/// others refuse may have the key of another CA.
+/// Returns a host with the etcd CA's key; a new CA is never created, because the members trust this one. Hosts whose
+/// certificates the others reject come last, as they may have another CA's key.
 pub(super) fn ca_host(view: &EtcdView<'_>, near: Option<&str>) -> Option<String> {
     let is_refused =
         |host: &str| view.nodes.iter().any(|node| node.host == Some(host) && node.is_refused());
@@ -265,7 +265,7 @@ pub(super) fn ca_host(view: &EtcdView<'_>, near: Option<&str>) -> Option<String>
     sources.first().map(|(host, _)| (*host).to_owned())
 }
 
-/// A host that does not join itself and has all that an etcd host needs, of the same version.
+/// Returns a host with `etcd` and `etcdctl` to copy from, preferring one that is not itself joining.
 fn programs_from(
     view: &EtcdView<'_>,
     near: Option<&str>,
@@ -283,7 +283,7 @@ fn image_of(view: &EtcdView<'_>, host: Option<&str>) -> Option<String> {
     view.status.hosts.get(host?)?.etcd.as_ref()?.tools.image.clone()
 }
 
-/// A joiner has all that it needs before it is added: one that can't start counts against quorum.
+/// Checks that joiners can get certificates and binaries: an added member that can't start counts against quorum.
 fn ready(
     view: &EtcdView<'_>,
     joiners: &[&EtcdNode<'_>],
@@ -323,7 +323,7 @@ fn ready(
     .remedy("install etcd and etcdctl of the cluster's version there, then run again"))
 }
 
-/// Binaries are copied only between hosts of one architecture. A host of another one has to have its own.
+/// Refuses to copy binaries between CPU architectures. A host with a different one must have its own.
 fn same_architecture(
     view: &EtcdView<'_>,
     joiners: &[&EtcdNode<'_>],
@@ -350,7 +350,7 @@ fn same_architecture(
     Ok(())
 }
 
-/// Where clocks differ, a new certificate may not be valid yet, so none is issued.
+/// Refuses if the hosts' clocks differ too much, because a new certificate might not be valid yet.
 pub(super) fn clocks<'h>(
     view: &EtcdView<'_>,
     hosts: impl Iterator<Item = &'h str>,

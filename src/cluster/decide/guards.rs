@@ -1,7 +1,7 @@
-//! The safety rules that can refuse a run, in the order in which they are checked.
+//! Lists the safety rules that can refuse a run, in the order in which they are checked.
 //!
-//! A decision passes through some [`Stage`]s. At each, the guards that name it are checked from top to bottom, and the
-//! first refusal is the answer. A planner refuses by itself only what it cannot plan, such as a restore without a source.
+//! A decision passes through several [`Stage`]s. At each, the guards for that stage run from top to bottom, and the
+//! first refusal wins. A planner itself refuses only what it cannot plan, such as a restore without a source.
 
 use self::Check::{Outcome, Plan, State};
 use self::Stage::{
@@ -56,7 +56,7 @@ pub(super) enum Stage {
     Repair,
     /// With quorum, before a snapshot is restored.
     RollBack,
-    /// Without quorum, and starting members does not bring it back.
+    /// Before a restore, when quorum is lost and starting members would not bring it back.
     Restore,
     /// Before a restore from the host that `rr_restore_from` names.
     NamedRestore,
@@ -70,13 +70,13 @@ pub(super) enum Stage {
 
 type Passed = Result<(), RefusalBuilder>;
 
-/// What a guard looks at.
+/// A guard function, classified by its input.
 enum Check {
-    /// The cluster.
+    /// Checks the probed state of the cluster.
     State(fn(&EtcdView<'_>) -> Passed),
-    /// The plan, if there is one.
+    /// Checks the plan, if there is one.
     Plan(fn(&EtcdView<'_>, &DecisionBuilder) -> Passed),
-    /// The plan, or `None` if the planner has refused. The guard's refusal then replaces the planner's.
+    /// Checks the plan, or `None` if the planner refused. The guard's refusal then replaces the planner's.
     Outcome(fn(&EtcdView<'_>, Option<&DecisionBuilder>) -> Passed),
 }
 

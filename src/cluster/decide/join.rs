@@ -1,7 +1,7 @@
-//! Hosts join Kubernetes, and whatever depends on its control planes is updated.
+//! Plans joining hosts to Kubernetes, and updating everything that depends on the control planes.
 //!
-//! What a host is can be seen on itself, so it is known while no API server answers: one run brings
-//! etcd back and then the control planes.
+//! A host's role is read from the host itself, so it is known even when no API server responds. One run can therefore
+//! recover etcd and then the control planes.
 
 use super::super::decision::{Action, WantedNode};
 use super::super::etcd_view::EtcdView;
@@ -12,7 +12,7 @@ use super::super::status::{HostStatus, Reach, Unit};
 use super::draft::{DecisionBuilder, RefusalBuilder};
 use super::{endpoints, operator, quorum_kept};
 
-/// The hosts of `kube_node` that are no nodes yet.
+/// Plans joining the hosts of `kube_node` that are not nodes yet.
 pub(super) fn workers(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuilder> {
     let mut draft = DecisionBuilder::new(Action::Nothing);
     if view.operated() {
@@ -29,12 +29,12 @@ pub(super) fn workers(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBui
     Ok(draft)
 }
 
-/// Further control planes beside those that are well.
+/// Plans adding control planes to a healthy cluster.
 pub(super) fn more_control_planes(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuilder> {
     control_planes(view, growth(view)?)
 }
 
-/// Further members of etcd beside those that are well; Kubernetes only hears of them.
+/// Plans adding members to a healthy etcd. In Kubernetes, only the etcd endpoints are updated.
 pub(super) fn more_members(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuilder> {
     let mut draft = growth(view)?;
     if !view.wanted.nodes.is_empty() {
@@ -48,7 +48,7 @@ pub(super) fn more_members(view: &EtcdView<'_>) -> Result<DecisionBuilder, Refus
     Ok(draft)
 }
 
-/// How etcd grows while it is whole. What is broken is a recovery's work.
+/// Plans adding etcd members. Refuses if etcd is degraded, which needs a recovery first.
 fn growth(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuilder> {
     let refuse = |reason: &str| {
         let way = "recover it first: `rrecover play recover-control-plane`";
@@ -64,12 +64,12 @@ fn growth(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuilder> {
     Ok(draft)
 }
 
-/// What a recovery does to Kubernetes once etcd is what `draft` promises.
+/// Adds the Kubernetes part of a recovery to `draft`, assuming that its etcd part succeeds.
 pub(super) fn control_planes(
     view: &EtcdView<'_>,
     mut draft: DecisionBuilder,
 ) -> Result<DecisionBuilder, RefusalBuilder> {
-    // After a start the run looks again.
+    // After starting members, the run probes and decides again.
     if draft.action == Action::Start || view.wanted.nodes.is_empty() {
         return Ok(draft);
     }
@@ -80,7 +80,7 @@ pub(super) fn control_planes(
         joining.lost = draft.with_planes.iter().map(|member| member.host.clone()).collect();
         joining.revives = true;
         joining.decide(&mut draft)?;
-        // A member comes with its control plane or not at all.
+        // A stacked member is added only if its control plane joins.
         let joins = |host: &String| {
             draft.kube.iter().flat_map(|kube| &kube.joining).any(|node| node.host == *host)
         };
@@ -93,12 +93,12 @@ pub(super) fn control_planes(
 struct Joining<'p, 'a> {
     view: &'p EtcdView<'a>,
     kube_view: KubeView<'a>,
-    /// Whom the run is about.
+    /// Selects the nodes that this run may join.
     who: fn(&WantedNode) -> bool,
-    /// Control planes without a member of kubeadm's own etcd. One that is a node all the same has
-    /// lost it, and its API server with it: it joins anew.
+    /// Control planes without a stacked etcd member. If such a host is already a node, it has lost its member and
+    /// therefore its API server, and joins again.
     lost: Vec<String>,
-    /// Whether the run is about control planes, and starts those anew that need it.
+    /// Whether the run recovers control planes, and restarts those that need it.
     revives: bool,
 }
 
@@ -146,7 +146,7 @@ impl<'p, 'a> Joining<'p, 'a> {
         if idle && endpoints::follow(self.view.status, &kube) {
             return Ok(());
         }
-        // When only workers join, control planes have nothing to learn.
+        // When only workers join, the control planes need no update.
         if !draft.etcd.promised.is_empty() {
             endpoints::warn_untold(untold.iter().map(|node| &node.host), draft);
         }
@@ -166,7 +166,7 @@ impl<'p, 'a> Joining<'p, 'a> {
         seen.is_some_and(|seen| matches!(seen.reach, Reach::Unreachable { .. }))
     }
 
-    /// Whether an API server runs there, or would if etcd answered.
+    /// Returns whether an API server runs on the node, or would run if etcd responded.
     fn works(&self, node: &WantedNode) -> bool {
         self.kube(node).is_some_and(|kube| {
             let serves = kube.manifests.contains_key("kube-apiserver");
@@ -174,38 +174,38 @@ impl<'p, 'a> Joining<'p, 'a> {
         }) && !self.lost.contains(&node.host)
     }
 
-    /// Control planes whose pods are started anew.
+    /// Returns the control planes whose static pods are restarted.
     fn restart(&self, works: &[&WantedNode], alone: bool, draft: &DecisionBuilder) -> Vec<String> {
         let limit = self.view.wanted.limit.as_ref();
         let may = |host: &String| self.revives && limit.is_none_or(|limit| limit.contains(host));
-        // A member that is made anew may have taken the API server's certificate for it along.
+        // Recreating a member may also have replaced the API server's etcd client certificate.
         let anew = |host: &String| draft.etcd.joining.iter().any(|one| one.host == *host);
         let needs = |node: &&&WantedNode| {
             draft.action == Action::Restore
                 || anew(&node.host)
-                // One that does not come after all must not keep others from joining.
+                // Restart a waiting API server only if no host joins: a failure must not block the joins.
                 || may(&node.host) && (self.is_outdated(node) || (alone && self.waits(node)))
         };
         works.iter().filter(needs).map(|node| node.host.clone()).collect()
     }
 
-    /// Whether its pods started before the last restore, as a run was cut off before it restarted them:
-    /// they still cache the old data.
+    /// Returns whether the node's control plane pods predate the last restore and still cache the old data. This
+    /// happens if a run was interrupted before restarting them.
     fn is_outdated(&self, node: &WantedNode) -> bool {
         let hosts = &self.view.status.hosts;
         let ahead = |host: &HostStatus| host.clock_offset_ms.unwrap_or(0) / 1000;
         let restored = hosts
             .values()
             .filter_map(|host| Some(host.etcd.as_ref()?.restored.as_ref()?.at - ahead(host)));
-        // A time to come was written under another clock, and says nothing.
+        // A timestamp in the future was written with a different clock, and is ignored.
         let restored = restored.filter(|time| *time <= self.kube_view.now()).max();
         let ahead = hosts.get(&node.host).map_or(0, ahead);
         let knows = |time| self.kube(node).is_some_and(|kube| kube.knows_from_before(time + ahead));
         restored.is_some_and(knows)
     }
 
-    /// Whether its API server ended because etcd was away. Now that etcd is there the kubelet may take
-    /// five minutes more to start it again.
+    /// Returns whether the node's API server exited while etcd was down. With etcd back, the kubelet's back-off may
+    /// delay its restart by up to five minutes.
     fn waits(&self, node: &WantedNode) -> bool {
         let runs = |kube: &KubeHost| kube.processes.contains_key("kube-apiserver");
         self.view.quorum.present
@@ -213,14 +213,14 @@ impl<'p, 'a> Joining<'p, 'a> {
             && !self.kube(node).is_some_and(runs)
     }
 
-    /// Whether it is told who is there. When no API server is ready nobody knows who is sick.
+    /// Returns whether the node's endpoints are updated. If no API server is ready, all are: their health is unknown.
     fn is_told(&self, node: &WantedNode, restart: &[String], draft: &DecisionBuilder) -> bool {
         self.kube_view.ready_apis().next().is_none()
             || restart.contains(&node.host)
             || endpoints::listens(self.view, &node.host, &draft.etcd.promised)
     }
 
-    /// Whether a run had it join, and was cut off before it was all that a node is to be.
+    /// Returns whether an interrupted run joined the node, but did not finish setting it up.
     fn has_joined(&self, node: &WantedNode) -> bool {
         let half = |kube: &KubeHost| kube.joining && kube.is_node();
         self.kube(node).is_some_and(half) && !self.lost.contains(&node.host)
@@ -237,7 +237,7 @@ impl<'p, 'a> Joining<'p, 'a> {
             let name = self.kube_view.name(node);
             let ready = self.kube_view.is_ready(&name);
             let answers = self.kube_view.ready_apis().next().is_some();
-            // For a while the cluster takes a node for ready whose host was just installed anew.
+            // For a while after a host is reinstalled, Kubernetes still reports its node as ready.
             let runs = |kube: &KubeHost| kube.is_node() || (ready && !kube.is_fresh());
             match self.kube(node) {
                 Some(_) if answers && !limited && self.has_joined(node) => hosts.push(node),
@@ -262,9 +262,9 @@ impl<'p, 'a> Joining<'p, 'a> {
         hosts
     }
 
-    /// Says what is not well about a node, which is left as it is.
+    /// Warns of problems with a node that is left unchanged.
     fn stays(&self, node: &WantedNode, draft: &mut DecisionBuilder) {
-        // Without etcd no node can be well.
+        // Without etcd, no node can be healthy.
         if !self.view.quorum.present {
             return;
         }
@@ -280,7 +280,7 @@ impl<'p, 'a> Joining<'p, 'a> {
         }
     }
 
-    /// The control planes that there are in the end. One that nobody saw and nobody gave up is one.
+    /// Returns the control planes after the run, including unprobed ones that are not marked broken.
     fn planes(&self, joining: &[&'a WantedNode]) -> Vec<&'a WantedNode> {
         let joins = |node: &WantedNode| joining.iter().any(|one| one.host == node.host);
         let is_one = |node: &WantedNode| match self.kube(node) {
@@ -291,7 +291,7 @@ impl<'p, 'a> Joining<'p, 'a> {
         nodes.filter(|node| joins(node) || is_one(node)).collect()
     }
 
-    /// Where no API server answers. Without etcd none does, and those that run will.
+    /// Returns the addresses of dead API servers. If none is ready, those that only wait for etcd count as live.
     fn gone(&self, works: &[&WantedNode]) -> Vec<String> {
         let ready: Vec<&str> = self.kube_view.ready_apis().collect();
         let answers = |node: &WantedNode| match ready.as_slice() {
@@ -303,13 +303,13 @@ impl<'p, 'a> Joining<'p, 'a> {
         planes.filter(|node| !answers(node)).filter_map(|node| self.address(node)).collect()
     }
 
-    /// The control plane that is asked: rather one that is ready, and that nobody marked broken.
+    /// Picks the control plane to send requests to, preferring one that is ready and not marked broken.
     fn coordinator(&self, works: &[&'a WantedNode]) -> Option<&'a WantedNode> {
         let ready = |node: &WantedNode| self.kube_view.ready_apis().any(|host| host == node.host);
         works.iter().copied().min_by_key(|node| (!ready(node), node.declared_broken))
     }
 
-    /// Whether hosts can join now, or will be able to when etcd is restored.
+    /// Checks that the hosts can join now, or will be able to once etcd is restored.
     fn possible(
         &self,
         hosts: &[&WantedNode],
@@ -357,7 +357,7 @@ impl<'p, 'a> Joining<'p, 'a> {
         }
     }
 
-    /// A control plane that could not be looked at may still work: it is not taken for lost.
+    /// Refuses if a control plane could not be probed: it may still work, so it is not assumed lost.
     fn seen(&self) -> Result<(), RefusalBuilder> {
         let reason = |node: &WantedNode| {
             let seen = self.view.status.hosts.get(&node.host)?;
@@ -398,7 +398,7 @@ impl<'p, 'a> Joining<'p, 'a> {
         })
     }
 
-    /// A node that runs on the same architecture. A control plane needs the images of one.
+    /// Picks a running node of the same architecture to copy from. A control plane needs another one's images.
     fn source(&self, joiner: &WantedNode) -> Result<&'a WantedNode, RefusalBuilder> {
         let machine = self.kube(joiner).map_or("", |kube| kube.machine.as_str());
         let fits = |node: &&WantedNode| {
@@ -426,7 +426,7 @@ impl<'p, 'a> Joining<'p, 'a> {
         })
     }
 
-    /// Node objects of hosts that were installed anew, and of control planes that are gone for good.
+    /// Returns the Node objects to delete: those of reinstalled hosts and of permanently lost control planes.
     fn forget(&self, joining: &[&WantedNode], draft: &mut DecisionBuilder) -> Vec<String> {
         let known = self.kube_view.lists_nodes();
         let listed = |name: &str| !known || self.kube_view.node(name).is_some();
@@ -452,7 +452,7 @@ impl<'p, 'a> Joining<'p, 'a> {
         forget
     }
 
-    /// Hosts whose proxy does not send to these API servers. Who is outside of `--limit` is told of.
+    /// Returns the hosts whose proxy does not forward to `servers`. Hosts outside `--limit` only cause a warning.
     fn stale_proxies(&self, servers: &[ApiServer], draft: &mut DecisionBuilder) -> Vec<String> {
         let follows = |host: &str| endpoints::proxy_follows(self.view.status, host, servers);
         endpoints::unseen_balancers(self.view, draft);
@@ -470,7 +470,7 @@ impl<'p, 'a> Joining<'p, 'a> {
         told
     }
 
-    /// Where its API server is, or was before it was given up.
+    /// Returns the address of the node's API server, or its former address if the node was given up.
     fn address(&self, node: &WantedNode) -> Option<String> {
         let port = || {
             let servers = self.view.wanted.nodes.iter().filter_map(|one| one.api_server.as_ref());

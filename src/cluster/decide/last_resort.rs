@@ -1,4 +1,4 @@
-//! The way out of a refusal that gives hosts up. To say what it loses, the recovery is decided again as if it were taken.
+//! Builds a refusal's last option, which gives up hosts. Its loss is found by planning the recovery without them.
 
 use super::super::decision::{Remedy, WantedCluster};
 use super::super::etcd_view::EtcdView;
@@ -7,7 +7,7 @@ use super::super::words::{PLAY, are, listed};
 use super::draft::{LastResort, Outcome, RefusalBuilder};
 use super::recovery;
 
-/// Every way out of a refusal, its last resort last.
+/// Returns all of a refusal's options, ending with its last resort.
 pub(super) fn ways_out(view: &EtcdView<'_>, refusal: &RefusalBuilder) -> Vec<Remedy> {
     let last = refusal.last_resort.as_ref().and_then(|last| match last {
         LastResort::Fence(hosts) => Some(fence(view, hosts)),
@@ -16,7 +16,7 @@ pub(super) fn ways_out(view: &EtcdView<'_>, refusal: &RefusalBuilder) -> Vec<Rem
     refusal.way_out.iter().cloned().chain(last).collect()
 }
 
-/// Goes on without unreachable hosts.
+/// Returns the option of confirming that the unreachable hosts are powered off.
 fn fence(view: &EtcdView<'_>, hosts: &[String]) -> Remedy {
     let (list, are) = (listed(hosts, "and"), are(hosts.len(), "is", "are"));
     let way = Remedy::from(format!(
@@ -35,11 +35,11 @@ fn fence(view: &EtcdView<'_>, hosts: &[String]) -> Remedy {
     }
 }
 
-/// Replaces members: with the others' data if there is quorum, else in a restore. `None` if that would be refused.
+/// Returns the option of replacing members, by a restore if there is no quorum; `None` if it would be refused.
 fn replace(view: &EtcdView<'_>, hosts: &[String]) -> Option<Remedy> {
     let unseen = QuorumOptions::of(view).unknown(view);
     let draft = what_if(view, |wanted| {
-        // The recovery asks about these by itself.
+        // The recovery asks about unreachable hosts separately.
         wanted.fenced.extend(unseen.iter().map(|node| node.label()));
         for host in &mut wanted.hosts {
             host.declared_broken |= hosts.contains(&host.host);
@@ -57,7 +57,7 @@ fn replace(view: &EtcdView<'_>, hosts: &[String]) -> Option<Remedy> {
     )))
 }
 
-/// What a recovery would decide after this change to the operator's choices.
+/// Plans a recovery as if `change` had been applied to the operator's input.
 fn what_if(view: &EtcdView<'_>, change: impl FnOnce(&mut WantedCluster)) -> Outcome {
     let mut wanted = WantedCluster { unattended: false, ..view.wanted.clone() };
     change(&mut wanted);

@@ -1,12 +1,12 @@
-//! What is to be done: the pure heart of a recovery.
+//! Decides what a run does, as a pure function of the desired and the probed state.
 //!
-//! A run works in rounds. Each observes, decides and acts; after [`Action::Start`] the next round
-//! looks and decides again. Nothing is remembered between rounds or runs but what can be seen on
-//! the hosts, so a run that was killed anywhere is finished by running it again.
+//! A run works in rounds. Each round probes, decides and acts; after [`Action::Start`], the next round probes and
+//! decides again. All state between rounds and runs is read from the hosts, so a run that was killed at any point is
+//! finished by running it again.
 //!
 //! `guards` is the ordered list of the safety rules. `toward_goal` names the planner of each goal. For a recovery,
-//! `quorum_kept` and `quorum_lost` choose among `start`, `repair` and `restore`, and `grow` adds members back. `advice` says
-//! what to do next when a run only looks. Imports among these files form no cycle.
+//! `quorum_kept` and `quorum_lost` choose among `start`, `repair` and `restore`, and `grow` adds members back. `advice`
+//! computes the next steps that a diagnosis recommends. Imports among these files form no cycle.
 
 mod advice;
 mod approve;
@@ -70,15 +70,15 @@ use super::goal::{Goal, Removal};
 use super::status::ClusterStatus;
 use indexmap::IndexMap;
 
-/// Decides from what was seen and what is wanted. Pure: no clock, no chance, no host is asked.
+/// Decides what to do, from the desired and the probed state. Pure: it uses no clock, randomness or network.
 ///
 /// # Errors
-/// A [`Refusal`] names the rule that forbids to go on, what was seen, and the way out.
+/// A [`Refusal`] with the safety rule that applies, the evidence, and the operator's options.
 pub fn decide(wanted: &WantedCluster, status: &ClusterStatus) -> Result<Decision, Box<Refusal>> {
     let view = EtcdView::new(wanted, status);
     if let Some(why) = rebuild::superseded(&view) {
         let mut decision = decide(&WantedCluster { snapshot: None, ..wanted.clone() }, status)?;
-        // Whoever is asked has to know; else it is only said.
+        // Add the reason to the prompt if there is one, and to the warnings otherwise.
         let asks = !decision.confirm.is_empty();
         let said = if asks { &mut decision.confirm } else { &mut decision.warnings };
         said.push(why);
@@ -96,7 +96,7 @@ pub fn decide(wanted: &WantedCluster, status: &ClusterStatus) -> Result<Decision
             }
             let mut layout = status.layouts();
             for (host, layout) in &mut layout {
-                // Earlier tasks of a run change them.
+                // Earlier tasks of the run change these settings, so the probed values would be stale.
                 layout.settings.clear();
                 draft
                     .warnings
@@ -117,7 +117,7 @@ pub fn decide(wanted: &WantedCluster, status: &ClusterStatus) -> Result<Decision
     }
 }
 
-/// Why the decision would be refused with `--yes`, and the ways out that need no terminal; `None` if it would not be.
+/// Returns why `--yes` would be refused, and the options that need no terminal; `None` if it would be accepted.
 pub(crate) fn refused_unattended(
     wanted: &WantedCluster,
     status: &ClusterStatus,
@@ -130,13 +130,13 @@ pub(crate) fn refused_unattended(
     Some((refusal.reason, refusal.way_out))
 }
 
-/// Plans the goal between the first guards and the last.
+/// Plans the goal, checking the safety rules before and after.
 fn guarded(view: &EtcdView<'_>) -> Outcome {
     let outcome = guards::before(Stage::Goal, view).and_then(|()| toward_goal(view));
     guards::after(Stage::Decided, view, outcome)
 }
 
-/// What the run is for.
+/// Calls the planner for the run's goal.
 fn toward_goal(view: &EtcdView<'_>) -> Outcome {
     match &view.wanted.goal {
         Goal::Remove(removal) => {
@@ -167,7 +167,7 @@ fn toward_goal(view: &EtcdView<'_>) -> Outcome {
     }
 }
 
-/// Judges what was seen, with every way on from it.
+/// Diagnoses the probed state, including all remediations.
 pub(super) fn diagnose(view: &EtcdView<'_>) -> Diagnosis {
     let mut diagnosis = diagnosis(view, advice::ways_out(view));
     if unfinished::is_in_place(view) {
@@ -177,7 +177,7 @@ pub(super) fn diagnose(view: &EtcdView<'_>) -> Diagnosis {
     diagnosis
 }
 
-/// Where etcd's files are on the hosts that leave, are restored or join, and on the one that these are like.
+/// Returns etcd's file locations on the hosts that leave, are restored or join, and on the host they copy from.
 fn places(view: &EtcdView<'_>, etcd: &EtcdDecision) -> IndexMap<String, EtcdPlaces> {
     let restored = etcd.restore.iter().map(|restore| &restore.host);
     let joining = etcd.joining.iter().map(|member| &member.host);

@@ -1,4 +1,4 @@
-//! Hosts got other addresses than those by which the cluster knows them.
+//! Plans updating the cluster after the IP addresses of its hosts have changed.
 
 use super::super::decision::{Action, JoiningMember};
 use super::super::etcd_view::{EtcdNode, EtcdView, names as names_of, seen};
@@ -11,7 +11,7 @@ use super::{endpoints, names, readdress};
 use indexmap::{IndexMap, IndexSet};
 use std::net::IpAddr;
 
-/// Members restart one after the other at their new addresses, so there has to be a quorum.
+/// Plans the move. Members restart one at a time at their new addresses, which requires quorum.
 pub(super) fn decide(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuilder> {
     if !view.quorum.present
         && let Some(draft) = bring_back(view)
@@ -53,7 +53,7 @@ pub(super) fn decide(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuil
     Ok(draft)
 }
 
-/// Refuses an address that two hosts would have, and a restart beside a member that is not well.
+/// Refuses if two hosts would share an address, or if members would restart while another is unhealthy.
 fn possible(
     view: &EtcdView<'_>,
     addresses: &IndexMap<String, String>,
@@ -64,7 +64,7 @@ fn possible(
             .remedy("move the hosts to addresses that none of them has had, then to these"));
     }
     let unwell: Vec<&EtcdNode<'_>> = view.voters().filter(|one| !one.healthy()).collect();
-    // Where a run was cut off, one may just have been restarted.
+    // After an interrupted run, a member may be unhealthy only because it was just restarted.
     if unwell.is_empty() || *addresses != outdated(view) {
         return Ok(());
     }
@@ -74,7 +74,7 @@ fn possible(
         .remedy("repair etcd first: `rrecover play recover-control-plane`"))
 }
 
-/// Who counts on API servers and members, and has to find them at their new addresses.
+/// Plans pointing the clients of the API servers and of etcd at the new addresses.
 fn kubernetes(view: &EtcdView<'_>, moved: Moved, members: &[JoiningMember]) -> KubeDecision {
     let nodes = &view.wanted.nodes;
     let planes = nodes.iter().filter(|node| node.control_plane && !node.declared_broken);
@@ -100,8 +100,8 @@ fn kubernetes(view: &EtcdView<'_>, moved: Moved, members: &[JoiningMember]) -> K
     }
 }
 
-/// The old addresses are gone already, and with them the quorum: members only know each other by these. Hosts get them
-/// back until all have moved. `None` when that was tried, or has nothing to do with it.
+/// Plans to add the old addresses back until all hosts have moved. Members know each other only by those, so removing
+/// them cost quorum. `None` if this was already tried, or no address has changed.
 fn bring_back(view: &EtcdView<'_>) -> Option<DecisionBuilder> {
     let addresses = addresses(view);
     let mut draft = DecisionBuilder::new(Action::Start);
@@ -126,7 +126,7 @@ fn bring_back(view: &EtcdView<'_>) -> Option<DecisionBuilder> {
     Some(draft)
 }
 
-/// Addresses by which the cluster knows hosts that have others in the inventory, and those.
+/// Maps each old address that the cluster still uses to the host's new address in the inventory.
 fn outdated(view: &EtcdView<'_>) -> IndexMap<String, String> {
     let kube_view = KubeView::new(view.wanted, view.status);
     let mut known: Vec<(String, String)> = Vec::new();
@@ -151,14 +151,14 @@ fn outdated(view: &EtcdView<'_>) -> IndexMap<String, String> {
     known.into_iter().filter(|(old, new)| is_move(old, new)).collect()
 }
 
-/// Whether these are two addresses of the same family that others can reach. Names stay.
+/// Returns whether these are different IP addresses of one family, and `old` is not loopback. Names never move.
 fn is_move(old: &str, new: &str) -> bool {
     let (Ok(old), Ok(new)) = (old.parse::<IpAddr>(), new.parse::<IpAddr>()) else { return false };
     old != new && old.is_ipv4() == new.is_ipv4() && !old.is_loopback()
 }
 
-/// The same with what an earlier run has written down: hosts that it has moved show their old addresses no more, and
-/// the files of others still name them.
+/// Returns `outdated` plus the moves that an earlier run recorded. A host that has already moved no longer shows its
+/// old address, but files on other hosts still contain it.
 fn addresses(view: &EtcdView<'_>) -> IndexMap<String, String> {
     let mut addresses = outdated(view);
     let all: IndexSet<String> =
@@ -171,7 +171,7 @@ fn addresses(view: &EtcdView<'_>) -> IndexMap<String, String> {
     addresses
 }
 
-/// A host's own addresses by the inventory.
+/// Returns a host's addresses according to the inventory.
 fn own_addresses<'a>(view: &EtcdView<'a>, host: &str) -> impl Iterator<Item = String> + use<'a> {
     let node = view.wanted.nodes.iter().find(|node| node.host == host);
     let member = view.wanted.hosts.iter().find(|member| member.host == host);
@@ -181,7 +181,7 @@ fn own_addresses<'a>(view: &EtcdView<'a>, host: &str) -> impl Iterator<Item = St
     ips.unwrap_or_else(|| one().into_iter().collect()).into_iter()
 }
 
-/// Members and nodes that answer, and the address that each has to have.
+/// Returns the reachable members and nodes, each with its desired address.
 fn hosts(view: &EtcdView<'_>) -> IndexMap<String, String> {
     let reached = view.status.hosts.iter().filter(|(_, host)| host.reach == Reach::Reached);
     let hosts =
@@ -189,8 +189,8 @@ fn hosts(view: &EtcdView<'_>) -> IndexMap<String, String> {
     hosts.collect()
 }
 
-/// Hosts with a member of etcd or a control plane. One that is not well is the one where an earlier run was cut off; the
-/// leader comes last, so that there is one election.
+/// Orders the etcd and control plane hosts for restarting. An unhealthy one comes first, as an earlier run was
+/// interrupted there; the leader comes last, so that there is only one election.
 fn one_by_one(view: &EtcdView<'_>, hosts: &IndexMap<String, String>) -> Vec<String> {
     let leader = view.authority().and_then(|cluster| cluster.count.leader);
     let member = |host: &String| view.members().find(|node| node.host == Some(host.as_str()));

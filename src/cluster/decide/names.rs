@@ -1,14 +1,13 @@
-//! Names and addresses of members, and which of them speaks to the cluster.
+//! Determines the names and URLs of members, and picks the coordinator that sends requests to etcd.
 
 use super::super::decision::JoiningMember;
 use super::super::etcd_view::{EtcdNode, EtcdView};
 use super::super::wanted::{CLIENT_PORT, PEER_PORT, url_at};
 use super::draft::RefusalBuilder;
 
-/// What a member on this host is called and where it is reached. The name that the member list or
-/// the host's own configuration has wins over the inventory's; the inventory's address wins over
-/// both, since a host may have come back under another one. A name that another member has is
-/// never given twice: `initial-cluster` would take both for one.
+/// Returns the name and URLs for a member on this host. A name from the member list or the host's configuration
+/// overrides the inventory's. The inventory's address overrides both, since a host may have come back with a new one.
+/// Another member's name is never reused, because `initial-cluster` would treat the two as one member.
 pub(super) fn identity(
     node: &EtcdNode<'_>,
     others: &[JoiningMember],
@@ -24,7 +23,7 @@ pub(super) fn identity(
         .find(|name| !name.is_empty() && !taken(name))
         .unwrap_or_else(|| free_name(others));
     let first = |urls: &[String]| urls.first().cloned();
-    // As Kubespray does where the inventory has no address.
+    // Like Kubespray, fall back to the host's own address if the inventory has none.
     let address = node.etcd().and_then(|etcd| etcd.layout.as_ref()?.address.as_deref());
     let peer_url = node
         .wanted
@@ -51,7 +50,7 @@ pub(super) fn identity(
     Ok(JoiningMember { host: node.label(), name, peer_url, client_url, learner: false })
 }
 
-/// A member that stays, as it is in the member list.
+/// Returns the name and URLs of an existing member, from the member list.
 pub(super) fn staying(node: &EtcdNode<'_>) -> JoiningMember {
     let member = node.member.as_ref();
     let first = |urls: Option<&Vec<String>>| urls.and_then(|urls| urls.first()).cloned();
@@ -66,22 +65,22 @@ pub(super) fn staying(node: &EtcdNode<'_>) -> JoiningMember {
 
 fn free_name(others: &[JoiningMember]) -> String {
     let taken = |name: &String| others.iter().any(|member| member.name == *name);
-    // One more name than there are members: one is free.
+    // There is one more candidate than there are members, so one name is always free.
     (1..=others.len() + 1)
         .map(|number| format!("etcd{number}"))
         .find(|name| !taken(name))
         .unwrap_or_default()
 }
 
-/// The healthy voter that speaks to the cluster: one with its client, rather a follower, and the
-/// same one in whatever order the inventory is.
+/// Picks the healthy voter that sends requests to etcd, preferring one with a working `etcdctl`, then a follower. The
+/// choice does not depend on the inventory's order.
 pub(super) fn coordinator(view: &EtcdView<'_>, stays: &[&EtcdNode<'_>]) -> Option<String> {
     let leader = view.authority().and_then(|cluster| cluster.count.leader);
     stays
         .iter()
         .filter(|node| node.counted && node.etcd().is_some())
         .min_by_key(|node| {
-            // One that only others hear does not answer with the certificates on its host.
+            // If only its peers reach a member, the client certificates on its host do not work.
             let client = node
                 .etcd()
                 .is_some_and(|etcd| etcd.tools.etcdctl.is_some() && etcd.own_view.is_ok());

@@ -1,11 +1,11 @@
-//! No member has data: the ways back from the copies that are known.
+//! Advises restoring from a known snapshot or backup when no member has data.
 
 use super::super::decision::Remedy;
 use super::super::etcd_view::{EtcdNode, EtcdView};
 use super::super::status::DataCopy;
 use super::super::words::shell_word;
 
-/// Restores the newest snapshot on this machine, if there is one.
+/// Returns the option of restoring a snapshot: the newest local one, if there is one.
 pub(super) fn snapshot(view: &EtcdView<'_>) -> Remedy {
     let is_here = |copy: &&DataCopy| copy.kind == "snapshot" && copy.host.is_none();
     let newest = view.status.all_copies().into_iter().find(is_here);
@@ -14,7 +14,7 @@ pub(super) fn snapshot(view: &EtcdView<'_>) -> Remedy {
     way.losing("everything written after that snapshot")
 }
 
-/// Rebuilds the cluster from a backup, which needs nothing on the hosts.
+/// Returns the option of rebuilding the cluster from a backup, which needs nothing on the hosts.
 pub(super) fn backup(view: &EtcdView<'_>) -> Remedy {
     let newest = view.status.all_copies().into_iter().find(|copy| copy.kind == "backup");
     let which = newest
@@ -26,14 +26,14 @@ pub(super) fn backup(view: &EtcdView<'_>) -> Remedy {
     .losing("everything written after that backup")
 }
 
-/// Adds the ways back from copies to what a recovery would do. Those whose copy is the newest come first.
+/// Adds the snapshot and backup options to `ways`. The option with the newest copy comes first.
 pub(super) fn advise(view: &EtcdView<'_>, ways: &mut Vec<Remedy>) {
     let copies = view.status.all_copies();
     let newest = copies.iter().find(|copy| copy.kind == "directory" || copy.host.is_none());
     let newest = newest.map_or("", |copy| copy.kind.as_str());
     let is_here = copies.iter().any(|copy| copy.kind == "snapshot" && copy.host.is_none());
     let restores = ways.iter().position(|way| !way.loses.is_empty());
-    // What loses nothing stays in front, unless it only installs tools that a backup brings along.
+    // Options that lose nothing stay first, unless they only install tools that a backup includes.
     let mut add = |way: Remedy, first: bool| {
         if ways.iter().all(|known| known.command != way.command) {
             ways.insert(if first { restores.unwrap_or(0) } else { ways.len() }, way);

@@ -1,5 +1,5 @@
-//! A cluster that operators manage: the distribution's scripts restore one host, and its operators do the rest. What they
-//! leave to people is done here: dead members are removed, and nodes get the certificates that they request.
+//! Plans for clusters managed by operators (OpenShift 4): the distribution's scripts restore one host, and its
+//! operators do the rest. This module covers the manual steps: removing dead members and approving nodes' CSRs.
 
 use super::super::decision::{Action, InstallerRestore, WantedNode};
 use super::super::etcd_view::{EtcdNode, EtcdView};
@@ -15,7 +15,7 @@ use super::restore_consent::{confirm, confirm_unseen};
 use super::{approve as requests, names as identities, seed};
 use indexmap::IndexMap;
 
-/// The way out of a lost quorum, or back to a snapshot; `None` on other clusters.
+/// Plans a restore after quorum loss, or a rollback to a snapshot; `None` if no operator manages etcd.
 pub(super) fn restore(view: &EtcdView<'_>) -> Option<Result<DecisionBuilder, RefusalBuilder>> {
     view.operated().then(|| of_one_host(view))
 }
@@ -23,7 +23,7 @@ pub(super) fn restore(view: &EtcdView<'_>) -> Option<Result<DecisionBuilder, Ref
 fn of_one_host(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuilder> {
     let (node, survivors) = match view.snapshot {
         None => seed::choose(view)?,
-        // Its script brings the tool that restores it.
+        // The distribution's script provides the restore tool, so any host will do.
         Some(_) => (seed::any(view)?, Vec::new()),
     };
     let identity = identities::identity(node, &[])?;
@@ -46,7 +46,7 @@ fn of_one_host(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuilder> {
     Ok(draft)
 }
 
-/// Lets nodes in that have no valid certificate, and deletes those whose hosts are gone for good.
+/// Plans to admit nodes that have no valid certificate, and to delete nodes whose hosts are permanently gone.
 pub(super) fn admit(
     view: &EtcdView<'_>,
     who: fn(&WantedNode) -> bool,
@@ -88,7 +88,7 @@ pub(super) fn admit(
     }
 }
 
-/// The control plane whose API server is asked: one that answers, or else one that will.
+/// Picks the control plane to send requests to: the restored one, else a ready one, else a reachable one.
 fn coordinator(
     view: &EtcdView<'_>,
     kube_view: &KubeView<'_>,
@@ -104,7 +104,7 @@ fn coordinator(
     restored.or(ready).or(reached)
 }
 
-/// Whether the cluster does not know the node, or its kubelet has no certificate that holds.
+/// Returns whether the node is not registered, or its kubelet has no valid certificate.
 fn asks_for_certificate(kube: &KubeHost, node: &str, kube_view: &KubeView<'_>) -> bool {
     let of_kubelet = |one: &&Certificate| one.issuer() == Issuer::Kubelet;
     let ended = |one: &Certificate| one.not_after <= kube_view.now();
@@ -113,7 +113,7 @@ fn asks_for_certificate(kube: &KubeHost, node: &str, kube_view: &KubeView<'_>) -
     kube.kubelet != Unit::Absent && (unknown || invalid)
 }
 
-/// Control planes renew their certificates by themselves. Kubelets whose certificates have ended ask for others.
+/// Plans to approve requests of kubelets with expired certificates. Control planes renew theirs automatically.
 pub(super) fn renew(view: &EtcdView<'_>) -> DecisionBuilder {
     let mut draft = DecisionBuilder::new(Action::Nothing);
     admit(view, |_| true, &mut draft);
@@ -123,8 +123,8 @@ pub(super) fn renew(view: &EtcdView<'_>) -> DecisionBuilder {
     draft
 }
 
-/// Requests of nodes that the inventory names, and those that follow on them: of a new node's two the second comes when
-/// the first is approved.
+/// Plans to approve the pending requests of the inventory's nodes and their follow-up requests: a new node sends its
+/// second request only after the first is approved.
 pub(super) fn approve(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuilder> {
     let mut draft = requests::decide(view)?;
     let mut admitted = DecisionBuilder::new(Action::Nothing);
@@ -137,7 +137,7 @@ pub(super) fn approve(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBui
     Ok(draft)
 }
 
-/// Takes out of a plan what the operators do.
+/// Removes from the plan the steps that the cluster's operators perform.
 pub(super) fn leave_to_operators(draft: &mut DecisionBuilder) {
     let etcd = &mut draft.etcd;
     etcd.operator.get_or_insert_default();

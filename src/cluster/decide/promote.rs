@@ -1,4 +1,4 @@
-//! Another control plane takes the first one's place.
+//! Plans making another control plane the first one.
 
 use super::super::decision::Action;
 use super::super::etcd_view::EtcdView;
@@ -7,7 +7,7 @@ use super::super::kube_view::KubeView;
 use super::draft::{DecisionBuilder, RefusalBuilder};
 use super::{grow, remove};
 
-/// Whoever was sent to another control plane is sent to this one. What holds is looked up on the way.
+/// Plans to point clients of the other control planes at `host`. The run detects what is already correct.
 pub(super) fn decide(view: &EtcdView<'_>, host: &str) -> Result<DecisionBuilder, RefusalBuilder> {
     let mut draft =
         remove::decide(view, &Removal::default(), DecisionBuilder::new(Action::Nothing))?;

@@ -1,4 +1,4 @@
-//! Quorum is there: the questions in their order.
+//! Chooses between starting members, a repair and a rollback when etcd has quorum.
 
 use super::super::decision::Action;
 use super::super::etcd_view::EtcdView;
@@ -30,7 +30,7 @@ pub(super) fn decide(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuil
             "run {run} has restored this snapshot already, and it is not restored again; the playbook \
              restore-cluster-state would roll the cluster back to it"
         )),
-        // The cluster is whole: another restore would be a rollback.
+        // The earlier restore is complete, so restoring again would be a rollback.
         Some(_) => return roll_back(view),
     }
     let restored =
@@ -41,22 +41,22 @@ pub(super) fn decide(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuil
     Ok(draft)
 }
 
-/// Goes back to the snapshot, where that is what the run is for. Every member is looked at first: one
-/// that lives on unseen would be a second cluster.
+/// Plans a rollback to the snapshot, if that is the run's goal. Every member must have been probed: one that keeps
+/// running unnoticed would form a second cluster.
 fn roll_back(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuilder> {
     guards::before(Stage::RollBack, view)?;
     restore::restore(view)
 }
 
-/// The run that made this cluster from the given snapshot, when it left its marks on a healthy member's
-/// host: the restore's record, the old data beside the new, and the new token, which comes later than the
-/// first start. What was restored from anything else, however long ago, is an old cluster like any other.
+/// Returns the run that restored this cluster from the given snapshot, judging by a healthy member's host: the restore
+/// record, the moved-aside old data, and the new token, which is written after the first start. A cluster that was
+/// restored from any other source is treated like any existing cluster.
 fn continues_restore(view: &EtcdView<'_>) -> Option<String> {
     let snapshot = view.wanted.snapshot.as_ref()?;
     view.voters().filter(|node| node.counted).find_map(|node| {
         let etcd = node.etcd().filter(|etcd| etcd.restored_from(snapshot))?;
         let record = etcd.restored.as_ref()?;
-        // k3s has no token in its settings.
+        // k3s has no cluster token in its configuration.
         let alone = view.quorum.voters == 1 || view.embedded();
         let settled = etcd.config.as_ref().is_some_and(|config| config.token == record.token);
         let marks = |left: &&Leftover| {

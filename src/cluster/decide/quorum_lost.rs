@@ -1,4 +1,4 @@
-//! No quorum is proved: the questions in their order.
+//! Chooses between starting members and a restore when quorum could not be verified.
 
 use super::super::etcd_view::EtcdView;
 use super::super::quorum_options::QuorumOptions;

@@ -1,5 +1,4 @@
-//! Members whose peers look for them where they are not: a forced new cluster leaves `localhost`
-//! behind, and a host may have moved.
+//! Plans correcting wrong peer URLs: `force-new-cluster` leaves `localhost` behind, and a host may have moved.
 
 use super::super::decision::{Action, ReaddressedMember};
 use super::super::etcd_view::{EtcdNode, EtcdView};
@@ -44,7 +43,7 @@ pub(super) fn decide(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuil
         view.status.hosts.get(host).is_some_and(|seen| seen.reach == Reach::Reached)
     };
     let hosts = draft.etcd.promised.iter().map(|one| one.host.clone());
-    // kubeadm tells its own etcd once who is there.
+    // kubeadm configures the member list of stacked etcd only once, so it is not updated.
     draft.etcd.converge = hosts.filter(|host| !view.stacked() && reached(host)).collect();
     Ok(draft)
 }

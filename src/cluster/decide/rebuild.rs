@@ -1,7 +1,6 @@
-//! Every control plane is gone: a new host becomes what a backup has of an old one.
+//! Plans rebuilding a host from a backup after all control planes are lost.
 //!
-//! From then on it is a recovery like any other: etcd is restored there from the backup's snapshot, and
-//! the other new hosts join.
+//! A normal recovery follows: etcd is restored on that host from the backup's snapshot, and the other new hosts join.
 
 use super::super::decision::{
     Action, OpenedBackup, OpenedHost, Rebuilt, SnapshotFile, WantedHost, WantedNode,
@@ -21,8 +20,8 @@ use super::restore_consent::highest;
 use super::{refuse, seed, unfinished};
 use indexmap::{IndexMap, IndexSet};
 
-/// Why the snapshot is not restored: it was already, or what the hosts have is at least as new. One that the
-/// operator has named is restored whatever they have.
+/// Returns why the snapshot is skipped: it was already restored, or the hosts' data is at least as new. A snapshot that
+/// the operator named is restored even if the hosts have newer data.
 pub(super) fn superseded(view: &EtcdView<'_>) -> Option<String> {
     let bootstraps = view.wanted.goal == Goal::Bootstrap;
     let snapshot =
@@ -44,27 +43,27 @@ pub(super) fn superseded(view: &EtcdView<'_>) -> Option<String> {
     })
 }
 
-/// Whether the hosts' data is older than the snapshot that is to take its place, or nobody knows. Such data
-/// is not started: what still runs of the cluster would follow it back.
+/// Returns whether the hosts' data is older than the snapshot that will replace it, or of unknown age. etcd is not
+/// started on such data, because the components that still run would go back to that old state.
 pub(super) fn gives_way(view: &EtcdView<'_>) -> bool {
     let newer = |snapshot: &SnapshotFile| highest(view) >= Some(snapshot.revision);
     view.wanted.goal == Goal::Bootstrap && view.snapshot.is_some_and(|one| !newer(one))
 }
 
-/// Whether it is the backup's own, and none that the operator has named.
+/// Returns whether the snapshot is the backup's own, rather than one that the operator named.
 fn is_of_backup(view: &EtcdView<'_>, snapshot: &SnapshotFile) -> bool {
     let backup = view.wanted.backup.as_ref();
     backup.and_then(|backup| backup.snapshot.as_ref()) == Some(&snapshot.path)
 }
 
-/// Whether the API servers answer for another cluster than the one that was saved.
+/// Returns whether the API servers belong to a different cluster than the backup.
 fn is_another_cluster(view: &EtcdView<'_>) -> bool {
     let saved = view.wanted.backup.as_ref().and_then(|backup| backup.cluster_uid.clone());
     let lives = KubeView::new(view.wanted, view.status).cluster_uid();
     saved.is_some() && lives.is_some() && saved != lives
 }
 
-/// A cluster that lives is not given up for a snapshot, nor taken for what was saved.
+/// Refuses to restore over a cluster with quorum, which is neither given up nor assumed to be the backed-up one.
 fn lives(view: &EtcdView<'_>) -> Result<(), RefusalBuilder> {
     let Some(snapshot) = view.snapshot.filter(|_| view.quorum.present) else { return Ok(()) };
     if !is_of_backup(view, snapshot) {
@@ -89,7 +88,7 @@ fn lives(view: &EtcdView<'_>) -> Result<(), RefusalBuilder> {
         .remedy("to keep what runs: `rrecover play recover-control-plane`"))
 }
 
-/// Data whose revision could not be read may be newer than the backup's snapshot.
+/// Refuses if the revision of a host's data can't be read: the data may be newer than the backup's snapshot.
 fn compared(view: &EtcdView<'_>) -> Result<(), RefusalBuilder> {
     let Some(snapshot) = view.snapshot.filter(|one| is_of_backup(view, one)) else {
         return Ok(());
@@ -110,7 +109,7 @@ fn compared(view: &EtcdView<'_>) -> Result<(), RefusalBuilder> {
         .remedy(format!("to keep the data on {list}: `rrecover play recover-control-plane`")))
 }
 
-/// The hosts that are made anew from the backup; `None` where a recovery needs none.
+/// Plans which hosts are rebuilt from the backup; `None` if the recovery needs no rebuild.
 pub(super) fn decide(view: &EtcdView<'_>) -> Result<Option<DecisionBuilder>, RefusalBuilder> {
     let Some(backup) = &view.wanted.backup else { return Ok(None) };
     lives(view)?;
@@ -165,7 +164,7 @@ pub(super) fn decide(view: &EtcdView<'_>) -> Result<Option<DecisionBuilder>, Ref
     Ok(Some(draft))
 }
 
-/// Without binaries in the backup, the hosts need their own. Containers bring theirs.
+/// Refuses if neither the backup nor the hosts have the binaries. Containers include their own.
 fn has_binaries(view: &EtcdView<'_>, hosts: &[&str]) -> Result<(), RefusalBuilder> {
     let lacks = |host: &&str| {
         let etcd = view.status.hosts.get(*host)?.etcd.as_ref();
@@ -189,7 +188,7 @@ fn has_binaries(view: &EtcdView<'_>, hosts: &[&str]) -> Result<(), RefusalBuilde
         .remedy("or install what the old hosts had: etcd with its tools, and the kubelet on a node"))
 }
 
-/// The backup was too small for a host that had nothing.
+/// Builds the refusal for a host that still lacks files after it was rebuilt from the backup.
 fn in_vain(view: &EtcdView<'_>, backup: &OpenedBackup, host: &str) -> RefusalBuilder {
     let etcd = view.status.hosts.get(host).and_then(|seen| seen.etcd.as_ref());
     let programs = if backup.programs.is_empty() { "; it has no binaries" } else { "" };
@@ -205,7 +204,7 @@ fn in_vain(view: &EtcdView<'_>, backup: &OpenedBackup, host: &str) -> RefusalBui
         ))
 }
 
-/// Others join these: one control plane where none is left, and one host of etcd.
+/// Picks the hosts to rebuild, which the others then join: a control plane and an etcd host, if none is left.
 fn first_hosts<'a>(
     view: &EtcdView<'a>,
     backup: &OpenedBackup,
@@ -225,8 +224,8 @@ fn first_hosts<'a>(
     Ok(hosts)
 }
 
-/// Of OpenShift 3, each new host becomes what the backup has of it: nobody but openshift-ansible makes masters and nodes
-/// of others. Each that was one has certificates.
+/// Picks every new host to rebuild on OpenShift 3, where only openshift-ansible can join masters and nodes. A host
+/// counts as new if it has neither certificates nor etcd data.
 fn new_hosts<'a>(
     view: &EtcdView<'a>,
     backup: &OpenedBackup,
@@ -251,7 +250,7 @@ fn new_hosts<'a>(
     Ok(new)
 }
 
-/// Whether no host of `kube_control_plane` is a control plane. One that a run was cut off on is none yet.
+/// Returns whether no host of `kube_control_plane` is a control plane. A half-rebuilt host does not count.
 fn no_control_plane(view: &EtcdView<'_>) -> Result<bool, RefusalBuilder> {
     let mut planes = view.wanted.nodes.iter().filter(|node| node.control_plane).peekable();
     if planes.peek().is_none() {
@@ -269,7 +268,7 @@ fn no_control_plane(view: &EtcdView<'_>) -> Result<bool, RefusalBuilder> {
     gone(&unseen).map(|()| true)
 }
 
-/// An unreachable host may still have everything: it is not taken for lost.
+/// Refuses if any host is unreachable: it may still be intact, so it is not assumed lost.
 fn gone(unseen: &[&str]) -> Result<(), RefusalBuilder> {
     if unseen.is_empty() {
         return Ok(());
@@ -284,13 +283,13 @@ fn gone(unseen: &[&str]) -> Result<(), RefusalBuilder> {
     .remedy(format!("only if {list} {are} permanently gone, take {list} out of the inventory")))
 }
 
-/// Whether no host of `etcd` runs it or could: none has its programs, and nobody answers.
+/// Returns whether no host of the group `etcd` responds, has data, or has the binaries to restore.
 fn no_etcd(view: &EtcdView<'_>) -> Result<bool, RefusalBuilder> {
-    // One that a run was cut off on may have its programs, and no certificates yet.
+    // A half-rebuilt host may have the binaries, but no certificates yet.
     let rebuilding = |node: &EtcdNode<'_>| {
         node.host.and_then(|host| kube(view, host)).is_some_and(|kube| kube.rebuilding)
     };
-    // These restore without etcd's tools.
+    // Servers with embedded etcd can restore without etcd's tools.
     let restores = |etcd: &EtcdHost| {
         seed::tool(etcd).is_ok() || (view.embedded() && etcd.unit != Unit::Absent)
     };
@@ -306,7 +305,7 @@ fn no_etcd(view: &EtcdView<'_>) -> Result<bool, RefusalBuilder> {
     members_seen(view).map(|()| true)
 }
 
-/// Every host of `etcd` was looked at, or is given up.
+/// Checks that every host of the group `etcd` was probed, marked broken, or fenced.
 fn members_seen(view: &EtcdView<'_>) -> Result<(), RefusalBuilder> {
     let given_up = |host: &WantedHost| {
         !host.in_etcd || host.declared_broken || view.wanted.fenced.contains(&host.host)
@@ -332,7 +331,7 @@ fn may_change(view: &EtcdView<'_>, host: &str) -> bool {
     reached && limit.is_none_or(|limit| limit.iter().any(|one| one == host))
 }
 
-/// The first host that can be reached and changed, and that the backup knows.
+/// Returns the first host that can be reached and changed, and whose files are in the backup.
 fn first_saved<'a>(
     view: &EtcdView<'_>,
     backup: &OpenedBackup,
@@ -352,7 +351,7 @@ fn first_saved<'a>(
     })
 }
 
-/// What the backup has of a host: of that name, or of that node's name.
+/// Finds a host in the backup, by its node name or else by its inventory name.
 fn saved<'b>(view: &EtcdView<'_>, backup: &'b OpenedBackup, host: &str) -> Option<&'b OpenedHost> {
     let node = view.wanted.nodes.iter().find(|node| node.host == host).map(|node| &node.node);
     let same_node = |old: &&OpenedHost| node.is_some() && old.node.as_ref() == node;
@@ -376,7 +375,7 @@ fn rebuilt(view: &EtcdView<'_>, backup: &OpenedBackup, host: &str, old: &OpenedH
     }
 }
 
-/// Where others reach a host now.
+/// Returns the host's current address from the inventory.
 fn address(view: &EtcdView<'_>, host: &str) -> Option<String> {
     let node = view.wanted.nodes.iter().chain(&view.wanted.others).find(|node| node.host == host);
     let member = view.wanted.hosts.iter().find(|member| member.host == host);

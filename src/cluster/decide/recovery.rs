@@ -1,16 +1,16 @@
-//! A recovery: first etcd, then the control planes.
+//! Plans a recovery: first etcd, then the control planes.
 
 use super::super::etcd_view::EtcdView;
 use super::draft::Outcome;
 use super::guards::{self, Stage};
 use super::{join, quorum_kept, quorum_lost, restore, unfinished, unsafe_settings};
 
-/// Brings etcd back, then the control planes.
+/// Plans the recovery of etcd, then of the control planes.
 pub(super) fn decide(view: &EtcdView<'_>) -> Outcome {
     join::control_planes(view, guards::after(Stage::EtcdRecovered, view, etcd(view))?)
 }
 
-/// What a recovery does about etcd.
+/// Plans the etcd part of a recovery.
 pub(super) fn etcd(view: &EtcdView<'_>) -> Outcome {
     guards::before(Stage::Recovery, view)?;
     let by_quorum = if view.quorum.present { quorum_kept::decide } else { quorum_lost::decide };

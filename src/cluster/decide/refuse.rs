@@ -1,4 +1,4 @@
-//! The safety rules that stop a run before it changes anything. `guards` has their order.
+//! Implements the safety rules that stop a run before it changes anything. `guards` defines their order.
 
 use super::super::decision::{Action, DeadMember, MemberVerdict, Remedy};
 use super::super::etcd_view::{EtcdNode, EtcdView, names, option, seen};
@@ -11,13 +11,13 @@ use super::draft::{DecisionBuilder, LastResort, RefusalBuilder};
 use super::remedy::{last_resort, remedies, unmark};
 use crate::distribution::Distribution;
 
-/// A goal that the cluster's distribution does not support.
+/// Refuses a goal that the cluster's distribution does not support.
 pub(super) fn unsupported(view: &EtcdView<'_>) -> Result<(), RefusalBuilder> {
     let why = (view.strategy().unsupported)(&view.wanted.goal);
     why.map_or(Ok(()), |(reason, way)| Err(RefusalBuilder::new("P07", reason).remedy(way)))
 }
 
-/// Members of kubeadm's own etcd, and of an operator's, come and go with their control planes, never alone.
+/// Refuses etcd-only changes if kubeadm or an operator runs etcd: members change with their control planes.
 pub(super) fn etcd_alone(view: &EtcdView<'_>) -> Result<(), RefusalBuilder> {
     let instead = match &view.wanted.goal {
         Goal::GrowEtcd => "add-control-plane",
@@ -36,7 +36,7 @@ pub(super) fn etcd_alone(view: &EtcdView<'_>) -> Result<(), RefusalBuilder> {
     Err(RefusalBuilder::new("P22", reason).remedy(way.by(format!("rrecover play {instead}"))))
 }
 
-/// A snapshot does not belong on a cluster with quorum.
+/// Builds the refusal to restore a snapshot over a cluster with quorum.
 pub(super) fn rollback(view: &EtcdView<'_>) -> RefusalBuilder {
     let snapshot = view.snapshot.map_or("FILE", |snapshot| &snapshot.path);
     RefusalBuilder::new(
@@ -44,7 +44,7 @@ pub(super) fn rollback(view: &EtcdView<'_>) -> RefusalBuilder {
         "etcd has quorum: restoring a snapshot now would roll the cluster back",
     )
     .seen(["quorum was verified by a linearizable read".to_owned()])
-    // A lone member that answers needs no repair: who names a snapshot wants to go back to it.
+    // A single responding member needs no repair, so the operator must have meant a rollback.
     .ways((view.quorum.voters > 1).then(|| {
         "leave out `-e etcd_snapshot`: members are repaired without it, and nothing is lost".into()
     }))
@@ -55,7 +55,7 @@ pub(super) fn rollback(view: &EtcdView<'_>) -> RefusalBuilder {
     )
 }
 
-/// Going back needs somewhere to go.
+/// Refuses a rollback without a snapshot.
 pub(super) fn no_snapshot(view: &EtcdView<'_>) -> Result<(), RefusalBuilder> {
     if view.wanted.goal != Goal::RollBack || view.wanted.snapshot.is_some() {
         return Ok(());
@@ -64,12 +64,12 @@ pub(super) fn no_snapshot(view: &EtcdView<'_>) -> Result<(), RefusalBuilder> {
         .remedy(Remedy::from("name one").by("-e etcd_snapshot=FILE")))
 }
 
-/// Only the playbook for it rolls a cluster with quorum back.
+/// Refuses to roll back a cluster with quorum, unless the playbook is `restore-cluster-state`.
 pub(super) fn unasked_rollback(view: &EtcdView<'_>) -> Result<(), RefusalBuilder> {
     if view.wanted.goal == Goal::RollBack { Ok(()) } else { Err(rollback(view)) }
 }
 
-/// A member that runs but does not see the quorum next to it is cut off, not broken.
+/// Refuses if a running member cannot reach the quorum: it is partitioned, not broken.
 pub(super) fn partition(view: &EtcdView<'_>) -> Result<(), RefusalBuilder> {
     let cut: Vec<&EtcdNode<'_>> = view.cut_off().collect();
     if cut.is_empty() {
@@ -87,7 +87,7 @@ fn no_access(denied: &[&EtcdNode<'_>]) -> RefusalBuilder {
     for node in denied {
         let why = node.denied().unwrap_or_default();
         refusal.evidence.push(format!("{}: {why}", node.label()));
-        // Behind one bastion, all hosts need the same.
+        // Hosts behind the same bastion share one remedy, so list it once.
         let way = node.access().into();
         if !refusal.way_out.contains(&way) {
             refusal.way_out.push(way);
@@ -96,14 +96,14 @@ fn no_access(denied: &[&EtcdNode<'_>]) -> RefusalBuilder {
     refusal
 }
 
-/// A host that answers but can't be looked at is not dead, and is not left out silently.
+/// Refuses if a host responds but can't be probed: it is not dead, and must not be skipped silently.
 pub(super) fn denied(view: &EtcdView<'_>) -> Result<(), RefusalBuilder> {
     let denied: Vec<&EtcdNode<'_>> =
         view.nodes.iter().filter(|node| node.denied().is_some()).collect();
     if denied.is_empty() { Ok(()) } else { Err(no_access(&denied)) }
 }
 
-/// A repair changes the configuration of every host, so it has to reach all that answer.
+/// Applies `denied` to a repair, which changes the configuration of every host that responds.
 pub(super) fn denied_in_repair(
     view: &EtcdView<'_>,
     draft: &DecisionBuilder,
@@ -111,7 +111,7 @@ pub(super) fn denied_in_repair(
     if draft.action == Action::Repair { denied(view) } else { Ok(()) }
 }
 
-/// A member that no other member hears has to be probed.
+/// Refuses if a member can't be probed and no other member reaches it.
 pub(super) fn denied_members(view: &EtcdView<'_>) -> Result<(), RefusalBuilder> {
     let denied: Vec<&EtcdNode<'_>> = view
         .nodes
@@ -122,7 +122,7 @@ pub(super) fn denied_members(view: &EtcdView<'_>) -> Result<(), RefusalBuilder> 
     if denied.is_empty() { Ok(()) } else { Err(no_access(&denied)) }
 }
 
-/// What is declared broken must look broken.
+/// Refuses if a member is marked broken but is healthy, unless `trust_declared` is set.
 pub(super) fn declared_but_healthy(view: &EtcdView<'_>) -> Result<(), RefusalBuilder> {
     let healthy: Vec<&EtcdNode<'_>> = view
         .members()
@@ -139,9 +139,9 @@ pub(super) fn declared_but_healthy(view: &EtcdView<'_>) -> Result<(), RefusalBui
         .remedy(Remedy::from(all_the_same).by("-e trust_declared=true")))
 }
 
-/// Whether a member that is declared broken is healthy because a recovery saw to it: this run
-/// started or joined it, or an earlier one left its marks. So a run that was cut off can be run
-/// again with the same inventory. Who says `trust_declared` has the marks overruled.
+/// Returns whether a recovery made this marked-broken member healthy: this run started or joined it, or an earlier run
+/// left its marks on the host. This lets an interrupted run be repeated with the same inventory. With `trust_declared`,
+/// the marks are ignored.
 pub(super) fn is_replaced(view: &EtcdView<'_>, node: &EtcdNode<'_>) -> bool {
     let listed = |host: &str| view.wanted.started.iter().any(|name| name == host);
     let marked = node.etcd().is_some_and(|etcd| {
@@ -153,7 +153,7 @@ pub(super) fn is_replaced(view: &EtcdView<'_>, node: &EtcdNode<'_>) -> bool {
     node.host.is_some_and(listed) || (marked && !view.wanted.trust_declared)
 }
 
-/// No change while a voter that stays is not healthy.
+/// Refuses membership changes while a voter that stays is unhealthy.
 pub(super) fn unhealthy(view: &EtcdView<'_>) -> Result<(), RefusalBuilder> {
     let unwell: Vec<&EtcdNode<'_>> = view
         .voters()
@@ -183,7 +183,7 @@ pub(super) fn is_dead(verdict: MemberVerdict) -> bool {
     )
 }
 
-/// Without a look at any host there is nothing to decide on.
+/// Refuses if no etcd host could be probed.
 pub(super) fn nothing_seen(view: &EtcdView<'_>) -> Result<(), RefusalBuilder> {
     if view.nodes.iter().any(EtcdNode::reached) {
         return Ok(());
@@ -202,7 +202,7 @@ pub(super) fn nothing_seen(view: &EtcdView<'_>) -> Result<(), RefusalBuilder> {
         ))
 }
 
-/// "No changes needed" has to rest on a probe.
+/// Refuses to report "no changes needed" if no etcd host could be probed.
 pub(super) fn nothing_to_do_unseen(
     view: &EtcdView<'_>,
     draft: &DecisionBuilder,
@@ -210,7 +210,7 @@ pub(super) fn nothing_to_do_unseen(
     if draft.action == Action::Nothing { nothing_seen(view) } else { Ok(()) }
 }
 
-/// Quorum may be there, it was only not proved: never the time for a restore.
+/// Refuses a restore if quorum may exist but could not be verified.
 pub(super) fn led(view: &EtcdView<'_>) -> Result<(), RefusalBuilder> {
     let options = QuorumOptions::of(view);
     let follows: Vec<&EtcdNode<'_>> =
@@ -239,7 +239,7 @@ pub(super) fn led(view: &EtcdView<'_>) -> Result<(), RefusalBuilder> {
     Ok(())
 }
 
-/// Members whose data is intact are fixed, not restored from.
+/// Refuses a restore if fixing members with intact data would bring quorum back.
 pub(super) fn fixable(view: &EtcdView<'_>) -> Result<(), RefusalBuilder> {
     let options = QuorumOptions::of(view);
     if !options.fixing_suffices(view) {
@@ -256,12 +256,12 @@ pub(super) fn fixable(view: &EtcdView<'_>) -> Result<(), RefusalBuilder> {
         .or_else(last_resort(&options.fixable)))
 }
 
-/// An unreachable member may still have its data: it is not taken for lost.
+/// Refuses a restore while a member is unreachable: it may still have its data.
 pub(super) fn unseen_members(view: &EtcdView<'_>) -> Result<(), RefusalBuilder> {
     unseen(view, &QuorumOptions::of(view))
 }
 
-/// The same for every unreachable host: the member list may be that of the side which is given up.
+/// Like `unseen_members`, but for all hosts: the member list may come from the side that is given up.
 pub(super) fn unseen_hosts(view: &EtcdView<'_>) -> Result<(), RefusalBuilder> {
     let down = view.nodes.iter().filter(|node| node.verdict == MemberVerdict::HostDown).collect();
     unseen(view, &QuorumOptions { unseen: down, ..QuorumOptions::of(view) })
@@ -286,8 +286,8 @@ fn unseen(view: &EtcdView<'_>, options: &QuorumOptions<'_, '_>) -> Result<(), Re
         .or_else(Some(LastResort::Fence(certify.collect()))))
 }
 
-/// A silent host may only be restarting. Who reads the question can tell; `--yes` cannot, so then
-/// the host has to be named.
+/// Refuses to remove an unreachable member with `--yes` alone, since the host may only be rebooting. An operator at the
+/// prompt can judge that; an unattended run must name the host.
 pub(super) fn removed_unseen(
     view: &EtcdView<'_>,
     draft: &DecisionBuilder,
@@ -314,7 +314,7 @@ pub(super) fn removed_unseen(
         ))
 }
 
-/// Members that are to be removed, and are only known to be unreachable: nobody has given them up.
+/// Returns the members of `dead` that are unreachable, but neither marked broken nor fenced.
 pub(super) fn silent<'p, 'a>(view: &'p EtcdView<'a>, dead: &[DeadMember]) -> Vec<&'p EtcdNode<'a>> {
     let goes = |node: &&EtcdNode<'_>| {
         let id = node.member.as_ref().map(super::super::status::Member::hex_id);
@@ -324,7 +324,7 @@ pub(super) fn silent<'p, 'a>(view: &'p EtcdView<'a>, dead: &[DeadMember]) -> Vec
     unreachable.filter(goes).filter(|node| !node.declared() && !fenced(view, node)).collect()
 }
 
-/// A member that lives cannot be declared away: it could write on beside the restored cluster.
+/// Refuses if etcd runs on a host without SSH, or a fenced host responds: it could go on writing after a restore.
 pub(super) fn alive_without_ssh(view: &EtcdView<'_>) -> Result<(), RefusalBuilder> {
     let alive: Vec<&EtcdNode<'_>> =
         view.members().filter(|node| node.view.is_some() && !node.reached()).collect();
@@ -352,8 +352,8 @@ pub(super) fn alive_without_ssh(view: &EtcdView<'_>) -> Result<(), RefusalBuilde
     .remedy(format!("take {list} out of `rr_fence_confirmed`")))
 }
 
-/// What another installer has laid out is looked at, and started where systemd runs it. Whatever else
-/// it has written down about its members would be wrong after a change of ours.
+/// Refuses to change an etcd that an unsupported distribution installed, except to start it under systemd. That
+/// distribution's own records of the members would be wrong after a change.
 pub(super) fn another_installer(
     view: &EtcdView<'_>,
     draft: Option<&DecisionBuilder>,
@@ -379,13 +379,13 @@ pub(super) fn another_installer(
     Ok(())
 }
 
-/// What is looked at, saved and moved must be what etcd runs on: a data directory elsewhere would be
-/// taken for lost.
+/// Refuses if etcd's data or WAL directory is not the one that rrecover probes, saves and moves. Data in another
+/// directory would be considered lost.
 pub(super) fn data_elsewhere(
     view: &EtcdView<'_>,
     draft: &DecisionBuilder,
 ) -> Result<(), RefusalBuilder> {
-    // Nothing that these do is about data.
+    // These actions do not touch etcd's data.
     if matches!(
         draft.action,
         Action::Nothing
@@ -431,7 +431,7 @@ pub(super) fn data_elsewhere(
     Ok(())
 }
 
-/// `--limit` never narrows a recovery silently.
+/// Refuses if `--limit` excludes a host that the plan must change.
 pub(super) fn outside_limit(
     view: &EtcdView<'_>,
     draft: &DecisionBuilder,

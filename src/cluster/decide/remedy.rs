@@ -1,4 +1,4 @@
-//! What mends a member that is not healthy, and neither dead nor marked broken.
+//! Suggests fixes for members that are unhealthy, but neither dead nor marked broken.
 
 use super::super::decision::{MemberVerdict, Remedy};
 use super::super::etcd_view::{EtcdNode, EtcdView, names};
@@ -7,13 +7,13 @@ use super::super::words::{PLAY, are, listed};
 use super::draft::LastResort;
 use super::space;
 
-/// What mends each of them. None is removed that has good data, unless nobody knows what is wrong with it.
+/// Returns a fix for each member. A member with intact data is replaced only if its problem is unknown.
 pub(super) fn remedies(view: &EtcdView<'_>, unwell: &[&EtcdNode<'_>]) -> Vec<Remedy> {
     let full = unwell.iter().any(|node| space::is_used_up(node));
     let mut ways: Vec<Remedy> = full.then(|| space::make_room(view)).into_iter().collect();
     let others = unwell.iter().filter(|node| !space::is_used_up(node));
     ways.extend(others.map(|node| remedy(view, node)));
-    // A member that waits for quorum can't tell whether the others are off or cut off.
+    // A member that waits for quorum can't tell whether the others are powered off or partitioned.
     if !view.quorum.present && unwell.iter().any(|node| node.verdict == MemberVerdict::Unknown) {
         ways.push("restore the network between the etcd hosts (port 2380), if they can't reach each other".into());
     }
@@ -21,7 +21,7 @@ pub(super) fn remedies(view: &EtcdView<'_>, unwell: &[&EtcdNode<'_>]) -> Vec<Rem
     ways
 }
 
-/// Whether only its log can tell what is wrong with it, or its certificates have to be made anew.
+/// Returns whether the member is down, in an unknown state, or has mismatched certificates.
 fn is_unclear(node: &EtcdNode<'_>) -> bool {
     matches!(
         node.verdict,
@@ -29,7 +29,7 @@ fn is_unclear(node: &EtcdNode<'_>) -> bool {
     )
 }
 
-/// Members whose trouble is unclear can be replaced, if the inventory has all of them.
+/// Offers to replace the members with an unclear problem, if all of them are in the inventory.
 pub(super) fn last_resort(unwell: &[&EtcdNode<'_>]) -> Option<LastResort> {
     let unclear = unwell.iter().filter(|node| !space::is_used_up(node) && is_unclear(node));
     let hosts: Option<Box<[String]>> =
@@ -62,7 +62,7 @@ fn remedy(view: &EtcdView<'_>, node: &EtcdNode<'_>) -> Remedy {
     }
 }
 
-/// The command that shows the end of its log.
+/// Returns the command that shows the last lines of the member's log.
 pub(super) fn log(view: &EtcdView<'_>, node: &EtcdNode<'_>) -> String {
     let server = view.distribution.conventions().server.as_ref().map(|server| server.unit);
     let found =
@@ -77,7 +77,7 @@ pub(super) fn log(view: &EtcdView<'_>, node: &EtcdNode<'_>) -> String {
     format!("rrecover exec -b {} -- {log}", node.label())
 }
 
-/// What is healthy and marked broken would be taken for broken the next time.
+/// Advises unmarking healthy hosts, which the next run would otherwise treat as broken.
 pub(super) fn unmark(view: &EtcdView<'_>, nodes: &[&EtcdNode<'_>]) -> Remedy {
     let (list, are) = (names(nodes), are(nodes.len(), "is", "are"));
     let group = view.broken_group();

@@ -1,4 +1,4 @@
-//! Nodes leave the cluster for good: workers, control planes, etcd members.
+//! Plans the permanent removal of workers, control planes and etcd members.
 
 use super::super::decision::{Action, EmbeddedEtcd, JoiningMember, WantedNode};
 use super::super::etcd_view::{EtcdNode, EtcdView, names as names_of, seen};
@@ -14,7 +14,7 @@ use super::names::coordinator;
 use super::repair::{dead_member, is_converged};
 use super::{endpoints, grow, names};
 
-/// Who leaves, after those have joined that `draft` lets join.
+/// Plans the removal, which takes place after any joins that `draft` already contains.
 pub(super) fn decide(
     view: &EtcdView<'_>,
     removal: &Removal,
@@ -30,13 +30,13 @@ pub(super) fn decide(
     leaving.etcd(&mut draft)?;
     leaving.kubernetes(&mut draft)?;
     leaving.confirm(&mut draft);
-    // The CA goes with its host, where the others don't have it yet.
+    // A leaving host may be the only one with the CA, so the others must get it first.
     draft.etcd.ca_host = joined.ca_host.or_else(|| grow::ca_host(view, None));
     (draft.etcd.programs_from, draft.etcd.image) = (joined.programs_from, joined.image);
     draft.etcd.joining.clone_from(&joined.joining);
     draft.etcd.operator = joined.operator;
     if let Some(kube) = &mut draft.kube {
-        // A host that is no control plane yet, and does not become one now, serves nobody.
+        // Drop hosts that are not control planes yet and do not join in this run: they have no API server.
         let joins = |host: &str| nodes.joining.iter().any(|one| one.host == host);
         let serves = |host: &str| leaving.kube(host).is_none_or(KubeHost::is_node) || joins(host);
         kube.api_servers.retain(|one| serves(&one.name));
@@ -56,7 +56,7 @@ struct Leaving<'p, 'a> {
     view: &'p EtcdView<'a>,
     kube_view: KubeView<'a>,
     removal: &'p Removal,
-    /// Members that join before anybody leaves.
+    /// Members that join before any are removed.
     joined: &'p [JoiningMember],
 }
 
@@ -65,7 +65,7 @@ impl<'a> Leaving<'_, 'a> {
         self.removal.hosts.iter().any(|one| one == host)
     }
 
-    /// The nodes that leave: none where only members of etcd do.
+    /// Returns the hosts whose nodes are removed; empty if only etcd members are removed.
     fn nodes(&self) -> &[String] {
         if self.removal.only_etcd { &[] } else { &self.removal.hosts }
     }
@@ -82,7 +82,7 @@ impl<'a> Leaving<'_, 'a> {
         endpoints::kube(self.view.status, host)
     }
 
-    /// A host that answers and cannot be looked at is not off: its pods run, and it cannot be reset.
+    /// Refuses if a leaving host responds but can't be probed: its pods still run, and it cannot be reset.
     fn let_us_look(&self) -> Result<(), RefusalBuilder> {
         for host in self.removal.hosts.iter().filter(|_| self.removal.reset) {
             let seen = self.seen(host).map(|seen| (&seen.reach, &seen.kube));
@@ -98,12 +98,12 @@ impl<'a> Leaving<'_, 'a> {
         Ok(())
     }
 
-    /// The members of hosts that leave, and what keeps quorum while they go.
+    /// Plans removing the etcd members of the leaving hosts, without losing quorum.
     fn etcd(&self, draft: &mut DecisionBuilder) -> Result<(), RefusalBuilder> {
         let view = self.view;
         let of_leaving = |node: &&EtcdNode<'a>| node.host.is_some_and(|host| self.leaves(host));
         let mut dead: Vec<&EtcdNode<'a>> = view.members().filter(of_leaving).collect();
-        // What does not count as healthy first, so that each removal keeps what quorum there is.
+        // Remove unhealthy members first, so that each removal preserves quorum.
         dead.sort_by_key(|node| (node.voter(), node.counted));
         let stays: Vec<&EtcdNode<'a>> = view.voters().filter(|node| !of_leaving(node)).collect();
         let kept = stays.iter().map(|node| names::staying(node));
@@ -147,14 +147,14 @@ impl<'a> Leaving<'_, 'a> {
         }
         let voters = kept.len();
         if !etcd.dead.is_empty() && voters.is_multiple_of(2) {
-            // The last member but one has the only other copy of the data.
+            // With two members left, removing another would leave only one copy of the data.
             let way = if voters == 2 { "add one" } else { "add one, or remove one more" };
             draft.warn(format!("{voters} members are left: {}; {way}", grow::tolerance(voters)));
         }
         Ok(())
     }
 
-    /// Refuses a removal that takes quorum or the last member, or leaves one that is not healthy.
+    /// Refuses a removal that loses quorum, removes the last member, or leaves an unhealthy member.
     fn removable(
         &self,
         dead: &[&EtcdNode<'_>],
@@ -202,7 +202,7 @@ impl<'a> Leaving<'_, 'a> {
             .remedy("repair it first: `rrecover play recover-control-plane`"))
     }
 
-    /// Hosts that leave, answer, and have something of etcd that could run.
+    /// Returns the reachable leaving hosts on which etcd could still run.
     fn retire(&self) -> Vec<String> {
         let traces = |host: &&String| {
             let etcd = self.seen(host).and_then(|seen| seen.etcd.as_ref());
@@ -238,7 +238,7 @@ impl<'a> Leaving<'_, 'a> {
             .copied()
             .filter(|node| self.kube(&node.host).is_some_and(KubeHost::is_node))
             .partition(|node| endpoints::listens(self.view, &node.host, members));
-        // Nodes that the distribution installs are not kubeadm's.
+        // Nodes that the distribution installs are not managed by kubeadm.
         let kubeadm = !self.view.strategy().installs_nodes;
         let only = |hosts: Vec<String>, when: bool| if when { hosts } else { Vec::new() };
         draft.kube = Some(KubeDecision {
@@ -281,7 +281,7 @@ impl<'a> Leaving<'_, 'a> {
         })
     }
 
-    /// Hosts that answer and have something of Kubernetes that could run.
+    /// Returns the reachable leaving hosts on which Kubernetes components could still run.
     fn reset(&self) -> Vec<String> {
         let traces = |host: &&String| {
             let kube = self.kube(host);
@@ -330,7 +330,7 @@ impl<'a> Leaving<'_, 'a> {
         }
     }
 
-    /// Whether nobody leaves, and there are lists of members that only the run reads.
+    /// Returns whether no host leaves, but the distribution has member lists that only the playbook can compare.
     fn compares(&self) -> bool {
         self.removal.hosts.is_empty() && self.view.strategy().installs_nodes
     }

@@ -1,4 +1,4 @@
-//! Quorum is there: remove what is dead, set aside what is left of it, grow back.
+//! Plans a repair while etcd has quorum: removes dead members, moves their data aside, and adds replacements.
 
 use super::super::decision::{Action, DeadMember, JoiningMember, MemberVerdict, Remedy};
 use super::super::etcd_view::{EtcdNode, EtcdView, names as names_of, seen};
@@ -31,7 +31,7 @@ pub(super) fn repair(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuil
     let alarms = view.stale_alarms();
     let told_operator =
         view.members().any(|node| node.etcd().is_some_and(|etcd| etcd.told_operator));
-    // An installer's containers keep the settings that they were created with.
+    // Containers that a distribution created keep their original configuration.
     let settles =
         finishes(view) && has_settings(view) && view.strategy().manager != Manager::Installer;
     draft.etcd.unwritten_token = unwritten_token(&stays).filter(|_| settles);
@@ -65,8 +65,7 @@ pub(super) fn repair(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuil
     Ok(draft)
 }
 
-/// The members to be removed: first what does not count as healthy, so that each removal keeps
-/// what quorum there is.
+/// Returns the members to remove, unhealthy ones first so that each removal preserves quorum.
 fn dead<'p, 'a>(view: &'p EtcdView<'a>) -> Vec<&'p EtcdNode<'a>> {
     let mut dead: Vec<&EtcdNode<'a>> = view.members().filter(|node| is_dead(view, node)).collect();
     dead.sort_by_key(|node| (node.voter(), node.counted));
@@ -82,14 +81,14 @@ fn is_dead(view: &EtcdView<'_>, node: &EtcdNode<'_>) -> bool {
     if learner { !adopted } else { refuse::is_dead(node.verdict) }
 }
 
-/// Whether a learner is on its way to a vote.
+/// Returns whether a learner is still catching up and can be promoted later.
 fn is_taken_up(view: &EtcdView<'_>, node: &EtcdNode<'_>) -> bool {
     let learns = node.verdict == MemberVerdict::Learner && !view.stacked();
     learns || grow::is_adopted(node)
 }
 
-/// Each removal in turn has to leave quorum, and the last member stays. What is removed is stopped
-/// first, all of it together, while the cluster still has its old size: that, too, has to leave quorum.
+/// Checks that each removal preserves quorum and that one member remains. All removed members are stopped first, while
+/// the cluster still has its old size, so quorum must also survive that.
 fn removable(view: &EtcdView<'_>, dead: &[&EtcdNode<'_>]) -> Result<(), RefusalBuilder> {
     let mut voters = view.quorum.voters;
     let mut healthy = view.quorum.healthy;
@@ -123,14 +122,14 @@ fn removable(view: &EtcdView<'_>, dead: &[&EtcdNode<'_>]) -> Result<(), RefusalB
     Ok(())
 }
 
-/// What works is not to be removed. Where its quota is used up, that is what is wrong with it.
+/// Advises keeping members that still work, and freeing space first if they have reached their quota.
 fn keep(view: &EtcdView<'_>, working: &[&EtcdNode<'_>]) -> Vec<Remedy> {
     let full = working.iter().any(|node| space::is_used_up(node));
     let room = full.then(|| space::make_room(view));
     room.into_iter().chain([remedy::unmark(view, working)]).collect()
 }
 
-/// Those that are to be removed, and count for quorum.
+/// Returns the members of `dead` that still count toward quorum.
 fn working<'p, 'a>(dead: &[&'p EtcdNode<'a>]) -> Vec<&'p EtcdNode<'a>> {
     dead.iter().copied().filter(|node| node.voter() && node.counted).collect()
 }
@@ -208,8 +207,8 @@ pub(super) fn dead_member(node: &EtcdNode<'_>) -> Option<DeadMember> {
     })
 }
 
-/// Reachable hosts with traces of etcd that do not belong to the members that stay: what runs or
-/// lies there would disturb, or be mistaken for a member.
+/// Returns the reachable hosts outside `kept` that still have an etcd process or data. These leftovers could disrupt
+/// the cluster or be mistaken for a member.
 pub(super) fn retire(view: &EtcdView<'_>, kept: &[JoiningMember]) -> Vec<String> {
     let order = view.wanted.hosts.iter().map(|host| host.host.as_str());
     let outside =
@@ -231,7 +230,7 @@ pub(super) fn retire(view: &EtcdView<'_>, kept: &[JoiningMember]) -> Vec<String>
         .collect()
 }
 
-/// Data of hosts that nobody declared broken is set aside only with a yes.
+/// Asks for confirmation before moving aside the data of non-members that are not marked broken.
 fn confirm_stragglers(view: &EtcdView<'_>, draft: &mut DecisionBuilder) {
     for node in view.nodes.iter().filter(|node| node.member.is_none() && !node.declared()) {
         let retired = node.host.is_some_and(|host| draft.etcd.retire.iter().any(|one| one == host));
@@ -247,34 +246,34 @@ fn confirm_stragglers(view: &EtcdView<'_>, draft: &mut DecisionBuilder) {
     }
 }
 
-/// The token of the last restore, where a run that died has not written it into the settings of all that stay.
+/// Returns the last restore's token, if an interrupted run did not write it to every remaining member.
 fn unwritten_token(stays: &[&EtcdNode<'_>]) -> Option<String> {
     let etcds = || stays.iter().filter_map(|node| node.etcd());
-    // The last restore on a host may be that of its other etcd, whose tokens begin differently.
+    // The last restore on a host may belong to its other etcd cluster, whose tokens have another prefix.
     let restored = etcds().filter_map(|etcd| {
         let (token, written) = (&etcd.restored.as_ref()?.token, &etcd.config.as_ref()?.token);
         (token.split("-rr-").next() == written.split("-rr-").next()).then_some(token)
     });
-    // They end with the ids of their runs, which sort by time.
+    // Tokens end with a run ID, and run IDs sort by time.
     let token = restored.max()?;
     let lacks = etcds().flat_map(|etcd| &etcd.config).any(|config| config.token != *token);
     lacks.then(|| token.clone())
 }
 
-/// Whether a run that died has changed the members, and left one that would begin a cluster of its own without its data.
+/// Returns whether an interrupted run left a member that would bootstrap a new cluster if it lost its data.
 fn is_unsettled(stays: &[&EtcdNode<'_>]) -> bool {
     let etcds = || stays.iter().filter_map(|node| node.etcd());
     etcds().any(|etcd| etcd.recovered_by.is_some() || etcd.restored.is_some())
         && etcds().flat_map(|etcd| &etcd.config).any(|config| config.initial_cluster_state == "new")
 }
 
-/// Whether members have settings for us to write. Servers and operators that start etcd tell it themselves.
+/// Returns whether rrecover writes the members' configuration, rather than kubeadm, a server or an operator.
 fn has_settings(view: &EtcdView<'_>) -> bool {
     let in_server = view.nodes.iter().any(|node| node.is_run(Deployment::Server));
     !(view.stacked() || view.embedded() || view.operated() || in_server)
 }
 
-/// Whether the settings of every reachable member name exactly these members.
+/// Returns whether the configuration of every reachable member lists exactly these members.
 pub(super) fn is_converged(view: &EtcdView<'_>, promised: &[JoiningMember]) -> bool {
     let urls: Vec<String> = promised.iter().map(|member| member.peer_url.clone()).collect();
     !has_settings(view)
@@ -290,8 +289,8 @@ pub(super) fn is_converged(view: &EtcdView<'_>, promised: &[JoiningMember]) -> b
         })
 }
 
-/// Whether a restore that is found is that of the run which died. Who goes back to a snapshot may have done so before,
-/// so there the marks have to name the same run.
+/// Returns whether a restore found on the hosts belongs to the interrupted run that this one finishes. For a rollback,
+/// the marks must name that run, because the restore may be from an earlier rollback.
 pub(super) fn finishes(view: &EtcdView<'_>) -> bool {
     let restored_by = newest_restore(view.status).map(|run| run.trim_end_matches("-alone"));
     let interrupted = view.wanted.interrupted_run.as_deref();

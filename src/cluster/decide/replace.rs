@@ -1,4 +1,4 @@
-//! A replacement: new hosts join, then old ones leave.
+//! Plans a replacement: new hosts join, then the old ones are removed.
 
 use super::super::etcd_view::{EtcdNode, EtcdView, names};
 use super::super::goal::Removal;
@@ -8,7 +8,7 @@ use super::{grow, join, remove};
 /// Adds the new members or control planes, then removes those of `removal`.
 ///
 /// # Errors
-/// Also if a member would leave and none of the new hosts can join: etcd would only shrink.
+/// If either step is refused, or a member would leave while no new host can join, so that etcd would only shrink.
 pub(super) fn decide(view: &EtcdView<'_>, removal: &Removal) -> Outcome {
     let add = if removal.only_etcd { join::more_members } else { join::more_control_planes };
     let draft = remove::decide(view, removal, add(view)?)?;

@@ -1,4 +1,4 @@
-//! Quorum is lost for good: all members are restored at once, or one, and the others join it.
+//! Plans a restore after permanent quorum loss: of all members at once, or of one member that the others join.
 
 use super::super::decision::{Action, Restore, ToolSource};
 use super::super::etcd_view::{EtcdNode, EtcdView};
@@ -17,8 +17,8 @@ use super::{embedded, names as identities, operator, repair};
 /// Kubespray's token, for when no host's configuration names one.
 const DEFAULT_TOKEN: &str = "k8s_etcd";
 
-/// Restores from the host that the operator has named. `None` if none is named, or if its member is healthy in a quorum: then
-/// its data is the cluster's already.
+/// Plans a restore from the host in `rr_restore_from`. `None` if none is named, or if its member is healthy and part of
+/// a quorum, because the cluster then already has its data.
 pub(super) fn as_named(view: &EtcdView<'_>) -> Option<Result<DecisionBuilder, RefusalBuilder>> {
     let host = view.wanted.restore_from.as_deref()?;
     let serves = view.voters().any(|node| node.host == Some(host) && node.healthy());
@@ -73,7 +73,7 @@ pub(super) fn restore(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBui
         in_place: Vec::new(),
     });
     draft.etcd.coordinator = Some(identity.host.clone());
-    // Beside a snapshot of the operator's, what is in place is saved first.
+    // Even when the operator's snapshot is restored, existing data is saved first.
     let saved = view.snapshot.is_none() || etcd.has_data();
     draft.etcd.survivor = saved.then(|| identity.host.clone());
     draft.etcd.retire = repair::retire(view, std::slice::from_ref(&identity));
@@ -111,7 +111,7 @@ fn usable_tool(
         .remedy(format!("install {} on {host}, then try again", seed::missing_tools(etcd).0)))
 }
 
-/// A new token gives the cluster a new ID, so that no member of the old one can join.
+/// Returns a new cluster token. It changes the cluster ID, so that no member of the old cluster can join.
 fn token(view: &EtcdView<'_>, etcd: &EtcdHost) -> String {
     let others = view.status.hosts.values().filter_map(|host| host.config());
     let mut tokens = etcd.config.iter().chain(others).map(|config| config.token.as_str());
@@ -122,7 +122,7 @@ fn token(view: &EtcdView<'_>, etcd: &EtcdHost) -> String {
     format!("{base}-rr-{}{alone}", view.wanted.run_id)
 }
 
-/// The revision must not fall behind what Kubernetes has seen, or its caches stay outdated.
+/// Returns the revision bump. The revision must not fall behind what Kubernetes has seen, or caches stay stale.
 fn bump(
     view: &EtcdView<'_>,
     node: &EtcdNode<'_>,
@@ -131,7 +131,7 @@ fn bump(
 ) -> u64 {
     let behind = behind(view, node);
     let replica = node.host.zip(node.etcd()).map(|(host, etcd)| Replica { host, etcd });
-    // An interrupted run has raised it already.
+    // An interrupted run has already bumped the revision.
     if view.snapshot.is_none() && behind == 0 && replica.and_then(Replica::unused_restore).is_some()
     {
         return 0;
@@ -152,7 +152,7 @@ fn bump(
     0
 }
 
-/// How many revisions the source is behind the most advanced data that was seen.
+/// Returns how many revisions the restore's source is behind the most advanced data that was probed.
 fn behind(view: &EtcdView<'_>, node: &EtcdNode<'_>) -> u64 {
     let highest = highest(view).unwrap_or(0);
     let source = match view.snapshot {

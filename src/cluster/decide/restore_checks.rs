@@ -1,4 +1,4 @@
-//! What every kind of restore needs: a usable snapshot, and disk space.
+//! Checks the preconditions of every restore: a usable snapshot and enough disk space.
 
 use super::super::decision::{Remedy, SnapshotFile};
 use super::super::etcd_view::{EtcdNode, EtcdView};
@@ -7,7 +7,7 @@ use super::super::version::Version;
 use super::draft::{DecisionBuilder, RefusalBuilder};
 use super::seed::db_bytes;
 
-/// A snapshot must be whole, and of the version that will open it.
+/// Checks that the snapshot has a digest and matches the installed etcd's minor version.
 pub(super) fn usable_snapshot(
     view: &EtcdView<'_>,
     snapshot: &SnapshotFile,
@@ -46,7 +46,7 @@ pub(super) fn usable_snapshot(
     }
 }
 
-/// Old data, restored data and snapshot must fit beside each other before anything is stopped.
+/// Checks that the old data, the restored data and the snapshot fit on disk together. Returns the bytes needed.
 pub(super) fn room(
     view: &EtcdView<'_>,
     node: &EtcdNode<'_>,

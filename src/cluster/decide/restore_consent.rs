@@ -1,4 +1,4 @@
-//! What the operator is told before a restore, and has to confirm.
+//! Builds the warnings and confirmations that the operator sees before a restore.
 
 use super::super::etcd_view::{EtcdNode, EtcdView, names, rank};
 use super::super::paths::Deployment;
@@ -7,11 +7,11 @@ use super::super::status::EtcdHost;
 use super::draft::DecisionBuilder;
 use super::seed::{Source, source};
 
-/// What is left to do after a restore where the inventory has no Kubernetes.
+/// The manual step after a restore if the inventory has no Kubernetes hosts.
 pub const RESTART_CONTROL_PLANE: &str = "if a Kubernetes uses this etcd, restart kube-apiserver, \
     kube-controller-manager and kube-scheduler on its control planes: they still cache data from before the restore";
 
-/// What the operator has to agree to before the restore.
+/// Adds the statements that the operator must confirm before the restore.
 pub(super) fn confirm(
     view: &EtcdView<'_>,
     node: &EtcdNode<'_>,
@@ -77,7 +77,7 @@ pub(super) fn confirm(
     }
 }
 
-/// Nobody saw that hosts in `broken_etcd` are off. If one still runs, there will be two clusters.
+/// Asks to confirm that unreachable hosts in `broken_etcd` are off: if one still runs, there will be two clusters.
 pub(super) fn confirm_unseen(view: &EtcdView<'_>, draft: &mut DecisionBuilder) {
     let unseen: Vec<&EtcdNode<'_>> = view
         .nodes
@@ -98,7 +98,7 @@ pub(super) fn confirm_unseen(view: &EtcdView<'_>, draft: &mut DecisionBuilder) {
     ));
 }
 
-/// Says what is left to restart where the run does not.
+/// Warns that the control plane must be restarted manually, if the run does not restart it.
 pub(super) fn warn_of_caches(view: &EtcdView<'_>, etcd: &EtcdHost, draft: &mut DecisionBuilder) {
     // RKE's control planes are restarted by the run, and MicroShift's with its etcd.
     let restarted = matches!(etcd.deployment, Some(Deployment::Container | Deployment::Server));
@@ -108,13 +108,13 @@ pub(super) fn warn_of_caches(view: &EtcdView<'_>, etcd: &EtcdHost, draft: &mut D
     }
 }
 
-/// The highest revision that was seen, of members that answer and of survivors that do not.
+/// Returns the highest revision among responding members and stopped survivors.
 pub(super) fn highest(view: &EtcdView<'_>) -> Option<i64> {
     let stopped = survivors(view).into_iter().filter_map(EtcdNode::revision).max();
     view.revision().max(stopped)
 }
 
-/// What may be lost; empty where nothing can be.
+/// Describes the writes that the restore may lose; empty if none.
 pub(super) fn expected_loss(view: &EtcdView<'_>, node: &EtcdNode<'_>) -> String {
     let host = node.label();
     match (view.snapshot, node.view) {
@@ -134,8 +134,8 @@ pub(super) fn expected_loss(view: &EtcdView<'_>, node: &EtcdNode<'_>) -> String 
     }
 }
 
-/// Whether a member has everything that was ever acknowledged: enough of those that ever started answer, and
-/// it is behind none of them in anything.
+/// Returns whether a member has every acknowledged write: enough of the members that ever started respond, and none of
+/// them is ahead of it in term, index or revision.
 fn has_all(view: &EtcdView<'_>, node: &EtcdNode<'_>) -> bool {
     let Some((term, index, revision)) = node.view.map(rank) else { return false };
     let mut others = view.voters().filter_map(|node| node.view.map(rank));
@@ -143,7 +143,7 @@ fn has_all(view: &EtcdView<'_>, node: &EtcdNode<'_>) -> bool {
         && others.all(|other| other.0 <= term && other.1 <= index && other.2 <= revision)
 }
 
-/// Says how far the data that is not restored from is ahead or behind.
+/// Reports how far the other survivors' data is ahead of or behind the restore's source.
 fn compare(
     view: &EtcdView<'_>,
     node: &EtcdNode<'_>,
@@ -169,7 +169,7 @@ fn compare(
                      restoring from it would lose them",
                     chosen - revision
                 );
-                // Rather the data of one that is stopped than of one that lives: that is asked.
+                // Preferring a stopped member's data to a running member's needs confirmation.
                 if other.view.is_some() && node.view.is_none() && view.snapshot.is_none() {
                     draft.confirm.push(format!("etcd answers on {label} and not on {host}, but {text}"));
                 } else {

@@ -1,4 +1,4 @@
-//! Which host a lost cluster is restored on: the most advanced one, wherever it is listed.
+//! Chooses the seed, the host on which etcd is restored: the one with the newest data, regardless of inventory order.
 
 use super::super::decision::{Remedy, ToolSource};
 use super::super::etcd_view::{EtcdNode, EtcdView, rank, seen};
@@ -11,19 +11,19 @@ use super::start::is_outdated;
 use crate::distribution::{Distribution, Manager};
 use std::cmp::Reverse;
 
-/// Where the data of a seed is, best source first.
+/// The state of a candidate seed's data, in order of preference.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Source {
-    /// An earlier run was cut off while it put restored data in place here: it had chosen well.
-    /// Restored data alone is no proof: a run that never came to the swap leaves it, too.
+    /// An earlier run chose this host and was interrupted while swapping in the restored data. Restored data alone does
+    /// not show this, because a run that never reached the swap leaves it too.
     Interrupted,
     /// The member answers: its data can be compared.
     Answering,
     /// The data is in place, but the member does not answer.
     Stopped,
-    /// Only data that an earlier run set aside.
+    /// The host has only data that an earlier run moved aside.
     Aside,
-    /// No data; an external snapshot goes here.
+    /// The host has no data, but an external snapshot can be restored on it.
     Fresh,
 }
 
@@ -43,7 +43,7 @@ pub(super) fn source(node: &EtcdNode<'_>) -> Source {
     }
 }
 
-/// The seed and the other hosts with data, best first.
+/// Returns the seed, and the other hosts with data in order of preference.
 pub(super) fn choose<'p, 'a>(
     view: &'p EtcdView<'a>,
 ) -> Result<(&'p EtcdNode<'a>, Vec<&'p EtcdNode<'a>>), RefusalBuilder> {
@@ -52,7 +52,7 @@ pub(super) fn choose<'p, 'a>(
     }
     let mut survivors = survivors(view);
     if view.snapshot.is_some() {
-        // Any host can take a snapshot: one with the tool for it, and one that is wanted.
+        // A snapshot can be restored on any host of the group `etcd` that has the tools.
         let able = |node: &&EtcdNode<'a>| node.in_etcd() && node.etcd().is_some_and(can_restore);
         let fresh = view.nodes.iter().filter(|node| !is_survivor(node)).filter(able);
         if survivors.iter().any(able) || fresh.clone().next().is_some() {
@@ -60,7 +60,7 @@ pub(super) fn choose<'p, 'a>(
             survivors.extend(fresh);
         }
     }
-    // Data from before a restore is the last to be taken: it would undo all that was written since.
+    // Data from before a restore comes last: using it would undo every write since that restore.
     survivors.sort_by_key(|node| (is_outdated(view, node), order(node)));
     stopped_ahead(&mut survivors);
     let mut survivors = survivors.into_iter();
@@ -70,7 +70,7 @@ pub(super) fn choose<'p, 'a>(
     }
 }
 
-/// The host that `rr_restore_from` names.
+/// Returns the host that `rr_restore_from` names, and refuses if it has no data.
 fn named<'p, 'a>(view: &'p EtcdView<'a>, host: &str) -> Result<&'p EtcdNode<'a>, RefusalBuilder> {
     let has_data = |node: &&EtcdNode<'a>| {
         node.etcd().is_some_and(|etcd| etcd.has_data() || etcd.cut_off_run().is_some())
@@ -83,7 +83,7 @@ fn named<'p, 'a>(view: &'p EtcdView<'a>, host: &str) -> Result<&'p EtcdNode<'a>,
     })
 }
 
-/// A host that can take a snapshot where its installer restores it: rather one that is a member, and no new machine.
+/// Picks a host on which the distribution restores a snapshot, preferring a member to a new machine.
 pub(super) fn any<'p, 'a>(view: &'p EtcdView<'a>) -> Result<&'p EtcdNode<'a>, RefusalBuilder> {
     let hosts = view.nodes.iter().filter(|node| node.in_etcd() && node.reached());
     let is_new = |node: &EtcdNode<'_>| node.etcd().is_none_or(|etcd| etcd.unit == Unit::Absent);
@@ -94,7 +94,7 @@ pub(super) fn any<'p, 'a>(view: &'p EtcdView<'a>) -> Result<&'p EtcdNode<'a>, Re
     })
 }
 
-/// No host has data to restore from, or none can restore the snapshot.
+/// Builds the refusal for when no host has data, or none can restore the snapshot.
 fn nothing_left(view: &EtcdView<'_>) -> RefusalBuilder {
     let reason = match view.snapshot {
         None => "there is no etcd data on any host, and no snapshot was given",
@@ -120,8 +120,8 @@ fn nothing_left(view: &EtcdView<'_>) -> RefusalBuilder {
     refusal.ways(view.snapshot.is_none().then(|| no_data::backup(view)))
 }
 
-/// A stopped survivor with a higher revision goes before the best one that answers. They share only
-/// the revision, so it alone decides between these two.
+/// Moves a stopped survivor ahead of the best responding one if its revision is higher. The revision is the only value
+/// known for both, so it alone decides.
 fn stopped_ahead(survivors: &mut [&EtcdNode<'_>]) {
     let Some(first) = survivors.first().filter(|node| source(node) == Source::Answering) else {
         return;
@@ -131,7 +131,7 @@ fn stopped_ahead(survivors: &mut [&EtcdNode<'_>]) {
             && node.declared() == first.declared()
             && node.revision() > first.revision()
     };
-    // Of the stopped ones, too, the best stands first.
+    // The list is sorted, so the first match is the best stopped survivor.
     if let Some(at) = survivors.iter().position(ahead) {
         survivors[..=at].rotate_right(1);
     }
@@ -147,9 +147,9 @@ type Order = (
     String,
 );
 
-/// Not declared broken before declared; then where the data is; among interrupted runs the newest;
-/// then by revision, raft log and size. The name decides only between equals. A revision counts committed writes, while a
-/// member that is cut off may raise its term alone.
+/// Returns the sort key of a candidate seed: hosts not marked broken first, then by `Source`, newest interrupted run,
+/// revision, Raft position, size and name. The revision outranks the term because it counts committed writes, whereas a
+/// partitioned member can raise its term on its own.
 fn order(node: &EtcdNode<'_>) -> Order {
     let source = source(node);
     let run = node.etcd().and_then(EtcdHost::cut_off_run).unwrap_or_default().to_owned();
@@ -165,8 +165,8 @@ fn order(node: &EtcdNode<'_>) -> Order {
     )
 }
 
-/// The directory that holds a host's own data: in place, else where the newest run set it aside,
-/// else what that run had restored.
+/// Returns the directory with a host's own data: the data directory, else the newest moved-aside copy, else the newest
+/// restored copy.
 pub(super) fn source_dir(etcd: &EtcdHost) -> String {
     if etcd.has_data() {
         return etcd.data.path.clone();
@@ -178,7 +178,7 @@ pub(super) fn source_dir(etcd: &EtcdHost) -> String {
     newest(LeftoverKind::Aside).or_else(|| newest(LeftoverKind::Restored)).unwrap_or_default()
 }
 
-/// The size of the data in place, else what the member says.
+/// Returns the database size: the larger of the size on disk and the size that the member reports.
 pub(super) fn db_bytes(node: &EtcdNode<'_>) -> u64 {
     let said = node.view.map_or(0, |view| u64::try_from(view.db_size).unwrap_or(0));
     match node.etcd().map(|etcd| &etcd.data.content) {
@@ -187,12 +187,11 @@ pub(super) fn db_bytes(node: &EtcdNode<'_>) -> u64 {
     }
 }
 
-/// The program that restores on a host, and its version. Never one of another minor version than
-/// the server that opens the data.
+/// Returns the binary that restores on a host, and its version. It must have the same minor version as the etcd server.
 pub(super) fn tool(etcd: &EtcdHost) -> Result<(&'static str, Version), String> {
     let version = |text: &Option<String>| text.as_deref().and_then(Version::parse);
     let server = version(&etcd.tools.etcd).ok_or("there is no `etcd` binary")?;
-    // It is what the restored member is asked with.
+    // `etcdctl` is needed to query the restored member.
     if etcd.tools.etcdctl.is_none() {
         return Err("there is no `etcdctl` binary".to_owned());
     }
@@ -215,8 +214,7 @@ pub(super) fn tool(etcd: &EtcdHost) -> Result<(&'static str, Version), String> {
     ))
 }
 
-/// What a host needs to restore a snapshot and hasn't, with the server's version.
-/// The second value is the pronoun for them.
+/// Returns the missing restore tools with the server's version, and the matching pronoun ("it" or "them").
 pub(super) fn missing_tools(etcd: &EtcdHost) -> (String, &'static str) {
     let version = etcd.tools.etcd.as_deref().unwrap_or("of the server's version");
     match etcd.tools.etcdctl {
@@ -225,7 +223,7 @@ pub(super) fn missing_tools(etcd: &EtcdHost) -> (String, &'static str) {
     }
 }
 
-/// `etcdutl` of the server's minor version on another host.
+/// Finds an `etcdutl` with the server's minor version on another host.
 pub(super) fn tool_elsewhere(
     view: &EtcdView<'_>,
     etcd: &EtcdHost,
@@ -243,7 +241,7 @@ fn can_restore(etcd: &EtcdHost) -> bool {
     tool(etcd).is_ok() && !etcd.data.read_only
 }
 
-/// Whether a host is a control plane of the distribution, and not a new machine.
+/// Returns whether a host is an installed control plane of an operator-managed cluster, not a new machine.
 pub(super) fn is_its_own(node: &EtcdNode<'_>) -> bool {
     let found = node.etcd().and_then(Distribution::recognized);
     found.is_some_and(|one| one.strategy().manager == Manager::Operator)

@@ -1,5 +1,5 @@
-//! A database that has reached its quota: etcd goes on, and takes no writes until there is room and the alarm
-//! is taken back.
+//! Advises on a database that has reached its quota: etcd rejects writes until space is freed and the alarm is
+//! disarmed.
 
 use super::super::decision::{MemberVerdict, Remedy};
 use super::super::etcd_view::{EtcdNode, EtcdView};
@@ -10,7 +10,7 @@ pub(super) fn is_used_up(node: &EtcdNode<'_>) -> bool {
     node.verdict == MemberVerdict::NoSpace && node.view.is_some()
 }
 
-/// The one command that mends it, and what most of the database is, where that was looked for.
+/// Returns the command that reclaims space, and names the largest key prefix if it was probed.
 pub(super) fn make_room(view: &EtcdView<'_>) -> Remedy {
     let fullest = view.members().find_map(|node| node.view?.fullest.as_ref());
     let fullest = fullest.map_or_else(String::new, |Directory { path, keys, bytes }| {

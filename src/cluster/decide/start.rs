@@ -1,4 +1,4 @@
-//! Starting what is merely stopped: nothing can be lost by it, and it may be all that is needed.
+//! Plans starting members that are only stopped. This loses no data, and may be all that is needed.
 
 use super::super::decision::{Action, MemberVerdict};
 use super::super::etcd_view::{EtcdNode, EtcdView, names};
@@ -7,7 +7,7 @@ use super::super::replica::{Replica, newest_restore};
 use super::super::status::{EtcdHost, LeftoverKind};
 use super::draft::DecisionBuilder;
 
-/// With quorum: members that are stopped and not declared broken are started, not removed.
+/// Plans starting the stopped members of a cluster with quorum, unless they are marked broken.
 pub(super) fn stopped_members(view: &EtcdView<'_>) -> Option<DecisionBuilder> {
     let stopped: Vec<&EtcdNode<'_>> = view
         .members()
@@ -18,8 +18,7 @@ pub(super) fn stopped_members(view: &EtcdView<'_>) -> Option<DecisionBuilder> {
     start(view, &stopped)
 }
 
-/// Without quorum: when starting brings it back, that is done, whatever is declared. Nobody loses
-/// quorum for good who only has to start etcd.
+/// Plans starting stopped members if that brings quorum back, including members marked broken if quorum needs them.
 pub(super) fn back_to_quorum(
     view: &EtcdView<'_>,
     options: &QuorumOptions<'_, '_>,
@@ -46,9 +45,9 @@ pub(super) fn back_to_quorum(
     Some(draft)
 }
 
-/// Without a way back to quorum: only what an earlier run may have put in place is started, since
-/// it may be a restored cluster of one voter, which has quorum alone. Any other stopped member is
-/// left as it is: etcd that starts without a quorum never answers, so nothing is learnt from it.
+/// Plans starting only the members whose data an earlier run may have replaced: one may be a restored single-voter
+/// cluster, which has quorum alone. Other stopped members stay stopped, because etcd never responds when started
+/// without quorum, so starting them would reveal nothing.
 pub(super) fn put_in_place(
     view: &EtcdView<'_>,
     options: &QuorumOptions<'_, '_>,
@@ -65,24 +64,24 @@ pub(super) fn put_in_place(
     start(view, &chosen)
 }
 
-/// Whether what was restored here has no quorum alone.
+/// Returns whether the member was restored as one of several, and so has no quorum alone.
 fn begins_with_others(node: &EtcdNode<'_>) -> bool {
     node.etcd().and_then(|etcd| etcd.restored.as_ref()).is_some_and(|record| !record.alone)
 }
 
-/// Whether its data stands in the place of old data that a run set aside.
+/// Returns whether the host has both current data and old data that a run moved aside.
 fn is_replaced(node: &EtcdNode<'_>) -> bool {
     node.etcd().is_some_and(|etcd| etcd.has_data() && etcd.has_left(LeftoverKind::Aside))
 }
 
-/// Those that start together, at once: members with data of the same cluster, the one that was restored
-/// last. A host that was off meanwhile has data of the cluster before, and is never started: enough of
-/// these would be a second cluster.
+/// Selects the members to start together: those with data of the most recently restored cluster. A host that was off
+/// during the restore has the previous cluster's data and is never started, because enough such hosts would form a
+/// second cluster.
 ///
-/// Each restore makes a cluster with a token of its own, which the record of the restore and the settings
-/// of every member name. Two things these can't tell. A run that was cut off between putting restored data in
-/// place and recording it leaves only the old data beside it: such a host goes first, alone. And the
-/// settings of kubeadm's own members name no token: they come after those that are certain.
+/// Each restore has its own token, stored in the restore record and in every member's configuration. There are two
+/// exceptions. A run that was interrupted between swapping in restored data and recording it leaves only the
+/// moved-aside data; such a host starts first, alone. And stacked members have no token in their configuration, so they
+/// start after the members whose cluster is known.
 fn of_one_cluster<'p, 'a>(
     view: &EtcdView<'_>,
     nodes: Vec<&'p EtcdNode<'a>>,
@@ -98,7 +97,7 @@ fn of_one_cluster<'p, 'a>(
         return unrecorded;
     }
     let newest = newest_restore(view.status);
-    // Data whose members could be read is outdated or not for certain.
+    // If the member list could be read from the data, it is known whether the data is outdated.
     let is_certain = |etcd: &EtcdHost| etcd.lineage() == newest || etcd.progress.is_some();
     let certain = of(&|node| node.etcd().is_some_and(is_certain));
     if certain.is_empty() { nodes } else { certain }

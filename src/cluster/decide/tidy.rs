@@ -1,5 +1,5 @@
-//! After a restore, the world has gone on and the data has not: what runs and is in no data ends, and who runs and is
-//! unknown registers again.
+//! Plans the cleanup after a restore: pods that the API server does not know are stopped, and running nodes that it
+//! does not know register again.
 
 use super::super::decision::Action;
 use super::super::etcd_view::EtcdView;
@@ -9,7 +9,7 @@ use super::super::status::Unit;
 use super::draft::{DecisionBuilder, RefusalBuilder};
 use super::{approve, endpoints};
 
-/// Looks at every host whose kubelet runs. Nodes that no host has are deleted when the operator says that they are off.
+/// Plans the cleanup of each host with a running kubelet. Nodes outside the inventory are deleted only if fenced.
 pub(super) fn decide(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuilder> {
     let kube_view = KubeView::new(view.wanted, view.status);
     let coordinator = approve::coordinator(&kube_view)?;

@@ -1,11 +1,11 @@
-//! Two quorums serve side by side, and only the operator can choose between them.
+//! Refuses to act when two quorums serve at once, because only the operator can choose between them.
 
 use super::super::decision::Remedy;
 use super::super::etcd_view::{Cluster, EtcdView};
 use super::super::words::{PLAY, listed};
 use super::draft::RefusalBuilder;
 
-/// Two quorums with different cluster IDs.
+/// Refuses if two quorums have different cluster IDs.
 pub(super) fn split_brain(view: &EtcdView<'_>) -> Result<(), RefusalBuilder> {
     if !view.split_brain() {
         return Ok(());
@@ -21,7 +21,7 @@ pub(super) fn split_brain(view: &EtcdView<'_>) -> Result<(), RefusalBuilder> {
     }))
 }
 
-/// Two quorums with one cluster ID, unless the operator has named the data to go on with.
+/// Refuses if two quorums share one cluster ID, unless the operator has named the data to keep.
 pub(super) fn rival_leaders(view: &EtcdView<'_>) -> Result<(), RefusalBuilder> {
     let leaders: Vec<String> = view.rival_leaders().into_iter().map(Into::into).collect();
     if leaders.is_empty() || view.wanted.restore_from.is_some() {
@@ -39,8 +39,8 @@ pub(super) fn rival_leaders(view: &EtcdView<'_>) -> Result<(), RefusalBuilder> {
     Err(RefusalBuilder::new("I-03", reason).ways(leaders.iter().map(way)))
 }
 
-/// What is known of one of two clusters, and how it is stopped. Members on hosts that SSH doesn't reach go by
-/// their own names, and nobody can stop them from here.
+/// Describes one of the two clusters, and how to stop it. If SSH does not reach all of its hosts, it is described by
+/// member names, and no command is offered.
 fn one_of_two(view: &EtcdView<'_>, cluster: &Cluster<'_>) -> (String, Remedy) {
     let (id, hosts) = (cluster.id, view.hosts_in(cluster));
     let answers = cluster.members.iter().filter(|member| cluster.views.contains_key(&member.id));

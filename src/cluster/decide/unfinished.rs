@@ -1,4 +1,4 @@
-//! Runs that did not finish: the advice that finishes them, and a restore that is in place and only has to be completed.
+//! Handles unfinished runs: advises how to finish them, and completes a restore whose data is already in place.
 
 use super::super::decision::{Action, JoiningMember, Remedy, Restore, WantedCluster};
 use super::super::etcd_view::{EtcdNode, EtcdView};
@@ -11,19 +11,19 @@ use super::draft::{DecisionBuilder, RefusalBuilder};
 use super::grow::{self, Base};
 use super::{repair, seed};
 
-/// A restore of several members together that no member has served with yet.
+/// A multi-member restore whose data is in place on some hosts, but has never served.
 struct InPlace<'a> {
-    /// The run that made it.
+    /// The ID of the run that restored the data.
     run: &'a str,
     record: &'a RestoreRecord,
-    /// The hosts that have it, the one that had it first in front.
+    /// The hosts that have the restored data, in the order in which they received it.
     replicas: Vec<Replica<'a>>,
-    /// All members that it was made for.
+    /// All members of the restored cluster.
     members: Vec<JoiningMember>,
 }
 
 impl<'a> InPlace<'a> {
-    /// `None` unless the other members can get exactly the same data: from the same snapshot, raised by as much.
+    /// Finds such a restore; `None` unless the other members can get identical data (same snapshot and bump).
     fn of(view: &EtcdView<'a>) -> Option<Self> {
         let recovers = matches!(view.wanted.goal, Goal::Recover | Goal::RollBack | Goal::Bootstrap);
         let run = newest_restore(view.status).filter(|_| recovers && !view.quorum.present)?;
@@ -34,7 +34,7 @@ impl<'a> InPlace<'a> {
         let is_untouched = |node: &EtcdNode<'_>| {
             let Some(etcd) = node.etcd() else { return true };
             let restored = etcd.restored.as_ref().is_some_and(|own| own.token == record.token);
-            // The run sets a host's data aside only once, and etcd has made new data since.
+            // A run moves a host's data aside only once, so new data that etcd created since can't be moved.
             let aside = |left: &Leftover| left.kind == LeftoverKind::Aside && left.run == run;
             let renewed = etcd.has_data() && !restored && etcd.leftovers.iter().any(aside);
             etcd.undone_by.as_deref() != Some(run) && (etcd.has_data() || !restored) && !renewed
@@ -63,7 +63,7 @@ impl<'a> InPlace<'a> {
     }
 }
 
-/// The run whose restore this one completes, and whose ID it takes.
+/// Returns the ID of the run whose restore this run completes. This run takes over that ID.
 pub(crate) fn run_of_restore(wanted: &WantedCluster, status: &ClusterStatus) -> Option<String> {
     InPlace::of(&EtcdView::new(wanted, status)).map(|restore| restore.run.to_owned())
 }
@@ -119,13 +119,13 @@ pub(super) fn restore(view: &EtcdView<'_>) -> Option<Result<DecisionBuilder, Ref
     Some(Ok(draft))
 }
 
-/// Puts what finishes the last run before the other ways, if it has not finished.
+/// If the last run is unfinished, puts the option that finishes it first in `ways`.
 pub(super) fn advise(view: &EtcdView<'_>, ways: &mut Vec<Remedy>) {
     let Some(mark) = view.status.unfinished_run() else { return };
     let (run, goal) = (&mark.run, mark.goal.as_str());
     let recovers = matches!(goal, "" | "recover-control-plane");
     let way = if mark.resumable {
-        // Its command is refused like any other recovery if the cluster has changed since.
+        // Resuming is refused like any other recovery if the cluster has changed since.
         if !ways.is_empty()
             && recovers
             && !is_in_place(view)

@@ -1,4 +1,4 @@
-//! Settings that would break up the cluster: a recovery removes them first, and nothing else restarts etcd with them.
+//! Handles etcd settings that would split the cluster: a recovery removes them, and other goals refuse to restart etcd.
 
 use super::super::decision::{Action, Remedy};
 use super::super::etcd_view::{EtcdNode, EtcdView, names, seen};
@@ -8,8 +8,8 @@ use super::super::unsafe_settings::FORCE;
 use super::super::words::PLAY;
 use super::draft::{DecisionBuilder, RefusalBuilder};
 
-/// The settings on a host that have to go. `initial-cluster-state=new` is how a cluster is first started, so it counts only
-/// next to a live one.
+/// Returns the settings to remove from a host. `initial-cluster-state=new` is normal for a first start, so it counts
+/// only if some host has etcd data.
 fn of<'a>(view: &EtcdView<'a>, node: &EtcdNode<'a>) -> Vec<UnsafeSetting> {
     let lives = view.nodes.iter().any(|other| other.etcd().is_some_and(EtcdHost::has_data));
     let settings = node.etcd().into_iter().flat_map(|etcd| &etcd.unsafe_settings);
@@ -21,8 +21,8 @@ fn forced<'p, 'a>(view: &'p EtcdView<'a>) -> Vec<&'p EtcdNode<'a>> {
     view.nodes.iter().filter(|node| of(view, node).iter().any(|one| one.name == FORCE)).collect()
 }
 
-/// Adds the removal to a recovery. If that has nothing else to do or is refused, `force-new-cluster` is removed in a round
-/// of its own: any restart of that member would split the cluster.
+/// Adds the removal of unsafe settings to a recovery. If the recovery has nothing to do or is refused,
+/// `force-new-cluster` is removed in a round of its own: any restart of that member would split the cluster.
 pub(super) fn remove_first(
     view: &EtcdView<'_>,
     way: Result<DecisionBuilder, RefusalBuilder>,
@@ -41,14 +41,14 @@ pub(super) fn remove_first(
     Ok(draft)
 }
 
-/// The advice for a cluster that has such a setting, and nothing else wrong.
+/// Returns the advice to remove `force-new-cluster`, if any host has it set.
 pub(super) fn advice(view: &EtcdView<'_>) -> Option<Remedy> {
     let forced = forced(view);
     let what = format!("remove `{FORCE}` on {} before etcd restarts there", names(&forced));
     (!forced.is_empty()).then(|| Remedy::from(what).by(PLAY))
 }
 
-/// Refuses what may restart a member with `force-new-cluster`, or copy its configuration to a new one.
+/// Refuses goals that may restart a member with `force-new-cluster`, or copy its configuration to a new member.
 pub(super) fn refuse_restarts(view: &EtcdView<'_>) -> Result<(), RefusalBuilder> {
     let restarts = matches!(
         view.wanted.goal,

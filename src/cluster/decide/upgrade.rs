@@ -1,4 +1,4 @@
-//! Whatever would stand in the way of an upgrade of etcd or Kubernetes.
+//! Checks for problems that would block an upgrade of etcd or Kubernetes.
 
 use super::super::decision::{Action, Remedy};
 use super::super::etcd_view::{EtcdNode, EtcdView, names};
@@ -9,10 +9,10 @@ use super::super::words::listed;
 use super::draft::{DecisionBuilder, RefusalBuilder};
 use super::{advice, drift};
 
-/// In seconds.
+/// One day, in seconds.
 const DAY: i64 = 86_400;
 
-/// Nothing is to be done: either all is well, or what is not is named.
+/// Checks readiness without planning any change. Refuses with the list of problems, if there are any.
 pub(super) fn decide(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuilder> {
     let mut ways = advice::ways_out(view);
     ways.extend(learners(view));
@@ -38,7 +38,7 @@ pub(super) fn decide(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuil
     Ok(draft)
 }
 
-/// A learner has no vote, and etcd 3.6 doesn't start with several.
+/// Reports learners: they have no vote, and etcd 3.6 doesn't start with more than one.
 fn learners(view: &EtcdView<'_>) -> Option<Remedy> {
     let is_learner = |node: &&EtcdNode<'_>| node.member.as_ref().is_some_and(|one| one.learner);
     let learners: Vec<&EtcdNode<'_>> = view.members().filter(is_learner).collect();
@@ -46,8 +46,8 @@ fn learners(view: &EtcdView<'_>) -> Option<Remedy> {
     (!learners.is_empty()).then(|| Remedy::from(what).by("rrecover play recover-control-plane"))
 }
 
-/// Kubernetes goes up by one minor version at a time, on all control planes before the next one. A kubelet is never newer
-/// than its API server, and only so much older.
+/// Checks the version skew. All control planes must reach one minor version before the next upgrade, and a kubelet must
+/// be neither newer than its API server nor too many minor versions older.
 fn kubernetes_versions(view: &EtcdView<'_>) -> Vec<String> {
     let kubes = || view.status.hosts.iter().filter_map(|(host, seen)| Some((host, seen.kube()?)));
     let servers: Vec<(&String, Version)> = kubes()
@@ -94,7 +94,7 @@ fn kubernetes_versions(view: &EtcdView<'_>) -> Vec<String> {
     ways.into_iter().filter(|(names, _)| !names.is_empty()).map(|(_, way)| way).collect()
 }
 
-/// The way back is a backup that was proved, and not older than a day.
+/// Checks that a rollback is possible: the newest backup must be rehearsed and at most one day old.
 fn backup(view: &EtcdView<'_>) -> Option<Remedy> {
     let now = KubeView::new(view.wanted, view.status).now();
     let why = match view.status.backup.as_ref()? {

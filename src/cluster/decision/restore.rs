@@ -1,13 +1,13 @@
-//! How a lost etcd is restored, and where its files are.
+//! Defines the parameters of an etcd restore, and the locations of etcd's files.
 
 use super::SnapshotFile;
 use crate::cluster::status::{DataTime, EtcdHost};
 use serde::{Deserialize, Serialize};
 
-/// How etcd is restored.
+/// The parameters of an etcd restore.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Restore {
-    /// The host it happens on.
+    /// The host on which the restore runs.
     pub host: String,
     /// The restored member's name.
     pub name: String,
@@ -17,20 +17,20 @@ pub struct Restore {
     pub client_url: String,
     /// The data directory on that host.
     pub data_dir: String,
-    /// Where the survivor's data lies: `data_dir`, or where an earlier run that was cut off left
-    /// it. Empty when only a snapshot is restored.
+    /// The directory with the survivor's data: `data_dir`, or wherever an interrupted run left it. Empty if only a
+    /// snapshot is restored.
     #[serde(default)]
     pub source_dir: String,
     /// The new cluster's token, which keeps members of the old one out.
     pub token: String,
     /// The operator's snapshot; `None` restores the survivor's own data.
     pub snapshot: Option<SnapshotFile>,
-    /// `etcdutl` where it exists, `etcdctl` where it still restores.
+    /// The restore tool: `etcdutl` if it exists, otherwise an `etcdctl` old enough to support restores.
     pub tool: String,
-    /// Where the tool is brought from, when the host has none.
+    /// The host and path from which the tool is copied, if this host lacks it.
     #[serde(default)]
     pub tool_from: Option<ToolSource>,
-    /// By how much the revision is raised; 0 when the tool can't do that.
+    /// The amount by which the revision is bumped; 0 if the tool does not support that.
     pub bump_revision: u64,
     /// The highest revision seen before: the restored cluster must not fall behind it.
     pub revision_before: i64,
@@ -38,30 +38,29 @@ pub struct Restore {
     pub cluster_id_before: Option<String>,
     /// Bytes that must be free on the host before anything is stopped.
     pub needs_free_bytes: u64,
-    /// Whether all of `promised` begin together from the same snapshot. Else those of `joining` join the
-    /// restored member one after the other.
+    /// Whether all members of `promised` start together from the same snapshot. Otherwise the members of `joining` join
+    /// the restored member one at a time.
     #[serde(default)]
     pub at_once: bool,
-    /// Who is in the new cluster when it starts, as etcd reads it: `NAME=PEER_URL,…`.
+    /// The new cluster's `initial-cluster` value: `NAME=PEER_URL,…`.
     #[serde(default)]
     pub initial_cluster: String,
-    /// What may be lost, `writes after revision 7 of node1, if any`; empty where
-    /// nothing can be.
+    /// The data that may be lost, such as `writes after revision 7 of node1, if any`; empty if none.
     pub expected_loss: String,
-    /// When the data that is restored was last written to.
+    /// The time of the last write to the restored data.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub time: Option<DataTime>,
-    /// Hosts on which an interrupted run has put this restore in place. It is not made again there.
+    /// Hosts on which an interrupted run already put the restored data in place. They are not restored again.
     #[serde(default)]
     pub in_place: Vec<String>,
 }
 
-/// A program on another host.
+/// The location of a binary on another host.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ToolSource {
     /// The inventory's name of the host.
     pub host: String,
-    /// The program's path there.
+    /// The binary's path on that host.
     pub path: String,
 }
 
@@ -72,12 +71,12 @@ pub struct EtcdPlaces {
     pub data_dir: String,
     /// Whether the data directory is a mount point.
     pub mount_point: bool,
-    /// The kubelet's directory with etcd's manifest; `None` where it is no static pod.
+    /// The kubelet's directory with etcd's manifest; `None` if etcd is not a static pod.
     pub manifest_dir: Option<String>,
 }
 
 impl EtcdPlaces {
-    /// What was seen on the host.
+    /// Returns the locations found by probing the host.
     pub fn of(etcd: &EtcdHost) -> Self {
         let manifest = etcd.manifest.as_deref().and_then(|path| path.rsplit_once('/'));
         Self {

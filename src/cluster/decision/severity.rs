@@ -1,18 +1,18 @@
-//! How urgently a diagnosis needs an operator.
+//! Defines how urgently a diagnosis needs an operator.
 
 use serde::{Deserialize, Serialize};
 
-/// What monitoring alerts on. Ordered by urgency, so the severity of several parts is their maximum.
+/// The alert level for monitoring. Ordered by urgency, so the severity of several parts is their maximum.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Severity {
-    /// Nothing is to be done.
+    /// No action is needed.
     Ok,
-    /// The cluster serves, but something is to be done.
+    /// The cluster serves requests, but needs attention.
     Warning,
-    /// Too little was seen to tell whether it serves.
+    /// The probe returned too little information to tell whether the cluster serves requests.
     #[default]
     Unknown,
-    /// It does not serve, serves wrong data, or is about to stop.
+    /// The cluster is down, serves wrong data, or is about to stop.
     Critical,
 }

@@ -1,31 +1,31 @@
-//! What is wanted of a cluster: by the inventory, and by who calls.
+//! Defines the desired state of a cluster, from the inventory and the command line.
 
 use crate::cluster::goal::Goal;
 use serde::{Deserialize, Serialize};
 
-/// What the operator wants, read from the inventory and the extra variables.
+/// The desired state of the cluster, read from the inventory and the extra variables.
 #[expect(clippy::struct_excessive_bools, reason = "each is a choice of its own")]
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct WantedCluster {
     /// Every host of `etcd` and `broken_etcd`, in the inventory's order, `etcd` first.
     pub hosts: Vec<WantedHost>,
-    /// `-e etcd_snapshot=FILE`, already looked at here.
+    /// The file given with `-e etcd_snapshot=FILE`, already inspected locally.
     pub snapshot: Option<SnapshotFile>,
-    /// What that snapshot is, if it is known to be of this cluster: `the data from before run 01J…`.
+    /// A description of the snapshot, if it is known to come from this cluster: `the data from before run 01J…`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub snapshot_origin: Option<String>,
-    /// `-e backup=DIRECTORY`, as `rrecover backup fetch` has opened it.
+    /// The backup given with `-e backup=DIRECTORY`, as unpacked by `rrecover backup fetch`.
     #[serde(default)]
     pub backup: Option<OpenedBackup>,
     /// `rr_fence_confirmed`: hosts that the operator certifies as powered off.
     pub fenced: Vec<String>,
-    /// `rr_restore_from`: the host whose data the operator has chosen to go on with.
+    /// `rr_restore_from`: the host whose data the operator has chosen to keep.
     #[serde(default)]
     pub restore_from: Option<String>,
     /// Whether requests for etcd's certificates are signed elsewhere: `etcd_signing_dir`.
     #[serde(default)]
     pub signs_elsewhere: bool,
-    /// `--yes`: nobody reads the questions, so only what is named may be given up unseen.
+    /// `--yes`: the prompts go unread, so an unreachable host is given up only if the operator named it.
     #[serde(default)]
     pub unattended: bool,
     /// `etcd_snapshot_without_digest`: a copied database may be restored without asking.
@@ -33,67 +33,65 @@ pub struct WantedCluster {
     pub without_digest: bool,
     /// `trust_declared`: a host in `broken_etcd` is broken even when its member is healthy.
     pub trust_declared: bool,
-    /// `node_bootstrap`: a playbook of the operator's makes of a host what can join.
+    /// `node_bootstrap`: whether the operator's own playbook prepares hosts for joining.
     #[serde(default)]
     pub bootstrap: bool,
-    /// The hosts that `--limit` leaves, which may be changed; `None` is all. It never narrows what
-    /// is observed or counted.
+    /// The hosts that `--limit` allows to be changed; `None` means all. It never restricts probing or quorum counting.
     pub limit: Option<Vec<String>>,
-    /// The run's id: names what is kept aside and the new cluster's token.
+    /// The run's ID, used in the names of moved-aside data and in the new cluster's token.
     pub run_id: String,
-    /// `rr_bump_revision`.
+    /// `rr_bump_revision`: the amount by which a restore bumps the revision.
     pub bump_revision: u64,
-    /// Hosts whose etcd this run, or the one that it continues, has started or joined already.
-    /// They are not started again, so that a member that does not stay up ends in a refusal, not
-    /// in a loop; and one that is healthy now stays, although it is still declared broken.
+    /// Hosts whose etcd this run, or the run that it resumes, has already started or joined. They are not started
+    /// again, so a member that keeps crashing causes a refusal instead of a loop. A host that is healthy now stays a
+    /// member even if it is still marked broken.
     #[serde(default)]
     pub started: Vec<String>,
-    /// Hosts that this run has made from a backup. Another time would change nothing.
+    /// Hosts that this run has already rebuilt from a backup. Rebuilding them again would change nothing.
     #[serde(default)]
     pub rebuilt: Vec<String>,
-    /// Whether an earlier run has not come to its end: its last steps may be left to do.
+    /// Whether an earlier run did not finish, so that its last steps may still have to be done.
     #[serde(default)]
     pub resumes: bool,
-    /// That run's ID, if it was interrupted and the hosts name it.
+    /// The ID of the earlier run, if it was interrupted and is recorded on the hosts.
     #[serde(default)]
     pub interrupted_run: Option<String>,
-    /// What was out of order when the run started; `None` leaves the cluster's components out of its verification.
+    /// The Kubernetes outages at the start of the run; `None` excludes cluster components from verification.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub baseline: Option<Baseline>,
-    /// What the run is for.
+    /// The operation that the run performs.
     #[serde(default)]
     pub goal: Goal,
     /// Every host of `kube_control_plane`, `broken_kube_control_plane` and `kube_node`, in that
     /// order; empty where the inventory has no Kubernetes.
     #[serde(default)]
     pub nodes: Vec<WantedNode>,
-    /// Masters and nodes that openshift-ansible or RKE looks after: only their files are dealt with here.
+    /// Masters and nodes that openshift-ansible or RKE manages; rrecover handles only their files.
     #[serde(default)]
     pub others: Vec<WantedNode>,
-    /// The members that the second etcd, which keeps events, shall have; empty where there is none, or the run is
-    /// not about it.
+    /// The desired members of the separate etcd for events; empty if there is none, or the run does not affect it.
     #[serde(default)]
     pub events: Vec<WantedHost>,
-    /// Every host of `lb`, as OpenShift's inventories call load balancers in front of the API servers.
+    /// The hosts of `lb`, the OpenShift inventory group for load balancers in front of the API servers.
     #[serde(default)]
     pub balancers: Vec<String>,
-    /// The name of the distribution that the inventory is for; `None` is Kubespray, or as the hosts show.
+    /// The distribution that the inventory is for; `None` means Kubespray, unless the hosts show another.
     #[serde(default)]
     pub distribution: Option<String>,
-    /// Whether that is `okd3`, as earlier releases said it.
+    /// Whether `distribution` is `okd3`. Kept for compatibility with earlier releases.
     #[serde(default)]
     pub openshift3: bool,
-    /// `ETCD_INITIAL_CLUSTER_STATE` and `ETCD_INITIAL_CLUSTER_TOKEN` as the installer's next run writes them; `None`
-    /// where none does.
+    /// The values of `ETCD_INITIAL_CLUSTER_STATE` and `ETCD_INITIAL_CLUSTER_TOKEN` that the distribution's next run
+    /// would write; `None` if it does not write them.
     #[serde(default)]
     pub initial_cluster: Option<[String; 2]>,
 }
 
-/// What was out of order in Kubernetes when a run started.
+/// The Kubernetes components that were already failing when a run started.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Baseline {
-    /// When it started, in seconds since 1970.
+    /// The start of the run, in seconds since the Unix epoch.
     pub at: i64,
     /// The names of the components that did not work.
     pub outages: Vec<String>,
@@ -104,15 +102,15 @@ pub struct Baseline {
 pub type Wanted = WantedCluster;
 
 impl WantedCluster {
-    /// The same for a second etcd of these hosts, which is no more than that; `None` when the goal has nothing to
-    /// do with it.
+    /// Returns the desired state of the events etcd, without nodes or load balancers; `None` if the goal does not
+    /// affect it.
     #[must_use]
     pub fn for_events(self) -> Option<Self> {
         let goal = self.goal.clone().for_events(&self.hosts)?;
         Some(Self { goal, nodes: Vec::new(), balancers: Vec::new(), ..self })
     }
 
-    /// The hosts that have a member when the goal is reached.
+    /// Returns the hosts that are etcd members once the goal is reached.
     pub fn staying(&self) -> impl Iterator<Item = &WantedHost> {
         let leaves = |host: &WantedHost| match &self.goal {
             Goal::Remove(removal) | Goal::Replace(removal) => removal.hosts.contains(&host.host),
@@ -121,7 +119,7 @@ impl WantedCluster {
         self.hosts.iter().filter(move |host| host.in_etcd && !host.declared_broken && !leaves(host))
     }
 
-    /// The hosts that may send others to the API servers: nodes with a proxy, and load balancers.
+    /// Returns the hosts that may forward traffic to the API servers: nodes (by their API proxy) and load balancers.
     pub fn senders(&self) -> impl Iterator<Item = &String> {
         let node = |host: &&String| self.nodes.iter().any(|node| node.host == **host);
         let balancers = self.balancers.iter().filter(move |host| !node(host));
@@ -129,41 +127,40 @@ impl WantedCluster {
     }
 }
 
-/// One host of Kubernetes as the inventory wants it.
+/// The desired state of one Kubernetes host, from the inventory.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct WantedNode {
-    /// The inventory's name.
+    /// The host's inventory name.
     pub host: String,
     /// The node's name in Kubernetes: `kube_override_hostname`, else the inventory's name in lower
     /// case, as the kubelet has it.
     pub node: String,
-    /// Where others reach it; `None` when no address is known.
+    /// The address at which other hosts reach this one; `None` if unknown.
     pub address: Option<String>,
-    /// What its kubelet gives as the node's own addresses, one of each family of the cluster; empty leaves it
-    /// to the kubelet.
+    /// The kubelet's node IPs, one for each IP family of the cluster; empty lets the kubelet choose.
     #[serde(default)]
     pub node_ips: Vec<String>,
-    /// Where its API server is reached, `host:port`, when it shall have one and an address is known.
+    /// The `host:port` of this host's API server, if it should run one and its address is known.
     pub api_server: Option<String>,
-    /// Whether it stands in `kube_control_plane`.
+    /// Whether the host is in the group `kube_control_plane`.
     pub control_plane: bool,
-    /// Whether it stands in `kube_node`.
+    /// Whether the host is in the group `kube_node`.
     pub worker: bool,
-    /// Whether it stands in `broken_kube_control_plane`.
+    /// Whether the host is in the group `broken_kube_control_plane`.
     pub declared_broken: bool,
 }
 
-/// One host as the inventory wants it.
+/// The desired state of one etcd host, from the inventory.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct WantedHost {
-    /// The inventory's name.
+    /// The host's inventory name.
     pub host: String,
-    /// Whether it stands in `etcd`.
+    /// Whether the host is in the group `etcd`.
     pub in_etcd: bool,
-    /// Whether it stands in `broken_etcd`.
+    /// Whether the host is in the group `broken_etcd`.
     pub declared_broken: bool,
-    /// `etcd_member_name`, or `etcd<N>` by its place in the group. A name that the host's own
-    /// configuration or the member list already has wins.
+    /// `etcd_member_name`, or `etcd<N>` by position in the group. An existing name in the host's configuration or in
+    /// the member list takes precedence.
     pub member_name: String,
     /// `https://<etcd_access_address>:2380`; empty when no address is known.
     pub peer_url: String,
@@ -171,7 +168,7 @@ pub struct WantedHost {
     pub client_url: String,
 }
 
-/// A snapshot file on this machine, as far as it can be checked here.
+/// A local snapshot file, with the properties that can be read without restoring it.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SnapshotFile {
     /// Its path.
@@ -188,13 +185,13 @@ pub struct SnapshotFile {
     pub total_keys: u64,
     /// The `clusterVersion` that it carries, `3.5.0`.
     pub cluster_version: Option<String>,
-    /// When it was last written to.
+    /// The time of the last write to the snapshot's data.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub time: Option<crate::cluster::status::DataTime>,
 }
 
 impl SnapshotFile {
-    /// What the operator has to know before a file without a digest is restored.
+    /// Returns the warning that is shown before a file without a digest is restored.
     pub fn without_digest(&self) -> String {
         format!(
             "`{}` is a copy of etcd's database file, not a snapshot: it has no digest, so damage may go \
@@ -204,18 +201,18 @@ impl SnapshotFile {
     }
 }
 
-/// A backup, opened into files of this machine.
+/// A backup that has been unpacked into local files.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct OpenedBackup {
-    /// Its name.
+    /// The backup's ID.
     pub id: String,
-    /// When it was begun, RFC 3339, UTC.
+    /// The time at which the backup started, in RFC 3339 format, UTC.
     pub taken_at: String,
-    /// The UID of its namespace `kube-system`: what comes back has to be that cluster.
+    /// The UID of the `kube-system` namespace. The restored cluster must have the same UID.
     pub cluster_uid: Option<String>,
-    /// The hosts whose files it has.
+    /// The hosts whose files the backup contains.
     pub hosts: Vec<OpenedHost>,
-    /// Archives of programs that make a host a node and a member.
+    /// Archives of the binaries that a Kubernetes node and an etcd member need.
     pub programs: Vec<String>,
     /// Archives of container images that a control plane runs.
     pub images: Vec<String>,
@@ -223,14 +220,14 @@ pub struct OpenedBackup {
     pub snapshot: Option<String>,
 }
 
-/// What a backup has of one host.
+/// The part of a backup that belongs to one host.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct OpenedHost {
-    /// The inventory's name of then.
+    /// The host's inventory name at the time of the backup.
     pub host: String,
     /// Its node's name in Kubernetes.
     pub node: Option<String>,
-    /// Where others reached it then.
+    /// The host's address at the time of the backup.
     pub address: Option<String>,
     /// The archive of its files.
     pub files: String,

@@ -1,4 +1,4 @@
-//! Whether the cluster that remains has every write of a host's data.
+//! Checks whether the data that a plan keeps contains every write in a host's data.
 
 use super::Change;
 use crate::cluster::decision::WantedCluster;
@@ -8,30 +8,30 @@ use crate::cluster::status::{ClusterStatus, MemberView};
 use crate::cluster::unsafe_settings::FORCE;
 use crate::cluster::url::share_url;
 
-/// How a host's data relates to what remains.
+/// The relation of a host's data to the data that is kept.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Relation {
-    /// What remains has all of it.
+    /// The kept data contains all of the host's writes.
     Contained,
-    /// It cannot be compared, so it may be newer.
+    /// The host's data cannot be compared, so it may be newer.
     Unknown,
-    /// It has, or has acknowledged without the others, writes that the remaining data lacks.
+    /// The host has, or acknowledged independently, writes that the kept data lacks.
     Newer,
 }
 
-/// The data that the cluster goes on with.
+/// The data that the cluster keeps after a change.
 pub(super) struct Remaining<'a> {
     status: &'a ClusterStatus,
-    /// The best host that has it in place; `None` for a snapshot or a directory that was set aside.
+    /// The best host with this data in its data directory; `None` for a snapshot or a moved-aside directory.
     pub(super) replica: Option<Replica<'a>>,
-    /// What its member answers, if it has quorum and is not restored from.
+    /// The status of that host's member, if it has quorum and is not the source of a restore.
     pub(super) serving: Option<&'a MemberView>,
     /// Its revision, if that is known.
     pub(super) revision: Option<i64>,
 }
 
 impl<'a> Remaining<'a> {
-    /// What is left after a change: the source of a restore, else the best data that is not given up.
+    /// Returns the data kept after `change`: the source of a restore, or else the best data that is not given up.
     pub(super) fn of(wanted: &WantedCluster, status: &'a ClusterStatus, change: &Change) -> Self {
         let replicas = Replica::all(status);
         if change.from_snapshot {
@@ -55,7 +55,7 @@ impl<'a> Remaining<'a> {
         Self { status, replica, serving, revision: replica.and_then(Replica::revision) }
     }
 
-    /// Compares by cluster ID and member IDs, lineage, and term, index and revision.
+    /// Compares `other` with the kept data by cluster and member IDs, restore lineage, term, index and revision.
     pub(super) fn relation(&self, other: Replica<'_>) -> Relation {
         let Some(own) = self.replica else {
             let newer = self.is_behind(other) && !other.is_superseded(self.status);
@@ -79,7 +79,7 @@ impl<'a> Remaining<'a> {
             };
         }
         let newer = match (own.is_superseded(self.status), other.is_superseded(self.status)) {
-            // The restore has announced this loss. While it has never served, it is not too late to keep the writes.
+            // The restore already announced this loss, but until the restored cluster serves, the writes can be saved.
             (false, true) => source_of_unused(own).is_some_and(|at| other.revision() > Some(at)),
             (true, false) => true,
             _ if self.is_behind(other) => true,
@@ -91,13 +91,13 @@ impl<'a> Remaining<'a> {
         if newer { Relation::Newer } else { Relation::Unknown }
     }
 
-    /// The last revision of `other` that is kept, if its revisions can be counted from there.
+    /// Returns the last revision of `other` that is kept, if `other` has later revisions.
     pub(super) fn kept_of(&self, other: Replica<'_>) -> Option<i64> {
         let kept = self.replica.and_then(source_of_unused).or(self.revision);
         kept.filter(|kept| other.revision() > Some(*kept))
     }
 
-    /// Whether members that have started may have had a quorum without those whose data was seen.
+    /// Returns whether a quorum may have acknowledged writes without any of the members that responded.
     pub(super) fn may_lack_writes(&self) -> bool {
         let members = self.replica.and_then(Replica::view).and_then(|view| view.members.as_ref());
         let Some(members) = members else { return true };
@@ -107,7 +107,7 @@ impl<'a> Remaining<'a> {
         started.clone().filter(|member| answers(member.id)).count() < needed(started.count())
     }
 
-    /// Whether a member that runs without answering clients may be following the quorum, so that its revision rises.
+    /// Returns whether `other` runs without answering clients and may still follow the quorum, raising its revision.
     pub(super) fn may_be_followed_by(&self, other: Replica<'_>) -> bool {
         self.serving.is_some() && other.view().is_none() && other.etcd.running_for.is_some()
     }
@@ -116,7 +116,7 @@ impl<'a> Remaining<'a> {
         self.revision.zip(other.revision()).is_some_and(|(own, other)| other > own)
     }
 
-    /// Whether the other is a member here, and has not left to go on alone.
+    /// Returns whether `other` is a member of `own`'s cluster, and has not split off into a cluster of its own.
     fn lists(&self, own: Replica<'_>, other: Replica<'_>) -> bool {
         if own
             .view()
@@ -127,10 +127,10 @@ impl<'a> Remaining<'a> {
         }
         let (members, ids, theirs) = (own.members(true), other.ids(), other.members(true));
         let urls = other.etcd.config.as_ref().map_or(&[][..], |config| &config.peer_urls);
-        // Where only the process shows the configuration, a stopped member has neither a name nor an address.
+        // If the configuration is read only from the process, a stopped member has no known name or address.
         let anonymous = ids.is_empty() && urls.is_empty() && !theirs.is_empty();
         if (ids.is_empty() && !anonymous) || members.is_empty() {
-            // Only its address is known.
+            // Only the address of `other` is known.
             let listed = own.view().and_then(|view| view.members.as_ref());
             return listed.is_none_or(|all| all.iter().any(|one| share_url(&one.peer_urls, urls)));
         }
@@ -142,14 +142,14 @@ impl<'a> Remaining<'a> {
         } else {
             current.iter().any(|id| removed.contains(id) && !theirs.contains(id))
         };
-        // Those of its members that are not listed here cannot have had a quorum.
+        // If most of `other`'s members are listed here, the rest cannot have formed a quorum.
         let shared = theirs.iter().filter(|id| members.contains(id)).count();
         let mostly_listed = anonymous && shared >= needed(theirs.len());
         (mostly_listed || ids.iter().any(|id| members.contains(id))) && !has_left
     }
 
-    /// Whether data that is no member's here may have been a cluster of its own: it is one now, its hosts are a quorum of
-    /// their own member list, or what remains has removed them by force.
+    /// Returns whether the non-member `other` may have served as a separate cluster: it serves now, its hosts form a
+    /// quorum of their own member list, or the kept member removed them with `force-new-cluster`.
     fn may_have_served(&self, own: Replica<'_>, other: Replica<'_>) -> bool {
         let voters = other.members(false);
         let alike = Replica::all(self.status).filter(|one| {
@@ -162,28 +162,28 @@ impl<'a> Remaining<'a> {
     }
 }
 
-/// A quorum has every write of its members, unless their data differs or it has lost its disks since.
+/// Compares a member with its quorum, which has all its writes unless the data diverged or the quorum lost disks.
 fn beside_quorum(quorum: &MemberView, member: Replica<'_>) -> Relation {
     let samples = quorum.sample.as_ref().zip(member.view().and_then(|view| view.sample.as_ref()));
     if samples.is_some_and(|(own, other)| own.differs(other)) {
         return Relation::Unknown;
     }
     let ahead = match (member.view(), &member.etcd.progress) {
-        // Members are asked one after the other, while writes go on.
+        // Members are queried in turn while writes continue, so only a leaderless member counts as ahead.
         (Some(view), _) => view.leader.is_none() && view.revision > quorum.revision,
         (None, Some(stored)) if member.etcd.running_for.is_none() => {
             stored.term > quorum.raft_term
                 || stored.index > quorum.raft_index
                 || stored.revision > quorum.revision
         }
-        // It is ahead because it was read later, or because the quorum has lost writes.
+        // The member is ahead either because it was read later or because the quorum has lost writes.
         (None, Some(stored)) if stored.revision > quorum.revision => return Relation::Unknown,
         (None, _) => false,
     };
     if ahead { Relation::Newer } else { Relation::Contained }
 }
 
-/// The revision of the host's own data that an unused restore was made from.
+/// Returns the revision before the bump, if the host's own data was restored and has never served.
 fn source_of_unused(replica: Replica<'_>) -> Option<i64> {
     let record = replica.unused_restore().filter(|record| record.snapshot.is_none())?;
     replica.revision()?.checked_sub_unsigned(record.bump_revision?)

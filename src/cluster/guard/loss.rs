@@ -1,11 +1,11 @@
-//! Acknowledged writes that a plan may give up.
+//! Describes the acknowledged writes that a plan may lose.
 
 use std::fmt;
 
 /// Writes that the remaining cluster lacks, or may lack.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Loss {
-    /// The host that has them; `None` for whatever was written after a restore's source.
+    /// The host that has the writes; `None` for any writes made after the source of a restore.
     pub(crate) host: Option<String>,
     /// The last revision that is kept; `None` if the data cannot be compared with what remains.
     pub(crate) after: Option<i64>,
@@ -14,7 +14,7 @@ pub(crate) struct Loss {
 }
 
 impl Loss {
-    /// Whether a yes to this loss is also one to `other`.
+    /// Returns whether confirming this loss also confirms `other`.
     pub(super) fn covers(&self, other: &Self) -> bool {
         let no_further = self.up_to.zip(other.up_to).is_none_or(|(agreed, now)| now <= agreed);
         self.host == other.host && self.after <= other.after && no_further
@@ -26,7 +26,7 @@ impl fmt::Display for Loss {
         match (&self.host, self.after, self.up_to) {
             (None, Some(after), _) => write!(f, "writes after revision {after}, if any"),
             (None, None, _) => f.write_str("writes that the restored data lacks, if any"),
-            // Two sides that went on alone may each have writes of their own at the same revision.
+            // Two sides that ran independently may have different writes at the same revision.
             (Some(host), after, up_to) => {
                 let up_to = up_to.map_or_else(String::new, |at| format!(", up to revision {at}"));
                 let known = after.map_or_else(

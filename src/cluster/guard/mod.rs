@@ -1,8 +1,8 @@
-//! Stands between every plan and the data, and does not trust the decision.
+//! Checks every plan for data loss, independently of the code that made the decision.
 //!
-//! It takes from a decision only which hosts are started, restored and given up, and works out by itself what that
-//! loses. Data that is known to be newer than what remains is given up only if the operator has named it; any other
-//! loss has to be shown and agreed to. A [`Guard`] also remembers what earlier rounds of its run saw and were agreed.
+//! The guard reads from a decision only which hosts are started, restored and given up, and computes the loss itself.
+//! Data known to be newer than the kept data is given up only if the operator named it; any other loss must be shown
+//! and confirmed. A [`Guard`] also remembers the observations and confirmations of earlier rounds.
 
 mod compare;
 mod loss;
@@ -19,23 +19,23 @@ use super::words::{PLAY, listed};
 use indexmap::IndexMap;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// What a plan does to etcd's data.
+/// The effect of a plan on etcd's data.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Change {
-    /// Hosts whose etcd is started with the data that it has.
+    /// Hosts whose etcd is started with its existing data.
     pub(super) starts: Vec<String>,
-    /// Hosts whose data is set aside. A restore gives up all data but its source, whatever this says.
+    /// Hosts whose data is moved aside. A restore gives up all data except its source, regardless of this list.
     pub(super) gives_up: Vec<String>,
     /// The host that a new cluster is restored on.
     pub(super) restores_on: Option<String>,
-    /// Whether that is restored from the operator's snapshot, and not from the host's data.
+    /// Whether the restore uses the operator's snapshot rather than the host's data.
     pub(super) from_snapshot: bool,
 }
 
 impl From<&EtcdDecision> for Change {
     fn from(etcd: &EtcdDecision) -> Self {
         let (restore, installer, embedded) = (&etcd.restore, &etcd.by_installer, &etcd.embedded);
-        // A restore that is in place only has to be started.
+        // Restored data that is already in place only has to be started.
         let restore = restore
             .iter()
             .map(|one| (&one.host, one.snapshot.is_some() && one.in_place.is_empty()));
@@ -63,27 +63,27 @@ impl Change {
     }
 }
 
-/// A change that may go ahead once its losses are agreed to.
+/// A change that may proceed once the operator confirms its losses.
 #[derive(Debug, Default)]
 pub(crate) struct Allowed {
-    /// What it may lose.
+    /// The writes that the change may lose.
     pub(crate) losses: Vec<Loss>,
-    /// By host, the revision that this rests on: data that has got further by the time it is moved stays in place.
+    /// The revision that the check assumed, by host. Data that has advanced past it is not moved aside.
     pub(crate) revision_limits: IndexMap<String, i64>,
 }
 
-/// Why a change must not be made, whoever says yes.
+/// The guard's rejection of a change, which no confirmation can override.
 #[derive(Debug)]
 pub(crate) struct Veto {
-    /// One sentence.
+    /// The reason, in one sentence.
     pub(crate) reason: String,
-    /// What was seen.
+    /// The observations that led to the veto.
     pub(crate) evidence: Vec<String>,
-    /// What the operator can choose from.
+    /// The operator's options.
     pub(crate) ways: Vec<Remedy>,
 }
 
-/// What a run has seen and was allowed so far.
+/// The observations and confirmed losses of a run so far.
 #[derive(Debug, Default)]
 pub(crate) struct Guard {
     /// The cluster ID and the voters of each quorum that served.
@@ -94,13 +94,13 @@ pub(crate) struct Guard {
 }
 
 impl Guard {
-    /// Remembers an observation.
+    /// Records the serving quorums and each host's highest revision.
     pub(crate) fn observe(&mut self, status: &ClusterStatus) {
         for replica in Replica::all(status) {
             if let Some(view) = replica.serving().filter(|view| view.members.is_some()) {
                 self.quorums.insert((view.cluster_id, replica.members(false)));
             }
-            // A restore that has never served may still be taken back.
+            // A restore that has never served may still be reverted, so its revision is not recorded.
             if let Some(revision) =
                 replica.revision().filter(|_| replica.unused_restore().is_none())
             {
@@ -110,10 +110,10 @@ impl Guard {
         }
     }
 
-    /// What a change loses. Pure.
+    /// Computes the writes that a change may lose. Has no side effects.
     ///
     /// # Errors
-    /// If it gives up or starts newer data that the operator has not named, or gives up a quorum that this run saw.
+    /// If the change gives up or starts newer data that the operator has not named, or gives up a quorum seen earlier.
     pub(crate) fn check(
         &self,
         wanted: &WantedCluster,
@@ -131,7 +131,7 @@ impl Guard {
             allowed.losses.push(Loss { host: None, after: remaining.revision, up_to: None });
         }
         let mut newer = Vec::new();
-        // A named snapshot gives up everything after it, also what is written until etcd stops.
+        // By naming a snapshot, the operator gives up all later writes, including those made until etcd stops.
         for replica in Replica::all(status).filter(|_| !named_snapshot) {
             let host = replica.host.to_owned();
             let (gives_up, starts) = (change.gives_up(&host), change.starts.contains(&host));
@@ -164,7 +164,7 @@ impl Guard {
         Ok(allowed)
     }
 
-    /// What may be lost if the members that stay are those that belong to the best data, and all other data is set aside.
+    /// Returns the possible losses if the cluster with the best data is kept and all other data is moved aside.
     pub(crate) fn outsiders(wanted: &WantedCluster, status: &ClusterStatus) -> Vec<Loss> {
         let remaining = Remaining::of(wanted, status, &Change::default());
         let outside =
@@ -172,7 +172,7 @@ impl Guard {
         outside.map(|one| loss(&remaining, one)).collect()
     }
 
-    /// Every quorum that served earlier in this run still does, with most of its voters.
+    /// Checks that every quorum that served earlier in this run still serves, with a majority of its voters.
     fn keeps_quorums(&self, status: &ClusterStatus) -> Result<(), Veto> {
         for (cluster, voters) in &self.quorums {
             let goes_on = |replica: Replica<'_>| {
@@ -195,17 +195,17 @@ impl Guard {
         Ok(())
     }
 
-    /// Notes losses that were shown, and that the operator has said yes to.
+    /// Records losses that the operator has seen and confirmed.
     pub(crate) fn agree(&mut self, losses: impl IntoIterator<Item = Loss>) {
         self.agreed.extend(losses);
     }
 
-    /// Those of the losses that nobody has agreed to.
+    /// Returns the losses that the operator has not confirmed yet.
     pub(crate) fn not_agreed<'l>(&self, losses: &'l [Loss]) -> Vec<&'l Loss> {
         losses.iter().filter(|loss| !self.agreed.iter().any(|agreed| agreed.covers(loss))).collect()
     }
 
-    /// Says so if the cluster is behind a revision that this run saw acknowledged, on a host that `etcd` has not given up.
+    /// Returns a message if the cluster is behind a revision that this run saw acknowledged on a host that is kept.
     pub(crate) fn missing_writes(
         &self,
         etcd: &EtcdDecision,
@@ -226,7 +226,7 @@ impl Guard {
     }
 }
 
-/// Whether the operator has given up this host by name: it is marked broken, or is to be removed.
+/// Returns whether the operator explicitly gave up this host, by marking it broken or asking to remove it.
 fn is_named(wanted: &WantedCluster, host: &str) -> bool {
     let removed = match &wanted.goal {
         Goal::Remove(removal) | Goal::Replace(removal) => {
@@ -242,14 +242,14 @@ fn loss(remaining: &Remaining<'_>, replica: Replica<'_>) -> Loss {
     Loss {
         host: Some(replica.host.to_owned()),
         after: remaining.kept_of(replica).filter(|_| newer),
-        // One that follows a leader goes on.
+        // A member that follows a leader keeps advancing, so its loss has no upper bound.
         up_to: replica.revision().filter(|_| {
             replica.serving().is_none() && (newer || !remaining.may_be_followed_by(replica))
         }),
     }
 }
 
-/// Two sides have writes of their own, and only the operator can choose. The side with the higher revision is named first.
+/// Builds the veto for two sides with different writes. The option that keeps the higher revision comes first.
 fn newer_data(remaining: &Remaining<'_>, newer: &[Replica<'_>]) -> Veto {
     let hosts: Vec<String> = newer.iter().map(|one| one.host.to_owned()).collect();
     let list = listed(&hosts, "and");

@@ -1,4 +1,4 @@
-//! What has to be certain before a certificate is called ended, and another one made.
+//! Checks the preconditions for treating a certificate as expired and reissuing it.
 
 use super::super::super::kube::certificates::{Issuer, day};
 use super::super::super::kube::status::Certificate;
@@ -6,12 +6,12 @@ use super::super::super::status::Reach;
 use super::super::draft::{DecisionBuilder, RefusalBuilder};
 use super::Ending;
 
-/// A clock that is off by more would make a good certificate look ended, or an ended one good.
+/// The maximum clock offset. A larger one could make a valid certificate look expired, or the reverse.
 const MOST_OFF_MS: i64 = 3_600_000;
 
 impl Ending<'_, '_> {
-    /// An unreachable host doesn't hold up the others. One that answers but can't be looked at does: its
-    /// certificates may have expired.
+    /// Refuses if a host responds but can't be probed, as its certificates may have expired. An unreachable host only
+    /// causes a warning.
     pub(super) fn all_seen(&self, draft: &mut DecisionBuilder) -> Result<(), RefusalBuilder> {
         for (host, seen) in &self.view.status.hosts {
             let reason = match (&seen.reach, &seen.kube) {
@@ -39,7 +39,7 @@ impl Ending<'_, '_> {
             .remedy("restore SSH access to one, then try again"))
     }
 
-    /// With a wrong clock a valid certificate looks expired, so the clocks come first.
+    /// Refuses if a host's clock is far off, which could make a valid certificate look expired.
     pub(super) fn clocks(&self) -> Result<(), RefusalBuilder> {
         let off: Vec<String> = self
             .view
@@ -62,7 +62,7 @@ impl Ending<'_, '_> {
             .remedy("set the clock that is wrong (chrony or systemd-timesyncd), then try again"))
     }
 
-    /// While a CA's own certificate isn't valid, nothing that it signs is accepted.
+    /// Refuses if a CA certificate is expired or not yet valid, because nothing that it signs would be accepted.
     pub(super) fn authorities(&self) -> Result<(), RefusalBuilder> {
         let now = self.kube_view.now();
         let bad = |one: &&Certificate| {

@@ -1,4 +1,4 @@
-//! Certificates that have expired, or are about to.
+//! Plans the renewal of certificates that have expired or expire soon.
 
 mod doubts;
 
@@ -15,7 +15,7 @@ use super::{approve, grow};
 use crate::distribution::{Conventions, Distribution, Topic};
 use indexmap::IndexMap;
 
-/// What ends within so many days is renewed.
+/// Plans renewing the certificates that expire within `days`.
 pub(super) fn decide(view: &EtcdView<'_>, days: u32) -> Result<DecisionBuilder, RefusalBuilder> {
     let kube_view = KubeView::new(view.wanted, view.status);
     let ending = Ending { view, kube_view, seconds: i64::from(days) * 86_400 };
@@ -54,13 +54,13 @@ struct Ending<'p, 'a> {
 }
 
 impl<'a> Ending<'_, 'a> {
-    /// Every host that was looked at.
+    /// Returns every host whose Kubernetes state was probed.
     fn hosts(&self) -> impl Iterator<Item = (&'a str, &'a KubeHost)> {
         let hosts = self.view.status.hosts.iter();
         hosts.filter_map(|(name, host)| Some((name.as_str(), host.kube()?)))
     }
 
-    /// The certificates of every host that was looked at, and its part of Kubernetes where it has one.
+    /// Returns each probed host with its certificates and, if it has one, its Kubernetes state.
     fn certificates(
         &self,
     ) -> impl Iterator<Item = (&'a str, &'a [Certificate], Option<&'a KubeHost>)> {
@@ -79,14 +79,13 @@ impl<'a> Ending<'_, 'a> {
         limit.is_none_or(|limit| limit.iter().any(|one| one == host))
     }
 
-    /// The certificates of a host that are due and are renewed on it. What is left of hosts that were
-    /// removed may end.
+    /// Returns the certificates to renew on a host. Leftover certificates of removed hosts are left to expire.
     fn due(&self, host: &str, certificates: &'a [Certificate]) -> Vec<&'a Certificate> {
         let is_node = self.view.wanted.nodes.iter().any(|node| node.host == host);
         let all = due(certificates, self.kube_view.now(), self.seconds);
         all.filter(|one| match one.issuer() {
             Issuer::Etcd => self.view.status.hosts.contains_key(one.owner()),
-            // An operator's own may be among them, of an authority that has nothing to do with the cluster.
+            // Skip the operator's own certificates from a CA that is unrelated to the cluster.
             Issuer::Installer => self.authorities_of(one).next().is_some(),
             _ => is_node,
         })
@@ -125,8 +124,8 @@ impl<'a> Ending<'_, 'a> {
         Ok(renew)
     }
 
-    /// Masters of other installers that still run with what they read before it was renewed, as a run that is cut off
-    /// leaves them: they are only restarted.
+    /// Plans to restart non-kubeadm control planes that still use the certificates they loaded before a renewal, as
+    /// happens after an interrupted run.
     fn unread(&self, renew: &mut Renewal, draft: &mut DecisionBuilder) {
         for (host, kube) in self.hosts().filter(|(host, _)| self.within_limit(host)) {
             let outdated = kube.outdated(self.kube_view.now()).next().is_some();
@@ -138,8 +137,8 @@ impl<'a> Ending<'_, 'a> {
         }
     }
 
-    /// Members whose certificates the others refuse get new ones, whatever the dates say, where etcd is Kubespray's:
-    /// others make theirs in their own way.
+    /// Plans new certificates for members that their peers reject, regardless of expiry. This applies only to
+    /// Kubespray's etcd; other distributions issue certificates their own way.
     fn refused(&self, renew: &mut Renewal, draft: &mut DecisionBuilder) {
         let refused = self.view.members().filter(|node| {
             node.verdict == MemberVerdict::CertMismatch && node.is_run(Deployment::Host)
@@ -153,8 +152,8 @@ impl<'a> Ending<'_, 'a> {
         }
     }
 
-    /// Control planes that have to read their certificates anew. One that etcd refused comes back by
-    /// itself, but may wait long until it tries again.
+    /// Returns the control planes to restart so that they reload their certificates. An API server that etcd rejected
+    /// would recover by itself, but may wait long before it retries.
     fn restart(&self, renew: &Renewal) -> Vec<String> {
         let of_etcd = !renew.etcd.is_empty() || !renew.copies.is_empty();
         let planes = self.hosts().filter(|(host, kube)| {
@@ -171,8 +170,8 @@ impl<'a> Ending<'_, 'a> {
         planes.map(|(host, _)| host.to_owned()).collect()
     }
 
-    /// Each host's own are issued there; others keep copies of some, as API servers do of the first
-    /// control plane's.
+    /// Plans renewing etcd certificates. A host's own are reissued on it; copies of another host's, such as the first
+    /// control plane's on API servers, are copied again.
     fn of_etcd(&self, host: &str, due: &[&Certificate], renew: &mut Renewal) {
         for one in due.iter().filter(|one| one.issuer() == Issuer::Etcd) {
             let owner = one.owner();
@@ -188,7 +187,7 @@ impl<'a> Ending<'_, 'a> {
         }
     }
 
-    /// Where others reach a host, as a member or as a node.
+    /// Returns a host's member URLs and node address.
     fn addresses(&self, host: &str) -> Vec<String> {
         let wanted = self.view.wanted;
         let member = wanted.hosts.iter().find(|one| one.host == host);
@@ -227,7 +226,7 @@ impl<'a> Ending<'_, 'a> {
         Ok(())
     }
 
-    /// Of members that all refuse each other, nothing tells which have the cluster's own authority.
+    /// Refuses if all members reject each other and have different CAs, since the cluster's own CA is then unknown.
     fn one_authority(&self) -> Result<(), RefusalBuilder> {
         let mismatch =
             |node: &&EtcdNode<'_>| node.verdict == MemberVerdict::CertMismatch && !node.declared();
@@ -251,7 +250,7 @@ impl<'a> Ending<'_, 'a> {
         ))
     }
 
-    /// The certificates of the authority that has signed one, on every host.
+    /// Returns every host's copy of the CA certificate that issued `signed`.
     fn authorities_of<'c>(
         &'c self,
         signed: &'c Certificate,
@@ -260,7 +259,7 @@ impl<'a> Ending<'_, 'a> {
         all.filter(|one| one.issuer() == Issuer::Nobody && one.common_name == signed.issued_by)
     }
 
-    /// Every authority that can sign somewhere.
+    /// Returns, by host, the paths of the CA certificates whose key is present.
     fn authorities_with_keys(&self) -> IndexMap<String, Vec<String>> {
         let hosts = self.certificates().map(|(host, certificates, _)| {
             let signs = |one: &&Certificate| one.issuer() == Issuer::Nobody && one.has_key;
@@ -270,7 +269,7 @@ impl<'a> Ending<'_, 'a> {
         hosts.filter(|(_, paths)| !paths.is_empty()).collect()
     }
 
-    /// Finds who signs what kubeadm does not, and refuses while clocks differ.
+    /// Picks the hosts that sign the certificates kubeadm does not renew, and refuses if clocks differ.
     fn signers(&self, renew: &mut Renewal) -> Result<(), RefusalBuilder> {
         let signs = |kube: &KubeHost| {
             let mut authorities =
@@ -297,7 +296,7 @@ impl<'a> Ending<'_, 'a> {
     }
 }
 
-/// No host has the key of the CA of a certificate that a distribution issued.
+/// Builds the refusal for when no host has the CA key for a certificate that the distribution issued.
 fn of_installer(one: &Certificate) -> RefusalBuilder {
     let issues =
         |own: &Conventions| own.certificates.iter().any(|place| one.path.starts_with(place));
@@ -307,7 +306,7 @@ fn of_installer(one: &Certificate) -> RefusalBuilder {
     no_key(if is_pem { "kube-ca-key.pem" } else { "ca.key" }).ways(advice.map(Remedy::from))
 }
 
-/// What tells the authority that a member trusts from others: its times.
+/// Returns the validity period of the CA that a member trusts, which serves to tell CAs apart.
 fn authority(node: &EtcdNode<'_>) -> Option<(i64, i64)> {
     let certificates = &node.etcd()?.certificates;
     let ca = certificates.iter().find(|one| one.path.ends_with("/ca.pem"))?;
@@ -319,7 +318,7 @@ fn no_key(file: &str) -> RefusalBuilder {
         .remedy("put it back on one host, from a backup or from a host that is powered off")
 }
 
-/// The node that a host may get a certificate for: by the inventory, never by the host alone.
+/// Returns the host and node name to issue for. The name comes from the inventory, and the kubelet's must match.
 fn node_of(wanted: &WantedNode, kube: &KubeHost) -> Result<(String, String), RefusalBuilder> {
     match &kube.node {
         Some(node) if *node != wanted.node => {

@@ -1,5 +1,5 @@
-//! What is advised, for every cluster of the decision tables: the first way loses the least, and whoever
-//! follows it is not refused.
+//! Tests the advice for every cluster of the decision tables: the first option loses the least data, and following it
+//! is not refused.
 
 use super::lab::{Lab, five, lab, peer, three};
 use super::{

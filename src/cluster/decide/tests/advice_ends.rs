@@ -1,6 +1,6 @@
-//! An operator who does what `next:` says comes to an end, from every cluster of the decision tables.
+//! Tests that repeatedly following `next:` terminates, for every cluster of the decision tables.
 //!
-//! The effect of a run is a stand-in: the cluster becomes what its decision promises.
+//! A run is simulated: the cluster takes the state that its decision promises.
 
 use super::advice::{commands, diagnosis, every_lab, followed};
 use super::decided;

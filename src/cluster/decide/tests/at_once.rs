@@ -1,4 +1,4 @@
-//! All members are restored together, or one alone.
+//! Tests whether all members are restored together, or one alone.
 
 use super::decision;
 use super::lab::{Lab, three};

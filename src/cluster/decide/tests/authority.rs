@@ -1,4 +1,4 @@
-//! The authority of Kubernetes is exchanged: three control planes, node1 to node3, and two workers.
+//! Tests the rotation of the Kubernetes CA, with three control planes (node1 to node3) and two workers.
 
 use super::join::wanting;
 use super::lab::three;

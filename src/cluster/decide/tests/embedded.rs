@@ -1,4 +1,4 @@
-//! etcd in the servers of k3s, RKE2 and k0s: one is reset, the others join it, and only a recovery changes members.
+//! Tests embedded etcd (k3s, RKE2, k0s): one server is reset, the others join, and only a recovery changes members.
 
 use super::cases;
 use super::lab::{Lab, three};

@@ -1,5 +1,5 @@
-//! etcd's members come and go while their hosts stay nodes, and others follow: node1 to node3 are control
-//! planes with etcd.
+//! Tests adding and removing etcd members whose hosts stay nodes, and updating their clients. node1 to node3 are
+//! control planes with etcd.
 
 use super::join::wanting;
 use super::lab::three;

@@ -1,4 +1,4 @@
-//! What is called healthy: members with different data, full disks, damaged logs, and the severity of each.
+//! Tests the verdict and severity for diverged data, full disks and damaged logs.
 
 use super::lab::{GIB, Lab, five, lab, three};
 use super::{decision, outcome, refusal};

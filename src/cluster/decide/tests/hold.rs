@@ -1,4 +1,4 @@
-//! `--limit`, who speaks to the cluster, and whether what was promised holds.
+//! Tests `--limit`, the choice of the coordinator, and the verification after a run.
 
 use super::cases;
 use super::lab::{Lab, five, three};

@@ -1,5 +1,5 @@
-//! Hosts join Kubernetes: node1 to node3 are control planes with etcd, worker1 and worker2 are workers,
-//! until something is done to them.
+//! Tests joining hosts to Kubernetes. Initially node1 to node3 are control planes with etcd, and worker1 and worker2
+//! are workers.
 
 use super::lab::{Lab, three};
 use super::remove::{Case, leave};

@@ -1,7 +1,7 @@
-//! A cluster to break on paper: `three().dead("node2").declared("node2")`.
+//! Models a cluster in memory for tests to break: `three().dead("node2").declared("node2")`.
 //!
-//! Hosts are `node1`, `node2`, …; their members `etcd1`, `etcd2`, …; 3 hosts are 3 healthy voters
-//! until something is done to them. What is running and connected elects a leader, as etcd would.
+//! Hosts are `node1`, `node2`, …, and their members `etcd1`, `etcd2`, …. All start as healthy voters. Members that are
+//! running and connected elect a leader, as in etcd.
 
 mod after;
 mod seen;

@@ -1,4 +1,4 @@
-//! Laws that hold for every cluster, not only for the ones we thought of.
+//! Tests invariants that must hold for every cluster, not only for the listed cases.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,9 +1,8 @@
-//! The rules as tables: a cluster, what was done to it, what is decided.
+//! Tests the decision rules with tables: a cluster, the faults applied to it, and the expected decision.
 //!
-//! Each line of a [`cases!`] table is a test of its own. An outcome is written as the verdict, then
-//! either the refusal's rule, or the action with who is started, removed (by member name or id),
-//! retired, restored on and from, joined (`~` as a learner) and kept, and how many questions the
-//! operator has to say yes to.
+//! Each line of a [`cases!`] table is a separate test. An outcome is written as the verdict, then either the refusal's
+//! rule, or the action with the hosts that are started, removed (by member name or id), retired, restored on and from,
+//! joined (`~` as a learner) and kept, and the number of confirmations.
 //!
 //! Rules about how something is done are tested where it is done: one change of members at a time in
 //! `etcd_member`, data that is moved and never deleted in `etcd_restore`, certificates removed by their

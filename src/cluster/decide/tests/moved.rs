@@ -1,4 +1,4 @@
-//! Hosts got other addresses: node1 to node3 are control planes with etcd, worker1 and worker2 are workers.
+//! Tests changed host addresses. node1 to node3 are control planes with etcd; worker1 and worker2 are workers.
 
 use super::join::wanting;
 use super::lab::{Lab, three};

@@ -1,4 +1,4 @@
-//! OpenShift 4: its scripts restore one host, its operators do the rest, and a run does what they leave to people.
+//! Tests OpenShift 4: its scripts restore one host, its operators do the rest, and a run does the manual steps.
 
 use super::cases;
 use super::lab::{Lab, three};

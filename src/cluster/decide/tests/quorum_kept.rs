@@ -1,4 +1,4 @@
-//! Quorum is kept: what is dead is removed, what is stopped is started.
+//! Tests recovery with quorum: dead members are removed, and stopped members are started.
 
 use super::cases;
 use super::lab::{five, lab, three};

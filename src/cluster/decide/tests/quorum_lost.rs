@@ -1,4 +1,4 @@
-//! Quorum is lost: started again, refused, or restored from what is best.
+//! Tests recovery without quorum: members are started, the run is refused, or the best data is restored.
 
 use super::lab::{Lab, five, lab, peer, three};
 use super::{cases, decision};

@@ -1,5 +1,4 @@
-//! Every control plane is gone: node1 to node3 were control planes with etcd, worker1 and worker2 live
-//! on.
+//! Tests rebuilding after the loss of all control planes (node1 to node3, with etcd); worker1 and worker2 still run.
 
 use super::join::{joining, wanting};
 use super::lab::{Lab, lab, peer, three};

@@ -1,5 +1,4 @@
-//! Nodes leave for good: three control planes with etcd, node1 to node3, and two workers, worker1
-//! and worker2.
+//! Tests removing nodes, with three control planes with etcd (node1 to node3) and two workers (worker1, worker2).
 
 use super::lab::{Lab, five, lab, three};
 use crate::cluster::decide;

@@ -1,5 +1,4 @@
-//! Certificates that expire: three control planes with etcd, node1 to node3, and two workers, worker1
-//! and worker2.
+//! Tests certificate renewal, with three control planes with etcd (node1 to node3) and two workers (worker1, worker2).
 
 use super::lab::{Lab, three};
 use super::remove::{Case, leave};

@@ -1,4 +1,4 @@
-//! What must hold before a restore, and how it is done.
+//! Tests the preconditions and the parameters of a restore.
 
 use super::cases;
 use super::lab::{GIB, Lab, five, lab, three};

@@ -1,4 +1,4 @@
-//! A run was killed somewhere: what is seen then must lead to the goal.
+//! Tests that a run reaches its goal from any state that a killed run can leave.
 
 use super::cases;
 use super::lab::{Lab, five, lab, three};

@@ -1,5 +1,5 @@
-//! kubeadm's own etcd: judged like any other, but members come with their control planes, and nobody
-//! changes the settings of a static pod that runs.
+//! Tests stacked etcd: it is evaluated like any other, but members join with their control planes, and the
+//! configuration of a running static pod is never changed.
 
 use super::join::{joining, wanting};
 use super::lab::{Lab, lab, three};

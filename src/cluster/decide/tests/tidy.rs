@@ -1,4 +1,4 @@
-//! After a restore: three control planes and two workers, and a node that came back without its machine.
+//! Tests the cleanup after a restore, with three control planes, two workers, and a node whose machine is gone.
 
 use super::join::wanting;
 use super::lab::three;

@@ -1,4 +1,4 @@
-//! Before an upgrade: what stands in its way is named, and nothing is changed.
+//! Tests that the upgrade check reports every blocker and changes nothing.
 
 use super::join::wanting;
 use super::lab::{Lab, three};

@@ -1,4 +1,4 @@
-//! What a diagnosis says, and how a decision looks to a playbook.
+//! Tests the text of a diagnosis, and the decision as playbooks see it.
 
 use super::lab::{Lab, five, three};
 use super::{decision, refusal};

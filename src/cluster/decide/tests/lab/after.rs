@@ -1,4 +1,4 @@
-//! A stand-in for a run: the lab becomes what a decision promises.
+//! Simulates a run by putting the lab into the state that a decision promises.
 
 use super::{Host, Lab, Role, host};
 use crate::cluster::decision::{Action, Decision};

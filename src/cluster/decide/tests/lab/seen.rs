@@ -1,4 +1,4 @@
-//! What the inventory says of the lab, and what an observation would see of it.
+//! Derives the inventory and the probed status from the lab.
 
 use super::{DB, Etcd, Host, Lab, Role, client, peer};
 use crate::cluster::decision::{WantedCluster, WantedHost};

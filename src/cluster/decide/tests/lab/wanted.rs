@@ -1,4 +1,4 @@
-//! What the operator says and gives.
+//! Sets the operator's input for the lab, such as options and snapshots.
 
 use super::{DB, Lab};
 use crate::cluster::decision::SnapshotFile;
