@@ -103,7 +103,8 @@ fn acting(view: &EtcdView<'_>, draft: DecisionBuilder) -> Vec<Remedy> {
         return restoring(view, restore.expected_loss);
     }
     if let Some(node) = view.nodes.iter().find(|node| view.crash(node).is_some()) {
-        let what = format!("fix what the last log line on {} names, then start it", node.label());
+        let what =
+            format!("fix the error in the last log line on {}, then start etcd", node.label());
         return vec![Remedy::from(what).by(PLAY)];
     }
     let silent = refuse::silent(view, &etcd.dead);
@@ -116,7 +117,7 @@ fn acting(view: &EtcdView<'_>, draft: DecisionBuilder) -> Vec<Remedy> {
         _ => ("are", "their members are"),
     };
     let alone = etcd.dead.len() == silent.len() && etcd.joining.is_empty();
-    let back = if alone { "that is all it takes" } else { "nothing of it has to be replaced then" };
+    let back = if alone { "that is all it takes" } else { "no replacement is needed then" };
     let replace = |node: &&EtcdNode<'_>| {
         let add = drift::add_in_place_of(view, node)?;
         Some(format!("`rrecover inventory mark-broken {}`, `{add}`", node.label()))
@@ -133,7 +134,8 @@ fn acting(view: &EtcdView<'_>, draft: DecisionBuilder) -> Vec<Remedy> {
 /// Returns the advice when quorum is lost and a recovery would restore etcd.
 fn restoring(view: &EtcdView<'_>, loss: String) -> Vec<Remedy> {
     if let Some(idle) = only_unstarted(view).filter(|_| loss.is_empty()) {
-        let what = format!("go on without {}, which never started; nothing is lost", names(&idle));
+        let what =
+            format!("continue without {}, which never started; nothing is lost", names(&idle));
         return vec![Remedy::from(what).by(PLAY)];
     }
     let back = QuorumOptions::of(view).comeback(view);

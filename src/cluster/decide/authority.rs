@@ -29,16 +29,16 @@ pub(super) fn replace(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBui
     if ended && cluster.has_ended("etcd/ca.crt") {
         return Err(RefusalBuilder::new(
             "I-19",
-            "etcd's CA has expired, too, and only that of Kubernetes can be replaced",
+            "etcd's CA has expired, too, and only the Kubernetes CA can be replaced",
         )
-        .remedy("sign etcd's again with its old key and subject, copy it to every member, then try again"));
+        .remedy("reissue etcd's CA with its old key and subject, copy it to every member, then try again"));
     }
     let host = match begun {
         Some(host) => host,
         None => cluster.beginning(ended)?,
     };
     let mut draft = DecisionBuilder::new(Action::ReplaceAuthority);
-    draft.confirm.push("replace the CA of Kubernetes and the key of service accounts".to_owned());
+    draft.confirm.push("replace the Kubernetes CA and the service account key".to_owned());
     draft.kube = Some(cluster.replacement(host, ended));
     let signs = draft.kube.as_ref().is_some_and(|kube| kube.authority.signs);
     if ended || !signs {
@@ -64,7 +64,7 @@ pub(super) fn retire(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuil
     let Some(host) = ready.first() else { return Err(no_control_plane()) };
     let mut draft = DecisionBuilder::new(Action::RetireAuthority);
     draft.confirm.push(
-        "refuse all that the old CA has signed, and tokens of the old key: kubeconfigs and tokens that \
+        "reject certificates of the old CA and tokens of the old key: kubeconfigs and tokens that \
          were handed out before stop working"
             .to_owned(),
     );
@@ -122,7 +122,7 @@ impl<'a> Cluster<'a> {
         }
         if !view.quorum.present {
             return Err(RefusalBuilder::new("I-05", "etcd has no quorum")
-                .remedy("get it back first: `rrecover play recover-control-plane`"));
+                .remedy("recover quorum first: `rrecover play recover-control-plane`"));
         }
         grow::clocks(view, nodes.iter().map(|(node, _)| node.host.as_str()))?;
         Ok(Self { kube_view, nodes })

@@ -78,7 +78,7 @@ fn other_members_stored(view: &EtcdView<'_>) -> Option<Remedy> {
         .find(|(_, others)| !others.is_empty())?;
     let what = format!(
         "update etcd to 3.5.26 or a later 3.5 before you update it to 3.6: the database on {} has {}, and 3.6 would \
-         go by that; 3.5.26 repairs it at its first start",
+         use that member list; 3.5.26 repairs it at its first start",
         node.label(),
         listed(&others, "and")
     );
@@ -99,8 +99,8 @@ fn stored_as_removed(view: &EtcdView<'_>) -> Option<Remedy> {
     let (host, refused) = (node.label(), listed(&refused, "and"));
     Some(
         format!(
-            "before you update etcd to 3.6, replace the member on {host}, whose database has {refused} among the \
-             removed members, too, which 3.6 would refuse: `rrecover inventory mark-broken {host}`, then \
+            "before you update etcd to 3.6, replace the member on {host}, whose database also lists {refused} among \
+             the removed members, which 3.6 would reject: `rrecover inventory mark-broken {host}`, then \
              `{PLAY} -e trust_declared=true`"
         )
         .into(),
@@ -254,7 +254,7 @@ fn rewritten(view: &EtcdView<'_>) -> Option<Remedy> {
 
 fn without_ssh(hosts: &[&EtcdNode<'_>]) -> Option<Remedy> {
     let first = hosts.first()?;
-    let heard = "the other members hear etcd there, but the host can't be probed";
+    let heard = "the other members reach etcd there, but the host can't be probed";
     Some(match first.status.and_then(|status| status.remedy.as_ref()) {
         Some(remedy) => format!("{remedy} ({}: {heard})", first.label()).into(),
         None => format!("restore SSH access to {}: {heard}", names(hosts)).into(),

@@ -54,7 +54,7 @@ fn quota(view: &EtcdView<'_>) -> Option<Remedy> {
     let room = space::make_room(view);
     (!near.is_empty()).then(|| Remedy {
         what: format!(
-            "the database on {} has nearly reached its quota, and etcd takes no writes then: {}",
+            "the database on {} has nearly reached its quota, at which point etcd takes no writes: {}",
             names(&near),
             room.what
         ),
@@ -77,6 +77,7 @@ fn disks(view: &EtcdView<'_>) -> Option<Remedy> {
     let short: Vec<&EtcdNode<'_>> = view.members().filter(short).collect();
     let list = names(&short);
     (!short.is_empty()).then(|| {
-        format!("free up disk space on {list}: less than a tenth is left below etcd's data").into()
+        format!("free up disk space on {list}: less than a tenth of etcd's data disk is free")
+            .into()
     })
 }

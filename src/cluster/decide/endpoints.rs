@@ -44,7 +44,7 @@ pub(super) fn unseen_balancers(view: &EtcdView<'_>, draft: &mut DecisionBuilder)
     let unseen = |host: &&String| kube(view.status, host).is_none();
     for host in view.wanted.balancers.iter().filter(unseen) {
         draft.warn(format!(
-            "the load balancer on {host} can't be probed: check yourself which API servers it sends to"
+            "the load balancer on {host} can't be probed: check manually which API servers it forwards to"
         ));
     }
 }

@@ -296,7 +296,8 @@ fn ready(
     let needs_no_key = is_external && (view.wanted.signs_elsewhere || joiners.iter().all(has_own));
     if draft.etcd.ca_host.is_none() && !needs_no_key {
         let key = if is_external { "ca-key.pem" } else { "etcd/ca.key" };
-        let elsewhere = Remedy::from("or have requests written, and sign them where the key is");
+        let elsewhere =
+            Remedy::from("or write certificate requests, and sign them where the key is");
         let reason = format!(
             "{} needs certificates, but no reachable host has the etcd CA's key `{key}`",
             names(joiners)
@@ -375,6 +376,6 @@ pub(super) fn clocks<'h>(
         last.0 - first.0
     );
     Err(RefusalBuilder::new("I-28", reason)
-        .seen(offsets.iter().map(|(offset, host)| format!("{host}: {offset} ms from ours")))
+        .seen(offsets.iter().map(|(offset, host)| format!("{host}: {offset} ms from local time")))
         .remedy("synchronize the clocks (chrony or systemd-timesyncd), then run again"))
 }

@@ -274,7 +274,7 @@ impl<'p, 'a> Joining<'p, 'a> {
             draft.warn(format!("{host} is left unchanged: {}", reasons.join("; ")));
         } else if node.declared_broken {
             draft.warn(format!(
-                "{host} is declared broken, but works and stays: run `rrecover inventory unmark \
+                "{host} is marked broken, but works and stays: run `rrecover inventory unmark \
                  {host}`"
             ));
         }
@@ -374,7 +374,7 @@ impl<'p, 'a> Joining<'p, 'a> {
             "no control plane could be checked, which doesn't mean that they are lost",
         )
         .seen(unseen)
-        .remedy("run again; if a host is too busy to answer, free it first"))
+        .remedy("run again; if a host is too busy to answer, reduce its load first"))
     }
 
     fn joining(&self, node: &WantedNode) -> Result<JoiningNode, RefusalBuilder> {
@@ -417,7 +417,7 @@ impl<'p, 'a> Joining<'p, 'a> {
         best.ok_or_else(|| {
             let host = &joiner.host;
             let kind = if joiner.control_plane { "control plane" } else { "node" };
-            let reason = format!("no running {kind} is `{machine}` like {host}");
+            let reason = format!("no running {kind} has its architecture `{machine}`");
             RefusalBuilder::new(
                 "P21",
                 format!("{host} has no host to copy its binaries from: {reason}"),

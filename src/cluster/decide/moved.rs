@@ -42,7 +42,7 @@ pub(super) fn decide(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuil
     let left: Vec<String> = left.map(|(host, _)| host.clone()).collect();
     if !left.is_empty() {
         draft.warn(format!(
-            "{} can't be reached, and will still name old addresses: run this again once that is fixed",
+            "{} can't be reached, and will still use the old addresses: run this again once that is fixed",
             left.join(", ")
         ));
     }
@@ -112,7 +112,7 @@ fn bring_back(view: &EtcdView<'_>) -> Option<DecisionBuilder> {
     {
         return None;
     }
-    draft.warn("the old addresses are gone, so etcd has no quorum: hosts get them back until all have moved");
+    draft.warn("the old addresses are gone, so etcd has no quorum: they are added back until all hosts have moved");
     let hosts = hosts(view);
     let planes = view.wanted.nodes.iter().filter(|node| node.control_plane);
     draft.kube = Some(KubeDecision {

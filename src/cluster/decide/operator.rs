@@ -70,7 +70,7 @@ pub(super) fn admit(
     let forget: Vec<String> = gone.filter(|node| kube_view.node(node).is_some()).collect();
     if !kubelets.is_empty() {
         let hosts: Vec<String> = kubelets.keys().cloned().collect();
-        let certificates = "approve the certificates that kubelets ask for";
+        let certificates = "approve the certificate requests of kubelets";
         draft.confirm.push(format!("{certificates}, on {}", listed(&hosts, "and")));
     }
     if draft.action == Action::Nothing && !(kubelets.is_empty() && forget.is_empty()) {

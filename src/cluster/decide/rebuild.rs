@@ -85,7 +85,7 @@ fn lives(view: &EtcdView<'_>) -> Result<(), RefusalBuilder> {
             "to restore the backup, stop and disable etcd on {}, move its data away, then try again",
             names(&members)
         ))
-        .remedy("to keep what runs: `rrecover play recover-control-plane`"))
+        .remedy("to keep the running cluster: `rrecover play recover-control-plane`"))
 }
 
 /// Refuses if the revision of a host's data can't be read: the data may be newer than the backup's snapshot.
@@ -130,7 +130,7 @@ pub(super) fn decide(view: &EtcdView<'_>) -> Result<Option<DecisionBuilder>, Ref
         )
         .remedy("fetch a backup that was taken with the tag `programs`")
         .remedy(
-            "or install one server with the token of the lost ones, which the backup has, then `rrecover play \
+            "or install one server with the lost servers' token, which is in the backup, then `rrecover play \
              restore-cluster-state -e etcd_snapshot=FILE`",
         ));
     }
@@ -191,9 +191,9 @@ fn has_binaries(view: &EtcdView<'_>, hosts: &[&str]) -> Result<(), RefusalBuilde
 /// Builds the refusal for a host that still lacks files after it was rebuilt from the backup.
 fn in_vain(view: &EtcdView<'_>, backup: &OpenedBackup, host: &str) -> RefusalBuilder {
     let etcd = view.status.hosts.get(host).and_then(|seen| seen.etcd.as_ref());
-    let programs = if backup.programs.is_empty() { "; it has no binaries" } else { "" };
+    let programs = if backup.programs.is_empty() { "; the backup has no binaries" } else { "" };
     let reason = format!(
-        "{host} now has what the backup has of it, and still can't take the old one's place{programs}"
+        "{host} was rebuilt from the backup, but still can't replace the old host{programs}"
     );
     RefusalBuilder::new("P12", reason)
         .seen(etcd.and_then(|etcd| seed::tool(etcd).err()))

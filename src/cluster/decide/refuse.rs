@@ -31,7 +31,7 @@ pub(super) fn etcd_alone(view: &EtcdView<'_>) -> Result<(), RefusalBuilder> {
         (_, true) => format!("{}'s operator runs etcd", view.distribution.conventions().title),
         _ => return Ok(()),
     };
-    let reason = format!("{who} here: its members come and go with their control planes");
+    let reason = format!("{who} here: its members are added and removed with their control planes");
     let way = Remedy::from("change the control plane instead");
     Err(RefusalBuilder::new("P22", reason).remedy(way.by(format!("rrecover play {instead}"))))
 }
@@ -132,7 +132,7 @@ pub(super) fn declared_but_healthy(view: &EtcdView<'_>) -> Result<(), RefusalBui
         return Ok(());
     }
     let (list, are) = (names(&healthy), are(healthy.len(), "is", "are"));
-    let all_the_same = format!("only to replace {list} all the same");
+    let all_the_same = format!("only to replace {list} anyway");
     Err(RefusalBuilder::new("P07", format!("{list} {are} marked broken, but healthy"))
         .seen(seen(&healthy))
         .remedy(unmark(view, &healthy))
@@ -331,7 +331,7 @@ pub(super) fn alive_without_ssh(view: &EtcdView<'_>) -> Result<(), RefusalBuilde
     if !alive.is_empty() {
         let list = names(&alive);
         let reason = format!(
-            "etcd runs on {list}, but SSH doesn't get there: it would keep running next to a restored one"
+            "etcd runs on {list}, but SSH can't reach it: it would keep running next to the restored cluster"
         );
         return Err(RefusalBuilder::new("I-16", reason)
             .seen(seen(&alive))
@@ -371,7 +371,7 @@ pub(super) fn another_installer(
             continue;
         }
         let reason = format!(
-            "etcd on {host} is laid out as `{}`, and can only be diagnosed here",
+            "etcd on {host} is laid out as `{}`, which rrecover can only diagnose",
             other.name
         );
         return Err(RefusalBuilder::new("P07", reason).remedy(other.guide));
@@ -417,7 +417,7 @@ pub(super) fn data_elsewhere(
         let elsewhere = !wal.is_empty() && wal != format!("{looked}/member/wal") && !is_known;
         if elsewhere && draft.action != Action::Start {
             let reason = format!(
-                "{host} keeps etcd's write-ahead log in `{wal}` (ETCD_WAL_DIR), and would go on with the \
+                "{host} keeps etcd's write-ahead log in `{wal}` (ETCD_WAL_DIR), and would keep using the \
                  old log after a restore"
             );
             return Err(RefusalBuilder::new("I-10", reason)

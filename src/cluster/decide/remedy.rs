@@ -57,7 +57,7 @@ fn remedy(view: &EtcdView<'_>, node: &EtcdNode<'_>) -> Remedy {
         MemberVerdict::ClockSkew => {
             format!("set the clock of {host} (chrony or systemd-timesyncd), then try again").into()
         }
-        _ => Remedy::from(format!("see in etcd's log on {host} what is wrong, and fix it"))
+        _ => Remedy::from(format!("find the error in etcd's log on {host}, and fix it"))
             .by(log(view, node)),
     }
 }

@@ -93,7 +93,7 @@ impl<'a> Leaving<'_, 'a> {
             return Err(RefusalBuilder::new("P20", text)
                 .seen([reason.clone()])
                 .remedy(format!("fix the access to {host}, or try again if it was only slow"))
-                .remedy("or leave what is on it as it is: `-e reset_nodes=false`"));
+                .remedy("or leave the host unchanged: `-e reset_nodes=false`"));
         }
         Ok(())
     }
@@ -141,7 +141,7 @@ impl<'a> Leaving<'_, 'a> {
         if changes && etcd.coordinator.is_none() {
             return Err(RefusalBuilder::new(
                 "I-04",
-                "SSH reaches no healthy etcd member that stays",
+                "SSH reaches no healthy etcd member that would remain",
             )
             .remedy("restore SSH access to a healthy etcd host, then try again"));
         }
@@ -221,14 +221,14 @@ impl<'a> Leaving<'_, 'a> {
         let ready = |node: &&&WantedNode| self.kube_view.ready_apis().any(|host| host == node.host);
         let coordinator = planes.iter().find(ready).map(|node| node.host.clone());
         if coordinator.is_none() {
-            return Err(RefusalBuilder::new("P20", "no API server that stays is ready")
+            return Err(RefusalBuilder::new("P20", "none of the remaining API servers is ready")
                 .remedy("get one ready first; `rrecover diagnose` says what is wrong")
                 .remedy(
-                    "the last control plane can't be removed: that would be the end of the cluster",
+                    "the last control plane can't be removed: that would destroy the cluster",
                 ));
         }
         if !self.nodes().is_empty() && !self.kube_view.lists_nodes() {
-            return Err(RefusalBuilder::new("P20", "no API server says which nodes there are")
+            return Err(RefusalBuilder::new("P20", "no API server returned the list of nodes")
                 .remedy("try again: it may only be slow"));
         }
         endpoints::unseen_balancers(self.view, draft);

@@ -143,8 +143,8 @@ fn confirm_removals(view: &EtcdView<'_>, dead: &[&EtcdNode<'_>], draft: &mut Dec
                 "if {label} can come back, answer no and bring it back online, which is all it takes"
             );
             let reasons = node.reasons.join("; ");
-            let whole = format!("{way}; a yes removes its member {id} ({reasons})");
-            draft.abridged.insert(whole.clone(), format!("{label} is taken for lost: {reasons}"));
+            let whole = format!("{way}; answering yes removes its member {id} ({reasons})");
+            draft.abridged.insert(whole.clone(), format!("{label} is considered lost: {reasons}"));
             draft.confirm.push(whole);
             draft.alternative = Some(match draft.alternative.take() {
                 Some(other) => format!("{other}; the same goes for {label}"),
@@ -152,12 +152,12 @@ fn confirm_removals(view: &EtcdView<'_>, dead: &[&EtcdNode<'_>], draft: &mut Dec
             });
         } else if !node.differs_from.is_empty() {
             draft.confirm.push(format!(
-                "remove the member {id} of {label}, which loses what only it has: {}",
+                "remove the member {id} of {label}, which loses any data that only it has: {}",
                 node.reasons.join("; ")
             ));
         } else if !node.declared() {
             draft.confirm.push(format!(
-                "remove the member {id} of {label}, which is dead by what was seen: {}",
+                "remove the member {id} of {label}, which the probe found dead: {}",
                 node.reasons.join("; ")
             ));
         } else if node.healthy() && view.wanted.trust_declared {

@@ -82,7 +82,7 @@ pub(super) fn restore(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBui
     warn_of_caches(view, etcd, &mut draft);
     if view.snapshot.is_none() && view.wanted.snapshot.is_some() {
         draft.warn(
-            "this snapshot was restored before; what has become of it since is restored, not the snapshot again",
+            "this snapshot was restored before; the hosts' current data is restored, not the snapshot again",
         );
     }
     let db_bytes = db_bytes(node).max(snapshot_bytes(view));
@@ -145,7 +145,7 @@ fn bump(
     ));
     if behind > 0 {
         draft.confirm.push(format!(
-            "the revision goes back by {behind}, and etcd {tool} can't make up for it: everything that \
+            "the revision goes back by {behind}, and etcd {tool} can't raise it: everything that \
              watches the API must be restarted"
         ));
     }

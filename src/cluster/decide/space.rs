@@ -16,6 +16,6 @@ pub(super) fn make_room(view: &EtcdView<'_>) -> Remedy {
     let fullest = fullest.map_or_else(String::new, |Directory { path, keys, bytes }| {
         format!(" (most of it is in `{path}`: {keys} keys, {} MiB)", bytes >> 20)
     });
-    let what = format!("give back the space that etcd doesn't need; every key stays{fullest}");
+    let what = format!("reclaim etcd's unused space; no key is deleted{fullest}");
     Remedy::from(what).by("rrecover play maintain-etcd")
 }

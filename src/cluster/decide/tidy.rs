@@ -36,7 +36,7 @@ pub(super) fn decide(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuil
             continue;
         }
         if view.wanted.fenced.contains(&node) {
-            draft.confirm.push(format!("delete node {node}, which no host of the inventory is"));
+            draft.confirm.push(format!("delete node {node}, which is not in the inventory"));
             kube.forget.push(node);
         } else {
             draft.warn(format!(
@@ -45,7 +45,7 @@ pub(super) fn decide(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuil
             ));
         }
     }
-    draft.confirm.push("end pods that run and that the API server doesn't have".to_owned());
+    draft.confirm.push("stop running pods that the API server doesn't know".to_owned());
     draft.kube = Some(kube);
     Ok(draft)
 }

@@ -28,7 +28,7 @@ pub(super) fn rival_leaders(view: &EtcdView<'_>) -> Result<(), RefusalBuilder> {
         return Ok(());
     }
     let way = |host: &String| {
-        Remedy::from(format!("to go on with the data of {host}"))
+        Remedy::from(format!("to keep the data of {host}"))
             .by(format!("{PLAY} -e rr_restore_from={host}"))
             .losing("writes that only the other side has, if any")
     };
@@ -56,5 +56,5 @@ fn one_of_two(view: &EtcdView<'_>, cluster: &Cluster<'_>) -> (String, Remedy) {
         format!("if {id:x} is the wrong one, stop and disable etcd on {on}, then try again").into()
     };
     let seen = format!("cluster {id:x} has quorum, at revision {revision}: {on}");
-    (seen, stop.losing("what was written to that one"))
+    (seen, stop.losing("the writes made to that cluster"))
 }

@@ -28,7 +28,7 @@ pub(super) fn decide(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuil
     let mut draft = DecisionBuilder::new(Action::Nothing);
     if view.status.backup.is_none() {
         draft.warn(
-            "no backup was checked: `RRECOVER_BACKUP_STORE` and `RRECOVER_BACKUP_CLUSTER` say where they are",
+            "no backup was checked: `RRECOVER_BACKUP_STORE` and `RRECOVER_BACKUP_CLUSTER` say where the backups are",
         );
     }
     draft.warn(
@@ -42,7 +42,7 @@ pub(super) fn decide(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuil
 fn learners(view: &EtcdView<'_>) -> Option<Remedy> {
     let is_learner = |node: &&EtcdNode<'_>| node.member.as_ref().is_some_and(|one| one.learner);
     let learners: Vec<&EtcdNode<'_>> = view.members().filter(is_learner).collect();
-    let what = format!("have {} finish joining: it is a learner", names(&learners));
+    let what = format!("let {} finish joining: it is a learner", names(&learners));
     (!learners.is_empty()).then(|| Remedy::from(what).by("rrecover play recover-control-plane"))
 }
 
@@ -79,7 +79,7 @@ fn kubernetes_versions(view: &EtcdView<'_>) -> Vec<String> {
         (
             &old,
             format!(
-                "upgrade the kubelet on {}: Kubernetes 1.{next} takes none older than 1.{oldest_kubelet}",
+                "upgrade the kubelet on {}: Kubernetes 1.{next} supports no kubelet older than 1.{oldest_kubelet}",
                 list(&old)
             ),
         ),
@@ -104,7 +104,7 @@ fn backup(view: &EtcdView<'_>) -> Option<Remedy> {
         }
         Ok(backup) if backup.rehearsed => return None,
         Ok(backup) => {
-            let way = "verify with `backup rehearse` that it would save the cluster";
+            let way = "verify with `backup rehearse` that the backup can restore the cluster";
             return Some(format!("{way}: backup {} was never rehearsed", backup.id).into());
         }
     };

@@ -188,7 +188,7 @@ impl Guard {
                         "cluster {cluster:x} had quorum with {} voters",
                         voters.len()
                     )],
-                    ways: vec![Remedy::from("find out what became of it").by("rrecover diagnose")],
+                    ways: vec![Remedy::from("find out why it is gone").by("rrecover diagnose")],
                 });
             }
         }
@@ -257,7 +257,7 @@ fn newer_data(remaining: &Remaining<'_>, newer: &[Replica<'_>]) -> Veto {
     let kept = remaining.replica.map_or("the data to restore", |one| one.host);
     let seen = newer.iter().map(|one| format!("{}: revision {}", one.host, at(one.revision())));
     let restore = |host: &str, loses: &str| {
-        let way = Remedy::from(format!("to go on with the data of {host}"));
+        let way = Remedy::from(format!("to keep the data of {host}"));
         let way = way.by(format!("{PLAY} -e rr_restore_from={host}"));
         way.losing(format!("writes that only {loses} has, if any"))
     };
@@ -267,7 +267,7 @@ fn newer_data(remaining: &Remaining<'_>, newer: &[Replica<'_>]) -> Veto {
     let marks = marks.collect::<Vec<_>>().join(", ");
     ways.push(match remaining.replica.filter(|_| remaining.serving.is_none()) {
         Some(own) => restore(own.host, &format!("the data on {list}")),
-        None => Remedy::from(format!("to go on with {kept}: {marks}, then `{PLAY}`"))
+        None => Remedy::from(format!("to keep {kept}: {marks}, then `{PLAY}`"))
             .losing(format!("writes that only the data on {list} has")),
     });
     if best.is_some_and(|one| remaining.kept_of(*one).is_none()) {

@@ -81,7 +81,7 @@ impl Ending<'_, '_> {
         Err(RefusalBuilder::new("I-19", "a CA certificate is expired or not yet valid, so certificates that it signed are rejected")
             .seen(ended)
             .remedy("check that the date is right, here and on the hosts")
-            .remedy("if it is, and the CA is that of Kubernetes: `rrecover play replace-ca`")
+            .remedy("if the date is right, and this is the Kubernetes CA: `rrecover play replace-ca`")
             .remedy(
                 "or reissue the CA certificate with its old key and subject, copy it to every host and \
                  kubeconfig, then try again",

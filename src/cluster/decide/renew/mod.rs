@@ -132,7 +132,9 @@ impl<'a> Ending<'_, 'a> {
             let is_ours = kube.manifests.contains_key("kube-apiserver");
             if outdated && !is_ours && !renew.again.contains_key(host) {
                 renew.again.insert(host.to_owned(), Vec::new());
-                draft.confirm.push(format!("restart what runs on {host} with old certificates"));
+                draft
+                    .confirm
+                    .push(format!("restart components on {host} that use old certificates"));
             }
         }
     }
@@ -146,7 +148,7 @@ impl<'a> Ending<'_, 'a> {
         for host in refused.filter_map(|node| node.host).filter(|host| self.within_limit(host)) {
             if renew.etcd.insert(host.to_owned(), self.addresses(host)).is_none() {
                 draft.confirm.push(format!(
-                    "issue new etcd certificates on {host}: the other members refuse those that it has"
+                    "issue new etcd certificates on {host}: the other members reject its current ones"
                 ));
             }
         }
@@ -241,12 +243,12 @@ impl<'a> Ending<'_, 'a> {
         }
         let list = names(&at_odds);
         Err(RefusalBuilder::new("P18", format!(
-            "{list} refuse each other's certificates, and it can't be seen whose CA is the cluster's own"
+            "{list} refuse each other's certificates, and it is unknown which of them has the cluster's CA"
         ))
         .seen(at_odds.iter().flat_map(|node| node.reasons.clone()))
         .remedy(
             "mark the host with the wrong certificates as broken, `rrecover inventory mark-broken HOST`, then run \
-             this again: it gets new ones from the other",
+             this again: it gets new ones from the other host's CA",
         ))
     }
 

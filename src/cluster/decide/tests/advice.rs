@@ -224,7 +224,7 @@ fn a_member_that_never_started_loses_nothing() {
     let lab = lab(1).unstarted("node2");
     let seen = diagnosis(&lab);
     assert!(seen.sentence.contains("no data is"), "{}", seen.sentence);
-    let next = "go on without node2, which never started; nothing is lost";
+    let next = "continue without node2, which never started; nothing is lost";
     assert_eq!((seen.ways[0].what.as_str(), seen.ways[0].command.as_str()), (next, PLAY));
     let decision = super::decision(&lab);
     assert_eq!(decision.etcd.restore.unwrap().expected_loss, "");
@@ -271,7 +271,7 @@ fn what_is_due_soon_is_no_all_clear() {
     assert!(other.ends_with("`rrecover play update-etcd -e etcd_programs=DIRECTORY`"), "{other}");
     let refused = next(|etcd| etcd.stored_members = Some(stored(0xe3, true)));
     assert!(
-        refused.contains("replace the member on node2, whose database has etcd227"),
+        refused.contains("replace the member on node2, whose database also lists etcd227"),
         "{refused}"
     );
     let disk = next(|etcd| etcd.data.size_bytes = 1 << 40);

@@ -116,7 +116,7 @@ fn who_gives_programs_is_of_the_same_kind_where_it_can_and_always_of_the_same_ar
     kube.machine = "aarch64".to_owned();
     let refusal = case.refused();
     assert_eq!(refusal.rule, "P21");
-    assert!(refusal.reason.contains("`aarch64` like worker2"), "{}", refusal.reason);
+    assert!(refusal.reason.contains("has its architecture `aarch64`"), "{}", refusal.reason);
     // Unless a playbook of the operator's installs it.
     case.wanted.bootstrap = true;
     assert!(case.decided().kube.unwrap().joining[0].from.is_none());

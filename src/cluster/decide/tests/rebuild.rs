@@ -95,7 +95,7 @@ fn a_host_that_has_all_of_a_backup_and_lacks_programs_is_not_made_again() {
     assert_eq!(case.decided().rebuild[0].host, "node1");
     case.wanted.rebuilt.push("node1".to_owned());
     let refusal = case.refused();
-    assert!(refusal.reason.contains("node1 now has"), "{refusal:?}");
+    assert!(refusal.reason.contains("node1 was rebuilt from the backup"), "{refusal:?}");
     assert!(refusal.evidence.contains(&"there is no `etcd` binary".to_owned()), "{refusal:?}");
 }
 

@@ -101,7 +101,7 @@ fn nobody_is_taken_for_deleted_while_no_api_server_lists_nodes() {
             api.nodes = None;
         }
     }
-    assert!(case.refused().reason.contains("which nodes there are"));
+    assert!(case.refused().reason.contains("the list of nodes"));
 }
 
 #[test]

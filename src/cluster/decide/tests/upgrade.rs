@@ -61,11 +61,15 @@ fn versions_may_be_as_far_apart_as_the_next_kubernetes_allows() {
     let way = |case: Case| case.refused().way_out.join("\n");
     let old = way(versions(same, "1.33.2"));
     assert!(
-        old.contains("kubelet on worker1 (v1.33.2): Kubernetes 1.37 takes none older than 1.34"),
+        old.contains(
+            "kubelet on worker1 (v1.33.2): Kubernetes 1.37 supports no kubelet older than 1.34"
+        ),
         "{old}"
     );
     assert!(way(versions(same, "1.37.0")).contains("kubelet on worker1 (v1.37.0) is newer"));
-    assert!(way(versions(["1.26.0"; 3], "1.24.0")).contains("1.27 takes none older than 1.25"));
+    assert!(
+        way(versions(["1.26.0"; 3], "1.24.0")).contains("1.27 supports no kubelet older than 1.25")
+    );
     let half = way(versions(["1.36.3", "1.36.3", "1.35.1"], "1.35.1"));
     assert!(half.contains("upgrade the API server on node3 to 1.36.3"), "{half}");
 }

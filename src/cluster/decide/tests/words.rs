@@ -259,10 +259,10 @@ fn a_silent_host_that_nobody_named_is_told_with_what_to_type() {
 #[test]
 fn an_undeclared_removal_is_a_question_with_the_evidence() {
     let confirm = decision(&three().dead("node3")).confirm;
-    let rather = "if node3 can come back, answer no and bring it back online, which is all it takes; a yes removes its member e3";
+    let rather = "if node3 can come back, answer no and bring it back online, which is all it takes; answering yes removes its member e3";
     assert!(confirm[0].starts_with(rather) && confirm[0].contains("timed out"), "{confirm:?}");
     let wiped = decision(&three().wiped("node3")).confirm;
-    assert!(wiped[0].contains("e3 of node3, which is dead by what was seen"), "{wiped:?}");
+    assert!(wiped[0].contains("e3 of node3, which the probe found dead"), "{wiped:?}");
 }
 
 #[test]
