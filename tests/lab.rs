@@ -233,7 +233,7 @@ async fn a_sized_disk_fills_frees_and_outlives_a_power_cut_and_sudo_can_ask() {
 
     let again = Spec { directory: Some("/nonexistent".into()), ..Spec::new(lab.name()) };
     let error = Lab::up(again).await.unwrap_err().to_string();
-    assert!(error.contains("exists already"), "{error}");
+    assert!(error.contains("already exists"), "{error}");
 }
 
 #[tokio::test]
@@ -264,7 +264,7 @@ async fn a_boot_that_is_cut_off_is_taken_down_whole() {
     assert!(up.await.unwrap_err().is_cancelled());
 
     let error = Lab::up(spec).await.unwrap_err().to_string();
-    assert!(error.contains("exists already"), "{error}");
+    assert!(error.contains("already exists"), "{error}");
     assert!(Lab::remove(&name).await.unwrap());
     assert_eq!(objects(&name), "");
     assert!(!directory.exists());

@@ -94,7 +94,7 @@ fn a_known_host_is_added_to_a_group_with_the_values_that_it_has() {
         let command = ["inventory", "add", "n1", "-i", "hosts.ini", "-g", "etcd"];
         rrecover(&home, &[&command[..], values].concat()).assert()
     };
-    add(&["--set", "ip=10.0.0.2"]).code(1).stderr(contains("without this value of `ip`"));
+    add(&["--set", "ip=10.0.0.2"]).code(1).stderr(contains("but `ip` is unset or different"));
     add(&["--set", "ip=10.0.0.1", "--set", "ansible_port=22"]).success();
     assert!(std::fs::read_to_string(&file).expect("the inventory").ends_with("[etcd]\nn1\n"));
 }

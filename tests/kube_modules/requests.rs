@@ -99,7 +99,7 @@ async fn only_what_is_expected_is_approved(servers: &Servers) {
     assert_eq!(first.values["approved"], json!([{"name": "good", "node": "w1", "kind": "client"}]));
     let reasons = reasons(&first);
     assert_eq!(reasons.len(), 3, "{reasons:?}");
-    assert!(reasons[0].starts_with("foreign: `w2` is none of"), "{reasons:?}");
+    assert!(reasons[0].starts_with("foreign: `w2` is not one of"), "{reasons:?}");
     assert!(reasons[1].starts_with("stolen: `system:node:w2` may not"), "{reasons:?}");
     assert!(reasons[2].starts_with("wide: it names `10.0.0.9`"), "{reasons:?}");
     for name in ["foreign", "stolen", "wide"] {
@@ -136,11 +136,11 @@ async fn what_does_not_come_is_told(servers: &Servers) {
         servers.task("kube_csr", args)
     };
     let outcome = wait(json!({"nodes": ["w1", "w3"]})).await.unwrap();
-    assert!(outcome.failed && outcome.msg.contains("`w3` has not asked"), "{outcome:?}");
+    assert!(outcome.failed && outcome.msg.contains("`w3` has not requested"), "{outcome:?}");
     assert!(!outcome.msg.contains("`w1` has not"), "{outcome:?}");
     // What an earlier try left behind is not what this one waits for.
     let outcome = wait(json!({"nodes": ["w1"], "since": "2100-01-01T00:00:00Z"})).await.unwrap();
-    assert!(outcome.failed && outcome.msg.contains("`w1` has not asked"), "{outcome:?}");
+    assert!(outcome.failed && outcome.msg.contains("`w1` has not requested"), "{outcome:?}");
     servers.must(&["certificate", "deny", "foreign"], "");
     let outcome = servers.done("kube_csr", json!({"nodes": ["w2"]})).await;
     assert!(!outcome.changed && !reasons(&outcome)[0].starts_with("foreign"), "{outcome:?}");

@@ -100,11 +100,11 @@ async fn only_the_right_host_is_reset(node: &Node) {
     assert!(said.contains("its kubelet is `system:node:w1`, not `system:node:w10`"), "{said}");
     node.sh("echo etcd >/etc/kubernetes/manifests/etcd.yaml").await;
     let said = node.refused(json!({"node": "w1"})).await;
-    assert!(said.contains("member of etcd") && said.contains("stacked_etcd_removed"), "{said}");
+    assert!(said.contains("an etcd member") && said.contains("stacked_etcd_removed"), "{said}");
     node.sh("rm /etc/kubernetes/manifests/etcd.yaml").await;
     node.sh("mv /var/lib/kubelet/pki /var/lib/kubelet/gone").await;
     let said = node.refused(json!({"node": "w1"})).await;
-    assert!(said.contains("leads to no certificate"), "{said}");
+    assert!(said.contains("references no certificate"), "{said}");
     node.sh("mv /var/lib/kubelet/gone /var/lib/kubelet/pki").await;
     for directory in ["/etc", "/var/lib/rrecover"] {
         let args = json!({"node": "w1", "kube_config_dir": directory});
@@ -114,7 +114,7 @@ async fn only_the_right_host_is_reset(node: &Node) {
     // A directory of somebody else's holds nothing of Kubernetes.
     node.sh("mv /var/lib/kubelet/pki /var/lib/kubelet/gone").await;
     let said = node.refused(json!({"node": "w1", "kube_config_dir": "/etc/haproxy"})).await;
-    assert!(said.contains("none that Kubernetes has there"), "{said}");
+    assert!(said.contains("contains no Kubernetes files"), "{said}");
     node.sh("mv /var/lib/kubelet/gone /var/lib/kubelet/pki").await;
 }
 
@@ -134,7 +134,9 @@ async fn check_mode_lists_and_writes_nothing(node: &Node) {
     ] {
         assert!(steps.iter().any(|found| found == step), "{step}: {steps:#?}");
     }
-    assert!(steps.iter().any(|step| step.starts_with("end process ") && step.ends_with("(sleep)")));
+    assert!(
+        steps.iter().any(|step| step.starts_with("kill process ") && step.ends_with("(sleep)"))
+    );
     let others = |step: &&String| {
         ["haproxy", "etcd", "iptables", "cali0"].iter().any(|word| step.contains(word))
     };

@@ -50,7 +50,7 @@ async fn each_failure_of_a_cluster_is_named() {
     cluster.inflict("node4", Fault::Start).await.unwrap();
 
     cut_off(&cluster, "node4").await;
-    let said = until_said(&cluster, "node4", "cut off");
+    let said = until_said(&cluster, "node4", "partitioned");
     assert!(said.contains("node4: it does not reach "), "{said}");
     cluster.on("node4", "iptables -F OUTPUT").await;
     cluster.wait_ready(&["node4"]).await.unwrap();
@@ -88,5 +88,5 @@ async fn hosts_that_hang_hide_no_failure() {
     }
     cluster.inflict("node5", Fault::Start).await.unwrap();
     cut_off(&cluster, "node5").await;
-    until_said(&cluster, "node5", "cut off");
+    until_said(&cluster, "node5", "partitioned");
 }

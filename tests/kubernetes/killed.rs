@@ -65,7 +65,7 @@ async fn a_join_is_finished_that_was_cut_off_within_its_task() {
     run.wait().unwrap();
     cluster.on("node3", "systemd-run --quiet sh -c 'sleep 10; pkill -CONT -x kubeadm'").await;
     let resumed = cluster.here(&["resume"]).exits(0).says("VERIFIED");
-    resumed.says("joined already; setup is finished");
+    resumed.says("already joined; setup completed");
     cluster.on("node3", "! pgrep -x kubeadm && systemctl is-active kubelet").await;
 }
 

@@ -81,7 +81,7 @@ async fn a_new_control_plane_is_like_its_hardened_peer_and_broken_dns_is_not_ver
     let planned = cluster.rrecover(&["plan", "add-control-plane"]).exits(0);
     let added = cluster.rrecover(&["play", "add-control-plane", "--yes"]).exits(0).says("VERIFIED");
     assert_eq!(cluster.on("node3", SETUP).await, cluster.on("node1", SETUP).await);
-    planned.says("node3 will not get these files of node1: /etc/systemd/system/agent.service");
+    planned.says("node3 will not get these files from node1: /etc/systemd/system/agent.service");
     added.says("were not copied: /etc/systemd/system/agent.service");
     cluster.on("node3", "grep patched /etc/kubernetes/manifests/kube-scheduler.yaml").await;
     cluster.rrecover(&["diagnose"]).exits(0).says("Kubernetes is healthy");

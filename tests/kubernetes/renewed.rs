@@ -65,7 +65,11 @@ async fn a_cluster_comes_back_after_all_its_certificates_ended() {
     ended.says("/etc/kubernetes/ssl/apiserver.crt  has expired");
     cluster.rrecover(&["diagnose"]).says("rrecover play recover-certificates");
     let renew = ["play", "recover-certificates", "--yes"];
-    cluster.rrecover(&renew).exits(0).says("VERIFIED").says("`stranger` is none of the nodes");
+    cluster
+        .rrecover(&renew)
+        .exits(0)
+        .says("VERIFIED")
+        .says("`stranger` is not one of the expected nodes");
     cluster.wait_ready(&all).await.unwrap();
     assert_eq!(cluster.condition("known").await, "Approved");
     assert_eq!(cluster.condition("foreign").await, "");
@@ -85,7 +89,7 @@ async fn a_cluster_comes_back_after_all_its_certificates_ended() {
     let approve = ["play", "approve-csrs", "--yes"];
     cluster.rrecover(&approve).exits(0).says("approved: client of node2");
     let again = cluster.rrecover(&approve).exits(0).says("there is nothing to approve");
-    again.says("`stranger` is none of the nodes");
+    again.says("`stranger` is not one of the expected nodes");
     assert_eq!(cluster.condition("foreign").await, "");
 }
 

@@ -55,7 +55,7 @@ async fn one_command_has_it_take_writes_again_and_names_what_fills_it(version: E
     let events = lab.etcdctl("node1", count).await.unwrap();
     lab.rrecover(&["play", "maintain-etcd"])
         .exits(0)
-        .says("what fills it: /registry/events/default (");
+        .says("largest key prefixes: /registry/events/default (");
     lab.etcdctl("node2", "put /after again").await.unwrap();
     assert_eq!(lab.etcdctl("node3", count).await.unwrap(), events);
     lab.assert_keys("node3").await;

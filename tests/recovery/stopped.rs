@@ -52,7 +52,7 @@ async fn one_waits_silently_until_the_other_is_started_too(version: EtcdVersion)
 
     // Members are started unasked. What comes then needs a yes, and nobody is there to say it.
     let unasked = lab.rrecover(&["play", "recover-control-plane"]).exits(6);
-    unasked.says("no terminal to ask on").says("what was done until here stays");
+    unasked.says("no terminal to ask on").says("the changes made so far remain in place");
     lab.wait_for_quorum("node2").await;
     assert_eq!(lab.members("node1").await.len(), 3, "nobody was removed");
 

@@ -65,7 +65,7 @@ async fn a_rollback_is_undone_with_its_last_writes_and_so_is_the_undo() {
     let seen = assert_data(&lab, &["since"], 0).await;
 
     let before = lab.listing(&ALL).await;
-    lab.here(&["undo", "--check"]).exits(0).says("the data from before it comes back");
+    lab.here(&["undo", "--check"]).exits(0).says("restores the data from before that run");
     // The rollback's `--yes` does not count.
     let asked = lab.here(&["undo"]).exits(3).says("needs confirmation");
     assert!(!asked.stderr.contains("was not checked"), "{}", asked.stderr);

@@ -38,5 +38,5 @@ async fn members_that_an_upgrade_would_bring_back_are_named() {
     lab.recover(&[]).exits(0);
     lab.groups(&["node1", "node2", "node3"], &[]);
     let refused = lab.rrecover(&["play", "check-upgrade"]).exits(3);
-    refused.says("which were removed, and 3.6 would go by that").says("etcd2 (");
+    refused.says("which were removed, and 3.6 would use that member list").says("etcd2 (");
 }

@@ -81,7 +81,7 @@ async fn it_has_to_be_made_out_to_the_host() {
     let other = certified(&Signing { principals: "other.example", ..GOOD });
     let line = format!("@cert-authority * {}\n", authority_key(other.path()));
     let reason = judged(&other, &line, &[]).await.unwrap_err();
-    assert!(reason.contains("made out to") && reason.contains("other.example"), "{reason}");
+    assert!(reason.contains("is not issued for") && reason.contains("other.example"), "{reason}");
     let alias = ["-o", "HostKeyAlias=other.example"];
     assert_eq!(judged(&other, &line, &alias).await, Ok(()));
     let every = certified(&Signing { principals: "", ..GOOD });

@@ -319,7 +319,7 @@ fn a_proxy_that_still_names_who_left_is_set_right() {
 
 #[test]
 fn no_kubeconfig_leads_to_a_control_plane_that_left() {
-    let finding = "`/etc/kubernetes/admin.conf` on node1 still leads to https://10.0.0.3:6443";
+    let finding = "`/etc/kubernetes/admin.conf` on node1 still points to https://10.0.0.3:6443";
     for (leads_to, is_astray) in [("10.0.0.3", true), ("10.0.0.2", false), ("balancer", false)] {
         let mut case = leave(&three(), &["node3"]);
         let kube = case.status.hosts["node1"].kube.as_mut().unwrap().as_mut().unwrap();
