@@ -13,6 +13,7 @@ pub mod cli;
 mod clients;
 pub mod cluster;
 mod distribution;
+pub mod error;
 mod etcd_api;
 mod formats;
 pub mod inventory;
@@ -27,6 +28,7 @@ pub mod report;
 mod steps;
 #[cfg(test)]
 mod testing;
+mod units;
 
 pub use rrecover_playbook::{event, exec, journal, plan, program, template, vault, yaml};
-pub use rrecover_ssh::{self as transport, error, redact, text};
+pub use rrecover_ssh::{self as transport, redact, text};

@@ -1,10 +1,10 @@
-//! The public paths of items that have moved since a release.
+//! Keeps the public paths of items that have moved since a release, hidden from the documentation.
 //!
 //! Each module here is named after the public module that re-exports it with `pub use crate::old_paths::NAME::*`.
 //! Code in this crate uses the new paths; `tests/architecture.rs` checks that.
 
 pub(crate) mod cluster {
-    /// How distributions lay out a cluster on its hosts.
+    #[doc(hidden)]
     pub mod distribution {
         pub use crate::distribution::inventory::{
             group_missing, nodes, several_clusters, understood, variables, with_nodes,
@@ -35,40 +35,45 @@ pub(crate) mod cluster {
 
     /// The name that [`distribution`] had in version 0.1.
     #[deprecated(note = "it is `distribution`")]
+    #[doc(hidden)]
     pub mod profile {
         pub use super::distribution::{Distribution as Profile, named};
     }
 
-    /// Environment files, as systemd reads them.
+    #[doc(hidden)]
     pub mod env_file {
         pub use crate::formats::env_file::*;
     }
-    /// The JSON that etcd's tools print.
+    #[doc(hidden)]
     pub mod etcd_json {
         pub use crate::formats::etcd_json::*;
     }
-    /// Reads hosts and fills a cluster's status.
+    #[doc(hidden)]
     pub mod probe {
         pub use crate::probe::*;
     }
-    /// Checks and reads a local snapshot file.
+    #[doc(hidden)]
     pub mod snapshot_file {
         pub use crate::formats::snapshot_file::*;
     }
 }
 
 pub(crate) mod kube {
-    /// Judges the state of Kubernetes.
+    #[doc(hidden)]
     pub mod judge {
         pub use crate::cluster::kube_view::*;
     }
+    #[doc(hidden)]
     pub use crate::clients::IMAGES;
+    #[doc(hidden)]
     pub use crate::clients::kubectl::CLIENT;
+    #[doc(hidden)]
     pub use crate::probe::NODE_PARTS;
 }
 
 impl crate::backup::Host {
     /// Sends the snapshot that OpenShift's own script takes. What else belongs to it comes with the files.
+    #[doc(hidden)]
     pub async fn openshift_snapshot(
         &self,
         into: tokio::sync::mpsc::Sender<bytes::Bytes>,

@@ -29,6 +29,7 @@ const RECOVERY: &Table = &[
     // Of `formats` it uses `env_file`, which imports nothing.
     ("cluster", &["error", "formats", "redact", "yaml"]),
     (DISTRIBUTION, &["cluster", "error", "inventory", "transport"]),
+    ("error", &[]),
     ("etcd_api", &[]),
     ("formats", &["cluster", "transport"]),
     ("inventory", &["cluster", "error"]),
@@ -79,6 +80,7 @@ const RECOVERY: &Table = &[
         ],
     ),
     ("testing", &[]),
+    (UNITS, &[]),
 ];
 
 const PLAYBOOK: &Table = &[
@@ -112,6 +114,9 @@ const PLAYBOOK: &Table = &[
 
 /// The tests of every module may import this one; nothing else can.
 const TESTING: &str = "testing";
+
+/// Every module may import this one.
+const UNITS: &str = "units";
 
 /// Re-exports moved items under their released paths. A module may re-export its part of it, and use nothing of it.
 const OLD_PATHS: &str = "old_paths";
@@ -161,6 +166,7 @@ fn imports_never_go_upward() {
                 let fits = import == module
                     || programs
                     || import == TESTING
+                    || import == UNITS
                     || import == DISTRIBUTION
                     || may.contains(&"*")
                     || may.contains(&import.as_str());

@@ -53,6 +53,9 @@ def document(tree: Path, into: Path, *options: str) -> None:
         command = ["cargo", "doc", "--quiet", "--no-deps", "--lib", f"--target-dir={target}", *options]
         variables = {**os.environ, "RUSTDOC": str(rustdoc), "RUSTDOCFLAGS": FLAGS}
         subprocess.run(command, cwd=tree, env=variables, check=True, timeout=DEADLINE)
+        # Old paths are hidden from the documentation, and are promised all the same.
+        for file in (target / "doc").glob("*.json"):
+            file.write_text(file.read_text().replace("#[doc(hidden)]", "#[doc(inline)]"))
         Path(shutil.move(target / "doc", scratch)).rename(into)
 
 

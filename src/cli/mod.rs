@@ -1,12 +1,14 @@
 //! Parses and runs the command line. Each subcommand has its own file, and options are spelled as in
-//! `ansible-playbook` where they mean the same.
+//! `ansible-playbook` where they mean the same. The exit codes are those of [`Kind`].
 
 #[cfg(test)]
 mod advised;
 pub mod backup;
+#[doc(hidden)]
 pub mod catalog;
 mod completion;
 pub mod configuration;
+#[doc(hidden)]
 pub mod cycle;
 pub mod diagnose;
 #[cfg(test)]

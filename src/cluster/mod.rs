@@ -31,6 +31,7 @@ mod words;
 
 pub use crate::old_paths::cluster::*;
 pub use assess::assess;
+#[doc(hidden)]
 pub use backup_source as spare;
 pub use decide::decide;
 pub use verify::verify;

@@ -16,6 +16,7 @@ use super::groups::{BROKEN_CONTROL_PLANE, BROKEN_ETCD, CONTROL_PLANE, ETCD, WORK
 use super::paths::Deployment;
 use crate::distribution::inventory as distribution;
 use crate::error::{Problem, did_you_mean, near_matches};
+use crate::units::RENEW_BEFORE_DAYS;
 use indexmap::IndexSet;
 use rrecover_playbook::inventory::Inventory;
 use serde_json::Value;
@@ -70,9 +71,6 @@ pub const VARIABLES: [&str; 26] = [
     "rr_fence_confirmed",
     "trust_declared",
 ];
-
-/// The default number of days before expiry at which a certificate is renewed.
-const RENEW_BEFORE: u32 = 30;
 
 /// Returns the rendered value of a variable, given the host and variable names; `None` if it is undefined.
 pub type Lookup<'a> = dyn Fn(&str, &str) -> Result<Option<Value>, Problem> + 'a;
@@ -429,7 +427,7 @@ pub fn truth(name: &str, value: Option<&Value>) -> Result<bool, Problem> {
 }
 
 fn renew_before(value: Option<&Value>) -> Result<u32, Problem> {
-    let Some(text) = value.and_then(text_of) else { return Ok(RENEW_BEFORE) };
+    let Some(text) = value.and_then(text_of) else { return Ok(RENEW_BEFORE_DAYS) };
     text.parse()
         .map_err(|_| Problem::new(format!("`renew_before` must be a number of days, not `{text}`")))
 }

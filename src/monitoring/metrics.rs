@@ -4,6 +4,7 @@ use super::Exposition;
 use crate::cluster::decision::{Diagnosis, MemberVerdict, Severity};
 use crate::cluster::kube_view::{KubeDiagnosis, KubeVerdict};
 use crate::cluster::status::{ClusterStatus, Reach, SeenBackup};
+use crate::units::RENEW_BEFORE_SECONDS;
 
 /// A name without `rrecover_`, and its help text.
 type Gauge = (&'static str, &'static str);
@@ -29,9 +30,6 @@ const BACKUP: Gauge =
     ("backup_available", "Whether the backup store answers and has a usable backup.");
 const BACKUP_AGE: Gauge =
     ("newest_backup_age_seconds", "Time since the newest usable backup was taken.");
-
-/// How long before its expiry a certificate is due, in seconds: the default of `renew_before`.
-const RENEW_BEFORE: i64 = 30 * 86_400;
 
 /// The samples of one diagnosis. Its `Display` is Prometheus' text format.
 #[derive(Debug)]
@@ -69,7 +67,7 @@ impl Metrics {
                 self.samples.set(
                     DUE,
                     &labels,
-                    u8::from(certificate.is_due(self.now, RENEW_BEFORE)),
+                    u8::from(certificate.is_due(self.now, RENEW_BEFORE_SECONDS)),
                 );
             }
         }

@@ -189,7 +189,7 @@ fn data(etcd: &EtcdHost) -> String {
         DataContent::Present { db_bytes, .. } => {
             // The file grows in steps of 16 MiB, so its size differs between members with the same data.
             let reported = etcd.own_view.as_ref().map_or(0, |view| view.db_size.unsigned_abs());
-            super::mebibytes(if reported > 0 { reported } else { *db_bytes })
+            crate::units::mebibytes(if reported > 0 { reported } else { *db_bytes })
         }
         DataContent::Damaged { .. } => "damaged".to_owned(),
     }

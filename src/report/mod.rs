@@ -33,7 +33,7 @@ pub(crate) use layout::{disagreements, layouts};
 pub(crate) use phases::may_run;
 pub(crate) use progress::Progress;
 pub use results::Results;
-pub(crate) use space::{is_out_of_space, mebibytes};
+pub(crate) use space::is_out_of_space;
 pub use style::Style;
 pub(crate) use summary::question;
 pub use summary::summary;

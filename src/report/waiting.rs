@@ -1,8 +1,8 @@
 //! Reports a slow task: how long it has run, which hosts it waits for, and when it times out.
 
-use super::mebibytes;
 use crate::event::HostResult;
 use crate::transport::bytes_transferred;
+use crate::units::mebibytes;
 use std::time::{Duration, Instant};
 
 /// How long a task runs before it is reported; the interval doubles after each report.

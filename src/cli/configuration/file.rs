@@ -161,6 +161,6 @@ mod tests {
                 left_out: Some(path("work/ansible.cfg"))
             }
         );
-        assert_eq!(found(Some(&other)).left_out, Some(path("work/ansible.cfg")).filter(|_| false));
+        assert_eq!(found(Some(&other)).left_out, None);
     }
 }

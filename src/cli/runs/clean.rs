@@ -8,9 +8,9 @@ use crate::cli::session::{Opening, Session};
 use crate::cli::state::Runs;
 use crate::error::Failure;
 use crate::recovery::undo::{Cleaning, History};
-use crate::report::mebibytes;
 use crate::report::table;
 use crate::transport::Pool;
+use crate::units::mebibytes;
 use clap::Args;
 use std::sync::Arc;
 
@@ -63,7 +63,7 @@ async fn clean(
     }
     screen.page(&listed(&cleaning));
     let (count, all) = (cleaning.removable().count(), cleaning.items.len());
-    let bytes = mebibytes(cleaning.removable().map(|item| item.bytes).sum());
+    let bytes = mebibytes(cleaning.removable().map(|item| item.bytes).sum::<u64>());
     let what = format!("{count} of {all} items ({bytes})");
     if args.check {
         return Ok(format!("would remove {what}"));

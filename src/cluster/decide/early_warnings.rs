@@ -6,9 +6,7 @@ use super::super::kube::certificates::{Issuer, day};
 use super::super::kube::status::Certificate;
 use super::super::kube_view::KubeView;
 use super::space;
-
-/// The time before expiry at which a certificate is due for renewal, in seconds.
-const SOON: i64 = 30 * 86_400;
+use crate::units::RENEW_BEFORE_SECONDS;
 
 /// Returns the early warnings, the most urgent first.
 pub(super) fn soon(view: &EtcdView<'_>) -> Vec<Remedy> {
@@ -18,7 +16,7 @@ pub(super) fn soon(view: &EtcdView<'_>) -> Vec<Remedy> {
 
 /// Warns of expiring member certificates. If there is Kubernetes, its part of the diagnosis lists them.
 fn certificates(view: &EtcdView<'_>) -> Option<Remedy> {
-    let due = certificates_due(view, SOON);
+    let due = certificates_due(view, RENEW_BEFORE_SECONDS);
     let ends = due.iter().flat_map(|node| own_certificates(node)).map(|one| one.not_after);
     let what = format!(
         "renew the etcd certificates on {}, the first of which expires on {}",

@@ -4,6 +4,7 @@
 use super::super::decision::{MemberVerdict, Remedy};
 use super::super::etcd_view::{EtcdNode, EtcdView};
 use super::super::status::Directory;
+use crate::units::mebibytes;
 
 /// Whether the member answers and has raised the alarm `NOSPACE`.
 pub(super) fn is_used_up(node: &EtcdNode<'_>) -> bool {
@@ -14,7 +15,7 @@ pub(super) fn is_used_up(node: &EtcdNode<'_>) -> bool {
 pub(super) fn make_room(view: &EtcdView<'_>) -> Remedy {
     let fullest = view.members().find_map(|node| node.view?.fullest.as_ref());
     let fullest = fullest.map_or_else(String::new, |Directory { path, keys, bytes }| {
-        format!(" (most of it is in `{path}`: {keys} keys, {} MiB)", bytes >> 20)
+        format!(" (most of it is in `{path}`: {keys} keys, {})", mebibytes(*bytes))
     });
     let what = format!("reclaim etcd's unused space; no key is deleted{fullest}");
     Remedy::from(what).by("rrecover play maintain-etcd")

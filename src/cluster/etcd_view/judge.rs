@@ -7,6 +7,7 @@ use super::super::status::{
 };
 use super::super::unsafe_settings::FORCE;
 use super::{EtcdNode, EtcdView};
+use crate::units::mebibytes;
 
 type Judgement = (MemberVerdict, Vec<String>);
 
@@ -121,8 +122,8 @@ fn no_space(answer: &MemberView) -> String {
         return text.to_owned();
     }
     let [size, quota, used] =
-        [answer.db_size, answer.db_size_quota, answer.db_size_in_use].map(|bytes| bytes >> 20);
-    format!("{text}; its database takes up {size} MiB of {quota} MiB, and {used} MiB are in use")
+        [answer.db_size, answer.db_size_quota, answer.db_size_in_use].map(mebibytes);
+    format!("{text}; its database takes up {size} of {quota}, and {used} are in use")
 }
 
 /// Classifies a member that does not answer.

@@ -15,6 +15,7 @@ use super::kube::status::{ApiView, Certificate, Disk, KubeHost, NodeView};
 use super::paths::Deployment;
 use super::status::{ClusterStatus, HostStatus, Reach, Unit};
 use crate::distribution::{Distribution, Manager};
+use crate::units::{RENEW_BEFORE_SECONDS, mebibytes};
 use serde::{Deserialize, Serialize};
 use std::collections::{HashMap, HashSet};
 
@@ -106,9 +107,6 @@ pub enum NodeVerdict {
     /// The probe returned too little for a verdict.
     Unknown,
 }
-
-/// A certificate that expires within this many seconds is reported.
-const SOON: i64 = 30 * 86_400;
 
 /// A file system with fewer free bytes counts as full. The kubelet starts evicting pods much earlier.
 const FULL_BYTES: u64 = 64 << 20;
@@ -354,7 +352,7 @@ impl<'a> KubeView<'a> {
         let is_due = |one: &&KubeFinding| {
             let host = one.host.as_ref().and_then(|host| self.status.hosts.get(host));
             host.and_then(HostStatus::kube).is_some_and(|kube| {
-                due(&kube.certificates, self.now, SOON).next().is_some()
+                due(&kube.certificates, self.now, RENEW_BEFORE_SECONDS).next().is_some()
                     || kube.outdated(self.now).next().is_some()
             })
         };
@@ -376,7 +374,8 @@ impl<'a> KubeView<'a> {
             }
         }
         let renew = "`rrecover play recover-certificates`";
-        let ending = due(&kube.certificates, self.now, SOON).min_by_key(|one| one.not_after);
+        let ending =
+            due(&kube.certificates, self.now, RENEW_BEFORE_SECONDS).min_by_key(|one| one.not_after);
         if let Some(one) = ending {
             remarks.push(format!("{} expires on {}: {renew}", one.path, day(one.not_after)));
         }
@@ -479,8 +478,8 @@ fn cut_off(kube: &KubeHost) -> bool {
 
 fn full(disk: &Disk) -> Option<String> {
     if disk.free_bytes < FULL_BYTES.min(disk.size_bytes / 50) {
-        let mebibytes = disk.free_bytes >> 20;
-        return Some(format!("the file system at {} has {mebibytes} MiB left", disk.mount));
+        let free = mebibytes(disk.free_bytes);
+        return Some(format!("the file system at {} has {free} left", disk.mount));
     }
     let used = disk.inodes_used_percent.filter(|used| *used >= 99)?;
     Some(format!("the file system at {} has {used} % of its inodes in use", disk.mount))

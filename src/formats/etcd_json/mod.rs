@@ -105,45 +105,18 @@ pub fn parse_member_id(text: &str) -> Option<u64> {
     if digits { u64::from_str_radix(text, 16).ok() } else { None }
 }
 
-/// A duration in Go's spelling: `5.000976924s`, `9.8ms`, `1m2s`, `0s`.
+/// Parses a duration in Go's syntax: `5.000976924s`, `9.8ms`, `1m2s`, `0s`.
 pub fn parse_go_duration(text: &str) -> Option<Duration> {
     if text == "0" {
         return Some(Duration::ZERO);
     }
-    let mut rest = text;
-    let mut total = Duration::ZERO;
-    while !rest.is_empty() {
-        let number_end = rest.find(|c: char| !(c.is_ascii_digit() || c == '.'))?;
-        let (number, after) = rest.split_at(number_end);
-        let unit_end = after.find(|c: char| c.is_ascii_digit() || c == '.').unwrap_or(after.len());
-        let (unit, next) = after.split_at(unit_end);
-        let nanoseconds: u64 = match unit {
-            "ns" => 1,
-            "us" | "µs" | "μs" => 1_000,
-            "ms" => 1_000_000,
-            "s" => 1_000_000_000,
-            "m" => 60_000_000_000,
-            "h" => 3_600_000_000_000,
-            _ => return None,
-        };
-        total = total.checked_add(go_number(number, nanoseconds)?)?;
-        rest = next;
-    }
-    (!text.is_empty()).then_some(total)
-}
-
-/// `whole.fraction` of a unit of that many nanoseconds, without floats.
-fn go_number(number: &str, unit: u64) -> Option<Duration> {
-    let (whole, fraction) = number.split_once('.').unwrap_or((number, ""));
-    if whole.is_empty() && fraction.is_empty() || fraction.contains('.') {
+    // Each part is parsed alone: Go accepts `.5h1m`, which jiff does not, and rejects `1 hour`, which jiff accepts.
+    let part = regex::Regex::new(r"[\d.]+(?:[numµμ]?s|[mh])").ok()?;
+    if text.is_empty() || !part.replace_all(text, "").is_empty() {
         return None;
     }
-    let whole: u64 = if whole.is_empty() { 0 } else { whole.parse().ok()? };
-    let mut nanoseconds = whole.checked_mul(unit)?;
-    let mut place = unit;
-    for digit in fraction.bytes() {
-        place /= 10;
-        nanoseconds = nanoseconds.checked_add(place * u64::from(digit - b'0'))?;
-    }
-    Some(Duration::from_nanos(nanoseconds))
+    part.find_iter(text).try_fold(Duration::ZERO, |total, part| {
+        let part = format!("0{}", part.as_str().replace(['µ', 'μ'], "u"));
+        total.checked_add(part.parse::<jiff::SignedDuration>().ok()?.try_into().ok()?)
+    })
 }

@@ -222,6 +222,7 @@ fn go_durations_are_read_without_floats() {
         ("0s", 0),
         ("0", 0),
         (".5s", 500_000_000),
+        (".5h1m", 1_860_000_000_000),
     ];
     for (text, nanoseconds) in cases {
         assert_eq!(parse_go_duration(text), Some(Duration::from_nanos(nanoseconds)), "{text}");

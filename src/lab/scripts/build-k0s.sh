@@ -1,5 +1,5 @@
 # Builds k0s from its Go module, in the working directory. Arguments: the module's version, the release that k0s calls
-# itself, and the directory for the program. It has none of the programs that k0s starts: those it takes from its host.
+# itself, and the directory for the binary. The binaries that k0s starts are not embedded: it uses its host's.
 set -eu
 version=$1 release=$2 out=$3
 command -v go >/dev/null || { echo 'Go is not on this machine' >&2; exit 1; }

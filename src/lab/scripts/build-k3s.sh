@@ -1,5 +1,5 @@
 # Builds k3s from its Go module, in the working directory. Arguments: the module's version, the release that k3s calls
-# itself, and the directory for the program. What it has for Kubernetes' nodes beside it is left out.
+# itself, and the directory for the binary. The components that k3s bundles for nodes are left out.
 set -eu
 version=$1 release=$2 out=$3
 command -v go >/dev/null || { echo 'Go is not on this machine' >&2; exit 1; }

@@ -9,6 +9,7 @@ use super::{Args, Context, Module, ModuleError, Outcome, Parameter};
 use crate::clients::etcdctl::{self, Answer, Etcdctl, View, label};
 use crate::cluster::status::{Alarm, MemberView};
 use crate::transport::{Input, quote};
+use crate::units::mebibytes;
 use async_trait::async_trait;
 use serde_json::json;
 use std::time::Duration;
@@ -260,19 +261,10 @@ fn due(view: &View, full: bool) -> Vec<(String, String)> {
 fn told(message: &str, fills: &[Fill]) -> String {
     let fills: Vec<String> = fills
         .iter()
-        .map(|(what, keys, bytes)| {
-            format!(
-                "{what} ({keys} keys, {})",
-                mebibytes(i64::try_from(*bytes).unwrap_or(i64::MAX))
-            )
-        })
+        .map(|(what, keys, bytes)| format!("{what} ({keys} keys, {})", mebibytes(*bytes)))
         .collect();
     if fills.is_empty() {
         return message.to_owned();
     }
     format!("{message}; largest key prefixes: {}", fills.join(", "))
-}
-
-fn mebibytes(bytes: i64) -> String {
-    format!("{} MiB", bytes >> 20)
 }

@@ -13,10 +13,8 @@ use crate::steps::args::whole_number;
 use crate::steps::host_script::{HostScript, given, run_directory, text_or};
 use crate::steps::{Args, Context, ModuleError, Outcome, SYNC_DISKS};
 use crate::transport::{Input, quote};
+use crate::units::RENEW_BEFORE_SECONDS;
 use futures_util::future::{join_all, try_join_all};
-
-/// A certificate that expires within this many seconds is issued again.
-const EXPIRES_SOON: u64 = 30 * 24 * 3600;
 
 /// Kubespray's `etcd_cert_alt_names`.
 const ALT_NAMES: [&str; 4] =
@@ -156,7 +154,7 @@ impl Issue<'_> {
             .set("certificate", &files.certificate)
             .set("key", &files.key)
             .set("own_ca", &files.ca)
-            .set("check_seconds", &EXPIRES_SOON.to_string())
+            .set("check_seconds", &RENEW_BEFORE_SECONDS.to_string())
             .then(include_str!("inspect.sh"))
             .run_with(self.own.context, "checking a certificate", "openssl verify", bytes(ca))
             .await?
@@ -249,7 +247,10 @@ impl Issue<'_> {
             .set("own_key", key)
             .set("own_ca", ca)
             .set("owned", owned)
-            .set("check_seconds", &self.exchange.as_ref().map_or(EXPIRES_SOON, |_| 0).to_string())
+            .set(
+                "check_seconds",
+                &self.exchange.as_ref().map_or(RENEW_BEFORE_SECONDS, |_| 0).to_string(),
+            )
             .set("owner", &text_or(self.args, "owner", "etcd")?)
             .then(RELABEL)
             .then(SYNC_DISKS)

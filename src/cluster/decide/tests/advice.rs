@@ -283,7 +283,7 @@ fn what_is_due_soon_is_no_all_clear() {
         let fullest = Directory { path: "/registry/events/".to_owned(), keys: 7, bytes: 9 << 20 };
         etcd.own_view.as_mut().unwrap().fullest = Some(fullest);
     });
-    assert!(loose.contains("most of it is in `/registry/events/`: 7 keys, 9 MiB"), "{loose}");
+    assert!(loose.contains("most of it is in `/registry/events/`: 7 keys, 9.0 MiB"), "{loose}");
     assert!(
         loose.contains("nearly reached its quota") && loose.contains("maintain-etcd"),
         "{loose}"

@@ -15,6 +15,7 @@ use crate::modules::args::whole_number;
 use crate::modules::{Args, Context, Module, ModuleError, Outcome, Parameter};
 use crate::probe::read_certificates;
 use crate::steps::certificate_renewal::{Certificates, signed};
+use crate::units::RENEW_BEFORE_DAYS;
 use async_trait::async_trait;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
@@ -24,9 +25,6 @@ use std::path::{Path, PathBuf};
 
 /// The module.
 pub(crate) struct RkeState;
-
-/// What ends within so many days is renewed.
-const DAYS: u64 = 30;
 
 const PARAMETERS: &[Parameter] =
     &[Parameter::required("file"), Parameter::required("authorities"), Parameter::optional("days")];
@@ -53,7 +51,7 @@ impl Module for RkeState {
         }
         let text = std::fs::read_to_string(&file).map_err(|error| failed(&file, &error))?;
         let state: Value = serde_json::from_str(&text).map_err(|error| failed(&file, &error))?;
-        let old = due(&state, whole_number(args, "days")?.unwrap_or(DAYS))?;
+        let old = due(&state, whole_number(args, "days")?.unwrap_or(RENEW_BEFORE_DAYS.into()))?;
         if old.is_empty() {
             return Ok(Outcome::ok("no certificate in it expires soon"));
         }

@@ -1,5 +1,5 @@
 # Builds CRI-O's programs from their Go modules, in the working directory. Arguments: the releases of CRI-O and
-# skopeo, Debian's packages of what is no Go, and the archive, rooted at /, with everything where Kubespray has it.
+# skopeo, Debian's packages of the parts in C, and the archive, rooted at /, with everything where Kubespray has it.
 set -eu
 crio=$1 skopeo=$2 packages=$3 archive=$4
 command -v go >/dev/null || { echo 'Go is not on this machine' >&2; exit 1; }

@@ -1,5 +1,5 @@
-# Builds Kubernetes, and what its nodes run beside it, from their Go modules, in the working directory. Arguments:
-# the releases of Kubernetes, containerd, runc, crictl and the CNI plugins, and the directory for the programs.
+# Builds Kubernetes, and the container runtime of its nodes, from their Go modules, in the working directory. Arguments:
+# the releases of Kubernetes, containerd, runc, crictl and the CNI plugins, and the directory for the binaries.
 set -eu
 kubernetes=$1 containerd=$2 runc=$3 crictl=$4 plugins=$5 out=$6
 command -v go >/dev/null || { echo 'Go is not on this machine' >&2; exit 1; }

@@ -1,5 +1,5 @@
-# Functions that write images to /images, as archives in the form of `docker save`: there is no registry, so what a
-# kubelet would pull is brought to it. Scripts that use them run in a container of the host image.
+# Defines functions that write images to /images in the format of `docker save`: the lab has no registry, so images are
+# copied to the hosts. Scripts that use them run in a container of the host image.
 set -eu
 architecture=$(dpkg --print-architecture)
 cd "$(mktemp -d)"

@@ -1,4 +1,4 @@
-# Packs what makes a base system a Kubernetes host into one archive, rooted at /. Arguments: the unpacked
+# Packs the files that a Kubernetes host has beyond the base system into one archive, rooted at /. Arguments: the unpacked
 # Debian packages, Kubernetes' own programs, a directory with containerd's configuration, the archive.
 set -eu
 packages=$1 programs=$2 configuration=$3 archive=$4

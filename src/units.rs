@@ -1,0 +1,18 @@
+//! Defines the sizes and periods that several layers share, so that all of them print and mean the same.
+
+/// The default number of days before its expiry at which a certificate is due for renewal.
+pub(crate) const RENEW_BEFORE_DAYS: u32 = 30;
+
+/// [`RENEW_BEFORE_DAYS`] in seconds.
+pub(crate) const RENEW_BEFORE_SECONDS: i64 = RENEW_BEFORE_DAYS as i64 * 86_400;
+
+/// Formats a size with its unit: KiB below half a MiB, else MiB. A negative size counts as 0.
+#[expect(clippy::cast_precision_loss, reason = "only one decimal is printed")]
+pub(crate) fn mebibytes(bytes: impl TryInto<u64>) -> String {
+    let bytes = bytes.try_into().unwrap_or_default();
+    // A small cluster's snapshot must not be shown as 0.0 MiB.
+    if bytes < 1 << 19 {
+        return format!("{} KiB", bytes.div_ceil(1024));
+    }
+    format!("{:.1} MiB", bytes as f64 / 1_048_576.0)
+}
