@@ -296,14 +296,18 @@ const K0S: &[Procedure] = &[
 
 /// The sections of the page: title, what its tests run on, and procedures.
 const SECTIONS: [(&str, &str, &[Procedure]); 7] = [
-    ("Kubespray and kubeadm", "real etcd and Kubernetes", KUBESPRAY),
+    (
+        "Kubespray and kubeadm",
+        "real etcd. All but those of rows 2 to 4 also run on real Kubernetes",
+        KUBESPRAY,
+    ),
     ("OpenShift 4", "stand-ins", OPENSHIFT4),
     ("OKD and OpenShift 3", "stand-ins", OPENSHIFT3),
     ("RKE 1", "a stand-in", RKE1),
     ("k3s and RKE2", "real k3s. None runs on RKE2", K3S),
     (
         "A single control plane",
-        "real etcd and Kubernetes, and on a stand-in for MicroShift",
+        "real etcd, and on a stand-in for MicroShift. Only the test of `diagnose` runs on real Kubernetes",
         SINGLE,
     ),
     ("k0s", "real k0s", K0S),
