@@ -55,6 +55,7 @@ nav:
       - docs/guides/remove-nodes.md
       - docs/guides/replace-ca.md
       - docs/guides/change-addresses.md
+      - docs/guides/update-etcd.md
       - docs/guides/clean-up.md
       - docs/guides/several-bastions.md
       - docs/guides/coming-from-ansible.md
