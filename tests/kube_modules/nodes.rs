@@ -1,6 +1,7 @@
 //! Looking at nodes, changing them, waiting for them.
 
 use crate::servers::Servers;
+use crate::support::testing::write_script;
 use rrecover::modules::ModuleError;
 use serde_json::{Value, json};
 use std::time::Duration;
@@ -30,6 +31,7 @@ async fn a_node_is_looked_at_changed_waited_for_and_missed() {
     is_looked_at(&servers).await;
     is_changed(&servers).await;
     is_cordoned_and_back(&servers).await;
+    is_changed_while_others_change_it(&servers).await;
     is_waited_for(&servers).await;
     wrong_ways_in_are_told(&servers).await;
     without_a_server(&mut servers).await;
@@ -111,6 +113,36 @@ async fn is_cordoned_and_back(servers: &Servers) {
     assert!(back.changed && back.msg.contains("no taint"), "{back:?}");
     let taints = servers.get("/api/v1/nodes/w1")["spec"]["taints"].to_string();
     assert!(!taints.contains("out-of-service"), "{taints}");
+}
+
+/// Before each patch another client annotates the node, and before the first one it also adds a taint.
+async fn is_changed_while_others_change_it(servers: &Servers) {
+    servers.node("w2");
+    servers.must(&["patch", "node", "w2", "-p", r#"{"spec": {"taints": null}}"#], "");
+    let real = servers.args(&json!({}))["bin_dir"].as_str().unwrap().to_owned();
+    let (directory, admin, port) =
+        (servers.path("busy"), servers.path("admin.conf"), servers.port());
+    std::fs::create_dir(&directory).unwrap();
+    let script = format!(
+        r#"#!/bin/sh
+other() {{ '{real}/kubectl' --kubeconfig '{admin}' --server https://127.0.0.1:{port} --tls-server-name kubernetes "$@"; }}
+case " $* " in *' patch '*)
+    other annotate --overwrite node w2 beat=$$ >/dev/null
+    other taint --overwrite node w2 theirs:NoSchedule >/dev/null ;;
+esac
+exec '{real}/kubectl' "$@"
+"#
+    );
+    write_script(format!("{directory}/kubectl"), &script);
+    for mut args in
+        [with("w2", "present", "taints", json!(["ours:NoSchedule"])), of("w2", "cordoned")]
+    {
+        args["bin_dir"] = json!(directory);
+        assert!(servers.done("kube_node", args).await.changed);
+    }
+    let taint = |key: &str| json!({"key": key, "effect": "NoSchedule"});
+    let spec = json!({"unschedulable": true, "taints": [taint("theirs"), taint("ours")]});
+    assert_eq!(servers.get("/api/v1/nodes/w2")["spec"], spec);
 }
 
 async fn is_waited_for(servers: &Servers) {

@@ -1,9 +1,7 @@
 //! Kubernetes' own client on a control-plane host: what the `kube_` modules ask and change with it
 //! (docs/decisions/0019).
 //!
-//! What is read comes from `kubectl get --raw`: one request, nothing is discovered, nothing is
-//! cached on the host. A change carries the uid or the version of what was looked at, so that
-//! another object of the same name is never meant.
+//! Reads use `kubectl get --raw`, which makes one request, without discovery or a cache on the host.
 
 mod answer;
 mod budget;

@@ -15,8 +15,6 @@ pub(crate) const HEARTBEAT: i64 = 40;
 pub(crate) struct Node {
     pub(crate) name: String,
     pub(crate) uid: String,
-    /// Changes with every write to the object.
-    pub(crate) version: String,
     pub(crate) unschedulable: bool,
     pub(crate) labels: Map<String, Value>,
     pub(crate) annotations: Map<String, Value>,
@@ -81,11 +79,9 @@ struct Object {
 }
 
 #[derive(Deserialize)]
-#[serde(rename_all = "camelCase")]
 struct Metadata {
     name: String,
     uid: String,
-    resource_version: String,
     #[serde(default)]
     labels: Map<String, Value>,
     #[serde(default)]
@@ -144,7 +140,6 @@ impl Node {
         Ok(Self {
             name: object.metadata.name,
             uid: object.metadata.uid,
-            version: object.metadata.resource_version,
             unschedulable: object.spec.unschedulable,
             labels: object.metadata.labels,
             annotations: object.metadata.annotations,

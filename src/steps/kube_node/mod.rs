@@ -6,6 +6,8 @@
 mod drain;
 mod leave;
 mod ready;
+#[cfg(test)]
+mod tests;
 mod wanted;
 
 use super::args::{whole_number, wrong};
@@ -16,7 +18,7 @@ use crate::formats::etcd_json::parse_go_duration;
 use async_trait::async_trait;
 use serde_json::{Value, json};
 use std::time::Duration;
-use wanted::WantedNode;
+use wanted::{Change, WantedNode};
 
 /// The module.
 pub(super) struct KubeNode;
@@ -63,8 +65,8 @@ const MEANT_FOR: &[(&str, &[&str])] = &[
     ("fenced", &["evicted_by_force"]),
 ];
 
-/// A change that somebody else's came in between of is tried anew this often.
-const CONFLICTS: usize = 5;
+/// How often a change is attempted while other clients change the node's taints.
+const ATTEMPTS: usize = 5;
 
 #[async_trait]
 impl Module for KubeNode {
@@ -202,42 +204,42 @@ impl<'a> Task<'a> {
         self.converge(&wanted).await
     }
 
-    /// Makes the node what is wanted. What was looked at is what is changed: when somebody wrote in
-    /// between, it is looked at again.
+    /// Brings the node to the desired state. If its taints change before the patch arrives, reads it again.
     async fn converge(&self, wanted: &WantedNode) -> Result<Outcome, ModuleError> {
-        let mut conflict = None;
-        for _ in 0..CONFLICTS {
-            let node = self.must_node().await?;
-            let Some(change) = wanted.change(&node) else {
+        let mut attempt = 1;
+        loop {
+            let Some(change) = wanted.change(&self.must_node().await?) else {
                 return Ok(Outcome::ok("is already up to date"));
             };
-            let mut outcome = Outcome::changed(change.said);
+            let mut outcome = Outcome::changed(&change.said);
             if self.kubectl.context.diff {
-                outcome.diff = change.diff;
+                outcome.diff.clone_from(&change.diff);
             }
             if self.check {
                 outcome.msg = format!("would be changed: {}", outcome.msg);
                 return Ok(outcome);
             }
-            match self.patch(&change.patch).await? {
-                Ok(()) => return Ok(outcome),
-                Err(answer @ Answer::Conflict(_)) => conflict = Some(answer),
-                Err(answer) => return Err(self.unchanged(&answer)),
+            let Err(answer) = self.patch(&change).await? else { return Ok(outcome) };
+            // The API server reports a failed `test` like any other invalid request.
+            let stale = change.taints.is_some() && matches!(answer, Answer::Other(_));
+            if attempt == ATTEMPTS || !(stale || matches!(answer, Answer::Conflict(_))) {
+                return Err(answer.error(&format!("cannot change node `{}`", self.name)));
+            }
+            attempt += 1;
+        }
+    }
+
+    /// Sends the patches, taints first: the node controller changes them in response to a cordon.
+    async fn patch(&self, change: &Change) -> Result<Result<(), Answer>, ModuleError> {
+        for (kind, patch) in [("json", &change.taints), ("merge", &change.fields)] {
+            let Some(patch) = patch.as_ref().map(Value::to_string) else { continue };
+            let words = ["patch", "node", &self.name, "--type", kind, "-p", &patch, "-o", "name"];
+            let output = self.kubectl.call(&words, crate::transport::Input::Empty).await?;
+            if !output.success() {
+                return Ok(Err(Answer::of(&output)));
             }
         }
-        let conflict = conflict.unwrap_or_else(|| Answer::Conflict(String::new()));
-        Err(self.unchanged(&conflict))
-    }
-
-    async fn patch(&self, patch: &Value) -> Result<Result<(), Answer>, ModuleError> {
-        let patch = patch.to_string();
-        let words = ["patch", "node", &self.name, "--type", "merge", "-p", &patch, "-o", "name"];
-        let output = self.kubectl.call(&words, crate::transport::Input::Empty).await?;
-        Ok(if output.success() { Ok(()) } else { Err(Answer::of(&output)) })
-    }
-
-    fn unchanged(&self, answer: &Answer) -> ModuleError {
-        answer.error(&format!("cannot change node `{}`", self.name))
+        Ok(Ok(()))
     }
 
     /// A number of seconds, also in Go's spelling as in Kubespray's `drain_timeout: 360s`.

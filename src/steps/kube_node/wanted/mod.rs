@@ -34,8 +34,10 @@ enum WantedTaint {
 /// How a node becomes what it is to be.
 #[derive(Debug, PartialEq)]
 pub(super) struct Change {
-    /// A merge patch that holds only for the version of the node that was looked at.
-    pub(super) patch: Value,
+    /// A JSON patch that replaces the list of taints, and fails if that list has changed since it was read.
+    pub(super) taints: Option<Value>,
+    /// A merge patch for the other fields. It has no resource version, because nodes change all the time.
+    pub(super) fields: Option<Value>,
     /// What it does, for people.
     pub(super) said: String,
     /// The same line by line.
@@ -78,8 +80,7 @@ impl WantedNode {
 
     /// What has to change on the node; `None` when it is already up to date.
     pub(super) fn change(&self, node: &Node) -> Option<Change> {
-        let mut metadata = Map::new();
-        let mut spec = Map::new();
+        let mut fields = Value::Null;
         let mut after = node.clone();
         for (name, wanted, now) in [
             ("labels", &self.labels, &mut after.labels),
@@ -87,35 +88,40 @@ impl WantedNode {
         ] {
             let part = merge(wanted, now);
             if !part.is_empty() {
-                metadata.insert(name.to_owned(), Value::Object(part));
+                fields["metadata"][name] = Value::Object(part);
             }
         }
         for taint in &self.taints {
             taint.apply(&mut after.taints);
         }
-        if after.taints != node.taints {
-            let entries: Vec<Value> = after.taints.iter().map(Taint::entry).collect();
-            spec.insert("taints".to_owned(), Value::Array(entries));
-        }
+        let taints =
+            (after.taints != node.taints).then(|| replace_taints(&node.taints, &after.taints));
         if let Some(wanted) = self.unschedulable.filter(|wanted| *wanted != node.unschedulable) {
             after.unschedulable = wanted;
-            spec.insert("unschedulable".to_owned(), json!(wanted.then_some(true)));
+            fields["spec"]["unschedulable"] = json!(wanted.then_some(true));
         }
-        if metadata.is_empty() && spec.is_empty() {
+        if taints.is_none() && fields.is_null() {
             return None;
-        }
-        metadata.insert("resourceVersion".to_owned(), json!(node.version));
-        let mut patch = json!({ "metadata": metadata });
-        if !spec.is_empty() {
-            patch["spec"] = Value::Object(spec);
         }
         let (before, after) = (picture(node), picture(&after));
         Some(Change {
-            patch,
+            taints,
+            fields: (!fields.is_null()).then_some(fields),
             said: difference(&before, &after),
             diff: diff::lines(&format!("node {}", node.name), &text(&before), &text(&after)),
         })
     }
+}
+
+/// Returns the JSON patch for [`Change::taints`].
+fn replace_taints(before: &[Taint], after: &[Taint]) -> Value {
+    let list = |taints: &[Taint]| taints.iter().map(Taint::entry).collect::<Value>();
+    // The API omits an empty list, and a missing field passes a test for `null`.
+    let before = (!before.is_empty()).then(|| list(before));
+    json!([
+        {"op": "test", "path": "/spec/taints", "value": before},
+        {"op": "add", "path": "/spec/taints", "value": list(after)},
+    ])
 }
 
 impl WantedTaint {

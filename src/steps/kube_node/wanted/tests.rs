@@ -11,7 +11,6 @@ fn node() -> Node {
     Node {
         name: "w1".into(),
         uid: "u".into(),
-        version: "7".into(),
         unschedulable: false,
         labels: json!({"zone": "a", "old": ""}).as_object().unwrap().clone(),
         annotations: Map::new(),
@@ -48,20 +47,20 @@ fn what_is_so_already_is_no_change() {
 }
 
 #[test]
-fn a_patch_names_what_changes_and_the_version_that_was_seen() {
+fn a_patch_names_only_what_changes() {
     let got = change(&json!({
         "labels": {"zone": "b", "rank": 3, "spare": true, "old": null},
         "annotations": {"note": "x=y"},
     }))
     .unwrap();
     assert_eq!(
-        got.patch,
+        got.fields.unwrap(),
         json!({"metadata": {
             "labels": {"zone": "b", "rank": "3", "spare": "true", "old": null},
             "annotations": {"note": "x=y"},
-            "resourceVersion": "7",
         }})
     );
+    assert_eq!(got.taints, None);
     assert_eq!(
         got.said,
         "annotation note=x=y, label rank=3, label spare=true, label zone=b, no label old=, \
@@ -85,27 +84,32 @@ fn taints_that_are_not_named_stay_with_all_they_have() {
     ];
     for (taints, want) in cases {
         let got = change(&json!({"taints": taints})).unwrap();
-        assert_eq!(got.patch["spec"], json!({"taints": want}), "{taints}");
+        let patch = json!([
+            {"op": "test", "path": "/spec/taints", "value": [old, gpu("yes")]},
+            {"op": "add", "path": "/spec/taints", "value": want},
+        ]);
+        assert_eq!((got.taints, got.fields), (Some(patch), None), "{taints}");
     }
+    assert_eq!(replace_taints(&[], &node().taints)[0]["value"], Value::Null);
 }
 
 #[test]
 fn cordoning_and_the_taint_of_a_machine_that_is_off() {
     let got = WantedNode::cordoned().change(&node()).unwrap();
-    assert_eq!(got.patch["spec"], json!({"unschedulable": true}));
+    assert_eq!((got.taints, got.fields), (None, Some(json!({"spec": {"unschedulable": true}}))));
     assert_eq!(got.said, "cordoned");
 
     let got = WantedNode::out_of_service().unwrap().change(&node()).unwrap();
-    assert_eq!(got.patch["spec"]["unschedulable"], true);
-    assert_eq!(got.patch["spec"]["taints"][2]["value"], "nodeshutdown");
+    assert_eq!(got.fields.unwrap()["spec"]["unschedulable"], true);
+    assert_eq!(got.taints.unwrap()[1]["value"][2]["value"], "nodeshutdown");
 
     let mut off = node();
     off.unschedulable = true;
     WantedNode::out_of_service().unwrap().taints[0].apply(&mut off.taints);
     assert_eq!(off.taints.len(), 3);
     let got = WantedNode::uncordoned().unwrap().change(&off).unwrap();
-    assert_eq!(got.patch["spec"]["unschedulable"], Value::Null);
-    assert_eq!(got.patch["spec"]["taints"].as_array().unwrap().len(), 2);
+    assert_eq!(got.fields, Some(json!({"spec": {"unschedulable": null}})));
+    assert_eq!(got.taints.as_ref().unwrap()[1]["value"].as_array().unwrap().len(), 2);
     assert!(got.said.starts_with("not cordoned, no taint node.kubernetes.io/out-of"), "{got:?}");
 }
 

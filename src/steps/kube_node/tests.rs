@@ -1,0 +1,67 @@
+//! Tests the patches that are sent for a node that other clients keep changing.
+
+use crate::clients::etcdctl::testing::{context, task};
+use crate::steps::{Context, ModuleError, Outcome};
+use crate::transport::Output;
+use crate::transport::fake::FakeConnection;
+use serde_json::{Value, json};
+use std::sync::Arc;
+
+const GET: &str = "get --raw /api/v1/nodes/w1";
+
+/// Returns the output of a request for a node that has taints with these keys.
+fn node(keys: &[&str]) -> Output {
+    let taints: Vec<Value> =
+        keys.iter().map(|key| json!({"key": key, "effect": "NoSchedule"})).collect();
+    let metadata = json!({"name": "w1", "uid": "u", "resourceVersion": "7"});
+    FakeConnection::says(format!(
+        "1\n{}",
+        json!({"metadata": metadata, "spec": {"taints": taints}})
+    ))
+}
+
+/// Returns a control plane on which the node's resource version is outdated as soon as it is read.
+fn busy() -> FakeConnection {
+    let conflict = "Error from server (Conflict): the object has been modified";
+    FakeConnection::new("plane")
+        .on("resourceVersion", FakeConnection::fails(1, conflict))
+        .on("/leases/", FakeConnection::says("1\n{}"))
+}
+
+async fn run(host: &Arc<FakeConnection>, args: Value) -> Result<Outcome, ModuleError> {
+    let directory = tempfile::tempdir().unwrap();
+    let context = Context { connection: host.clone(), ..context("plane", directory.path()) };
+    task(&context, "kube_node", args).await
+}
+
+#[tokio::test]
+async fn a_node_that_changes_all_the_time_is_patched() {
+    let host = Arc::new(busy().on(GET, node(&["a"])).on("patch node", FakeConnection::says("")));
+    for args in [
+        json!({"name": "w1", "state": "cordoned"}),
+        json!({"name": "w1", "state": "present", "labels": {"zone": "a"}, "taints": ["a-"]}),
+    ] {
+        assert!(run(&host, args).await.unwrap().changed);
+    }
+}
+
+#[tokio::test]
+async fn a_taint_that_is_added_meanwhile_is_kept() {
+    let host = busy()
+        .on_each(GET, vec![node(&["a"]), node(&["a", "theirs"])])
+        .on("theirs", FakeConnection::says(""))
+        .on("--type json", FakeConnection::fails(1, "The request is invalid"));
+    let host = Arc::new(host);
+    let outcome = run(&host, json!({"name": "w1", "state": "present", "taints": ["a-"]})).await;
+    assert_eq!(outcome.unwrap().msg, "no taint a:NoSchedule");
+    host.assert_sent(r#""add","path":"/spec/taints","value":[{"key":"theirs""#);
+}
+
+#[tokio::test]
+async fn a_rejected_patch_is_reported_with_its_reason() {
+    let invalid = FakeConnection::fails(1, "The Node \"w1\" is invalid");
+    let host = Arc::new(busy().on(GET, node(&[])).on("patch node", invalid));
+    let args = json!({"name": "w1", "state": "present", "taints": ["a b:NoSchedule"]});
+    let error = run(&host, args).await.unwrap_err().to_string();
+    assert_eq!(error, "cannot change node `w1`: The Node \"w1\" is invalid");
+}
