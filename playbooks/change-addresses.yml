@@ -254,10 +254,8 @@
 
     # Until then the pod network uses the old addresses. One that is updated `OnDelete` fails here at once.
     - name: Wait until the DaemonSets have restarted their pods
-      command: >-
-        {{ cluster.layout[inventory_hostname].binaries.kubectl }}
-        --kubeconfig {{ kube_config_dir | default('/etc/kubernetes') }}/admin.conf
-        rollout status --timeout=600s --namespace {{ item.split(' ')[1].replace('/', ' daemonset/') }}
+      kubectl: >-
+        rollout status --timeout=600s --request-timeout=0 --namespace {{ item.split(' ')[1].replace('/', ' daemonset/') }}
       loop: "{{ replaced.changes | default([]) | select('match', 'DaemonSet ') | list }}"
       changed_when: false
       ignore_errors: true

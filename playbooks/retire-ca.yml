@@ -10,31 +10,26 @@
   hosts: "{{ [cluster.kube.coordinator] if cluster.kube.authority.nodes else [] }}"
   gather_facts: false
   become: true
-  vars:
-    kubectl: &kubectl >-
-      {{ cluster.layout[cluster.kube.coordinator].binaries.kubectl }} --kubeconfig {{ kube_config_dir | default('/etc/kubernetes') }}/admin.conf
-      --server https://127.0.0.1:{{ kube_apiserver_port | default(6443) }} --tls-server-name kubernetes
   tasks:
-    # A token begins with the name of its key, which is the key's digest. `sa.pub` has the old one behind the new one.
     - name: Name the old key as tokens do
-      shell: |
-        sed '1,/-----END/d' {{ cluster.kube.authority.nodes[inventory_hostname].directory }}/sa.pub |
-          openssl pkey -pubin -outform DER | openssl dgst -sha256 -binary | base64 | tr '+/' '-_' | tr -d '=\n' |
-          sed 's/.*/{"alg":"RS256","kid":"&"}/' | base64 -w 0 | tr '+/' '-_' | cut -c 33-84
-      register: old_key
-      changed_when: false
-      check_mode: false
+      kube_trust:
+        action: old_keys
+        directory: "{{ cluster.kube.authority.nodes[inventory_hostname].directory }}"
+      register: old_keys
 
     # The controller manager fills in what is missing.
     - name: Have the new key sign those in Secrets
-      shell: |
-        found=$({{ kubectl }} get secrets --all-namespaces --field-selector type=kubernetes.io/service-account-token \
-          -o jsonpath='{range .items[*]}{.metadata.namespace} {.metadata.name} {.data.token}{"\n"}{end}') || exit
-        printf '%s\n' "$found" | while read -r namespace name token; do
-          ! echo "$token" | base64 -d | grep -qF -e '{{ old_key.stdout }}' ||
-            {{ kubectl }} patch secret --namespace "$namespace" "$name" --type json \
-              --patch '[{"op": "remove", "path": "/data/token"}]' </dev/null || exit
-        done
+      kubectl:
+        script: |
+          found=$(kubectl get secrets --all-namespaces --field-selector type=kubernetes.io/service-account-token \
+            -o jsonpath='{range .items[*]}{.metadata.namespace} {.metadata.name} {.data.token}{"\n"}{end}') || exit
+          printf '%s\n' "$found" | while read -r namespace name token; do
+            for pattern in {{ old_keys.patterns | join(' ') }}; do
+              ! echo "$token" | base64 -d | grep -qF -e "$pattern" ||
+                kubectl patch secret --namespace "$namespace" "$name" --type json \
+                  --patch '[{"op": "remove", "path": "/data/token"}]' </dev/null || exit
+            done
+          done
       register: renewed
       until: renewed is success
       retries: 5
@@ -46,14 +41,13 @@
   become: true
   any_errors_fatal: true
   vars:
-    kubectl: *kubectl
     me: "{{ cluster.kube.authority.nodes[inventory_hostname] }}"
-    find_old: >-
-      grep -rlF -e '{{ hostvars[cluster.kube.coordinator].old_key.stdout }}'
-      /var/lib/kubelet/pods/*/volumes/kubernetes.io~[ps]* /etc/cni/net.d || true
   tasks:
     - name: Search for old tokens of pods and network plugins
-      shell: "{{ find_old }}"
+      shell: &find_old |
+        for pattern in {{ hostvars[cluster.kube.coordinator].old_keys.patterns | join(' ') }}; do
+          grep -rlF -e "$pattern" /var/lib/kubelet/pods/*/volumes/kubernetes.io~[ps]* /etc/cni/net.d || true
+        done
       register: tokens
       changed_when: false
       check_mode: false
@@ -67,18 +61,19 @@
 
     # Calico copies its token there when it starts, and then only every few hours.
     - name: Restart the pods that have written an old token into /etc/cni/net.d
-      shell: |
-        found=$({{ kubectl }} get pods --all-namespaces --field-selector spec.nodeName={{ me.node }} --output \
-          jsonpath='{range .items[*]}{.metadata.namespace} {.metadata.name} {.spec.volumes[*].hostPath.path} {"\n"}{end}') || exit
-        printf '%s\n' "$found" | grep -E ' /etc/cni/net.d/? ' | while read -r namespace name _; do
-          {{ kubectl }} delete pod --namespace "$namespace" "$name" </dev/null || exit
-        done
+      kubectl:
+        script: |
+          found=$(kubectl get pods --all-namespaces --field-selector spec.nodeName={{ me.node }} --output \
+            jsonpath='{range .items[*]}{.metadata.namespace} {.metadata.name} {.spec.volumes[*].hostPath.path} {"\n"}{end}') || exit
+          printf '%s\n' "$found" | grep -E ' /etc/cni/net.d/? ' | while read -r namespace name _; do
+            kubectl delete pod --request-timeout=0 --namespace "$namespace" "$name" </dev/null || exit
+          done
       delegate_to: "{{ cluster.kube.coordinator }}"
       throttle: 1
       when: "'/etc/cni/net.d' in tokens.stdout"
 
     - name: Wait until there are none
-      shell: "{{ find_old }}"
+      shell: *find_old
       register: tokens
       until: tokens.stdout == ''
       retries: 60
@@ -94,25 +89,24 @@
   hosts: "{{ [cluster.kube.coordinator] if cluster.kube.authority.nodes else [] }}"
   gather_facts: false
   become: true
-  vars:
-    kubectl: *kubectl
   tasks:
     - name: Find the workloads behind APIServices
-      shell: |
-        set -e
-        services=$({{ kubectl }} get apiservices \
-          --output jsonpath='{range .items[*].spec.service}{.namespace}/{.name} {end}')
-        for service in $services; do
-          get() { {{ kubectl }} get --ignore-not-found --namespace "${service%/*}" "$@"; }
-          owner='jsonpath={range .metadata.ownerReferences[?(@.controller==true)]}{.kind}/{.name}{end}'
-          pods=$(get endpointslices --selector "kubernetes.io/service-name=${service#*/}" \
-            --output jsonpath='{.items[*].endpoints[?(@.conditions.ready==true)].targetRef.name}')
-          for pod in $pods; do
-            workload=$(get "pod/$pod" --output "$owner")
-            case $workload in ReplicaSet/*) workload=$(get "$workload" --output "$owner") ;; esac
-            case $workload in Deployment/* | DaemonSet/* | StatefulSet/*) echo "${service%/*} $workload" ;; esac
+      kubectl:
+        script: |
+          set -e
+          services=$(kubectl get apiservices \
+            --output jsonpath='{range .items[*].spec.service}{.namespace}/{.name} {end}')
+          for service in $services; do
+            get() { kubectl get --ignore-not-found --namespace "${service%/*}" "$@"; }
+            owner='jsonpath={range .metadata.ownerReferences[?(@.controller==true)]}{.kind}/{.name}{end}'
+            pods=$(get endpointslices --selector "kubernetes.io/service-name=${service#*/}" \
+              --output jsonpath='{.items[*].endpoints[?(@.conditions.ready==true)].targetRef.name}')
+            for pod in $pods; do
+              workload=$(get "pod/$pod" --output "$owner")
+              case $workload in ReplicaSet/*) workload=$(get "$workload" --output "$owner") ;; esac
+              case $workload in Deployment/* | DaemonSet/* | StatefulSet/*) echo "${service%/*} $workload" ;; esac
+            done
           done
-        done
       register: aggregated
       until: aggregated is success
       retries: 5
@@ -120,9 +114,10 @@
       check_mode: false
 
     - name: Restart them, and wait until they are ready
-      shell: >-
-        {{ kubectl }} rollout restart --namespace {{ item.split() | map('quote') | join(' ') }} &&
-        {{ kubectl }} rollout status --timeout=600s --namespace {{ item.split() | map('quote') | join(' ') }}
+      kubectl:
+        script: >-
+          kubectl rollout restart --namespace {{ item.split() | map('quote') | join(' ') }} &&
+          kubectl rollout status --timeout=600s --request-timeout=0 --namespace {{ item.split() | map('quote') | join(' ') }}
       loop: "{{ aggregated.stdout_lines | default([]) | unique }}"
       timeout: 660
 

@@ -151,40 +151,22 @@
   gather_facts: false
   become: true
   vars:
-    kubectl: >-
-      {{ cluster.layout[inventory_hostname].binaries.kubectl }} --kubeconfig {{ kube_config_dir | default('/etc/kubernetes') }}/admin.conf
-      --server https://127.0.0.1:{{ kube_apiserver_port | default(6443) }} --tls-server-name kubernetes
-      --namespace kube-public
     directory: "{{ cluster.kube.authority.nodes[inventory_hostname].directory }}"
   tasks:
-    - name: Read it
-      command: "{{ kubectl }} get configmap cluster-info --ignore-not-found -o json"
-      register: info
-      until: info is success
-      retries: 5
-      changed_when: false
-      check_mode: false
-
     - name: Write who is trusted into it
-      shell: >-
-        sed "s#\(certificate-authority-data: \)[A-Za-z0-9+/=]*#\1$(base64 -w 0 {{ directory }}/ca.crt)#" |
-        {{ kubectl }} replace -f -
-      args:
-        stdin: "{{ info.stdout }}"
-      when: info.stdout | default('') != ''
+      kube_trust:
+        action: cluster_info
+        directory: "{{ directory }}"
       register: written
       until: written is success
       retries: 5
 
     # Aggregated API servers trust what this ConfigMap has. API servers add their CAs to it, and remove only expired ones.
     - name: Take the old CAs out of extension-apiserver-authentication
-      shell: |
-        trusted=$({{ kubectl }} create configmap trusted --dry-run=client --output json \
-          --from-file client-ca-file={{ directory }}/ca.crt \
-          --from-file requestheader-client-ca-file={{ directory }}/front-proxy-ca.crt | sed -n '/"data"/,/}/p') &&
-        {{ kubectl }} --namespace kube-system patch configmap extension-apiserver-authentication --patch "{${trusted%,}}"
+      kube_trust:
+        action: aggregation
+        directory: "{{ directory }}"
       when: trust == 'new'
       register: retired
       until: retired is success
       retries: 5
-      changed_when: "'no change' not in retired.stdout"

@@ -7,16 +7,12 @@
   vars:
     rr_phase: Update the control planes
     config: "{{ kube_config_dir | default('/etc/kubernetes') }}"
-    kubectl: >-
-      {{ cluster.layout[inventory_hostname].binaries.kubectl }} --kubeconfig {{ config }}/admin.conf
-      --server https://127.0.0.1:{{ kube_apiserver_port | default(6443) }} --tls-server-name kubernetes
-      --request-timeout 10s
     successor: >-
       {{ (cluster.kube.api_servers | selectattr('name', 'equalto', cluster.kube.coordinator) | first).address }}
     left: "{{ cluster.kube.remove | selectattr('control_plane') | map(attribute='node') | list }}"
   tasks:
     - name: Read cluster-info
-      command: "{{ kubectl }} get configmap cluster-info -n kube-public --ignore-not-found -o yaml"
+      kubectl: get configmap cluster-info -n kube-public --ignore-not-found -o yaml --request-timeout 10s
       register: cluster_info
       until: cluster_info is success
       retries: 5
@@ -24,7 +20,7 @@
       check_mode: false
 
     - name: Read kubeadm-config
-      command: "{{ kubectl }} get configmap kubeadm-config -n kube-system -o yaml"
+      kubectl: get configmap kubeadm-config -n kube-system -o yaml --request-timeout 10s
       register: settings
       until: settings is success
       retries: 5

@@ -21,8 +21,10 @@ mod kube_install;
 mod kube_node;
 mod kube_reset;
 mod kube_strays;
+mod kube_trust;
 mod kubeadm;
 mod kubeadm_config;
+mod kubectl;
 pub(crate) mod needs;
 mod peer_copy;
 mod pki;
@@ -67,8 +69,10 @@ pub(crate) static STEPS: &[&dyn Module] = &[
     &kube_node::KubeNode,
     &kube_reset::KubeReset,
     &kube_strays::KubeStrays,
+    &kube_trust::KubeTrust,
     &kubeadm::Kubeadm,
     &kubeadm_config::KubeadmConfig,
+    &kubectl::KubectlCommand,
     &peer_copy::PeerCopy,
     &pki::Pki,
     &restore_files::RestoreFiles,

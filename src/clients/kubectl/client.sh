@@ -4,7 +4,7 @@
 
 unset http_proxy https_proxy all_proxy no_proxy HTTP_PROXY HTTPS_PROXY ALL_PROXY NO_PROXY
 unset KUBECONFIG
-PATH=$bin_dir:$PATH
+PATH=$bin_dir:$PATH:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin:/opt/bin
 # An operator's own defaults for kubectl must not change what a command here means.
 export PATH KUBERC=off
 
@@ -24,7 +24,7 @@ command -v kubectl >/dev/null 2>&1 || {
 # Always the API server of this host: the one that admin.conf names may be the dead first control
 # plane. kubeadm's serving certificate names `kubernetes`, not 127.0.0.1. A cache directory that
 # cannot be made keeps kubectl from leaving files on the host.
-name=$(sed -n 's/^ *tls-server-name: *//p' "$kubeconfig")
+tls_server_name=$(sed -n 's/^ *tls-server-name: *//p' "$kubeconfig")
 client() {
 	if [ -n "${old_client-}" ]; then
 		# It knows few of these options. Where no home can be written to, it leaves no files.
@@ -32,5 +32,5 @@ client() {
 		return
 	fi
 	timeout "$limit" kubectl --kubeconfig "$kubeconfig" --server "https://127.0.0.1:$port" \
-		--tls-server-name "${name:-kubernetes}" --cache-dir /dev/null/none --request-timeout 20s "$@"
+		--tls-server-name "${tls_server_name:-kubernetes}" --cache-dir /dev/null/none --request-timeout 20s "$@"
 }

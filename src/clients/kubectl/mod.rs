@@ -72,7 +72,9 @@ impl<'a> Kubectl<'a> {
         let directory = path_or(context, args, config, config, "/etc/kubernetes")?;
         let kubeconfig = text_or(args, "kubeconfig", &format!("{directory}/admin.conf"))?;
         let kubeconfig = absolute("kubeconfig", &kubeconfig)?;
-        let port = whole_number(args, "kube_apiserver_port")?.unwrap_or(DEFAULT_PORT);
+        let variable = context.templates.expression("kube_apiserver_port | default(0) | int");
+        let variable = variable.ok().and_then(|port| port.as_u64()).filter(|port| *port > 0);
+        let port = whole_number(args, "kube_apiserver_port")?.or(variable).unwrap_or(DEFAULT_PORT);
         if !(1..=65535).contains(&port) {
             return Err(wrong("kube_apiserver_port", format!("must be a port, not `{port}`")));
         }
@@ -83,6 +85,12 @@ impl<'a> Kubectl<'a> {
         Ok(Self { context, client })
     }
 
+    /// Returns a script in which `body` can call the shell function `client`. Each call may take `limit`.
+    pub(crate) fn with_client(&self, body: &str, limit: Duration) -> HostScript {
+        let script = self.client.clone().set("limit", &limit.as_secs().to_string());
+        script.then(&shell::kubernetes()).then(ADAPT).then(CLIENT).then(body)
+    }
+
     /// Runs a script that may use the client; each call of the client in it may take `limit`.
     pub(crate) async fn script(
         &self,
@@ -90,17 +98,8 @@ impl<'a> Kubectl<'a> {
         stdin: Input,
         limit: Duration,
     ) -> Result<Output, ModuleError> {
-        let limits = limit.as_secs().to_string();
-        let script = self
-            .client
-            .clone()
-            .set("limit", &limits)
-            .then(&shell::kubernetes())
-            .then(ADAPT)
-            .then(CLIENT)
-            .then(body);
         let deadline = self.context.deadline.max(limit + SPARE);
-        script.output_with(self.context, stdin, deadline).await
+        self.with_client(body, limit).output_with(self.context, stdin, deadline).await
     }
 
     /// One `kubectl` command, whatever its exit code.
@@ -207,8 +206,9 @@ impl Seen {
     }
 }
 
-fn quoted(words: &[&str]) -> String {
-    words.iter().map(|word| quote(word)).collect::<Vec<_>>().join(" ")
+/// Joins words into a shell command line.
+pub(crate) fn quoted(words: &[impl AsRef<str>]) -> String {
+    words.iter().map(|word| quote(word.as_ref())).collect::<Vec<_>>().join(" ")
 }
 
 /// The name of a node, which is part of paths and commands.
