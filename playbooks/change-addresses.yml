@@ -132,6 +132,7 @@
           *" src "*) route=$(echo "$route" | sed "s/ src [^ ]*/ src $new/") ;;
           *) route="$route src $new" ;;
           esac
+          # shellcheck disable=SC2086 # a route is a list of words
           ip route replace $route dev "$device" && echo "$route"
         done
       register: routes

@@ -296,7 +296,7 @@
 
     - name: Give root a kubeconfig
       shell: >-
-        [ -e /root/.kube/config ] || { mkdir -p -m 0700 /root/.kube &&
+        [ -e /root/.kube/config ] || { (umask 077 && mkdir -p /root/.kube) &&
         install -v -m 0600 {{ kube_config_dir | default('/etc/kubernetes') }}/admin.conf /root/.kube/config &&
         { restorecon -R /root/.kube 2>/dev/null || :; }; }
       register: installed_kubeconfig

@@ -26,5 +26,6 @@
           done
           command docker container inspect "$name" >/dev/null 2>&1 || command docker create "$@"
         }
+        # shellcheck source=/dev/null
         . /var/lib/rrecover/containers.sh
       timeout: 1800
