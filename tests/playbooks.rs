@@ -1,4 +1,4 @@
-//! The built-in playbooks load with the real modules, and plan against real decisions.
+//! Tests that the built-in playbooks load with the real modules, and plan against real decisions.
 
 #![expect(clippy::unwrap_used, clippy::panic, reason = "a test that fails says where")]
 

@@ -1,4 +1,4 @@
-//! What a recovery does on hosts: one folder a step, each a module that playbooks call as they call Ansible's.
+//! Registers the recovery steps. Each runs on hosts, and playbooks call it like an Ansible module.
 
 mod api_proxy;
 pub(crate) mod certificate_renewal;

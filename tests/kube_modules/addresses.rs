@@ -1,4 +1,4 @@
-//! Objects of any namespace follow an API server that is gone, and hosts that have moved.
+//! Tests that `kube_addresses` replaces the addresses of removed API servers and moved hosts in all namespaces.
 
 use crate::servers::Servers;
 use serde_json::{Value, json};

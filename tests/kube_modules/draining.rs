@@ -1,4 +1,4 @@
-//! Moving pods away by kubectl's own drain.
+//! Tests how `kube_node` drains a node.
 
 use crate::servers::Servers;
 use serde_json::{Value, json};

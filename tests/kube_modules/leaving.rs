@@ -1,4 +1,4 @@
-//! Letting go of a machine that is off: its pods, its volumes, its node.
+//! Tests the removal of a powered-off node: its pods, its volumes and the Node object.
 
 use crate::servers::Servers;
 use rrecover::modules::ModuleError;

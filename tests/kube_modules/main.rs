@@ -1,6 +1,5 @@
-//! Modules that ask and change Kubernetes, on a real API server with a real etcd, as processes of
-//! this machine with the certificates that kubeadm makes. There are no kubelets: nodes and pods are
-//! made, and end, through the API.
+//! Tests the Kubernetes steps against a real API server and etcd, which run as local processes with kubeadm's
+//! certificates. There are no kubelets: nodes and pods are created and deleted through the API.
 
 #[macro_use]
 #[path = "../support/tiers.rs"]

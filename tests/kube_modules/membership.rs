@@ -1,4 +1,4 @@
-//! What kubeadm keeps of the members: uploaded by kubeadm itself, changed by the module.
+//! Tests that `kubeadm_config` updates the members in a configuration that kubeadm itself uploaded.
 
 use crate::servers::Servers;
 use crate::support::testing::write_script;

@@ -1,4 +1,4 @@
-//! Looking at nodes, changing them, waiting for them.
+//! Tests how `kube_node` inspects, changes and waits for nodes.
 
 use crate::servers::Servers;
 use crate::support::testing::write_script;

@@ -1,4 +1,4 @@
-//! Nodes, pods and what belongs to them, made through the API.
+//! Creates nodes, pods and related objects through the API, as test fixtures.
 
 use crate::servers::Servers;
 use serde_json::{Value, json};

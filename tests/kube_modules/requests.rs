@@ -1,4 +1,4 @@
-//! Certificate requests of kubelets, and of others.
+//! Tests that `kube_csr` approves the certificate requests of expected kubelets, and no others.
 
 use crate::servers::Servers;
 use serde_json::{Value, json};

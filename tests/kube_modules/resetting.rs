@@ -1,5 +1,5 @@
-//! A host leaves: a container with systemd that has what a kubelet leaves behind. Of the runtimes
-//! only their clients' words are played here; mounts, processes, interfaces and files are real.
+//! Tests `kube_reset` in a systemd container that holds a kubelet's leftovers. The container runtimes' clients are
+//! simulated; mounts, processes, interfaces and files are real.
 
 use crate::support::modules::Container;
 use rrecover::modules::{ModuleError, Outcome};

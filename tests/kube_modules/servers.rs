@@ -1,4 +1,4 @@
-//! etcd, an API server and a controller-manager.
+//! Runs etcd, an API server and a controller manager for the tests.
 
 use crate::support::modules::Host;
 use crate::support::testing::{completed, free_port};

@@ -1,18 +1,18 @@
-//! What kubectl says when it does not do what it was asked for.
+//! Classifies kubectl's errors, and adds advice to them.
 
 use crate::modules::ModuleError;
 use crate::transport::Output;
 
-/// The refusals that are told apart.
+/// A kubectl error by its cause, with kubectl's message.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Answer {
     /// There is no such object, or no such kind of object.
     NotFound(String),
-    /// The object is not the one that was looked at any more.
+    /// The object has changed since it was read.
     Conflict(String),
     /// The API server does not answer on this host.
     NoServer(String),
-    /// The API server answers, and etcd behind it does not.
+    /// The API server responds, but etcd does not.
     NoEtcd(String),
     /// The certificate of the administrator is not accepted.
     Unauthorized(String),
@@ -20,23 +20,23 @@ pub(crate) enum Answer {
     Forbidden(String),
     /// The API server's certificate has expired, or is not valid yet.
     Expired(String),
-    /// The API server's certificate is not one to trust.
+    /// The API server's certificate cannot be verified.
     Untrusted(String),
     /// kubectl or its configuration is not on the host.
     NoClient(String),
-    /// Anything else, in kubectl's words.
+    /// Any other error.
     Other(String),
 }
 
-/// The exit code of `timeout` when it had to end a command.
+/// The exit code of `timeout` when it kills a command.
 const TIMED_OUT: i32 = 124;
 
-/// With a configuration that holds no proof of identity, kubectl asks for a name.
+/// kubectl prompts for a user name if the kubeconfig has no credentials.
 const PROMPT: &str = "Please enter Username";
 
 type Make = fn(String) -> Answer;
 
-/// Which words mean what, first match first: a certificate's trouble comes as "unable to connect".
+/// Message fragments and their causes. The first match wins: certificate errors also say "Unable to connect".
 const SIGNS: &[(&str, Make)] = &[
     ("rrecover: ", Answer::NoClient),
     ("certificate has expired or is not yet valid", Answer::Expired),
@@ -60,7 +60,7 @@ const SIGNS: &[(&str, Make)] = &[
 ];
 
 impl Answer {
-    /// What the output of a failed command means.
+    /// Classifies the output of a failed kubectl command.
     pub(crate) fn of(output: &Output) -> Self {
         if output.rc == TIMED_OUT {
             return Self::NoServer("kubectl got no answer in time".to_owned());
@@ -84,12 +84,12 @@ impl Answer {
         )
     }
 
-    /// Whether the same command may do better a moment later, as it is while an API server starts.
+    /// Returns whether the error may be transient, for example while the API server starts.
     pub(crate) fn passes(&self) -> bool {
         matches!(self, Self::NoServer(_) | Self::NoEtcd(_) | Self::Conflict(_))
     }
 
-    /// The answer as the reason why `what` did not work, and what to do next.
+    /// Returns a step error that consists of `what` failed, the cause and advice.
     pub(crate) fn error(&self, what: &str) -> ModuleError {
         ModuleError::Failed(format!("{what}: {self}"))
     }
@@ -145,13 +145,13 @@ impl std::fmt::Display for Answer {
     }
 }
 
-/// The last line, which is where kubectl puts the reason.
+/// Returns the last non-empty line, where kubectl prints the reason.
 fn last_line(text: &str) -> String {
     let line = text.lines().rev().map(str::trim).find(|line| !line.is_empty());
     plain(line.unwrap_or("kubectl gave no reason"))
 }
 
-/// A line without what every line of kubectl begins with.
+/// Removes the error prefix from a line.
 fn plain(line: &str) -> String {
     let line = line.trim();
     ["rrecover: ", "error: ", "Error: "]

@@ -1,17 +1,17 @@
-//! Disruption budgets, and which of them keeps a pod from being moved.
+//! Parses pod disruption budgets, and finds those that block the eviction of a pod.
 
 use super::Pod;
 use super::json::items;
 use serde::Deserialize;
 use serde_json::{Map, Value};
 
-/// A budget: how many of the pods that it is about may be gone.
+/// A PodDisruptionBudget.
 #[derive(Debug, Clone)]
 pub(crate) struct Budget {
     namespace: String,
     name: String,
     selector: Option<Selector>,
-    /// How many more may go now.
+    /// How many more pods may be evicted now.
     allowed: i64,
 }
 
@@ -56,10 +56,10 @@ struct Expression {
 }
 
 impl Budget {
-    /// The budgets of a list.
+    /// Parses a list of budgets.
     pub(super) fn list(list: &Value) -> Result<Vec<Self>, String> {
         let objects: Vec<Object> = items("disruption budgets", list)?;
-        // An empty selector meant no pod in the beta, and means every pod since.
+        // An empty selector matches no pod in `policy/v1beta1`, and every pod in `policy/v1`.
         let beta = list["apiVersion"] == "policy/v1beta1";
         Ok(objects
             .into_iter()
@@ -72,14 +72,14 @@ impl Budget {
             .collect())
     }
 
-    /// Whether it keeps the pod where it is.
+    /// Returns whether this budget currently blocks the eviction of the pod.
     pub(crate) fn blocks(&self, pod: &Pod) -> bool {
         let about = self.namespace == pod.namespace
             && self.selector.as_ref().is_some_and(|selector| selector.matches(&pod.labels));
         about && self.allowed <= 0
     }
 
-    /// `namespace/name`.
+    /// Returns `namespace/name`.
     pub(crate) fn label(&self) -> String {
         format!("{}/{}", self.namespace, self.name)
     }

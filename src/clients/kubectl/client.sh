@@ -1,11 +1,11 @@
 # shellcheck shell=sh
-# Kubernetes' client on a control-plane host. Set before: kubeconfig port bin_dir limit.
+# Defines `client`, which runs kubectl on a control plane. The caller sets kubeconfig, port, bin_dir and limit.
 : inputs "${bin_dir-} ${limit-} ${old_client-} ${other_kubeconfig-} ${own_kubeconfig-} ${port-}"
 
 unset http_proxy https_proxy all_proxy no_proxy HTTP_PROXY HTTPS_PROXY ALL_PROXY NO_PROXY
 unset KUBECONFIG
 PATH=$bin_dir:$PATH:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin:/opt/bin
-# An operator's own defaults for kubectl must not change what a command here means.
+# The operator's kuberc preferences must not change the meaning of these commands.
 export PATH KUBERC=off
 
 # The `kubernetes.sh` of a distribution may have set own_kubeconfig, other_kubeconfig and old_client.
@@ -21,13 +21,12 @@ command -v kubectl >/dev/null 2>&1 || {
 	exit 1
 }
 
-# Always the API server of this host: the one that admin.conf names may be the dead first control
-# plane. kubeadm's serving certificate names `kubernetes`, not 127.0.0.1. A cache directory that
-# cannot be made keeps kubectl from leaving files on the host.
+# Always use this host's API server, because admin.conf may point at a dead control plane. kubeadm's serving
+# certificate is valid for `kubernetes`, not 127.0.0.1. An unusable cache directory keeps kubectl from writing files.
 tls_server_name=$(sed -n 's/^ *tls-server-name: *//p' "$kubeconfig")
 client() {
 	if [ -n "${old_client-}" ]; then
-		# It knows few of these options. Where no home can be written to, it leaves no files.
+		# An old kubectl lacks most of these options. A read-only HOME keeps it from writing files.
 		HOME=/proc timeout "$limit" kubectl --kubeconfig "$kubeconfig" --request-timeout 20s "$@"
 		return
 	fi

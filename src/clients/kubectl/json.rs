@@ -1,10 +1,10 @@
-//! What the API server's JSON has in common, read strictly from standard output alone.
+//! Parses the API server's JSON responses from kubectl's standard output.
 
 use jiff::Timestamp;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 
-/// The JSON object in an output, behind warnings that may stand before it.
+/// Returns the JSON object in `text`, skipping any warning lines before it.
 pub(super) fn document(text: &str) -> Option<Value> {
     let mut rest = text;
     loop {
@@ -17,25 +17,25 @@ pub(super) fn document(text: &str) -> Option<Value> {
     }
 }
 
-/// The objects of a list.
+/// Deserializes the items of a list. `what` names the resource in errors.
 pub(crate) fn items<T: DeserializeOwned>(what: &str, list: &Value) -> Result<Vec<T>, String> {
     let items =
         list["items"].as_array().ok_or_else(|| format!("the list of {what} has no items"))?;
     items.iter().map(|item| typed(what, item)).collect()
 }
 
-/// One object.
+/// Deserializes one object. `what` names the resource in errors.
 pub(super) fn typed<T: DeserializeOwned>(what: &str, value: &Value) -> Result<T, String> {
     T::deserialize(value)
         .map_err(|error| format!("an object of {what} is not as expected: {error}"))
 }
 
-/// A time of the API, as `2026-01-02T03:04:05Z` or with a fraction.
+/// Parses an API timestamp such as `2026-01-02T03:04:05Z`, with or without fractional seconds.
 pub(crate) fn timestamp(text: &str) -> Option<Timestamp> {
     text.parse().ok()
 }
 
-/// Major and minor of `/version`; a distribution's minor may be `20+`.
+/// Parses the major and minor version in `/version`. Some distributions report a minor such as `20+`.
 pub(super) fn version(value: &Value) -> Result<(u64, u64), String> {
     let number = |key: &str| {
         let text = value[key].as_str()?;

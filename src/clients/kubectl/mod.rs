@@ -1,5 +1,4 @@
-//! Kubernetes' own client on a control-plane host: what the `kube_` modules ask and change with it
-//! (docs/decisions/0019).
+//! Runs kubectl on a control plane, for the steps that read or change Kubernetes objects (docs/decisions/0019).
 //!
 //! Reads use `kubectl get --raw`, which makes one request, without discovery or a cache on the host.
 
@@ -25,29 +24,29 @@ use jiff::Timestamp;
 use serde_json::Value;
 use std::time::Duration;
 
-/// The client's environment, in front of each command.
+/// Shell that defines the function `client`, which runs kubectl against the host's own API server.
 pub const CLIENT: &str = include_str!("client.sh");
 
 /// Lets the host's distribution choose another kubeconfig.
 const ADAPT: &str = "config=${kubeconfig%/*}\nadapt_kubernetes\n";
 
-/// The file with the administrator's certificate.
+/// The path of a cluster administrator's kubeconfig.
 pub(crate) const KUBECONFIG: Parameter = Parameter::optional("kubeconfig");
 /// The port of the host's API server.
 pub(crate) const PORT: Parameter = Parameter::optional("kube_apiserver_port");
-/// Where the programs are looked for first.
+/// The directory that is searched first for binaries.
 pub(crate) const BIN_DIR: Parameter = etcdctl::BIN_DIR;
 
 /// kubeadm's default.
 const DEFAULT_PORT: u64 = 6443;
 
-/// What one request may take, a little longer than the client's own `--request-timeout`.
+/// The time limit for one kubectl call, a little longer than its `--request-timeout`.
 const LIMIT: Duration = Duration::from_secs(30);
 
-/// What a command may take longer than what it was told to wait for.
+/// How much longer a script may run than the time limit of a kubectl call in it.
 const SPARE: Duration = Duration::from_secs(30);
 
-/// Between two looks while something is waited for.
+/// The polling interval.
 pub(crate) const POLL: Duration = Duration::from_secs(3);
 
 /// The client of one control-plane host, pointed at that host's API server.
@@ -56,17 +55,16 @@ pub(crate) struct Kubectl<'a> {
     client: HostScript,
 }
 
-/// What the API server answered, and when.
+/// A response of the API server, with the time of the request.
 #[derive(Debug, Clone)]
 pub(crate) struct Seen {
-    /// The host's clock, which is the one that stamps what this API server makes.
+    /// The time on the API server's host, whose clock also sets the timestamps of objects.
     pub(crate) at: Timestamp,
-    /// The answer.
     pub(crate) value: Value,
 }
 
 impl<'a> Kubectl<'a> {
-    /// The client as the task's arguments want it.
+    /// Creates a client from the task's arguments and the host's variables.
     pub(crate) fn new(context: &'a Context, args: &Args) -> Result<Self, ModuleError> {
         let config = "kube_config_dir";
         let directory = path_or(context, args, config, config, "/etc/kubernetes")?;
@@ -91,7 +89,7 @@ impl<'a> Kubectl<'a> {
         script.then(&shell::kubernetes()).then(ADAPT).then(CLIENT).then(body)
     }
 
-    /// Runs a script that may use the client; each call of the client in it may take `limit`.
+    /// Runs a script that can call `client`. Each call may take `limit`.
     pub(crate) async fn script(
         &self,
         body: &str,
@@ -102,12 +100,12 @@ impl<'a> Kubectl<'a> {
         self.with_client(body, limit).output_with(self.context, stdin, deadline).await
     }
 
-    /// One `kubectl` command, whatever its exit code.
+    /// Runs one kubectl command and returns its output, even if it fails.
     pub(crate) async fn call(&self, words: &[&str], stdin: Input) -> Result<Output, ModuleError> {
         self.script(&format!("client {}\n", quoted(words)), stdin, LIMIT).await
     }
 
-    /// What stands at a path of the API; `Err` holds the refusal.
+    /// Gets an API path. The inner `Err` is kubectl's error.
     pub(crate) async fn get(&self, path: &str) -> Result<Result<Seen, Answer>, ModuleError> {
         let body = format!("date -u +%s\nclient {}\n", quoted(&["get", "--raw", path]));
         let output = self.script(&body, Input::Empty, LIMIT).await?;
@@ -118,7 +116,7 @@ impl<'a> Kubectl<'a> {
         Seen::read(path, &text).map(Ok).map_err(ModuleError::Failed)
     }
 
-    /// The first of these paths that the API server serves.
+    /// Gets the first of these paths that the API server serves.
     pub(crate) async fn get_either(
         &self,
         paths: &[&str],
@@ -133,7 +131,7 @@ impl<'a> Kubectl<'a> {
         Ok(answer)
     }
 
-    /// Writes an object back as it is; a version or a uid in it has to be the current one.
+    /// Replaces an object. Fails if its resource version or UID is not the current one.
     pub(crate) async fn put(
         &self,
         path: &str,
@@ -144,7 +142,7 @@ impl<'a> Kubectl<'a> {
         Ok(if output.success() { Ok(()) } else { Err(Answer::of(&output)) })
     }
 
-    /// The node of that name; `None` when there is none.
+    /// Returns the node with this name, or `None` if it does not exist.
     pub(crate) async fn node(
         &self,
         name: &str,
@@ -164,7 +162,7 @@ impl<'a> Kubectl<'a> {
         Node::read(&seen, &lease).map(|node| Ok(Some(node))).map_err(ModuleError::Failed)
     }
 
-    /// The pods that are bound to a node, whether it is there or not.
+    /// Returns the pods that are bound to a node, even if the node no longer exists.
     pub(crate) async fn pods(&self, node: &str) -> Result<Result<Vec<Pod>, Answer>, ModuleError> {
         let path = format!("/api/v1/pods?fieldSelector=spec.nodeName%3D{node}");
         Ok(match self.get(&path).await? {
@@ -173,9 +171,9 @@ impl<'a> Kubectl<'a> {
         })
     }
 
-    /// Every disruption budget.
+    /// Returns the pod disruption budgets of all namespaces.
     pub(crate) async fn budgets(&self) -> Result<Result<Vec<Budget>, Answer>, ModuleError> {
-        // 1.25 took the beta away, 1.21 brought what replaced it.
+        // `policy/v1` exists since Kubernetes 1.21, and `policy/v1beta1` was removed in 1.25.
         let paths =
             ["/apis/policy/v1/poddisruptionbudgets", "/apis/policy/v1beta1/poddisruptionbudgets"];
         Ok(match self.get_either(&paths).await? {
@@ -184,7 +182,7 @@ impl<'a> Kubectl<'a> {
         })
     }
 
-    /// The API server's version, major and minor.
+    /// Returns the API server's major and minor version.
     pub(crate) async fn version(&self) -> Result<Result<(u64, u64), Answer>, ModuleError> {
         Ok(match self.get("/version").await? {
             Ok(seen) => Ok(json::version(&seen.value).map_err(ModuleError::Failed)?),
@@ -194,7 +192,7 @@ impl<'a> Kubectl<'a> {
 }
 
 impl Seen {
-    /// The clock stands on the first line, the answer behind it.
+    /// Parses the output of `date` on the first line, followed by the JSON response.
     fn read(path: &str, text: &str) -> Result<Self, String> {
         let (clock, rest) = text.split_once('\n').unwrap_or((text, ""));
         let seconds: Option<i64> = clock.trim().parse().ok();
@@ -211,7 +209,7 @@ pub(crate) fn quoted(words: &[impl AsRef<str>]) -> String {
     words.iter().map(|word| quote(word.as_ref())).collect::<Vec<_>>().join(" ")
 }
 
-/// The name of a node, which is part of paths and commands.
+/// Validates a node name, so that it is safe to use in paths and commands.
 pub(crate) fn node_name(argument: &str, name: &str) -> Result<String, ModuleError> {
     let label = |part: &str| {
         let plain = |b: u8| b.is_ascii_lowercase() || b.is_ascii_digit();

@@ -1,4 +1,4 @@
-//! One node, as the API server knows it.
+//! Parses a Node and its Lease, and decides whether the node is ready.
 
 use super::Seen;
 use super::json::{timestamp, typed};
@@ -6,11 +6,11 @@ use jiff::Timestamp;
 use serde::Deserialize;
 use serde_json::{Map, Value, json};
 
-/// A heartbeat is this old at most while the kubelet is alive: it comes every 10 s, and the
-/// controllers wait 40 s before they call a node unknown.
+/// The maximum age of a running kubelet's heartbeat, in seconds. The kubelet sends one every 10 s, and the node
+/// controller marks a node `Unknown` after 40 s.
 pub(crate) const HEARTBEAT: i64 = 40;
 
-/// A node.
+/// The fields of a Node that the steps use.
 #[derive(Debug, Clone)]
 pub(crate) struct Node {
     pub(crate) name: String,
@@ -22,29 +22,29 @@ pub(crate) struct Node {
     /// Type and address, in the API's order.
     pub(crate) addresses: Vec<(String, String)>,
     pub(crate) kubelet_version: String,
-    /// The condition `Ready`: `True`, `False` or `Unknown`, and why.
+    /// The status of the `Ready` condition: `True`, `False` or `Unknown`.
     pub(crate) condition: String,
     pub(crate) reason: String,
-    /// When the kubelet was last heard, by its own clock.
+    /// The time of the kubelet's last heartbeat, by the node's clock.
     pub(crate) heartbeat: Option<Timestamp>,
-    /// When this was looked at, by the clock of the API server's host.
+    /// The time at which the node was read, by the clock of the API server's host.
     pub(crate) seen: Timestamp,
 }
 
-/// What keeps pods away from a node.
+/// An entry of a node's `spec.taints`.
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
 pub(crate) struct Taint {
     pub(crate) key: String,
     #[serde(default)]
     pub(crate) value: String,
     pub(crate) effect: String,
-    /// What else stands in the entry, as the time when it was made; it is written back as it is.
+    /// The other fields, such as `timeAdded`, which are written back unchanged.
     #[serde(flatten)]
     pub(crate) rest: Map<String, Value>,
 }
 
 impl Taint {
-    /// `key=value:Effect`, as kubectl writes it.
+    /// Formats the taint as kubectl does: `key=value:Effect`.
     pub(crate) fn text(&self) -> String {
         if self.value.is_empty() {
             return format!("{}:{}", self.key, self.effect);
@@ -52,7 +52,7 @@ impl Taint {
         format!("{}={}:{}", self.key, self.value, self.effect)
     }
 
-    /// As an entry of `spec.taints`.
+    /// Returns the taint as an entry of `spec.taints`.
     pub(crate) fn entry(&self) -> Value {
         let mut entry = self.rest.clone();
         entry.insert("key".to_owned(), json!(self.key));
@@ -63,7 +63,7 @@ impl Taint {
         Value::Object(entry)
     }
 
-    /// Whether the two cannot stand on one node.
+    /// Returns whether both taints have the same key and effect, which must be unique on a node.
     pub(crate) fn same_place(&self, other: &Self) -> bool {
         self.key == other.key && self.effect == other.effect
     }
@@ -128,8 +128,7 @@ struct NodeInfo {
 }
 
 impl Node {
-    /// Puts the node and its lease together; the lease is what a kubelet renews, and old ones have
-    /// none.
+    /// Combines a Node with its Lease, which the kubelet renews as its heartbeat. Old kubelets have no lease.
     pub(super) fn read(seen: &Seen, lease: &Value) -> Result<Self, String> {
         let object: Object = typed("nodes", &seen.value)?;
         let ready = object.status.conditions.into_iter().find(|one| one.kind == "Ready");
@@ -153,13 +152,13 @@ impl Node {
         })
     }
 
-    /// Seconds since the kubelet was heard; negative when its clock is ahead.
+    /// Returns the seconds since the kubelet's last heartbeat; negative if the node's clock is ahead.
     pub(crate) fn silence(&self) -> Option<i64> {
         self.heartbeat.map(|heartbeat| self.seen.as_second() - heartbeat.as_second())
     }
 
-    /// Whether the kubelet calls the node ready, and does so now: with no controller alive, the
-    /// condition of a dead node stays `True`.
+    /// Checks that the node is `Ready` and has a recent heartbeat. The condition alone is not enough: it stays `True`
+    /// on a dead node while no controller manager runs.
     pub(crate) fn ready(&self) -> Result<(), String> {
         self.called_ready()?;
         match self.silence() {
@@ -173,7 +172,7 @@ impl Node {
         }
     }
 
-    /// Whether the condition is `True`, however old.
+    /// Checks that the `Ready` condition is `True`, regardless of its age.
     pub(crate) fn called_ready(&self) -> Result<(), String> {
         match self.condition.as_str() {
             "True" => Ok(()),
@@ -182,7 +181,7 @@ impl Node {
         }
     }
 
-    /// What is told of the taints.
+    /// Returns the taints as `key=value:Effect`.
     pub(crate) fn taint_texts(&self) -> Vec<String> {
         self.taints.iter().map(Taint::text).collect()
     }

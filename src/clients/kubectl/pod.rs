@@ -1,16 +1,16 @@
-//! Pods on a node, and which of them a drain moves.
+//! Parses pods, and decides which of them a drain evicts.
 
 use super::json::items;
 use serde::Deserialize;
 use serde_json::{Map, Value, json};
 
-/// The kubelet puts it on the image of a static pod, which only the host's manifest can remove.
+/// The annotation of a mirror pod, which represents a static pod and cannot be removed through the API.
 const MIRROR: &str = "kubernetes.io/config.mirror";
 
-/// What Kubernetes gives a pod to end, in seconds, unless the pod says otherwise.
+/// The default termination grace period of a pod, in seconds.
 const GRACE_PERIOD: u64 = 30;
 
-/// A pod.
+/// The fields of a Pod that the steps use.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Pod {
     pub(crate) namespace: String,
@@ -18,15 +18,14 @@ pub(crate) struct Pod {
     pub(crate) uid: String,
     pub(crate) phase: String,
     pub(crate) labels: Map<String, Value>,
-    /// Whether somebody wants it gone already.
+    /// Whether the pod is terminating.
     pub(crate) deleting: bool,
-    /// How long it may take to end, in seconds.
+    /// The termination grace period, in seconds.
     pub(crate) grace_period: u64,
-    /// What has to be done before it may go.
     pub(crate) finalizers: Vec<String>,
-    /// The kind of what made it; empty when nothing did.
+    /// The kind of the pod's controller; empty if it has none.
     pub(crate) owner: String,
-    /// The images of its containers, as it names them.
+    /// The images of its containers and init containers, as written in the spec.
     pub(crate) images: Vec<String>,
     mirror: bool,
 }
@@ -85,14 +84,13 @@ struct Status {
 }
 
 impl Pod {
-    /// The pods of a list.
+    /// Parses a list of pods.
     pub(super) fn list(list: &Value) -> Result<Vec<Self>, String> {
         let objects: Vec<Object> = items("pods", list)?;
         Ok(objects.into_iter().map(Self::from).collect())
     }
 
-    /// Whether a drain moves it away: not one of a DaemonSet, which would come back at once, and
-    /// not the image of a static pod. Of a DaemonSet's, kubectl removes those that have ended.
+    /// Returns whether a drain evicts the pod. It skips mirror pods, and DaemonSet pods unless they have finished.
     pub(crate) fn moves(&self) -> bool {
         !self.mirror && (self.owner != "DaemonSet" || self.ended())
     }
@@ -101,12 +99,12 @@ impl Pod {
         matches!(self.phase.as_str(), "Succeeded" | "Failed")
     }
 
-    /// `namespace/name`.
+    /// Returns `namespace/name`.
     pub(crate) fn label(&self) -> String {
         format!("{}/{}", self.namespace, self.name)
     }
 
-    /// What a task registers of it.
+    /// Returns the fields that a task registers for the pod.
     pub(crate) fn told(&self) -> Value {
         json!({
             "namespace": self.namespace,
@@ -140,7 +138,7 @@ impl From<Object> for Pod {
     }
 }
 
-/// The names of pods, for a sentence.
+/// Returns the pods' names as a comma-separated list.
 pub(crate) fn labels<'a>(pods: impl IntoIterator<Item = &'a Pod>) -> String {
     pods.into_iter().map(Pod::label).collect::<Vec<_>>().join(", ")
 }

@@ -1,4 +1,4 @@
-//! What becomes of one ConfigMap or workload. Pure.
+//! Computes the new content of a ConfigMap or workload, without I/O.
 
 use crate::cluster::url::host_of;
 use serde_json::Value;
@@ -8,10 +8,10 @@ use std::collections::{BTreeMap, HashSet};
 /// The annotation of a changed ConfigMap, and of the pod templates that were restarted for it.
 const MARK: &str = "rrecover/moved";
 
-/// The variables and keys by which network plugins are given an API server's host.
+/// The environment variables and ConfigMap keys that give network plugins the API server's host.
 const HOST_KEYS: [&str; 3] = ["KUBERNETES_SERVICE_HOST", "k8s-service-host", "K8S_SERVICE_HOST"];
 
-/// Whether a namespace is one of Kubernetes itself or of a network plugin, going by its name.
+/// Returns whether a namespace belongs to Kubernetes or to a network plugin, judging by its name.
 pub(super) fn is_of_system(namespace: &str) -> bool {
     let plugins = [
         "antrea", "calico", "cilium", "cni", "flannel", "multus", "network", "ovn", "tigera",
@@ -20,13 +20,13 @@ pub(super) fn is_of_system(namespace: &str) -> bool {
     namespace.starts_with("kube-") || namespace.split('-').any(|word| plugins.contains(&word))
 }
 
-/// Old addresses and what replaces them.
+/// Old addresses and their replacements.
 pub(super) struct Change {
     /// Replaced wherever they are a whole word.
     words: BTreeMap<String, String>,
     /// Replaced where they are the value of one of [`HOST_KEYS`].
     hosts: BTreeMap<String, String>,
-    /// Whether the hosts themselves have moved, so that whatever runs on their network has to restart.
+    /// Whether the hosts themselves have moved, so that pods on the host network must restart.
     moved: bool,
     /// How many old addresses the hosts still have.
     assigned: usize,
@@ -37,19 +37,19 @@ pub(super) struct Change {
 }
 
 impl Change {
-    /// Hosts have other addresses: whatever names an old one means the same host.
+    /// Returns the change for moved hosts, which replaces every occurrence of an old address.
     pub(super) fn moved(addresses: BTreeMap<String, String>) -> Self {
         Self::new(addresses, BTreeMap::new(), true)
     }
 
-    /// The same while hosts still have `count` old addresses. Flannel takes an interface's first address, which is the old
-    /// one until that is removed, so another count restarts pods on the host network again.
+    /// Records that hosts still have `count` old addresses. When the count changes, pods on the host network restart
+    /// again: Flannel uses an interface's first address, which is the old one until that is removed.
     pub(super) fn while_assigned(self, count: usize) -> Self {
         Self { assigned: count, ..self }
     }
 
-    /// The same for applications, where only the address of an API server is replaced: a storage cluster, for one, keeps
-    /// its members' addresses in other places too, and must not be restarted as a whole.
+    /// Returns the change for applications, which replaces only API server addresses. A storage cluster, for example,
+    /// also keeps its members' addresses elsewhere, and must not be restarted as a whole.
     pub(super) fn api_servers_moved(addresses: &BTreeMap<String, String>) -> Self {
         let url = |host: &str| {
             let host = if host.contains(':') { format!("[{host}]") } else { host.to_owned() };
@@ -59,14 +59,14 @@ impl Change {
         Self::new(words.collect(), addresses.clone(), false)
     }
 
-    /// Whether an object's data or pods name something that would be replaced.
+    /// Returns whether an object's data or pod template contains an address that this change would replace.
     pub(super) fn is_named_by(&self, object: &Value) -> bool {
         let text = format!("{}{}", object["data"], object["spec"]["template"]["spec"]);
         self.words.keys().any(|old| text.contains(old)) && self.replaced(&text) != text
     }
 
-    /// API servers, each `host:port`, are gone. Their address is replaced only where it means an API server: a list of
-    /// hosts to monitor is not ours to change.
+    /// Returns the change for removed API servers, each `host:port`. An address is replaced only where it refers to
+    /// an API server, and not, for example, in a list of monitoring targets.
     pub(super) fn gone(servers: &[String], successor: &str) -> Self {
         let url = |server: &str| format!("server: https://{server}");
         let words = servers.iter().map(|server| (url(server), url(successor)));
@@ -80,7 +80,7 @@ impl Change {
         Self { words, hosts, moved, assigned: 0, mark, marked: HashSet::new() }
     }
 
-    /// The object as it has to be; `None` if it is so. ConfigMaps have to come before the workloads that read them.
+    /// Returns the changed object, or `None` if it is up to date. Pass ConfigMaps before the workloads that read them.
     pub(super) fn apply(&mut self, object: &Value) -> Option<Value> {
         let mut new = object.clone();
         if let Some(data) = new.get_mut("data") {
@@ -94,7 +94,7 @@ impl Change {
         } else if let Some(template) = new.pointer_mut("/spec/template") {
             self.rewrite(&mut template["spec"], "");
             let namespace = object["metadata"]["namespace"].as_str().unwrap_or_default();
-            // It reads its host's address when it starts.
+            // A pod on the host network reads its host's address only when it starts.
             let on_host = self.moved && template["spec"]["hostNetwork"] == true;
             if on_host && self.assigned > 0 {
                 template["metadata"]["annotations"][MARK] =
@@ -106,7 +106,7 @@ impl Change {
         (new != *object).then_some(new)
     }
 
-    /// `name` is the key that holds the value, or the name of the variable.
+    /// Replaces addresses in `value` recursively. `name` is the value's key, or the name of its environment variable.
     fn rewrite(&self, value: &mut Value, name: &str) {
         match value {
             Value::String(text) => match self.hosts.get(text).filter(|_| HOST_KEYS.contains(&name))
@@ -126,7 +126,7 @@ impl Change {
         }
     }
 
-    /// All words at once, so that two hosts can exchange their addresses. `10.0.0.1` is not in `10.0.0.10`.
+    /// Replaces whole words in one pass, so that two hosts can swap addresses. `10.0.0.1` does not match `10.0.0.10`.
     fn replaced(&self, text: &str) -> String {
         let (mut new, mut rest) = (String::new(), text);
         while let Some(first) = rest.chars().next() {
@@ -156,7 +156,7 @@ impl Change {
     }
 }
 
-/// `namespace/name`.
+/// Returns `namespace/name`.
 pub(super) fn full_name(object: &Value) -> String {
     let field = |name: &str| object["metadata"][name].as_str().unwrap_or_default();
     format!("{}/{}", field("namespace"), field("name"))

@@ -1,8 +1,7 @@
-//! `kube_addresses`: objects of any namespace stop naming hosts that have moved, and API servers that are gone.
+//! `kube_addresses`: replaces the addresses of moved hosts and removed API servers in objects of all namespaces.
 //!
 //! ConfigMaps are changed first, then the pod templates of workloads. A changed ConfigMap gets an annotation, and a
-//! workload that reads it gets the same one, which restarts its pods. So a run that died in between is finished by the
-//! next one.
+//! workload that reads it gets the same one, which restarts its pods. The next run can thus finish an interrupted one.
 
 mod change;
 
@@ -14,7 +13,6 @@ use async_trait::async_trait;
 use change::{Change, full_name, is_of_system};
 use serde_json::Value;
 
-/// The module.
 pub(super) struct KubeAddresses;
 
 const PARAMETERS: &[Parameter] = &[
@@ -27,7 +25,7 @@ const PARAMETERS: &[Parameter] = &[
     kubectl::BIN_DIR,
 ];
 
-/// The API's path, the resource and the kind, in the order in which they are changed.
+/// The API path, resource and kind of the objects to change, in the order in which they are changed.
 const KINDS: [(&str, &str, &str); 4] = [
     ("/api/v1", "configmaps", "ConfigMap"),
     ("/apis/apps/v1", "daemonsets", "DaemonSet"),
@@ -37,7 +35,7 @@ const KINDS: [(&str, &str, &str); 4] = [
 
 /// How many objects one request lists.
 const PAGE: usize = 250;
-/// How often an object is read again after somebody else has changed it.
+/// How often a write is attempted when it conflicts with another client's.
 const CONFLICTS: usize = 5;
 
 #[async_trait]
@@ -106,7 +104,7 @@ impl Module for KubeAddresses {
     }
 }
 
-/// The change in the namespaces of applications, and that in those of the system.
+/// Returns the change for application namespaces, and the one for system namespaces.
 fn wanted(args: &Args) -> Result<(Change, Change), ModuleError> {
     if let Some(moved) = args.0.get("moved").filter(|moved| !moved.is_null()) {
         let assigned = args.words("assigned")?.len();
@@ -123,7 +121,7 @@ fn wanted(args: &Args) -> Result<(Change, Change), ModuleError> {
     Ok((Change::gone(&gone, &successor), Change::gone(&gone, &successor)))
 }
 
-/// Writes a changed object; one that somebody else has changed meanwhile is read and changed again.
+/// Writes a changed object. After a conflict, reads it again and reapplies the change.
 async fn replace(
     kubectl: &Kubectl<'_>,
     (api, resource): (&str, &str),

@@ -1,5 +1,5 @@
 # shellcheck shell=sh
-# Copies what is about to be renewed, each file with its whole path, before the first change of a run.
+# Backs up the certificates and kubeconfigs with their full paths, once per run, before the first change.
 : inputs "${certs-} ${config-} ${directory-} ${kubelet-}"
 
 set -eu

@@ -1,19 +1,19 @@
 # shellcheck shell=sh
-# Renews what kubeadm issued to this control plane. Follows keep.sh.
+# Renews the certificates that kubeadm issued to this control plane. Runs after keep.sh.
 : inputs "${bin_dir-} ${certs-} ${config-}"
 
 PATH=$bin_dir:$PATH
 unset http_proxy https_proxy all_proxy HTTP_PROXY HTTPS_PROXY ALL_PROXY
 
-# Up to 1.19 the command was not settled yet.
+# Up to 1.19, the command was `kubeadm alpha certs`.
 case $(kubeadm version -o short) in
 v1.1[0-9].*) set -- alpha certs ;;
 *) set -- certs ;;
 esac
-# It takes the settings from the cluster where that answers, and else kubeadm's defaults.
+# kubeadm reads its configuration from the cluster if that is reachable, and otherwise uses its defaults.
 kubeadm "$@" renew all --cert-dir "$certs" >&2
 
-# Root's kubeconfig is a copy of admin.conf, unless somebody made it another one.
+# Update root's kubeconfig only if it equals admin.conf apart from the client certificate and key.
 same() {
 	for one; do sed -e '/^ *client-certificate-data: /d' -e '/^ *client-key-data: /d' "$one" | cksum; done |
 		uniq | wc -l

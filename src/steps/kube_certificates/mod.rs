@@ -1,8 +1,8 @@
-//! `kube_certificates`: the certificates of Kubernetes on one host, when each ends, and new ones.
+//! `kube_certificates`: lists a host's Kubernetes certificates with their expiry dates, or renews them.
 //!
-//! `state: renewed` lets kubeadm renew what it issued to a control plane, and gives the kubelet a new
-//! client's certificate: its key is made on the host, where it stays; only the signing request travels,
-//! to the host that has the authority's key (docs/decisions/0022).
+//! `state: renewed` has kubeadm renew a control plane's certificates, and issues a new client certificate for the
+//! kubelet. The kubelet's key is generated on the host and stays there; only the signing request is sent to the host
+//! that has the CA key (docs/decisions/0022).
 
 #[cfg(test)]
 mod tests;
@@ -22,13 +22,12 @@ use crate::transport::Input;
 use async_trait::async_trait;
 use serde_json::{Value, json};
 
-/// The module.
 pub(super) struct KubeCertificates;
 
 /// What ends within so many days is due.
 const DAYS: u64 = 30;
 
-/// How long a kubelet's certificate is good, in days, as kubeadm has it. It renews it by itself.
+/// The validity of a kubelet's certificate in days, as with kubeadm. The kubelet then rotates it by itself.
 const KUBELET_DAYS: u64 = 365;
 
 /// The extensions of a kubelet's client certificate.
@@ -86,14 +85,14 @@ impl Module for KubeCertificates {
     }
 }
 
-/// The directories of Kubernetes' configuration and of its certificates.
+/// Returns the directories of the Kubernetes configuration and certificates.
 fn directories(context: &Context, args: &Args) -> Result<(String, String), ModuleError> {
     let config = path_or(context, args, "kube_config_dir", "kube_config_dir", "/etc/kubernetes")?;
     let certs = path_or(context, args, "kube_cert_dir", "kube_cert_dir", &format!("{config}/ssl"))?;
     Ok((config, certs))
 }
 
-/// Where things are, as the scripts read it.
+/// Returns a script that sets the path variables for this step's scripts.
 fn places(context: &Context, args: &Args) -> Result<HostScript, ModuleError> {
     let (config, certs) = directories(context, args)?;
     Ok(HostScript::default()
@@ -107,7 +106,7 @@ fn places(context: &Context, args: &Args) -> Result<HostScript, ModuleError> {
         .set("bin_dir", &bin_dir(context, args)?))
 }
 
-/// One host with its certificates.
+/// The host whose certificates are inspected or renewed.
 struct Host<'a> {
     context: &'a Context,
     args: &'a Args,
@@ -124,7 +123,7 @@ impl Host<'_> {
             .map_err(|error| ModuleError::Failed(error.to_string()))
     }
 
-    /// The files that are due, of one issuer.
+    /// Returns the paths of this issuer's certificates that are due for renewal.
     fn due<'c>(&self, found: &'c [Certificate], issuer: Issuer) -> Vec<&'c str> {
         let due = due(found, now(), self.seconds).filter(|one| one.issuer() == issuer);
         due.map(|one| one.path.as_str()).collect()
@@ -148,7 +147,7 @@ impl Host<'_> {
         if !of_kubelet.is_empty() {
             self.kubelet().await?;
         }
-        // A command that ends well is not the goal: kubeadm leaves what it has no authority's key for.
+        // Verify the result: kubeadm succeeds even if it skips certificates whose CA key is missing.
         let found = self.look().await?;
         let mut still = self.due(&found, Issuer::Kubeadm);
         still.extend(self.due(&found, Issuer::Kubelet));
@@ -162,7 +161,7 @@ impl Host<'_> {
         )))
     }
 
-    /// Begins a script that changes something with a copy of it.
+    /// Returns the start of a script that first backs up the certificates and kubeconfigs.
     fn keep(&self) -> Result<HostScript, ModuleError> {
         let directory = run_directory(self.context, self.args)?;
         Ok(self.script.clone().set("directory", &directory).then(include_str!("keep.sh")))
@@ -174,7 +173,7 @@ impl Host<'_> {
         let script = self.keep()?.set("node", &node).then(include_str!("request.sh"));
         let request = script.run(self.context, "making a key", "openssl ecparam").await?;
         let request = request.stdout_text();
-        // The host has a say in nothing but its key.
+        // Sign only a request for this node's identity: a compromised host could ask for any other.
         if Request::of_pem(request.as_bytes()) != Ok(Request::of_node(&node)) {
             let host = self.context.connection.host();
             let reason = format!("`{host}` asks for another certificate than that of `{node}`");
@@ -192,7 +191,7 @@ impl Host<'_> {
     }
 }
 
-/// Every certificate with its end, the first to end first.
+/// Returns an outcome that lists every certificate with its expiry date, earliest first.
 fn told(mut found: Vec<Certificate>, seconds: i64) -> Outcome {
     let now = now();
     found.sort_by_key(|one| one.not_after);
@@ -212,7 +211,7 @@ fn told(mut found: Vec<Certificate>, seconds: i64) -> Outcome {
             _ if one.not_after < now => "  has expired",
             _ => "  expires soon",
         };
-        // What recover-certificates leaves alone.
+        // Explain the certificates that recover-certificates does not renew.
         let by = match one.issuer() {
             _ if note.is_empty() || !one.counts() => "",
             Issuer::Nobody => ": a CA, which everything trusts",

@@ -1,11 +1,10 @@
 # shellcheck shell=sh
-# Gives the kubelet its certificate (standard input) and key, as it keeps them itself: in one file, to
-# which a link points.
+# Installs the certificate from standard input and its key as the kubelet does: in one file, behind a symlink.
 : inputs "${config-} ${directory-} ${kubelet-}"
 
 set -eu
 umask 077
-# Else each `openssl x509` first reads all CAs of the system, which takes six times as long as its work.
+# Otherwise each `openssl x509` first loads all system CAs, which takes six times as long as the command itself.
 export SSL_CERT_FILE=/dev/null
 pki=$kubelet/pki
 current=$pki/kubelet-client-current.pem
@@ -19,7 +18,7 @@ new=$pki/kubelet-client-$(date -u +%Y-%m-%d-%H-%M-%S).pem
 ln -s "$new" "$current.new"
 mv -T "$current.new" "$current"
 
-# kubeadm once wrote the first certificate into the file itself, where it never changes.
+# Older kubeadm versions embedded the first certificate in kubelet.conf, where it is never rotated.
 conf=$config/kubelet.conf
 if grep -q '^ *client-certificate-data: ' "$conf"; then
 	sed -e "s#^\( *client-certificate\)-data: .*#\1: $current#" \

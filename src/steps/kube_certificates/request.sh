@@ -1,6 +1,5 @@
 # shellcheck shell=sh
-# Makes a key for this host's kubelet, which it never leaves, and prints the signing request. Follows
-# keep.sh.
+# Generates a key for the kubelet, which never leaves this host, and prints the signing request. Runs after keep.sh.
 : inputs "${directory-} ${node-}"
 
 key=$directory/kubelet-key.pem

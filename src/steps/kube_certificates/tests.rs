@@ -1,5 +1,5 @@
-//! A kubelet's certificate, by real scripts and a real openssl. What kubeadm renews is tested on real
-//! control planes (`tests/kubernetes/renewed.rs`).
+//! Tests the renewal of a kubelet's certificate with the real scripts and openssl. Renewal by kubeadm is tested on
+//! real control planes (`tests/kubernetes/renewed.rs`).
 
 use crate::clients::etcdctl::testing::{Elsewhere, context, task};
 use crate::steps::{Context, ModuleError, Outcome};

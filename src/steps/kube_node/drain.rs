@@ -1,4 +1,4 @@
-//! Moving the pods of a node elsewhere, by kubectl's own drain.
+//! Drains a node with `kubectl drain`, and explains why any pods remain.
 
 use super::super::host_script::given;
 use super::{Task, WantedNode, told};
@@ -8,7 +8,7 @@ use crate::transport::{Input, Output};
 use serde_json::{Value, json};
 use std::time::Duration;
 
-/// No pod gets longer than this to end, in seconds, unless the operator says so. Kubespray gives it to all.
+/// The maximum grace period in seconds, unless `grace_period` is set. Kubespray gives this to every pod.
 pub(super) const GRACE_PERIOD: u64 = 300;
 /// Kubespray's `drain_timeout`, in seconds.
 const TIMEOUT: u64 = 360;
@@ -17,20 +17,20 @@ const RETRIES: u64 = 3;
 /// Kubespray's `drain_retry_delay_seconds`.
 const DELAY: u64 = 10;
 
-/// kubectl ends by itself; when it does not, it is ended this much later.
+/// How long after its own timeout kubectl is killed.
 const SPARE: Duration = Duration::from_secs(30);
 
-/// The first Kubernetes that knows evictions of `policy/v1`.
+/// The first Kubernetes version that accepts `policy/v1` evictions.
 const EVICTION_V1_SINCE: (u64, u64) = (1, 22);
 
-/// Asks for evictions, a path and what to send a line. What a disruption budget refuses is left to the drain.
+/// Requests one eviction per input line, `PATH BODY`. Pods that a disruption budget protects are left to the drain.
 const EVICT: &str = "\
 while read -r path body; do
 	printf '%s' \"$body\" | client create --raw \"$path\" -f - >/dev/null 2>&1 || :
 done
 ";
 
-/// Before 1.20 the option to lose `emptyDir` volumes had another name, which later went away.
+/// Runs the drain. Before kubectl 1.20, `--delete-emptydir-data` was `--delete-local-data`, which was later removed.
 const DRAIN: &str = "\
 data=--delete-emptydir-data
 case $(kubectl drain --help 2>/dev/null) in
@@ -42,7 +42,7 @@ client drain \"$node\" --force --ignore-daemonsets \"$data\" \
 ";
 
 impl Task<'_> {
-    /// Cordons the node and moves its pods. What a daemon or the host itself runs there stays.
+    /// Cordons the node and evicts its pods, except DaemonSet and static pods.
     pub(super) async fn drain(&self) -> Result<Outcome, ModuleError> {
         let grace = self.grace_period()?;
         let timeout = self.seconds("timeout", TIMEOUT)?.max(Duration::from_secs(1));
@@ -60,7 +60,7 @@ impl Task<'_> {
         if self.check {
             return Ok(outcome.saying(sentence("would be drained, moving", &pods)));
         }
-        // Once in front, so that what cannot be cordoned is told as such.
+        // Cordon separately first, so that a failure to cordon gets its own error.
         self.converge(&WantedNode::cordoned()).await?;
         if grace.is_none() {
             self.evict_slow(&pods).await?;
@@ -87,7 +87,7 @@ impl Task<'_> {
         }
     }
 
-    /// What each pod gets to end; `None` is its own time.
+    /// Returns the grace period for all pods, or `None` if each pod uses its own.
     fn grace_period(&self) -> Result<Option<Duration>, ModuleError> {
         match given(self.args, "grace_period")? {
             None => Ok(None),
@@ -95,8 +95,8 @@ impl Task<'_> {
         }
     }
 
-    /// A drain gives all pods the same time or each its own. Those that would take too long by their own are
-    /// asked to go before; the time that they were given then stays.
+    /// Evicts the pods whose grace period exceeds [`GRACE_PERIOD`], with that period instead. `kubectl drain` cannot
+    /// cap grace periods, but it does not extend that of a pod that is already terminating.
     async fn evict_slow(&self, pods: &[Pod]) -> Result<(), ModuleError> {
         let slow: Vec<&Pod> = pods.iter().filter(|pod| pod.grace_period > GRACE_PERIOD).collect();
         if slow.is_empty() {
@@ -132,9 +132,9 @@ impl Task<'_> {
         self.kubectl.script(&body, Input::Empty, timeout + SPARE).await
     }
 
-    /// Tells which pods are left, and why each did not go.
+    /// Returns a failed outcome that lists the remaining pods, each with the reason.
     async fn not_drained(&self, output: &Output, stay: &[Pod]) -> Result<Outcome, ModuleError> {
-        // The budgets only explain: without them the rest is told all the same.
+        // Budgets only add detail, so the pods are still reported if budgets cannot be listed.
         let budgets = self.kubectl.budgets().await?.unwrap_or_default();
         let mut blocking = Vec::new();
         let mut reasons = Vec::new();
@@ -161,7 +161,7 @@ impl Task<'_> {
     }
 }
 
-/// Why a pod that no budget keeps is still there.
+/// Explains why a pod remains although no disruption budget blocks it.
 fn reason(pod: &Pod) -> String {
     if !pod.finalizers.is_empty() {
         return format!("waits for {}", pod.finalizers.join(", "));
@@ -181,7 +181,7 @@ fn advice(blocking: &[String]) -> &'static str {
     }
 }
 
-/// What is done, and to which pods.
+/// Formats an action and the pods that it applies to.
 fn sentence(done: &str, pods: &[Pod]) -> String {
     if pods.is_empty() { format!("{done} no pods") } else { format!("{done} {}", labels(pods)) }
 }

@@ -1,4 +1,4 @@
-//! Letting go of a node: its pods by force, its volumes, and the node itself.
+//! Removes a node: force-deletes its pods, waits for its volumes to detach, and deletes the Node object.
 
 use super::drain::GRACE_PERIOD;
 use super::{Task, WantedNode, told};
@@ -13,20 +13,19 @@ use tokio::time::Instant;
 const RETRIES: u64 = 10;
 /// Kubespray's `delete_node_delay_seconds`.
 const DELAY: u64 = 3;
-/// Kubespray waits for volumes three times as long as a pod may take to end. Without the taint of a
-/// machine that is out of service the controller waits six minutes before it detaches one by force.
+/// The default wait for volumes to detach, in seconds: three grace periods, as in Kubespray. Without the
+/// out-of-service taint, the controller waits six minutes before it force-detaches a volume.
 const DETACH: u64 = 3 * GRACE_PERIOD;
-/// A pod is gone at once, unless a finalizer keeps it.
+/// The default wait for force-deleted pods, in seconds. Only a finalizer delays their removal.
 const GONE: u64 = 60;
 
-/// A kubelet registers its node when it starts.
+/// The error for a deleted node that reappears, because a kubelet registers its node when it starts.
 const COMES_BACK: &str = "it was deleted and came back: stop the kubelet on that host first";
 
-/// Since when the taint of a machine that is out of service is there for everybody.
+/// The Kubernetes version in which the out-of-service taint became generally available.
 const OUT_OF_SERVICE_SINCE: (u64, u64) = (1, 28);
 
-/// Deletes pods, a path and what to send a line. One that is gone, or is another one by now, is
-/// what was wanted.
+/// Deletes one pod per input line, `PATH BODY`. A pod that is already gone or replaced counts as deleted.
 const DELETE_PODS: &str = "\
 failed=0
 while read -r path body; do
@@ -40,8 +39,8 @@ exit \"$failed\"
 ";
 
 impl Task<'_> {
-    /// Takes the pods of a machine that is off out of the API, so that others may take their place.
-    /// Each is named by its uid: the one that took its name elsewhere is never meant.
+    /// Force-deletes the pods of a powered-off node, so that their controllers can replace them. Each is deleted by
+    /// UID, so a replacement with the same name is never affected.
     pub(super) async fn evict_by_force(&self) -> Result<Outcome, ModuleError> {
         let deadline = self.seconds("deadline", GONE)?;
         self.has_to_be_off().await?;
@@ -74,8 +73,8 @@ impl Task<'_> {
         Ok(outcome.saying(msg).with("pods", told(&stay)))
     }
 
-    /// A pod that is taken out of the API while its machine runs goes on running there, beside the
-    /// one that takes its place: two writers on one volume.
+    /// Refuses unless the node is fenced and no longer ready. On a running machine, a force-deleted pod would keep
+    /// running alongside its replacement, and both could write to the same volume.
     async fn has_to_be_off(&self) -> Result<(), ModuleError> {
         if !self.args.boolean("fenced", false)? {
             return Err(ModuleError::Refused {
@@ -100,8 +99,8 @@ impl Task<'_> {
         })
     }
 
-    /// Cordons the node and, where Kubernetes knows what that means, says that its machine is off,
-    /// so that volumes are let go at once. Gives what was changed.
+    /// Cordons the node and, if supported, adds the out-of-service taint, which releases volumes at once. Returns a
+    /// description of the change, if any.
     async fn mark_out_of_service(&self) -> Result<Option<String>, ModuleError> {
         if self.node().await?.is_none() {
             return Ok(None);
@@ -134,7 +133,7 @@ impl Task<'_> {
         Err(Answer::of(&output).error(&format!("cannot remove pods of node `{}`", self.name)))
     }
 
-    /// Waits until these pods are gone; gives those that are not.
+    /// Waits until these pods are gone, and returns those that remain at the deadline.
     async fn wait_gone(&self, pods: &[Pod], deadline: Duration) -> Result<Vec<Pod>, ModuleError> {
         let end = Instant::now() + deadline;
         loop {
@@ -178,7 +177,7 @@ impl Task<'_> {
         }
     }
 
-    /// The volumes that are attached to the node, by name. Before Kubernetes 1.13 only the node itself has them.
+    /// Returns the names of the node's attached volumes. Before Kubernetes 1.13, only the Node object lists them.
     async fn attached(&self) -> Result<Vec<String>, ModuleError> {
         let paths = [
             "/apis/storage.k8s.io/v1/volumeattachments".to_owned(),
@@ -192,7 +191,7 @@ impl Task<'_> {
         }
     }
 
-    /// Deletes the node and sees that it is gone. An API server may blink meanwhile.
+    /// Deletes the node and verifies that it is gone. Retries if the API server is briefly unavailable.
     pub(super) async fn remove(&self) -> Result<Outcome, ModuleError> {
         let (retries, delay) = (self.retries(RETRIES)?, self.seconds("delay", DELAY)?);
         let mut asked = false;
@@ -229,13 +228,13 @@ impl Task<'_> {
     }
 }
 
-/// The volumes that a node says are attached to it.
+/// Returns the volumes in a node's `status.volumesAttached`.
 fn attached_by(node: &Value) -> Vec<String> {
     let volumes = node["status"]["volumesAttached"].as_array().into_iter().flatten();
     volumes.filter_map(|volume| volume["name"].as_str()).map(str::to_owned).collect()
 }
 
-/// The volumes of a list that are attached to a node: the persistent volume, else the attachment.
+/// Returns the node's entries in a VolumeAttachment list, by the persistent volume's name or else their own.
 fn attached_to(list: &Value, node: &str) -> Result<Vec<String>, String> {
     let items: Vec<Value> = crate::clients::kubectl::items("volume attachments", list)?;
     let here = items.iter().filter(|item| item["spec"]["nodeName"] == node);

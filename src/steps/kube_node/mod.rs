@@ -1,7 +1,7 @@
-//! `kube_node`: one node of Kubernetes, looked at, changed, emptied, waited for or removed.
+//! `kube_node`: inspects, changes, drains, waits for or deletes a Kubernetes node.
 //!
-//! It runs on a control-plane host, usually by `delegate_to`, and asks the API server of that host
-//! (docs/decisions/0019). The node is looked at before anything is changed.
+//! The step runs on a control plane, usually through `delegate_to`, and uses that host's API server
+//! (docs/decisions/0019). It reads the node before it changes anything.
 
 mod drain;
 mod leave;
@@ -20,7 +20,6 @@ use serde_json::{Value, json};
 use std::time::Duration;
 use wanted::{Change, WantedNode};
 
-/// The module.
 pub(super) struct KubeNode;
 
 const STATES: &[&str] = &[
@@ -52,7 +51,7 @@ const PARAMETERS: &[Parameter] = &[
     kubectl::BIN_DIR,
 ];
 
-/// Which states an argument means something to.
+/// The states to which each argument applies.
 const MEANT_FOR: &[(&str, &[&str])] = &[
     ("labels", &["present"]),
     ("annotations", &["present"]),
@@ -116,7 +115,7 @@ impl Module for KubeNode {
     }
 }
 
-/// Refuses an argument that would do nothing in this state.
+/// Rejects arguments that do not apply to this state.
 fn fits(args: &Args, state: &str) -> Result<(), ModuleError> {
     for (name, states) in MEANT_FOR {
         let given = args.0.get(*name).is_some_and(|value| !value.is_null());
@@ -128,7 +127,7 @@ fn fits(args: &Args, state: &str) -> Result<(), ModuleError> {
     Ok(())
 }
 
-/// What one task wants with one node.
+/// One run of the step, for one node.
 struct Task<'a> {
     args: &'a Args,
     kubectl: Kubectl<'a>,
@@ -142,8 +141,8 @@ impl<'a> Task<'a> {
         Ok(Self { args, kubectl: Kubectl::new(context, args)?, name, check: context.check })
     }
 
-    /// Under check mode the API server may be one that an earlier step would have brought back:
-    /// then nothing can be known.
+    /// Returns a placeholder outcome if the API server is unavailable. This is for check mode, in which an earlier
+    /// step that would have restored the API server has not run.
     async fn blind(&self, state: &str) -> Result<Option<Outcome>, ModuleError> {
         let Err(answer) = self.kubectl.node(&self.name).await? else { return Ok(None) };
         if !answer.passes() {
@@ -156,13 +155,13 @@ impl<'a> Task<'a> {
         Ok(Some(if looks { nothing(outcome) } else { outcome }))
     }
 
-    /// The node, if it is there.
+    /// Returns the node, or `None` if it does not exist.
     async fn node(&self) -> Result<Option<Node>, ModuleError> {
         let node = self.kubectl.node(&self.name).await?;
         node.map_err(|answer| answer.error(&format!("cannot inspect node `{}`", self.name)))
     }
 
-    /// The node, which has to be there.
+    /// Returns the node, or an error if it does not exist.
     async fn must_node(&self) -> Result<Node, ModuleError> {
         self.node().await?.ok_or_else(|| {
             ModuleError::Failed(format!(
@@ -173,7 +172,7 @@ impl<'a> Task<'a> {
         })
     }
 
-    /// The pods on the node that a drain moves.
+    /// Returns the node's pods that a drain would evict.
     async fn movable_pods(&self) -> Result<Vec<Pod>, ModuleError> {
         let pods = self.kubectl.pods(&self.name).await?;
         let pods = pods.map_err(|answer| {
@@ -182,7 +181,7 @@ impl<'a> Task<'a> {
         Ok(pods.into_iter().filter(Pod::moves).collect())
     }
 
-    /// Says what the API server knows of the node, and changes nothing.
+    /// Reports the node's state without changing it.
     async fn look_up(&self) -> Result<Outcome, ModuleError> {
         let pods = self.movable_pods().await?;
         let Some(node) = self.node().await? else {
@@ -242,7 +241,7 @@ impl<'a> Task<'a> {
         Ok(Ok(()))
     }
 
-    /// A number of seconds, also in Go's spelling as in Kubespray's `drain_timeout: 360s`.
+    /// Parses a duration argument: seconds, or a Go duration as in Kubespray's `drain_timeout: 360s`.
     fn seconds(&self, name: &'static str, default: u64) -> Result<Duration, ModuleError> {
         let Some(text) = given(self.args, name)? else {
             return Ok(Duration::from_secs(default));
@@ -259,12 +258,12 @@ impl<'a> Task<'a> {
     }
 }
 
-/// What is registered of a node that is not there.
+/// Adds the registered values for a node that does not exist.
 fn nothing(outcome: Outcome) -> Outcome {
     outcome.with("found", false).with("ready", false).with("pods", json!([]))
 }
 
-/// What is registered of a node.
+/// Adds the registered values for a node.
 fn describe(outcome: Outcome, node: &Node) -> Outcome {
     let addresses = node.addresses.iter();
     let addresses: Vec<Value> =
@@ -282,7 +281,7 @@ fn describe(outcome: Outcome, node: &Node) -> Outcome {
         .with("kubelet_version", node.kubelet_version.clone())
 }
 
-/// What is registered of pods.
+/// Returns the registered values for pods.
 fn told(pods: &[Pod]) -> Vec<Value> {
     pods.iter().map(Pod::told).collect()
 }

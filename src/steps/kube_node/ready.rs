@@ -1,4 +1,4 @@
-//! Waiting until a node is ready.
+//! Waits until a node is ready.
 
 use super::{Task, describe};
 use crate::clients::kubectl::{Node, POLL};
@@ -8,12 +8,12 @@ use jiff::Timestamp;
 use std::time::Duration;
 use tokio::time::Instant;
 
-/// Kubespray waits 24 times 5 s.
+/// The default deadline in seconds. Kubespray tries 24 times, 5 s apart.
 const DEADLINE: u64 = 120;
 
 impl Task<'_> {
-    /// Waits until the kubelet calls the node ready and is heard. While the control plane comes
-    /// back its API server may be away, and the node may not be registered yet.
+    /// Waits until the node is `Ready` and has a recent heartbeat. Tolerates an unavailable API server and an
+    /// unregistered node, which are normal while the control plane recovers.
     pub(super) async fn wait_ready(&self) -> Result<Outcome, ModuleError> {
         let deadline = self.seconds("deadline", DEADLINE)?;
         let end = Instant::now() + deadline;
@@ -65,8 +65,7 @@ impl Task<'_> {
     }
 }
 
-/// Ready, and heard. A heartbeat that has moved since the first look is heard whatever the clocks
-/// say.
+/// Checks that the node is ready. A heartbeat newer than `first` counts as recent, even if the clocks disagree.
 fn alive(node: &Node, first: Option<Timestamp>) -> Result<(), String> {
     let moved = first.is_some() && node.heartbeat > first;
     if moved { node.called_ready() } else { node.ready() }

@@ -1,7 +1,6 @@
-//! `kube_strays`: ends pods that run on a node and that the API server doesn't have, as after a restore.
+//! `kube_strays`: stops pods that run on a node but are unknown to the API server, as after a restore.
 //!
-//! A kubelet ends them by itself once it lists its pods anew, and registers a node that is unknown: both when it starts.
-//! So nothing else is ended here by hand.
+//! The step only restarts the kubelet. On startup, the kubelet stops such pods and registers its node if it is missing.
 
 use super::args::whole_number;
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter};
@@ -12,12 +11,11 @@ use serde_json::json;
 use std::time::Duration;
 use tokio::time::Instant;
 
-/// The module.
 pub(super) struct KubeStrays;
 
 const RUNNING: &str = include_str!("running.sh");
 
-/// Restarts the one of `$units` that runs.
+/// Restarts the first active unit among `kubelet` and `$units`.
 const RESTART: &str = "\
 for unit in kubelet $units; do
 	if systemctl is-active --quiet $unit; then exec systemctl restart $unit; fi
@@ -26,9 +24,9 @@ echo 'no kubelet runs here' >&2
 exit 1
 ";
 
-/// A pod that was just deleted may run for as long until its kubelet ends it without being asked.
+/// How long to wait for the kubelet to stop recently deleted pods by itself, before it is restarted.
 const PATIENCE: Duration = Duration::from_secs(15);
-/// Seconds until everything has ended: pods get half a minute, if they don't want more.
+/// The default wait for the pods to stop, in seconds. A pod's grace period is 30 s unless it sets a longer one.
 const DEADLINE: u64 = 300;
 
 const PARAMETERS: &[Parameter] = &[
@@ -63,19 +61,19 @@ impl Module for KubeStrays {
     }
 }
 
-/// A host, and the API server that knows what should run there.
+/// Compares the pods that run on a host with those that the API server has for its node.
 struct Look<'a> {
     context: &'a Context,
     kubectl: Kubectl<'a>,
     node: String,
 }
 
-/// What differs between the two.
+/// The differences between a host and the API server.
 #[derive(Debug, Default, PartialEq, Eq)]
 struct Strays {
-    /// Pods that run and that the API server doesn't have: `NAMESPACE/NAME`.
+    /// The running pods that are unknown to the API server, as `NAMESPACE/NAME`.
     pods: Vec<String>,
-    /// Whether it doesn't have the node, either.
+    /// Whether the node is missing from the API server.
     unregistered: bool,
 }
 
@@ -112,7 +110,7 @@ impl Look<'_> {
         )))
     }
 
-    /// Waits until nothing differs; gives what still does in the end. The API server may be away for a moment.
+    /// Waits until there are no differences, and returns those left at the deadline. Tolerates transient API errors.
     async fn settle(&self, patience: Duration) -> Result<Strays, ModuleError> {
         let end = Instant::now() + patience;
         loop {
@@ -126,7 +124,7 @@ impl Look<'_> {
         }
     }
 
-    /// First what runs: a pod that is made in between is known by then.
+    /// Finds the differences. The host is read first, so that a pod created in between is not taken for a stray.
     async fn strays(&self) -> Result<Result<Strays, Answer>, ModuleError> {
         let output = self.context.must("searching for pods that run", RUNNING).await?;
         let pods = match self.kubectl.pods(&self.node).await? {
@@ -161,13 +159,13 @@ impl Strays {
     }
 }
 
-/// The names of those that run and are not known.
+/// Returns the names of the running pods whose UID is not in `known`.
 fn strays(running: &str, known: &[&str]) -> Vec<String> {
     let running = running.lines().filter_map(|line| line.split_once(' '));
     running.filter(|(uid, _)| !known.contains(uid)).map(|(_, name)| name.to_owned()).collect()
 }
 
-/// What is registered.
+/// Adds the registered values.
 fn told(outcome: Outcome, found: &Strays) -> Outcome {
     outcome.with("pods", json!(found.pods)).with("unregistered", found.unregistered)
 }

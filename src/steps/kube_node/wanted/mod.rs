@@ -1,4 +1,4 @@
-//! What a node is to be, against what it is: one patch, or nothing to do.
+//! Compares a node with its desired state, and computes the patches.
 
 #[cfg(test)]
 mod tests;
@@ -8,16 +8,15 @@ use crate::steps::args::wrong;
 use crate::steps::{Args, ModuleError, diff};
 use serde_json::{Map, Value, json};
 
-/// The taint by which an operator says that a machine is off (Kubernetes 1.28): volumes are let go
-/// at once.
+/// The taint that marks a machine as powered off, so that its volumes are released at once (Kubernetes 1.28).
 pub(super) const OUT_OF_SERVICE: &str = "node.kubernetes.io/out-of-service=nodeshutdown:NoExecute";
 
 const EFFECTS: [&str; 3] = ["NoExecute", "NoSchedule", "PreferNoSchedule"];
 
-/// What is wanted of a node; what it does not name stays.
+/// The desired state of a node. Anything not listed stays unchanged.
 #[derive(Debug, Default)]
 pub(super) struct WantedNode {
-    /// `None` takes the label away.
+    /// A value of `None` removes the label.
     labels: Vec<(String, Option<String>)>,
     annotations: Vec<(String, Option<String>)>,
     taints: Vec<WantedTaint>,
@@ -27,25 +26,25 @@ pub(super) struct WantedNode {
 #[derive(Debug, PartialEq, Eq)]
 enum WantedTaint {
     There(Taint),
-    /// Gone with this key, and with this effect if one is named.
+    /// Removes the taints with this key, or only the one with this effect if an effect is given.
     Gone(String, Option<String>),
 }
 
-/// How a node becomes what it is to be.
+/// The patches that bring a node to its desired state.
 #[derive(Debug, PartialEq)]
 pub(super) struct Change {
     /// A JSON patch that replaces the list of taints, and fails if that list has changed since it was read.
     pub(super) taints: Option<Value>,
     /// A merge patch for the other fields. It has no resource version, because nodes change all the time.
     pub(super) fields: Option<Value>,
-    /// What it does, for people.
+    /// A summary of the change, for the operator.
     pub(super) said: String,
-    /// The same line by line.
+    /// The change as a diff.
     pub(super) diff: String,
 }
 
 impl WantedNode {
-    /// The labels, annotations and taints that a task names.
+    /// Reads the labels, annotations and taints from a task's arguments.
     pub(super) fn read(args: &Args) -> Result<Self, ModuleError> {
         let taints = args.list("taints")?;
         let taints = taints.iter().map(|text| WantedTaint::read(text));
@@ -57,28 +56,28 @@ impl WantedNode {
         })
     }
 
-    /// No new pods.
+    /// Returns the state of a cordoned node.
     pub(super) fn cordoned() -> Self {
         Self { unschedulable: Some(true), ..Self::default() }
     }
 
-    /// New pods again; a machine that is in service is not out of service.
+    /// Returns the state of a schedulable node without the out-of-service taint.
     pub(super) fn uncordoned() -> Result<Self, ModuleError> {
         let gone = WantedTaint::read(&format!("{}-", OUT_OF_SERVICE.replace("=nodeshutdown", "")))?;
         Ok(Self { unschedulable: Some(false), taints: vec![gone], ..Self::default() })
     }
 
-    /// No new pods, and known to be off.
+    /// Returns the state of a cordoned node with the out-of-service taint.
     pub(super) fn out_of_service() -> Result<Self, ModuleError> {
         Ok(Self { taints: vec![WantedTaint::read(OUT_OF_SERVICE)?], ..Self::cordoned() })
     }
 
-    /// Whether nothing is wanted at all.
+    /// Returns whether no label, annotation or taint is specified.
     pub(super) fn is_empty(&self) -> bool {
         self.labels.is_empty() && self.annotations.is_empty() && self.taints.is_empty()
     }
 
-    /// What has to change on the node; `None` when it is already up to date.
+    /// Returns the change that the node needs, or `None` if it is up to date.
     pub(super) fn change(&self, node: &Node) -> Option<Change> {
         let mut fields = Value::Null;
         let mut after = node.clone();
@@ -125,7 +124,7 @@ fn replace_taints(before: &[Taint], after: &[Taint]) -> Value {
 }
 
 impl WantedTaint {
-    /// `key=value:Effect` or `key:Effect`; with `-` behind it, or `key-`, it is to be gone.
+    /// Parses `key=value:Effect` or `key:Effect`. A trailing `-`, also as in `key-`, means removal.
     fn read(text: &str) -> Result<Self, ModuleError> {
         let unfit = || {
             let how = "must be `key=value:Effect`, `key:Effect`, or one of them with `-` behind it";
@@ -167,7 +166,7 @@ impl WantedTaint {
     }
 }
 
-/// A mapping whose values are texts; an empty one (`null`) takes the name away.
+/// Reads an argument that maps names to strings. A `null` value means removal.
 fn texts(
     args: &Args,
     argument: &'static str,
@@ -187,7 +186,7 @@ fn texts(
         .collect()
 }
 
-/// The part of a merge patch that makes `now` hold what is wanted, which `now` does afterwards.
+/// Applies `wanted` to `now`, and returns the changed entries as a merge patch.
 fn merge(wanted: &[(String, Option<String>)], now: &mut Map<String, Value>) -> Map<String, Value> {
     let mut part = Map::new();
     for (name, value) in wanted {
@@ -204,7 +203,7 @@ fn merge(wanted: &[(String, Option<String>)], now: &mut Map<String, Value>) -> M
     part
 }
 
-/// What can be changed of a node, a line each.
+/// Returns a sorted line for each label, annotation and taint, and one for the cordon.
 fn picture(node: &Node) -> Vec<String> {
     let pairs = |kind: &str, map: &Map<String, Value>| -> Vec<String> {
         let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
@@ -218,14 +217,14 @@ fn picture(node: &Node) -> Vec<String> {
     lines
 }
 
-/// The line of a node that is schedulable, and of one that is not. Each replaces the other.
+/// The cordon line in [`picture`], for a schedulable and an unschedulable node.
 const CORDON: [&str; 2] = ["not cordoned", "cordoned"];
 
 fn text(lines: &[String]) -> String {
     lines.join("\n") + "\n"
 }
 
-/// The lines that come and those that go, in a sentence.
+/// Summarizes the added and removed lines in one sentence.
 fn difference(before: &[String], after: &[String]) -> String {
     let came = after.iter().filter(|line| !before.contains(line)).cloned();
     let went =
