@@ -55,7 +55,11 @@ async fn a_budget_is_kept_and_named(servers: &Servers) {
     let outcome = servers.task("kube_node", blocked).await.unwrap();
     assert!(outcome.failed && outcome.changed, "{outcome:?}");
     assert!(start.elapsed() > Duration::from_secs(7), "it was tried twice");
-    assert!(outcome.msg.contains("default/shop-1: the disruption budget default/shop keeps it"));
+    assert!(
+        outcome
+            .msg
+            .contains("default/shop-1: the disruption budget default/shop blocks its eviction")
+    );
     assert_eq!(outcome.values["budgets"], json!(["default/shop"]));
     assert_eq!(outcome.values["pods"][0]["name"], "shop-1");
     assert!(servers.pods().contains(&"shop-1".to_owned()));

@@ -53,7 +53,7 @@ async fn is_looked_at(servers: &Servers) {
     servers.beat("w1", 90);
     let seen = servers.done("kube_node", of("w1", "looked_up")).await;
     assert_eq!(seen.values["ready"], false);
-    assert!(seen.msg.contains("last heard 9"), "{}", seen.msg);
+    assert!(seen.msg.contains("last heartbeat was 9"), "{}", seen.msg);
     servers.beat("w1", 0);
 
     let seen = servers.done("kube_node", of("w9", "looked_up")).await;
@@ -181,7 +181,7 @@ async fn wrong_ways_in_are_told(servers: &Servers) {
     std::fs::write(servers.path("nobody.conf"), text).unwrap();
     let nobody = look("kubeconfig", json!(servers.path("nobody.conf")));
     let said = error(servers.task("kube_node", nobody).await);
-    assert!(said.contains("does not accept who asks") || said.contains("forbidden"), "{said}");
+    assert!(said.contains("rejects the credentials") || said.contains("forbidden"), "{said}");
     let other = Servers::start();
     let stranger = look("kubeconfig", json!(other.path("admin.conf")));
     let said = error(servers.task("kube_node", stranger).await);

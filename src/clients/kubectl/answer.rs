@@ -63,12 +63,12 @@ impl Answer {
     /// Classifies the output of a failed kubectl command.
     pub(crate) fn of(output: &Output) -> Self {
         if output.rc == TIMED_OUT {
-            return Self::NoServer("kubectl got no answer in time".to_owned());
+            return Self::NoServer("kubectl timed out".to_owned());
         }
         let prompt = output.stdout_text();
         let stderr = output.stderr_text();
         if prompt.contains(PROMPT) {
-            return Self::Unauthorized("the configuration names no user".to_owned());
+            return Self::Unauthorized("the kubeconfig has no credentials".to_owned());
         }
         Self::classify(&stderr)
     }
@@ -97,9 +97,9 @@ impl Answer {
     fn advice(&self) -> &'static str {
         match self {
             Self::NotFound(_) | Self::Other(_) => "",
-            Self::Conflict(_) => "somebody changed it at the same time: run it again",
+            Self::Conflict(_) => "another client changed it at the same time: try again",
             Self::NoServer(_) => {
-                "look at `kube-apiserver` on this host (`crictl ps -a`, `crictl logs`), or delegate \
+                "check `kube-apiserver` on this host (`crictl ps -a`, `crictl logs`), or delegate \
                  the task to a control-plane host whose API server answers"
             }
             Self::NoEtcd(_) => "run `rrecover diagnose`: etcd has no quorum, or is overloaded",
@@ -108,16 +108,16 @@ impl Answer {
                  check-expiration` on the host shows it, `kubeadm certs renew admin.conf` renews it"
             }
             Self::Forbidden(_) => {
-                "let `kubeconfig` name a file of a cluster administrator, or change what forbids it"
+                "set `kubeconfig` to a cluster administrator's file, or change the rule that denies it"
             }
             Self::Expired(_) => {
                 "check the host's clock, then `kubeadm certs check-expiration` on it; `kubeadm certs \
                  renew apiserver` and a restart of `kube-apiserver` renew it"
             }
             Self::Untrusted(_) => {
-                "the kubeconfig is of another cluster, or the API server's certificate is not of \
-                 this cluster's CA or does not name `kubernetes`: compare them with `openssl x509 \
-                 -noout -text`"
+                "the kubeconfig belongs to another cluster, or the API server's certificate is not \
+                 signed by this cluster's CA or not valid for `kubernetes`: compare them with \
+                 `openssl x509 -noout -text`"
             }
             Self::NoClient(_) => {
                 "delegate the task to a control-plane host, or set `bin_dir` or `kubeconfig`"
@@ -130,14 +130,16 @@ impl std::fmt::Display for Answer {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         let (fact, words) = match self {
             Self::NotFound(words) | Self::Other(words) => ("", words),
-            Self::Conflict(words) => ("it is not as it was looked at any more", words),
+            Self::Conflict(words) => ("the object has changed since it was read", words),
             Self::NoServer(words) => ("the API server of this host does not answer", words),
             Self::NoEtcd(words) => ("the API server cannot reach etcd", words),
-            Self::Unauthorized(words) => ("the API server does not accept who asks", words),
-            Self::Forbidden(words) => ("it is forbidden", words),
-            Self::Expired(words) => ("the API server's certificate is out of its time", words),
+            Self::Unauthorized(words) => ("the API server rejects the credentials", words),
+            Self::Forbidden(words) => ("the request is forbidden", words),
+            Self::Expired(words) => {
+                ("the API server's certificate has expired or is not yet valid", words)
+            }
             Self::Untrusted(words) => ("the API server's certificate cannot be trusted", words),
-            Self::NoClient(words) => ("the host cannot ask", words),
+            Self::NoClient(words) => ("kubectl cannot run on this host", words),
         };
         let said = if fact.is_empty() { words.clone() } else { format!("{fact} ({words})") };
         let advice = self.advice();

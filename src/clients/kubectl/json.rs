@@ -26,8 +26,7 @@ pub(crate) fn items<T: DeserializeOwned>(what: &str, list: &Value) -> Result<Vec
 
 /// Deserializes one object. `what` names the resource in errors.
 pub(super) fn typed<T: DeserializeOwned>(what: &str, value: &Value) -> Result<T, String> {
-    T::deserialize(value)
-        .map_err(|error| format!("an object of {what} is not as expected: {error}"))
+    T::deserialize(value).map_err(|error| format!("cannot parse one of the {what}: {error}"))
 }
 
 /// Parses an API timestamp such as `2026-01-02T03:04:05Z`, with or without fractional seconds.
@@ -43,7 +42,7 @@ pub(super) fn version(value: &Value) -> Result<(u64, u64), String> {
     };
     number("major")
         .zip(number("minor"))
-        .ok_or_else(|| format!("`/version` names no version: {value}"))
+        .ok_or_else(|| format!("`/version` returned no version: {value}"))
 }
 
 #[cfg(test)]

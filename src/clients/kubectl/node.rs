@@ -164,11 +164,11 @@ impl Node {
         match self.silence() {
             Some(silence) if silence.abs() <= HEARTBEAT => Ok(()),
             Some(silence) if silence < 0 => Err(format!(
-                "its last heartbeat lies {} s in the future: its clock is wrong",
+                "its last heartbeat is {} s in the future: its clock is wrong",
                 -silence
             )),
-            Some(silence) => Err(format!("its kubelet was last heard {silence} s ago")),
-            None => Err("its kubelet was never heard".to_owned()),
+            Some(silence) => Err(format!("its last heartbeat was {silence} s ago")),
+            None => Err("its kubelet has never sent a heartbeat".to_owned()),
         }
     }
 
@@ -176,7 +176,7 @@ impl Node {
     pub(crate) fn called_ready(&self) -> Result<(), String> {
         match self.condition.as_str() {
             "True" => Ok(()),
-            "" => Err("its kubelet has not said yet whether it is ready".to_owned()),
+            "" => Err("its kubelet has not reported its status yet".to_owned()),
             other => Err(format!("its condition Ready is {other}: {}", self.reason)),
         }
     }
@@ -232,7 +232,7 @@ mod tests {
             ("True", "2026-01-01T00:01:10Z", "", Err("70 s ago")),
             ("True", "2026-01-01T00:00:00Z", "2026-01-01T00:10:00Z", Err("clock is wrong")),
             ("Unknown", "2026-01-01T00:00:01Z", "", Err("is Unknown: KubeletReady")),
-            ("", "2026-01-01T00:00:01Z", "", Err("not said yet")),
+            ("", "2026-01-01T00:00:01Z", "", Err("not reported its status")),
         ];
         for (condition, now, renewed, want) in cases {
             let node = Node::read(&seen(now, condition), &lease(renewed)).unwrap();

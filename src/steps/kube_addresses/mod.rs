@@ -94,7 +94,7 @@ impl Module for KubeAddresses {
             [] => Outcome::ok("nothing to change"),
             names => Outcome::changed(format!("{verb} {}", names.join(", "))),
         };
-        for (why, names) in [("immutable", &immutable), ("of applications", &left)] {
+        for (why, names) in [("immutable", &immutable), ("in application namespaces", &left)] {
             if !names.is_empty() {
                 outcome.msg +=
                     &format!("; {why}, and still with an old address: {}", names.join(", "));

@@ -155,8 +155,8 @@ impl Host<'_> {
             return Ok(Outcome::changed(format!("renewed {all}")));
         }
         Err(ModuleError::Failed(format!(
-            "{} expires soon although it was to be renewed: is its CA key on this host, and the \
-             clock right?",
+            "{} still expires soon after the renewal: check that its CA key is on this host and \
+             that the clock is correct",
             still.join(", ")
         )))
     }
@@ -171,12 +171,12 @@ impl Host<'_> {
         let node = node_name("node", &self.args.required_text("node")?)?;
         let signer = self.context.on(&self.args.required_text("ca_host")?).await?;
         let script = self.keep()?.set("node", &node).then(include_str!("request.sh"));
-        let request = script.run(self.context, "making a key", "openssl ecparam").await?;
+        let request = script.run(self.context, "generating a key", "openssl ecparam").await?;
         let request = request.stdout_text();
         // Sign only a request for this node's identity: a compromised host could ask for any other.
         if Request::of_pem(request.as_bytes()) != Ok(Request::of_node(&node)) {
             let host = self.context.connection.host();
-            let reason = format!("`{host}` asks for another certificate than that of `{node}`");
+            let reason = format!("`{host}` requested a certificate that is not for node `{node}`");
             return Err(ModuleError::Failed(reason));
         }
         let (config, certs) = directories(self.context, self.args)?;
@@ -186,7 +186,7 @@ impl Host<'_> {
         let script = self.script.clone().set("directory", &run_directory(self.context, self.args)?);
         let input = Input::Bytes(certificate.into());
         let script = script.then(RELABEL).then(SYNC_DISKS).then(include_str!("place.sh"));
-        let what = "giving the kubelet its certificate";
+        let what = "installing the kubelet's certificate";
         script.run_with(self.context, what, "mv", input).await.map(drop)
     }
 }

@@ -12,7 +12,7 @@ key=$directory/kubelet-key.pem
 new=$pki/kubelet-client-$(date -u +%Y-%m-%d-%H-%M-%S).pem
 { cat && cat "$key"; } >"$new"
 [ "$(openssl x509 -in "$new" -noout -pubkey)" = "$(openssl pkey -in "$new" -pubout)" ] || {
-	echo "the certificate does not fit its key" >&2
+	echo "the certificate does not match its key" >&2
 	exit 1
 }
 ln -s "$new" "$current.new"

@@ -140,5 +140,5 @@ async fn what_a_host_asks_for_is_checked_before_it_is_signed() {
         .on("certificates; echo", FakeConnection::says(found));
     let context = Context { connection: Arc::new(host), ..bench.context() };
     let error = bench.run(&context, "renewed").await.unwrap_err().to_string();
-    assert!(error.contains("asks for another certificate"), "{error}");
+    assert!(error.contains("a certificate that is not for node"), "{error}");
 }

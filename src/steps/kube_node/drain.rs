@@ -72,7 +72,7 @@ impl Task<'_> {
                 Ok(stay) => stay.into_iter().filter(Pod::moves).collect(),
                 Err(answer) if tries < retries && answer.passes() => pods.clone(),
                 Err(answer) => {
-                    let what = format!("cannot see whether node `{}` is drained", self.name);
+                    let what = format!("cannot check whether node `{}` is drained", self.name);
                     return Err(answer.error(&what));
                 }
             };
@@ -103,7 +103,8 @@ impl Task<'_> {
             return Ok(());
         }
         let version = self.kubectl.version().await?;
-        let version = version.map_err(|answer| answer.error("cannot ask for the version"))?;
+        let version =
+            version.map_err(|answer| answer.error("cannot get the Kubernetes version"))?;
         let known = version >= EVICTION_V1_SINCE;
         let policy = if known { "policy/v1" } else { "policy/v1beta1" };
         let line = |pod: &Pod| {
@@ -141,7 +142,9 @@ impl Task<'_> {
         for pod in stay {
             let by = budgets.iter().find(|budget| budget.blocks(pod));
             let reason = match by {
-                Some(budget) => format!("the disruption budget {} keeps it", budget.label()),
+                Some(budget) => {
+                    format!("the disruption budget {} blocks its eviction", budget.label())
+                }
                 None => reason(pod),
             };
             blocking.extend(by.map(crate::clients::kubectl::Budget::label));
@@ -164,7 +167,7 @@ impl Task<'_> {
 /// Explains why a pod remains although no disruption budget blocks it.
 fn reason(pod: &Pod) -> String {
     if !pod.finalizers.is_empty() {
-        return format!("waits for {}", pod.finalizers.join(", "));
+        return format!("waits for the finalizers {}", pod.finalizers.join(", "));
     }
     if pod.deleting {
         return "is terminating, but has not stopped: its kubelet may be down".to_owned();
@@ -174,10 +177,10 @@ fn reason(pod: &Pod) -> String {
 
 fn advice(blocking: &[String]) -> &'static str {
     if blocking.is_empty() {
-        "; when the machine is permanently off, make sure of that and use `state: evicted_by_force`"
+        "; if you have confirmed that the machine is permanently off, use `state: evicted_by_force`"
     } else {
-        "; give the pods that a budget is about another place, raise their number or change the \
-         budget, then run it again"
+        "; make room for these pods on other nodes, add replicas or change the budget, then try \
+         again"
     }
 }
 

@@ -65,8 +65,8 @@ impl Task<'_> {
         let waits = |pod: &Pod| format!("{} ({})", pod.label(), pod.finalizers.join(", "));
         let waits = stay.iter().map(waits).collect::<Vec<_>>().join(", ");
         let msg = format!(
-            "these pods of node `{}` are still there: {waits}; a finalizer waits for the controller \
-             that it names: bring that back, or remove the finalizer from the pod",
+            "these pods of node `{}` are still there: {waits}; each finalizer waits for its \
+             controller: restore that controller, or remove the finalizer from the pod",
             self.name
         );
         let outcome = Outcome { failed: true, ..Outcome::changed("") };
@@ -79,7 +79,7 @@ impl Task<'_> {
         if !self.args.boolean("fenced", false)? {
             return Err(ModuleError::Refused {
                 reason: format!(
-                    "pods of node `{}` may still run on a machine that only cannot be reached",
+                    "pods of node `{}` may still run: an unreachable machine is not necessarily off",
                     self.name
                 ),
                 hint: "make sure that the machine is off, then set `fenced: true`".to_owned(),
@@ -92,7 +92,7 @@ impl Task<'_> {
         let silence = node.silence().unwrap_or_default();
         Err(ModuleError::Refused {
             reason: format!(
-                "node `{}` is not off: its kubelet called it ready {silence} s ago",
+                "node `{}` is not off: its kubelet reported it ready {silence} s ago",
                 self.name
             ),
             hint: "use `state: drained`; or turn the machine off and wait a minute".to_owned(),
@@ -106,7 +106,8 @@ impl Task<'_> {
             return Ok(None);
         }
         let version = self.kubectl.version().await?;
-        let version = version.map_err(|answer| answer.error("cannot ask for the version"))?;
+        let version =
+            version.map_err(|answer| answer.error("cannot get the Kubernetes version"))?;
         let knows = version >= OUT_OF_SERVICE_SINCE;
         let wanted = if knows { WantedNode::out_of_service()? } else { WantedNode::cordoned() };
         let outcome = self.converge(&wanted).await?;
@@ -158,8 +159,8 @@ impl Task<'_> {
                 (0, _) => "no volume is attached".to_owned(),
                 (_, true) => format!("would wait for {count} volumes: {words}"),
                 (_, false) => format!(
-                    "still attached to node `{}` after {} s: {words}; the controller of the volumes' \
-                     driver detaches them: look at its pods and at `kubectl describe \
+                    "still attached to node `{}` after {} s: {words}; the storage driver's \
+                     controller detaches them: check its pods and `kubectl describe \
                      volumeattachment`",
                     self.name,
                     deadline.as_secs()
@@ -240,7 +241,7 @@ fn attached_to(list: &Value, node: &str) -> Result<Vec<String>, String> {
     let here = items.iter().filter(|item| item["spec"]["nodeName"] == node);
     let name = |item: &Value| {
         let volume = item["spec"]["source"]["persistentVolumeName"].as_str();
-        volume.or(item["metadata"]["name"].as_str()).unwrap_or("one without a name").to_owned()
+        volume.or(item["metadata"]["name"].as_str()).unwrap_or("(unnamed)").to_owned()
     };
     Ok(here.map(name).collect())
 }

@@ -165,7 +165,7 @@ impl<'a> Task<'a> {
     async fn must_node(&self) -> Result<Node, ModuleError> {
         self.node().await?.ok_or_else(|| {
             ModuleError::Failed(format!(
-                "there is no node `{}` in the cluster: `kubectl get nodes` lists those that are; \
+                "there is no node `{}` in the cluster: `kubectl get nodes` lists the nodes; \
                  a node's name there may differ from the inventory's (`kube_override_hostname`)",
                 self.name
             ))
@@ -249,7 +249,10 @@ impl<'a> Task<'a> {
         let text = text.trim();
         let plain = text.parse().ok().map(Duration::from_secs);
         plain.or_else(|| parse_go_duration(text)).ok_or_else(|| {
-            wrong(name, format!("must be seconds, or a duration as `90s` or `6m`, not `{text}`"))
+            wrong(
+                name,
+                format!("must be seconds, or a duration such as `90s` or `6m`, not `{text}`"),
+            )
         })
     }
 

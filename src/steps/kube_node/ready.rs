@@ -57,7 +57,7 @@ impl Task<'_> {
 
     fn not_ready(&self, deadline: Duration, reason: &str) -> ModuleError {
         ModuleError::Failed(format!(
-            "node `{}` is not ready after {} s: {reason}; look at `systemctl status kubelet` and \
+            "node `{}` is not ready after {} s: {reason}; check `systemctl status kubelet` and \
              `journalctl -u kubelet` on that host",
             self.name,
             deadline.as_secs()

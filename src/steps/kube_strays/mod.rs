@@ -81,7 +81,7 @@ impl Look<'_> {
     async fn tidy(&self, deadline: Duration) -> Result<Outcome, ModuleError> {
         let found = self.strays().await?.map_err(|answer| self.unknown(&answer))?;
         if found.is_none() {
-            return Ok(told(Outcome::ok("nothing runs that the API server doesn't have"), &found));
+            return Ok(told(Outcome::ok("all running pods are known to the API server"), &found));
         }
         let words = found.words(&self.node);
         if self.context.check {
@@ -103,7 +103,7 @@ impl Look<'_> {
             return Ok(told(Outcome::changed(format!("restarted the kubelet: {words}")), &left));
         }
         Err(ModuleError::Failed(format!(
-            "{}, {} s after the kubelet was restarted: look at `journalctl -u kubelet` on `{}`",
+            "{}, {} s after the kubelet was restarted: check `journalctl -u kubelet` on `{}`",
             still.words(&self.node),
             deadline.as_secs(),
             self.context.connection.host()
@@ -126,7 +126,7 @@ impl Look<'_> {
 
     /// Finds the differences. The host is read first, so that a pod created in between is not taken for a stray.
     async fn strays(&self) -> Result<Result<Strays, Answer>, ModuleError> {
-        let output = self.context.must("searching for pods that run", RUNNING).await?;
+        let output = self.context.must("listing the running pods", RUNNING).await?;
         let pods = match self.kubectl.pods(&self.node).await? {
             Ok(pods) => pods,
             Err(answer) => return Ok(Err(answer)),
@@ -141,7 +141,7 @@ impl Look<'_> {
     }
 
     fn unknown(&self, answer: &Answer) -> ModuleError {
-        answer.error(&format!("cannot see which pods node `{}` should run", self.node))
+        answer.error(&format!("cannot determine which pods node `{}` should run", self.node))
     }
 }
 
@@ -152,7 +152,7 @@ impl Strays {
 
     fn words(&self, node: &str) -> String {
         let unregistered = format!("the API server has no node `{node}`");
-        let pods = format!("pods run that the API server doesn't have: {}", self.pods.join(", "));
+        let pods = format!("running pods are unknown to the API server: {}", self.pods.join(", "));
         let parts = [(self.unregistered, unregistered), (!self.pods.is_empty(), pods)];
         let parts = parts.into_iter().filter(|(is_so, _)| *is_so).map(|(_, text)| text);
         parts.collect::<Vec<_>>().join("; ")
@@ -184,7 +184,7 @@ mod tests {
     fn what_differs_is_said() {
         let both = Strays { pods: vec!["shop/web".into()], unregistered: true };
         let words =
-            "the API server has no node `w1`; pods run that the API server doesn't have: shop/web";
+            "the API server has no node `w1`; running pods are unknown to the API server: shop/web";
         assert_eq!(both.words("w1"), words);
         assert!(Strays::default().is_none() && !both.is_none());
     }

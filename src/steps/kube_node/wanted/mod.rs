@@ -127,7 +127,7 @@ impl WantedTaint {
     /// Parses `key=value:Effect` or `key:Effect`. A trailing `-`, also as in `key-`, means removal.
     fn read(text: &str) -> Result<Self, ModuleError> {
         let unfit = || {
-            let how = "must be `key=value:Effect`, `key:Effect`, or one of them with `-` behind it";
+            let how = "must be `key=value:Effect`, `key:Effect`, or either with a trailing `-`";
             let effects = EFFECTS.join("`, `");
             wrong("taints", format!("{how}, with the effect `{effects}`, not `{text}`"))
         };
@@ -181,7 +181,7 @@ fn texts(
             Value::Null => Ok((name.clone(), None)),
             Value::String(text) => Ok((name.clone(), Some(text.clone()))),
             Value::Bool(_) | Value::Number(_) => Ok((name.clone(), Some(value.to_string()))),
-            other => Err(wrong(argument, format!("`{name}` must be a text, not {other}"))),
+            other => Err(wrong(argument, format!("`{name}` must be a string, not {other}"))),
         })
         .collect()
 }
