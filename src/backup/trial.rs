@@ -1,6 +1,7 @@
 //! The proof that a snapshot restores: etcd itself starts on it and answers.
 
 use super::Host;
+use crate::clients::SCRATCH_ETCD;
 use crate::cluster::paths::EtcdPaths;
 use crate::transport::files::words;
 use crate::transport::{Command, Input};
@@ -42,9 +43,9 @@ impl Host {
         snapshot: &Path,
     ) -> Result<u64, TrialError> {
         let size = std::fs::metadata(snapshot).map_err(|error| error.to_string())?.len();
-        let size = format!("kilobytes={}\n", size.div_ceil(1024));
+        let limits = format!("kilobytes={} seconds={}\n", size.div_ceil(1024), DEADLINE.as_secs());
         let on_host = self.layout(paths).await?.script(paths, self.connection.host());
-        let script = size + &on_host + include_str!("trial.sh");
+        let script = limits + &on_host + SCRATCH_ETCD + include_str!("trial.sh");
         let command = Command::new(script)
             .run_as(self.run_as.clone())
             .stdin(Input::File(snapshot.to_owned()))

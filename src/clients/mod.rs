@@ -8,6 +8,8 @@ pub(crate) mod kube_paths;
 pub(crate) mod kubectl;
 pub(crate) mod signer;
 pub(crate) mod templates;
+#[cfg(test)]
+mod tests;
 
 use crate::modules::ModuleError;
 use crate::transport::files::FileError;
@@ -17,6 +19,9 @@ pub const IMAGES: &str = include_str!("images.sh");
 
 /// The shell function `relabel`.
 pub(crate) const RELABEL: &str = include_str!("relabel.sh");
+
+/// Shell functions that run a temporary etcd. The script sets `scratch` and `seconds`, and includes `ca.sh`.
+pub(crate) const SCRATCH_ETCD: &str = include_str!("scratch_etcd.sh");
 
 /// The shell function `sync_disks`.
 pub(crate) const SYNC_DISKS: &str = include_str!("sync_disks.sh");

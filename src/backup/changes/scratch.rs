@@ -1,8 +1,10 @@
 //! An etcd on this machine, on a copy of a snapshot, that nobody else reaches.
 
 use crate::backup::{Backup, Content, Identities};
+use crate::clients::SCRATCH_ETCD;
 use crate::cluster::version::Version;
 use crate::etcd_api::{Client, RangeRequest};
+use crate::probe::on_host::CA;
 use hyper_util::rt::TokioIo;
 use std::fs::File;
 use std::io::Seek as _;
@@ -18,6 +20,8 @@ use tonic::transport::{Certificate, ClientTlsConfig, Endpoint, Identity};
 
 /// For restoring and starting; large databases take their time.
 const START: Duration = Duration::from_secs(1800);
+/// etcd is stopped after this time, even if the script that would stop it was killed.
+const LIFETIME: Duration = Duration::from_secs(24 * 3600);
 /// For printing a version, and for ending.
 const PROMPT: Duration = Duration::from_secs(30);
 
@@ -107,8 +111,9 @@ impl Scratch {
     /// Starts etcd on `snapshot` in `directory`, which may have its binaries, and is removed at the end.
     pub(super) async fn start(directory: &Path, snapshot: &Path) -> Result<Self, String> {
         let starting = async {
-            let mut shell = shell(directory, include_str!("scratch.sh"));
-            shell.env("snapshot", snapshot);
+            let mut shell =
+                shell(directory, &[CA, SCRATCH_ETCD, include_str!("scratch.sh")].concat());
+            shell.env("snapshot", snapshot).env("seconds", LIFETIME.as_secs().to_string());
             let script =
                 shell.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn();
             let mut script =
@@ -174,4 +179,28 @@ async fn connect(directory: &Path, tls: Option<ClientTlsConfig>) -> Result<Clien
     });
     let channel = async { endpoint?.connect_with_connector(connector).await };
     channel.await.map(Client).map_err(|error| crate::probe::with_causes(&error))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::clients::etcdctl::testing::Cluster;
+
+    #[tokio::test]
+    async fn a_snapshot_with_authentication_is_served_and_nothing_is_left() {
+        for cluster in ["3.4", "3.7"].map(|version| Cluster::start(version, 1)) {
+            let [directory, file] = ["etcd", "db"].map(|name| cluster.directory.path().join(name));
+            let save = format!("snapshot save {} --user root:secret", file.display());
+            for line in ["user add root:secret", "user grant-role root root", "auth enable", &save]
+            {
+                cluster.etcdctl(0, &line.split(' ').collect::<Vec<_>>()).unwrap();
+            }
+            let copied = Command::new("cp").arg("-Rs").args([&cluster.bin, &directory]).status();
+            assert!(copied.await.unwrap().success());
+            let scratch = Scratch::start(&directory, &file).await.unwrap();
+            scratch.client.range(RangeRequest::key("key")).await.unwrap();
+            scratch.stop().await;
+            assert!(!directory.exists());
+        }
+    }
 }

@@ -21,9 +21,7 @@ refuse() {
 for program in unshare nsenter ip mount timeout kubectl etcdctl; do
 	command -v "$program" >/dev/null 2>&1 || refuse "there is no $program here"
 done
-tool=etcdutl
-command -v etcdutl >/dev/null 2>&1 || tool=etcdctl
-if ! has_etcd || ! command -v "$tool" >/dev/null 2>&1; then refuse "there is no etcd here"; fi
+has_etcd || refuse "there is no etcd here"
 
 # The API server's options as its manifest has them, one a line.
 written() { sed -n "s/^ *- *[\"']\{0,1\}\(--[^\"']*\).*/\1/p" "$manifest_dir"/kube-apiserver.y*ml 2>/dev/null; }
@@ -106,6 +104,6 @@ for property in MemoryMax MemoryLimit; do
 done
 kill=
 if unshare --help | grep -q -e --kill-child; then kill=--kill-child; fi
-export tool program same keys manifest_dir files_bytes bytes room disk lifetime
+export program same keys manifest_dir files_bytes bytes room disk lifetime
 # shellcheck disable=SC2086 # one word or none
 exec "$@" unshare --mount --net --ipc --pid --fork $kill sh -c "$sealed"

@@ -11,6 +11,7 @@ mod tests;
 pub(crate) use control_plane::{ControlPlane, Source};
 
 use super::Host;
+use crate::clients::SCRATCH_ETCD;
 use crate::cluster::kube::paths::KubePaths;
 use crate::cluster::paths::EtcdPaths;
 use crate::probe::on_host::CA;
@@ -189,7 +190,7 @@ fn script(host: &Host, etcd: &EtcdPaths, kube: &KubePaths, material: Material) -
         ("bytes", material.snapshot.to_string()),
         ("host_keys", if material.host_keys { "yes" } else { "no" }.to_owned()),
         ("lifetime", LIFETIME.as_secs().to_string()),
-        ("sealed", [CA, SEALED].concat()),
+        ("sealed", [CA, SCRATCH_ETCD, SEALED].concat()),
     ];
     let settings = settings.map(|(name, value)| format!("{name}={}\n", quote(&value)));
     etcd.script(host.connection.host()) + &settings.concat() + HOST

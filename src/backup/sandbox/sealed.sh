@@ -1,11 +1,13 @@
 # shellcheck shell=sh
 # The twin: the first process of its own namespaces. When it ends, however that happens, the kernel ends all others in
-# them and takes away what is mounted there, with everything in it. host.sh sets the variables. Follows ca.sh.
+# them and takes away what is mounted there, with everything in it. host.sh sets the variables. Follows
+# scratch_etcd.sh.
 #
 # Prints `lacks FILE` when the files that came have no keys, and `ready PROCESS` when the API server answers. Then every byte that comes on standard input says that somebody
 # still needs it.
 : inputs "${bytes-} ${disk-} ${files_bytes-} ${keys-} ${lifetime-} ${manifest_dir-} ${program-} ${room-} ${same-}"
-: inputs "${tool-}"
+: inputs "${etcd_pid-} ${root_flags-}"
+: outputs "${extra_url-} ${scratch-} ${seconds-}"
 
 set -eu
 umask 077
@@ -55,7 +57,7 @@ head -c "$bytes" >snapshot.db
 }
 
 # Nobody else reaches these addresses: the network has no other end.
-etcd=http://127.0.0.1:2379
+extra_url=http://127.0.0.1:2379
 api=https://127.0.0.1:6443
 cat >policy <<-END
 	{"apiVersion": "abac.authorization.kubernetes.io/v1beta1", "kind": "Policy", "spec": {"user": "reader", "readonly": true, "apiGroup": "*", "namespace": "*", "resource": "*", "nonResourcePath": "*"}}
@@ -70,45 +72,17 @@ cat >kubeconfig <<-END
 	users: [{name: reader, user: {token: reader}}]
 END
 
-restore() {
-	# What was copied out of a data directory carries no digest.
-	set -- snapshot restore snapshot.db --data-dir data
-	[ $((bytes % 512)) -ne 0 ] || set -- "$@" --skip-hash-check
-	"$tool" "$@" >etcd.log 2>&1 && rm snapshot.db
-}
-
-# start_etcd URLS: returns when it listens. $root_flags and $root_variables are those of ca.sh.
-root_flags='' root_variables=''
 start_etcd() {
-	# shellcheck disable=SC2086 # several flags
-	env -i PATH="$PATH" etcd --data-dir data --listen-client-urls "$1" --advertise-client-urls "$etcd" $root_flags \
-		--listen-peer-urls http://127.0.0.1:2380 --quota-backend-bytes=$((100 << 30)) >etcd.log 2>&1 &
-	etcd_process=$!
-	until_listens 094B "$etcd_process"
-}
-
-# ask_etcd URL COMMAND...: repeats a command until it succeeds, etcd exits or asks for a user, or ten minutes pass.
-ask_etcd() {
-	end=$(($(date +%s) + 600))
-	# shellcheck disable=SC2086 # several variables
-	until env -i PATH="$PATH" ETCDCTL_API=3 $root_variables timeout 15 etcdctl --endpoints "$@" >etcdctl.log 2>&1; do
-		kill -0 "$etcd_process" 2>/dev/null && ! grep -q 'user name is empty' etcdctl.log || return
-		[ "$(date +%s)" -lt "$end" ] || return
-		sleep 0.2 2>/dev/null || sleep 1
-	done
-}
-
-# The snapshot may have authentication on. The API server has none of its users, so root turns it off in this copy.
-disable_authentication() {
-	! ask_etcd "$etcd" get rrecover || return 0
-	kill "$etcd_process" 2>/dev/null || return
-	wait "$etcd_process"
-	trust_new_root . || {
-		echo 'the snapshot has authentication on, and openssl could not create a certificate for the user root' >etcd.log
-		return 1
-	}
-	start_etcd "$etcd,https://127.0.0.1:2378" && ask_etcd https://127.0.0.1:2378 auth disable || return
-	root_variables=
+	scratch=/mnt seconds=$lifetime
+	# A database that was copied out of a data directory has no checksum.
+	[ $((bytes % 512)) -ne 0 ] || set -- --skip-hash-check
+	restore_into_scratch snapshot.db "$@" && rm snapshot.db || return
+	run_scratch_etcd --data-dir data
+	wait_for_scratch_etcd 600 etcdctl get rrecover || return
+	# The API server is none of etcd's users, so authentication is turned off in this copy.
+	[ -z "$root_flags" ] || wait_for_scratch_etcd 600 etcdctl auth disable || return
+	# An etcd that was full when it was saved accepts no writes, and the API server writes when it starts.
+	wait_for_scratch_etcd 600 etcdctl alarm disarm
 }
 
 # It calls nobody, and leaves what it reads as it was as far as it can: no webhooks, no controllers of others' objects.
@@ -117,7 +91,7 @@ start_server() {
 	# shellcheck disable=SC2086 # an option a line
 	set -- $same
 	[ ! -e keys.yaml ] || set -- "$@" --encryption-provider-config=keys.yaml
-	env -i PATH="$PATH" GOMEMLIMIT=768MiB "$program" "$@" --etcd-servers="$etcd" --etcd-compaction-interval=0 \
+	env -i PATH="$PATH" GOMEMLIMIT=768MiB "$program" "$@" --etcd-servers="$extra_url" --etcd-compaction-interval=0 \
 		--bind-address=127.0.0.1 --advertise-address=127.0.0.1 --secure-port=6443 --cert-dir=certificates \
 		--service-account-issuer=https://rrecover-twin --service-account-key-file=certificates/apiserver.key \
 		--service-account-signing-key-file=certificates/apiserver.key \
@@ -129,23 +103,14 @@ start_server() {
 	server_process=$!
 }
 
-# until_listens PORT PROCESS: clients that ask before wait for a second. The port is hexadecimal, as the kernel has it.
-until_listens() {
-	until grep -q ":$1 00000000:0000 0A " /proc/self/net/tcp; do
-		kill -0 "$2" 2>/dev/null || return
+# Runs the API server, and returns when it or etcd has exited. $log is then the log that explains why.
+serve() {
+	start_server
+	# A client that connects before port 6443 (192B) is open waits a second before it retries.
+	until grep -q ':192B 00000000:0000 0A ' /proc/self/net/tcp; do
+		alive || return
 		sleep 0.1 2>/dev/null || sleep 1
 	done
-}
-
-run() {
-	# What ends says why.
-	log=etcd.log
-	restore && start_etcd "$etcd" && disable_authentication || return
-	# One that was full when it was saved takes no writes, and the API server begins with some.
-	ask_etcd "$etcd" alarm disarm || return
-	log=server.log
-	start_server
-	until_listens 192B "$server_process" || return
 	# Without the keys, or a KMS that has them, Secrets cannot be read, and all others can.
 	ready='/readyz?exclude=informer-sync&exclude=kms-providers&exclude=kms-provider-0'
 	end=$(($(date +%s) + 300))
@@ -158,16 +123,18 @@ run() {
 }
 
 alive() {
-	log=etcd.log
-	kill -0 "$etcd_process" 2>/dev/null || return
+	log=log
+	kill -0 "$etcd_pid" 2>/dev/null || return
 	log=server.log
 	kill -0 "$server_process" 2>/dev/null
 }
 
 exec 3<&0
 {
-	run </dev/null 3<&- || :
-	tail -n 3 "$log" >&2
+	if start_etcd; then
+		serve || :
+		tail -n 3 "$log" >&2
+	fi </dev/null 3<&-
 	: >ended
 } &
 end=$(($(date +%s) + lifetime))

@@ -9,7 +9,7 @@ trap 'rm -rf "$work"' EXIT
 trap 'exit 1' HUP INT PIPE TERM
 directory=$work/snapshot file=$work/snapshot/etcd.db wanted=stopped check=no
 
-# Only etcd on the copy is asked, and it needs no certificate.
+# take.sh calls `client` if a process has the data open. This one needs no certificate.
 client() { timeout 15 etcdctl --dial-timeout=3s --command-timeout=5s "$@"; }
 unset http_proxy https_proxy all_proxy HTTP_PROXY HTTPS_PROXY ALL_PROXY
 

@@ -35,7 +35,8 @@ use verify::{Verified, local_digests};
 pub(super) struct EtcdSnapshot;
 
 /// Shell that starts etcd alone on a copy of a member's data.
-pub(super) const SCRATCH: &str = include_str!("scratch.sh");
+pub(super) const SCRATCH: &str =
+    concat!(include_str!("../../clients/scratch_etcd.sh"), include_str!("scratch.sh"));
 const TAKE: &str = include_str!("take.sh");
 const SAVE: &str = include_str!("save.sh");
 

@@ -26,7 +26,8 @@ save_from_scratch() {
 
 save_once() {
 	start_scratch_etcd
-	if wait_for_scratch_etcd &&
+	# A linearizable read shows that etcd is the leader and has applied its whole log.
+	if wait_for_scratch_etcd $((seconds / 3)) etcdctl get rrecover/quorum 2>/dev/null &&
 		ask_scratch_etcd timeout "$seconds" etcdctl snapshot save "$file.new" >&2; then
 		stop_scratch_etcd
 		return 0

@@ -1,18 +1,10 @@
 # shellcheck shell=sh
 # A copy of a member's data, and etcd started on it: that has all of the write-ahead log, which the
 # database alone lacks. Appended to the client, place.sh and service.sh.
-: inputs "${configured_data-} ${data_dir-} ${directory-} ${file-} ${parent-} ${restart-} ${scratch-} ${seconds-}"
-: inputs "${user-} ${wal_dir-}"
+: inputs "${configured_data-} ${data_dir-} ${directory-} ${file-} ${parent-} ${restart-} ${scratch-} ${user-}"
+: inputs "${wal_dir-}"
 
-etcd_pid=
 stopped=no
-
-stop_scratch_etcd() {
-	[ -n "$etcd_pid" ] || return 0
-	kill "$etcd_pid" 2>/dev/null || :
-	wait "$etcd_pid" 2>/dev/null || :
-	etcd_pid=
-}
 
 # A member without a quorum serves no client, so nothing is lost while it is stopped. A copy of data in use would be torn.
 stop_for_copy() {
@@ -79,7 +71,6 @@ enough() {
 }
 
 copy_data() {
-	scratch_url=unix://client:1 root_flags='' root_variables=''
 	rm -rf "$scratch"
 	mkdir -p "$scratch/member"
 	# Never a link: etcd on the copy would write to the original.
@@ -87,55 +78,12 @@ copy_data() {
 	[ ! -d "$(log_directory)" ] || cp -RLp "$(log_directory)" "$scratch/member/wal"
 }
 
-# The whole database is served, so nobody but root may come in: over a socket in a directory of root's
-# own. That needs none of the cluster's certificates, which may have expired or been exchanged. The
-# name has to look like an address; it is a file in the working directory.
-scratch_url=unix://client:1 root_flags='' root_variables=''
-
+# Starts etcd on the copy as a cluster of one. Of the service's configuration it gets only the member's name.
 start_scratch_etcd() {
 	name=$(setting ETCD_NAME)
 	name=${name:-default}
-	# None of the service's own settings: its addresses and its peers are not this one's. The
-	# proxy, where nobody listens, keeps it from talking to the old peers.
-	(
-		cd "$scratch" || exit
-		# shellcheck disable=SC2086 # several flags
-		exec env -i PATH="$PATH" HTTPS_PROXY=http://127.0.0.1:1 HTTP_PROXY=http://127.0.0.1:1 \
-			timeout -k 10 "$seconds" etcd --force-new-cluster --name "$name" --data-dir "$scratch" \
-			--listen-client-urls "$scratch_url" --advertise-client-urls "$scratch_url" \
-			--listen-peer-urls unix://peer:1 --initial-advertise-peer-urls unix://peer:1 \
-			--initial-cluster "$name=unix://peer:1" $root_flags
-	) >"$scratch/log" 2>&1 </dev/null &
-	etcd_pid=$!
-}
-
-# ask_scratch_etcd COMMAND...
-ask_scratch_etcd() {
-	(
-		cd "$scratch" || exit
-		unset ETCDCTL_CACERT ETCDCTL_CERT ETCDCTL_KEY
-		# shellcheck disable=SC2086,SC2163 # several variables
-		export ETCDCTL_ENDPOINTS="$scratch_url" $root_variables
-		"$@"
-	)
-}
-
-# A linearizable read proves that it leads and has applied what its log holds.
-wait_for_scratch_etcd() {
-	end=$(($(date +%s) + seconds / 3))
-	until said=$(ask_scratch_etcd client get rrecover/quorum 2>&1); do
-		# Its authentication is on.
-		case $root_flags$said in --*) ;; *'user name is empty'*)
-			stop_scratch_etcd
-			trust_new_root "$scratch" || return 1
-			scratch_url=unixs://client:1
-			start_scratch_etcd
-			;;
-		esac
-		kill -0 "$etcd_pid" 2>/dev/null || return 1
-		[ "$(date +%s)" -lt "$end" ] || return 1
-		sleep 0.2 2>/dev/null || sleep 1
-	done
+	run_scratch_etcd --data-dir . --force-new-cluster --name "$name" \
+		--initial-advertise-peer-urls unix://peer:1 --initial-cluster "$name=unix://peer:1"
 }
 
 # keep_snapshot HOW: gives the finished snapshot its name.

@@ -6,6 +6,7 @@
 
 use super::host_script::{absolute, run_directory};
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter};
+use crate::clients::SCRATCH_ETCD;
 use crate::clients::etcdctl::{self, CERT_DIR, ENV_FILE, MANIFEST_DIR};
 use crate::transport::Input;
 use async_trait::async_trait;
@@ -44,6 +45,8 @@ impl Module for EtcdV2 {
             .set("from", &from)
             .set("scratch", &format!("{}/etcd-v2", run_directory(context, args)?))
             .set("check", if context.check { "yes" } else { "no" })
+            .set("seconds", &context.deadline.as_secs().max(1).to_string())
+            .then(SCRATCH_ETCD)
             .then(include_str!("put_back.sh"))
             .output_with(context, Input::Empty, context.deadline)
             .await?;
