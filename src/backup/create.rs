@@ -36,8 +36,8 @@ pub(crate) enum Tag {
     Nodes,
 }
 
-/// A backup while it is taken.
-pub(crate) struct Taking<'a> {
+/// Creates one backup from the hosts of a cluster.
+pub(crate) struct BackupCreator<'a> {
     pub(crate) archive: Archive<'a>,
     pub(crate) pool: &'a Pool,
     pub(crate) hosts: Vec<ProbeHost>,
@@ -45,7 +45,7 @@ pub(crate) struct Taking<'a> {
     pub(crate) console: &'a dyn Console,
 }
 
-impl Taking<'_> {
+impl BackupCreator<'_> {
     /// Saves what is asked for. Only etcd's data has to come; what else did not is in the manifest.
     pub(crate) async fn take(
         &self,

@@ -38,7 +38,7 @@ pub use archive::Archive;
 pub(crate) use changes::{Entry, Follower, Log, Point, Replay, moment, recorded};
 pub(crate) use console::{Console, newest};
 pub use containers::commands;
-pub(crate) use create::{Tag, Taking};
+pub(crate) use create::{BackupCreator, Tag};
 pub(crate) use download::download;
 pub use error::BackupError;
 pub use host::Host;

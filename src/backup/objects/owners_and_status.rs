@@ -10,9 +10,9 @@ use serde_json::{Value, json};
 /// Applies only owner references, so that it never conflicts with what an operator has changed since.
 const MANAGER: &str = "rrecover-owners";
 
-/// What is left to write.
+/// The owner references and statuses that are still to be written.
 #[derive(Debug, Default)]
-pub(super) struct Sequel {
+pub(super) struct OwnersAndStatus {
     /// Objects with nothing but their names and their owners.
     adopted: Vec<Value>,
     /// Objects as the cluster has them, with their old status.
@@ -41,10 +41,10 @@ fn has_default_status(object: &Value) -> bool {
     managers.into_iter().flatten().all(has_none)
 }
 
-impl Sequel {
+impl OwnersAndStatus {
     /// Compares the objects of the snapshot with those of the cluster, which include their owners.
     pub(super) fn of(saved: &Originals, living: &Originals) -> Self {
-        let mut sequel = Self::default();
+        let mut pending = Self::default();
         for (object, original) in saved {
             let Some(now) = living.get(object) else { continue };
             let is_new = now["metadata"]["uid"] != original["metadata"]["uid"];
@@ -58,7 +58,7 @@ impl Sequel {
                         reference["uid"] = owner["metadata"]["uid"].clone();
                         references.push(reference);
                     }
-                    None => sequel.orphans.push(format!(
+                    None => pending.orphans.push(format!(
                         "{} has no owner: there is no {} {}",
                         object.label(),
                         text(reference, "/kind"),
@@ -68,7 +68,7 @@ impl Sequel {
             }
             if !references.is_empty() {
                 let metadata = json!({"name": object.name, "namespace": now["metadata"]["namespace"], "ownerReferences": references});
-                sequel.adopted.push(json!({"apiVersion": now["apiVersion"], "kind": now["kind"], "metadata": metadata}));
+                pending.adopted.push(json!({"apiVersion": now["apiVersion"], "kind": now["kind"], "metadata": metadata}));
             }
             let is_held = object.kind == "Job"
                 && has_finished(original)
@@ -85,10 +85,10 @@ impl Sequel {
             if let Some(status) = status {
                 let mut now = now.clone();
                 now["status"] = status;
-                sequel.statuses.push((object.clone(), now));
+                pending.statuses.push((object.clone(), now));
             }
         }
-        sequel
+        pending
     }
 
     /// Whether there is nothing to write.
@@ -160,7 +160,7 @@ mod tests {
         for (uids, adopted) in [([1, 2], 0), ([3, 2], 1), ([1, 4], 1)] {
             let objects = uids.map(|uid| json!({"metadata": {"uid": uid}}));
             let living = [claim.clone(), set.clone()].into_iter().zip(objects).collect();
-            assert_eq!(Sequel::of(&saved, &living).adopted.len(), adopted, "{uids:?}");
+            assert_eq!(OwnersAndStatus::of(&saved, &living).adopted.len(), adopted, "{uids:?}");
         }
     }
 }

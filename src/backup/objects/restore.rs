@@ -3,7 +3,7 @@
 use super::apply::{Writing, agreed};
 use super::chosen::{TERMINATING, owners};
 use super::kinds::discover;
-use super::owners_and_status::Sequel;
+use super::owners_and_status::OwnersAndStatus;
 use super::plan::{
     NEEDED, Originals, REFERRING, hold_status, keep_addresses, missing_referrers, needs,
 };
@@ -150,7 +150,7 @@ impl Return {
             console.talk(&line);
         }
         let count = self.ground.objects.len() + self.chosen.objects.len();
-        let is_done = count == 0 && self.sequel(living).await?.is_empty();
+        let is_done = count == 0 && self.owners_and_status(living).await?.is_empty();
         for object in self.ground.objects.keys().chain(self.chosen.objects.keys()) {
             let verb = if now.objects.contains_key(object) { "change" } else { "create" };
             console.talk(&format!("{verb}  {}", object.label()));
@@ -185,9 +185,9 @@ impl Return {
         let writing =
             Writing { ground: &self.ground, reserved: &volumes.reserved, chosen: &self.chosen };
         writing.run(living, request, console).await?;
-        let sequel = self.sequel(living).await?;
-        sequel.orphans.iter().for_each(|line| console.talk(line));
-        let mut problems = sequel.write(living, &self.kinds).await?;
+        let pending = self.owners_and_status(living).await?;
+        pending.orphans.iter().for_each(|line| console.talk(line));
+        let mut problems = pending.write(living, &self.kinds).await?;
         problems.extend(volumes.unused);
         let summary = format!("restored {}", objects(count));
         self.verify(&summary, problems, living, request, console).await
@@ -259,7 +259,7 @@ impl Return {
         self.ground.objects.retain(|object, _| !there.objects.contains_key(object));
         let mut kept = keep_replicas(&mut self.chosen, &now);
         self.chosen.without(&now);
-        // Whether they are suspended is the sequel's affair.
+        // `OwnersAndStatus` decides whether they stay suspended.
         for job in now.objects.keys().filter(|object| object.kind == "Job") {
             if self.chosen.objects.remove(job).is_some() {
                 kept.push(format!("{} differs, and is not replaced", job.label()));
@@ -288,7 +288,7 @@ impl Return {
         Ok(all)
     }
 
-    async fn sequel(&self, living: Living<'_>) -> Result<Sequel, Failure> {
+    async fn owners_and_status(&self, living: Living<'_>) -> Result<OwnersAndStatus, Failure> {
         let originals = &self.chosen.originals;
         let has_more = |(object, value): &(&Object, &Value)| {
             owners(value).next().is_some() || object.kind == "Job" || object.kind.contains('.')
@@ -298,9 +298,9 @@ impl Return {
         let names: Vec<&str> =
             concerned.map(|(_, value)| text(value, "/kind")).chain(of_owners).collect();
         if names.is_empty() {
-            return Ok(Sequel::default());
+            return Ok(OwnersAndStatus::default());
         }
-        Ok(Sequel::of(originals, &self.living(living, &names).await?))
+        Ok(OwnersAndStatus::of(originals, &self.living(living, &names).await?))
     }
 
     /// Waits until what is selected is bound or ready, and returns a sentence for each object that is not.

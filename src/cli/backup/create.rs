@@ -3,7 +3,7 @@
 use super::session;
 use super::store::{HEADING, Located, StoreArgs, lacks};
 use crate::backup::settings::{RECIPIENTS, SIGN_WITH};
-use crate::backup::{Archive, BackupError, Manifest, Recipients, Store, Tag, Taking};
+use crate::backup::{Archive, BackupCreator, BackupError, Manifest, Recipients, Store, Tag};
 use crate::cli::options::TargetOptions;
 use crate::cli::screen::{Screen, ask_secret};
 use crate::cluster::decision::WantedCluster;
@@ -85,9 +85,10 @@ impl Writer<'_> {
             let status = session.observe(&pool, &wanted).await?;
             let archive = Archive { store: &self.store, id: &id, recipients: &self.recipients };
             let hosts = session.probe_hosts(&wanted)?;
-            let taking = Taking { archive, pool: &pool, hosts, status: &status, console: screen };
-            let manifest = taking.take(self.tags, &wanted).await?;
-            taking.archive.finish(&manifest, &self.key).await?;
+            let creator =
+                BackupCreator { archive, pool: &pool, hosts, status: &status, console: screen };
+            let manifest = creator.take(self.tags, &wanted).await?;
+            creator.archive.finish(&manifest, &self.key).await?;
             screen.result(&summary(&manifest, &self.store));
             Ok((manifest, status))
         };
