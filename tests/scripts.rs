@@ -1,6 +1,6 @@
-//! Scripts under `src/` are concatenated behind variables that Rust sets, so each one declares the names that it shares:
-//! `: inputs "${name-}"` and `: outputs "${name-}"`. These lines do nothing on a host. They let shellcheck report any other
-//! name as unassigned or unused.
+//! Checks that each script under `src/` declares the variables that it shares with Rust and with the scripts that it is
+//! concatenated with: `: inputs "${name-}"` and `: outputs "${name-}"`. These lines do nothing on a host. They let
+//! shellcheck report any other name as unassigned or unused.
 #![expect(clippy::unwrap_used, reason = "a test says what failed by failing")]
 
 use regex::Regex;

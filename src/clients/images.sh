@@ -1,7 +1,6 @@
 # shellcheck shell=sh
-# Images of a host, by the client of the container runtime that its kubelet uses. Set before: bin_dir
-# manifest_dir client (empty: find it). Then call `look`, or, when the client is known, `used`,
-# `save NAME…` and `load`.
+# Lists, saves and loads a host's images with the client of its kubelet's container runtime. Variables: bin_dir,
+# manifest_dir and client (empty: detect it). Call `look`, or, if the client is known, `used`, `save NAME…` and `load`.
 : inputs "${bin_dir-} ${manifest_dir-}"
 
 PATH=$bin_dir:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
@@ -20,7 +19,7 @@ find_client() {
 		esac
 		[ -z "$found" ] || { client=$one && return; }
 	done
-	echo "no client of a container runtime here knows containers of Kubernetes" >&2
+	echo "no container runtime client on this host lists any Kubernetes containers" >&2
 	exit 1
 }
 

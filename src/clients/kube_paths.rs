@@ -1,4 +1,4 @@
-//! Where Kubernetes is on a host.
+//! Finds the directories of Kubernetes on a host.
 
 use crate::clients::etcdctl::bin_dir;
 use crate::modules::host_script::{HostScript, path_or};

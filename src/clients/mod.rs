@@ -1,4 +1,4 @@
-//! What steps work with on a host: etcd's and Kubernetes' clients, the signer, paths, templates and shared shell functions.
+//! Provides the tools that steps use on a host: etcdctl, kubectl, the signer, paths, templates and shell functions.
 //!
 //! Nothing here is a step, and nothing here imports one.
 

@@ -1,6 +1,6 @@
 # shellcheck shell=sh
-# sync_disks PATH...: waits until the file systems of these paths have written all. `sync` alone waits for every one that
-# the host has, and for ever where the server of a network mount is gone; it is only for a `sync` that knows no -f.
+# sync_disks PATH...: flushes the file systems of these paths. Plain `sync` waits for all file systems, and hangs if the
+# server of a network mount is gone; it is only the fallback for a `sync` without -f.
 sync_disks() {
 	sync -f -- "$@" 2>/dev/null || sync
 }

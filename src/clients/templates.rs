@@ -1,6 +1,6 @@
-//! The files that recovery writes on hosts as a whole, from the templates in `templates/`.
+//! Renders the files that a recovery writes whole on hosts, from the templates in `templates/`.
 //!
-//! Most files have no template. etcd's settings, its unit and the load balancers' configuration come
+//! Most files have no template. etcd's configuration and unit, and the load balancers' configuration, come
 //! from a host that has them, and only the lines that have to differ are changed: a template would
 //! lose what the operator has set there.
 

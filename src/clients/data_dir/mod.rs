@@ -1,4 +1,4 @@
-//! etcd's data directory and what a run puts beside it, for the steps that save and restore it.
+//! Provides shell functions for etcd's data directory and the directories that a run creates next to it.
 
 use super::{RELABEL, SYNC_DISKS};
 use crate::cluster::status::beside_data;

@@ -1,9 +1,9 @@
 # shellcheck shell=sh
-# Where a data directory's old and new content lie. Stands behind on_host.sh; data_dir and run are set,
-# too. set_names sets aside, new, trial, scratch and undone from them.
+# Locates and moves the old and new content of etcd's data directory. Follows on_host.sh, with data_dir and run set.
+# set_names derives aside, new, trial, scratch and undone from them.
 #
-# A directory of its own is renamed as a whole. A mount point cannot be renamed: what is in it is
-# moved inside it. Both stay on one file system, so that every move is a rename.
+# An ordinary directory is renamed as a whole. A mount point cannot be renamed, so its content is moved into a
+# subdirectory. Both stay on one file system, so that every move is a rename.
 : inputs "${configured_data-} ${data_dir-} ${deployment-} ${manifest-} ${pod-} ${run-} ${server_etcd_unit-}"
 : inputs "${unit-} ${user-} ${wal_dir-}"
 
@@ -89,7 +89,7 @@ must_be_stopped() {
 		refuse "etcd (process $user) runs with $data_dir" "stop it first: systemctl disable --now etcd"
 	fi
 	if [ -n "$pod" ] && [ -f "$manifest" ]; then
-		refuse "the kubelet runs etcd, as $manifest says" "move that file to ${manifest%/*/*}"
+		refuse "the kubelet runs etcd from $manifest" "move that file to ${manifest%/*/*}"
 	fi
 	[ -n "$unit" ] || return 0
 	case $(systemctl is-active "$unit" 2>/dev/null || :) in
@@ -117,7 +117,7 @@ log_must_be_movable() {
 # move_log_to DIRECTORY
 move_log_to() {
 	has_outer_log || return 0
-	[ ! -e "$1" ] || refuse "$1 is there already" "move it to another name"
+	[ ! -e "$1" ] || refuse "$1 already exists" "rename it"
 	mv "$wal_dir" "$1"
 	sync_disks "$1"
 }
@@ -141,14 +141,14 @@ move_data_to() {
 	[ -n "$(old_entries)" ] || return 0
 	if [ "$mounted" = no ]; then
 		if [ -e "$1" ] && ! rmdir "$1" 2>/dev/null; then
-			refuse "$1 is not empty: this run kept data there before" "move it to another name"
+			refuse "$1 is not empty: this run kept data there before" "rename it"
 		fi
 		mv "$data_dir" "$1"
 	else
 		mkdir -p "$1"
 		old_entries | while IFS= read -r entry; do
 			[ ! -e "$1/${entry##*/}" ] ||
-				refuse "$1/${entry##*/} is there already" "move $1 to another name"
+				refuse "$1/${entry##*/} already exists" "rename $1"
 		done
 		#@ aside_made
 		old_entries | while IFS= read -r entry; do

@@ -1,5 +1,5 @@
 # shellcheck shell=sh
-# The etcd process that uses a data directory.
+# Finds and stops the etcd process that uses a data directory.
 : inputs "${data_dir-}"
 : outputs "${user-}"
 

@@ -1,5 +1,5 @@
 # shellcheck shell=sh
-# etcd's client on this host, whatever its environment says. Stands behind on_host.sh.
+# Defines `client`, which runs etcdctl with this host's certificate and ignores inherited proxies. Follows on_host.sh.
 : inputs "${cert_dir-} ${client_ca-} ${client_certificate-} ${client_key-} ${deployment-} ${endpoint-} ${host-}"
 : inputs "${pod_cert_dir-}"
 
@@ -53,7 +53,7 @@ client_for() (
 		if become_root; then
 			exec timeout "$limit" etcdctl --dial-timeout=3s "$@"
 		fi
-		errors="etcd denies $ETCDCTL_CERT, and the CA's key is not here: give that certificate's user the role root"
+		errors="etcd denies access to the certificate $ETCDCTL_CERT, and the CA's key is not on this host: give that certificate's user the role root"
 		;;
 	esac
 	printf %s "${answer%<end>*}"

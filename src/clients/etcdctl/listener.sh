@@ -1,7 +1,6 @@
 # shellcheck shell=sh
-# Whether nobody on this host listens on the port of its own etcd, whatever else is missing here: certificates,
-# the client, all of a host that was reinstalled. Not of another host's endpoint. Stands behind on_host.sh; endpoint is
-# set, too.
+# Defines `nobody_listens`, which succeeds if no process listens on the port of this host's own etcd. It needs neither
+# certificates nor etcdctl, so it works on a reinstalled host. It fails for another host's endpoint. Follows on_host.sh.
 : inputs "${endpoint-}"
 
 nobody_listens() {

@@ -1,4 +1,4 @@
-//! etcd's own client on a host: what the etcd modules ask and change with it.
+//! Runs etcdctl on a host, for the modules that query and change etcd.
 
 mod view;
 
@@ -307,9 +307,9 @@ impl Answer {
 impl std::fmt::Display for Answer {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.write_str(match self {
-            Self::UnhealthyCluster => "etcd calls the cluster unhealthy",
+            Self::UnhealthyCluster => "etcd reports that the cluster is unhealthy",
             Self::NotEnoughStarted => "another member was added and has not started yet",
-            Self::Exists => "a member with this peer URL is there already",
+            Self::Exists => "a member with this peer URL already exists",
             Self::TooManyLearners => "another learner is in the cluster",
             Self::NotInSync => "the learner has not caught up with the leader",
             Self::NotFound => "there is no member with this id",

@@ -1,4 +1,4 @@
-//! Real etcd processes on loopback, and a task on this machine that works on them.
+//! Runs real etcd processes on loopback for tests, and runs modules against them on this machine.
 
 use crate::lab::{EtcdVersion, etcd_programs};
 use crate::modules::{Args, Context, Module, ModuleError, Outcome};

@@ -1,4 +1,4 @@
-//! One look at the whole membership through its own client URLs.
+//! Evaluates the health of all members from one probe of their client URLs.
 
 use crate::cluster::quorum::{MAX_LAG, needed};
 use crate::cluster::status::{Alarm, Member, MemberView};
@@ -85,14 +85,14 @@ impl View {
                 };
             }
             if view.cluster_id != list.cluster_id || view.member_id != member.id {
-                return other(&format!("at {url} another member or cluster answers"));
+                return other(&format!("is not the member that answers at {url}"));
             }
             if let Some((_, alarm)) = alarms.iter().find(|(id, _)| *id == member.id) {
                 let fault = if *alarm == Alarm::NoSpace { Fault::Full } else { Fault::Other };
                 return Some(fault(format!("has the alarm {}", alarm.word())));
             }
             if view.leader.is_none() || view.leader != leader {
-                return other("does not follow the leader of the others");
+                return other("does not follow the same leader as the others");
             }
             (view.raft_applied_index + MAX_LAG < applied)
                 .then(|| Fault::Other("lags behind".to_owned()))

@@ -1,4 +1,4 @@
-//! A certificate, read with `x509-cert`.
+//! Parses a certificate with `x509-cert`, and prepares it for being reissued.
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;

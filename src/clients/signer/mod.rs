@@ -1,4 +1,4 @@
-//! Signs certificates on the host that has the CA's key. Only requests and certificates travel.
+//! Signs certificates on the host that has the CA's key. Only requests and certificates are transferred.
 
 mod certificate;
 #[cfg(test)]

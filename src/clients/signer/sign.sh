@@ -1,8 +1,8 @@
 # shellcheck shell=sh
 # Signs with a CA of this host and prints the certificate, or nothing if no CA qualifies. Nothing stays on the host.
 # Follows ca.sh.
-#   input     what standard input has: a `request`, or a `certificate` whose subject and public key the new one gets
-#   cas       the CAs' files, one a line; the first that qualifies signs
+#   input     the type of standard input: a `request`, or a `certificate` whose subject and public key the new one gets
+#   cas       the CAs' files, one per line; the first that qualifies signs
 #   chain     intermediate CAs that are not in those files, as PEM
 #   valid_at  if not empty, only the certificate's issuer qualifies; it was valid at this time, in seconds since 1970
 : inputs "${cas-} ${chain-} ${days-} ${extensions-} ${input-} ${valid_at-}"

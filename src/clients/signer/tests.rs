@@ -1,4 +1,4 @@
-//! Real scripts and a real openssl.
+//! Tests the signer with the real scripts and a real openssl.
 
 use super::{Certificate, Signer};
 use crate::clients::etcdctl::testing::{context, task};

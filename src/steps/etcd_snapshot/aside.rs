@@ -1,4 +1,4 @@
-//! A snapshot of a data directory that a run has set aside.
+//! Takes a snapshot of a data directory that a run has moved aside.
 
 use super::super::host_script::HostScript;
 use super::{SAVE, SCRATCH, SERVICE, TAKE, commit_script};
@@ -10,7 +10,7 @@ use crate::transport::Output;
 /// How many seconds etcd may run on the copy, as in the playbooks.
 const SECONDS: &str = "1800";
 
-/// A script that prints a snapshot of the directory `aside` if its revision is above `known`, and nothing otherwise.
+/// Returns a script that prints a snapshot of the directory `aside`, but only if its revision is above `known`.
 ///
 /// etcd is started on a copy, so the directory stays as it is and nothing is left on the host. The line `complete` on
 /// standard error says that all of the write-ahead log was read.

@@ -1,6 +1,6 @@
 # shellcheck shell=sh
-# Prints a snapshot of data that was set aside, if its revision is above $known. Follows scratch.sh; the function
-# `take` is take.sh and save.sh.
+# Prints a snapshot of data that was moved aside, if its revision is above $known. Follows scratch.sh; the function
+# `take` consists of take.sh and save.sh.
 : inputs "${known-}"
 : outputs "${check-} ${directory-} ${wanted-}"
 

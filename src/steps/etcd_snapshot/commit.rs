@@ -12,8 +12,8 @@ const SEGMENT: &str = include_str!("segment.sh");
 /// The bytes that are read first, enough for a few typical entries. Each further read quadruples the tail.
 const FIRST_READ: usize = 4096;
 
-/// Shell that defines `commit_all` and `commit_was_read` for a copy of the log in `directory`, and sets `log_problem` to
-/// the reason if the log cannot be read.
+/// Returns shell code that defines `commit_all` and `commit_was_read` for a copy of the log in `directory`, and sets
+/// `log_problem` to the reason if the log cannot be read.
 ///
 /// `run` runs a script on the host as a user who may read the log. Only its errors are returned.
 pub(in crate::steps) async fn commit_script<E, F: Future<Output = Result<Output, E>>>(
@@ -43,7 +43,7 @@ enum Failure<E> {
     Unreadable(String),
 }
 
-/// The record to add, and the output of `cksum` for the segment that it fits.
+/// Returns the commit record to append, if one is needed, and the `cksum` output of the segment that it belongs to.
 async fn read<E, F: Future<Output = Result<Output, E>>>(
     directory: &str,
     run: impl Fn(String) -> F,
@@ -76,7 +76,7 @@ async fn read<E, F: Future<Output = Result<Output, E>>>(
     }
 }
 
-/// The four words that `describe_segment` prints.
+/// Parses the four words that `describe_segment` prints.
 fn parse_description(text: &str) -> Option<(&str, usize, usize, &str)> {
     let mut words = text.trim_end().splitn(4, ' ');
     Some((words.next()?, words.next()?.parse().ok()?, words.next()?.parse().ok()?, words.next()?))

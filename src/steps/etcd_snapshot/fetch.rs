@@ -1,5 +1,5 @@
-//! A snapshot on its way from a host to this machine. It may have gigabytes, so it is read and hashed once: what holds
-//! of the bytes that arrive holds of the host's file, too.
+//! Fetches a snapshot from a host to this machine. It may be gigabytes in size, so it is read and hashed only once: the
+//! checksums of the received bytes also verify the file on the host.
 
 use crate::formats::snapshot_file::{Digests, PassingDigest};
 use crate::steps::{Context, ModuleError};
@@ -10,10 +10,10 @@ use std::path::Path;
 use tempfile::NamedTempFile;
 use tokio::sync::mpsc::{Receiver, channel};
 
-/// Packets of SSH, of 32 KiB each, that may wait for the disk.
+/// How many SSH packets, of 32 KiB each, may be queued for writing to disk.
 const WAITING: usize = 128;
 
-/// A copy that has no name until it is kept.
+/// A downloaded snapshot in a temporary file, which is deleted unless `keep` is called.
 pub(super) struct Fetched {
     file: NamedTempFile,
     pub(super) digests: Digests,
@@ -27,7 +27,7 @@ pub(super) async fn fetch(context: &Context, path: &str) -> Result<Fetched, Modu
     let writing = tokio::task::spawn_blocking(move || write(pieces, file));
     let command = context.command(format!("cat <{}", quote(path))).stdout(Sink::Pieces(sender));
     let output = context.connection.run(command).await;
-    // First, as a full disk here makes the command fail as well.
+    // The write error is checked first, because a full local disk also makes the command fail.
     let written = writing.await.unwrap_or_else(|error| Err(error.into()));
     let fetched = written.map_err(|error| unwritable(directory, &error))?;
     let output = output?;
@@ -48,7 +48,7 @@ fn write(mut pieces: Receiver<Bytes>, file: NamedTempFile) -> std::io::Result<Fe
 }
 
 impl Fetched {
-    /// Gives it its name, if it has as many bytes as the host's file.
+    /// Renames the file to `path`. Fails unless its size is `bytes`, the size of the file on the host.
     pub(super) fn keep(self, path: &Path, bytes: u64) -> Result<(), ModuleError> {
         let found = self.file.as_file().metadata().map_err(|error| unwritable(path, &error))?.len();
         if found != bytes {

@@ -1,12 +1,12 @@
-//! `etcd_snapshot`: has a verified snapshot on the host, and a copy of it off the host.
+//! `etcd_snapshot`: provides a verified snapshot on the host, and a copy of it on this machine.
 //!
-//! From the host's own member, live or stopped, or from a file here. All are verified the same
-//! way: the digest that etcd appends is computed again, because `snapshot status`
-//! misses flipped bytes. A snapshot holds every Secret: only root may read it.
+//! The snapshot comes from the host's own member, running or stopped, or from a local file. In each
+//! case the checksum that etcd appends is recomputed, because `snapshot status` misses flipped
+//! bytes. A snapshot holds every Secret, so only root may read it.
 //!
-//! A member that does not answer is saved from a whole copy of its data, on which etcd is started
-//! alone, reachable only for root of that host: the database by itself lacks what only the
-//! write-ahead log holds. Where etcd does not start with it, the database is copied.
+//! A member that does not answer is saved by starting a temporary etcd, which only root can reach, on
+//! a copy of its data: the database file alone lacks the writes that are only in the write-ahead
+//! log. If etcd does not start on the copy, the database file is copied instead.
 
 mod aside;
 mod commit;
@@ -31,10 +31,9 @@ use async_trait::async_trait;
 use std::path::PathBuf;
 use verify::{Verified, local_digests};
 
-/// The module.
 pub(super) struct EtcdSnapshot;
 
-/// Shell that starts etcd alone on a copy of a member's data.
+/// Shell functions that start a single-member etcd on a copy of a member's data.
 pub(super) const SCRATCH: &str =
     concat!(include_str!("../../clients/scratch_etcd.sh"), include_str!("scratch.sh"));
 const TAKE: &str = include_str!("take.sh");
@@ -105,7 +104,7 @@ struct Task<'a> {
     source: String,
     /// The run's directory on the host.
     directory: String,
-    /// The snapshot in it.
+    /// The path of the snapshot in that directory.
     file: String,
 }
 
@@ -113,7 +112,7 @@ impl<'a> Task<'a> {
     fn new(context: &'a Context, args: &'a Args) -> Result<Self, ModuleError> {
         let directory = run_directory(context, args)?;
         let source = text_or(args, "source", "auto")?;
-        // The operator's file must not take the place of what was saved of the host itself.
+        // The operator's file must not overwrite the snapshot of the host's own member.
         let is_given = source == "file" || args.boolean("given", false)?;
         let name = if is_given { "etcd-snapshot-given.db" } else { "etcd-snapshot.db" };
         Ok(Self { context, args, file: format!("{directory}/{name}"), source, directory })
@@ -122,7 +121,7 @@ impl<'a> Task<'a> {
     /// Takes the snapshot from the host's own member and fetches it.
     async fn take(&self) -> Result<Outcome, ModuleError> {
         let context = self.context;
-        // The other members need the snapshot that the data here was restored from, and no new one.
+        // If this host was already restored, the other members need the same snapshot, not a new one.
         let kept = Taken { how: "kept".to_owned(), ..Taken::default() };
         let taken = if is_in_place(context) { kept } else { self.take_there().await? };
         if context.check {
@@ -140,7 +139,7 @@ impl<'a> Task<'a> {
         Ok(outcome.with("may_lack_writes", taken.lacks().is_some()).with("reason", taken.lacks()))
     }
 
-    /// Has the snapshot made on the host; under check mode only looks how it would be made.
+    /// Takes the snapshot on the host; in check mode, only finds out how it would be taken.
     async fn take_there(&self) -> Result<Taken, ModuleError> {
         let context = self.context;
         let data_dir = path_or(context, self.args, "data_dir", "etcd_data_dir", "/var/lib/etcd")?;
@@ -168,7 +167,7 @@ impl<'a> Task<'a> {
         Ok(Taken { restarted: taken.restarted, ..Taken::read(&saved.stdout_text()) })
     }
 
-    /// Brings the operator's file to the host.
+    /// Uploads the operator's file to the host, and verifies it.
     async fn bring(&self) -> Result<Outcome, ModuleError> {
         let local = self.local_source()?;
         let digests = local_digests(&local).await?;
@@ -176,11 +175,11 @@ impl<'a> Task<'a> {
         if let Some(expected) = given(self.args, "sha256")?.filter(|wanted| wanted != here) {
             return Err(ModuleError::Refused {
                 reason: format!("{} has digest {here}, not {expected}", local.display()),
-                hint: "give the file that was meant".to_owned(),
+                hint: "pass the snapshot file that has the expected digest".to_owned(),
             });
         }
         if self.context.check {
-            return Ok(self.promise("would bring the snapshot", &local));
+            return Ok(self.promise("would copy the snapshot to the host", &local));
         }
         let changed = self.upload(&local, here).await?;
         let verified = Verified::read(&self.file, &self.status().await?, &digests)?;
@@ -191,17 +190,17 @@ impl<'a> Task<'a> {
         Ok(Outcome { changed, ..outcome })
     }
 
-    /// Brings a snapshot that was proved on another host: its digest says that it is the same.
+    /// Uploads a snapshot that was verified on another host. Its digest shows that it is the same file.
     async fn pass_on(&self) -> Result<Outcome, ModuleError> {
         let (local, digest) = (self.local_source()?, self.args.required_text("sha256")?);
         if self.context.check {
-            return Ok(self.promise("would bring the snapshot", &local));
+            return Ok(self.promise("would copy the snapshot to the host", &local));
         }
         let changed = self.upload(&local, &digest).await?;
         Ok(Outcome { changed, ..self.promise("copied the snapshot to the host", &local) })
     }
 
-    /// Sends the file unless the host has it; says whether it was sent.
+    /// Uploads the file unless the host already has it, and returns whether it did.
     async fn upload(&self, local: &std::path::Path, digest: &str) -> Result<bool, ModuleError> {
         let context = self.context;
         let look = format!(
@@ -209,7 +208,7 @@ impl<'a> Task<'a> {
             quote(&self.directory),
             quote(&self.file)
         );
-        let output = context.must("making the run's directory", look).await?;
+        let output = context.must("creating the run's directory", look).await?;
         if output.stdout_text().split_whitespace().next() == Some(digest) {
             return Ok(false);
         }
@@ -232,7 +231,7 @@ impl<'a> Task<'a> {
         Ok(true)
     }
 
-    /// What etcd's tool says of the file on the host.
+    /// Returns the size of the file on the host and the output of `snapshot status` for it.
     async fn status(&self) -> Result<Output, ModuleError> {
         let script = etcdctl::on_host(self.context, self.args).await?.set("file", &self.file);
         script.then(include_str!("verify.sh")).output(self.context).await
@@ -242,16 +241,16 @@ impl<'a> Task<'a> {
         self.context.run_dir.join(format!("etcd-snapshot-{}.db", self.context.connection.host()))
     }
 
-    /// The file here: as written, or in the directories that local files are looked for in.
+    /// Finds the local file `src`: at that path, or relative to a directory of the search path.
     fn local_source(&self) -> Result<PathBuf, ModuleError> {
         let src = given(self.args, "src")?.ok_or_else(|| ModuleError::Argument {
             name: "src".to_owned(),
-            reason: "is missing: `source: file` needs the path of a file here".to_owned(),
+            reason: "is missing: `source: file` needs the path of a local file".to_owned(),
         })?;
         let mut places = vec![PathBuf::from(&src)];
         places.extend(self.context.search_path.iter().map(|place| place.join(&src)));
         places.into_iter().find(|place| place.is_file()).ok_or_else(|| ModuleError::Refused {
-            reason: format!("there is no file `{src}` here"),
+            reason: format!("there is no file `{src}` on this machine"),
             hint: "`-e etcd_snapshot=` takes a path on this machine".to_owned(),
         })
     }
@@ -263,14 +262,14 @@ impl<'a> Task<'a> {
     }
 }
 
-/// How the host says that it took the snapshot.
+/// The script's report of how it took the snapshot.
 #[derive(Debug, Default)]
 struct Taken {
     /// `live`, `started` (etcd on a copy of the data), `copied` (the database alone) or `kept` (by an interrupted run).
     how: String,
     /// The directory with a copy of the member's data, if the snapshot has yet to be taken from that.
     copy: Option<String>,
-    /// Why it was only copied.
+    /// Why only the database file was copied.
     reason: Option<String>,
     /// Why etcd on the copy may have dropped writes that it had acknowledged.
     doubt: Option<String>,
@@ -297,7 +296,7 @@ impl Taken {
         if self.how == "live" { "live" } else { "stopped" }
     }
 
-    /// Why writes that etcd acknowledged last may not be in it, if that may be.
+    /// Returns why the snapshot may lack the last acknowledged writes; `None` if it has them all.
     fn lacks(&self) -> Option<&str> {
         let copied = || self.reason.as_deref().filter(|_| self.how == "copied");
         self.doubt.as_deref().or_else(copied)
@@ -320,19 +319,19 @@ impl Taken {
             ("live" | "kept", _) => String::new(),
             (_, None) => ", by etcd on a copy of the member's data".to_owned(),
             (_, Some(reason)) => format!(
-                "; it is a plain copy of the database, without what only the write-ahead log \
-                 holds: {reason}"
+                "; it is a plain copy of the database, without the writes that are only in the \
+                 write-ahead log: {reason}"
             ),
         };
         if let Some(doubt) = &self.doubt {
             text.push_str(&format!(
-                "; WARNING: the last writes that clients were told were saved may be missing from it: \
+                "; WARNING: the last acknowledged writes may be missing from it: \
                  {doubt}"
             ));
         }
         if self.restarted {
             text.push_str(
-                "; etcd ran without answering anybody: it was stopped for the copy and started \
+                "; etcd was running but not answering: it was stopped for the copy and started \
                  again",
             );
         }

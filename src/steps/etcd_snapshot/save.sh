@@ -15,7 +15,7 @@ save_from_scratch() {
 	doubt=${log_problem:+"its write-ahead log cannot be read: $log_problem"}
 	if [ -n "$commit_record" ]; then
 		if commit_all && save_once && commit_was_read; then return 0; fi
-		# etcd may still start with the log as it was.
+		# etcd may still start with the unmodified log.
 		stop_for_copy || exit
 		copy_data
 		doubt="etcd does not accept its write-ahead log up to the last entry"
@@ -40,8 +40,8 @@ save_once() {
 
 how=started
 save_from_scratch || {
-	# Without what only the write-ahead log holds, but better than nothing. It comes from the
-	# original, because etcd has written to its copy.
+	# As a last resort, copy the database, which lacks the writes that are only in the write-ahead log.
+	# The original is used, because etcd has written to the copy.
 	how=copied
 	printf 'reason=%s\n' "$reason"
 	stop_for_copy

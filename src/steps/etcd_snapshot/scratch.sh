@@ -1,12 +1,12 @@
 # shellcheck shell=sh
-# A copy of a member's data, and etcd started on it: that has all of the write-ahead log, which the
-# database alone lacks. Appended to the client, place.sh and service.sh.
+# Copies a member's data and starts etcd on the copy, which recovers the writes that are only in the write-ahead log.
+# Follows client.sh, place.sh, service.sh and scratch_etcd.sh.
 : inputs "${configured_data-} ${data_dir-} ${directory-} ${file-} ${parent-} ${restart-} ${scratch-} ${user-}"
 : inputs "${wal_dir-}"
 
 stopped=no
 
-# A member without a quorum serves no client, so nothing is lost while it is stopped. A copy of data in use would be torn.
+# Stops etcd, since a copy of data in use would be inconsistent. Without quorum it serves no client, so nothing is lost.
 stop_for_copy() {
 	[ "$restart$stopped" = yesno ] || return 0
 	stopped=yes
@@ -26,7 +26,7 @@ clean_up() {
 	start_again
 }
 
-# Whether the service is what uses the data: its process does, or it is about to start again.
+# Succeeds if etcd's service uses the data, or is about to restart on it. Refuses if another etcd process uses it.
 unit_uses_data() {
 	if etcd_uses_data; then
 		[ "$(etcd_process)" = "$user" ] || refuse \
@@ -39,8 +39,8 @@ unit_uses_data() {
 	[ -n "$service_data" ] && [ "$(readlink -f "$service_data")" = "$(readlink -f "$data_dir")" ]
 }
 
-# The directory of the write-ahead log that belongs to $data_dir. If a run was interrupted between moving data and log, the
-# link in the data leads nowhere yet.
+# Prints the directory of the write-ahead log of $data_dir. If a run was interrupted between moving the data and moving
+# the log, the link in the data directory is still dangling.
 log_directory() {
 	if [ -z "$wal_dir" ]; then
 		echo "$data_dir/member/wal"
@@ -56,14 +56,14 @@ log_directory() {
 needs_space() {
 	member=$(du -skc "$data_dir/member/snap/" "$(log_directory)/" 2>/dev/null | awk 'END { printf "%.0f", $1 * 1024 }')
 	snapshot=$(stat -L -c %s "$data_dir/member/snap/db")
-	# etcd allocates its write-ahead log ahead, two files of 64 MiB.
+	# etcd preallocates its write-ahead log: two files of 64 MiB.
 	copy=$((member + 2 * 67108864))
 	[ "$(stat -c %d "$parent")" != "$(stat -c %d "$directory")" ] || copy=$((copy + snapshot))
 	enough "$parent" "$copy"
 	enough "$directory" "$snapshot"
 }
 
-# enough DIRECTORY BYTES
+# enough DIRECTORY BYTES: refuses unless that much space is free.
 enough() {
 	free=$(free_bytes "$1")
 	[ "$free" -ge "$2" ] || refuse \
@@ -73,7 +73,7 @@ enough() {
 copy_data() {
 	rm -rf "$scratch"
 	mkdir -p "$scratch/member"
-	# Never a link: etcd on the copy would write to the original.
+	# Links are followed: etcd on the copy would otherwise write to the original.
 	cp -RLp "$data_dir/member/snap" "$scratch/member/snap"
 	[ ! -d "$(log_directory)" ] || cp -RLp "$(log_directory)" "$scratch/member/wal"
 }
@@ -86,7 +86,7 @@ start_scratch_etcd() {
 		--initial-advertise-peer-urls unix://peer:1 --initial-cluster "$name=unix://peer:1"
 }
 
-# keep_snapshot HOW: gives the finished snapshot its name.
+# keep_snapshot HOW: syncs the finished snapshot, renames it to $file, and prints how=HOW.
 keep_snapshot() {
 	chmod 0600 "$file.new"
 	sync_disks "$file.new"

@@ -1,5 +1,5 @@
 # shellcheck shell=sh
-# Access to the last segment of a write-ahead log. `formats::wal` interprets the bytes.
+# Reads the last segment of a write-ahead log. `formats::wal` interprets the bytes.
 
 # find_segment DIRECTORY: sets segment, and fails if there is none.
 find_segment() {
@@ -7,12 +7,12 @@ find_segment() {
 	[ -f "$segment" ]
 }
 
-# slice OFFSET LENGTH
+# slice OFFSET LENGTH: prints that range of the segment.
 slice() {
 	tail -c "+$(($1 + 1))" "$segment" 2>/dev/null | head -c "$2"
 }
 
-# Prints the segment's checksum and size, an offset behind which it has only zeros, and its name.
+# Prints the segment's checksum and size, an offset after which it has only zeros, and its name.
 describe_segment() {
 	checksum=$(cksum <"$segment") || return
 	low=0 high=${checksum#* }

@@ -1,7 +1,7 @@
 # shellcheck shell=sh
-# Takes a snapshot of this host's own member. Appended to the client, listener.sh, place.sh and scratch.sh.
-# Prints how=live. From a member that does not answer it only copies the data, and prints copy=DIRECTORY for save.sh,
-# and restarted=yes if etcd was stopped for the copy and started again.
+# Takes a snapshot of this host's member, and prints how=live. Follows client.sh, listener.sh, place.sh and scratch.sh.
+# If the member does not answer, it only copies the data and prints copy=DIRECTORY for save.sh, and restarted=yes if
+# etcd was stopped for the copy and started again.
 : inputs "${check-} ${data_dir-} ${directory-} ${file-} ${scratch-} ${seconds-} ${user-} ${wanted-}"
 : outputs "${restart-}"
 
@@ -10,30 +10,30 @@ make_directory() {
 	chmod 0700 "${directory%/*}" "$directory"
 }
 
-# A client waits for seconds where nobody listens.
+# Succeeds if etcd answers. The port is checked first, because etcdctl waits for seconds on a closed one.
 answers() {
 	! nobody_listens && client endpoint status -w json >/dev/null 2>&1
 }
 
-# Why etcd does not answer. Only with --debug etcdctl 3.4 says what is wrong with a certificate.
+# Prints why etcd does not answer. etcdctl 3.4 reports certificate errors only with --debug.
 why_silent() {
 	said=$(client --debug endpoint status 2>&1 >/dev/null | grep -v '^ETCDCTL_' || :)
 	why=$(printf '%s\n' "$said" | sed -n 's/.*\(x509: [^"\\(]*[^"\\( ]\).*/\1/p' | head -n 1)
 	printf '%s\n' "${why:-$(printf '%s\n' "$said" | grep -v '^{' | tail -n 1 | cut -c 1-300)}"
 }
 
-# end_tree PROCESS: ends it and its descendants.
+# end_tree PROCESS: kills a process and its descendants.
 end_tree() {
 	children=$(cat "/proc/$1/task/$1/children" 2>/dev/null) || :
 	kill "$1" 2>/dev/null || :
 	for child in $children; do end_tree "$child"; done
 }
 
-# Fails within a minute when there is nothing to be had; a member that sends may take its time.
+# Saves the running member. Fails within a minute if no data arrives; once it does, the transfer may take $seconds.
 take_live() {
 	[ "$check" = no ] || return 0
 	answers || refuse "etcd does not answer with the certificates on this host: $(why_silent)" \
-		"put them in order, then run again; \`rrecover diagnose\` shows which member is at fault"
+		"fix the certificates, then run again; \`rrecover diagnose\` shows which member is at fault"
 	make_directory
 	rm -f "$file.new" "$file.new.part"
 	client_for "$seconds" snapshot save "$file.new" >&2 &
@@ -44,8 +44,8 @@ take_live() {
 	until [ -s "$file.new.part" ] || [ -s "$file.new" ] || ! kill -0 "$saving" 2>/dev/null; do
 		[ "$(date +%s)" -lt "$end" ] || {
 			end_tree "$saving"
-			refuse "etcd answers, but sent nothing of a snapshot within $silence s" \
-				"look at its log and its disk, then run again"
+			refuse "etcd answers, but sent no snapshot data within $silence s" \
+				"check its log and its disk, then run again"
 		}
 		sleep 0.1 2>/dev/null || sleep 1
 	done

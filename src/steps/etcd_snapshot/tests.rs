@@ -1,3 +1,5 @@
+//! Tests `etcd_snapshot` with real etcd members.
+
 mod log;
 mod scratch;
 

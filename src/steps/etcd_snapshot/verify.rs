@@ -1,4 +1,4 @@
-//! What a snapshot file is worth.
+//! Verifies a snapshot file by its checksum and by the output of `snapshot status`.
 
 use crate::formats::etcd_json::{self, SnapshotStatus};
 use crate::formats::snapshot_file::{Digests, digests, has_digest};
@@ -6,7 +6,7 @@ use crate::steps::{ModuleError, Outcome};
 use crate::transport::Output;
 use std::path::Path;
 
-/// What `verify.sh` found.
+/// The size, checksums and status of a snapshot file.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(super) struct Verified {
     /// The path on the host, for messages.
@@ -14,9 +14,9 @@ pub(super) struct Verified {
     pub(super) bytes: u64,
     /// SHA-256 of the whole file.
     pub(super) sha256: String,
-    /// The digest at its end and the one computed over the rest.
+    /// The digest stored at the end of the file, and the one computed over the rest; `None` if none is stored.
     digests: Option<(String, String)>,
-    /// What etcd's tool says of it; `None` when the host has no tool that can.
+    /// The output of `snapshot status`; `None` if no binary on the host has that command.
     status: Option<SnapshotStatus>,
 }
 
@@ -39,8 +39,8 @@ impl Verified {
         let sha256 = digests.whole.clone();
         let digests = has_digest(bytes).then(|| (digests.stored.clone(), digests.computed.clone()));
         let whole = digests.as_ref().is_none_or(|(recorded, computed)| recorded == computed);
-        // etcd's tool panics on a truncated file, and on some flipped bytes, of which the digest
-        // tells more.
+        // `snapshot status` panics on a truncated file and on some flipped bytes. If the digest is
+        // wrong too, `digest_holds` reports that instead, which is more precise.
         if whole && status.is_none() && !output.success() {
             return Err(refused(file, "etcd's own tool cannot read it"));
         }
@@ -51,7 +51,7 @@ impl Verified {
     pub(super) fn digest_holds(&self, may_lack: bool) -> Result<(), ModuleError> {
         match &self.digests {
             Some((recorded, computed)) if recorded == computed => Ok(()),
-            Some(_) => Err(refused(&self.file, "its content does not fit its own digest")),
+            Some(_) => Err(refused(&self.file, "its content does not match its own digest")),
             None if may_lack => Ok(()),
             None => Err(refused(
                 &self.file,
@@ -60,8 +60,8 @@ impl Verified {
         }
     }
 
-    /// Refuses a file of the operator's that holds nothing: it is not what was meant. A cluster that
-    /// is empty itself may be saved.
+    /// Refuses a snapshot without keys. Only the operator's file is checked, since an empty one is
+    /// a mistake; a snapshot may still be taken of an empty cluster.
     pub(super) fn holds_keys(&self) -> Result<(), ModuleError> {
         match &self.status {
             Some(status) if status.total_keys == 0 || status.revision <= 0 => {
@@ -71,18 +71,18 @@ impl Verified {
         }
     }
 
-    /// The revision of the cluster; `None` when the host has no tool that can tell. etcd begins at 1,
-    /// and its tool, which looks at keys alone, says 0 where none was written yet.
+    /// Returns the snapshot's revision; `None` without a status. etcd starts at revision 1, but
+    /// `snapshot status` reads only keys, and reports 0 if none was written yet.
     pub(super) fn revision(&self) -> Option<i64> {
         self.status.as_ref().map(|status| status.revision.max(1))
     }
 
-    /// ` at revision N`, where that is known.
+    /// Returns ` at revision N` for messages, or nothing if the revision is unknown.
     pub(super) fn at_revision(&self) -> String {
         self.revision().map(|revision| format!(" at revision {revision}")).unwrap_or_default()
     }
 
-    /// Registers what was found; a revision that is not known is 0.
+    /// Adds the snapshot's properties to the task's result. An unknown revision is 0.
     pub(super) fn describe(&self, outcome: Outcome) -> Outcome {
         let keys = self.status.as_ref().map_or(0, |status| status.total_keys);
         outcome
@@ -101,7 +101,7 @@ fn refused(file: &str, what: &str) -> ModuleError {
     }
 }
 
-/// The digests of a file on this machine.
+/// Computes the digests of a file on this machine.
 pub(super) async fn local_digests(path: &Path) -> Result<Digests, ModuleError> {
     let file = path.to_owned();
     let read = tokio::task::spawn_blocking(move || digests(&std::fs::File::open(file)?)).await;

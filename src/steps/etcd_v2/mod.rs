@@ -1,8 +1,7 @@
-//! `etcd_v2`: what etcd keeps for its old API, put back from a data directory.
+//! `etcd_v2`: restores the keys of etcd's v2 API from a data directory.
 //!
-//! A snapshot has none of it, so a restored cluster has lost it; Flannel on OpenShift 3 keeps its network there. Another
-//! etcd serves a copy of the old data for a moment, to this script alone, and each key is written to the cluster. Other
-//! keys stay.
+//! Snapshots have no v2 keys, so a restore loses them; Flannel on OpenShift 3 keeps its network there. A private,
+//! temporary etcd serves a copy of the old data, and each key is written to the cluster. Other keys are not changed.
 
 use super::host_script::{absolute, run_directory};
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter};
@@ -11,7 +10,6 @@ use crate::clients::etcdctl::{self, CERT_DIR, ENV_FILE, MANIFEST_DIR};
 use crate::transport::Input;
 use async_trait::async_trait;
 
-/// The module.
 pub(super) struct EtcdV2;
 
 const PARAMETERS: &[Parameter] = &[
@@ -52,7 +50,7 @@ impl Module for EtcdV2 {
             .await?;
         if !output.success() {
             return Err(ModuleError::Command {
-                what: format!("putting back etcd's data of version 2 from {from}"),
+                what: format!("restoring etcd's v2 keys from {from}"),
                 command: "etcdctl set".to_owned(),
                 rc: output.rc,
                 stderr: output.stderr_text(),
@@ -60,11 +58,11 @@ impl Module for EtcdV2 {
         }
         let said = output.stdout_text();
         Ok(match said.trim() {
-            "off" => Outcome::ok("etcd's old API is off"),
-            "none" => Outcome::ok(format!("there is nothing of it in {from}")),
-            "0" => Outcome::ok("all keys are there"),
-            "some" => Outcome::changed(format!("would put back the keys in {from}")),
-            keys => Outcome::changed(format!("put back {keys} keys")),
+            "off" => Outcome::ok("etcd's v2 API is off"),
+            "none" => Outcome::ok(format!("there is no etcd data in {from}")),
+            "0" => Outcome::ok("the cluster already has all v2 keys"),
+            "some" => Outcome::changed(format!("would restore the v2 keys in {from}")),
+            keys => Outcome::changed(format!("restored {keys} v2 keys")),
         })
     }
 }

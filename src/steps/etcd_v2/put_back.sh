@@ -1,6 +1,6 @@
 # shellcheck shell=sh
-# Writes the keys of etcd's old API that are in the data directory `from` to the cluster. Stands behind on_host.sh;
-# `scratch` and `check` are set, too.
+# Writes the v2 keys in the data directory `from` to the cluster, and prints how many it wrote. Follows on_host.sh and
+# scratch_etcd.sh.
 : inputs "${check-} ${client_ca-} ${client_certificate-} ${client_key-} ${from-} ${scratch-}"
 
 set -eu
@@ -13,7 +13,7 @@ rm -rf "$scratch"
 mkdir -p "$scratch"
 enter_scratch
 
-# Leaves out what is of version 3, and who the members were.
+# The copy has neither the v3 data nor the member list.
 ETCDCTL_API=2 etcdctl backup --data-dir "$from" --backup-dir "$scratch/data" >&2
 run_scratch_etcd --data-dir data --force-new-cluster --enable-v2
 wait_for_scratch_etcd 120 env ETCDCTL_API=2 etcdctl --no-sync ls --recursive -p /

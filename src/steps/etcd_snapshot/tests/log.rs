@@ -1,4 +1,4 @@
-//! Reading and amending the write-ahead log of a real etcd through commands on its host.
+//! Tests reading and amending the write-ahead log of a real etcd through commands on its host.
 
 use super::super::commit_script;
 use super::{take, with_keys};

@@ -1,4 +1,4 @@
-//! Members that do not answer: saved by etcd on a copy of their data.
+//! Tests saving members that do not answer, by starting etcd on a copy of their data.
 
 use super::{mode, refusal, with_keys};
 use crate::clients::etcdctl::testing::{Cluster, task};
@@ -211,7 +211,7 @@ async fn a_snapshot_of_which_nothing_arrives_is_given_up() {
     spy(&host, "exec sleep 60");
     let context = Context { deadline: Duration::from_secs(6), ..host.cluster.context() };
     let reason = refusal(task(&context, "etcd_snapshot", host.args("live")).await);
-    assert!(reason.contains("sent nothing of a snapshot within 3 s"), "{reason}");
+    assert!(reason.contains("sent no snapshot data within 3 s"), "{reason}");
 }
 
 #[tokio::test]
