@@ -1,4 +1,4 @@
-//! One backup while it is written: its parts, then the manifest that makes it one.
+//! Writes one backup to the store: first its parts, then the manifest that completes it.
 
 use super::seal::{Passed, Seal};
 use super::{BackupError, Content, MANIFEST, Manifest, Part, Recipients, SIGNATURE, Store, sign};

@@ -1,4 +1,4 @@
-//! The settings of AWS's own tools that the S3 client does not read: `AWS_PROFILE` and `AWS_CA_BUNDLE`.
+//! Applies the AWS settings that the S3 client does not read itself: `AWS_PROFILE` and `AWS_CA_BUNDLE`.
 
 use super::Access;
 use object_store::Certificate;

@@ -1,4 +1,4 @@
-//! How the work on a backup reports progress and asks for confirmation.
+//! Defines how backup commands report progress and ask for confirmation.
 
 use super::{Backup, BackupError, Identities, Part, Store, Trusted};
 use crate::report::mebibytes;

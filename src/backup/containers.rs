@@ -1,6 +1,6 @@
-//! How containers were started that no kubelet starts: what RKE runs, or an etcd under Docker.
+//! Generates `docker run` commands for containers that no kubelet manages, such as RKE's or an etcd under Docker.
 //!
-//! What `docker inspect` says is kept as it is; the commands are made from it.
+//! A backup keeps the output of `docker inspect` unchanged; the commands are generated from that.
 
 use crate::transport::quote;
 use serde::Deserialize;

@@ -1,4 +1,4 @@
-//! A backup while it is taken: what is asked of which host, and what it did not give.
+//! Creates a backup: decides what to save from each host, and records the parts that are missing.
 
 use super::console::{Console, Transfer};
 use super::{
@@ -132,7 +132,7 @@ impl BackupCreator<'_> {
             let snapshot = async |into| access.snapshot(url, into, SILENCE).await;
             self.part(name, Content::EtcdSnapshot, snapshot).await?
         };
-        let part = part.ok_or_else(|| failed("nothing came".to_owned()))?;
+        let part = part.ok_or_else(|| failed("the member sent no data".to_owned()))?;
         let source = EtcdSource {
             host: name.to_owned(),
             version: view.version.clone(),
@@ -185,11 +185,15 @@ impl BackupCreator<'_> {
             if let Some(member) = self.hosts.iter().find(runs_etcd) {
                 self.host(member, Content::Programs, manifest).await?;
             } else if let Some(host) = self.hosts.iter().find(unseen) {
-                self.no_programs(&host.name, "no etcd host that has them answers", manifest);
+                self.no_programs(
+                    &host.name,
+                    "no etcd host with the binaries is reachable",
+                    manifest,
+                );
             }
         }
         if let (None, Some(node)) = (plane, wanted.nodes.iter().find(|node| node.control_plane)) {
-            self.no_programs(&node.host, "no control plane runs", manifest);
+            self.no_programs(&node.host, "no control plane is running", manifest);
         }
         Ok(())
     }
@@ -236,7 +240,9 @@ impl BackupCreator<'_> {
             Content::Images => from.images(etcd, &kube, into).await,
             Content::EtcdV2 => from.etcd_v2(etcd, into).await,
             Content::Files => from.files(etcd, &kube, into).await,
-            Content::EtcdSnapshot => Err("it comes from a member, not from its host".to_owned()),
+            Content::EtcdSnapshot => {
+                Err("a snapshot is read from an etcd member, not from its host".to_owned())
+            }
         };
         self.part(name, content, source).await
     }

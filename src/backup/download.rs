@@ -1,4 +1,4 @@
-//! The parts of a backup as files, to restore from.
+//! Downloads and decrypts the parts of a backup into files, to restore from.
 
 use super::console::{Console, fetch};
 use super::{Backup, Content, Identities, MANIFEST, Manifest, commands};

@@ -1,4 +1,4 @@
-//! Why there is no backup, or why one is not trusted.
+//! Defines the errors of stores, keys and backups.
 
 /// What is wrong with a store, a key or a backup.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -82,7 +82,7 @@ pub enum BackupError {
         reason: String,
     },
     /// No key opens a part.
-    #[error("the part `{name}` is encrypted for other keys than the given one")]
+    #[error("the part `{name}` is not encrypted for the given key")]
     WrongKey {
         /// The object.
         name: String,

@@ -1,4 +1,4 @@
-//! The exit code and the hint for each error of a backup.
+//! Maps each backup error to an exit code and a hint.
 
 use super::{BackupError, ReadError, TwinError};
 use crate::error::{Failure, Kind};
@@ -14,7 +14,7 @@ impl From<BackupError> for Failure {
             ),
             BackupError::Away { .. } => (
                 Kind::Unreachable,
-                "an unfinished backup never counts: run the command again once the storage answers",
+                "an unfinished backup is never used: run the command again once the storage answers",
             ),
             BackupError::Key { .. } => (
                 Kind::Usage,

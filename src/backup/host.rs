@@ -1,4 +1,4 @@
-//! What of a host is saved beside etcd's data.
+//! Collects the parts of a backup other than the etcd snapshot from a host: files, binaries, images and packages.
 
 use crate::clients::IMAGES;
 use crate::cluster::kube::paths::KubePaths;

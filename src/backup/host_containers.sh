@@ -1,5 +1,5 @@
 # shellcheck shell=sh
-# Sends what `docker inspect` says of the containers that no kubelet has started.
+# Prints the output of `docker inspect` for the containers that no kubelet manages.
 command -v docker >/dev/null 2>&1 || exit 0
 containers=$(docker ps -a --no-trunc --format '{{.ID}} {{.Label "io.kubernetes.pod.uid"}}' | awk 'NF == 1')
 [ -n "$containers" ] || exit 0

@@ -1,9 +1,9 @@
 # shellcheck shell=sh
-# Sends what makes this host a member and a node as one tar on standard output. Owner, mode, access lists
-# and SELinux contexts go with it. What is not there is left out. Set before:
+# Writes this host's etcd and Kubernetes files to standard output as one tar, with their owners, modes,
+# ACLs and SELinux contexts. Missing files are skipped. Variables:
 #   config_dir kube_cert_dir cert_dir env_file
-#   etcd_cert_dir etcd_files    as etcd's configuration has them
-# and the functions node_extras, and adapt_backup, by which distributions add to `files`.
+#   etcd_cert_dir etcd_files    from etcd's configuration
+# The caller also defines node_extras, and adapt_backup, in which distributions add to `files`.
 : inputs "${cert_dir-} ${config_dir-} ${env_file-} ${etcd_cert_dir-} ${etcd_files-} ${kube_cert_dir-}"
 
 # What services read beside it; it may name this host.

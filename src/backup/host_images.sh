@@ -1,5 +1,5 @@
 # shellcheck shell=sh
-# Sends the images of all containers that are here. Stands behind the functions of images.sh.
+# Writes the images of all containers on this host to standard output. Follows images.sh.
 find_client
 images=$(used)
 # shellcheck disable=SC2086 # one word each

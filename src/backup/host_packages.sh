@@ -1,5 +1,5 @@
 # shellcheck shell=sh
-# Prints the host's packages with their versions. A host without a package manager has none.
+# Prints the host's packages with their versions, or nothing if it has no package manager.
 if command -v dpkg-query >/dev/null 2>&1; then
 	# shellcheck disable=SC2016 # dpkg-query fills them in
 	dpkg-query -W -f '${Package}=${Version}\n'

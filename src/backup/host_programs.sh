@@ -1,7 +1,7 @@
 # shellcheck shell=sh
-# Sends the programs and units that make a host a node and a member of etcd as one tar: a new host is made from them
-# without the internet. What names this very host comes with its files. The caller defines `node_parts`, and
-# `adapt_backup`, by which distributions add to `binaries`.
+# Writes the binaries and units of a node and an etcd member to standard output as one tar, so that a host can be set
+# up offline. Host-specific files are saved by host_files.sh. The caller defines `node_parts`, and `adapt_backup`, in
+# which distributions add to `binaries`.
 : inputs "${etcd_binaries-}"
 
 # shellcheck disable=SC2034 # adapt_backup adds to `files`, too

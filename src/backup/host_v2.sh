@@ -1,7 +1,6 @@
 # shellcheck shell=sh
-# Sends what etcd holds for its old API as the tar of a data directory; nothing where that API is off. A snapshot
-# has none of it. Stands behind on_host.sh. etcd starts on it once with
-# --force-new-cluster.
+# Writes the keys of etcd's v2 API, which no snapshot has, to standard output as the tar of a data directory; nothing if
+# that API is off. To read them, start etcd on that directory with --force-new-cluster. Follows on_host.sh.
 : inputs "${data-}"
 
 set -eu

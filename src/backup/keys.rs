@@ -1,4 +1,4 @@
-//! Who can open a backup: `age` keys, public ones to encrypt and private ones to decrypt.
+//! Reads and generates the keys of backups: public `age` keys encrypt, and private ones decrypt.
 
 use super::BackupError;
 use crate::redact::Secret;

@@ -1,4 +1,4 @@
-//! What a backup holds, where it came from, and the digests that prove it.
+//! Defines the manifest, which lists a backup's parts, their origin and their checksums.
 
 use super::BackupError;
 use crate::cluster::status::Member;
@@ -129,11 +129,11 @@ impl Content {
     pub fn words(self) -> &'static str {
         match self {
             Self::EtcdSnapshot => "etcd's snapshot",
-            Self::EtcdV2 => "etcd's data of the old API",
+            Self::EtcdV2 => "etcd's v2 data",
             Self::Files => "the files",
             Self::Packages => "the package list",
-            Self::Containers => "the definitions of containers",
-            Self::Programs => "the programs",
+            Self::Containers => "the container definitions",
+            Self::Programs => "the binaries",
             Self::Images => "the container images",
         }
     }
@@ -180,7 +180,7 @@ impl Manifest {
         let leads_out =
             |name: &&String| name.starts_with('/') || name.split('/').any(|one| one == "..");
         match manifest.parts.iter().map(|part| &part.name).find(leads_out) {
-            Some(name) => Err(wrong(format!("its part `{name}` lies outside of it"))),
+            Some(name) => Err(wrong(format!("its part `{name}` lies outside the backup"))),
             None => Ok(manifest),
         }
     }

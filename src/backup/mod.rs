@@ -1,8 +1,8 @@
-//! Backups: what a dead control plane needs, off the cluster, encrypted and signed.
+//! Creates, stores and opens encrypted, signed backups of everything that is needed to rebuild a control plane.
 //!
-//! A backup is a directory of a [`Store`] with an object for each part and one, the manifest, that
-//! names them all with their digests. The manifest is signed and is written last: without it there
-//! is no backup. A part is `zstd` in `age`, so that it can be opened without this tool:
+//! A backup is a directory of a [`Store`] with one object for each part, and a manifest that lists
+//! all parts with their checksums. The manifest is signed and is written last: without it there is
+//! no backup. A part is `zstd` inside `age`, so that it can be opened without this tool:
 //! `age -d -i KEY PART | zstd -d`.
 
 mod archive;

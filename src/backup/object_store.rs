@@ -1,4 +1,4 @@
-//! The way to an object storage: which one, with whose settings, and how long an outage may take.
+//! Connects to S3, Google Cloud Storage or Azure, with credentials from the environment and retries during outages.
 
 use super::{BackupError, aws};
 use object_store::aws::AmazonS3Builder;

@@ -1,4 +1,4 @@
-//! A backup that was fetched: its parts are plain files of this machine, beside their manifest.
+//! Reads and verifies a fetched backup: a local directory with the decrypted parts and their manifest.
 
 use super::seal::Passed;
 use super::{BackupError, Content, MANIFEST, Manifest, Part};
@@ -68,7 +68,7 @@ fn whole(directory: &Path, part: &Part) -> Result<PathBuf, BackupError> {
     if found == part.sha256 {
         return Ok(path);
     }
-    Err(wrong("is not what was saved: fetch the backup again".to_owned()))
+    Err(wrong("does not match its checksum: fetch the backup again".to_owned()))
 }
 
 fn digest(path: &Path) -> io::Result<String> {

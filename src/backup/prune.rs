@@ -1,4 +1,4 @@
-//! Which backups have had their day.
+//! Lists backups, and removes those that the retention policy no longer keeps.
 
 use super::changes::Timeline;
 use super::{Backup, BackupError, Content, Manifest, Part, Store, Trusted};

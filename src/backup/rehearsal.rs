@@ -1,4 +1,4 @@
-//! A rehearsal: the proof that a backup would save the cluster, as text, JSON and metrics.
+//! Rehearses a restore by reading a backup in a sandbox, and reports the result as text, JSON and metrics.
 
 use super::{Api, Inventory, Manifest, REHEARSED, Store, Twin};
 use crate::error::{Failure, Kind};
@@ -39,7 +39,7 @@ impl Rehearsal {
         }
     }
 
-    /// Counts the objects of the backup with this manifest, in the twin that `open` starts on it.
+    /// Counts the objects of the backup with this manifest, in the sandbox that `open` starts on it.
     pub(crate) async fn of(
         &mut self,
         manifest: &Manifest,
@@ -63,10 +63,10 @@ impl Rehearsal {
         self.objects = counts.map(|(kind, count)| (kind.to_string(), *count)).collect();
         self.revision = manifest.etcd.as_ref().map(|etcd| etcd.revision);
         if let Some(path) = &twin.lacks {
-            self.problems.push(format!("it lacks `{path}`, the keys of what is encrypted"));
+            self.problems.push(format!("it lacks `{path}`, which has the encryption keys"));
         }
         for (kind, reason) in &inventory.unread {
-            self.problems.push(format!("its objects of the kind {kind} cannot be read: {reason}"));
+            self.problems.push(format!("its {kind} objects cannot be read: {reason}"));
         }
         if !self.objects.contains_key("Namespace") {
             self.problems.push("it has no namespaces".to_owned());
@@ -104,10 +104,10 @@ impl Rehearsal {
         let seconds = |at: &str| at.parse::<Timestamp>().map_or(0, Timestamp::as_second);
         let gauge = ("rehearsal_success", "Whether the newest backup would save the cluster.");
         metrics.set(gauge, &[], u8::from(self.problems.is_empty()));
-        let gauge = ("rehearsal_timestamp_seconds", "When that was tried.");
+        let gauge = ("rehearsal_timestamp_seconds", "When the rehearsal ran.");
         metrics.set(gauge, &[], seconds(&self.rehearsed_at));
         if let Some(at) = &self.taken_at {
-            let gauge = ("backup_timestamp_seconds", "When that backup was taken.");
+            let gauge = ("backup_timestamp_seconds", "When the rehearsed backup was taken.");
             metrics.set(gauge, &[], seconds(at));
         }
         if self.problems.is_empty() {
@@ -115,11 +115,15 @@ impl Rehearsal {
             metrics.set(gauge, &[], format!("{:.1}", self.seconds));
         }
         if let Some(revision) = self.revision {
-            let gauge = ("backup_etcd_revision", "The revision of etcd in that backup.");
+            let gauge = ("backup_etcd_revision", "The etcd revision of the rehearsed backup.");
             metrics.set(gauge, &[], revision);
         }
         for (kind, count) in &self.objects {
-            metrics.set(("backup_objects", "Objects in that backup."), &[("kind", kind)], count);
+            metrics.set(
+                ("backup_objects", "Objects in the rehearsed backup."),
+                &[("kind", kind)],
+                count,
+            );
         }
         metrics.to_string()
     }

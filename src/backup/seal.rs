@@ -1,4 +1,4 @@
-//! A part on its way to the store and back: `zstd` inside `age`, in constant memory.
+//! Compresses (`zstd`) and encrypts (`age`) a part as a stream, in constant memory, and reverses both.
 
 use super::{BackupError, Identities, Recipients};
 use age::stream::StreamWriter;

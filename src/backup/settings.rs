@@ -1,4 +1,4 @@
-//! The settings of a cluster's backups, which `backup init` writes beside its inventory. They hold no secret.
+//! Reads the backup configuration that `backup init` writes next to a cluster's inventory. It holds no secret.
 
 use super::{BackupError, Store};
 use crate::formats::env_file::EnvFile;

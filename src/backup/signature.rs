@@ -1,5 +1,5 @@
-//! The manifest's signature, made with an SSH key: operators have one, and `ssh-keygen -Y verify`
-//! checks it without this tool.
+//! Signs and verifies manifests with SSH keys, because operators already have one, and `ssh-keygen -Y verify` can check
+//! the signature without this tool.
 
 use super::BackupError;
 use russh::keys::PrivateKey;
@@ -64,7 +64,7 @@ impl Trusted {
         }
         Err(BackupError::Signature {
             id: id.to_owned(),
-            reason: format!("it is signed by {signer}, which is none of the keys that were given"),
+            reason: format!("it is signed by {signer}, which is not a trusted key"),
         })
     }
 }
@@ -112,7 +112,7 @@ mod tests {
         assert!(changed.to_string().contains("changed after it was signed"), "{changed}");
         let stranger = Trusted(vec![key(2).public_key().clone()]);
         let refused = stranger.check("a", &signer).unwrap_err();
-        assert!(refused.to_string().contains("none of the keys"), "{refused}");
+        assert!(refused.to_string().contains("not a trusted key"), "{refused}");
         assert!(Signer::of("a", b"text", b"nothing").is_err());
     }
 }

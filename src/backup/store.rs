@@ -1,4 +1,4 @@
-//! Where backups are kept: a directory of this machine, or an object storage.
+//! Reads and writes the store of backups, which is a local directory or an object storage.
 
 use super::object_store::Access;
 use super::upload::Upload;
@@ -168,7 +168,7 @@ impl Store {
             found => found.map_err(|error| self.failed(&error))?,
         };
         if found.meta.size > MANIFEST_MOST {
-            let reason = format!("`{name}` is too long for one");
+            let reason = format!("`{name}` is too large for a manifest or a signature");
             return Err(BackupError::Manifest { id: id.to_owned(), reason });
         }
         found.bytes().await.map_err(|error| self.failed(&error))

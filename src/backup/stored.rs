@@ -1,4 +1,4 @@
-//! A backup that is there: looked at, proved and fetched.
+//! Reads, verifies and fetches a backup that is in the store.
 
 use super::seal::{Passed, open};
 use super::{
@@ -114,7 +114,7 @@ impl<'a> Backup<'a> {
             Err(error) => Err(error),
         };
         match fetched {
-            Ok(passed) => same(part, "when it is open", passed, &part.sha256),
+            Ok(passed) => same(part, "after decryption", passed, &part.sha256),
             Err(error) if error.is_of_store() => Err(error),
             Err(error @ BackupError::Unwritten { .. }) => Err(error),
             // A damaged part may look like one of another key: what is true is said first.

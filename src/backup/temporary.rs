@@ -1,4 +1,4 @@
-//! A directory for decrypted files that does not outlive this process, however that ends.
+//! Provides a directory for decrypted files that is removed even if this process is killed.
 
 use crate::error::{Failure, Kind};
 use std::os::unix::process::CommandExt as _;

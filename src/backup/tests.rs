@@ -1,4 +1,4 @@
-//! Backups in a directory: which is the newest, which go, and what is said of one that does not open.
+//! Tests backups in a directory: finding the newest, pruning, and the errors for backups that cannot be opened.
 
 use super::*;
 use crate::cluster::kube::paths::KubePaths;

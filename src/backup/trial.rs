@@ -1,4 +1,4 @@
-//! The proof that a snapshot restores: etcd itself starts on it and answers.
+//! Verifies that a snapshot can be restored, by starting a temporary etcd on it and reading from that.
 
 use super::Host;
 use crate::clients::SCRATCH_ETCD;
@@ -57,7 +57,7 @@ impl Host {
             _ => return Err(TrialError::Failed(words(&output))),
         }
         let answer: Value = serde_json::from_str(output.stdout_text().trim())
-            .map_err(|error| format!("etcd's answer cannot be read: {error}"))?;
+            .map_err(|error| format!("etcd's response cannot be parsed: {error}"))?;
         // An empty store says nothing of a count.
         Ok(answer["count"].as_u64().unwrap_or(0))
     }

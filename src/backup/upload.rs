@@ -1,4 +1,4 @@
-//! An object on its way to the store.
+//! Uploads an object to the store in pieces, and checks whether the upload completed.
 
 use async_trait::async_trait;
 use object_store::path::Path;

@@ -1,4 +1,4 @@
-//! Which recorded deletion `--before-deletion` means. Pure.
+//! Decides which recorded deletion `--before-deletion` refers to. It does no I/O.
 
 use super::log::Entry;
 use crate::backup::Selection;

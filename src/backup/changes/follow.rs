@@ -1,4 +1,4 @@
-//! The follower: records etcd's changes, stores them, and takes a backup when one is due. The three go on side by side.
+//! Runs the follower, which concurrently records etcd's changes, stores them, and takes a backup when one is due.
 
 use super::recorder::{ANSWER, Ended, Recorder, answer, head, now};
 use super::segment::Name;
@@ -306,11 +306,11 @@ impl Follower<'_> {
                     .map_err(|error| error.to_string())
             };
             if let Err(reason) = write().await {
-                self.console.talk(&format!("changes wait on this machine: {reason}"));
+                self.console.talk(&format!("changes are buffered on this machine: {reason}"));
                 while write().await.is_err() {
                     sleep(TICK).await;
                 }
-                self.console.talk("the store takes changes again");
+                self.console.talk("the store accepts changes again");
             }
             self.update(|state| state.stored = (name.last, complete_until));
         }

@@ -1,4 +1,4 @@
-//! What happened to the objects of Kubernetes, read from the recorded changes of their keys.
+//! Derives the history of Kubernetes objects from the recorded changes of their etcd keys.
 
 use super::deletions::Deletions;
 use super::point::Point;
@@ -89,7 +89,7 @@ impl Log<'_> {
         self.read(selection, since, |entry| deletions.note(entry)).await?;
         deletions.last(selection).map(|began| Point::Revision(began - 1)).map_err(|message| {
             Failure::new(Kind::Refused, message)
-                .hint("nothing was changed; `rrecover backup log` shows what happened, and `--at REVISION` chooses")
+                .hint("nothing was changed; `rrecover backup log` shows what happened, and `--at REVISION` selects the moment to restore")
         })
     }
 }

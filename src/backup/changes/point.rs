@@ -1,4 +1,4 @@
-//! The moment that an operator names, and the revision that it is.
+//! Parses the point in time that `--at` names, and finds its revision.
 
 use super::segment::Name;
 use super::timeline::{Timeline, recorded, taken};

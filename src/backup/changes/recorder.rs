@@ -1,4 +1,4 @@
-//! Turns what a watch sends into the revisions of segments, and tells whether they continue the timeline.
+//! Turns watch responses into the revisions of segments, and detects gaps in the timeline.
 
 use super::segment::{Header, Name, Revision};
 use super::timeline::Timeline;
@@ -158,7 +158,7 @@ impl Recorder {
         }
         if number != self.revision + 1 {
             return Err(Ended::Gap(format!(
-                "etcd's history is another one since revision {}",
+                "etcd's history differs from the recorded one at revision {}",
                 self.revision
             )));
         }

@@ -1,4 +1,4 @@
-//! Makes a fetched backup of any recorded moment: the backup before it, with the changes replayed by a real etcd.
+//! Fetches a backup as of any recorded point in time: a real etcd replays the changes on the preceding backup.
 
 use super::point::{Point, Target, moment};
 use super::scratch::{Scratch, provide_etcd};
@@ -92,7 +92,7 @@ impl Replay<'_> {
             replayed?;
         }
         let which = self.base.map_or("no backup is".to_owned(), |id| format!("backup {id} is not"));
-        Err(Failure::new(Kind::Refused, format!("{which} from before revision {} and followed by its changes", target.revision))
+        Err(Failure::new(Kind::Refused, format!("{which} from before revision {} with the changes since then recorded", target.revision))
             .hint("nothing was changed; `rrecover backup list` shows which moments can be restored")
             .hint("changes can be restored only after a backup that was taken while `rrecover backup follow` ran; it takes one by itself"))
     }
@@ -190,7 +190,7 @@ impl Replay<'_> {
 fn must_be_complete(target: Target, from: i64, names: &[Name]) -> Result<(), Failure> {
     let missing = |from: i64, next: Name| {
         let reason = format!(
-            "follows a missing one, which has revisions {} to {}",
+            "follows a missing segment, which has revisions {} to {}",
             from + 1,
             next.first - 1
         );

@@ -1,4 +1,4 @@
-//! An etcd on this machine, on a copy of a snapshot, that nobody else reaches.
+//! Runs a temporary etcd on this machine, on a copy of a snapshot. Only the current user can reach it.
 
 use crate::backup::{Backup, Content, Identities};
 use crate::clients::SCRATCH_ETCD;

@@ -1,4 +1,4 @@
-//! A segment: consecutive revisions of etcd, encrypted and signed.
+//! Writes and reads segments: consecutive revisions of etcd, encrypted and signed.
 //!
 //! The object is a header of one line in JSON, the header's SSH signature, and the revisions as length-delimited
 //! Protocol Buffers messages, compressed and encrypted like a backup's parts.

@@ -1,4 +1,4 @@
-//! The timelines of a store, their segments, and the backups that they can be replayed on.
+//! Lists, reads and prunes the timelines of a store, and finds the backups that they can be replayed on.
 
 use super::point::moment;
 use super::segment::{Name, Segment};

@@ -40,7 +40,10 @@ impl Writing<'_> {
             && words.contains("conflict")
             && !force
         {
-            let question = format!("Others manage these fields now:\n{}\nSet them?", plain(words));
+            let question = format!(
+                "Other field managers own these fields now:\n{}\nOverwrite them?",
+                plain(words)
+            );
             let agreed = agreed(console, question, "--force-conflicts").await;
             agreed.map_err(|failure| failure.hint(format!("{made} was created")))?;
             force = true;
@@ -67,7 +70,7 @@ impl Writing<'_> {
         }
         let (later, first): (Vec<_>, Vec<_>) =
             objects.into_iter().partition(|value| blocked.contains(text(value, "/kind")));
-        let partly = |words: String| refused(&words, "a part of them");
+        let partly = |words: String| refused(&words, "a part of the selection");
         living.apply(&first, false, force).await?.map_err(partly)?;
         if !later.is_empty() {
             console.talk("waiting for the restored admission webhook to answer");
@@ -108,7 +111,7 @@ pub(super) async fn agreed(
 
 /// `created` is what the cluster has of it by now.
 fn refused(words: &str, created: &str) -> Failure {
-    let message = format!("the cluster does not take the objects: {}", plain(words));
+    let message = format!("the cluster rejected the objects: {}", plain(words));
     Failure::new(Kind::HostFailed, message).hint(format!("{created} was created or changed"))
 }
 

@@ -1,4 +1,4 @@
-//! Objects that are to go back from a snapshot into a living cluster, as they are applied there.
+//! Selects objects from a snapshot, and prepares them to be applied to a live cluster.
 
 use super::content::{digest, is_generated, strip};
 use super::read::Take;
@@ -239,7 +239,7 @@ fn is_over(kind: &str, item: &Value) -> Option<&'static str> {
     if kind.starts_with("VolumeSnapshot.")
         && item["spec"]["source"]["persistentVolumeClaimName"].is_string()
     {
-        return Some("it would be taken again, of the volume as it is now");
+        return Some("restoring it would take a new snapshot of the volume as it is now");
     }
     let over = kind == "Pod" && ["Failed", "Succeeded"].contains(&text(item, "/status/phase"));
     over.then_some("it has finished, and would run again")

@@ -1,4 +1,4 @@
-//! What whole objects hold: of two that were written to at different times, whether that made them others.
+//! Reads whole objects and hashes their content, to tell whether a later write really changed an object.
 
 use super::inventory::{Key, Metadata, all_of};
 use super::read::Take;

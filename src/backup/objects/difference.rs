@@ -1,4 +1,4 @@
-//! What two clusters, or one at two times, have in common and what not.
+//! Compares the objects of two API servers: two clusters, or one cluster at two times.
 
 use super::content::{Contents, MAYBE_UNCHANGED};
 use super::inventory::{Inventory, Key, Seen};

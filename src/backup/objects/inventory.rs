@@ -1,5 +1,5 @@
-//! Which objects there are. Of each, only its metadata is asked for: an API server has that ready much sooner than all
-//! of it, and it says which write made the object what it is.
+//! Lists the objects of an API server. Only metadata is requested: it arrives much faster than whole objects, and
+//! identifies the last write to each.
 
 use super::content::OF_EVERY_NAMESPACE;
 use super::read::{Take, json};

@@ -1,4 +1,4 @@
-//! Which kinds of objects an API server keeps.
+//! Discovers the kinds of objects that an API server stores.
 
 use super::read::Take;
 use super::{Api, ReadError, text};

@@ -1,8 +1,8 @@
 # shellcheck shell=sh
-# Prints what the API server has at each path on standard input: `answer BYTES PATH`, and then so many bytes; or `refused BYTES
-# PATH`, and why. A long list (`limit=500`) comes in pages. Set before: `client` is kubectl, and `accept` the form of the answers
-# that is wanted; without curl they are JSON. The current directory is in memory and nobody else's, and what still runs in the end
-# goes with it.
+# Requests each path on standard input from the API server. Prints `answer BYTES PATH` followed by the response, or
+# `refused BYTES PATH` followed by the reason. A long list (`limit=500`) comes in pages. The caller defines `client`
+# (kubectl) and `accept`, the preferred media type; without curl, responses are JSON. The current directory is private
+# and in memory. The caller discards it, and kills the processes that are left running.
 : inputs "${accept-}"
 
 here=$(mktemp -d "$PWD/list.XXXXXX") && cd "$here" || exit

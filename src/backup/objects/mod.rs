@@ -1,4 +1,4 @@
-//! What an API server has: the living cluster's, or a twin's.
+//! Lists, compares and restores Kubernetes objects, through the live cluster's API server or a sandbox's.
 
 mod apply;
 mod chosen;
@@ -42,7 +42,7 @@ const AHEAD: usize = 16;
 pub enum Api<'a> {
     /// That of a snapshot.
     Twin(&'a Twin),
-    /// That of a living control plane.
+    /// That of a live control plane.
     Living(Living<'a>),
 }
 
@@ -63,11 +63,11 @@ pub enum ReadError {
     /// The host was not reached, or was lost.
     #[error(transparent)]
     Transport(#[from] TransportError),
-    /// The twin ended.
+    /// The sandbox ended.
     #[error(transparent)]
     Twin(#[from] TwinError),
     /// There is no answer that can be read.
-    #[error("{of} does not say what it has: {reason}")]
+    #[error("cannot list the objects of {of}: {reason}")]
     Answer {
         /// Whose API server.
         of: String,

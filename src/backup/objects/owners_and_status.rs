@@ -1,6 +1,6 @@
-//! What restored objects get once they exist: references to their owners, whose UIDs are new, and their status.
+//! Gives restored objects their owner references, with the owners' new UIDs, and their status, once they exist.
 //!
-//! Both are worked out from what the cluster has, so a restore that was cut off is finished by the next one.
+//! Both are computed from the cluster's current state, so the next restore finishes one that was interrupted.
 
 use super::chosen::owners;
 use super::plan::{Originals, custom_status, has_finished};

@@ -1,4 +1,4 @@
-//! What is restored, fitted to the cluster as it is now. Pure.
+//! Adapts the objects to be restored to the current state of the cluster. It does no I/O.
 
 use super::{Chosen, Object, text};
 use serde_json::{Value, json};

@@ -1,4 +1,4 @@
-//! Reads what an API server says as it comes: of a JSON list, only one object is in memory at a time.
+//! Parses an API server's responses as a stream, so that only one object of a JSON list is in memory at a time.
 
 use bytes::Bytes;
 use serde::de::{DeserializeSeed, Deserializer, IgnoredAny, MapAccess, SeqAccess, Visitor};

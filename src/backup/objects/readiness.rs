@@ -1,4 +1,4 @@
-//! Whether restored objects work. Pure.
+//! Decides whether restored workloads are ready and restored claims are bound. It does no I/O.
 
 use super::plan::Originals;
 use super::{Object, text};

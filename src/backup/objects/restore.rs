@@ -165,7 +165,7 @@ impl Return {
         if is_done {
             let done = match volumes.notes[..] {
                 [] if volumes.unused.is_empty() => {
-                    "the cluster has all of it, just as the snapshot has it"
+                    "all selected objects already match the snapshot"
                 }
                 _ => "there is nothing else to restore",
             };
@@ -176,7 +176,7 @@ impl Return {
             return Ok(format!("{} would be restored; nothing was changed", objects(count)));
         }
         let question = match count {
-            0 => "Give the restored objects their owners and their status?".to_owned(),
+            0 => "Restore the owner references and the status of the restored objects?".to_owned(),
             _ => format!("Create or change {} in the live cluster?", objects(count)),
         };
         if !request.yes {
@@ -231,7 +231,7 @@ impl Return {
         if let Some((kind, reason)) = there.unread.first_key_value() {
             return Err(Failure::new(
                 Kind::HostFailed,
-                format!("the cluster does not list {kind}: {reason}"),
+                format!("cannot list {kind} in the cluster: {reason}"),
             )
             .hint("nothing was changed"));
         }

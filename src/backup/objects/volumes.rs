@@ -1,4 +1,4 @@
-//! Which volume each restored claim gets. Pure.
+//! Decides which PersistentVolume each restored claim is bound to. It does no I/O.
 //!
 //! Kubernetes releases a volume whose `claimRef` has the UID of a claim that is gone, and with the policy `Delete` its
 //! disk is then deleted. A `claimRef` without a UID reserves the volume for the claim of that name, and for no other.
@@ -116,7 +116,7 @@ fn unused(claim: &Object, then: &Value, saved: &Chosen, living: &Originals) -> O
     (text(now, "/spec/volumeName") != old && has_disk).then(|| {
         format!(
             "{} was created again, and does not have its old data, which is on volume {old}; to get that back, \
-             stop its pods, delete the claim with what it has now, and run this command again",
+             stop its pods, delete the claim and its current data, and run this command again",
             claim.label()
         )
     })

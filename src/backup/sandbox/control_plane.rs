@@ -1,4 +1,4 @@
-//! Opens a snapshot or a backup on a control plane, for the commands that ask a twin of the cluster.
+//! Opens a snapshot or a backup in a sandbox API server on a control plane.
 
 use super::{Material, Twin, TwinError};
 use crate::backup::console::{Console, fetch, newest};
@@ -17,7 +17,7 @@ use tokio::io::{AsyncWriteExt as _, DuplexStream, duplex};
 /// What may wait between the store and the host.
 const AHEAD: usize = 1 << 20;
 
-/// What a twin is started from.
+/// What a sandbox is started from.
 pub(crate) enum Source {
     /// The file of a snapshot.
     Snapshot(PathBuf),
@@ -42,7 +42,7 @@ impl Source {
     }
 }
 
-/// A connected control plane host, which can run a twin.
+/// A connected control plane host, which can run a sandbox.
 pub(crate) struct ControlPlane {
     pub(crate) pool: Pool,
     pub(crate) host: Host,
@@ -80,7 +80,7 @@ impl ControlPlane {
         };
         if let Some(path) = &twin.lacks {
             console.talk(&format!(
-                "the backup lacks `{path}`, which has the keys of what is encrypted: Secrets cannot be read"
+                "the backup lacks `{path}`, which has the encryption keys: Secrets cannot be read"
             ));
         }
         Ok(twin)
@@ -175,7 +175,7 @@ impl ControlPlane {
         self.start(material, fill).await
     }
 
-    /// Of what a backup has of hosts, that of a control plane. Without one, the keys of the living host are taken.
+    /// Of what a backup has of hosts, that of a control plane. Without one, the keys of the live host are taken.
     fn of_plane<'a, T>(&self, all: &'a [T], host: impl Fn(&T) -> &String) -> Option<&'a T> {
         all.iter().find(|one| self.planes.contains(host(one)))
     }
@@ -201,6 +201,6 @@ impl ControlPlane {
 }
 
 fn without_etcd(id: &str) -> Failure {
-    Failure::new(Kind::Refused, format!("the backup {id} has no data of etcd"))
-        .hint("`rrecover backup list` shows which ones have")
+    Failure::new(Kind::Refused, format!("the backup {id} has no etcd snapshot"))
+        .hint("`rrecover backup list` shows which backups have one")
 }

@@ -1,13 +1,12 @@
 # shellcheck shell=sh
-# Makes room for a twin of the cluster on this host, and starts it. Stands behind on_host.sh, which finds etcd's
-# programs. Set before:
-#   manifest_dir   where the API server's manifest is
-#   files_bytes    how long the `tar` of a control plane's files is that comes first on standard input; 0: there is
-#                  none
-#   host_keys      `yes`: without such files, this host's own keys open what is encrypted
-#   bytes          how long the snapshot is that comes then
-#   lifetime       seconds after which the twin ends by itself
-#   sealed         the script that runs in the twin's namespaces
+# Checks that this host has the binaries and the memory for a sandbox, and starts it. Follows on_host.sh, which finds
+# etcd's binaries. Variables:
+#   manifest_dir   the directory of the API server's manifest
+#   files_bytes    the size of the `tar` of a control plane's files that comes first on standard input; 0 if none does
+#   host_keys      `yes`: without that `tar`, decrypt with this host's own keys
+#   bytes          the size of the snapshot, which comes next
+#   lifetime       the seconds after which the sandbox stops by itself
+#   sealed         the script that runs in the sandbox's namespaces
 : inputs "${bin_dir-} ${host_keys-} ${manifest_dir-} ${sealed-} ${unpacked-}"
 
 set -eu
@@ -81,18 +80,18 @@ if [ -n "$keys" ] && [ -e "$server/root$keys" ]; then keys=$server/root$keys; fi
 room=$(((bytes * 2 + files_bytes) / 1024 + 204800))
 programs=$((1024 * 1024))
 free=$(awk '$1 == "MemAvailable:" { print $2 }' /proc/meminfo)
-# A control plane that has lost its memory is worse off than one without a twin.
+# A control plane that has lost its memory is worse off than one without a sandbox.
 free=$((free - 256 * 1024))
 needed=$((room + programs))
 disk=
 if [ "$free" -lt "$needed" ]; then
-	# Too large for the memory: a file that has no name, which is gone with the twin, too.
+	# Too large for the memory: a file that has no name, which is gone with the sandbox, too.
 	disk=/var/tmp needed=$programs
-	[ "$free" -ge "$needed" ] || refuse "the sandbox needs $((needed / 1024)) MiB of memory, and $((free / 1024)) can be spared"
+	[ "$free" -ge "$needed" ] || refuse "the sandbox needs $((needed / 1024)) MiB of memory, but only $((free / 1024)) MiB are available"
 	left=$(df -Pk "$disk" | awk 'NR == 2 { print $4 }')
 	# etcd may live on the same disk, and kubelets remove pods from a full one.
 	[ "$left" -ge $((room * 2)) ] ||
-		refuse "the sandbox needs $((room / 1024)) MiB of memory or of $disk, which has $((left / 1024)) MiB free"
+		refuse "the sandbox needs $((room / 1024)) MiB in memory or in $disk, which has $((left / 1024)) MiB free"
 fi
 
 # A limit of its own where there is systemd: older ones have another name for it.

@@ -1,8 +1,8 @@
-//! A twin of the cluster: etcd and an API server of its own version, on a snapshot.
+//! Runs a sandbox on a snapshot: etcd and an API server of the cluster's own version.
 //!
-//! It runs on a control plane, which has the programs, in namespaces of its own: no network but its own loopback, no
-//! controllers, its files in memory. Whoever opens it sends a sign of life every second. Without that, and whatever is
-//! killed, the twin ends, and the kernel takes away all that it had.
+//! The sandbox runs on a control plane, which has the binaries, in its own namespaces: with only a private loopback
+//! network, no controllers, and its files in memory. The client sends a heartbeat every second. If the heartbeats stop
+//! or any process is killed, the sandbox exits, and the kernel frees all its resources.
 
 mod control_plane;
 #[cfg(test)]
@@ -32,16 +32,16 @@ const HOST: &str = include_str!("host.sh");
 const SEALED: &str = include_str!("sealed.sh");
 const ENTER: &str = include_str!("enter.sh");
 
-/// Nobody needs one for longer.
+/// The longest time that a sandbox runs.
 const LIFETIME: Duration = Duration::from_secs(12 * 3600);
-/// Between two signs of life; the twin waits for thirty seconds.
+/// The interval of heartbeats; the sandbox waits for thirty seconds.
 const BEAT: Duration = Duration::from_secs(1);
-/// What the twin may take to end.
+/// How long the sandbox may take to stop.
 const FAREWELL: Duration = Duration::from_secs(10);
 /// What is sent at once.
 const PIECE: usize = 64 << 10;
 
-/// What a twin is made of, in the order in which it is sent; sizes in bytes.
+/// What a sandbox is made of, in the order in which it is sent; sizes in bytes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Material {
     /// A `tar` of the files of a control plane, which has the keys of what is encrypted; 0 without one.
@@ -52,7 +52,7 @@ pub struct Material {
     pub host_keys: bool,
 }
 
-/// Why there is no twin, or no longer one.
+/// Why there is no sandbox, or no longer one.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum TwinError {
     /// The host was not reached, or was lost.
@@ -71,7 +71,7 @@ pub enum TwinError {
     },
 }
 
-/// A twin that answers, until it is closed or dropped.
+/// A sandbox that answers, until it is closed or dropped.
 #[derive(Debug)]
 pub struct Twin {
     host: Host,
@@ -118,7 +118,7 @@ impl Twin {
         Ok(twin)
     }
 
-    /// Takes what the twin says until it is ready.
+    /// Takes what the sandbox says until it is ready.
     async fn wait_ready(&mut self, said: &mut Receiver<Bytes>) -> Result<(), TwinError> {
         let mut text = String::new();
         while let Some(piece) = said.recv().await {
@@ -139,7 +139,7 @@ impl Twin {
         Err(why(host, (&mut self.running).await))
     }
 
-    /// Runs a shell command beside the twin: `kubectl` in it asks the twin, and may only read.
+    /// Runs a shell command inside the sandbox: `kubectl` there uses its API server, and may only read.
     pub async fn run(&self, inside: &str, stdin: Input, stdout: Sink) -> Result<Output, TwinError> {
         let settings =
             [("process", self.process.as_str()), ("bin_dir", &self.bin_dir), ("inside", inside)];
@@ -167,7 +167,7 @@ impl Twin {
     }
 }
 
-/// Why a twin ended by itself.
+/// Why a sandbox ended by itself.
 fn why(host: String, ended: Result<Result<Output, TransportError>, JoinError>) -> TwinError {
     match ended {
         Ok(Ok(output)) => TwinError::Host { host, reason: words(&output) },
@@ -202,7 +202,7 @@ fn pipe() -> io::Result<(Sender, io::PipeReader)> {
     Ok((Sender::from_owned_fd(writes.into())?, reads))
 }
 
-/// Sends exactly `length` bytes: signs of life must never be taken for them. A host that takes no more has its reason.
+/// Sends exactly `length` bytes: heartbeats must never be read as data. A host that stops reading reports why itself.
 async fn send(
     from: &mut (impl AsyncRead + Unpin),
     length: u64,
@@ -223,7 +223,7 @@ async fn send(
     Ok(())
 }
 
-/// Tells the twin that somebody is there, until nobody takes it.
+/// Sends heartbeats until the sandbox stops reading them.
 async fn beat(mut into: Sender) {
     let mut beats = interval(BEAT);
     beats.set_missed_tick_behavior(MissedTickBehavior::Delay);

@@ -1,10 +1,9 @@
 # shellcheck shell=sh
-# The twin: the first process of its own namespaces. When it ends, however that happens, the kernel ends all others in
-# them and takes away what is mounted there, with everything in it. host.sh sets the variables. Follows
-# scratch_etcd.sh.
+# Runs the sandbox, as the first process of its namespaces. When this script exits for any reason, the kernel kills all
+# other processes in them and discards their mounts. host.sh sets the variables. Follows scratch_etcd.sh.
 #
-# Prints `lacks FILE` when the files that came have no keys, and `ready PROCESS` when the API server answers. Then every byte that comes on standard input says that somebody
-# still needs it.
+# Prints `lacks FILE` if the received files lack the encryption keys, and `ready PROCESS` when the API server answers.
+# After the snapshot, each byte on standard input is a heartbeat of the client.
 : inputs "${bytes-} ${disk-} ${files_bytes-} ${keys-} ${lifetime-} ${manifest_dir-} ${program-} ${room-} ${same-}"
 : inputs "${etcd_pid-} ${root_flags-}"
 : outputs "${extra_url-} ${scratch-} ${seconds-}"
@@ -52,7 +51,7 @@ elif [ -n "$keys" ]; then
 fi
 head -c "$bytes" >snapshot.db
 [ "$(stat -c %s snapshot.db)" = "$bytes" ] || {
-	echo "the snapshot did not arrive whole" >&2
+	echo "the snapshot was truncated in transfer" >&2
 	exit 1
 }
 

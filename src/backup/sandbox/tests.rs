@@ -1,4 +1,4 @@
-//! A real etcd in real namespaces. The API server and kubectl are stand-ins: `tests/kubernetes/sandbox.rs` has real ones.
+//! Tests the sandbox with a real etcd and stand-ins for Kubernetes; `tests/kubernetes/sandbox.rs` uses the real thing.
 
 use super::{Host, Material, Twin};
 use crate::clients::etcdctl::testing::Cluster;
