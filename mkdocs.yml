@@ -87,6 +87,7 @@ nav:
       - docs/reference/ssh.md
       - docs/reference/playbooks.md
       - docs/reference/modules.md
+      - docs/reference/steps.md
       - docs/reference/templates.md
       - docs/reference/facts.md
       - docs/reference/lab.md

@@ -1,7 +1,7 @@
 //! Defines how backup commands report progress and ask for confirmation.
 
 use super::{Backup, BackupError, Identities, Part, Store, Trusted};
-use crate::report::mebibytes;
+use crate::units::mebibytes;
 use async_trait::async_trait;
 use std::time::{Duration, Instant};
 use tokio::io::AsyncWrite;

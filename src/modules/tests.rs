@@ -7,8 +7,10 @@ use std::collections::BTreeMap;
 fn the_reference_has_every_module_with_every_option() {
     let text = include_str!("../../docs/reference/modules.md");
     let (shared, sections) = text.split_once("## One by one").unwrap();
+    let pages = [sections, include_str!("../../docs/reference/steps.md")];
+    let sections = pages.iter().flat_map(|page| page.split("\n### `").skip(1));
     let sections: BTreeMap<&str, &str> =
-        sections.split("\n### `").skip(1).map(|section| section.split_once('`').unwrap()).collect();
+        sections.map(|section| section.split_once('`').unwrap()).collect();
     for name in sections.keys() {
         assert!(find(name).is_some(), "there is no module `{name}`");
     }

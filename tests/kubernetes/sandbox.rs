@@ -237,7 +237,7 @@ async fn a_deleted_namespace_comes_back_and_nothing_else_changes() {
     let teeth = "kubectl -n shop get widget gear -o jsonpath={.spec.teeth}";
     assert_eq!(cluster.on("node1", teeth).await, "12");
     assert_eq!(cluster.on("node1", OTHERS).await, outside);
-    site.backup(&[&restore[..], &["--yes"]].concat()).exits(0).says("the cluster has all of it");
+    site.backup(&[&restore[..], &["--yes"]].concat()).exits(0).says("already match the snapshot");
 
     // What others have changed since is theirs, unless they are overruled.
     cluster.on("node1", "kubectl -n shop scale deployment web --replicas=1").await;
@@ -266,6 +266,6 @@ async fn a_rehearsal_says_whether_a_backup_would_save_the_cluster() {
 
     // The keys are on the host, and the host is what will be lost.
     site.take("etcd");
-    site.backup(&rehearse).exits(6).says("would not save").says("kind Secret cannot be read");
+    site.backup(&rehearse).exits(6).says("would not save").says("Secret objects cannot be read");
     assert!(read(&metrics).contains("rrecover_rehearsal_success{cluster=\"lab\"} 0\n"));
 }

@@ -52,7 +52,7 @@ async fn what_a_restored_snapshot_does_not_know_is_found_and_cleared() {
 
     let tidy = ["play", "tidy-after-restore", "--yes"];
     let look = cluster.rrecover(&[&tidy[..], &["--check"]].concat()).exits(0);
-    look.says("pods run that the API server doesn't have: default/stray")
+    look.says("running pods are unknown to the API server: default/stray")
         .says("node old is not ready");
     cluster.on("node2", &stray).await;
     cluster.rrecover(&tidy).exits(0).says("VERIFIED");

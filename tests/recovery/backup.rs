@@ -75,7 +75,7 @@ async fn a_backup_is_taken_proved_and_gone_back_to_and_gives_no_secret_away() {
 
     // Refused with the reason; the way to prove it does not need a private key.
     let theirs = file("theirs.ssh.pub");
-    kept(&lab, place, &["verify", "--signer", &theirs]).exits(3).says("none of the keys");
+    kept(&lab, place, &["verify", "--signer", &theirs]).exits(3).says("not a trusted key");
     kept(&lab, place, &["verify", "--signer", &signer]).exits(0);
     let id = created.stdout.split_whitespace().nth(1).unwrap();
     let part = store.path().join("prod").join(id).join("node1.etcd.db.zst.age");

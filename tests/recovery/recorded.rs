@@ -270,7 +270,9 @@ async fn any_moment_comes_back_although_the_follower_is_killed() {
 
     let (changes, away) = (site.file("store/lab/changes"), site.file("away"));
     fs::rename(&changes, &away).and_then(|()| fs::write(&changes, "")).unwrap();
-    writer.during(site.until(|| site.said().contains("changes wait on this machine"))).await;
+    writer
+        .during(site.until(|| site.said().contains("changes are buffered on this machine")))
+        .await;
     signal(&follower.0, "-STOP");
     fs::remove_file(&changes).and_then(|()| fs::rename(&away, &changes)).unwrap();
     signal(&follower.0, "-CONT");
@@ -306,7 +308,7 @@ fn damaged_segments_are_refused_by_name(site: &Site, after: i64) {
     fs::write(one, following).unwrap();
     site.fetch("latest").exits(3).says(&name(one)).says("has been moved");
     fs::remove_file(one).unwrap();
-    site.fetch("latest").exits(3).says(&name(next)).says("follows a missing one");
+    site.fetch("latest").exits(3).says(&name(next)).says("follows a missing segment");
     assert!(!Path::new(&site.file("12:00")).exists());
 }
 

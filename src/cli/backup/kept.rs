@@ -112,7 +112,7 @@ fn row(listed: &Listed<'_>) -> Vec<String> {
     let (taken, size, contents) = match &listed.backup {
         Ok(backup) => {
             let manifest = &backup.manifest;
-            let stored = manifest.parts.iter().map(|part| part.stored_bytes).sum();
+            let stored = manifest.parts.iter().map(|part| part.stored_bytes).sum::<u64>();
             let etcd = match &manifest.etcd {
                 Some(etcd) => format!("etcd {} from {}", etcd.version, etcd.host),
                 None => "no etcd data".to_owned(),

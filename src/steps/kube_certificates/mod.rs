@@ -19,13 +19,11 @@ use crate::cluster::kube::certificates::{Issuer, day, due};
 use crate::cluster::kube::status::Certificate;
 use crate::probe::{CERTIFICATES, read_certificates};
 use crate::transport::Input;
+use crate::units::RENEW_BEFORE_DAYS;
 use async_trait::async_trait;
 use serde_json::{Value, json};
 
 pub(super) struct KubeCertificates;
-
-/// What ends within so many days is due.
-const DAYS: u64 = 30;
 
 /// The validity of a kubelet's certificate in days, as with kubeadm. The kubelet then rotates it by itself.
 const KUBELET_DAYS: u64 = 365;
@@ -70,7 +68,7 @@ impl Module for KubeCertificates {
     }
 
     async fn run(&self, context: &Context, args: &Args) -> Result<Outcome, ModuleError> {
-        let days = whole_number(args, "days")?.unwrap_or(DAYS);
+        let days = whole_number(args, "days")?.unwrap_or(RENEW_BEFORE_DAYS.into());
         let host = Host {
             context,
             args,
