@@ -7,6 +7,10 @@
 //! cli -> recovery -> steps, backup -> clients -> probe -> formats -> cluster
 //! report -> cluster, plan          lab -> transport
 //! ```
+#![cfg_attr(
+    all(test, not(feature = "test-hosts")),
+    allow(dead_code, unused_imports, reason = "some helpers serve only the tests on hosts")
+)]
 
 pub mod backup;
 pub mod cli;

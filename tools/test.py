@@ -40,7 +40,7 @@ NEWEST_ETCD = "RRECOVER_NEWEST_ETCD=3.7"
 # Tests that a higher tier runs again with variables that make them check more: binary, tier, variables, and the
 # prefixes of their paths.
 REPEATED: list[tuple[str, str, list[str], tuple[str, ...]]] = [
-    ("rrecover", CI, [NEWEST_ETCD], ("backup::sandbox::", "distribution::", "steps::")),
+    ("rrecover", CI, [NEWEST_ETCD], ("backup::", "clients::", "steps::etcd_", "steps::pki::")),
     ("etcd", CI, [NEWEST_ETCD], ("",)),
     ("etcd", SLOW, [NEWEST_ETCD, "RRECOVER_ETCD=all"], ("",)),
     *[

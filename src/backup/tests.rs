@@ -181,6 +181,7 @@ fn names(tar: &std::path::Path) -> Vec<String> {
     String::from_utf8(output.stdout).unwrap().lines().map(str::to_owned).collect()
 }
 
+#[cfg(feature = "test-hosts")]
 #[tokio::test]
 async fn a_directory_behind_a_link_is_saved_with_it() {
     let scratch = tempfile::tempdir().unwrap();

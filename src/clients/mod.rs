@@ -9,6 +9,7 @@ pub(crate) mod kubectl;
 pub(crate) mod signer;
 pub(crate) mod templates;
 #[cfg(test)]
+#[cfg(feature = "test-hosts")]
 mod tests;
 
 use crate::modules::ModuleError;

@@ -2,6 +2,7 @@
 
 use super::SCRATCH_ETCD;
 use super::etcdctl::testing::Cluster;
+use crate::testing::newest_etcd;
 use std::os::unix::fs::FileExt as _;
 use std::os::unix::net::UnixStream;
 use std::process::{Command, Output};
@@ -26,7 +27,7 @@ fn run(cluster: &Cluster, seconds: u8, then: &str) -> Output {
 #[test]
 fn a_database_above_the_default_quota_accepts_writes_without_an_alarm() {
     const BYTES: u64 = 2100 << 20;
-    for cluster in ["3.4", "3.7"].map(stopped_member) {
+    for cluster in ["3.4", newest_etcd()].map(stopped_member) {
         let path = cluster.members[0].data_dir.join("member/snap/db");
         let database = std::fs::File::options().read(true).write(true).open(path).unwrap();
         // A sparse file, with a higher page count and a new FNV-1a checksum in both of bbolt's meta pages.
@@ -49,7 +50,7 @@ fn a_database_above_the_default_quota_accepts_writes_without_an_alarm() {
 
 #[test]
 fn etcd_stops_at_its_deadline_after_the_script_was_killed() {
-    let cluster = stopped_member("3.7");
+    let cluster = stopped_member(newest_etcd());
     let output = run(&cluster, 15, "kill -KILL $$");
     let listens = || UnixStream::connect(cluster.members[0].data_dir.join("client:1")).is_ok();
     assert!(output.status.code().is_none() && listens(), "{output:?}");
@@ -62,7 +63,7 @@ fn etcd_stops_at_its_deadline_after_the_script_was_killed() {
 
 #[test]
 fn the_wait_ends_with_the_error_of_an_etcd_that_exits() {
-    let cluster = stopped_member("3.7");
+    let cluster = stopped_member(newest_etcd());
     let begun = Instant::now();
     let again = "stop_scratch_etcd\nrun_scratch_etcd --data-dir . --election-timeout 1\n\
                  wait_for_scratch_etcd 60 true";

@@ -44,6 +44,7 @@ async fn fetch(releases: &str, release: &str, out: &Path) -> Result<(), LabError
 }
 
 #[cfg(test)]
+#[cfg(feature = "test-hosts")]
 mod tests {
     use super::*;
     use std::process::Command;

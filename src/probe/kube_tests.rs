@@ -7,6 +7,7 @@ use crate::cluster::status::Unit;
 use crate::transport::LocalConnection;
 use std::time::Duration;
 
+#[cfg(feature = "test-hosts")]
 #[test]
 fn a_control_plane_is_read_whole() {
     let certificate = std::process::Command::new("openssl")
@@ -97,6 +98,7 @@ fn a_host_without_kubernetes_shows_nothing_of_it() {
     assert!(host.runtime.is_none() && host.proxy_upstreams.is_none() && host.node.is_none());
 }
 
+#[cfg(feature = "test-hosts")]
 #[tokio::test]
 async fn a_file_that_ends_in_the_middle_of_a_line_hides_no_other() {
     let directory = tempfile::tempdir().unwrap();

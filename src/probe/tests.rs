@@ -315,6 +315,7 @@ async fn look_at(paths: EtcdPaths, etcd: bool) -> host::Look {
     super::host::look(&host, None, &target, &limits).await.unwrap()
 }
 
+#[cfg(feature = "test-hosts")]
 #[tokio::test]
 async fn of_a_host_without_etcd_the_clock_is_read_and_no_key() {
     let directory = tempfile::tempdir().unwrap();
@@ -329,6 +330,7 @@ async fn of_a_host_without_etcd_the_clock_is_read_and_no_key() {
 }
 
 /// Looking changes nothing, so no container is started to ask it for its version.
+#[cfg(feature = "test-hosts")]
 #[tokio::test]
 async fn the_script_that_runs_etcd_in_docker_is_not_run() {
     let directory = tempfile::tempdir().unwrap();
@@ -347,6 +349,7 @@ async fn the_script_that_runs_etcd_in_docker_is_not_run() {
     assert_eq!(look_here(paths).await.tools.etcd.as_deref(), Some("3.5.0"));
 }
 
+#[cfg(feature = "test-hosts")]
 #[tokio::test]
 async fn the_key_of_another_ca_is_no_key_to_sign_with() {
     let directory = tempfile::tempdir().unwrap();
@@ -364,6 +367,7 @@ async fn the_key_of_another_ca_is_no_key_to_sign_with() {
     assert!(!look_here(paths).await.has_ca_key);
 }
 
+#[cfg(feature = "test-hosts")]
 #[tokio::test]
 async fn data_behind_a_link_and_a_manifest_in_another_place_are_found() {
     let directory = tempfile::tempdir().unwrap();
@@ -386,6 +390,7 @@ async fn data_behind_a_link_and_a_manifest_in_another_place_are_found() {
     assert_eq!(left, [path("disk/etcd.rrecover-01A"), path("disk/etcd/rrecover-01B")]);
 }
 
+#[cfg(feature = "test-hosts")]
 #[tokio::test]
 async fn a_write_ahead_log_in_its_own_directory_is_found_by_file_and_manifest() {
     let directory = tempfile::tempdir().unwrap();

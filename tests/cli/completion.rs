@@ -57,18 +57,21 @@ fn completes(shell: &[&str], setup: &str) {
     );
 }
 
+#[cfg(feature = "test-hosts")]
 #[test]
 fn bash_completes() {
     let setup = r#"record() { echo "$*" >>words; }; source <(rrecover completions bash)"#;
     completes(&["bash", "--norc"], setup);
 }
 
+#[cfg(feature = "test-hosts")]
 #[test]
 fn zsh_completes() {
     let setup = r#"record() { echo "$*" >>words; }; autoload compinit; compinit -u; source <(rrecover completions zsh)"#;
     completes(&["zsh", "-f"], setup);
 }
 
+#[cfg(feature = "test-hosts")]
 #[test]
 fn fish_completes() {
     let setup = "function record; echo $argv >>words; end; rrecover completions fish | source";

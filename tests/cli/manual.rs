@@ -50,6 +50,7 @@ fn pages_are_found_by_command_playbook_and_page_name() {
     rrecover(&home, &["man", "remove-nod"]).assert().code(1).stderr(contains("`remove-node`"));
 }
 
+#[cfg(feature = "test-hosts")]
 #[test]
 fn installed_pages_format_without_warnings_and_refer_only_to_each_other() {
     let home = home();

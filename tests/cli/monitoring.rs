@@ -6,6 +6,7 @@ use predicates::str::contains;
 use serde_json::Value;
 use std::os::unix::fs::MetadataExt as _;
 
+#[cfg(feature = "test-hosts")]
 #[test]
 fn the_example_alerts_fire_when_they_should() {
     succeeds(promtool().args([
@@ -17,6 +18,7 @@ fn the_example_alerts_fire_when_they_should() {
     succeeds(promtool().args(["test", "rules", "tests/cli/alerts.yml"]));
 }
 
+#[cfg(feature = "test-hosts")]
 #[test]
 fn an_unreachable_cluster_is_unknown_and_not_without_quorum() {
     let home = home();
@@ -36,6 +38,7 @@ fn an_unreachable_cluster_is_unknown_and_not_without_quorum() {
     assert!(!metrics.contains("quorum"), "{metrics}");
 }
 
+#[cfg(feature = "test-hosts")]
 #[test]
 fn a_failed_diagnosis_leaves_no_old_metrics_behind() {
     let home = home();

@@ -84,6 +84,7 @@ mod slow {
         serde_json::from_slice(&output.stdout).expect("JSON")
     }
 
+    #[cfg(feature = "test-hosts")]
     #[test]
     fn chromium_shows_the_report_in_light_and_dark_and_on_a_phone() {
         let home = home();

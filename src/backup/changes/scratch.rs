@@ -182,13 +182,16 @@ async fn connect(directory: &Path, tls: Option<ClientTlsConfig>) -> Result<Clien
 }
 
 #[cfg(test)]
+#[cfg(feature = "test-hosts")]
 mod tests {
     use super::*;
     use crate::clients::etcdctl::testing::Cluster;
 
     #[tokio::test]
     async fn a_snapshot_with_authentication_is_served_and_nothing_is_left() {
-        for cluster in ["3.4", "3.7"].map(|version| Cluster::start(version, 1)) {
+        for cluster in
+            ["3.4", crate::testing::newest_etcd()].map(|version| Cluster::start(version, 1))
+        {
             let [directory, file] = ["etcd", "db"].map(|name| cluster.directory.path().join(name));
             let save = format!("snapshot save {} --user root:secret", file.display());
             for line in ["user add root:secret", "user grant-role root root", "auth enable", &save]

@@ -6,6 +6,7 @@
 
 mod control_plane;
 #[cfg(test)]
+#[cfg(feature = "test-hosts")]
 mod tests;
 
 pub(crate) use control_plane::{ControlPlane, Source};

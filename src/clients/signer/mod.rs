@@ -2,6 +2,7 @@
 
 mod certificate;
 #[cfg(test)]
+#[cfg(feature = "test-hosts")]
 mod tests;
 
 pub(crate) use certificate::{Certificate, ip_address};

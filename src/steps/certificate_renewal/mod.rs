@@ -4,6 +4,7 @@
 //! distribution finds its files as it left them. Only certificates are sent to the hosts that have the CA keys.
 
 #[cfg(test)]
+#[cfg(feature = "test-hosts")]
 pub(crate) mod tests;
 
 use super::host_script::{HostScript, run_directory};

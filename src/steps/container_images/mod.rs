@@ -6,6 +6,7 @@
 
 mod name;
 #[cfg(test)]
+#[cfg(feature = "test-hosts")]
 mod tests;
 
 use super::host_script::{HostScript, given};

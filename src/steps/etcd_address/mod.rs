@@ -10,6 +10,7 @@ mod blame;
 mod own;
 
 #[cfg(test)]
+#[cfg(feature = "test-hosts")]
 mod tests;
 
 use super::host_script::{HostScript, given, remote_directory};

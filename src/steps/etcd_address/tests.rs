@@ -76,7 +76,7 @@ async fn an_address_that_works_is_proved_on_3_4() {
 }
 
 #[tokio::test]
-async fn an_address_that_works_is_proved_on_3_7() {
+async fn an_address_that_works_is_proved_on_the_newest_etcd() {
     an_address_that_works_is_proved(newest_etcd()).await;
 }
 

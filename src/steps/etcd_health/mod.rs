@@ -1,6 +1,7 @@
 //! `etcd_health`: waits until etcd is healthy or has quorum, or verifies that it has no quorum.
 
 #[cfg(test)]
+#[cfg(feature = "test-hosts")]
 mod tests;
 
 use super::args::whole_number;

@@ -63,7 +63,7 @@ async fn a_quorum_that_is_there_forbids_what_needs_its_absence_on_3_4() {
 }
 
 #[tokio::test]
-async fn a_quorum_that_is_there_forbids_what_needs_its_absence_on_3_7() {
+async fn a_quorum_that_is_there_forbids_what_needs_its_absence_on_the_newest_etcd() {
     no_quorum_is_proved(newest_etcd()).await;
 }
 

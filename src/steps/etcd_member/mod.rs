@@ -11,6 +11,7 @@ mod remove;
 mod withdraw;
 
 #[cfg(test)]
+#[cfg(feature = "test-hosts")]
 mod tests;
 
 pub(super) use newcomer::complaint_of_pod;

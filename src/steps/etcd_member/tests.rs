@@ -86,7 +86,7 @@ async fn grow_back(cluster: &mut Cluster) {
 }
 
 #[tokio::test]
-async fn a_dead_member_is_removed_and_grown_back_on_3_7() {
+async fn a_dead_member_is_removed_and_grown_back_on_the_newest_etcd() {
     a_dead_member_is_replaced(newest_etcd()).await;
 }
 
@@ -112,7 +112,7 @@ async fn a_second_voter_is_waited_for_although_quorum_is_away_until_it_starts() 
 }
 
 #[tokio::test]
-async fn a_member_that_does_not_make_it_is_taken_back_on_3_7() {
+async fn a_member_that_does_not_make_it_is_taken_back_on_the_newest_etcd() {
     a_member_that_does_not_make_it_is_taken_back(newest_etcd()).await;
 }
 
@@ -221,7 +221,7 @@ async fn a_member_with_an_alarm_is_replaced(version: &str, alarm: &str) {
 }
 
 #[tokio::test]
-async fn a_corrupt_member_is_replaced_on_3_7() {
+async fn a_corrupt_member_is_replaced_on_the_newest_etcd() {
     a_member_with_an_alarm_is_replaced(newest_etcd(), "CORRUPT").await;
 }
 

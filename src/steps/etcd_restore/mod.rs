@@ -8,6 +8,7 @@
 mod decided;
 mod place;
 #[cfg(test)]
+#[cfg(feature = "test-hosts")]
 mod tests;
 
 use super::args::whole_number;

@@ -195,7 +195,7 @@ async fn a_directory_is_restored_on_3_4() {
 }
 
 #[tokio::test]
-async fn a_directory_is_restored_on_3_7() {
+async fn a_directory_is_restored_on_the_newest_etcd() {
     a_member_is_restored(newest_etcd(), false).await;
 }
 
@@ -205,7 +205,7 @@ async fn a_mount_point_is_restored_on_3_4() {
 }
 
 #[tokio::test]
-async fn a_mount_point_is_restored_on_3_7() {
+async fn a_mount_point_is_restored_on_the_newest_etcd() {
     a_member_is_restored(newest_etcd(), true).await;
 }
 

@@ -14,6 +14,7 @@ mod fetch;
 mod verify;
 
 #[cfg(test)]
+#[cfg(feature = "test-hosts")]
 mod tests;
 
 pub(crate) use aside::snapshot_of_aside;

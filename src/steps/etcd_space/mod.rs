@@ -3,6 +3,7 @@
 //! A member serves no requests while it is defragmented, so members are done one at a time, the leader last.
 
 #[cfg(test)]
+#[cfg(feature = "test-hosts")]
 mod tests;
 
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter};

@@ -5,6 +5,7 @@
 //! that has the CA key (docs/decisions/0022).
 
 #[cfg(test)]
+#[cfg(feature = "test-hosts")]
 mod tests;
 
 use super::args::whole_number;

@@ -8,6 +8,7 @@ mod request;
 mod rules;
 
 #[cfg(test)]
+#[cfg(feature = "test-hosts")]
 mod tests;
 
 pub(super) use request::Request;

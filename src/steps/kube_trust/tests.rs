@@ -12,6 +12,7 @@ openssl genrsa 2048 | openssl rsa -pubout >key.pub && cat key.pub >>sa.pub || ex
 id=$(openssl pkey -pubin -in key.pub -outform DER | openssl dgst -sha256 -binary | url)
 printf '{"alg":"RS256","kid":"%s"}' "$id" | url"#;
 
+#[cfg(feature = "test-hosts")]
 #[tokio::test]
 async fn tokens_of_all_keys_but_the_first_are_identified() {
     let directory = tempfile::tempdir().unwrap();

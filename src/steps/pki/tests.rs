@@ -87,6 +87,7 @@ fn list(directory: &Path) -> Vec<String> {
     names
 }
 
+#[cfg(feature = "test-hosts")]
 #[tokio::test]
 async fn a_fresh_host_gets_kubesprays_certificates_and_keeps_its_keys() {
     let bench = Bench::new();
@@ -134,6 +135,7 @@ async fn a_fresh_host_gets_kubesprays_certificates_and_keeps_its_keys() {
     assert!(!again.changed, "{again:?}");
 }
 
+#[cfg(feature = "test-hosts")]
 #[tokio::test]
 async fn only_what_is_not_good_is_issued_anew() {
     let bench = Bench::new();
@@ -159,6 +161,7 @@ async fn only_what_is_not_good_is_issued_anew() {
 }
 
 /// With another CA's key, the host would sign what no member accepts, should it ever be asked to.
+#[cfg(feature = "test-hosts")]
 #[tokio::test]
 async fn what_is_left_of_another_ca_is_moved_aside() {
     let bench = Bench::new();
@@ -181,6 +184,7 @@ async fn what_is_left_of_another_ca_is_moved_aside() {
 }
 
 /// The signer's own certificate is issued by an intermediate CA, which is trusted alone or comes in the chain.
+#[cfg(feature = "test-hosts")]
 #[tokio::test]
 async fn a_certificate_is_modelled_on_the_signers_under_an_intermediate_ca() {
     let stage = "set -e; cd \"$1\"; mv ca.pem root.pem; mv ca-key.pem root.key
@@ -219,6 +223,7 @@ async fn a_certificate_is_modelled_on_the_signers_under_an_intermediate_ca() {
     }
 }
 
+#[cfg(feature = "test-hosts")]
 #[tokio::test]
 async fn check_mode_makes_no_key() {
     let bench = Bench::new();
@@ -229,6 +234,7 @@ async fn check_mode_makes_no_key() {
     assert!(!bench.path("ssl").exists() && !bench.path("state").exists());
 }
 
+#[cfg(feature = "test-hosts")]
 #[tokio::test]
 async fn no_ca_is_ever_made() {
     let bench = Bench::new();
@@ -286,6 +292,7 @@ impl Drop for Served {
 }
 
 /// etcd itself is the judge: it serves with the certificates, and our client finds its own.
+#[cfg(feature = "test-hosts")]
 #[tokio::test]
 async fn etcd_serves_and_is_asked_with_what_was_issued() {
     let bench = Bench::new();
@@ -300,6 +307,7 @@ async fn etcd_serves_and_is_asked_with_what_was_issued() {
 }
 
 /// etcd trusts the CA that it was started with: with another one's certificate it would be cut off.
+#[cfg(feature = "test-hosts")]
 #[tokio::test]
 async fn what_the_running_member_does_not_accept_is_not_put_in_place() {
     let bench = Bench::new();

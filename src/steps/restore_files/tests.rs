@@ -56,6 +56,7 @@ async fn what_differs_comes_back_and_what_was_there_is_kept() {
     assert!(!task(&context, "restore_files", args).await.unwrap().changed);
 }
 
+#[cfg(feature = "test-hosts")]
 #[tokio::test]
 async fn a_new_address_gets_into_texts_and_certificates() {
     let scratch = tempfile::tempdir().unwrap();
@@ -91,6 +92,7 @@ async fn a_new_address_gets_into_texts_and_certificates() {
     ));
 }
 
+#[cfg(feature = "test-hosts")]
 #[tokio::test]
 async fn a_certificate_gets_a_new_address_however_the_old_one_is_written() {
     let scratch = tempfile::tempdir().unwrap();
@@ -120,6 +122,7 @@ fn issue(names: &str) -> String {
     )
 }
 
+#[cfg(feature = "test-hosts")]
 #[tokio::test]
 async fn a_certificate_keeps_the_old_address_that_its_host_still_has() {
     let scratch = tempfile::tempdir().unwrap();
@@ -148,6 +151,7 @@ async fn a_certificate_keeps_the_old_address_that_its_host_still_has() {
     );
 }
 
+#[cfg(feature = "test-hosts")]
 #[tokio::test]
 async fn a_hosts_own_files_name_new_addresses() {
     let scratch = tempfile::tempdir().unwrap();
@@ -170,6 +174,7 @@ async fn a_hosts_own_files_name_new_addresses() {
     assert_eq!(again.values["unread"], json!([manifest]), "whoever reads it was not restarted");
 }
 
+#[cfg(feature = "test-hosts")]
 #[tokio::test]
 async fn without_openssl_certificates_do_not_keep_the_old_address_silently() {
     let scratch = tempfile::tempdir().unwrap();
@@ -200,6 +205,7 @@ async fn an_archive_that_is_not_what_was_saved_is_refused() {
     assert_eq!(fs::read_to_string(&file).unwrap(), "changed");
 }
 
+#[cfg(feature = "test-hosts")]
 #[tokio::test]
 async fn without_the_key_of_its_authority_a_certificate_is_not_given_another_address() {
     let scratch = tempfile::tempdir().unwrap();

@@ -3,6 +3,7 @@ use crate::clients::etcdctl::testing::{context, task};
 use crate::steps::certificate_renewal::tests::{MAKE, sh};
 use serde_json::json;
 
+#[cfg(feature = "test-hosts")]
 #[tokio::test]
 async fn what_ended_is_renewed_in_both_files_and_all_else_stays() {
     let directory = tempfile::tempdir().unwrap();

@@ -163,7 +163,7 @@ async fn the_tail_is_kept(version: &str, members: usize) {
 }
 
 #[tokio::test]
-async fn what_only_the_write_ahead_log_holds_is_kept_on_3_7() {
+async fn what_only_the_write_ahead_log_holds_is_kept_on_the_newest_etcd() {
     the_tail_is_kept(newest_etcd(), 1).await;
     the_tail_is_kept(newest_etcd(), 3).await;
 }

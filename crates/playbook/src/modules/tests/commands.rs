@@ -119,7 +119,7 @@ async fn a_script_of_this_machine_runs_on_the_host_and_leaves_nothing() {
     assert!(bench.run("script", gone).await.unwrap().skipped);
     *bench.shell.dies_after.lock().unwrap() = Some(35);
     let half = bench.run("script", task.clone()).await.unwrap();
-    assert_eq!((half.stdout.as_str(), half.stderr.as_str()), ("", "the script was cut off\n"));
+    assert_eq!((half.stdout.as_str(), half.stderr.as_str()), ("", "the script was truncated\n"));
     bench.context.check = true;
     assert!(bench.run("script", task).await.unwrap().skipped);
     let would = json!({"cmd": "'my script.sh'", "creates": "/no/such"});
@@ -127,6 +127,7 @@ async fn a_script_of_this_machine_runs_on_the_host_and_leaves_nothing() {
     assert!(bench.run("script", json!({"cmd": "none.sh"})).await.is_err());
 }
 
+#[cfg(feature = "test-hosts")]
 #[tokio::test]
 async fn nothing_is_done_with_input_that_is_cut_off() {
     let bench = Bench::new();

@@ -46,6 +46,7 @@ fn ok(headers: &str, body: &str) -> String {
 
 const NOT_MODIFIED: &str = "HTTP/1.1 304 Not Modified\r\nConnection: close\r\n\r\n";
 
+#[cfg(feature = "test-hosts")]
 #[tokio::test]
 async fn get_url_fetches_once_and_compares() {
     let bench = Bench::new();
@@ -86,6 +87,7 @@ async fn get_url_fetches_once_and_compares() {
     assert_eq!(bench.picture().len(), 2, "nothing temporary is left");
 }
 
+#[cfg(feature = "test-hosts")]
 #[tokio::test]
 async fn get_url_trusts_a_checksum_and_nothing_else() {
     let bench = Bench::new();
@@ -121,6 +123,7 @@ async fn get_url_trusts_a_checksum_and_nothing_else() {
     assert!(dead.failed && dead.msg.starts_with("Request failed: "), "{dead:?}");
 }
 
+#[cfg(feature = "test-hosts")]
 #[tokio::test]
 async fn uri_sends_and_tells_what_came_back() {
     let mut bench = Bench::new();
@@ -195,6 +198,7 @@ fn packed(bench: &Bench, name: &str, program: &str, args: &[&str]) -> String {
     base.join(name).to_string_lossy().into_owned()
 }
 
+#[cfg(feature = "test-hosts")]
 #[tokio::test]
 async fn unarchive_unpacks_what_is_not_there_yet() {
     let mut bench = Bench::new();
