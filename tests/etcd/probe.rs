@@ -45,7 +45,7 @@ async fn a_healthy_cluster_is_seen_whole_from_every_host() {
                 let config = seen.config.as_ref().unwrap();
                 assert_eq!((&config.name, config.initial_cluster.len()), (&node.name, 3));
                 let stored = seen.stored_members.as_ref().map(Vec::len);
-                assert_eq!(stored, (version == "3.4").then_some(3), "{way:?}");
+                assert_eq!(stored, (version < "3.6").then_some(3), "{way:?}");
 
                 let view = seen.own_view.as_ref().unwrap();
                 assert_eq!(view.leader, leader, "{version} {way:?}");

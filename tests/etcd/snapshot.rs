@@ -71,9 +71,9 @@ fn an_intact_snapshot_says_what_etcd_says() {
             "three transactions, two puts, one deletion, from revision 1"
         );
         assert_eq!(found.total_keys, 303, "{version}");
-        // 3.4 counts every bucket; today's tool counts keys, however often each was written.
+        // Before 3.6 the tool counts every bucket; later ones count keys, however often each was written.
         let counted = status.total_keys;
-        assert!(if version == "3.4" { counted >= 303 } else { counted <= 303 }, "{counted}");
+        assert!(if version < "3.6" { counted >= 303 } else { counted <= 303 }, "{counted}");
         assert_eq!(found.cluster_version.as_deref(), Some(&*format!("{version}.0")));
         assert!(found.has_digest);
         assert_eq!(found.bytes, std::fs::metadata(path).unwrap().len());
