@@ -31,11 +31,11 @@ pub enum Verdict {
     QuorumLostRecoverable,
     /// No quorum, and only a restore can bring it back; at least one member's data is intact.
     QuorumLostSurvivor,
-    /// No quorum and no data on any host.
+    /// There is no quorum, and no host has data.
     QuorumLostNoData,
     /// A network partition separates some members from the others.
     SplitPartition,
-    /// Two clusters, both with quorum.
+    /// Two separate clusters each have quorum.
     SplitBrain,
     /// The probe returned too little information for a verdict.
     Unknown,
@@ -53,21 +53,21 @@ pub enum MemberVerdict {
     NoQuorumSurvivor,
     /// The host is up and has its data, but etcd is stopped or has failed.
     EtcdDown,
-    /// Its data is gone, damaged or cannot be read.
+    /// The member's data is missing, damaged or unreadable.
     StorageLost,
     /// The member has a CORRUPT alarm, a corrupt backend, or data that differs from the majority's.
     Corrupt,
-    /// NOSPACE alarm or full disk.
+    /// The member has a NOSPACE alarm or a full disk.
     NoSpace,
     /// An expired certificate keeps the member out of the cluster.
     CertExpired,
     /// The other members reject this member's certificate.
     CertMismatch,
-    /// Its clock is off by more than two seconds.
+    /// The host's clock is off by more than two seconds.
     ClockSkew,
-    /// In the member list, but never started.
+    /// The member is in the member list, but has never started.
     Unstarted,
-    /// Runs with data of a cluster that removed it, or of another cluster.
+    /// The host runs etcd with the data of a removed member, or of another cluster.
     ForeignCluster,
     /// The host is unreachable over SSH and by the other members. It may be powered off or partitioned.
     HostDown,
@@ -81,14 +81,14 @@ pub enum MemberVerdict {
     Unknown,
 }
 
-/// The voters, and how many of them are a quorum.
+/// The number of etcd voters, and whether they have quorum.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Quorum {
     /// The number of voters, taken from etcd's member list and never from the inventory.
     pub voters: usize,
     /// The number of voters that form a quorum: ⌊voters/2⌋+1.
     pub needed: usize,
-    /// Healthy voters.
+    /// The number of healthy voters.
     pub healthy: usize,
     /// Whether quorum was verified: enough healthy voters agree on a leader, and a linearizable read succeeded.
     pub present: bool,
@@ -99,17 +99,17 @@ pub struct Quorum {
 pub struct Finding {
     /// The host's inventory name, if the member could be matched to a host.
     pub host: Option<String>,
-    /// The member id in hexadecimal, when it is a member.
+    /// The member ID in hexadecimal; `None` if the host is not a member.
     pub id: Option<String>,
     /// The member's name.
     pub name: String,
-    /// Its peer URLs.
+    /// The member's peer URLs.
     pub peer_urls: Vec<String>,
     /// The state of the member or host.
     pub verdict: MemberVerdict,
     /// Whether the host is in the inventory group `broken_etcd`.
     pub declared_broken: bool,
-    /// The evidence, one sentence each.
+    /// The observations that led to the verdict, each as a sentence.
     pub reasons: Vec<String>,
     /// Whether the host's member was removed from this cluster, but its data is still on the host.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
@@ -137,13 +137,13 @@ pub struct Diagnosis {
     pub quorum: Quorum,
     /// One finding for each member, then one for each inventory host that is not a member.
     pub findings: Vec<Finding>,
-    /// The authoritative cluster's id in hexadecimal.
+    /// The hexadecimal ID of the cluster that is considered authoritative.
     pub cluster_id: Option<String>,
     /// The host of the etcd leader.
     pub leader: Option<String>,
     /// The highest revision that was seen.
     pub revision: Option<i64>,
-    /// The server version of the authoritative members.
+    /// The etcd version of the authoritative cluster's members.
     pub version: Option<String>,
     /// The recommended next step: the first entry of `ways`.
     pub next: String,
@@ -156,7 +156,7 @@ pub struct Diagnosis {
     /// Every known copy of the data, the newest first; only listed if no member has data.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub copies: Vec<DataCopy>,
-    /// The checks that could not be run on responding members, one phrase each.
+    /// Short descriptions of the checks that could not be run on responding members.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub unchecked: Vec<String>,
 }
@@ -164,12 +164,12 @@ pub struct Diagnosis {
 /// One remediation that is offered to the operator.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Remedy {
-    /// The action to take, or when this option applies; empty if the command needs no explanation.
+    /// The action to take, or the condition for running `command`; empty if the command needs no explanation.
     pub what: String,
     /// The command to run. If it starts with `-`, it is an option to add to the original command. Empty if no single
     /// command does the job.
     pub command: String,
-    /// The data that this option may lose; empty if none.
+    /// The data that this remediation may lose; empty if none.
     pub loses: String,
 }
 
@@ -244,12 +244,12 @@ pub struct Decision {
     pub layout: IndexMap<String, Layout>,
     /// Messages that are shown to the operator and need no confirmation.
     pub warnings: Vec<String>,
-    /// Statements that the operator must confirm, one sentence each.
+    /// The sentences that the operator must confirm before the round starts.
     pub confirm: Vec<String>,
-    /// Possible data loss beyond a restore's `expected_loss`, one phrase each. Set by the run, not by `decide`.
+    /// Descriptions of possible data loss beyond a restore's `expected_loss`. Filled in by the caller of `decide`.
     #[serde(default)]
     pub losses: Vec<String>,
-    /// Possible data loss in a later round, one sentence each. Set by the run, not by `decide`.
+    /// Descriptions of the data that a later round may lose. Filled in by the caller of `decide`.
     #[serde(default)]
     pub may_follow: Vec<String>,
     /// Manual steps for the operator after the run. Each is also in `warnings`.
@@ -258,18 +258,17 @@ pub struct Decision {
     /// A possible remediation that needs no run and loses no data. It is also in `warnings` or `confirm`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub alternative: Option<String>,
-    /// Maps lines of `warnings` and `confirm` to shorter forms, without what the summary already shows above them.
+    /// Maps lines of `warnings` and `confirm` to shorter forms for the summary, which omit facts shown elsewhere in it.
     #[serde(default, skip_serializing_if = "IndexMap::is_empty")]
     pub abridged: IndexMap<String, String>,
 }
 
 impl Decision {
-    /// The cluster's distribution.
     pub(crate) fn distribution(&self) -> Distribution {
         Distribution::named(&self.distribution).unwrap_or_default()
     }
 
-    /// Whether all members are restored together.
+    /// Returns whether all members are restored together.
     pub fn is_at_once(&self) -> bool {
         self.etcd.restore.as_ref().is_some_and(|restore| restore.at_once)
     }
@@ -317,17 +316,17 @@ impl Action {
 /// A new host that is rebuilt from a backup. Paths refer to the machine that runs rrecover.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Rebuilt {
-    /// The inventory's name of the host.
+    /// The host's inventory name.
     pub host: String,
-    /// The archive of its files.
+    /// The path of the archive with the old host's files.
     pub files: String,
-    /// Archives of binaries.
+    /// The paths of the archives with binaries.
     pub programs: Vec<String>,
-    /// Archives of container images.
+    /// The paths of the archives with container images.
     pub images: Vec<String>,
     /// Whether the host becomes a Kubernetes node, rather than only an etcd host.
     pub node: bool,
-    /// The host's member of the events etcd, which is bootstrapped again with this member alone.
+    /// This host's member in the separate etcd for events. That etcd is recreated with only this member.
     #[serde(default)]
     pub events: Option<WantedHost>,
     /// Maps the host's old address to its new one, if they differ.
@@ -350,7 +349,7 @@ pub struct Verification {
 pub struct Refusal {
     /// The diagnosis that the refusal is based on.
     pub diagnosis: Diagnosis,
-    /// The rule's code, `I-02`; `docs/reference/rules.md` explains each.
+    /// The rule's code, such as `I-02`. `docs/reference/rules.md` explains each code.
     pub rule: String,
     /// The reason in one sentence.
     pub reason: String,

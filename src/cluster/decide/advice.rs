@@ -84,7 +84,7 @@ fn etcd(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuilder> {
     guards::after(Stage::Decided, view, recovery::etcd(view))
 }
 
-/// Returns the advice when a recovery has work to do. An unreachable host may come back without one.
+/// Returns the advice when a recovery would change the cluster. Bringing unreachable hosts back comes first.
 fn acting(view: &EtcdView<'_>, draft: DecisionBuilder) -> Vec<Remedy> {
     let etcd = draft.etcd.clone();
     if let Err(veto) = Guard::default().check(view.wanted, view.status, &Change::from(&etcd)) {
@@ -98,7 +98,7 @@ fn acting(view: &EtcdView<'_>, draft: DecisionBuilder) -> Vec<Remedy> {
     }
     if let Some(restore) = etcd.restore {
         if !restore.in_place.is_empty() {
-            return vec![Remedy::from("complete the restore that is in place").by(PLAY)];
+            return vec![Remedy::from("complete the interrupted restore").by(PLAY)];
         }
         return restoring(view, restore.expected_loss);
     }
@@ -148,7 +148,7 @@ fn play() -> Remedy {
     Remedy::default().by(PLAY)
 }
 
-/// Expands a bare option into a full command, because the reader of a diagnosis has no command to add it to.
+/// Turns a bare flag into a full command, because the reader of a diagnosis has no command to add the flag to.
 fn whole(way: Remedy) -> Remedy {
     if way.command.starts_with('-') {
         let command = format!("{PLAY} {}", way.command);

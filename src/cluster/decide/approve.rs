@@ -29,7 +29,7 @@ pub(super) fn decide(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuil
 pub(super) fn coordinator<'a>(kube_view: &KubeView<'a>) -> Result<&'a str, RefusalBuilder> {
     kube_view.ready_apis().next().ok_or_else(|| {
         RefusalBuilder::new("P19", "no API server is ready")
-            .remedy("get one ready first; `rrecover diagnose` says what is wrong")
+            .remedy("fix an API server first; `rrecover diagnose` shows what is wrong")
     })
 }
 

@@ -44,7 +44,7 @@ pub(super) fn replace(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBui
     if ended || !signs {
         draft.warn(
             "the old CA cannot cross-sign the new one: afterwards, restart pods that use the API, so that they \
-             trust it",
+             trust the new CA",
         );
     }
     Ok(draft)
@@ -55,7 +55,7 @@ pub(super) fn retire(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuil
     let cluster = Cluster::seen(view)?;
     if cluster.planes().any(|(_, kube)| has_key(kube, "next-ca.crt")) {
         return Err(RefusalBuilder::new("I-19", "the new CA hasn't signed all certificates yet")
-            .remedy("finish that first: `rrecover play replace-ca`"));
+            .remedy("finish the CA rotation first: `rrecover play replace-ca`"));
     }
     if !cluster.trusts_two() {
         return Ok(DecisionBuilder::new(Action::Nothing));
@@ -89,14 +89,13 @@ pub(in crate::cluster) fn strangers(view: &EtcdView<'_>) -> Vec<String> {
         .collect()
 }
 
-/// Every node of the inventory, with its probed state.
 struct Cluster<'a> {
     kube_view: KubeView<'a>,
     nodes: Vec<(&'a WantedNode, &'a KubeHost)>,
 }
 
 impl<'a> Cluster<'a> {
-    /// Collects all nodes. Refuses if one is unprobed or excluded, because the rotation would lock it out.
+    /// Collects all nodes. Refuses if any is unprobed or outside `--limit`, because the rotation would lock it out.
     fn seen(view: &EtcdView<'a>) -> Result<Self, RefusalBuilder> {
         let kube_view = KubeView::new(view.wanted, view.status);
         let (mut nodes, mut unseen) = (Vec::new(), Vec::new());
@@ -107,16 +106,16 @@ impl<'a> Cluster<'a> {
             }
         }
         if !unseen.is_empty() {
-            return Err(RefusalBuilder::new("I-02", "not every node can be probed, and all have to trust the same CA")
+            return Err(RefusalBuilder::new("I-02", "not every node can be probed, but all nodes must trust the same CA")
                 .seen(unseen)
                 .remedy("bring these hosts back online, or restore SSH access to them")
-                .remedy("if one is permanently gone: `rrecover play remove-node -e node=NAME`, and take it out of the inventory"));
+                .remedy("if a host is permanently gone, run `rrecover play remove-node -e node=NAME` and delete it from the inventory"));
         }
         let limit = view.wanted.limit.as_ref();
         if limit.is_some_and(|limit| nodes.iter().any(|(node, _)| !limit.contains(&node.host))) {
             return Err(RefusalBuilder::new(
                 "limit",
-                "`--limit` excludes nodes, and all have to trust the same CA",
+                "`--limit` excludes nodes, but all nodes must trust the same CA",
             )
             .remedy("leave out `--limit`"));
         }
@@ -132,7 +131,6 @@ impl<'a> Cluster<'a> {
         self.nodes.iter().copied().filter(|(_, kube)| kube.manifests.contains_key("kube-apiserver"))
     }
 
-    /// Control planes whose API servers are ready.
     fn ready(&self) -> Vec<String> {
         self.kube_view.ready_apis().map(str::to_owned).collect()
     }
@@ -155,7 +153,7 @@ impl<'a> Cluster<'a> {
         if !ended && !down.is_empty() {
             let reason = format!("the API server of {} is not ready", listed(&down, "and"));
             return Err(RefusalBuilder::new("P19", reason)
-                .remedy("get it ready first; `rrecover diagnose` says what is wrong"));
+                .remedy("fix that API server first; `rrecover diagnose` shows what is wrong"));
         }
         self.planes().next().ok_or_else(no_control_plane)
     }
@@ -227,5 +225,5 @@ fn leaves(kube: &KubeHost) -> impl Iterator<Item = &Certificate> {
 
 fn no_control_plane() -> RefusalBuilder {
     RefusalBuilder::new("P19", "no API server is ready")
-        .remedy("get one ready first; `rrecover diagnose` says what is wrong")
+        .remedy("fix an API server first; `rrecover diagnose` shows what is wrong")
 }

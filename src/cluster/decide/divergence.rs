@@ -1,11 +1,11 @@
-//! Handles members whose data differs without a majority, where the operator must choose which data to keep.
+//! Handles members whose data has diverged with no majority, so that the operator must choose which data to keep.
 
 use super::super::decision::Remedy;
 use super::super::etcd_view::{EtcdNode, EtcdView, names, seen};
 use super::super::words::{PLAY, listed};
 use super::draft::RefusalBuilder;
 
-/// Refuses while it is not known which members have the right data, and names the commands for each choice.
+/// Refuses if no majority shows which members have the correct data, and lists the commands for each choice.
 pub(super) fn undecided(view: &EtcdView<'_>) -> Result<(), RefusalBuilder> {
     let disputed = view.disputed();
     if disputed.is_empty() {

@@ -6,10 +6,8 @@ use super::super::decision::{
 use super::super::kube::decision::KubeDecision;
 use indexmap::IndexMap;
 
-/// The result of a planner: a decision or a refusal.
 pub(super) type Outcome = Result<DecisionBuilder, RefusalBuilder>;
 
-/// A decision under construction.
 pub(super) struct DecisionBuilder {
     pub(super) action: Action,
     pub(super) etcd: EtcdDecision,
@@ -73,19 +71,18 @@ impl DecisionBuilder {
     }
 }
 
-/// A refusal under construction.
 pub(super) struct RefusalBuilder {
     pub(super) rule: &'static str,
     pub(super) reason: String,
     pub(super) evidence: Vec<String>,
     pub(super) way_out: Vec<Remedy>,
-    /// The option that is listed after all others. `last_resort::ways_out` produces its text.
+    /// The remediation that is listed last. `last_resort::ways_out` produces its text.
     pub(super) last_resort: Option<LastResort>,
     /// Whether the refusal applies only with `--yes`; an operator at the prompt may confirm instead.
     pub(super) only_unattended: bool,
 }
 
-/// An option that gives up hosts. Its data loss depends on the decision that would follow.
+/// A remediation that declares hosts lost. Its data loss depends on the recovery that would follow.
 pub(super) enum LastResort {
     /// The operator confirms that these unreachable hosts are powered off.
     Fence(Box<[String]>),

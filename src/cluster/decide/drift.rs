@@ -1,4 +1,4 @@
-//! Finds problems in a cluster that has quorum and in which a recovery would change nothing.
+//! Finds problems that a recovery would not fix, in a cluster that has quorum.
 
 use super::super::decision::Remedy;
 use super::super::etcd_view::{EtcdNode, EtcdView, names, option};
@@ -38,12 +38,12 @@ pub(super) fn of(view: &EtcdView<'_>) -> Vec<Remedy> {
     ends
 }
 
-/// Reports a server with embedded etcd that keeps exiting, which can happen even though etcd works.
+/// Reports a k3s, RKE2 or k0s server that keeps crashing, which can happen even though its etcd works.
 fn crashing(view: &EtcdView<'_>) -> Option<Remedy> {
     let node = view.nodes.iter().find(|node| view.crash(node).is_some())?;
     let (host, line) = (node.label(), view.crash(node)?);
     let what =
-        format!("its server exits whenever it is started; the last log line on {host}: {line}");
+        format!("the server on {host} exits whenever it is started; its last log line: {line}");
     Some(Remedy::from(what).by(remedy::log(view, node)))
 }
 
@@ -125,7 +125,7 @@ fn without_tool(view: &EtcdView<'_>) -> Option<Remedy> {
     )
 }
 
-/// Advises removing unreachable non-members from the inventory if etcd has enough members without them.
+/// Advises deleting unreachable non-members from the inventory if etcd has enough members without those hosts.
 fn replaced(view: &EtcdView<'_>, hosts: &[&EtcdNode<'_>]) -> Option<Remedy> {
     let voters = view.quorum.voters;
     let enough = voters >= 3 && voters % 2 == 1 && view.strategy().manager == Manager::Rrecover;
@@ -187,7 +187,6 @@ pub(super) fn add_in_place_of(view: &EtcdView<'_>, old: &EtcdNode<'_>) -> Option
     Some(format!("rrecover inventory add NEWHOST -g etcd{groups} --set ansible_host=ADDRESS"))
 }
 
-/// Returns the name of the etcd group in this distribution's inventories.
 fn etcd_group(view: &EtcdView<'_>) -> &'static str {
     if view.embedded() { view.distribution.conventions().etcd_group } else { "etcd" }
 }

@@ -8,13 +8,12 @@ use super::super::kube_view::KubeView;
 use super::space;
 use crate::units::RENEW_BEFORE_SECONDS;
 
-/// Returns the early warnings, the most urgent first.
 pub(super) fn soon(view: &EtcdView<'_>) -> Vec<Remedy> {
     let ways = [certificates(view), quota(view), disks(view)];
     ways.into_iter().flatten().collect()
 }
 
-/// Warns of expiring member certificates. If there is Kubernetes, its part of the diagnosis lists them.
+/// Warns of expiring member certificates. With Kubernetes, the Kubernetes diagnosis lists them instead.
 fn certificates(view: &EtcdView<'_>) -> Option<Remedy> {
     let due = certificates_due(view, RENEW_BEFORE_SECONDS);
     let ends = due.iter().flat_map(|node| own_certificates(node)).map(|one| one.not_after);
@@ -36,7 +35,6 @@ pub(super) fn certificates_due<'p, 'a>(
     view.members().filter(is_due).collect()
 }
 
-/// Returns the member's own certificates, without CA certificates.
 fn own_certificates<'a>(node: &EtcdNode<'a>) -> impl Iterator<Item = &'a Certificate> {
     let all = node.etcd().into_iter().flat_map(|etcd| &etcd.certificates);
     all.filter(|one| one.issuer() != Issuer::Nobody)
@@ -68,7 +66,7 @@ fn disks(view: &EtcdView<'_>) -> Option<Remedy> {
     if !full.is_empty() {
         let list = names(&full);
         let what = format!(
-            "free up disk space on {list}: etcd has no space for its next log file, and will stop"
+            "free up disk space on {list}: etcd has no space for its next WAL file, and will stop"
         );
         return Some(what.into());
     }

@@ -49,7 +49,6 @@ pub(super) fn unseen_balancers(view: &EtcdView<'_>, draft: &mut DecisionBuilder)
     }
 }
 
-/// Returns the probed Kubernetes state of a host.
 pub(super) fn kube<'a>(status: &'a ClusterStatus, host: &str) -> Option<&'a KubeHost> {
     status.hosts.get(host).and_then(HostStatus::kube)
 }
@@ -78,8 +77,7 @@ pub(super) fn etcd_servers<'a>(
     if other { urls } else { Vec::new() }
 }
 
-/// Returns the new `--etcd-servers-overrides` if an API server on `nodes` has outdated members of the events etcd, and
-/// otherwise an empty string.
+/// Returns the new `--etcd-servers-overrides`, or "" if no API server on `nodes` has outdated events etcd URLs.
 pub(super) fn etcd_overrides<'a>(
     view: &EtcdView<'_>,
     mut nodes: impl Iterator<Item = &'a WantedNode>,
@@ -108,8 +106,8 @@ fn overridden(text: &str, urls: &[String]) -> Option<String> {
     changed.then(|| parts.join(","))
 }
 
-/// Returns whether the control plane on `host` can be reconfigured: its API server is ready, or points to no current
-/// etcd member. Updating one that is unhealthy for another reason would fail and block all others.
+/// Returns whether the control plane on `host` can be reconfigured: its API server is ready, or uses no current etcd
+/// member. Updating an API server that is unhealthy for another reason would fail and block the other updates.
 pub(super) fn listens(view: &EtcdView<'_>, host: &str, members: &[JoiningMember]) -> bool {
     let kube_view = KubeView::new(view.wanted, view.status);
     let manifest = kube(view.status, host).and_then(|kube| kube.manifests.get("kube-apiserver"));

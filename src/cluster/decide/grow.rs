@@ -12,11 +12,10 @@ use crate::distribution::Topic;
 /// The maximum clock difference between hosts: a new certificate must be valid on all of them immediately.
 const MAX_SKEW_MS: i64 = 2000;
 
-/// The cluster that new members join.
+/// The existing or restored cluster that new members join.
 pub(super) struct Base {
-    /// The members that stay, or the seed of a restore.
+    /// The members that stay, or the restored member.
     pub(super) kept: Vec<JoiningMember>,
-    /// The etcd server version of that cluster.
     pub(super) version: Option<Version>,
     /// The size of the database that each joiner receives.
     pub(super) db_bytes: u64,
@@ -107,7 +106,7 @@ pub(super) fn grow(
     clocks(view, joining.chain(issuers).map(String::as_str))
 }
 
-/// The hosts that can join, in the inventory's order.
+/// Returns the hosts that can join etcd, in inventory order.
 fn joiners<'p, 'a>(
     view: &'p EtcdView<'a>,
     base: &Base,
@@ -150,8 +149,8 @@ fn joiners<'p, 'a>(
     Ok(joiners)
 }
 
-/// Returns whether a restore puts data back into the host's existing etcd container. The options that RKE created the
-/// container with matter only when etcd has no data.
+/// Returns whether the restore reuses the host's etcd container. The flags that RKE created the container with matter
+/// only when etcd has no data.
 fn keeps_container(view: &EtcdView<'_>, node: &EtcdNode<'_>, draft: &DecisionBuilder) -> bool {
     let is_there = node.etcd().is_some_and(|etcd| etcd.unit != Unit::Absent);
     let begins = |host| {
@@ -166,7 +165,6 @@ pub(super) fn left_to_installer(view: &EtcdView<'_>, node: &EtcdNode<'_>) -> Opt
     node.etcd().and(view.advice(Topic::AddMember)).map(|advice| advice.what)
 }
 
-/// Returns the reason why a host cannot join, if there is one.
 fn unfit(node: &EtcdNode<'_>, base: &Base) -> Option<String> {
     let data = &node.etcd()?.data;
     let present = matches!(data.content, DataContent::Present { .. });
@@ -200,7 +198,7 @@ fn warn_of_growth(base: &Base, draft: &mut DecisionBuilder) {
     ));
     if base.kept.len() == 1 {
         draft.warn(format!(
-            "etcd has no quorum from when {} is added until it has started: two voters need both",
+            "etcd has no quorum from when {} is added until it has started: with two voters, quorum needs both",
             directly[0]
         ));
     }
@@ -228,7 +226,7 @@ fn reached(view: &EtcdView<'_>, members: &[JoiningMember]) -> Vec<String> {
     hosts.filter(|host| answers(host)).collect()
 }
 
-/// Returns the hosts that are permanently gone. Only their certificates are removed.
+/// Returns the permanently lost hosts, the only ones whose certificates are deleted.
 fn gone(view: &EtcdView<'_>, promised: &[JoiningMember]) -> Vec<String> {
     let wanted = view.wanted.hosts.iter();
     wanted
@@ -254,8 +252,8 @@ fn sources<'a>(view: &EtcdView<'a>, near: Option<&str>) -> Vec<(&'a str, &'a Etc
     hosts
 }
 
-/// Returns a host with the etcd CA's key; a new CA is never created, because the members trust this one. Hosts whose
-/// certificates the others reject come last, as they may have another CA's key.
+/// Returns a host with the etcd CA's key. A new CA is never created, because the members trust the existing CA. Hosts
+/// whose certificates the other members reject come last, as they may have a different CA's key.
 pub(super) fn ca_host(view: &EtcdView<'_>, near: Option<&str>) -> Option<String> {
     let is_refused =
         |host: &str| view.nodes.iter().any(|node| node.host == Some(host) && node.is_refused());
@@ -296,16 +294,15 @@ fn ready(
     let needs_no_key = is_external && (view.wanted.signs_elsewhere || joiners.iter().all(has_own));
     if draft.etcd.ca_host.is_none() && !needs_no_key {
         let key = if is_external { "ca-key.pem" } else { "etcd/ca.key" };
-        let elsewhere =
-            Remedy::from("or write certificate requests, and sign them where the key is");
+        let elsewhere = Remedy::from(
+            "or write certificate requests, and sign them on the machine with the CA key",
+        );
         let reason = format!(
             "{} needs certificates, but no reachable host has the etcd CA's key `{key}`",
             names(joiners)
         );
         return Err(RefusalBuilder::new("I-19", reason)
-            .remedy(
-                "put the CA key back on an etcd host, from a backup or a host that is powered off",
-            )
+            .remedy("restore the CA key on an etcd host, from a backup or from a powered-off host")
             .ways(is_external.then(|| elsewhere.by("-e etcd_signing_dir=DIRECTORY")))
             .remedy("a new CA is never created while members trust the old one"));
     }
@@ -319,12 +316,14 @@ fn ready(
     }
     Err(RefusalBuilder::new(
         "I-20",
-        format!("{} has no etcd, and no host to copy it from", names(&bare)),
+        format!("{} has no etcd binary, and there is no host to copy it from", names(&bare)),
     )
-    .remedy("install etcd and etcdctl of the cluster's version there, then run again"))
+    .remedy(
+        "install etcd and etcdctl of the cluster's version on the joining hosts, then run again",
+    ))
 }
 
-/// Refuses to copy binaries between CPU architectures. A host with a different one must have its own.
+/// Refuses to copy binaries to a host with a different CPU architecture, which must have etcd installed already.
 fn same_architecture(
     view: &EtcdView<'_>,
     joiners: &[&EtcdNode<'_>],

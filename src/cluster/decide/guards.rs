@@ -70,13 +70,12 @@ pub(super) enum Stage {
 
 type Passed = Result<(), RefusalBuilder>;
 
-/// A guard function, classified by its input.
 enum Check {
     /// Checks the probed state of the cluster.
     State(fn(&EtcdView<'_>) -> Passed),
     /// Checks the plan, if there is one.
     Plan(fn(&EtcdView<'_>, &DecisionBuilder) -> Passed),
-    /// Checks the plan, or `None` if the planner refused. The guard's refusal then replaces the planner's.
+    /// Checks the plan, which is `None` if the planner refused. A refusal by this guard replaces the planner's.
     Outcome(fn(&EtcdView<'_>, Option<&DecisionBuilder>) -> Passed),
 }
 
@@ -87,7 +86,7 @@ pub(super) fn before(stage: Stage, view: &EtcdView<'_>) -> Passed {
 
 /// Checks the guards of a stage that comes after planning, and passes the outcome on if none refuses.
 pub(super) fn after(stage: Stage, view: &EtcdView<'_>, outcome: draft::Outcome) -> draft::Outcome {
-    // A recovery is refused at an earlier stage, with a reason that fits that stage.
+    // A refused recovery was already checked at an earlier stage, which gave a more specific reason.
     if stage == Decided && outcome.is_err() && view.wanted.goal == super::super::goal::Goal::Recover
     {
         return outcome;

@@ -51,7 +51,7 @@ pub(super) fn more_members(view: &EtcdView<'_>) -> Result<DecisionBuilder, Refus
 /// Plans adding etcd members. Refuses if etcd is degraded, which needs a recovery first.
 fn growth(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuilder> {
     let refuse = |reason: &str| {
-        let way = "recover it first: `rrecover play recover-control-plane`";
+        let way = "recover etcd first: `rrecover play recover-control-plane`";
         Err(RefusalBuilder::new("I-05", reason).remedy(way))
     };
     if !view.quorum.present {
@@ -95,10 +95,10 @@ struct Joining<'p, 'a> {
     kube_view: KubeView<'a>,
     /// Selects the nodes that this run may join.
     who: fn(&WantedNode) -> bool,
-    /// Control planes without a stacked etcd member. If such a host is already a node, it has lost its member and
-    /// therefore its API server, and joins again.
+    /// Control planes that have lost their stacked etcd member, and with it their API server. They join again even if
+    /// they are already nodes.
     lost: Vec<String>,
-    /// Whether the run recovers control planes, and restarts those that need it.
+    /// Whether the run is a recovery, which may restart control planes.
     revives: bool,
 }
 
@@ -183,7 +183,7 @@ impl<'p, 'a> Joining<'p, 'a> {
         let needs = |node: &&&WantedNode| {
             draft.action == Action::Restore
                 || anew(&node.host)
-                // Restart a waiting API server only if no host joins: a failure must not block the joins.
+                // Restart an API server in back-off only if no host joins: a failed restart must not block the joins.
                 || may(&node.host) && (self.is_outdated(node) || (alone && self.waits(node)))
         };
         works.iter().filter(needs).map(|node| node.host.clone()).collect()
@@ -213,7 +213,8 @@ impl<'p, 'a> Joining<'p, 'a> {
             && !self.kube(node).is_some_and(runs)
     }
 
-    /// Returns whether the node's endpoints are updated. If no API server is ready, all are: their health is unknown.
+    /// Returns whether to update the node's endpoints. Always true if no API server is ready, as health is then
+    /// unknown.
     fn is_told(&self, node: &WantedNode, restart: &[String], draft: &DecisionBuilder) -> bool {
         self.kube_view.ready_apis().next().is_none()
             || restart.contains(&node.host)
@@ -226,7 +227,7 @@ impl<'p, 'a> Joining<'p, 'a> {
         self.kube(node).is_some_and(half) && !self.lost.contains(&node.host)
     }
 
-    /// The hosts that join, control planes first.
+    /// Returns the hosts that join, control planes first.
     fn hosts(&self, draft: &mut DecisionBuilder) -> Vec<&'a WantedNode> {
         let mut hosts = Vec::new();
         let wanted = self.view.wanted;
@@ -262,7 +263,6 @@ impl<'p, 'a> Joining<'p, 'a> {
         hosts
     }
 
-    /// Warns of problems with a node that is left unchanged.
     fn stays(&self, node: &WantedNode, draft: &mut DecisionBuilder) {
         // Without etcd, no node can be healthy.
         if !self.view.quorum.present {
@@ -274,7 +274,7 @@ impl<'p, 'a> Joining<'p, 'a> {
             draft.warn(format!("{host} is left unchanged: {}", reasons.join("; ")));
         } else if node.declared_broken {
             draft.warn(format!(
-                "{host} is marked broken, but works and stays: run `rrecover inventory unmark \
+                "{host} is marked broken, but is healthy, so it is kept: run `rrecover inventory unmark \
                  {host}`"
             ));
         }
@@ -291,7 +291,7 @@ impl<'p, 'a> Joining<'p, 'a> {
         nodes.filter(|node| joins(node) || is_one(node)).collect()
     }
 
-    /// Returns the addresses of dead API servers. If none is ready, those that only wait for etcd count as live.
+    /// Returns the addresses of dead API servers. If no API server is ready, those waiting for etcd count as live.
     fn gone(&self, works: &[&WantedNode]) -> Vec<String> {
         let ready: Vec<&str> = self.kube_view.ready_apis().collect();
         let answers = |node: &WantedNode| match ready.as_slice() {
@@ -322,8 +322,8 @@ impl<'p, 'a> Joining<'p, 'a> {
             self.seen()?;
             let reason = format!("no working control plane is left for {names} to join");
             return Err(RefusalBuilder::new("P12", reason)
-                .remedy("recover one first: `rrecover diagnose` shows what is wrong with each")
-                .remedy("or restore /etc/kubernetes of one of them from a backup"));
+                .remedy("recover a control plane first; `rrecover diagnose` shows what is wrong")
+                .remedy("or restore /etc/kubernetes on a control plane from a backup"));
         };
         if coordinator.api_server.is_none() {
             let host = &coordinator.host;
@@ -338,7 +338,7 @@ impl<'p, 'a> Joining<'p, 'a> {
                 "P22",
                 format!("{names} cannot join: no API server is ready"),
             )
-            .remedy("`rrecover diagnose` shows what is wrong with each"));
+            .remedy("`rrecover diagnose` shows what is wrong with each API server"));
         }
         let off = |node: &&&WantedNode| {
             let seen = self.view.status.hosts.get(&node.host);
@@ -352,7 +352,7 @@ impl<'p, 'a> Joining<'p, 'a> {
                     node.host
                 );
                 Err(RefusalBuilder::new("I-28", reason)
-                    .remedy("synchronize it (chrony or systemd-timesyncd), then run again"))
+                    .remedy("synchronize the clock (chrony or systemd-timesyncd), then run again"))
             }
         }
     }
@@ -398,7 +398,7 @@ impl<'p, 'a> Joining<'p, 'a> {
         })
     }
 
-    /// Picks a running node of the same architecture to copy from. A control plane needs another one's images.
+    /// Picks a running node of the same architecture to copy from; a control plane needs a control plane's images.
     fn source(&self, joiner: &WantedNode) -> Result<&'a WantedNode, RefusalBuilder> {
         let machine = self.kube(joiner).map_or("", |kube| kube.machine.as_str());
         let fits = |node: &&WantedNode| {
@@ -422,7 +422,7 @@ impl<'p, 'a> Joining<'p, 'a> {
                 "P21",
                 format!("{host} has no host to copy its binaries from: {reason}"),
             )
-            .remedy("install them with a playbook of your own: `-e node_bootstrap=PLAYBOOK`")
+            .remedy("install the binaries with your own playbook: `-e node_bootstrap=PLAYBOOK`")
         })
     }
 
@@ -438,7 +438,7 @@ impl<'p, 'a> Joining<'p, 'a> {
             if self.kube_view.is_ready(&node.node) {
                 draft.warn(format!(
                     "{} is marked broken and does not answer over SSH, but its node is ready: it \
-                     stays; turn it off, or take it out with `rrecover play remove-node`",
+                     stays; power the host off, or remove it with `rrecover play remove-node`",
                     node.host
                 ));
             } else if listed(&node.node) {
@@ -470,7 +470,7 @@ impl<'p, 'a> Joining<'p, 'a> {
         told
     }
 
-    /// Returns the address of the node's API server, or its former address if the node was given up.
+    /// Returns the address of the node's API server, or its former address if the node is no longer a control plane.
     fn address(&self, node: &WantedNode) -> Option<String> {
         let port = || {
             let servers = self.view.wanted.nodes.iter().filter_map(|one| one.api_server.as_ref());

@@ -1,4 +1,4 @@
-//! Builds a refusal's last option, which gives up hosts. Its loss is found by planning the recovery without them.
+//! Builds a refusal's last remediation, declaring hosts lost, and simulates that recovery to find its data loss.
 
 use super::super::decision::{Remedy, WantedCluster};
 use super::super::etcd_view::EtcdView;
@@ -7,7 +7,7 @@ use super::super::words::{PLAY, are, listed};
 use super::draft::{LastResort, Outcome, RefusalBuilder};
 use super::recovery;
 
-/// Returns all of a refusal's options, ending with its last resort.
+/// Returns all remediations of a refusal, ending with the last resort.
 pub(super) fn ways_out(view: &EtcdView<'_>, refusal: &RefusalBuilder) -> Vec<Remedy> {
     let last = refusal.last_resort.as_ref().and_then(|last| match last {
         LastResort::Fence(hosts) => Some(fence(view, hosts)),
@@ -16,7 +16,7 @@ pub(super) fn ways_out(view: &EtcdView<'_>, refusal: &RefusalBuilder) -> Vec<Rem
     refusal.way_out.iter().cloned().chain(last).collect()
 }
 
-/// Returns the option of confirming that the unreachable hosts are powered off.
+/// Returns the remediation in which the operator confirms that the unreachable hosts are powered off.
 fn fence(view: &EtcdView<'_>, hosts: &[String]) -> Remedy {
     let (list, are) = (listed(hosts, "and"), are(hosts.len(), "is", "are"));
     let way = Remedy::from(format!(
@@ -35,7 +35,7 @@ fn fence(view: &EtcdView<'_>, hosts: &[String]) -> Remedy {
     }
 }
 
-/// Returns the option of replacing members, by a restore if there is no quorum; `None` if it would be refused.
+/// Returns the remediation that replaces members (by a restore, without quorum); `None` if it would be refused.
 fn replace(view: &EtcdView<'_>, hosts: &[String]) -> Option<Remedy> {
     let unseen = QuorumOptions::of(view).unknown(view);
     let draft = what_if(view, |wanted| {

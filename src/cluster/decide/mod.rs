@@ -117,7 +117,7 @@ pub fn decide(wanted: &WantedCluster, status: &ClusterStatus) -> Result<Decision
     }
 }
 
-/// Returns why `--yes` would be refused, and the options that need no terminal; `None` if it would be accepted.
+/// Returns why `--yes` would be refused, with the non-interactive remediations; `None` if `--yes` is accepted.
 pub(crate) fn refused_unattended(
     wanted: &WantedCluster,
     status: &ClusterStatus,
@@ -136,7 +136,6 @@ fn guarded(view: &EtcdView<'_>) -> Outcome {
     guards::after(Stage::Decided, view, outcome)
 }
 
-/// Calls the planner for the run's goal.
 fn toward_goal(view: &EtcdView<'_>) -> Outcome {
     match &view.wanted.goal {
         Goal::Remove(removal) => {
@@ -167,17 +166,16 @@ fn toward_goal(view: &EtcdView<'_>) -> Outcome {
     }
 }
 
-/// Diagnoses the probed state, including all remediations.
 pub(super) fn diagnose(view: &EtcdView<'_>) -> Diagnosis {
     let mut diagnosis = diagnosis(view, advice::ways_out(view));
     if unfinished::is_in_place(view) {
-        "etcd has no quorum: a restore is in place, and was not completed"
+        "etcd has no quorum: a restore was started, but not completed"
             .clone_into(&mut diagnosis.sentence);
     }
     diagnosis
 }
 
-/// Returns etcd's file locations on the hosts that leave, are restored or join, and on the host they copy from.
+/// Returns etcd's file locations on leaving, restored and joining hosts, and on the host that provides the binaries.
 fn places(view: &EtcdView<'_>, etcd: &EtcdDecision) -> IndexMap<String, EtcdPlaces> {
     let restored = etcd.restore.iter().map(|restore| &restore.host);
     let joining = etcd.joining.iter().map(|member| &member.host);

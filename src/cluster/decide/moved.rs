@@ -11,7 +11,7 @@ use super::{endpoints, names, readdress};
 use indexmap::{IndexMap, IndexSet};
 use std::net::IpAddr;
 
-/// Plans the move. Members restart one at a time at their new addresses, which requires quorum.
+/// Plans the address change. Members restart one at a time at their new addresses, which requires quorum.
 pub(super) fn decide(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuilder> {
     if !view.quorum.present
         && let Some(draft) = bring_back(view)
@@ -61,7 +61,7 @@ fn possible(
     if let Some((old, new)) = addresses.iter().find(|(_, new)| addresses.contains_key(*new)) {
         let reason = format!("{new}, which replaces {old}, is still another host's address");
         return Err(RefusalBuilder::new("P16", reason)
-            .remedy("move the hosts to addresses that none of them has had, then to these"));
+            .remedy("move the hosts to unused temporary addresses first, then to the final ones"));
     }
     let unwell: Vec<&EtcdNode<'_>> = view.voters().filter(|one| !one.healthy()).collect();
     // After an interrupted run, a member may be unhealthy only because it was just restarted.
@@ -100,8 +100,8 @@ fn kubernetes(view: &EtcdView<'_>, moved: Moved, members: &[JoiningMember]) -> K
     }
 }
 
-/// Plans to add the old addresses back until all hosts have moved. Members know each other only by those, so removing
-/// them cost quorum. `None` if this was already tried, or no address has changed.
+/// Plans to add the old IP addresses back until all hosts have moved: members know their peers only by the old
+/// addresses, so etcd lost quorum without them. `None` if this was already tried, or no address has changed.
 fn bring_back(view: &EtcdView<'_>) -> Option<DecisionBuilder> {
     let addresses = addresses(view);
     let mut draft = DecisionBuilder::new(Action::Start);
@@ -151,14 +151,14 @@ fn outdated(view: &EtcdView<'_>) -> IndexMap<String, String> {
     known.into_iter().filter(|(old, new)| is_move(old, new)).collect()
 }
 
-/// Returns whether these are different IP addresses of one family, and `old` is not loopback. Names never move.
+/// Returns whether `old` and `new` are different IP addresses (not DNS names) of one family, and `old` is not loopback.
 fn is_move(old: &str, new: &str) -> bool {
     let (Ok(old), Ok(new)) = (old.parse::<IpAddr>(), new.parse::<IpAddr>()) else { return false };
     old != new && old.is_ipv4() == new.is_ipv4() && !old.is_loopback()
 }
 
-/// Returns `outdated` plus the moves that an earlier run recorded. A host that has already moved no longer shows its
-/// old address, but files on other hosts still contain it.
+/// Returns the address changes from `outdated`, plus those that an earlier run recorded. A host that has already moved
+/// no longer shows its old address, but files on other hosts still contain it.
 fn addresses(view: &EtcdView<'_>) -> IndexMap<String, String> {
     let mut addresses = outdated(view);
     let all: IndexSet<String> =
@@ -171,7 +171,6 @@ fn addresses(view: &EtcdView<'_>) -> IndexMap<String, String> {
     addresses
 }
 
-/// Returns a host's addresses according to the inventory.
 fn own_addresses<'a>(view: &EtcdView<'a>, host: &str) -> impl Iterator<Item = String> + use<'a> {
     let node = view.wanted.nodes.iter().find(|node| node.host == host);
     let member = view.wanted.hosts.iter().find(|member| member.host == host);
@@ -189,7 +188,7 @@ fn hosts(view: &EtcdView<'_>) -> IndexMap<String, String> {
     hosts.collect()
 }
 
-/// Orders the etcd and control plane hosts for restarting. An unhealthy one comes first, as an earlier run was
+/// Orders the etcd and control plane hosts for restarting. An unhealthy host comes first, as an earlier run was
 /// interrupted there; the leader comes last, so that there is only one election.
 fn one_by_one(view: &EtcdView<'_>, hosts: &IndexMap<String, String>) -> Vec<String> {
     let leader = view.authority().and_then(|cluster| cluster.count.leader);

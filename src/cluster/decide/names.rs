@@ -80,7 +80,7 @@ pub(super) fn coordinator(view: &EtcdView<'_>, stays: &[&EtcdNode<'_>]) -> Optio
         .iter()
         .filter(|node| node.counted && node.etcd().is_some())
         .min_by_key(|node| {
-            // If only its peers reach a member, the client certificates on its host do not work.
+            // If the member responds only to its peers, the client certificates on its host do not work.
             let client = node
                 .etcd()
                 .is_some_and(|etcd| etcd.tools.etcdctl.is_some() && etcd.own_view.is_ok());

@@ -5,7 +5,7 @@ use super::super::etcd_view::{EtcdNode, EtcdView};
 use super::super::status::DataCopy;
 use super::super::words::shell_word;
 
-/// Returns the option of restoring a snapshot: the newest local one, if there is one.
+/// Returns the remediation that restores a snapshot, naming the newest local snapshot if there is one.
 pub(super) fn snapshot(view: &EtcdView<'_>) -> Remedy {
     let is_here = |copy: &&DataCopy| copy.kind == "snapshot" && copy.host.is_none();
     let newest = view.status.all_copies().into_iter().find(is_here);
@@ -14,7 +14,7 @@ pub(super) fn snapshot(view: &EtcdView<'_>) -> Remedy {
     way.losing("everything written after that snapshot")
 }
 
-/// Returns the option of rebuilding the cluster from a backup, which needs nothing on the hosts.
+/// Returns the remediation that rebuilds the cluster from a backup, which works on empty hosts.
 pub(super) fn backup(view: &EtcdView<'_>) -> Remedy {
     let newest = view.status.all_copies().into_iter().find(|copy| copy.kind == "backup");
     let which = newest
@@ -26,7 +26,7 @@ pub(super) fn backup(view: &EtcdView<'_>) -> Remedy {
     .losing("everything written after that backup")
 }
 
-/// Adds the snapshot and backup options to `ways`. The option with the newest copy comes first.
+/// Adds the snapshot and backup remediations to `ways`, with the newest copy of the data first.
 pub(super) fn advise(view: &EtcdView<'_>, ways: &mut Vec<Remedy>) {
     let copies = view.status.all_copies();
     let newest = copies.iter().find(|copy| copy.kind == "directory" || copy.host.is_none());

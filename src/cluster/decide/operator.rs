@@ -46,7 +46,7 @@ fn of_one_host(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuilder> {
     Ok(draft)
 }
 
-/// Plans to admit nodes that have no valid certificate, and to delete nodes whose hosts are permanently gone.
+/// Plans to approve the CSRs of nodes without a valid certificate, and to delete nodes of permanently lost hosts.
 pub(super) fn admit(
     view: &EtcdView<'_>,
     who: fn(&WantedNode) -> bool,
@@ -113,7 +113,7 @@ fn asks_for_certificate(kube: &KubeHost, node: &str, kube_view: &KubeView<'_>) -
     kube.kubelet != Unit::Absent && (unknown || invalid)
 }
 
-/// Plans to approve requests of kubelets with expired certificates. Control planes renew theirs automatically.
+/// Plans to approve the CSRs of kubelets with expired certificates. Control plane certificates renew automatically.
 pub(super) fn renew(view: &EtcdView<'_>) -> DecisionBuilder {
     let mut draft = DecisionBuilder::new(Action::Nothing);
     admit(view, |_| true, &mut draft);

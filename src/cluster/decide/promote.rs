@@ -1,4 +1,4 @@
-//! Plans making another control plane the first one.
+//! Plans making another host the first control plane.
 
 use super::super::decision::Action;
 use super::super::etcd_view::EtcdView;
@@ -7,7 +7,7 @@ use super::super::kube_view::KubeView;
 use super::draft::{DecisionBuilder, RefusalBuilder};
 use super::{grow, remove};
 
-/// Plans to point clients of the other control planes at `host`. The run detects what is already correct.
+/// Plans to point clients of the other control planes at `host`. Clients that already use `host` stay unchanged.
 pub(super) fn decide(view: &EtcdView<'_>, host: &str) -> Result<DecisionBuilder, RefusalBuilder> {
     let mut draft =
         remove::decide(view, &Removal::default(), DecisionBuilder::new(Action::Nothing))?;
@@ -15,7 +15,7 @@ pub(super) fn decide(view: &EtcdView<'_>, host: &str) -> Result<DecisionBuilder,
     let Some(kube) = draft.kube.as_mut().filter(|_| ready) else {
         return Err(RefusalBuilder::new("P23", format!("the API server on {host} is not ready"))
             .remedy("name a host whose API server is ready: `-e node=NAME`")
-            .remedy("or get it ready first; `rrecover diagnose` says what is wrong"));
+            .remedy("or fix that API server first; `rrecover diagnose` shows what is wrong"));
     };
     let servers = kube.api_servers.iter();
     kube.gone = servers.filter(|one| one.name != host).map(|one| one.address.clone()).collect();

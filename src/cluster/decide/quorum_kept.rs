@@ -23,7 +23,7 @@ pub(super) fn decide(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuil
     match continued {
         None => {}
         Some(run) if draft.action == Action::Repair => draft.confirm.push(format!(
-            "grow the cluster back as the plan shows: run {run} has restored this snapshot already, and \
+            "add the remaining members as the plan shows: run {run} has restored this snapshot already, and \
              it is not restored again"
         )),
         Some(run) if finishes(view) => draft.warn(format!(
@@ -41,16 +41,16 @@ pub(super) fn decide(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuil
     Ok(draft)
 }
 
-/// Plans a rollback to the snapshot, if that is the run's goal. Every member must have been probed: one that keeps
-/// running unnoticed would form a second cluster.
+/// Plans a rollback to the snapshot, if that is the run's goal. Every member must have been probed, because a member
+/// that keeps running unnoticed would form a second cluster.
 fn roll_back(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuilder> {
     guards::before(Stage::RollBack, view)?;
     restore::restore(view)
 }
 
-/// Returns the run that restored this cluster from the given snapshot, judging by a healthy member's host: the restore
-/// record, the moved-aside old data, and the new token, which is written after the first start. A cluster that was
-/// restored from any other source is treated like any existing cluster.
+/// Returns the ID of the run that restored this cluster from the operator's snapshot; `None` for any other source. The
+/// evidence is on a healthy member's host: the restore record, the moved-aside data, and the new token, which is
+/// written after the first start.
 fn continues_restore(view: &EtcdView<'_>) -> Option<String> {
     let snapshot = view.wanted.snapshot.as_ref()?;
     view.voters().filter(|node| node.counted).find_map(|node| {

@@ -44,7 +44,7 @@ pub(super) fn superseded(view: &EtcdView<'_>) -> Option<String> {
 }
 
 /// Returns whether the hosts' data is older than the snapshot that will replace it, or of unknown age. etcd is not
-/// started on such data, because the components that still run would go back to that old state.
+/// started on such data, because running Kubernetes components would revert to that old state.
 pub(super) fn gives_way(view: &EtcdView<'_>) -> bool {
     let newer = |snapshot: &SnapshotFile| highest(view) >= Some(snapshot.revision);
     view.wanted.goal == Goal::Bootstrap && view.snapshot.is_some_and(|one| !newer(one))
@@ -63,7 +63,7 @@ fn is_another_cluster(view: &EtcdView<'_>) -> bool {
     saved.is_some() && lives.is_some() && saved != lives
 }
 
-/// Refuses to restore over a cluster with quorum, which is neither given up nor assumed to be the backed-up one.
+/// Refuses to restore over a cluster with quorum: it may be a different cluster, and must not be discarded.
 fn lives(view: &EtcdView<'_>) -> Result<(), RefusalBuilder> {
     let Some(snapshot) = view.snapshot.filter(|_| view.quorum.present) else { return Ok(()) };
     if !is_of_backup(view, snapshot) {
@@ -105,7 +105,9 @@ fn compared(view: &EtcdView<'_>) -> Result<(), RefusalBuilder> {
             "`{path}` is at revision {}; the revision of the data can't be read",
             snapshot.revision
         )])
-        .remedy(format!("to restore the backup: `-e etcd_snapshot={path}`; the data is kept aside"))
+        .remedy(format!(
+            "to restore the backup: `-e etcd_snapshot={path}`; the hosts' data is moved aside"
+        ))
         .remedy(format!("to keep the data on {list}: `rrecover play recover-control-plane`")))
 }
 
@@ -130,7 +132,7 @@ pub(super) fn decide(view: &EtcdView<'_>) -> Result<Option<DecisionBuilder>, Ref
         )
         .remedy("fetch a backup that was taken with the tag `programs`")
         .remedy(
-            "or install one server with the lost servers' token, which is in the backup, then `rrecover play \
+            "or install one server with the old token from the backup, then run `rrecover play \
              restore-cluster-state -e etcd_snapshot=FILE`",
         ));
     }
@@ -143,7 +145,9 @@ pub(super) fn decide(view: &EtcdView<'_>) -> Result<Option<DecisionBuilder>, Ref
             "P12",
             "the backup has no etcd snapshot, and no host has etcd data",
         )
-        .remedy("fetch a backup that has a snapshot, or name one: `-e etcd_snapshot=FILE`"));
+        .remedy(
+            "fetch a backup that has a snapshot, or specify a snapshot: `-e etcd_snapshot=FILE`",
+        ));
     }
     if let Some(host) = hosts.iter().find(|host| view.wanted.rebuilt.iter().any(|one| one == *host))
     {
@@ -182,10 +186,10 @@ fn has_binaries(view: &EtcdView<'_>, hosts: &[&str]) -> Result<(), RefusalBuilde
     if missing.is_empty() {
         return Ok(());
     }
-    Err(RefusalBuilder::new("P12", "the backup has no binaries, and the new hosts lack them")
+    Err(RefusalBuilder::new("P12", "the backup has no binaries, and the new hosts lack them too")
         .seen(missing)
         .remedy("fetch a backup that was taken with the tag `programs`, then run the same command with it")
-        .remedy("or install what the old hosts had: etcd with its tools, and the kubelet on a node"))
+        .remedy("or install etcd with its tools on the new hosts, and the kubelet on nodes"))
 }
 
 /// Builds the refusal for a host that still lacks files after it was rebuilt from the backup.
@@ -199,12 +203,12 @@ fn in_vain(view: &EtcdView<'_>, backup: &OpenedBackup, host: &str) -> RefusalBui
         .seen(etcd.and_then(|etcd| seed::tool(etcd).err()))
         .remedy("fetch a backup that was taken with the tag `programs`, then run the same command with it")
         .remedy(format!(
-            "or install on {host} what the old one had (etcd with its tools, and the kubelet on a node), then run the \
+            "or install etcd with its tools on {host} (and the kubelet, if it is a node), then run the \
              same command again"
         ))
 }
 
-/// Picks the hosts to rebuild, which the others then join: a control plane and an etcd host, if none is left.
+/// Picks one control plane and one etcd host to rebuild, each only if none survives. The other hosts join later.
 fn first_hosts<'a>(
     view: &EtcdView<'a>,
     backup: &OpenedBackup,
@@ -250,7 +254,7 @@ fn new_hosts<'a>(
     Ok(new)
 }
 
-/// Returns whether no host of `kube_control_plane` is a control plane. A half-rebuilt host does not count.
+/// Returns whether no host of `kube_control_plane` has a control plane installed. Half-rebuilt hosts do not count.
 fn no_control_plane(view: &EtcdView<'_>) -> Result<bool, RefusalBuilder> {
     let mut planes = view.wanted.nodes.iter().filter(|node| node.control_plane).peekable();
     if planes.peek().is_none() {
@@ -277,7 +281,7 @@ fn gone(unseen: &[&str]) -> Result<(), RefusalBuilder> {
     let (list, are) = (listed(&unseen, "and"), are(unseen.len(), "is", "are"));
     Err(RefusalBuilder::new(
         "I-02",
-        format!("{list} {are} unreachable, which doesn't mean that nothing is left there"),
+        format!("{list} {are} unreachable, but may still have the cluster's data"),
     )
     .remedy(format!("bring {list} back online, or restore SSH access, then try again"))
     .remedy(format!("only if {list} {are} permanently gone, take {list} out of the inventory")))
@@ -323,7 +327,7 @@ fn wants_etcd(view: &EtcdView<'_>, host: &str) -> bool {
     view.wanted.hosts.iter().any(|one| one.in_etcd && one.host == host)
 }
 
-/// Whether a host can be reached and changed.
+/// Returns whether the host is reachable and within `--limit`.
 fn may_change(view: &EtcdView<'_>, host: &str) -> bool {
     let limit = view.wanted.limit.as_ref();
     let seen = view.status.hosts.get(host);
@@ -347,7 +351,7 @@ fn first_saved<'a>(
         RefusalBuilder::new("P12", reason)
             .seen([format!("new hosts: {}", hosts.join(", "))])
             .remedy("give one of the new hosts the name of an old one in the inventory")
-            .remedy("or give it the old node's name with `kube_override_hostname`")
+            .remedy("or give a new host the old node's name with `kube_override_hostname`")
     })
 }
 
@@ -375,7 +379,6 @@ fn rebuilt(view: &EtcdView<'_>, backup: &OpenedBackup, host: &str, old: &OpenedH
     }
 }
 
-/// Returns the host's current address from the inventory.
 fn address(view: &EtcdView<'_>, host: &str) -> Option<String> {
     let node = view.wanted.nodes.iter().chain(&view.wanted.others).find(|node| node.host == host);
     let member = view.wanted.hosts.iter().find(|member| member.host == host);

@@ -5,12 +5,10 @@ use super::draft::Outcome;
 use super::guards::{self, Stage};
 use super::{join, quorum_kept, quorum_lost, restore, unfinished, unsafe_settings};
 
-/// Plans the recovery of etcd, then of the control planes.
 pub(super) fn decide(view: &EtcdView<'_>) -> Outcome {
     join::control_planes(view, guards::after(Stage::EtcdRecovered, view, etcd(view))?)
 }
 
-/// Plans the etcd part of a recovery.
 pub(super) fn etcd(view: &EtcdView<'_>) -> Outcome {
     guards::before(Stage::Recovery, view)?;
     let by_quorum = if view.quorum.present { quorum_kept::decide } else { quorum_lost::decide };

@@ -49,19 +49,18 @@ pub(super) fn rollback(view: &EtcdView<'_>) -> RefusalBuilder {
         "leave out `-e etcd_snapshot`: members are repaired without it, and nothing is lost".into()
     }))
     .remedy(
-        Remedy::from("only to roll back on purpose")
+        Remedy::from("only if you intend to roll back")
             .by(format!("rrecover play restore-cluster-state -e etcd_snapshot={snapshot}"))
             .losing("everything written after the snapshot"),
     )
 }
 
-/// Refuses a rollback without a snapshot.
 pub(super) fn no_snapshot(view: &EtcdView<'_>) -> Result<(), RefusalBuilder> {
     if view.wanted.goal != Goal::RollBack || view.wanted.snapshot.is_some() {
         return Ok(());
     }
     Err(RefusalBuilder::new("P11", "no snapshot was given to roll back to")
-        .remedy(Remedy::from("name one").by("-e etcd_snapshot=FILE")))
+        .remedy(Remedy::from("specify a snapshot").by("-e etcd_snapshot=FILE")))
 }
 
 /// Refuses to roll back a cluster with quorum, unless the playbook is `restore-cluster-state`.
@@ -103,7 +102,7 @@ pub(super) fn denied(view: &EtcdView<'_>) -> Result<(), RefusalBuilder> {
     if denied.is_empty() { Ok(()) } else { Err(no_access(&denied)) }
 }
 
-/// Applies `denied` to a repair, which changes the configuration of every host that responds.
+/// Refuses a repair if a host responds but can't be probed, because a repair reconfigures every responding host.
 pub(super) fn denied_in_repair(
     view: &EtcdView<'_>,
     draft: &DecisionBuilder,
@@ -132,16 +131,16 @@ pub(super) fn declared_but_healthy(view: &EtcdView<'_>) -> Result<(), RefusalBui
         return Ok(());
     }
     let (list, are) = (names(&healthy), are(healthy.len(), "is", "are"));
-    let all_the_same = format!("only to replace {list} anyway");
+    let all_the_same = format!("only if you want to replace {list} anyway");
     Err(RefusalBuilder::new("P07", format!("{list} {are} marked broken, but healthy"))
         .seen(seen(&healthy))
         .remedy(unmark(view, &healthy))
         .remedy(Remedy::from(all_the_same).by("-e trust_declared=true")))
 }
 
-/// Returns whether a recovery made this marked-broken member healthy: this run started or joined it, or an earlier run
-/// left its marks on the host. This lets an interrupted run be repeated with the same inventory. With `trust_declared`,
-/// the marks are ignored.
+/// Returns whether a recovery has made this member healthy although it is still marked broken: this run started or
+/// joined it, or an earlier run left marks on its host (ignored with `trust_declared`). This lets an interrupted run be
+/// repeated with the same inventory.
 pub(super) fn is_replaced(view: &EtcdView<'_>, node: &EtcdNode<'_>) -> bool {
     let listed = |host: &str| view.wanted.started.iter().any(|name| name == host);
     let marked = node.etcd().is_some_and(|etcd| {
@@ -171,7 +170,7 @@ pub(super) fn unhealthy(view: &EtcdView<'_>) -> Result<(), RefusalBuilder> {
         .or_else(last_resort(&unwell)))
 }
 
-/// Whether a member with this verdict cannot come back by itself.
+/// Returns whether a member with this verdict cannot recover by itself.
 pub(super) fn is_dead(verdict: MemberVerdict) -> bool {
     matches!(
         verdict,
@@ -196,7 +195,7 @@ pub(super) fn nothing_seen(view: &EtcdView<'_>) -> Result<(), RefusalBuilder> {
         .seen(seen(&all))
         .remedy("bring the etcd hosts back online, or restore SSH access to them, then try again")
         .remedy(
-            Remedy::from("only if all are permanently gone, put new hosts into the inventory, then rebuild from a backup")
+            Remedy::from("only if all etcd hosts are permanently gone, add new hosts to the inventory, then rebuild from a backup")
                 .by("rrecover play bootstrap-from-backup -e backup=DIRECTORY")
                 .losing("everything written after that backup"),
         ))
@@ -261,7 +260,7 @@ pub(super) fn unseen_members(view: &EtcdView<'_>) -> Result<(), RefusalBuilder> 
     unseen(view, &QuorumOptions::of(view))
 }
 
-/// Like `unseen_members`, but for all hosts: the member list may come from the side that is given up.
+/// Refuses a restore while any etcd host is unreachable, because the member list may come from the discarded side.
 pub(super) fn unseen_hosts(view: &EtcdView<'_>) -> Result<(), RefusalBuilder> {
     let down = view.nodes.iter().filter(|node| node.verdict == MemberVerdict::HostDown).collect();
     unseen(view, &QuorumOptions { unseen: down, ..QuorumOptions::of(view) })
@@ -324,14 +323,14 @@ pub(super) fn silent<'p, 'a>(view: &'p EtcdView<'a>, dead: &[DeadMember]) -> Vec
     unreachable.filter(goes).filter(|node| !node.declared() && !fenced(view, node)).collect()
 }
 
-/// Refuses if etcd runs on a host without SSH, or a fenced host responds: it could go on writing after a restore.
+/// Refuses if etcd runs on a host without SSH access, or a fenced host responds: etcd could keep writing there.
 pub(super) fn alive_without_ssh(view: &EtcdView<'_>) -> Result<(), RefusalBuilder> {
     let alive: Vec<&EtcdNode<'_>> =
         view.members().filter(|node| node.view.is_some() && !node.reached()).collect();
     if !alive.is_empty() {
         let list = names(&alive);
         let reason = format!(
-            "etcd runs on {list}, but SSH can't reach it: it would keep running next to the restored cluster"
+            "etcd runs on {list}, but SSH can't reach it: etcd would keep running alongside the restored cluster"
         );
         return Err(RefusalBuilder::new("I-16", reason)
             .seen(seen(&alive))
@@ -346,7 +345,9 @@ pub(super) fn alive_without_ssh(view: &EtcdView<'_>) -> Result<(), RefusalBuilde
     let (list, answer) = (names(&on), are(on.len(), "answers", "answer"));
     Err(RefusalBuilder::new(
         "I-02",
-        format!("{list} {answer}, although `rr_fence_confirmed` says powered off"),
+        format!(
+            "{list} {answer} over SSH, despite being listed as powered off in `rr_fence_confirmed`"
+        ),
     )
     .seen(seen(&on))
     .remedy(format!("take {list} out of `rr_fence_confirmed`")))
@@ -371,7 +372,7 @@ pub(super) fn another_installer(
             continue;
         }
         let reason = format!(
-            "etcd on {host} is laid out as `{}`, which rrecover can only diagnose",
+            "etcd on {host} has the layout of `{}`, which rrecover can only diagnose",
             other.name
         );
         return Err(RefusalBuilder::new("P07", reason).remedy(other.guide));

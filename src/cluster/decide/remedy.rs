@@ -7,7 +7,7 @@ use super::super::words::{PLAY, are, listed};
 use super::draft::LastResort;
 use super::space;
 
-/// Returns a fix for each member. A member with intact data is replaced only if its problem is unknown.
+/// Returns a fix for each unhealthy member. Members with intact data are replaced only if the cause is unknown.
 pub(super) fn remedies(view: &EtcdView<'_>, unwell: &[&EtcdNode<'_>]) -> Vec<Remedy> {
     let full = unwell.iter().any(|node| space::is_used_up(node));
     let mut ways: Vec<Remedy> = full.then(|| space::make_room(view)).into_iter().collect();
@@ -29,7 +29,7 @@ fn is_unclear(node: &EtcdNode<'_>) -> bool {
     )
 }
 
-/// Offers to replace the members with an unclear problem, if all of them are in the inventory.
+/// Offers to replace the members whose failure has no known cause, if all of them are in the inventory.
 pub(super) fn last_resort(unwell: &[&EtcdNode<'_>]) -> Option<LastResort> {
     let unclear = unwell.iter().filter(|node| !space::is_used_up(node) && is_unclear(node));
     let hosts: Option<Box<[String]>> =

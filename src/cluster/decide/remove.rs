@@ -30,7 +30,7 @@ pub(super) fn decide(
     leaving.etcd(&mut draft)?;
     leaving.kubernetes(&mut draft)?;
     leaving.confirm(&mut draft);
-    // A leaving host may be the only one with the CA, so the others must get it first.
+    // A leaving host may hold the only copy of the CA, so the remaining hosts must get the CA first.
     draft.etcd.ca_host = joined.ca_host.or_else(|| grow::ca_host(view, None));
     (draft.etcd.programs_from, draft.etcd.image) = (joined.programs_from, joined.image);
     draft.etcd.joining.clone_from(&joined.joining);
@@ -169,7 +169,7 @@ impl<'a> Leaving<'_, 'a> {
             .remedy("get quorum back first: `rrecover play recover-control-plane`"));
         }
         if stays.is_empty() {
-            return Err(RefusalBuilder::new("I-07", "that would remove the last etcd member")
+            return Err(RefusalBuilder::new("I-07", "the last etcd member can't be removed")
                 .remedy("add other members first"));
         }
         let (mut voters, mut healthy) = (quorum.voters, quorum.healthy);
@@ -181,9 +181,9 @@ impl<'a> Leaving<'_, 'a> {
                     "removing {} would leave {healthy} healthy of {left} voters: no quorum",
                     node.label()
                 );
-                return Err(RefusalBuilder::new("I-05", reason)
-                    .seen(seen(dead))
-                    .remedy("repair the others first: `rrecover play recover-control-plane`"));
+                return Err(RefusalBuilder::new("I-05", reason).seen(seen(dead)).remedy(
+                    "repair the other members first: `rrecover play recover-control-plane`",
+                ));
             }
             voters -= 1;
         }
@@ -199,7 +199,7 @@ impl<'a> Leaving<'_, 'a> {
         );
         Err(RefusalBuilder::new("I-05", reason)
             .seen(seen(&unwell))
-            .remedy("repair it first: `rrecover play recover-control-plane`"))
+            .remedy("repair etcd first: `rrecover play recover-control-plane`"))
     }
 
     /// Returns the reachable leaving hosts on which etcd could still run.
@@ -222,14 +222,14 @@ impl<'a> Leaving<'_, 'a> {
         let coordinator = planes.iter().find(ready).map(|node| node.host.clone());
         if coordinator.is_none() {
             return Err(RefusalBuilder::new("P20", "none of the remaining API servers is ready")
-                .remedy("get one ready first; `rrecover diagnose` says what is wrong")
+                .remedy("fix an API server first; `rrecover diagnose` shows what is wrong")
                 .remedy(
                     "the last control plane can't be removed: that would destroy the cluster",
                 ));
         }
         if !self.nodes().is_empty() && !self.kube_view.lists_nodes() {
             return Err(RefusalBuilder::new("P20", "no API server returned the list of nodes")
-                .remedy("try again: it may only be slow"));
+                .remedy("try again: the API server may only be slow"));
         }
         endpoints::unseen_balancers(self.view, draft);
         let members = &draft.etcd.promised;
@@ -330,12 +330,12 @@ impl<'a> Leaving<'_, 'a> {
         }
     }
 
-    /// Returns whether no host leaves, but the distribution has member lists that only the playbook can compare.
+    /// Returns whether the playbook must compare the distribution's own member lists, although no host is removed.
     fn compares(&self) -> bool {
         self.removal.hosts.is_empty() && self.view.strategy().installs_nodes
     }
 
-    /// Whether anything is left to be done.
+    /// Returns whether the plan changes anything.
     fn anything(&self, draft: &DecisionBuilder) -> bool {
         let etcd = &draft.etcd;
         let of_etcd = !etcd.dead.is_empty()

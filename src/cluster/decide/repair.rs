@@ -53,7 +53,7 @@ pub(super) fn repair(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuil
     }
     draft.action = Action::Repair;
     if let Some(alarms) = alarms {
-        draft.warn(format!("{alarms}: these are cleared"));
+        draft.warn(format!("{alarms}: these alarms will be disarmed"));
     }
     if told_operator {
         draft.warn("an interrupted run left the etcd operator's override for fewer than three members set; this run removes it");
@@ -246,7 +246,7 @@ fn confirm_stragglers(view: &EtcdView<'_>, draft: &mut DecisionBuilder) {
     }
 }
 
-/// Returns the last restore's token, if an interrupted run did not write it to every remaining member.
+/// Returns the last restore's cluster token, if an interrupted run did not write it to every remaining member.
 fn unwritten_token(stays: &[&EtcdNode<'_>]) -> Option<String> {
     let etcds = || stays.iter().filter_map(|node| node.etcd());
     // The last restore on a host may belong to its other etcd cluster, whose tokens have another prefix.
@@ -289,8 +289,8 @@ pub(super) fn is_converged(view: &EtcdView<'_>, promised: &[JoiningMember]) -> b
         })
 }
 
-/// Returns whether a restore found on the hosts belongs to the interrupted run that this one finishes. For a rollback,
-/// the marks must name that run, because the restore may be from an earlier rollback.
+/// Returns whether the restore recorded on the hosts was made by the interrupted run that is being resumed. For a
+/// rollback, the run IDs must match, because the record may be from an earlier rollback.
 pub(super) fn finishes(view: &EtcdView<'_>) -> bool {
     let restored_by = newest_restore(view.status).map(|run| run.trim_end_matches("-alone"));
     let interrupted = view.wanted.interrupted_run.as_deref();

@@ -14,7 +14,7 @@ use super::restore_consent::{confirm, confirm_unseen, expected_loss, highest, wa
 use super::seed::{self, db_bytes, tool};
 use super::{embedded, names as identities, operator, repair};
 
-/// Kubespray's token, for when no host's configuration names one.
+/// Kubespray's cluster token, used if no host has a token configured.
 const DEFAULT_TOKEN: &str = "k8s_etcd";
 
 /// Plans a restore from the host in `rr_restore_from`. `None` if none is named, or if its member is healthy and part of
@@ -48,7 +48,7 @@ pub(super) fn restore(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBui
     let identity = identities::identity(node, &[])?;
     let needs_free_bytes = room(view, node, etcd)?;
     let bump_revision = bump(view, node, version, &mut draft);
-    // Without a bump, a member's data cannot reach what others wrote after it; the plan says so.
+    // Without a revision bump, the restored member cannot reach the other members' later revisions; the plan warns.
     let own = node.revision().filter(|_| bump_revision == 0 && view.snapshot.is_none());
     let before = own.or_else(|| highest(view)).unwrap_or(0);
     draft.etcd.restore = Some(Restore {
@@ -117,7 +117,7 @@ fn token(view: &EtcdView<'_>, etcd: &EtcdHost) -> String {
     let mut tokens = etcd.config.iter().chain(others).map(|config| config.token.as_str());
     let old = tokens.find(|token| !token.is_empty()).unwrap_or(DEFAULT_TOKEN);
     let base = old.split("-rr-").next().unwrap_or(old);
-    // Tokens are compared as text, and the later one has to come last.
+    // Tokens are compared as strings, so the second attempt's token must sort after the first.
     let alone = if is_second_attempt(view) { "-alone" } else { "" };
     format!("{base}-rr-{}{alone}", view.wanted.run_id)
 }

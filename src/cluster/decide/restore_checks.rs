@@ -21,7 +21,7 @@ pub(super) fn usable_snapshot(
             return Err(RefusalBuilder::new("I-14", snapshot.without_digest())
                 .remedy("restore a file that `etcdctl snapshot save` wrote, if there is one")
                 .remedy(
-                    Remedy::from("if this copy is all there is")
+                    Remedy::from("if no other copy of the data exists")
                         .by("-e etcd_snapshot_without_digest=true"),
                 ));
         }
@@ -70,7 +70,7 @@ pub(super) fn room(
             data.path, data.free_bytes
         );
         return Err(RefusalBuilder::new("I-10", reason)
-            .seen([format!("twice the database ({database} bytes) and the snapshot ({snapshot})")])
+            .seen([format!("the restore needs twice the database ({database} bytes) plus the snapshot ({snapshot})")])
             .remedy(format!("free up disk space on {host}, then try again")));
     }
     Ok(needs)

@@ -58,7 +58,7 @@ pub(super) fn confirm(
     }
     if source(node) == Source::Aside && view.snapshot.is_none() {
         draft.confirm.push(format!(
-            "use data that an earlier run moved aside on {host}: nothing else is left"
+            "use data that an earlier run moved aside on {host}: no other data is left"
         ));
     }
     compare(view, node, others, draft);
@@ -77,7 +77,7 @@ pub(super) fn confirm(
     }
 }
 
-/// Asks to confirm that unreachable hosts in `broken_etcd` are off: if one still runs, there will be two clusters.
+/// Asks to confirm that unreachable hosts in `broken_etcd` are off: a running host would form a second cluster.
 pub(super) fn confirm_unseen(view: &EtcdView<'_>, draft: &mut DecisionBuilder) {
     let unseen: Vec<&EtcdNode<'_>> = view
         .nodes
@@ -166,7 +166,7 @@ fn compare(
             (Some(chosen), Some(revision)) if revision < chosen => {
                 let text = format!(
                     "{label} is at revision {revision}, {} revisions behind {host} at {chosen}: \
-                     restoring from it would lose them",
+                     restoring from it would lose those revisions",
                     chosen - revision
                 );
                 // Preferring a stopped member's data to a running member's needs confirmation.

@@ -17,9 +17,9 @@ pub(super) enum Source {
     /// An earlier run chose this host and was interrupted while swapping in the restored data. Restored data alone does
     /// not show this, because a run that never reached the swap leaves it too.
     Interrupted,
-    /// The member answers: its data can be compared.
+    /// The member responds, so its data can be compared.
     Answering,
-    /// The data is in place, but the member does not answer.
+    /// The data directory has data, but the member does not respond.
     Stopped,
     /// The host has only data that an earlier run moved aside.
     Aside,
@@ -90,11 +90,11 @@ pub(super) fn any<'p, 'a>(view: &'p EtcdView<'a>) -> Result<&'p EtcdNode<'a>, Re
     let host = hosts.min_by_key(|node| (!is_its_own(node), is_new(node)));
     survivors(view).into_iter().next().or(host).ok_or_else(|| {
         RefusalBuilder::new("I-02", "no etcd host can be reached, so none can be restored")
-            .remedy("restore SSH access to one of them")
+            .remedy("restore SSH access to an etcd host")
     })
 }
 
-/// Builds the refusal for when no host has data, or none can restore the snapshot.
+/// Builds the refusal for a cluster in which no host has data, or no host can restore the snapshot.
 fn nothing_left(view: &EtcdView<'_>) -> RefusalBuilder {
     let reason = match view.snapshot {
         None => "there is no etcd data on any host, and no snapshot was given",
@@ -114,7 +114,7 @@ fn nothing_left(view: &EtcdView<'_>) -> RefusalBuilder {
         let ((tools, _), host) = (missing_tools(etcd), node.label());
         format!("install {tools} on {host}, then restore a snapshot there").into()
     } else {
-        "install etcd and etcdutl on a host of `etcd`, to restore a snapshot there".into()
+        "install etcd and etcdutl on a host of the group `etcd`, to restore a snapshot there".into()
     };
     let refusal = RefusalBuilder::new("P10", reason).seen(seen(&nodes)).ways(back).remedy(next);
     refusal.ways(view.snapshot.is_none().then(|| no_data::backup(view)))
@@ -187,7 +187,7 @@ pub(super) fn db_bytes(node: &EtcdNode<'_>) -> u64 {
     }
 }
 
-/// Returns the binary that restores on a host, and its version. It must have the same minor version as the etcd server.
+/// Returns the host's restore tool and its version, which must match the etcd server's minor version.
 pub(super) fn tool(etcd: &EtcdHost) -> Result<(&'static str, Version), String> {
     let version = |text: &Option<String>| text.as_deref().and_then(Version::parse);
     let server = version(&etcd.tools.etcd).ok_or("there is no `etcd` binary")?;

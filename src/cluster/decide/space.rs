@@ -1,12 +1,11 @@
-//! Advises on a database that has reached its quota: etcd rejects writes until space is freed and the alarm is
-//! disarmed.
+//! Advises on a database at its quota: etcd rejects writes until space is freed and the alarm is disarmed.
 
 use super::super::decision::{MemberVerdict, Remedy};
 use super::super::etcd_view::{EtcdNode, EtcdView};
 use super::super::status::Directory;
 use crate::units::mebibytes;
 
-/// Whether the member answers and has raised the alarm `NOSPACE`.
+/// Returns whether the member responds and has raised the `NOSPACE` alarm.
 pub(super) fn is_used_up(node: &EtcdNode<'_>) -> bool {
     node.verdict == MemberVerdict::NoSpace && node.view.is_some()
 }

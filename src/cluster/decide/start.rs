@@ -45,9 +45,9 @@ pub(super) fn back_to_quorum(
     Some(draft)
 }
 
-/// Plans starting only the members whose data an earlier run may have replaced: one may be a restored single-voter
-/// cluster, which has quorum alone. Other stopped members stay stopped, because etcd never responds when started
-/// without quorum, so starting them would reveal nothing.
+/// Plans starting only the members whose data an earlier run may have replaced: such a member may be a restored
+/// single-voter cluster, which has quorum alone. Starting other members would reveal nothing, because etcd never
+/// responds when started without quorum.
 pub(super) fn put_in_place(
     view: &EtcdView<'_>,
     options: &QuorumOptions<'_, '_>,
@@ -103,7 +103,7 @@ fn of_one_cluster<'p, 'a>(
     if certain.is_empty() { nodes } else { certain }
 }
 
-/// Whether a host's data belongs to a cluster that a restore has replaced since. A member of a quorum never does.
+/// Returns whether the host's data is from a cluster that a restore has since replaced. False for quorum members.
 pub(super) fn is_outdated(view: &EtcdView<'_>, node: &EtcdNode<'_>) -> bool {
     let Some((host, etcd)) = node.host.zip(node.etcd()) else { return false };
     let replica = Replica { host, etcd };

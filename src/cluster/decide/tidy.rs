@@ -1,5 +1,4 @@
-//! Plans the cleanup after a restore: pods that the API server does not know are stopped, and running nodes that it
-//! does not know register again.
+//! Plans the cleanup after a restore: stops pods and re-registers running nodes that the API server does not know.
 
 use super::super::decision::Action;
 use super::super::etcd_view::EtcdView;
@@ -41,7 +40,7 @@ pub(super) fn decide(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuil
         } else {
             draft.warn(format!(
                 "node {node} is not ready, and not in the inventory: if its machine is permanently off, add \
-                 `-e rr_fence_confirmed={node}`, and it is deleted"
+                 `-e rr_fence_confirmed={node}` to delete the node"
             ));
         }
     }

@@ -1,4 +1,4 @@
-//! Handles unfinished runs: advises how to finish them, and completes a restore whose data is already in place.
+//! Handles unfinished runs: advises how to finish them, and completes a restore whose data is already installed.
 
 use super::super::decision::{Action, JoiningMember, Remedy, Restore, WantedCluster};
 use super::super::etcd_view::{EtcdNode, EtcdView};
@@ -11,19 +11,17 @@ use super::draft::{DecisionBuilder, RefusalBuilder};
 use super::grow::{self, Base};
 use super::{repair, seed};
 
-/// A multi-member restore whose data is in place on some hosts, but has never served.
+/// A multi-member restore whose data is installed on some hosts, but has never served clients.
 struct InPlace<'a> {
-    /// The ID of the run that restored the data.
     run: &'a str,
     record: &'a RestoreRecord,
     /// The hosts that have the restored data, in the order in which they received it.
     replicas: Vec<Replica<'a>>,
-    /// All members of the restored cluster.
     members: Vec<JoiningMember>,
 }
 
 impl<'a> InPlace<'a> {
-    /// Finds such a restore; `None` unless the other members can get identical data (same snapshot and bump).
+    /// Finds an interrupted restore; `None` unless the other members can get identical data (same snapshot and bump).
     fn of(view: &EtcdView<'a>) -> Option<Self> {
         let recovers = matches!(view.wanted.goal, Goal::Recover | Goal::RollBack | Goal::Bootstrap);
         let run = newest_restore(view.status).filter(|_| recovers && !view.quorum.present)?;
@@ -34,7 +32,7 @@ impl<'a> InPlace<'a> {
         let is_untouched = |node: &EtcdNode<'_>| {
             let Some(etcd) = node.etcd() else { return true };
             let restored = etcd.restored.as_ref().is_some_and(|own| own.token == record.token);
-            // A run moves a host's data aside only once, so new data that etcd created since can't be moved.
+            // A run moves a host's data aside only once, so data that etcd has created since then can't be moved aside.
             let aside = |left: &Leftover| left.kind == LeftoverKind::Aside && left.run == run;
             let renewed = etcd.has_data() && !restored && etcd.leftovers.iter().any(aside);
             etcd.undone_by.as_deref() != Some(run) && (etcd.has_data() || !restored) && !renewed
@@ -63,17 +61,17 @@ impl<'a> InPlace<'a> {
     }
 }
 
-/// Returns the ID of the run whose restore this run completes. This run takes over that ID.
+/// Returns the ID of the run whose interrupted restore can be completed. The current run adopts that ID.
 pub(crate) fn run_of_restore(wanted: &WantedCluster, status: &ClusterStatus) -> Option<String> {
     InPlace::of(&EtcdView::new(wanted, status)).map(|restore| restore.run.to_owned())
 }
 
-/// Whether there is a restore to complete.
+/// Returns whether there is an interrupted restore to complete.
 pub(super) fn is_in_place(view: &EtcdView<'_>) -> bool {
     InPlace::of(view).is_some()
 }
 
-/// Completes the restore: the members that lack its data get it, and all start.
+/// Plans completing an interrupted restore: copies the data to the members that lack it, and starts all members.
 pub(super) fn restore(view: &EtcdView<'_>) -> Option<Result<DecisionBuilder, RefusalBuilder>> {
     let InPlace { run, record, replicas, members } = InPlace::of(view)?;
     let source = replicas[0];
@@ -89,14 +87,12 @@ pub(super) fn restore(view: &EtcdView<'_>) -> Option<Result<DecisionBuilder, Ref
     if let Err(refusal) = grow::grow(view, &base, &mut draft) {
         return Some(Err(refusal));
     }
-    // Hosts that have come back since join in a later run.
+    // Hosts that came back after the interrupted restore join in a later run.
     draft.etcd.joining = members.iter().filter(|member| **member != first).cloned().collect();
     draft.etcd.converge = members.iter().map(|member| member.host.clone()).collect();
     draft.etcd.promised = members;
     draft.warnings.clear();
-    draft
-        .confirm
-        .push(format!("complete the restore that run {run} has put in place on {}", first.host));
+    draft.confirm.push(format!("complete the interrupted restore of run {run} on {}", first.host));
     draft.etcd.restore = Some(Restore {
         host: first.host,
         name: first.name,
@@ -111,7 +107,7 @@ pub(super) fn restore(view: &EtcdView<'_>) -> Option<Result<DecisionBuilder, Ref
         revision_before: source.revision()?,
         at_once: true,
         initial_cluster: initial_cluster.collect::<Vec<_>>().join(","),
-        expected_loss: format!("nothing more than run {run} has announced"),
+        expected_loss: format!("nothing beyond the loss reported by run {run}"),
         in_place,
         ..Restore::default()
     });
@@ -119,7 +115,7 @@ pub(super) fn restore(view: &EtcdView<'_>) -> Option<Result<DecisionBuilder, Ref
     Some(Ok(draft))
 }
 
-/// If the last run is unfinished, puts the option that finishes it first in `ways`.
+/// If the last run is unfinished, inserts the remediation that finishes it at the front of `ways`.
 pub(super) fn advise(view: &EtcdView<'_>, ways: &mut Vec<Remedy>) {
     let Some(mark) = view.status.unfinished_run() else { return };
     let (run, goal) = (&mark.run, mark.goal.as_str());

@@ -16,7 +16,6 @@ fn of<'a>(view: &EtcdView<'a>, node: &EtcdNode<'a>) -> Vec<UnsafeSetting> {
     settings.filter(|setting| setting.name == FORCE || lives).cloned().collect()
 }
 
-/// The hosts on which `force-new-cluster` is set.
 fn forced<'p, 'a>(view: &'p EtcdView<'a>) -> Vec<&'p EtcdNode<'a>> {
     view.nodes.iter().filter(|node| of(view, node).iter().any(|one| one.name == FORCE)).collect()
 }
@@ -63,6 +62,6 @@ pub(super) fn refuse_restarts(view: &EtcdView<'_>) -> Result<(), RefusalBuilder>
     );
     let Some(way) = advice(view).filter(|_| restarts) else { return Ok(()) };
     let forced = forced(view);
-    let reason = format!("a restart of etcd on {} would break up the cluster", names(&forced));
+    let reason = format!("a restart of etcd on {} would split the cluster", names(&forced));
     Err(RefusalBuilder::new("I-31", reason).seen(seen(&forced)).remedy(way))
 }

@@ -9,7 +9,6 @@ use super::super::words::listed;
 use super::draft::{DecisionBuilder, RefusalBuilder};
 use super::{advice, drift};
 
-/// One day, in seconds.
 const DAY: i64 = 86_400;
 
 /// Checks readiness without planning any change. Refuses with the list of problems, if there are any.
@@ -32,8 +31,8 @@ pub(super) fn decide(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuil
         );
     }
     draft.warn(
-        "the cluster is ready for an upgrade; take a backup right before it, since a rollback needs the old \
-         version, then `rrecover play restore-cluster-state -e etcd_snapshot=FILE`",
+        "the cluster is ready for an upgrade; take a backup right before you upgrade: to roll back, install \
+         the old version, then run `rrecover play restore-cluster-state -e etcd_snapshot=FILE`",
     );
     Ok(draft)
 }
@@ -86,7 +85,7 @@ fn kubernetes_versions(view: &EtcdView<'_>) -> Vec<String> {
         (
             &new,
             format!(
-                "upgrade the API servers first: the kubelet on {} is newer than one of them",
+                "upgrade the API servers first: the kubelet on {} is newer than an API server",
                 list(&new)
             ),
         ),

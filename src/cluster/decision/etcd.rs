@@ -15,11 +15,9 @@ pub struct EtcdDecision {
     /// Whether kubeadm runs etcd. Members then join with their control planes; `joining` and `converge` are empty.
     #[serde(default)]
     pub stacked: bool,
-    /// The host that sends requests to etcd: a healthy voter, or the survivor of a restore. Its position in the
-    /// inventory group plays no part.
+    /// The host that sends requests to etcd: a healthy voter, or the restored host. Inventory order is irrelevant.
     pub coordinator: Option<String>,
-    /// The host whose data is saved before a restore: the most advanced one, which is restored from
-    /// unless the operator gave a snapshot.
+    /// The host with the newest data, which is saved before a restore and is its source unless a snapshot was given.
     pub survivor: Option<String>,
     /// Hosts whose stopped etcd is started.
     pub start: Vec<String>,
@@ -31,7 +29,7 @@ pub struct EtcdDecision {
     pub retire: Vec<String>,
     /// Members to be removed from the member list, one at a time.
     pub dead: Vec<DeadMember>,
-    /// Whether to remove `dead` before stopping `retire`: their data has diverged, but quorum needs their votes.
+    /// Whether to remove members before stopping them, because their data has diverged but quorum needs their votes.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub remove_first: bool,
     /// The restore parameters, if the action is a restore.
@@ -51,8 +49,8 @@ pub struct EtcdDecision {
     pub joining: Vec<JoiningMember>,
     /// The members that the cluster must have at the end of the run.
     pub promised: Vec<JoiningMember>,
-    /// Reachable hosts of `promised` whose `/etc/etcd.env` is updated at the end. Empty for stacked etcd, which would
-    /// restart, and which reads the configured members only when it has no data.
+    /// Reachable hosts of `promised` whose `/etc/etcd.env` is updated at the end. Empty for stacked etcd: an update
+    /// would restart it, and etcd reads the configured members only when it has no data.
     pub converge: Vec<String>,
     /// The cluster token of an interrupted restore that is still missing from some members' configuration.
     #[serde(default)]
@@ -69,7 +67,7 @@ pub struct EtcdDecision {
     /// The location of etcd's files on each host whose data is moved, so that the plan can show the paths.
     #[serde(default)]
     pub places: IndexMap<String, EtcdPlaces>,
-    /// By host, the highest revision that its data may have when `etcd_restore` moves it.
+    /// The highest expected revision of each host's data. `etcd_restore` does not move data aside that is newer.
     #[serde(default)]
     pub revision_limits: IndexMap<String, i64>,
 }
@@ -85,7 +83,7 @@ pub struct InstallerRestore {
     pub stop: Vec<String>,
 }
 
-/// The work of OpenShift 4's etcd operator, which issues member certificates and adds members if none is dead.
+/// The changes left to OpenShift 4's etcd operator, which issues certificates and adds members while none is dead.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct EtcdOperator {
     /// Hosts that the etcd operator adds as members.
@@ -111,22 +109,22 @@ pub struct EmbeddedEtcd {
 /// A member to be removed.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DeadMember {
-    /// The id in hexadecimal, as etcdctl takes it.
+    /// The member ID in hexadecimal, as etcdctl expects it.
     pub id: String,
-    /// Its name; empty when it never started.
+    /// The member's name; empty if it never started.
     pub name: String,
-    /// Its peer URLs.
+    /// The member's peer URLs.
     pub peer_urls: Vec<String>,
-    /// Its host in the inventory, when it has one.
+    /// The inventory name of the member's host, if known.
     pub host: Option<String>,
 }
 
 /// A member whose registered peer URL is wrong and has to be updated.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ReaddressedMember {
-    /// The id in hexadecimal, as etcdctl takes it.
+    /// The member ID in hexadecimal, as etcdctl expects it.
     pub id: String,
-    /// Its host.
+    /// The inventory name of the member's host.
     pub host: String,
     /// The peer URLs that are currently registered.
     pub from: Vec<String>,
@@ -137,14 +135,14 @@ pub struct ReaddressedMember {
 /// A member to be added, or one that the cluster must have at the end of the run.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct JoiningMember {
-    /// The inventory's name of the host.
+    /// The host's inventory name.
     pub host: String,
     /// The member's name.
     pub name: String,
-    /// Its peer URL.
+    /// The member's peer URL.
     pub peer_url: String,
-    /// Its client URL.
+    /// The member's client URL.
     pub client_url: String,
-    /// Whether it joins as a learner, without a vote at first. Not set in `promised`.
+    /// Whether the member joins as a non-voting learner. Not set in `promised`.
     pub learner: bool,
 }

@@ -11,17 +11,17 @@ pub struct Restore {
     pub host: String,
     /// The restored member's name.
     pub name: String,
-    /// Its peer URL.
+    /// The restored member's peer URL.
     pub peer_url: String,
-    /// Its client URL.
+    /// The restored member's client URL.
     pub client_url: String,
-    /// The data directory on that host.
+    /// The etcd data directory on `host`.
     pub data_dir: String,
     /// The directory with the survivor's data: `data_dir`, or wherever an interrupted run left it. Empty if only a
     /// snapshot is restored.
     #[serde(default)]
     pub source_dir: String,
-    /// The new cluster's token, which keeps members of the old one out.
+    /// The new cluster's token, which prevents members of the old cluster from joining.
     pub token: String,
     /// The operator's snapshot; `None` restores the survivor's own data.
     pub snapshot: Option<SnapshotFile>,
@@ -32,9 +32,9 @@ pub struct Restore {
     pub tool_from: Option<ToolSource>,
     /// The amount by which the revision is bumped; 0 if the tool does not support that.
     pub bump_revision: u64,
-    /// The highest revision seen before: the restored cluster must not fall behind it.
+    /// The highest revision seen before the restore. The restored cluster's revision must not be lower.
     pub revision_before: i64,
-    /// The old cluster's id in hexadecimal, when known: the new one must differ.
+    /// The old cluster's ID in hexadecimal, if known. The new cluster's ID must differ.
     pub cluster_id_before: Option<String>,
     /// Bytes that must be free on the host before anything is stopped.
     pub needs_free_bytes: u64,
@@ -50,7 +50,7 @@ pub struct Restore {
     /// The time of the last write to the restored data.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub time: Option<DataTime>,
-    /// Hosts on which an interrupted run already put the restored data in place. They are not restored again.
+    /// Hosts on which an interrupted run already installed the restored data. They are not restored again.
     #[serde(default)]
     pub in_place: Vec<String>,
 }
@@ -58,13 +58,13 @@ pub struct Restore {
 /// The location of a binary on another host.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ToolSource {
-    /// The inventory's name of the host.
+    /// The host's inventory name.
     pub host: String,
     /// The binary's path on that host.
     pub path: String,
 }
 
-/// Where etcd's files are on one host.
+/// The locations of etcd's files on one host.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct EtcdPlaces {
     /// The data directory itself, not a link to it.

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-/// The alert level for monitoring. Ordered by urgency, so the severity of several parts is their maximum.
+/// The alert level for monitoring. Ordered by urgency, so that severities can be combined with `max`.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Severity {

@@ -22,16 +22,16 @@ pub struct WantedCluster {
     /// `rr_restore_from`: the host whose data the operator has chosen to keep.
     #[serde(default)]
     pub restore_from: Option<String>,
-    /// Whether requests for etcd's certificates are signed elsewhere: `etcd_signing_dir`.
+    /// `etcd_signing_dir`: whether etcd's certificate requests are signed outside the cluster.
     #[serde(default)]
     pub signs_elsewhere: bool,
-    /// `--yes`: the prompts go unread, so an unreachable host is given up only if the operator named it.
+    /// `--yes`: no prompts are shown, so an unreachable host is declared lost only if the operator named it.
     #[serde(default)]
     pub unattended: bool,
-    /// `etcd_snapshot_without_digest`: a copied database may be restored without asking.
+    /// `etcd_snapshot_without_digest`: whether a copied database file may be restored without confirmation.
     #[serde(default)]
     pub without_digest: bool,
-    /// `trust_declared`: a host in `broken_etcd` is broken even when its member is healthy.
+    /// `trust_declared`: whether a host in `broken_etcd` is treated as broken even if its member is healthy.
     pub trust_declared: bool,
     /// `node_bootstrap`: whether the operator's own playbook prepares hosts for joining.
     #[serde(default)]
@@ -53,10 +53,10 @@ pub struct WantedCluster {
     /// Whether an earlier run did not finish, so that its last steps may still have to be done.
     #[serde(default)]
     pub resumes: bool,
-    /// The ID of the earlier run, if it was interrupted and is recorded on the hosts.
+    /// The ID of the interrupted earlier run, if the hosts have a record of it.
     #[serde(default)]
     pub interrupted_run: Option<String>,
-    /// The Kubernetes outages at the start of the run; `None` excludes cluster components from verification.
+    /// The Kubernetes components that were already failing before the run; `None` skips verifying components.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub baseline: Option<Baseline>,
     /// The operation that the run performs.
@@ -132,8 +132,7 @@ impl WantedCluster {
 pub struct WantedNode {
     /// The host's inventory name.
     pub host: String,
-    /// The node's name in Kubernetes: `kube_override_hostname`, else the inventory's name in lower
-    /// case, as the kubelet has it.
+    /// The node's name in Kubernetes: `kube_override_hostname`, or else the inventory name in lower case.
     pub node: String,
     /// The address at which other hosts reach this one; `None` if unknown.
     pub address: Option<String>,
@@ -171,19 +170,19 @@ pub struct WantedHost {
 /// A local snapshot file, with the properties that can be read without restoring it.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SnapshotFile {
-    /// Its path.
+    /// The file's path.
     pub path: String,
-    /// Its size in bytes.
+    /// The file's size in bytes.
     pub bytes: u64,
     /// SHA-256 of the whole file, hexadecimal.
     pub sha256: String,
-    /// Whether the trailing digest is there. (A wrong one is refused before deciding.)
+    /// Whether the file ends with a digest. A file with a wrong digest is rejected earlier.
     pub has_digest: bool,
-    /// The key-value store's revision in it.
+    /// The snapshot's etcd revision.
     pub revision: i64,
-    /// How many keys it holds.
+    /// The number of keys in the snapshot.
     pub total_keys: u64,
-    /// The `clusterVersion` that it carries, `3.5.0`.
+    /// The `clusterVersion` stored in the snapshot, such as `3.5.0`.
     pub cluster_version: Option<String>,
     /// The time of the last write to the snapshot's data.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -216,7 +215,7 @@ pub struct OpenedBackup {
     pub programs: Vec<String>,
     /// Archives of container images that a control plane runs.
     pub images: Vec<String>,
-    /// The snapshot of etcd.
+    /// The path of the etcd snapshot, if the backup has one.
     pub snapshot: Option<String>,
 }
 
@@ -225,10 +224,10 @@ pub struct OpenedBackup {
 pub struct OpenedHost {
     /// The host's inventory name at the time of the backup.
     pub host: String,
-    /// Its node's name in Kubernetes.
+    /// The host's node name in Kubernetes.
     pub node: Option<String>,
     /// The host's address at the time of the backup.
     pub address: Option<String>,
-    /// The archive of its files.
+    /// The path of the archive with the host's files.
     pub files: String,
 }

@@ -15,23 +15,22 @@ pub(super) enum Relation {
     Contained,
     /// The host's data cannot be compared, so it may be newer.
     Unknown,
-    /// The host has, or acknowledged independently, writes that the kept data lacks.
+    /// The host has writes that the kept data lacks, or may have acknowledged such writes as a separate cluster.
     Newer,
 }
 
 /// The data that the cluster keeps after a change.
 pub(super) struct Remaining<'a> {
     status: &'a ClusterStatus,
-    /// The best host with this data in its data directory; `None` for a snapshot or a moved-aside directory.
+    /// The most up-to-date host that holds the kept data; `None` for a snapshot or a moved-aside directory.
     pub(super) replica: Option<Replica<'a>>,
-    /// The status of that host's member, if it has quorum and is not the source of a restore.
+    /// The member status of `replica`, if it has quorum and is not the source of a restore.
     pub(super) serving: Option<&'a MemberView>,
-    /// Its revision, if that is known.
     pub(super) revision: Option<i64>,
 }
 
 impl<'a> Remaining<'a> {
-    /// Returns the data kept after `change`: the source of a restore, or else the best data that is not given up.
+    /// Returns the data kept after `change`: the source of a restore, or else the newest data that is not discarded.
     pub(super) fn of(wanted: &WantedCluster, status: &'a ClusterStatus, change: &Change) -> Self {
         let replicas = Replica::all(status);
         if change.from_snapshot {
@@ -79,7 +78,7 @@ impl<'a> Remaining<'a> {
             };
         }
         let newer = match (own.is_superseded(self.status), other.is_superseded(self.status)) {
-            // The restore already announced this loss, but until the restored cluster serves, the writes can be saved.
+            // The restore already reported this loss, but until the restored cluster serves, the writes can be saved.
             (false, true) => source_of_unused(own).is_some_and(|at| other.revision() > Some(at)),
             (true, false) => true,
             _ if self.is_behind(other) => true,
@@ -91,7 +90,7 @@ impl<'a> Remaining<'a> {
         if newer { Relation::Newer } else { Relation::Unknown }
     }
 
-    /// Returns the last revision of `other` that is kept, if `other` has later revisions.
+    /// Returns the last kept revision, if `other` has later revisions.
     pub(super) fn kept_of(&self, other: Replica<'_>) -> Option<i64> {
         let kept = self.replica.and_then(source_of_unused).or(self.revision);
         kept.filter(|kept| other.revision() > Some(*kept))
@@ -107,7 +106,7 @@ impl<'a> Remaining<'a> {
         started.clone().filter(|member| answers(member.id)).count() < needed(started.count())
     }
 
-    /// Returns whether `other` runs without answering clients and may still follow the quorum, raising its revision.
+    /// Returns whether `other` does not respond to clients, but runs and may still replicate writes from the quorum.
     pub(super) fn may_be_followed_by(&self, other: Replica<'_>) -> bool {
         self.serving.is_some() && other.view().is_none() && other.etcd.running_for.is_some()
     }
@@ -162,7 +161,7 @@ impl<'a> Remaining<'a> {
     }
 }
 
-/// Compares a member with its quorum, which has all its writes unless the data diverged or the quorum lost disks.
+/// Compares a member with its quorum. The quorum has all of the member's writes, unless data diverged or was lost.
 fn beside_quorum(quorum: &MemberView, member: Replica<'_>) -> Relation {
     let samples = quorum.sample.as_ref().zip(member.view().and_then(|view| view.sample.as_ref()));
     if samples.is_some_and(|(own, other)| own.differs(other)) {

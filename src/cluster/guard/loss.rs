@@ -5,7 +5,7 @@ use std::fmt;
 /// Writes that the remaining cluster lacks, or may lack.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Loss {
-    /// The host that has the writes; `None` for any writes made after the source of a restore.
+    /// The host that has the writes; `None` stands for all writes that are newer than the restored data.
     pub(crate) host: Option<String>,
     /// The last revision that is kept; `None` if the data cannot be compared with what remains.
     pub(crate) after: Option<i64>,

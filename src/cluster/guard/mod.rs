@@ -1,7 +1,7 @@
 //! Checks every plan for data loss, independently of the code that made the decision.
 //!
-//! The guard reads from a decision only which hosts are started, restored and given up, and computes the loss itself.
-//! Data known to be newer than the kept data is given up only if the operator named it; any other loss must be shown
+//! The guard reads from a decision only whose data is started, restored and discarded, and computes the loss itself.
+//! Data known to be newer than the kept data is discarded only if the operator named it; any other loss must be shown
 //! and confirmed. A [`Guard`] also remembers the observations and confirmations of earlier rounds.
 
 mod compare;
@@ -24,7 +24,7 @@ use std::collections::{BTreeMap, BTreeSet};
 pub(crate) struct Change {
     /// Hosts whose etcd is started with its existing data.
     pub(super) starts: Vec<String>,
-    /// Hosts whose data is moved aside. A restore gives up all data except its source, regardless of this list.
+    /// Hosts whose data is moved aside. A restore discards all data except its source, regardless of this list.
     pub(super) gives_up: Vec<String>,
     /// The host that a new cluster is restored on.
     pub(super) restores_on: Option<String>,
@@ -66,20 +66,16 @@ impl Change {
 /// A change that may proceed once the operator confirms its losses.
 #[derive(Debug, Default)]
 pub(crate) struct Allowed {
-    /// The writes that the change may lose.
     pub(crate) losses: Vec<Loss>,
-    /// The revision that the check assumed, by host. Data that has advanced past it is not moved aside.
+    /// Each host's revision at the time of the check. Data that has advanced past it is not moved aside.
     pub(crate) revision_limits: IndexMap<String, i64>,
 }
 
 /// The guard's rejection of a change, which no confirmation can override.
 #[derive(Debug)]
 pub(crate) struct Veto {
-    /// The reason, in one sentence.
     pub(crate) reason: String,
-    /// The observations that led to the veto.
     pub(crate) evidence: Vec<String>,
-    /// The operator's options.
     pub(crate) ways: Vec<Remedy>,
 }
 
@@ -88,7 +84,7 @@ pub(crate) struct Veto {
 pub(crate) struct Guard {
     /// The cluster ID and the voters of each quorum that served.
     quorums: BTreeSet<(u64, Vec<u64>)>,
-    /// By host, the highest revision of its data, and whether it ever served.
+    /// For each host, the highest revision of its data, and whether its member ever served clients.
     revisions: BTreeMap<String, (i64, bool)>,
     agreed: Vec<Loss>,
 }
@@ -113,7 +109,7 @@ impl Guard {
     /// Computes the writes that a change may lose. Has no side effects.
     ///
     /// # Errors
-    /// If the change gives up or starts newer data that the operator has not named, or gives up a quorum seen earlier.
+    /// If the change discards or starts newer data that the operator has not named, or discards a quorum seen earlier.
     pub(crate) fn check(
         &self,
         wanted: &WantedCluster,
@@ -131,7 +127,7 @@ impl Guard {
             allowed.losses.push(Loss { host: None, after: remaining.revision, up_to: None });
         }
         let mut newer = Vec::new();
-        // By naming a snapshot, the operator gives up all later writes, including those made until etcd stops.
+        // By naming a snapshot, the operator accepts losing all later writes, including those made until etcd stops.
         for replica in Replica::all(status).filter(|_| !named_snapshot) {
             let host = replica.host.to_owned();
             let (gives_up, starts) = (change.gives_up(&host), change.starts.contains(&host));
@@ -182,13 +178,15 @@ impl Guard {
             };
             if !Replica::all(status).any(goes_on) {
                 return Err(Veto {
-                    reason: "the plan would give up a quorum that served earlier in this run"
+                    reason: "the plan would discard a quorum that served earlier in this run"
                         .to_owned(),
                     evidence: vec![format!(
                         "cluster {cluster:x} had quorum with {} voters",
                         voters.len()
                     )],
-                    ways: vec![Remedy::from("find out why it is gone").by("rrecover diagnose")],
+                    ways: vec![
+                        Remedy::from("find out why that quorum is gone").by("rrecover diagnose"),
+                    ],
                 });
             }
         }
@@ -200,12 +198,11 @@ impl Guard {
         self.agreed.extend(losses);
     }
 
-    /// Returns the losses that the operator has not confirmed yet.
     pub(crate) fn not_agreed<'l>(&self, losses: &'l [Loss]) -> Vec<&'l Loss> {
         losses.iter().filter(|loss| !self.agreed.iter().any(|agreed| agreed.covers(loss))).collect()
     }
 
-    /// Returns a message if the cluster is behind a revision that this run saw acknowledged on a host that is kept.
+    /// Returns a message if etcd's revision is now lower than one that this run saw acknowledged on a kept host.
     pub(crate) fn missing_writes(
         &self,
         etcd: &EtcdDecision,
@@ -226,7 +223,7 @@ impl Guard {
     }
 }
 
-/// Returns whether the operator explicitly gave up this host, by marking it broken or asking to remove it.
+/// Returns whether the operator explicitly declared this host lost, by marking it broken or asking to remove it.
 fn is_named(wanted: &WantedCluster, host: &str) -> bool {
     let removed = match &wanted.goal {
         Goal::Remove(removal) | Goal::Replace(removal) => {

@@ -26,7 +26,7 @@ impl Ending<'_, '_> {
                 return Err(RefusalBuilder::new("I-02", format!("{host} can't be probed"))
                     .seen([reason.clone()])
                     .remedy(format!("fix the access to {host}, or try again if it was only slow"))
-                    .remedy(format!("or leave it out: `--limit 'all:!{host}'`")));
+                    .remedy(format!("or exclude the host: `--limit 'all:!{host}'`")));
             }
         }
         let etcd_alone = self.view.wanted.nodes.is_empty();
@@ -36,7 +36,7 @@ impl Ending<'_, '_> {
             return Ok(());
         }
         Err(RefusalBuilder::new("I-02", "no control plane can be probed, so nothing is known")
-            .remedy("restore SSH access to one, then try again"))
+            .remedy("restore SSH access to a control plane, then try again"))
     }
 
     /// Refuses if a host's clock is far off, which could make a valid certificate look expired.

@@ -54,7 +54,6 @@ struct Ending<'p, 'a> {
 }
 
 impl<'a> Ending<'_, 'a> {
-    /// Returns every host whose Kubernetes state was probed.
     fn hosts(&self) -> impl Iterator<Item = (&'a str, &'a KubeHost)> {
         let hosts = self.view.status.hosts.iter();
         hosts.filter_map(|(name, host)| Some((name.as_str(), host.kube()?)))
@@ -73,7 +72,6 @@ impl<'a> Ending<'_, 'a> {
         })
     }
 
-    /// Whether `--limit` lets the host be changed.
     fn within_limit(&self, host: &str) -> bool {
         let limit = self.view.wanted.limit.as_ref();
         limit.is_none_or(|limit| limit.iter().any(|one| one == host))
@@ -172,8 +170,8 @@ impl<'a> Ending<'_, 'a> {
         planes.map(|(host, _)| host.to_owned()).collect()
     }
 
-    /// Plans renewing etcd certificates. A host's own are reissued on it; copies of another host's, such as the first
-    /// control plane's on API servers, are copied again.
+    /// Plans renewing etcd certificates. A host's own certificates are reissued there. Copies of another host's
+    /// certificates, such as those that API servers have from the first control plane, are copied again.
     fn of_etcd(&self, host: &str, due: &[&Certificate], renew: &mut Renewal) {
         for one in due.iter().filter(|one| one.issuer() == Issuer::Etcd) {
             let owner = one.owner();
@@ -189,7 +187,6 @@ impl<'a> Ending<'_, 'a> {
         }
     }
 
-    /// Returns a host's member URLs and node address.
     fn addresses(&self, host: &str) -> Vec<String> {
         let wanted = self.view.wanted;
         let member = wanted.hosts.iter().find(|one| one.host == host);
@@ -216,7 +213,7 @@ impl<'a> Ending<'_, 'a> {
                 );
                 return Err(RefusalBuilder::new("P18", reason)
                     .seen([format!("{} expires on {}", one.path, day(one.not_after))])
-                    .remedy("copy the key from another control plane or a backup")
+                    .remedy("copy the CA key from another control plane or a backup")
                     .remedy(
                         "or have the certificates signed elsewhere: `kubeadm certs generate-csr`",
                     ));
@@ -280,7 +277,7 @@ impl<'a> Ending<'_, 'a> {
         };
         if !renew.hosts.is_empty() {
             let signer = self.hosts().find(|(_, kube)| signs(kube));
-            let lost = || no_key("ca.key").remedy("or replace it: `rrecover play replace-ca`");
+            let lost = || no_key("ca.key").remedy("or replace the CA: `rrecover play replace-ca`");
             renew.ca_host = Some(signer.ok_or_else(lost)?.0.to_owned());
         }
         if !renew.etcd.is_empty() {
@@ -298,7 +295,7 @@ impl<'a> Ending<'_, 'a> {
     }
 }
 
-/// Builds the refusal for when no host has the CA key for a certificate that the distribution issued.
+/// Builds the refusal for a certificate that the distribution issued, if no host has its CA's key.
 fn of_installer(one: &Certificate) -> RefusalBuilder {
     let issues =
         |own: &Conventions| own.certificates.iter().any(|place| one.path.starts_with(place));
@@ -317,10 +314,10 @@ fn authority(node: &EtcdNode<'_>) -> Option<(i64, i64)> {
 
 fn no_key(file: &str) -> RefusalBuilder {
     RefusalBuilder::new("I-19", format!("no reachable host has the CA key `{file}`"))
-        .remedy("put it back on one host, from a backup or from a host that is powered off")
+        .remedy("restore the CA key on one host, from a backup or from a powered-off host")
 }
 
-/// Returns the host and node name to issue for. The name comes from the inventory, and the kubelet's must match.
+/// Returns the host and its node name from the inventory. Refuses if the kubelet uses a different node name.
 fn node_of(wanted: &WantedNode, kube: &KubeHost) -> Result<(String, String), RefusalBuilder> {
     match &kube.node {
         Some(node) if *node != wanted.node => {
@@ -329,9 +326,9 @@ fn node_of(wanted: &WantedNode, kube: &KubeHost) -> Result<(String, String), Ref
                 wanted.host, wanted.node
             );
             Err(RefusalBuilder::new("P19", reason)
-                .seen([format!("the inventory has it as node `{}`", wanted.node)])
+                .seen([format!("the node name in the inventory is `{}`", wanted.node)])
                 .remedy(format!(
-                    "if that is right, set `kube_override_hostname: {node}` for that host"
+                    "if the kubelet's name is correct, set `kube_override_hostname: {node}` for that host"
                 )))
         }
         _ => Ok((wanted.host.clone(), wanted.node.clone())),
