@@ -195,7 +195,7 @@ pub(super) fn nothing_seen(view: &EtcdView<'_>) -> Result<(), RefusalBuilder> {
         .seen(seen(&all))
         .remedy("bring the etcd hosts back online, or restore SSH access to them, then try again")
         .remedy(
-            Remedy::from("only if all etcd hosts are permanently gone, add new hosts to the inventory, then rebuild from a backup")
+            Remedy::from("only if all are permanently gone, add new hosts to the inventory, then rebuild from a backup")
                 .by("rrecover play bootstrap-from-backup -e backup=DIRECTORY")
                 .losing("everything written after that backup"),
         ))
@@ -372,7 +372,7 @@ pub(super) fn another_installer(
             continue;
         }
         let reason = format!(
-            "etcd on {host} has the layout of `{}`, which rrecover can only diagnose",
+            "etcd on {host} is laid out as `{}`, which rrecover can only diagnose",
             other.name
         );
         return Err(RefusalBuilder::new("P07", reason).remedy(other.guide));

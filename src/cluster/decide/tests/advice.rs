@@ -277,7 +277,7 @@ fn what_is_due_soon_is_no_all_clear() {
     let disk = next(|etcd| etcd.data.size_bytes = 1 << 40);
     assert!(disk.contains("free up disk space on node2"), "{disk}");
     let full = next(|etcd| (etcd.data.size_bytes, etcd.data.free_bytes) = (1 << 40, 0));
-    assert!(full.contains("on node2: etcd has no space for its next log file"), "{full}");
+    assert!(full.contains("on node2: etcd has no space for its next WAL file"), "{full}");
     let loose = next(|etcd| {
         sized(etcd, 90);
         let fullest = Directory { path: "/registry/events/".to_owned(), keys: 7, bytes: 9 << 20 };
