@@ -37,7 +37,7 @@ pub(super) struct EtcdNode<'a> {
     pub(super) wanted: Option<&'a WantedHost>,
     pub(super) status: Option<&'a HostStatus>,
     pub(super) verdict: MemberVerdict,
-    /// Whether it is counted as a healthy voter.
+    /// Whether the member counts as a healthy voter.
     pub(super) counted: bool,
     pub(super) reasons: Vec<String>,
     /// The members whose data differs from this member's. Empty if this member's data is known to be correct.
@@ -61,7 +61,6 @@ pub(super) struct EtcdView<'a> {
 }
 
 impl<'a> EtcdView<'a> {
-    /// Builds the view from the desired and the probed state.
     pub(super) fn new(wanted: &'a WantedCluster, status: &'a ClusterStatus) -> Self {
         let clusters = clusters(status);
         let answered = clusters.first().filter(|cluster| !cluster.members.is_empty());
@@ -126,7 +125,6 @@ impl<'a> EtcdView<'a> {
         is_stacked(self.status)
     }
 
-    /// Returns the recovery strategy of the cluster's distribution.
     pub(super) fn strategy(&self) -> &'static Strategy {
         self.distribution.strategy()
     }
@@ -163,7 +161,6 @@ impl<'a> EtcdView<'a> {
         etcd.log_signs.iter().copied().filter(|sign| !is_outdated(sign)).collect()
     }
 
-    /// The group in which the operator declares members broken.
     pub(super) fn broken_group(&self) -> &'static str {
         if self.stacked() { "broken_kube_control_plane" } else { "broken_etcd" }
     }
@@ -343,14 +340,12 @@ impl HostStatus {
         self.etcd.as_ref().and_then(|etcd| etcd.own_view.as_ref().ok())
     }
 
-    /// Returns the host's etcd configuration.
     pub(super) fn config(&self) -> Option<&super::status::EtcdConfig> {
         self.etcd.as_ref().and_then(|etcd| etcd.config.as_ref())
     }
 }
 
 impl EtcdHost {
-    /// Whether the data directory contains member data.
     pub(crate) fn has_data(&self) -> bool {
         matches!(self.data.content, DataContent::Present { .. })
     }
@@ -429,7 +424,7 @@ impl<'a> EtcdNode<'a> {
         }
     }
 
-    /// Whether the probe of its host timed out.
+    /// Whether the probe of the member's host timed out.
     pub(super) fn slow(&self) -> bool {
         self.status.is_some_and(|status| !status.unanswered.is_empty())
     }
@@ -440,7 +435,6 @@ impl<'a> EtcdNode<'a> {
         known.unwrap_or_else(|| format!("fix the access to {}, then try again", self.label()))
     }
 
-    /// Returns the etcd probe result of the host, if the host was reached.
     pub(super) fn etcd(&self) -> Option<&'a EtcdHost> {
         self.status.filter(|_| self.reached()).and_then(|status| status.etcd.as_ref())
     }

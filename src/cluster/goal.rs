@@ -4,7 +4,7 @@ use crate::error::{Problem, did_you_mean, near_matches};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
-/// The goals by the names that playbooks give them, `decide: NAME`.
+/// The goal names that a playbook can give in `decide: NAME`.
 pub const NAMES: [&str; 21] = [
     "add-control-plane",
     "approve-csrs",
@@ -77,7 +77,7 @@ pub enum Goal {
     RetireAuthority,
     /// The pending certificate signing requests of the inventory's nodes are approved.
     Approve,
-    /// Nothing is left running that the restored snapshot does not contain.
+    /// No pod is left running that is missing from the restored snapshot.
     Tidy,
     /// Nothing blocks an upgrade.
     CheckUpgrade,

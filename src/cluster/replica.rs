@@ -23,7 +23,6 @@ impl<'a> Replica<'a> {
         })
     }
 
-    /// Returns the status that the host's member reports.
     pub(super) fn view(self) -> Option<&'a MemberView> {
         self.etcd.own_view.as_ref().ok()
     }

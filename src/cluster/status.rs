@@ -187,19 +187,19 @@ pub struct EtcdHost {
     /// of each file is included.
     #[serde(default)]
     pub certificates: Vec<Certificate>,
-    /// How far the database has advanced; `None` if the member answers or the database could not be read.
+    /// The database's revision and raft position; `None` if the member answers or the database is unreadable.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub progress: Option<Progress>,
     /// Directories set aside and snapshots that runs have left here; only listed if no data is in place.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub copies: Vec<DataCopy>,
-    /// Settings that would break up the cluster when etcd starts here.
+    /// Settings that would split the cluster or bootstrap an empty one when etcd starts on this host.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub unsafe_settings: Vec<UnsafeSetting>,
     /// The last run that changed this host.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub last_run: Option<RunMark>,
-    /// When its database was last written to; only read where its member has no quorum.
+    /// The time of the last write to the database; only read if the host's member has no quorum.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub data_time: Option<DataTime>,
     /// How etcd is set up here.
@@ -306,7 +306,7 @@ pub struct DataDir {
 }
 
 impl DataDir {
-    /// Returns the real directory. If `path` is a symbolic link, runs move its target.
+    /// Returns the directory that a recovery moves: `path`, or its target if `path` is a symbolic link.
     pub fn directory(&self) -> &str {
         self.target.as_deref().unwrap_or(&self.path)
     }
@@ -404,7 +404,7 @@ pub enum LogSign {
 pub struct Leftover {
     /// The directory.
     pub path: String,
-    /// Whether it is old data moved aside, or a restored directory that was not put in place yet.
+    /// Whether the directory holds old data that was moved aside, or restored data that is not installed yet.
     pub kind: LeftoverKind,
     /// The run that left it.
     pub run: String,
@@ -440,7 +440,7 @@ fn yes() -> bool {
 pub enum LeftoverKind {
     /// `<dir>.rrecover-<run>`: the old data, kept.
     Aside,
-    /// `<dir>.new-<run>`: restored, complete, not in place yet.
+    /// `<dir>.new-<run>`: fully restored data that is not yet installed as the data directory.
     Restored,
 }
 

@@ -94,7 +94,7 @@ fn certificates(decision: &Decision, view: &EtcdView<'_>, findings: &mut Vec<Str
     findings.extend(unready(&kube_view, kube.renew.hosts.values()));
 }
 
-/// A finding for each of these nodes that is not ready. Without a list of nodes, [`nodes_listed`] has the finding.
+/// Reports each of `nodes` that is not ready. A missing node list is reported by [`nodes_listed`].
 fn unready<'a>(kube_view: &KubeView<'_>, nodes: impl Iterator<Item = &'a String>) -> Vec<String> {
     let unready = nodes.filter(|node| kube_view.lists_nodes() && !kube_view.is_ready(node));
     unready.map(|node| format!("node `{node}` is not ready")).collect()

@@ -49,7 +49,7 @@ impl Version {
         matches!((self.major, self.minor), (3, 4 | 5))
     }
 
-    /// Whether its restore can raise the revision.
+    /// Whether this version can bump the revision during a restore.
     pub fn bumps_revision(self) -> bool {
         match (self.major, self.minor) {
             (3, 4) => self.patch >= 27,
@@ -58,7 +58,7 @@ impl Version {
         }
     }
 
-    /// Whether its `etcdctl` still restores snapshots.
+    /// Whether this version's `etcdctl` can still restore snapshots.
     pub fn etcdctl_restores(self) -> bool {
         (self.major, self.minor) < (3, 6)
     }

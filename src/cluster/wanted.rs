@@ -22,11 +22,8 @@ use rrecover_playbook::inventory::Inventory;
 use serde_json::Value;
 use std::net::IpAddr;
 
-/// etcd's client port.
 pub(super) const CLIENT_PORT: u16 = 2379;
-/// etcd's peer port.
 pub(super) const PEER_PORT: u16 = 2380;
-/// The API servers' port by default.
 const API_PORT: u16 = 6443;
 /// The default revision bump of a restore: about 11 days of writes at 1000 per second.
 const BUMP_REVISION: u64 = 1_000_000_000;
@@ -75,11 +72,9 @@ pub const VARIABLES: [&str; 26] = [
 /// Returns the rendered value of a variable, given the host and variable names; `None` if it is undefined.
 pub type Lookup<'a> = dyn Fn(&str, &str) -> Result<Option<Value>, Problem> + 'a;
 
-/// The inventory's etcd hosts.
 struct Members {
     /// The hosts that are meant to have a member, in inventory order.
     hosts: Vec<String>,
-    /// The hosts that are declared broken.
     broken: Vec<String>,
     /// Whether etcd is stacked. Every control plane then has a member, regardless of the group `etcd`.
     stacked: bool,
@@ -253,7 +248,6 @@ fn of_groups(inventory: &Inventory, names: [&str; 2]) -> Vec<String> {
     hosts.collect::<IndexSet<_>>().into_iter().collect()
 }
 
-/// The name of a host's node in Kubernetes.
 fn node_name(host: &str, text: &Text<'_>) -> Result<String, Problem> {
     Ok(text("kube_override_hostname")?.unwrap_or_else(|| host.to_lowercase()))
 }
@@ -283,7 +277,7 @@ pub fn unsupported(
     Ok(problems)
 }
 
-/// The first thing that [`unsupported`] finds.
+/// Returns the first error that [`unsupported`] finds.
 #[deprecated(note = "`unsupported` returns everything that cannot be changed")]
 pub fn check_deployment(inventory: &Inventory, lookup: &Lookup<'_>) -> Result<(), Problem> {
     unsupported(inventory, "", lookup)?.into_iter().next().map_or(Ok(()), Err)
@@ -366,7 +360,6 @@ fn address_of(
     Ok(Some(host.to_owned()).filter(|name| name.parse::<IpAddr>().is_ok()))
 }
 
-/// The URL of an etcd at that address.
 pub(super) fn url_at(address: &str, port: u16) -> String {
     format!("https://{}:{port}", bracketed(address))
 }

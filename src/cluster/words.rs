@@ -9,7 +9,6 @@ pub(super) fn listed(names: &[String], word: &str) -> String {
     }
 }
 
-/// Picks the singular or plural form for `count`.
 pub(super) fn are(count: usize, one: &'static str, more: &'static str) -> &'static str {
     if count == 1 { one } else { more }
 }

@@ -36,7 +36,7 @@ pub(super) fn judge(view: &mut EtcdView<'_>) {
         node.differs_from = rivals;
         node.verdict =
             if right.is_some() { MemberVerdict::Corrupt } else { MemberVerdict::Unknown };
-        // It still votes, and counts as long as quorum needs it.
+        // A corrupt member still votes, so it is counted if quorum depends on it.
         if right.is_some() && node.counted && view.quorum.healthy > view.quorum.needed {
             node.counted = false;
             view.quorum.healthy -= 1;
@@ -67,7 +67,7 @@ fn majority<'a>(all: &[Sampled<'a>], needed: usize) -> Option<Vec<Sampled<'a>>> 
 }
 
 impl<'a> EtcdView<'a> {
-    /// The members whose data differs from that of another one, while it is not known which is right.
+    /// Returns the members whose data differs from another member's, if the correct data is unknown.
     pub(in crate::cluster) fn disputed(&self) -> Vec<&EtcdNode<'a>> {
         let open = |node: &&EtcdNode<'_>| node.verdict == MemberVerdict::Unknown;
         self.nodes.iter().filter(|node| !node.differs_from.is_empty()).filter(open).collect()

@@ -96,13 +96,13 @@ pub enum NodeVerdict {
     ApiServerDown,
     /// The kubelet is running, but the host cannot reach any API server.
     CutOff,
-    /// Its kubelet runs, but no such node is in the API.
+    /// The kubelet is running, but its node is not registered with the API server.
     NotJoined,
     /// The node is not ready, for another reason.
     NotReady,
     /// The node is ready and has no known problem.
     Healthy,
-    /// The API knows the node, the inventory does not.
+    /// The node is in the cluster, but not in the inventory.
     Unlisted,
     /// The probe returned too little for a verdict.
     Unknown,
@@ -184,7 +184,6 @@ pub(super) struct KubeView<'a> {
     apis: Vec<(&'a str, &'a ApiView)>,
     /// The nodes, from the first API server that could list them.
     nodes: Option<&'a [NodeView]>,
-    /// The entries of `nodes`, indexed by name.
     named: HashMap<&'a str, &'a NodeView>,
     /// The addresses of all nodes in the inventory.
     addresses: HashSet<&'a str>,
@@ -215,7 +214,6 @@ impl<'a> KubeView<'a> {
         self.now
     }
 
-    /// Returns the response of a host's API server.
     pub(super) fn api(&self, host: &str) -> Option<&'a ApiView> {
         self.apis.iter().find(|(name, _)| *name == host).map(|(_, api)| *api)
     }
@@ -231,17 +229,14 @@ impl<'a> KubeView<'a> {
         kube.and_then(|kube| kube.node.clone()).unwrap_or_else(|| wanted.node.clone())
     }
 
-    /// Returns the node with this name, if an API server lists it.
     pub(super) fn node(&self, name: &str) -> Option<&'a NodeView> {
         self.named.get(name).copied()
     }
 
-    /// Whether an API server lists the node of that name as ready.
     pub(super) fn is_ready(&self, name: &str) -> bool {
         self.node(name).is_some_and(|node| node.ready == "True")
     }
 
-    /// Whether any API server returned the list of nodes.
     pub(super) fn lists_nodes(&self) -> bool {
         self.nodes.is_some()
     }

@@ -6,15 +6,15 @@ use serde::{Deserialize, Serialize};
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(super) enum ApiSign {
-    /// An argument that it does not know or cannot use.
+    /// The API server has an unknown or invalid argument.
     BadArgument,
-    /// A file that it needs is missing or cannot be read.
+    /// A required file is missing or unreadable.
     MissingFile,
-    /// Its port is taken.
+    /// The API server's port is already in use.
     PortTaken,
     /// A certificate expired or is refused.
     Certificate,
-    /// etcd does not answer it.
+    /// etcd does not respond to the API server.
     EtcdAway,
 }
 

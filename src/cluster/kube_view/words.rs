@@ -62,7 +62,6 @@ const TOLD: &[(NodeVerdict, &str, &str)] = &[
     ),
 ];
 
-/// The findings with this verdict.
 fn with(findings: &[KubeFinding], verdict: NodeVerdict) -> Vec<&KubeFinding> {
     findings.iter().filter(|finding| finding.verdict == verdict).collect()
 }

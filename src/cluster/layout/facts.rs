@@ -5,9 +5,9 @@ use indexmap::IndexMap;
 /// The raw results of the layout probe on one host.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Facts {
-    /// As `uname -n` prints it.
+    /// The host name, from `uname -n`.
     pub(crate) hostname: String,
-    /// As `uname -m` prints it.
+    /// The CPU architecture, from `uname -m`.
     pub(crate) architecture: String,
     /// The content of `/etc/machine-id`.
     pub(crate) machine_id: String,
@@ -21,7 +21,6 @@ pub(crate) struct Facts {
     pub(crate) files: IndexMap<String, File>,
 }
 
-/// A systemd unit.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct UnitFacts {
     /// Its unit file, then its drop-ins in the order in which systemd applies them.

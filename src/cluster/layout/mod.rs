@@ -15,7 +15,6 @@ use super::paths::EtcdPaths;
 use indexmap::IndexMap;
 use serde::{Deserialize, Serialize};
 
-/// The binaries of etcd.
 pub(crate) const ETCD_BINARIES: [&str; 3] = ["etcd", "etcdctl", "etcdutl"];
 /// The binaries that a layout locates.
 pub(crate) const BINARIES: [&str; 6] =
@@ -164,7 +163,6 @@ impl Layout {
         !self.settings.is_empty()
     }
 
-    /// A value of etcd's configuration.
     pub(crate) fn setting(&self, key: &str) -> Option<&str> {
         self.settings.get(key).map(|setting| setting.value.as_str())
     }
@@ -199,7 +197,6 @@ fn settings(configuration: &Configuration) -> IndexMap<String, Setting> {
     shown.filter_map(setting).collect()
 }
 
-/// The directory of a file.
 pub(crate) fn parent(path: &str) -> &str {
     path.rsplit_once('/').map_or("", |(directory, _)| directory)
 }

@@ -5,7 +5,7 @@ use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 use std::fmt;
 
-/// How far a database has advanced. Its write-ahead log may have a few more writes.
+/// The revision and raft position of a database. The WAL may hold a few more writes.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Progress {
     /// The revision of the key-value store.
@@ -14,7 +14,7 @@ pub struct Progress {
     pub index: u64,
     /// The term of that entry; 0 before etcd 3.5, which does not store it.
     pub term: u64,
-    /// The IDs of the members that it has removed.
+    /// The IDs of the members that the database lists as removed.
     pub removed: Vec<u64>,
 }
 
@@ -42,7 +42,7 @@ pub struct DataCopy {
     pub revision: Option<i64>,
 }
 
-/// A setting that would break up the cluster when etcd starts with it.
+/// A setting that would split the cluster or bootstrap an empty one when etcd starts.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct UnsafeSetting {
     /// `force-new-cluster` or `initial-cluster-state=new`.
@@ -68,7 +68,7 @@ pub struct RunMark {
     /// The state of the run.
     #[serde(default)]
     pub state: RunState,
-    /// Whether `rrecover resume` on this machine continues it. Hosts do not store this.
+    /// Whether `rrecover resume` on this machine can continue the run. Not stored on hosts.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub resumable: bool,
 }
@@ -84,7 +84,7 @@ pub enum RunState {
     Interrupted,
     /// A step or the verification failed, or a later round was refused.
     Failed,
-    /// It holds the lock: it still runs, or it was killed on another machine.
+    /// The run holds the lock: it is still running, or was killed on another machine.
     #[default]
     Locked,
 }

@@ -33,7 +33,7 @@ pub struct RevisionSample {
 pub struct HashSample {
     /// The revision up to which the store was hashed.
     pub revision: i64,
-    /// The revision up to which it was compacted then.
+    /// The store's compaction revision at the time of hashing.
     pub compact_revision: i64,
     /// The hash.
     pub hash: u64,
@@ -66,12 +66,11 @@ impl DataSample {
         ))
     }
 
-    /// Whether the two members' data is certain to differ.
     pub(in crate::cluster) fn differs(&self, other: &Self) -> bool {
         self.difference(other, "").is_some()
     }
 
-    /// Whether both have the same hash at one revision.
+    /// Whether the two members have the same hash at the same revision.
     pub(crate) fn same_hash(&self, other: &Self) -> bool {
         self.comparable(other).is_some_and(|(own, theirs)| own == theirs)
     }

@@ -47,7 +47,6 @@ const NOTHING: [&str; 4] = ["", "-", "export", "Environment="];
 pub(crate) struct Source {
     /// Its path, or `systemd` or `docker`.
     pub(crate) name: String,
-    /// Its content.
     pub(crate) text: String,
 }
 
@@ -66,7 +65,6 @@ impl Source {
         sources
     }
 
-    /// Whether it is a file, which can be edited.
     pub(crate) fn is_file(&self) -> bool {
         self.name.starts_with('/')
     }

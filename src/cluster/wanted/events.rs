@@ -8,9 +8,7 @@ use crate::error::Problem;
 use rrecover_playbook::inventory::{Inventory, Variable, Variables};
 use serde_json::{Map, Value, json};
 
-/// The client port of the events etcd.
 const CLIENT_PORT: u16 = 2383;
-/// The peer port of the events etcd.
 const PEER_PORT: u16 = 2382;
 /// The systemd unit of the events etcd, which its other files are named after.
 const UNIT: &str = "etcd-events";
@@ -94,7 +92,7 @@ impl Goal {
         };
         match self {
             Self::Recover | Self::GrowEtcd | Self::RepairPeerUrls | Self::Follow => Some(self),
-            // By then the first member exists. It starts empty, as events are only kept for an hour.
+            // The first main member exists by now. The events etcd starts empty: events expire after an hour.
             Self::Bootstrap => Some(Self::Recover),
             Self::AddControlPlane => Some(Self::GrowEtcd),
             Self::Replace(removal) => Some(Self::Replace(of_members(removal))),

@@ -117,7 +117,6 @@ impl Configuration {
         Self::read(facts, peer.unit.clone(), peer.env_file.clone())
     }
 
-    /// The facts that it was read from.
     pub(crate) fn facts(&self) -> &Facts {
         &self.facts
     }
@@ -160,7 +159,6 @@ impl Configuration {
         self.get("ETCD_ADVERTISE_CLIENT_URLS").is_some_and(|urls| urls.contains(":2379"))
     }
 
-    /// Returns the files that make up the configuration.
     pub(crate) fn files(&self) -> impl Iterator<Item = (&String, &File)> {
         self.reading.files.iter().filter_map(|path| self.facts.files.get_key_value(path))
     }

@@ -68,17 +68,14 @@ fn pairs<'a>(pattern: &Pattern, text: &'a str) -> Vec<Pair<'a>> {
     found.filter_map(pair).collect()
 }
 
-/// The assignments of an environment file.
 pub(super) fn environment(text: &str) -> Vec<Pair<'_>> {
     pairs(&ENVIRONMENT, text)
 }
 
-/// The assignments of a shell script.
 pub(super) fn shell(text: &str) -> Vec<Pair<'_>> {
     pairs(&SHELL, text)
 }
 
-/// The directives of a unit file.
 pub(super) fn directives(text: &str) -> Vec<Pair<'_>> {
     pairs(&DIRECTIVE, text)
 }
@@ -100,12 +97,10 @@ pub(super) fn words(text: &str, within: &Span) -> Vec<Span> {
     spans(&WORD, text, within)
 }
 
-/// The commands of a script.
 pub(super) fn commands(text: &str) -> Vec<Span> {
     spans(&COMMAND, text, &(0..text.len()))
 }
 
-/// The span without the quotes at its ends.
 pub(super) fn inside_quotes(text: &str, span: &Span) -> Span {
     const QUOTES: [char; 3] = ['"', '\'', '\\'];
     let rest = text[span.clone()].trim_start_matches(QUOTES);
@@ -150,7 +145,6 @@ pub(super) fn yaml_value(text: &str, key: usize) -> Option<Span> {
     Some(start..end)
 }
 
-/// Returns the offset of the start of the line that contains offset `at`.
 pub(super) fn line_start(text: &str, at: usize) -> usize {
     text[..at].rfind('\n').map_or(0, |at| at + 1)
 }
