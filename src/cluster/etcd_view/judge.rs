@@ -253,7 +253,7 @@ fn stopped(
         reasons = vec![format!("it exits whenever it is started; its last log line: {line}")];
     }
     if let Some((MemberVerdict::Corrupt | MemberVerdict::StorageLost, history)) = signs(logged) {
-        reasons.extend(history.iter().map(|sign| format!("it may not start: {sign}")));
+        reasons.extend(history.iter().map(|sign| format!("etcd may fail to start: {sign}")));
     }
     (verdict, reasons)
 }
@@ -307,7 +307,7 @@ fn signs(logged: &[LogSign]) -> Option<Judgement> {
             Verdict::ForeignCluster,
             "its log says that it was removed from the cluster",
         ),
-        (Sign::ClusterIdMismatch, Verdict::ForeignCluster, "its log names another cluster"),
+        (Sign::ClusterIdMismatch, Verdict::ForeignCluster, "its log reports a cluster ID mismatch"),
         (Sign::NoSpace, Verdict::NoSpace, "its log says that the disk is full"),
         (Sign::CertificateExpired, Verdict::CertExpired, "its log reports an expired certificate"),
         (Sign::CertificateRefused, Verdict::CertMismatch, "its log reports a refused certificate"),

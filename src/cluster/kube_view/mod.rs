@@ -444,7 +444,7 @@ fn api_server(kube: &KubeHost, lacks_etcd: bool) -> Option<(NodeVerdict, Vec<Str
             let runs = kube.processes.contains_key("kube-apiserver");
             let restarts = log.map_or(0, |log| log.restarts);
             if restarts > 0 {
-                reasons.push(format!("it was restarted {restarts} times"));
+                reasons.push(format!("the API server was restarted {restarts} times"));
             }
             if let Some((_, line)) = &sign {
                 reasons.push(format!("its last log line: {line}"));

@@ -37,11 +37,11 @@ fn unsupported(goal: &Goal) -> Option<(&'static str, &'static str)> {
     Some(match goal {
         Goal::Promote(_) => (
             "OpenShift has no first control plane",
-            "remove any of them: `rrecover play remove-node -e node=NAME`",
+            "remove any control plane: `rrecover play remove-node -e node=NAME`",
         ),
         Goal::Follow | Goal::RestartProxies => (
             "OpenShift's operators update the lists of members and API servers",
-            "see whether they are done: `oc get clusteroperators`",
+            "check whether the operators are done: `oc get clusteroperators`",
         ),
         Goal::ReplaceAuthority | Goal::RetireAuthority => (
             "OpenShift's operators manage their own CAs",

@@ -44,7 +44,7 @@ impl Archive {
         }
         let [index] = snapshots[..] else {
             return Err(io::Error::other(format!(
-                "it has {} etcd snapshots, not one",
+                "the archive has {} etcd snapshots, not one",
                 snapshots.len()
             )));
         };

@@ -42,16 +42,16 @@ pub(crate) struct Commit {
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum Error {
     /// A longer tail is needed. This is never the result for a tail that starts at offset 0.
-    #[error("no complete write was found at its end")]
+    #[error("no complete write was found at the end of the WAL")]
     TailTooShort,
     /// The record at this offset is invalid, and an interrupted write does not explain that.
     #[error("the record at byte {0} is damaged")]
     Damaged(usize),
     /// There are entries, but no term and vote to commit them with.
-    #[error("it has entries but no Raft state")]
+    #[error("the WAL has entries but no Raft state")]
     NoState,
     /// The index of the last entry is only in the file name, which is not one of etcd's.
-    #[error("its name has no index")]
+    #[error("the WAL file name has no index")]
     Name,
 }
 

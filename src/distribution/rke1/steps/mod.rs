@@ -53,7 +53,7 @@ impl Module for RkeState {
         let state: Value = serde_json::from_str(&text).map_err(|error| failed(&file, &error))?;
         let old = due(&state, whole_number(args, "days")?.unwrap_or(RENEW_BEFORE_DAYS.into()))?;
         if old.is_empty() {
-            return Ok(Outcome::ok("no certificate in it expires soon"));
+            return Ok(Outcome::ok("no certificate in the state file expires soon"));
         }
         let names = old.keys().cloned().collect::<Vec<_>>().join(", ");
         if context.check {
