@@ -1,4 +1,4 @@
-//! `cross_sign`: one CA signs the certificate of another, so that clients that trust the first accept both.
+//! `cross_sign`: signs a second CA's certificate with a first CA, so that clients that trust the first accept both CAs.
 
 use super::host_script::{HostScript, absolute};
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter};

@@ -39,7 +39,7 @@ impl Module for KubectlCommand {
         let script = script(args)?;
         let body = format!("kubectl() {{ client \"$@\"; }}\n{script}");
         let whole = Kubectl::new(context, args)?.with_client(&body, context.deadline);
-        // Check mode and the registered values are those of `shell`.
+        // Delegate to the `shell` module, so that check mode and results behave the same.
         let shell = find("shell").ok_or_else(|| ModuleError::Failed("no `shell` module".into()))?;
         let args = Args(Map::from_iter([("cmd".to_owned(), whole.text().into())]));
         Ok(shell.run(context, &args).await?.with("cmd", script))

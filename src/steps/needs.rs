@@ -1,20 +1,20 @@
 //! Declares what each step needs on a host, so that a plan can be refused before its first change.
 //!
-//! Free space and etcd's binaries are checked by the decision instead, which can choose another host.
-//! A step never declares what an earlier step of a plan may supply, such as the `kubeadm` that `kube_install` copies:
-//! that would refuse a recovery that works.
+//! Free space and etcd's binaries are checked when the recovery is decided, because another host can then be chosen. A
+//! step must not require what an earlier step may supply, such as the `kubeadm` that `kube_install` copies, or a
+//! recovery that would work is refused.
 
 use super::kubeadm::SHARED_FILES;
 use crate::probe::{NODE_EXTRAS, NODE_PARTS, SYSCTLS};
 use crate::transport::quote;
 use serde_json::{Map, Value};
 
-/// Something that a step needs on a host.
+/// A prerequisite that a step has on a host.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Need {
     /// A binary in `PATH`.
     Binary(&'static str),
-    /// A file that is copied from this host.
+    /// A file that must exist, because a step copies it from this host.
     File(String),
     /// Permission to create a file that does not exist yet.
     Creatable(String),
@@ -26,33 +26,31 @@ pub(crate) enum Need {
     MovableData,
     /// Permission to write certificates.
     CertificateDirectory,
-    /// An etcd configuration, in files that can be replaced.
+    /// etcd must have a configuration, and its files must be replaceable.
     Configuration,
-    /// A unit that can be started.
+    /// etcd's systemd unit must exist and not be masked.
     Unit,
     /// Permission to write the Kubernetes and kubelet configuration.
     NodeDirectories,
     /// kubeadm and a writable certificate directory, if the certificates expire within this many days.
     KubeadmRenewal(u64),
-    /// The prerequisites of a peer node that cannot be copied, and permission to create the files that can.
+    /// This host must match a peer node in what cannot be copied, and be able to create the files that are copied.
     LikeNode {
-        /// The peer node's host.
         peer: String,
-        /// Whether only its Docker is copied.
+        /// Whether only Docker is copied from the peer.
         docker: bool,
     },
-    /// The files that control planes share must exist on this named peer, from which they are copied.
+    /// The files that all control planes share must exist on this peer, because they are copied from it.
     SharedFiles(String),
-    /// A peer's files that belong to no package and are not copied. Their absence is only a [`NOTE`].
+    /// Reports a peer's unpackaged files that this host will not get. This only causes a [`NOTE`], not a refusal.
     Uncopied {
-        /// The peer's host.
         peer: String,
         /// Whether this host becomes a worker.
         worker: bool,
     },
 }
 
-/// Lists a step's needs, each with its host (`None` for the task's host). `args` is empty if not known yet.
+/// Lists a step's prerequisites, each with its host (`None`: the task's host). `args` is empty if not yet known.
 pub(crate) fn needs(module: &str, args: &Map<String, Value>) -> Vec<(Option<String>, Need)> {
     use Need::{Binary, CertificateDirectory, Configuration, MovableData, RunDirectory};
     let text = |name: &str| args.get(name).and_then(Value::as_str);
@@ -135,7 +133,7 @@ impl Need {
         }
     }
 
-    /// Returns shell, to run after `needs.sh`, that prints what is missing. `survey` is [`Self::survey`]'s output.
+    /// Returns shell code, to run after `needs.sh`, that prints unmet needs. `survey` is [`Self::survey`]'s output.
     pub(crate) fn check(&self, survey: &str) -> String {
         match self {
             Self::Binary(name) => format!("need_binary {name}"),
@@ -164,7 +162,7 @@ impl Need {
     }
 }
 
-/// Shell that defines the functions for [`Need::check`]. It runs after a layout's script.
+/// The shell functions that [`Need::check`] calls. They require the variables that describe the host's layout.
 pub(crate) const CHECKS: &str = include_str!("needs.sh");
-/// The prefix of output lines of [`Need::check`] that are only shown with the plan and cause no refusal.
+/// Marks an output line of [`Need::check`] as a note, which is shown with the plan and causes no refusal.
 pub(crate) const NOTE: &str = "note: ";

@@ -31,7 +31,7 @@ need_movable_data() {
 	[ -n "$wal_dir" ] || return 0
 	need_writable "${wal_dir%/*}"
 	! awk -v "path=$(readlink -f "$wal_dir")" '$5 == path { found = 1 } END { exit !found }' /proc/self/mountinfo ||
-		echo "$wal_dir (ETCD_WAL_DIR) is a mount point, which etcd cannot create a log in: use a directory inside it"
+		echo "$wal_dir (ETCD_WAL_DIR) is a mount point, where etcd cannot create a WAL: use a directory inside it"
 }
 
 need_configuration() {
@@ -74,7 +74,7 @@ need_like_node() {
 		case $word in
 		program | file | own) need_creatable "$value" ;;
 		tool) need_binary "$value" ;;
-		swap) [ "$(wc -l </proc/swaps)" -le 1 ] || echo "swap is on, and is off on $1: the kubelet would not start" ;;
+		swap) [ "$(wc -l </proc/swaps)" -le 1 ] || echo "swap is on here but off on $1: the kubelet would not start" ;;
 		esac
 	done
 }

@@ -1,7 +1,7 @@
-//! `certificate_renewal`: reissues another distribution's certificates with unchanged contents.
+//! `certificate_renewal`: reissues the certificates that a distribution created, changing only their validity.
 //!
 //! Key, subject, names and usages are kept, so clients that trust the old certificate trust the new one, and the
-//! distribution finds its files as it left them. Only certificates are sent to the hosts that have the CA keys.
+//! distribution needs no changes. Only certificates, never keys, are sent to the hosts that have the CA keys.
 
 #[cfg(test)]
 #[cfg(feature = "test-hosts")]
@@ -64,8 +64,8 @@ impl Module for CertificateRenewal {
     }
 }
 
-/// Reissues each certificate from the same CA with the same lifetime. The argument `authorities` maps each host that
-/// has CA keys to the files of those CAs.
+/// Reissues each certificate from the same CA with the same lifetime. The task's argument `authorities` lists the CA
+/// files on each host that has CA keys.
 pub(crate) async fn signed(
     context: &Context,
     args: &Args,
@@ -93,7 +93,7 @@ pub(crate) async fn signed(
         }
         return Err(ModuleError::Refused {
             reason: format!("cannot find the key of the CA that signed {path} on `{own}`"),
-            hint: "put the CA's key back next to its certificate, or have the certificate's issuer renew it"
+            hint: "restore the CA key next to the CA certificate, or have the issuer renew the certificate"
                 .to_owned(),
         });
     }

@@ -1,8 +1,7 @@
-//! `embedded_etcd`: resets the etcd embedded in a k3s or RKE2 server to a one-member cluster, or joins that of a k3s,
-//! RKE2 or k0s server to a cluster.
+//! `embedded_etcd`: resets embedded etcd to a one-member cluster (k3s, RKE2), or joins it to a cluster (also k0s).
 //!
-//! The server does both itself, so that its own records stay correct: it is started once with extra arguments. Before a
-//! reset, a copy of etcd's data is saved next to the data directory.
+//! The server is started once with extra arguments and makes the change itself, so that its own records stay correct.
+//! Before a reset, a copy of etcd's data is saved next to the data directory.
 
 use super::host_script::{HostScript, absolute, given, path_or};
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter};

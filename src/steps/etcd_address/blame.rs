@@ -7,7 +7,7 @@ use crate::steps::Context;
 const VARIABLES: [&str; 5] =
     ["etcd_peer_url", "etcd_access_address", "access_ip", "ip", "ansible_host"];
 
-/// Returns the variable that supplies the host in the member's peer URL.
+/// Returns the inventory variable that the host part of `peer_url` came from.
 pub(super) fn variable_of_url(context: &Context, peer_url: &str) -> Option<&'static str> {
     let host = url::host(peer_url)?;
     VARIABLES.into_iter().find(|name| says(context, name, &host))

@@ -82,26 +82,26 @@ impl Module for EtcdAddress {
         let members = proof.members().await?;
         let itself = proof.listen(&own).await?;
         let proved = proof.both_ways(&itself, &members).await;
-        // If this fails, the listener still exits after its timeout.
+        // If stopping the listener fails, it still exits after its timeout.
         let stopped = proof.stop().await;
         let outcome = proved?;
         stopped.map(|()| outcome)
     }
 }
 
-/// The connectivity check for the task's host.
+/// A check that the task's host and the existing members can reach each other.
 struct Proof<'a> {
     context: &'a Context,
     args: &'a Args,
     /// The new member's peer URL.
     url: String,
-    /// The hosts of members, and their peer URLs.
+    /// The inventory name and peer URL of each existing member.
     hosts: Vec<(String, String)>,
     /// Whether the new member will be stacked etcd, run by kubeadm.
     stacked: bool,
 }
 
-/// The process that listens on the new member's peer address.
+/// The temporary process that listens on the new member's peer address.
 enum Listener {
     /// An etcd with this member id.
     Etcd(u64),
@@ -142,7 +142,7 @@ impl<'a> Proof<'a> {
         })
     }
 
-    /// The members that have started, as the coordinator lists them.
+    /// Returns the members that have started, from the member list on the `coordinator` host.
     async fn members(&self) -> Result<Vec<Member>, ModuleError> {
         let coordinator = self.context.on(&self.args.required_text("coordinator")?).await?;
         let list = Etcdctl::new(&coordinator, self.args).await?.must_members().await?;
@@ -189,7 +189,7 @@ impl<'a> Proof<'a> {
         Ok(if self.stacked { script.then(CERTIFICATE).then(STAND_IN) } else { script })
     }
 
-    /// Starts the temporary etcd, or openssl in its place, and returns its identity.
+    /// Starts the temporary etcd (openssl for stacked etcd), and returns the ID or token that it answers with.
     async fn listen(&self, own: &Own) -> Result<Listener, ModuleError> {
         let listen = own.listen.join(",");
         let token = format!("rrecover-{}", self.context.run_id);
@@ -216,7 +216,7 @@ impl<'a> Proof<'a> {
             reason: format!(
                 "etcd cannot listen at {listen} on {host}: {reason}. No member was added"
             ),
-            hint: format!("fix that on {host}, then run the same command again"),
+            hint: format!("fix that error on {host}, then run the same command again"),
         })
     }
 
@@ -246,7 +246,7 @@ impl<'a> Proof<'a> {
         }
         if by.is_empty() {
             return Err(ModuleError::Refused {
-                reason: format!("no member could be asked whether it reaches {}", self.host()),
+                reason: format!("cannot test the connection to {} from any member", self.host()),
                 hint: "restore SSH access to a member's host, then run again".to_owned(),
             });
         }
@@ -256,7 +256,7 @@ impl<'a> Proof<'a> {
         Ok(Outcome::ok(text))
     }
 
-    /// Queries the listener from the member on `host`.
+    /// Checks that the member on `host` reaches the temporary listener.
     async fn asked_by(&self, host: &str, itself: &Listener) -> Result<(), Unproved> {
         let member = self.context.on(host).await.map_err(|_| Unproved::NotAsked)?;
         let script = etcdctl::on_host(&member, self.args).await.map_err(|_| Unproved::NotAsked)?;
@@ -294,7 +294,7 @@ impl<'a> Proof<'a> {
         }
     }
 
-    /// Queries the existing members from the new member's host.
+    /// Checks that the new member's host reaches the existing members.
     async fn reaches(&self, members: &[Member]) -> Result<(), ModuleError> {
         let mut urls: Vec<&str> = members.iter().filter_map(first(|it| &it.peer_urls)).collect();
         if self.stacked {
@@ -315,14 +315,14 @@ impl<'a> Proof<'a> {
 
 /// Why a connection from a member to the new host was not verified.
 enum Unproved {
-    /// The member's host is unreachable over SSH or has no client, which says nothing about the address.
+    /// The check could not run: the member's host is unreachable over SSH, or has no etcdctl or openssl.
     NotAsked,
     /// The connection failed, for this reason.
     No(String),
 }
 
-/// Requests etcd's version at each URL from a host. Returns the first URL that fails, with the reason. A response only
-/// counts if it contains `word`.
+/// Requests etcd's version at each URL, and returns the first URL that fails, with the reason. A response that lacks
+/// `word` is a failure.
 async fn silent(
     context: &Context,
     script: HostScript,
@@ -338,7 +338,7 @@ async fn silent(
     Ok(silent.map(|(url, reason)| (url.to_owned(), reason.to_owned())))
 }
 
-/// Returns a function that picks the first URL from the given list of a member.
+/// Returns a function that picks a member's first peer URL or first client URL, as selected by `list`.
 fn first(list: fn(&Member) -> &Vec<String>) -> impl Fn(&Member) -> Option<&str> {
     move |member| list(member).first().map(String::as_str)
 }
@@ -348,7 +348,6 @@ fn who(stdout: &str) -> Option<MemberView> {
     etcd_json::endpoint_status(stdout).ok()?.pop().map(|(_, view)| view)
 }
 
-/// Parses the argument `members` into pairs of host and peer URL.
 fn hosts(args: &Args) -> Result<Vec<(String, String)>, ModuleError> {
     let wrong = || ModuleError::Argument {
         name: "members".to_owned(),

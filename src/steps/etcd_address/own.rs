@@ -13,8 +13,8 @@ pub(super) struct Own {
 }
 
 impl Own {
-    /// Parses the output of `look.sh`. If etcd is not configured yet, the listen URL is derived from `address`, or else
-    /// is `peer_url`.
+    /// Parses the output of `look.sh`. If etcd is not configured yet, the listen URL is built from `address` if given,
+    /// and is `peer_url` otherwise.
     pub(super) fn read(text: &str, peer_url: &str, address: Option<String>) -> Self {
         let mut own = Self::default();
         for line in text.lines() {
@@ -93,7 +93,7 @@ mod tests {
         }
         assert_eq!(strange("https://10.0.0.22:2380").as_deref(), Some("10.0.0.22"));
         assert_eq!(strange("https://[fd00::3]:2380").as_deref(), Some("fd00::3"));
-        // A host that does not say what it has is not accused.
+        // No address is reported as missing if the host's addresses are unknown.
         let silent = Own::read("listen https://10.0.0.9:2380\n", "", None);
         assert_eq!(silent.strange(), None);
     }

@@ -4,17 +4,16 @@ use crate::cluster::layout::Configuration;
 
 /// The member that a copied configuration is adapted to.
 pub(super) struct Identity {
-    /// Pairs of a name of the peer's host and the corresponding name of this host.
+    /// The host names to replace, as pairs of (the peer's name, this host's name).
     pub(super) hosts: Vec<(String, String)>,
-    /// The member's name.
     pub(super) name: String,
     pub(super) peer_url: String,
     pub(super) client_url: String,
-    /// The address that etcd binds to, if it differs from that of the peer URL.
+    /// The address that etcd binds to, if it differs from the address in the peer URL.
     pub(super) listen_address: Option<String>,
 }
 
-/// The variables with listen URLs. Their host becomes this host's address, unless it is loopback or a wildcard.
+/// The variables that hold listen URLs. Copies get this host's address, except in loopback and wildcard URLs.
 const LISTEN: &[&str] =
     &["ETCD_LISTEN_CLIENT_URLS", "ETCD_LISTEN_METRICS_URLS", "ETCD_LISTEN_PEER_URLS"];
 
@@ -47,8 +46,8 @@ pub(super) fn adapt(file: &mut Configuration, identity: &Identity) -> Result<(),
     file.set("ETCD_ADVERTISE_CLIENT_URLS", &identity.client_url)
 }
 
-/// Changes a host's own listen URLs to `address`. Without `address`, listen URLs at the previously advertised peer
-/// address move to the address of the new `peer_url`. Variables that list several addresses are left unchanged.
+/// Points the listen URLs at `address`. If `address` is `None`, only URLs that use the old advertised peer address
+/// change, to the address in `peer_url`. Variables that list several addresses are left unchanged.
 pub(super) fn relocate(
     file: &mut Configuration,
     peer_url: &str,
@@ -109,7 +108,7 @@ fn bracketed(address: &str) -> String {
     address.to_owned()
 }
 
-/// Whether a variable of etcd or of etcdctl names a host's own certificate or key.
+/// Returns whether this etcd or etcdctl variable holds the path of the host's own certificate or key.
 fn is_own_certificate(key: &str) -> bool {
     let key = key.trim_end_matches("_FILE");
     key.starts_with("ETCD") && (key.ends_with("_CERT") || key.ends_with("_KEY"))
@@ -123,7 +122,7 @@ pub(in crate::steps) fn renamed(text: &str, names: &[(String, String)]) -> Strin
     results.find(|result| result != text).unwrap_or_else(|| text.to_owned())
 }
 
-/// Replaces a name where it is not part of a longer one: `node1` is not in `node10`.
+/// Replaces `old` with `new` in `text`, matching whole names only: `node1` does not match `node10`.
 fn replaced(text: &str, (old, new): &(String, String)) -> String {
     let (mut result, mut end) = (String::new(), 0);
     for (at, _) in text.match_indices(old.as_str()).filter(|_| !old.is_empty()) {

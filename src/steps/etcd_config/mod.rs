@@ -1,8 +1,8 @@
 //! `etcd_config`: changes individual values of etcd's configuration, each in the file that sets it.
 //!
-//! Under systemd that is an environment file, a unit, a wrapper script or a configuration file; a joining host without
-//! configuration gets a copy of its peer's. kubeadm's etcd has arguments in its manifest. RKE's container is left
-//! unchanged: its arguments only matter to a member without data, and RKE recreates such members.
+//! Under systemd, values are set in an environment file, a unit, a wrapper script or a configuration file; a joining
+//! host without configuration gets a copy of a peer's. With kubeadm, they are arguments in the manifest. RKE's
+//! container is left unchanged: its arguments only matter to a member without data, and RKE recreates such members.
 
 mod adapt;
 mod pod;
@@ -38,8 +38,7 @@ const PARAMETERS: &[Parameter] = &[
     MANIFEST_DIR,
 ];
 
-/// Variables that make etcd bootstrap or discover another cluster. They are removed from every configuration that this
-/// module writes.
+/// Variables that make etcd bootstrap or discover another cluster. Every write removes them from the configuration.
 const NEVER: &[&str] = &["ETCD_DISCOVERY", "ETCD_DISCOVERY_SRV", "ETCD_FORCE_NEW_CLUSTER"];
 
 #[async_trait]
@@ -75,7 +74,6 @@ impl Module for EtcdConfig {
     }
 }
 
-/// A file with its old and its new content.
 struct Change<'a> {
     path: &'a str,
     before: Option<&'a File>,
@@ -96,7 +94,7 @@ fn outcome(context: &Context, changes: &[Change<'_>]) -> Outcome {
     Outcome { diff, ..Outcome::changed(format!("{verb} {}", paths.join(", "))) }
 }
 
-/// The result for a host that has no configuration to change.
+/// Fails because the configuration file `path` is missing, except in check mode, where an earlier step may create it.
 fn missing(context: &Context, path: &str) -> Result<Outcome, ModuleError> {
     if context.check {
         return Ok(Outcome::changed(format!(

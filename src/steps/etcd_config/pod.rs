@@ -1,6 +1,6 @@
 //! Edits the configuration of kubeadm's etcd: the arguments in its static pod manifest.
 //!
-//! The manifest is only changed while it is outside the kubelet's directory, where a change would restart etcd.
+//! The manifest is only edited after it was moved out of the kubelet's directory; editing it there would restart etcd.
 
 use super::{Change, Kept, NEVER, missing, outcome, write};
 use crate::cluster::layout::File;
@@ -8,17 +8,16 @@ use crate::steps::host_script::{HostScript, absolute};
 use crate::steps::static_pod::set_arguments;
 use crate::steps::{Args, Context, ModuleError, Outcome};
 
-/// Prints whether the manifest is in use, its path, and its text; nothing unless kubeadm runs etcd.
+/// A script that prints the manifest's state (`in-use` or `stopped`), path and text, if kubeadm runs etcd.
 const READ: &str = r#"[ "$deployment" = kubeadm ] || exit 0
 found=$(find_manifest) || found=$manifest
 if [ -f "$manifest" ]; then echo in-use; else echo stopped; fi
 echo "$found"
 [ ! -e "$found" ] || cat "$found""#;
 
-/// etcd's manifest on a host.
 pub(super) struct Manifest {
     path: String,
-    /// Empty if there is no such file.
+    /// The manifest's content; empty if the file does not exist.
     file: File,
     in_use: bool,
 }
@@ -39,7 +38,7 @@ impl Manifest {
         Ok(Some(Self { path, file: File::new(text.to_vec(), None), in_use: state == b"in-use" }))
     }
 
-    /// Sets these values, which are keyed by etcd's environment variable names, as arguments in the manifest.
+    /// Writes etcd's settings, given by their environment variable names, into the manifest as arguments.
     pub(super) async fn change(
         &self,
         context: &Context,

@@ -1,14 +1,13 @@
-//! Keeps the token of a restore out of Kubespray's environment file, because Kubespray restarts a member whose file differs
-//! from its template.
+//! Keeps a restored cluster's token out of Kubespray's environment file, because Kubespray restarts a member whose file
+//! differs from its template.
 //!
 //! etcd only reads the token to bootstrap a cluster. Later runs need it to tell the restored cluster from the old one,
-//! so it is stored in the mark `tokens/<Kubespray's token>`, which the probe reads instead.
+//! so it is stored in the marker file `tokens/<Kubespray's token>`, where the probe reads it.
 
 use crate::cluster::layout::Configuration;
 use crate::steps::host_script::{HostScript, remote_directory};
 use crate::steps::{Args, Context, ModuleError};
 
-/// The variable that holds the cluster token.
 pub(super) const KEY: &str = "ETCD_INITIAL_CLUSTER_TOKEN";
 /// Kubespray's cluster tokens, each with its environment file.
 const KUBESPRAY: [(&str, &str); 2] =
@@ -24,8 +23,8 @@ sync "${mark%/*}/.new"
 mv "${mark%/*}/.new" "$mark"
 "#;
 
-/// Records a restore's token in a mark on the host. The token comes from the new configuration, or from the mark of the
-/// `peer` it was copied from. Returns Kubespray's original token if the configuration should keep that instead.
+/// Records the restored cluster's token in a marker file on the host, taking it from the new configuration or from the
+/// marker file on `peer`. Returns Kubespray's original token if that token must stay in the configuration.
 pub(super) async fn mark(
     context: &Context,
     args: &Args,

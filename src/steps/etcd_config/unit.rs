@@ -8,14 +8,13 @@ use crate::probe::{self, ProbeLimits};
 use crate::steps::host_script::given;
 use crate::steps::{Args, Context, ModuleError, Outcome};
 
-/// Reads etcd's configuration on the task's host.
 pub(super) async fn read(context: &Context, args: &Args) -> Result<Configuration, ModuleError> {
     let (declared, limits) = (etcdctl::paths(context, args)?, ProbeLimits::patient());
     let (connection, run_as) = (&*context.connection, context.run_as.clone());
     Ok(Box::pin(probe::configuration(connection, run_as, &declared, &limits)).await?)
 }
 
-/// Writes `settings` into the host's `own` configuration, or into a copy of its peer's.
+/// Writes etcd's new settings into the host's existing configuration, or into a copy of a peer's.
 pub(super) async fn change(
     context: &Context,
     args: &Args,
@@ -48,7 +47,7 @@ pub(super) async fn change(
         .map(|(path, after)| Change { path, before: own.facts().files.get(path), after })
         .filter(|change| change.before.is_none_or(|before| before.text != change.after.text))
         .collect();
-    // A file is written after those that it refers to.
+    // Write in reverse order, so that each file exists before another file refers to it.
     for Change { path, after, .. } in changes.iter().rev().filter(|_| !context.check) {
         let kept = if *path == env_file { Kept::ByName } else { Kept::ByPath };
         write(context, args, path, after, kept).await?;
@@ -112,7 +111,7 @@ fn must_count(written: &Configuration, found: &Configuration) -> Result<(), Modu
     let Some(key) = written.keys().into_iter().find(differs) else { return Ok(()) };
     let source = found.source(&key).unwrap_or_else(|| "the unit".to_owned());
     Err(ModuleError::Failed(format!(
-        "the peer's configuration was copied, but {source} overrides {key}: remove that, then run the same command again"
+        "the peer's configuration was copied, but {source} overrides {key}: remove the override, then run the same command again"
     )))
 }
 

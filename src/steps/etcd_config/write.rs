@@ -9,16 +9,16 @@ use crate::steps::{Args, Context, ModuleError};
 use crate::transport::Input;
 use crate::transport::files::{self, Place};
 
-/// Where in the run's directory the old file is kept.
+/// The location in the run's directory at which the replaced file is saved.
 #[derive(Debug, Clone, Copy)]
 pub(in crate::steps) enum Kept {
-    /// Under its file name, where `undo` looks for the default environment file.
+    /// Directly in the directory, by file name. `undo` expects the default environment file there.
     ByName,
-    /// Under its whole path, below `replaced`.
+    /// In the subdirectory `replaced`, under the file's full path.
     ByPath,
 }
 
-/// Saves a copy of the file. Prints its path with links resolved, then `exists` if it exists.
+/// A script that saves a copy of `$file`. Prints the path with links resolved, then `exists` if the file exists.
 const KEEP: &str = r#"set -eu
 umask 022
 [ -d "${file%/*}" ] || { mkdir -p "${file%/*}"; relabel "${file%/*}"; }

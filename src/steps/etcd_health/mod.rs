@@ -16,8 +16,8 @@ pub(super) struct EtcdHealth;
 /// The default wait in seconds. An election takes up to three election timeouts, a starting member a little longer.
 const DEADLINE: u64 = 60;
 
-/// Prints "none" if etcd has no leader and elects none within a second. It uses a watch, which fails immediately
-/// without a leader, whereas a read would block until its timeout.
+/// A script that prints "none" if etcd has no leader and elects none within a second. It uses a watch, which fails
+/// immediately without a leader, whereas a read would block until its timeout.
 const LEADERLESS: &str = "\
 leaderless() { timeout 2 etcdctl watch rrecover/quorum 2>&1 | grep -q 'etcdserver: no leader'; }
 leaderless && sleep 1 && leaderless && echo none
@@ -71,7 +71,7 @@ impl Module for EtcdHealth {
         }
         let whole = state == "healthy";
         if context.check {
-            // Earlier steps changed nothing, so the conditions may not be met yet: only report the current state.
+            // In check mode earlier steps changed nothing, so report the current state instead of waiting.
             let seen = etcdctl.view().await?;
             return Ok(Outcome::ok(match seen.map(|view| wanted.holds(&view, whole)) {
                 Ok(Ok(())) => "etcd is in the desired state".to_owned(),
@@ -99,7 +99,6 @@ impl Module for EtcdHealth {
     }
 }
 
-/// The conditions that etcd must meet.
 struct WantedHealth {
     /// The exact set of voters, as peer URLs or names. If empty, any membership is accepted.
     members: Vec<String>,
@@ -161,8 +160,8 @@ impl WantedHealth {
     }
 }
 
-/// Verifies that etcd has no quorum, right before a step that is only safe without one. Also refuses if the client
-/// cannot query etcd for any reason, because that shows nothing about quorum.
+/// Verifies that etcd has no quorum, right before a step that is unsafe with quorum. Also refuses if etcdctl fails for
+/// an unrelated reason, such as a rejected certificate, because quorum is then unknown.
 async fn no_quorum(
     context: &Context,
     args: &Args,
@@ -210,7 +209,7 @@ fn evidence(stderr: &str) -> Result<&'static str, String> {
     // Connection errors that mean etcd is down. Any other connection error is inconclusive.
     const DOWN: [&str; 3] = ["connection refused", "i/o timeout", "context deadline exceeded"];
     const PROOFS: [(&str, &str); 5] = [
-        ("connection refused", "etcd does not listen"),
+        ("connection refused", "etcd is not listening"),
         ("etcdserver: no leader", "etcd has no leader"),
         ("etcdserver: request timed out", "a linearizable read is not answered in time"),
         ("Error: context deadline exceeded", "a linearizable read is not answered in time"),

@@ -8,20 +8,20 @@ use crate::steps::{ModuleError, Outcome};
 use crate::transport::quote;
 use std::time::Duration;
 
-/// etcd is given this long to settle: it may just have lost a member, or been restored.
+/// How long to wait for etcd to become healthy: it may just have lost a member, or been restored.
 const SETTLE: Duration = Duration::from_secs(60);
 
 /// Gets each endpoint's data hash. The timeout is long because hashing reads every key.
 const HASHES: &str = "client_for 300 --command-timeout=290s endpoint hashkv -w json\n";
 
 impl Change<'_> {
-    /// Clears the alarms of members that are no longer listed. Nothing else clears them, and etcd rejects writes while
-    /// one is active. etcdctl can only clear all alarms at once, so no current member may have one.
+    /// Clears the alarms of removed members, which etcd never clears and which block writes. etcdctl can only clear all
+    /// alarms at once, so this requires that no current member has an alarm.
     pub(super) async fn disarm(&self) -> Result<Outcome, ModuleError> {
         let view = if self.context.check {
             match self.etcdctl.view().await? {
                 Ok(view) => view,
-                Err(answer) => return Ok(Outcome::ok(format!("not known yet: {answer}"))),
+                Err(answer) => return Ok(Outcome::ok(format!("alarms not known yet: {answer}"))),
             }
         } else {
             let deadline = self.deadline.unwrap_or(SETTLE);
@@ -51,8 +51,7 @@ impl Change<'_> {
         Ok(Outcome::changed(format!("cleared {words}")))
     }
 
-    /// Refuses unless all voters hold the same data. Nothing is written while the alarm is raised, so
-    /// they can be compared.
+    /// Refuses unless all voters hold the same data. The alarm blocks writes, so their hashes are comparable.
     async fn compare_data(&self, view: &View) -> Result<(), ModuleError> {
         let urls = view.voters.iter().filter_map(|voter| voter.member.client_urls.first());
         let urls: Vec<&str> = urls.map(String::as_str).collect();
@@ -63,14 +62,14 @@ impl Change<'_> {
             reason: format!(
                 "the alarm CORRUPT was not cleared, because members have different data: {seen}"
             ),
-            hint: "declare the member that differs broken, and run again with `-e \
+            hint: "mark the host whose data differs as broken, and run again with `-e \
                    trust_declared=true`"
                 .to_owned(),
         })
     }
 }
 
-/// Returns the alarms of members that are not listed. An alarm that etcd could not attribute has the ID 0.
+/// Returns the alarms of members that are not in the member list, including alarms with no member (ID 0).
 fn stale(view: &View) -> Vec<(u64, Alarm)> {
     let listed = |id: u64| view.members.iter().any(|member| member.id == id);
     view.alarms.iter().copied().filter(|(id, _)| !listed(*id)).collect()

@@ -14,7 +14,7 @@ use tokio::time::Instant;
 /// A learner has caught up when it is at most this many entries behind the leader.
 const IN_SYNC: u64 = 100;
 
-/// A learner gets at least this long to catch up, and longer for a large database.
+/// The minimum time that a learner is given to catch up. A large database extends it.
 const SYNC_FLOOR: Duration = Duration::from_secs(120);
 
 /// The assumed transfer rate of a database, in bytes per second.
@@ -23,11 +23,11 @@ const SYNC_RATE: u64 = 5_000_000;
 /// How long to wait for a started learner to serve clients, before considering a restart.
 const UNHEARD: Duration = Duration::from_secs(2);
 
-/// The largest database, in bytes, that loads instantly. A learner with a larger one is never restarted.
+/// The largest database size, in bytes, that loads without delay. A learner with more data is never restarted.
 const QUICKLY_READ: i64 = 100_000_000;
 
 impl Change<'_> {
-    /// Adds the member, or adopts it if an interrupted run already added it.
+    /// Adds the member. Succeeds without a change if an interrupted run already added it.
     pub(super) async fn add(&self) -> Result<Outcome, ModuleError> {
         let (name, url) = (self.member_name()?, self.peer_url()?);
         if self.context.check {
@@ -46,8 +46,8 @@ impl Change<'_> {
                 Err(reason) => reason,
                 Ok(()) => match self.add_to_list(learner).await? {
                     Ok(outcome) => return Ok(outcome),
-                    // Another client added it first: check again, then adopt or refuse.
-                    Err(Answer::Exists) => "a member with this peer URL appeared".to_owned(),
+                    // Another client added the member first. The retry accepts that member or refuses.
+                    Err(Answer::Exists) => "another client just added this peer URL".to_owned(),
                     // A member ID is derived from the peer URL and the time in seconds, and the ID of a removed member
                     // is never reused. A retry in the next second gets a new ID.
                     Err(Answer::NotFound) => {
@@ -103,7 +103,7 @@ impl Change<'_> {
         Ok(Ok(describe(outcome, &added.member, &added.members, &name)))
     }
 
-    /// Waits until the learner has caught up, and promotes it. With `host`, fails early if it makes no progress.
+    /// Waits for the learner to catch up, then promotes it. If the task sets `host`, a stalled learner fails early.
     pub(super) async fn promote(&self) -> Result<Outcome, ModuleError> {
         let begun = Instant::now();
         let mut end = begun + self.sync_time(0);
@@ -137,7 +137,7 @@ impl Change<'_> {
                     }
                 }
                 Err(answer) if self.context.check => {
-                    let text = "would wait until it has caught up, then promote it";
+                    let text = "would promote the learner once it has caught up";
                     return Ok(Outcome::changed(format!("{text}: {answer}")));
                 }
                 Err(answer) => answer.to_string(),
@@ -153,7 +153,7 @@ impl Change<'_> {
             if Instant::now() + POLL > end {
                 let waited = begun.elapsed().as_secs();
                 return Err(ModuleError::Failed(format!(
-                    "not a voter after {waited} s: {reason}; see `journalctl -u etcd` on its host"
+                    "the learner was not promoted within {waited} s: {reason}; see `journalctl -u etcd` on its host"
                 )));
             }
             pause(begun).await;
@@ -176,18 +176,18 @@ impl Change<'_> {
         Ok(format!("{} {:?}", member.started(), answer.map(|answer| answer.raft_applied_index)))
     }
 
-    /// Promotes the member if it is ready; the inner `Err` says why it is not.
+    /// Promotes the learner if it has caught up. Otherwise the inner `Err` holds the reason to keep waiting.
     async fn promote_once(&self, view: &View) -> Result<Result<Outcome, String>, ModuleError> {
         let Some(member) = self.find(&view.members)? else {
             if self.context.check {
-                return Ok(Ok(Outcome::changed("would be promoted once it is a member")));
+                return Ok(Ok(Outcome::changed("would promote the member after adding it")));
             }
             return Err(ModuleError::Failed(
                 "the member to promote is not in the member list".to_owned(),
             ));
         };
         if !member.learner && member.started() {
-            let outcome = Outcome::ok("is a voter");
+            let outcome = Outcome::ok("the member is a voter");
             return Ok(Ok(describe(outcome, member, &view.members, &member.name)));
         }
         if self.context.check {
@@ -199,7 +199,7 @@ impl Change<'_> {
         }
     }
 
-    /// Promotes through the leader: a follower would forward the request without the identity that auth requires.
+    /// Sends the promotion to the leader, because a follower would forward it without the client's credentials.
     async fn promote_now(
         &self,
         view: &View,
@@ -225,7 +225,7 @@ impl Change<'_> {
             return Err(ModuleError::Failed("the promoted member is no longer listed".to_owned()));
         };
         if now.learner {
-            return Ok(Err(Answer::Other("it is still a learner in the member list".to_owned())));
+            return Ok(Err(Answer::Other("the member is still listed as a learner".to_owned())));
         }
         let outcome = Outcome::changed(format!("promoted {} to a voter", label(now)));
         Ok(Ok(describe(outcome, now, &list.members, &now.name)))
@@ -241,12 +241,11 @@ impl Change<'_> {
     }
 }
 
-/// Returns the result for a member that is already in the list.
 fn adopted(member: &Member) -> Outcome {
     Outcome::ok(match (member.started(), member.learner) {
-        (true, true) => "is already a learner",
-        (true, false) => "is already a voter",
-        (false, _) => "was already added but has not started yet",
+        (true, true) => "the member is already a learner",
+        (true, false) => "the member is already a voter",
+        (false, _) => "the member was already added but has not started yet",
     })
 }
 
@@ -270,21 +269,21 @@ fn nothing_pending(view: &View, name: &str, url: &str) -> Result<(), ModuleError
             other.peer_urls.join(","),
             other.hex_id()
         ),
-        hint: "finish or remove that member first: `rrecover diagnose` names it".to_owned(),
+        hint: "let that member join, or remove it; see `rrecover diagnose`".to_owned(),
     })
 }
 
 /// Returns why the member cannot be promoted yet, or `None` if it can.
 fn behind(view: &View, member: &Member) -> Option<String> {
     if !member.started() {
-        return Some("it has not started".to_owned());
+        return Some("the learner has not started".to_owned());
     }
     let Some(own) = member.client_urls.first().and_then(|url| view.answer(url)) else {
-        return Some("it does not answer".to_owned());
+        return Some("the learner does not answer".to_owned());
     };
     let Some(leader) = view.leader_answer() else {
         return Some("the leader does not answer".to_owned());
     };
     let lag = leader.raft_applied_index.saturating_sub(own.raft_applied_index);
-    (lag > IN_SYNC).then(|| format!("it is {lag} entries behind the leader"))
+    (lag > IN_SYNC).then(|| format!("the learner is {lag} entries behind the leader"))
 }

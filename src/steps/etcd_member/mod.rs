@@ -1,7 +1,7 @@
 //! `etcd_member`: makes one change to etcd's membership, checking the cluster before and waiting for it afterwards.
 //!
-//! It runs `etcdctl` on the host it is delegated to. Members are identified by peer URL or ID, never by position or
-//! partial name. Changes are made one at a time, and all members are healthy before the next.
+//! The module runs `etcdctl` on the task's host. Members are identified by peer URL or ID, never by position or partial
+//! name. Changes are made one at a time, and all members must be healthy before the next change.
 
 mod disarm;
 mod grow;
@@ -114,7 +114,6 @@ impl Module for EtcdMember {
     }
 }
 
-/// Returns the etcdctl arguments `member add NAME --peer-urls=URL [--learner]`.
 fn add_words(args: &Args, learner: bool) -> Vec<String> {
     let text = |name| args.text(name).ok().flatten().unwrap_or_default();
     let mut words = vec!["member".to_owned(), "add".to_owned(), text("name")];
@@ -125,7 +124,6 @@ fn add_words(args: &Args, learner: bool) -> Vec<String> {
     words
 }
 
-/// The membership change that a task requests.
 struct Change<'a> {
     context: &'a Context,
     args: &'a Args,
@@ -147,8 +145,8 @@ impl<'a> Change<'a> {
         })
     }
 
-    /// Sleeps before a retry, or returns `false` if the retry time is used up. Only the pauses count towards that time:
-    /// on a busy host the requests themselves would use most of it.
+    /// Sleeps before a retry, or returns `false` if the retry budget is spent. Only sleeps count towards the budget,
+    /// because slow requests on a busy host would use most of it.
     async fn tries_again(&self, paused: &mut Duration) -> bool {
         let patience = UNHEALTHY * u32::try_from(self.retries).unwrap_or(u32::MAX);
         if *paused >= patience {
@@ -168,7 +166,7 @@ impl<'a> Change<'a> {
         })
     }
 
-    /// Finds the member that the arguments name, by ID or by peer URL.
+    /// Finds the member that matches the task's `id` or `peer_url`.
     fn find<'m>(&self, members: &'m [Member]) -> Result<Option<&'m Member>, ModuleError> {
         for member in members {
             if self.is_it(member)? {
@@ -207,9 +205,9 @@ impl<'a> Change<'a> {
             Err(answer) => return Err(answer.error("cannot list the members")),
         };
         let Some(member) = self.find(&list.members)? else {
-            return Ok(no_member("is not a member".to_owned()));
+            return Ok(no_member("no such member".to_owned()));
         };
-        let text = if member.started() { "is a member" } else { "is a member that never started" };
+        let text = if member.started() { "the member exists" } else { "the member never started" };
         Ok(describe(Outcome::ok(text), member, &list.members, &label(member)))
     }
 }
@@ -224,8 +222,7 @@ fn describe(outcome: Outcome, member: &Member, members: &[Member], name: &str) -
         .with("initial_cluster", initial_cluster(members, member.id, name))
 }
 
-/// Builds `ETCD_INITIAL_CLUSTER` for the member `own_id`, using `own_name` as its name. etcdctl does not print this
-/// value with JSON output.
+/// Builds `ETCD_INITIAL_CLUSTER` for the member `own_id`, named `own_name`. etcdctl's JSON output omits this value.
 fn initial_cluster(members: &[Member], own_id: u64, own_name: &str) -> String {
     let entries = members.iter().flat_map(|member| {
         let name = if member.id == own_id { own_name } else { &member.name };
@@ -238,7 +235,6 @@ fn missing(name: &str) -> ModuleError {
     ModuleError::Argument { name: name.to_owned(), reason: "is missing or rendered empty".into() }
 }
 
-/// Whether trying again later can help.
 fn worth_another_try(answer: &Answer) -> bool {
     matches!(answer, Answer::UnhealthyCluster)
 }

@@ -17,23 +17,23 @@ const READ_RATE: u64 = 50_000_000;
 /// Exits the script unless etcd is still starting: running, but not yet serving clients.
 const STARTING: &str = "service_state | grep -q '^ActiveState=activating' || exit 1";
 
-/// Lists snapshot files. The leader's arrives as `*.snap.db`, is recorded as `*.snap`, then becomes the database.
+/// Lists snapshot files. A snapshot from the leader is `*.snap.db` until it is applied; `*.snap` is its metadata.
 const SNAPSHOTS: &str = "ls \"$(setting ETCD_DATA_DIR)/member/snap\" 2>/dev/null || :";
 
-/// The new member, as seen on its own host.
+/// A joining member, monitored through commands on its host.
 pub(super) struct Newcomer {
     host: Context,
     /// The script prefix that locates etcd on the host.
     on_host: HostScript,
     /// How long the member may go without progress.
     patience: Duration,
-    /// Extra time for reading the database.
+    /// Extra time that the member is allowed for loading its database.
     reading: Duration,
     /// The last observed progress, and when it was first seen.
     seen: Option<(String, Instant)>,
     /// The problem that etcd reports in its log, if any.
     complaint: Option<String>,
-    /// Whether its etcd was restarted.
+    /// Whether `wake` has already restarted the member.
     woken: bool,
 }
 
@@ -61,7 +61,7 @@ impl Newcomer {
         self.reading = self.reading.max(Duration::from_secs(bytes / READ_RATE));
     }
 
-    /// Probes the member, and returns a reason to give up if it has stalled. `progress` is its state as peers see it.
+    /// Probes the member, and returns an error message if it has stalled. `progress` is the state that peers report.
     pub(super) async fn stands_still(&mut self, progress: &str) -> Option<String> {
         let script = self.on_host.clone().then(include_str!("newcomer.sh"));
         // A failed probe says nothing about etcd.
@@ -81,8 +81,8 @@ impl Newcomer {
         }
     }
 
-    /// Returns whether the unit has finished starting, which means that etcd serves clients. Waits for that until
-    /// `end`, or until shortly after the member has applied the leader's snapshot.
+    /// Returns whether etcd's unit has finished starting, and so serves clients. Waits until `end` at most, and stops
+    /// waiting shortly after the member has applied the leader's snapshot.
     pub(super) async fn serves(&self, end: Instant) -> bool {
         let starts = self.on_host.clone().then(STARTING).then(SNAPSHOTS);
         let (begun, mut has_data) = (Instant::now(), false);
@@ -97,8 +97,8 @@ impl Newcomer {
         true
     }
 
-    /// Restarts a starting etcd, at most once. A learner publishes its name and serves clients once it applies that
-    /// entry. If the entry arrives inside the initial snapshot, etcd misses it and only publishes again after 15 s.
+    /// Restarts an etcd that is stuck starting, at most once. A learner only serves clients after applying the entry
+    /// that publishes its name. If that entry is inside the initial snapshot, etcd misses it and retries after 15 s.
     pub(super) async fn wake(&mut self) {
         if std::mem::replace(&mut self.woken, true) {
             return;
@@ -113,8 +113,8 @@ impl Newcomer {
         let still = format!("no progress for {} s", (self.patience + self.reading).as_secs());
         match &self.complaint {
             Some(complaint) => format!("{still}; etcd on {host} logs: {complaint}"),
-            None if state == "active" => format!("{still}; etcd runs on {host}"),
-            None => format!("{still}; etcd does not run on {host}"),
+            None if state == "active" => format!("{still}; etcd is running on {host}"),
+            None => format!("{still}; etcd is not running on {host}"),
         }
     }
 }

@@ -6,14 +6,14 @@ use crate::cluster::status::Member;
 use crate::steps::{ModuleError, Outcome};
 use std::time::Duration;
 
-/// How long to wait after the change. Peers connect immediately, but a long-partitioned member has to catch up.
+/// How long to wait for the member to become healthy. After a long partition, it first has to catch up.
 const SETTLE: Duration = Duration::from_secs(120);
 /// The connection timeout. Connecting within one network takes milliseconds.
 const CONNECT: Duration = Duration::from_secs(5);
 
 impl Change<'_> {
-    /// Sets the peer URL of the member `id`, and waits until it is healthy. Without `id`, sets that of the host's own
-    /// member to the URL in its configuration.
+    /// Sets the peer URL of the member `id`, and waits until the member is healthy. If the task has no `id`, updates
+    /// this host's member to the peer URL in its configuration.
     pub(super) async fn readdress(&self) -> Result<Outcome, ModuleError> {
         let list = self.etcdctl.must_members().await?;
         let (wanted, url) = match self.id()? {
@@ -36,7 +36,7 @@ impl Change<'_> {
                 reason: format!(
                     "{name} is a learner, and updating it would clear its learner status (I-09)"
                 ),
-                hint: "wait until it is a voter, then run again".to_owned(),
+                hint: "wait until the learner is a voter, then run again".to_owned(),
             });
         }
         self.listens(&url).await?;

@@ -6,7 +6,7 @@ use crate::cluster::quorum::keeps_quorum;
 use crate::steps::{ModuleError, Outcome};
 use std::time::Duration;
 
-/// etcd is given this long to settle after a member left.
+/// How long to wait for etcd to become healthy after a member was removed.
 pub(super) const SETTLE: Duration = Duration::from_secs(60);
 
 impl Change<'_> {
@@ -22,7 +22,7 @@ impl Change<'_> {
             Err(answer) => return Err(answer.error("cannot list the members")),
         };
         let Some(member) = list.members.iter().find(|member| member.id == id) else {
-            return Ok(Outcome::ok("is not in the member list"));
+            return Ok(Outcome::ok("the member is not in the member list"));
         };
         let name = label(member);
         let stay = may_go(&self.others_first(id).await?, id)?;
@@ -94,7 +94,7 @@ pub(super) fn may_go(view: &View, id: u64) -> Result<Vec<u64>, ModuleError> {
     }
     if goes.fault.is_none() && stay.len() < others {
         return refuse(format!(
-            "{} is healthy while others are not, so it is not the one to remove (I-05): {}",
+            "cannot remove {}: it is healthy while others are not (I-05): {}",
             label(&goes.member),
             view.faults().join("; ")
         ));

@@ -7,9 +7,9 @@ use crate::cluster::status::Member;
 use crate::steps::{ModuleError, Outcome};
 
 impl Change<'_> {
-    /// Removes the member with this peer URL, unless it is healthy or needed for quorum. Registers `withdrawn` (true if
-    /// it is no longer a member) and `msg` (why it still is). The cluster's state never makes this fail, because the
-    /// caller already has a failure to report.
+    /// Removes the member with the task's `peer_url`, unless it is healthy or needed for quorum. The result has
+    /// `withdrawn` (whether the member is gone) and `msg` (the reason if not). The cluster's state never fails this
+    /// step, because the caller already has a failure to report.
     pub(super) async fn withdraw(&self) -> Result<Outcome, ModuleError> {
         let url = self.peer_url()?;
         let stays = |why: String| Outcome::default().saying(why).with("withdrawn", false);
@@ -23,11 +23,11 @@ impl Change<'_> {
             }
         };
         let Some(member) = view.by_peer(&url) else {
-            return Ok(Outcome::ok("it was not added to the member list").with("withdrawn", true));
+            return Ok(Outcome::ok("the member was never added").with("withdrawn", true));
         };
         let (id, name) = (member.id, self.called(member));
         if is_healthy_voter(&view, &url) {
-            return Ok(stays(format!("{name} is a healthy member and stays")));
+            return Ok(stays(format!("{name} is healthy, so it was not removed")));
         }
         // etcd 3.4 lists its members even without quorum.
         if view.quorum().is_err() {
@@ -37,7 +37,7 @@ impl Change<'_> {
             Ok(others) => others,
             Err(error) => return Ok(stays(format!("{name} stays in the member list: {error}"))),
         };
-        let outcome = Outcome::changed(format!("removed {name} from the member list again"));
+        let outcome = Outcome::changed(format!("removed {name}, which failed to join"));
         if self.context.check {
             return Ok(outcome.with("withdrawn", true));
         }
@@ -56,7 +56,7 @@ impl Change<'_> {
         )
     }
 
-    /// Returns the member's name for messages. A member that never started has none, so `name` is used.
+    /// Returns the member's name for messages, or the task's `name` if the member never started.
     fn called(&self, member: &Member) -> String {
         let given = self.member_name().ok();
         given.filter(|_| !member.started()).unwrap_or_else(|| label(member))

@@ -1,5 +1,5 @@
-//! Checks this host's data against the run's decision. The decision is read from `cluster` rather than from the task's
-//! arguments, so the check also applies to playbooks that were exported earlier.
+//! Checks that this host's data is not newer than the recovery plan assumed. The limit is read from the variable
+//! `cluster`, not from the task's arguments, so the check also applies to playbooks that older releases exported.
 
 use crate::probe::progress_of;
 use crate::steps::{Args, Context, ModuleError};
@@ -13,7 +13,7 @@ pub(super) async fn must_not_be_newer(context: &Context, args: &Args) -> Result<
     match progress_of(&*context.connection, context.run_as.clone(), &database).await {
         Some(progress) if progress.revision > limit => Err(ModuleError::Refused {
             reason: format!(
-                "the data in `{data_dir}` is at revision {}, but the plan was made for revision {limit} (I-30); it was \
+                "the data in `{data_dir}` is at revision {}, but the plan was made for revision {limit} (I-30); the data was \
                  not moved, and etcd is stopped here",
                 progress.revision
             ),

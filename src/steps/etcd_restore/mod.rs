@@ -1,9 +1,9 @@
 //! `etcd_restore`: restores one member from a snapshot, without ever deleting the old data.
 //!
-//! `trial: true` verifies on the host that the restore works, before anything is stopped. `state: restored` restores
-//! next to the data directory, moves the old data aside and moves the new data in; if interrupted, running it again
-//! completes it. `state: aside` only moves aside the old data of a retired or joining host. `state: undone` rolls back
-//! a restore of the same run. The scripts in this folder have the details.
+//! - `trial: true` verifies on the host that the restore works, before anything is stopped.
+//! - `state: restored` restores next to the data directory, then swaps the old data for the new. It can be resumed.
+//! - `state: aside` only moves aside the old data of a retired or joining host.
+//! - `state: undone` rolls back a restore that the current run made.
 
 mod decided;
 mod place;
@@ -130,12 +130,12 @@ async fn move_aside(context: &Context, args: &Args) -> Result<Outcome, ModuleErr
 
 async fn undo(context: &Context, args: &Args) -> Result<Outcome, ModuleError> {
     if context.check {
-        return Ok(Outcome::changed("would put the old data back"));
+        return Ok(Outcome::changed("would roll back to the old data"));
     }
     let script = undo_script(context, args).await?;
-    let output = script.run(context, "putting the old data back", "mv").await?;
+    let output = script.run(context, "rolling back to the old data", "mv").await?;
     let undone = output.stdout_text().trim().to_owned();
-    Ok(Outcome::changed("put the old data back").with("undone", undone))
+    Ok(Outcome::changed("rolled back to the old data").with("undone", undone))
 }
 
 async fn undo_script(context: &Context, args: &Args) -> Result<HostScript, ModuleError> {
@@ -166,7 +166,6 @@ fn token(args: &Args) -> Result<String, ModuleError> {
     })
 }
 
-/// The parameters of a restore.
 struct Restore {
     snapshot: String,
     name: String,
@@ -174,7 +173,7 @@ struct Restore {
     initial_cluster: String,
     token: String,
     bump: u64,
-    /// `None` detects it from the file: a copied database has no checksum.
+    /// Whether to skip the checksum check. `None` skips it if the file has no checksum, as with a copied database.
     skip_hash_check: Option<bool>,
     tool: String,
 }
@@ -203,7 +202,7 @@ impl Restore {
         Distribution::named(&self.tool)?.conventions().shell.restore
     }
 
-    /// The tool's command line, for the plan and for errors.
+    /// Returns the restore command line, as shown in the plan and in errors.
     fn command(&self, data_dir: &str) -> String {
         if self.own_script().is_some() {
             let snapshot = quote(&self.snapshot);
@@ -261,7 +260,7 @@ impl Restore {
     /// Runs a trial restore. It leaves nothing behind, so it reports no change.
     async fn try_out(&self, context: &Context, args: &Args) -> Result<Outcome, ModuleError> {
         if is_in_place(context) {
-            return Ok(Outcome::ok("the snapshot is restored here already"));
+            return Ok(Outcome::ok("the snapshot is already restored on this host"));
         }
         if context.check {
             return Ok(Outcome::ok("would test the restore in a temporary directory"));
@@ -274,7 +273,7 @@ impl Restore {
             .run(context, "trying the restore", &self.command("(scratch)"))
             .await
             .map_err(untried)?;
-        Ok(Outcome::ok("the snapshot restores on this host"))
+        Ok(Outcome::ok("the test restore succeeded on this host"))
     }
 
     async fn put_in_place(&self, context: &Context, args: &Args) -> Result<Outcome, ModuleError> {
@@ -296,7 +295,7 @@ impl Restore {
         let (done, data_dir, aside) = (words.next(), words.next(), words.next());
         let outcome = match done {
             Some("restored") => Outcome::changed(format!("restored {}", self.snapshot)),
-            Some("already") => Outcome::ok("was already restored by this run"),
+            Some("already") => Outcome::ok("this run already restored the snapshot"),
             _ => return Err(ModuleError::Failed("the restore returned no result".to_owned())),
         };
         Ok(outcome

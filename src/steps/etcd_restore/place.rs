@@ -6,7 +6,7 @@ use crate::steps::Args;
 /// The placeholder for the run's ID in the plan.
 const RUN: &str = "(run)";
 
-/// The data directory as the plan knows it.
+/// The data directory's location, used to show a restore's commands in the plan.
 pub(super) struct Planned {
     data_dir: String,
     /// Whether the directory is a mount point. `None` if not probed; the plan then avoids paths that may be wrong.
@@ -25,12 +25,11 @@ impl Planned {
         }
     }
 
-    /// Returns the staging directory for the restored data.
     pub(super) fn new_place(&self) -> String {
         self.place(self.new)
     }
 
-    /// Returns the path of this run's directory with the label `word`.
+    /// Returns the path of the directory labelled `word` that this run creates next to or inside the data directory.
     pub(super) fn place(&self, word: &str) -> String {
         match self.mount_point {
             Some(mount_point) => beside_data(&self.data_dir, mount_point, word, RUN),
@@ -38,7 +37,7 @@ impl Planned {
         }
     }
 
-    /// The command that moves the old data aside.
+    /// Returns the command that moves the old data aside.
     pub(super) fn aside(&self) -> String {
         let data_dir = &self.data_dir;
         let place = |mount_point| beside_data(data_dir, mount_point, "rrecover", RUN);
@@ -51,7 +50,7 @@ impl Planned {
         }
     }
 
-    /// The command that puts the restored data in place.
+    /// Returns the command that moves the restored data into the data directory.
     pub(super) fn swap(&self) -> String {
         let (new, data_dir) = (self.new_place(), &self.data_dir);
         match self.mount_point {
@@ -60,7 +59,7 @@ impl Planned {
         }
     }
 
-    /// The commands that move the restored data out and the old data back.
+    /// Returns the commands that roll back a restore.
     pub(super) fn undo(&self) -> Vec<String> {
         let (undone, aside, data_dir) =
             (self.place("undone"), self.place("rrecover"), &self.data_dir);

@@ -23,7 +23,7 @@ mkdir -p "$remote_dir"
 if command -v flock >/dev/null 2>&1; then
 	exec 9>"$remote_dir/restore.lock"
 	# A killed run may have left its restore running on this host: wait for it.
-	flock -w 300 9 || refuse "another restore runs on this host" "wait until it has stopped"
+	flock -w 300 9 || refuse "another restore is running on this host" "wait until that restore has finished"
 fi
 
 # The operator may supply a different snapshot when resuming, so record its checksum. The host's own snapshot is retaken

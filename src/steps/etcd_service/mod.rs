@@ -1,10 +1,10 @@
 //! `etcd_service`: starts or stops etcd on this host, now and at boot, however it is deployed.
 //!
-//! A systemd unit is handled as by `service`. The etcd of kubeadm, OpenShift 4 and OpenShift 3.10 masters is a static
-//! pod, which runs while its manifest is in the kubelet's directory. RKE's is a container, which Docker starts at boot
-//! if its restart policy says so.
+//! A systemd unit is handled by the `service` module. With kubeadm, OpenShift 4 and OpenShift 3.10 masters, etcd is a
+//! static pod, which runs while its manifest is in the kubelet's directory. With RKE, etcd is a container, which Docker
+//! starts at boot if its restart policy says so.
 //!
-//! Settings that would break up the cluster are removed before etcd starts. `state: restartable` only removes them.
+//! Settings that would split the cluster are removed before etcd starts. `state: restartable` only removes them.
 
 #[cfg(test)]
 mod tests;
@@ -35,8 +35,8 @@ const STOPPED: &str = "/var/lib/rrecover/stopped/";
 const PREPARE: &str = r#"systemctl reset-failed "$unit" 2>/dev/null
 [ "$(systemctl show -p NeedDaemonReload "$unit" 2>/dev/null)" != NeedDaemonReload=yes ] || systemctl daemon-reload"#;
 
-/// Runs alongside `systemctl stop`, and kills etcd if it is still stopping after `$grace` seconds. etcd would wait for
-/// the API servers' watches, 15 seconds with Kubespray's configuration. A wrapper such as `docker run` is not killed.
+/// A script that runs alongside `systemctl stop` and kills etcd after `$grace` seconds. Otherwise etcd waits for the
+/// API servers' watches (15 seconds with Kubespray). A wrapper such as `docker run` is not killed.
 const HURRY: &str = r#"process=$(systemctl show -p MainPID "$unit" | sed 's/^MainPID=//')
 is_etcd() { grep -qsx etcd "/proc/$process/comm"; }
 tries=0 stopping=0
@@ -125,11 +125,11 @@ async fn start_or_stop(
         return unit().await;
     };
     let says = |line: &str| seen.lines().any(|one| one == line);
-    // Check both: the kubelet may back off for minutes before it starts an enabled pod.
+    // Check both enabled and running: the kubelet may back off for minutes before it starts a pod.
     let (on, runs) = (says("UnitFileState=enabled"), says("ActiveState=active"));
     let started = is_started(args);
     if (on, runs) == (started, started) {
-        return Ok(Outcome::ok("is already in the desired state"));
+        return Ok(Outcome::ok("etcd is already in the desired state"));
     }
     let (verb, done, step) =
         if started { ("start", "started", "start_etcd") } else { ("stop", "stopped", "stop_etcd") };
@@ -148,7 +148,6 @@ async fn start_or_stop(
     Ok(Outcome::changed(did))
 }
 
-/// Starts or stops the unit.
 async fn change_unit(context: &Context, args: &Args, unit: &str) -> Result<Outcome, ModuleError> {
     let (of_unit, grace) = (of_unit(args, unit), whole_number(args, "grace")?);
     let change = Service("service").run(context, &of_unit);
@@ -159,7 +158,7 @@ async fn change_unit(context: &Context, args: &Args, unit: &str) -> Result<Outco
     let (stopped, hurried) =
         join(change, context.sh(format!("unit={unit} grace={grace}\n{HURRY}"))).await;
     let (stopped, _) = (stopped?, hurried?);
-    // A unit whose process was killed would count as crashed.
+    // Clear the failed state that systemd records if etcd was killed.
     context.sh(format!("systemctl reset-failed {unit}")).await?;
     Ok(stopped)
 }

@@ -1,4 +1,4 @@
-//! Removes the settings that would break up the cluster when etcd starts on this host.
+//! Removes the settings that would make etcd form a separate cluster when it starts on this host.
 
 use crate::cluster::layout::File;
 use crate::cluster::unsafe_settings::{FORCE, Source, without_force, without_new};
@@ -7,11 +7,11 @@ use crate::steps::etcd_config::{Kept, write};
 use crate::steps::host_script::{HostScript, path_or};
 use crate::steps::{Args, Context, ModuleError};
 
-/// A condition that is true if a member without data must join an existing cluster. A host that is rebuilt from a
-/// backup, or a playbook without a decision, may bootstrap a new one.
+/// A template condition: true if a member without data must join an existing cluster. Bootstrapping a new cluster is
+/// only allowed in a rebuild from a backup, or in a playbook that makes no recovery decision.
 const JOINS: &str = "cluster.etcd.action | default('rebuild') != 'rebuild'";
 
-/// Removes unsafe settings, and returns the names of their sources. The old files are saved in the run's directory.
+/// Removes unsafe settings, and returns where they were set. The old files are saved in the run's directory.
 ///
 /// # Errors
 /// Refuses if `force-new-cluster` is set where it cannot be removed.
@@ -45,7 +45,7 @@ pub(super) async fn remove(
     Ok(found.into_iter().map(|source| source.name).collect())
 }
 
-/// Returns the sources that have an unsafe setting, each with that setting removed from its text.
+/// Finds the files and other sources that have an unsafe setting, and returns their text without that setting.
 async fn find(
     context: &Context,
     args: &Args,

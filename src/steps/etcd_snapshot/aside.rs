@@ -7,15 +7,15 @@ use crate::cluster::layout::Layout;
 use crate::cluster::paths::EtcdPaths;
 use crate::transport::Output;
 
-/// How many seconds etcd may run on the copy, as in the playbooks.
+/// The time limit in seconds for the temporary etcd that reads the copied data. The playbooks use the same limit.
 const SECONDS: &str = "1800";
 
 /// Returns a script that prints a snapshot of the directory `aside`, but only if its revision is above `known`.
 ///
-/// etcd is started on a copy, so the directory stays as it is and nothing is left on the host. The line `complete` on
-/// standard error says that all of the write-ahead log was read.
+/// etcd is started on a copy, so the directory is unchanged and nothing is left on the host. The script prints
+/// `complete` on standard error if the whole write-ahead log was read.
 ///
-/// `as_root` runs a script on the host, to read that log first. Its errors are returned.
+/// `as_root` runs a script on the host, and is used to read the write-ahead log first. Its errors are returned.
 pub(crate) async fn snapshot_of_aside<E, F: Future<Output = Result<Output, E>>>(
     (layout, paths): (&Layout, &EtcdPaths),
     host: &str,

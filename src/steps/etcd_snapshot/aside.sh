@@ -1,5 +1,5 @@
 # shellcheck shell=sh
-# Prints a snapshot of data that was moved aside, if its revision is above $known. Follows scratch.sh; the function
+# Prints a snapshot of data that was moved aside, if its revision is above $known. Requires scratch.sh; the function
 # `take` consists of take.sh and save.sh.
 : inputs "${known-}"
 : outputs "${check-} ${directory-} ${wanted-}"

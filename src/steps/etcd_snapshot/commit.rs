@@ -9,13 +9,13 @@ use crate::transport::{Output, files, quote};
 
 const SEGMENT: &str = include_str!("segment.sh");
 
-/// The bytes that are read first, enough for a few typical entries. Each further read quadruples the tail.
+/// How many bytes to read from the end of the WAL at first: a few typical entries. Each retry reads four times more.
 const FIRST_READ: usize = 4096;
 
-/// Returns shell code that defines `commit_all` and `commit_was_read` for a copy of the log in `directory`, and sets
-/// `log_problem` to the reason if the log cannot be read.
+/// Returns shell code that defines `commit_all` and `commit_was_read` for the copied WAL in `directory`. If the WAL
+/// cannot be read, the code sets `log_problem` to the reason.
 ///
-/// `run` runs a script on the host as a user who may read the log. Only its errors are returned.
+/// `run` runs a script on the host as a user who may read the WAL. This function only fails if `run` fails.
 pub(in crate::steps) async fn commit_script<E, F: Future<Output = Result<Output, E>>>(
     directory: &str,
     run: impl Fn(String) -> F,
@@ -38,7 +38,7 @@ pub(in crate::steps) async fn commit_script<E, F: Future<Output = Result<Output,
 }
 
 enum Failure<E> {
-    /// A command could not be run, which says nothing about the log.
+    /// A command could not be run on the host; the WAL itself may be intact.
     Host(E),
     Unreadable(String),
 }
@@ -55,7 +55,7 @@ async fn read<E, F: Future<Output = Result<Output, E>>>(
     }
     let description = output.stdout_text();
     let Some((checksum, size, written, name)) = parse_description(&description) else {
-        return Err(Failure::Unreadable("it has no segment".to_owned()));
+        return Err(Failure::Unreadable("no WAL file was found".to_owned()));
     };
     let unreadable = |reason: &str| Failure::Unreadable(format!("{name}: {reason}"));
     let (mut bytes, mut end, mut wanted) = (Vec::new(), written, FIRST_READ);

@@ -19,7 +19,6 @@ pub(super) struct Fetched {
     pub(super) digests: Digests,
 }
 
-/// Fetches `path` into the run's directory.
 pub(super) async fn fetch(context: &Context, path: &str) -> Result<Fetched, ModuleError> {
     let directory = &context.run_dir;
     let file = NamedTempFile::new_in(directory).map_err(|error| unwritable(directory, &error))?;
@@ -54,7 +53,7 @@ impl Fetched {
         if found != bytes {
             let path = path.display();
             return Err(ModuleError::Failed(format!(
-                "{path} arrived with {found} bytes, not {bytes}"
+                "downloaded {found} bytes of {path}, expected {bytes}"
             )));
         }
         self.file.persist(path).map(drop).map_err(|error| unwritable(path, &error.error))

@@ -1,12 +1,10 @@
 //! `etcd_snapshot`: provides a verified snapshot on the host, and a copy of it on this machine.
 //!
-//! The snapshot comes from the host's own member, running or stopped, or from a local file. In each
-//! case the checksum that etcd appends is recomputed, because `snapshot status` misses flipped
-//! bytes. A snapshot holds every Secret, so only root may read it.
+//! The snapshot comes from the host's own member, running or stopped, or from a local file. Its checksum is always
+//! recomputed, because `snapshot status` misses flipped bytes. A snapshot holds every Secret, so only root may read it.
 //!
-//! A member that does not answer is saved by starting a temporary etcd, which only root can reach, on
-//! a copy of its data: the database file alone lacks the writes that are only in the write-ahead
-//! log. If etcd does not start on the copy, the database file is copied instead.
+//! If the member does not answer, a temporary etcd that only root can reach is started on a copy of its data, because
+//! the database file alone lacks the writes that are only in the WAL. If that fails, the database file is copied.
 
 mod aside;
 mod commit;
@@ -103,9 +101,8 @@ struct Task<'a> {
     context: &'a Context,
     args: &'a Args,
     source: String,
-    /// The run's directory on the host.
     directory: String,
-    /// The path of the snapshot in that directory.
+    /// The snapshot's path on the host, inside `directory`.
     file: String,
 }
 
@@ -119,7 +116,6 @@ impl<'a> Task<'a> {
         Ok(Self { context, args, file: format!("{directory}/{name}"), source, directory })
     }
 
-    /// Takes the snapshot from the host's own member and fetches it.
     async fn take(&self) -> Result<Outcome, ModuleError> {
         let context = self.context;
         // If this host was already restored, the other members need the same snapshot, not a new one.
@@ -168,7 +164,7 @@ impl<'a> Task<'a> {
         Ok(Taken { restarted: taken.restarted, ..Taken::read(&saved.stdout_text()) })
     }
 
-    /// Uploads the operator's file to the host, and verifies it.
+    /// Uploads the snapshot file that the operator supplied to the host, and verifies it.
     async fn bring(&self) -> Result<Outcome, ModuleError> {
         let local = self.local_source()?;
         let digests = local_digests(&local).await?;
@@ -201,7 +197,7 @@ impl<'a> Task<'a> {
         Ok(Outcome { changed, ..self.promise("copied the snapshot to the host", &local) })
     }
 
-    /// Uploads the file unless the host already has it, and returns whether it did.
+    /// Uploads the snapshot unless the host already has it. Returns `true` if it was uploaded.
     async fn upload(&self, local: &std::path::Path, digest: &str) -> Result<bool, ModuleError> {
         let context = self.context;
         let look = format!(
@@ -263,16 +259,16 @@ impl<'a> Task<'a> {
     }
 }
 
-/// The script's report of how it took the snapshot.
+/// How the snapshot was taken, parsed from the script's output.
 #[derive(Debug, Default)]
 struct Taken {
     /// `live`, `started` (etcd on a copy of the data), `copied` (the database alone) or `kept` (by an interrupted run).
     how: String,
-    /// The directory with a copy of the member's data, if the snapshot has yet to be taken from that.
+    /// The directory with a copy of the member's data, if the snapshot still has to be taken from that copy.
     copy: Option<String>,
     /// Why only the database file was copied.
     reason: Option<String>,
-    /// Why etcd on the copy may have dropped writes that it had acknowledged.
+    /// Why the snapshot may lack acknowledged writes, although etcd did start on the copied data.
     doubt: Option<String>,
     /// Whether etcd was stopped for the copy and started again.
     restarted: bool,

@@ -11,7 +11,7 @@ stop_for_copy() {
 	[ "$restart$stopped" = yesno ] || return 0
 	stopped=yes
 	stop_etcd || return
-	! etcd_uses_data || refuse "etcd (process $user) still runs" "stop it on this host"
+	! etcd_uses_data || refuse "etcd (process $user) still runs" "stop etcd on this host"
 }
 
 start_again() {

@@ -45,7 +45,7 @@ take_live() {
 		[ "$(date +%s)" -lt "$end" ] || {
 			end_tree "$saving"
 			refuse "etcd answers, but sent no snapshot data within $silence s" \
-				"check its log and its disk, then run again"
+				"check etcd's log and disk, then run again"
 		}
 		sleep 0.1 2>/dev/null || sleep 1
 	done
@@ -59,7 +59,7 @@ take_stopped() {
 		exit 1
 	}
 	if etcd_uses_data && answers; then
-		refuse "etcd (process $user) runs and answers" "use \`source: live\`, or stop it first"
+		refuse "etcd (process $user) runs and answers" "use \`source: live\`, or stop etcd first"
 	fi
 	if unit_uses_data; then
 		echo restarted=yes

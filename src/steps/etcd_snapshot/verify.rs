@@ -47,7 +47,7 @@ impl Verified {
         Ok(Self { file: file.to_owned(), bytes, sha256, digests, status })
     }
 
-    /// Refuses a file whose digest is wrong, and one without a digest unless that is accepted.
+    /// Refuses a snapshot whose checksum is wrong. A missing checksum is refused too, unless `may_lack` is set.
     pub(super) fn digest_holds(&self, may_lack: bool) -> Result<(), ModuleError> {
         match &self.digests {
             Some((recorded, computed)) if recorded == computed => Ok(()),
@@ -55,13 +55,13 @@ impl Verified {
             None if may_lack => Ok(()),
             None => Err(refused(
                 &self.file,
-                "it carries no digest: truncated, or a plain copy of a database",
+                "it carries no digest, so it is truncated or a plain copy of a database",
             )),
         }
     }
 
-    /// Refuses a snapshot without keys. Only the operator's file is checked, since an empty one is
-    /// a mistake; a snapshot may still be taken of an empty cluster.
+    /// Refuses a snapshot without keys. Only used on files that the operator supplies, as a cluster may really be
+    /// empty.
     pub(super) fn holds_keys(&self) -> Result<(), ModuleError> {
         match &self.status {
             Some(status) if status.total_keys == 0 || status.revision <= 0 => {
@@ -71,8 +71,7 @@ impl Verified {
         }
     }
 
-    /// Returns the snapshot's revision; `None` without a status. etcd starts at revision 1, but
-    /// `snapshot status` reads only keys, and reports 0 if none was written yet.
+    /// Returns the snapshot's revision, if known. For an empty cluster, `snapshot status` reports 0 but etcd is at 1.
     pub(super) fn revision(&self) -> Option<i64> {
         self.status.as_ref().map(|status| status.revision.max(1))
     }
@@ -101,7 +100,6 @@ fn refused(file: &str, what: &str) -> ModuleError {
     }
 }
 
-/// Computes the digests of a file on this machine.
 pub(super) async fn local_digests(path: &Path) -> Result<Digests, ModuleError> {
     let file = path.to_owned();
     let read = tokio::task::spawn_blocking(move || digests(&std::fs::File::open(file)?)).await;

@@ -1,6 +1,6 @@
 //! `etcd_space`: reclaims unused space in etcd's database, and clears the `NOSPACE` alarm.
 //!
-//! A member serves no requests while it is defragmented, so members are done one at a time, the leader last.
+//! A member serves no requests while it is defragmented, so members are defragmented one at a time, the leader last.
 
 #[cfg(test)]
 #[cfg(feature = "test-hosts")]
@@ -21,11 +21,10 @@ const FILLS: &str = include_str!("fills.sh");
 
 /// The timeout for slow commands, enough for a database of 8 GiB on a slow disk.
 const LONG: Duration = Duration::from_secs(900);
-/// How long a member may take to become healthy again.
+/// How long a member may take to become healthy after it was defragmented.
 const BACK: Duration = Duration::from_secs(120);
 /// Databases smaller than this many bytes are not worth defragmenting.
 const SMALL: i64 = 16 << 20;
-/// etcd's quota where none is set, in bytes.
 const DEFAULT_QUOTA: i64 = 2 << 30;
 /// The largest quota that etcd recommends.
 const LARGEST_QUOTA: i64 = 8 << 30;
@@ -67,7 +66,7 @@ impl Module for EtcdSpace {
         let fills = if near { space.fills().await? } else { Vec::new() };
         let due = due(&view, full).len();
         let sizes = format!(
-            "the largest database has {}, the quota is {}",
+            "the largest database is {}, the quota is {}",
             mebibytes(before),
             mebibytes(quota)
         );
@@ -86,14 +85,13 @@ impl Module for EtcdSpace {
 /// A key prefix, its number of keys, and their size in bytes.
 type Fill = (String, u64, u64);
 
-/// An etcd cluster, accessed through etcdctl on one host.
 struct Space<'a> {
     context: &'a Context,
     etcdctl: Etcdctl<'a>,
 }
 
 impl Space<'_> {
-    /// Reclaims space, and registers a larger quota if that is not enough.
+    /// Compacts and defragments the database. If that frees too little space, the result names a larger quota to set.
     async fn make_room(
         &self,
         view: &View,
@@ -119,7 +117,7 @@ impl Space<'_> {
         }
         let before = largest(view, |view| view.db_size);
         let text = format!(
-            "defragmented {done} members: the largest database has {} instead of {}, the quota is {}",
+            "defragmented {done} members: the largest database is now {} (was {}), the quota is {}",
             mebibytes(after),
             mebibytes(before),
             mebibytes(quota)
@@ -152,7 +150,7 @@ impl Space<'_> {
         Ok(if set > 0 { set } else { DEFAULT_QUOTA })
     }
 
-    /// Whether an operator manages etcd's configuration, and with it the quota.
+    /// Returns whether a Kubernetes operator manages etcd's configuration, including the quota.
     async fn has_operator(&self) -> Result<bool, ModuleError> {
         Ok(self.etcdctl.script("[ -n \"$has_operator\" ]\n").output(self.context).await?.success())
     }
@@ -182,7 +180,7 @@ impl Space<'_> {
         }
     }
 
-    /// Defragments the members that need it, and returns their number.
+    /// Defragments the members that need it, and returns how many were defragmented.
     async fn defragment(&self, full: bool) -> Result<usize, ModuleError> {
         let view = self.look().await?;
         let (due, healthy) = (due(&view, full), view.healthy_or_full());
@@ -204,7 +202,7 @@ impl Space<'_> {
             return Err(Answer::of(&output).error("cannot clear the alarm NOSPACE"));
         }
         let writes = |now: &View| {
-            if is_full(now) { Err("it is full again".to_owned()) } else { now.quorum() }
+            if is_full(now) { Err("etcd is full again".to_owned()) } else { now.quorum() }
         };
         self.etcdctl.settle(BACK, 1, writes).await.map(drop)
     }

@@ -1,7 +1,7 @@
 //! `etcd_v2`: restores the keys of etcd's v2 API from a data directory.
 //!
-//! Snapshots have no v2 keys, so a restore loses them; Flannel on OpenShift 3 keeps its network there. A private,
-//! temporary etcd serves a copy of the old data, and each key is written to the cluster. Other keys are not changed.
+//! Snapshots have no v2 keys, so a restore loses them, including Flannel's network on OpenShift 3. A private, temporary
+//! etcd serves a copy of the old data, and each v2 key is written to the cluster. Other keys are not changed.
 
 use super::host_script::{absolute, run_directory};
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter};

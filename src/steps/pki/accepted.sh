@@ -26,5 +26,5 @@ while [ "$tries" -lt 3 ]; do
 done
 printf '%s\n' "$answer" >&2
 printf '%s\n' "etcd does not accept a certificate from the CA on $signer, so the current one was not replaced" \
-	"put the CA that etcd was started with back into $cert_dir on $signer, then run again" >&2
+	"restore the CA that etcd was started with to $cert_dir on $signer, then run again" >&2
 exit 3

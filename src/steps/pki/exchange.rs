@@ -1,4 +1,4 @@
-//! Exchanges requests and certificates through a local directory, for a CA whose key is on none of the hosts.
+//! Exchanges signing requests and certificates with an external CA through a local directory.
 
 use crate::steps::ModuleError;
 use std::io::ErrorKind;
@@ -12,7 +12,7 @@ impl Exchange {
         Self(directory.into())
     }
 
-    /// The certificate that was signed for a request, as PEM.
+    /// Returns the signed certificate `NAME.crt` from the exchange directory, as PEM.
     ///
     /// # Errors
     /// The certificate does not exist yet; the request is then written to the directory.

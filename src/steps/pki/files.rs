@@ -7,19 +7,17 @@ pub(super) const KINDS: [&str; 3] = ["member", "admin", "node"];
 /// The kinds of certificates on an openshift-ansible host, whose file names do not include the host.
 pub(super) const UNNAMED_KINDS: [&str; 2] = ["server", "peer"];
 
-/// The files of one certificate.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Files {
     pub(super) kind: &'static str,
     pub(super) certificate: String,
     pub(super) key: String,
-    /// The CA that is trusted for it.
+    /// The path of the CA certificate that verifies this certificate.
     pub(super) ca: String,
 }
 
 impl Files {
-    /// Returns a host's certificates: these `kinds` at their default paths, or, if etcd's configuration uses other
-    /// paths, the configured ones.
+    /// Returns the host's certificate files: the default paths for `kinds`, unless etcd is configured with others.
     pub(super) fn of(layout: &Layout, host: &str, kinds: &[&'static str]) -> Vec<Self> {
         let directory = &layout.cert_dir;
         let usual = |kind: &&'static str| {
@@ -61,7 +59,7 @@ impl Files {
         all
     }
 
-    /// Whether the member presents it to its peers.
+    /// Returns whether the member presents this certificate to its peers.
     pub(super) fn is_for_peers(&self) -> bool {
         ["member", "peer"].contains(&self.kind)
     }

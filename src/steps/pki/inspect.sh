@@ -1,6 +1,6 @@
 # shellcheck shell=sh
-# Checks a certificate on this host against the CA on standard input. Prints `valid` if it is valid, `ca=same` or
-# `ca=other` for the host's own CA file, and the certificate.
+# Checks a certificate on this host against the CA on standard input. Prints `valid` if it is valid, then whether the
+# host's own CA file is that CA (`ca=same` or `ca=other`), then the certificate.
 : inputs "${certificate-} ${check_seconds-} ${key-} ${own_ca-}"
 
 set -eu

@@ -1,4 +1,4 @@
-//! `action: issue`: creates keys on the host, where they stay, and has the host with the CA's key sign their certificates.
+//! Implements `action: issue`: creates keys on the host, which they never leave, and has the CA's host sign for them.
 
 use super::exchange::Exchange;
 use super::files::{Files, KINDS, UNNAMED_KINDS};
@@ -20,7 +20,7 @@ use futures_util::future::{join_all, try_join_all};
 const ALT_NAMES: [&str; 4] =
     ["etcd.kube-system.svc.cluster.local", "etcd.kube-system.svc", "etcd.kube-system", "etcd"];
 
-/// Issues those of the host's certificates that are missing or not valid.
+/// Reissues each of the host's certificates that is missing or invalid.
 pub(super) async fn issue(context: &Context, args: &Args) -> Result<Outcome, ModuleError> {
     let (kinds, addresses) = (kinds(args)?, names::hosts_of(&args.list("addresses")?)?);
     let ca_host = given(args, "ca_host")?;
@@ -59,12 +59,12 @@ fn no_key() -> ModuleError {
     ModuleError::Refused {
         reason: "no reachable host has the etcd CA key (I-19)".to_owned(),
         hint:
-            "put it back on one etcd host, or have requests signed: `-e etcd_signing_dir=DIRECTORY`"
+            "restore the CA key on one etcd host, or sign externally: `-e etcd_signing_dir=DIRECTORY`"
                 .to_owned(),
     }
 }
 
-/// The `kinds` argument, in the usual order; all of Kubespray's by default.
+/// Parses the `kinds` argument into a fixed order. Defaults to all of Kubespray's certificate kinds.
 fn kinds(args: &Args) -> Result<Vec<&'static str>, ModuleError> {
     let kinds = args.words("kinds")?;
     let unnamed = kinds.first().is_some_and(|kind| UNNAMED_KINDS.contains(&kind.as_str()));
@@ -106,7 +106,7 @@ impl<'a> Host<'a> {
         [self.name(), self.layout.setting("ETCD_NAME").unwrap_or_default()].map(str::to_owned)
     }
 
-    /// The addresses that its member advertises.
+    /// Returns the peer and client addresses that this host's member advertises.
     fn addresses(&self) -> Vec<String> {
         let keys = ["ETCD_INITIAL_ADVERTISE_PEER_URLS", "ETCD_ADVERTISE_CLIENT_URLS"];
         let urls = keys.iter().filter_map(|key| self.layout.setting(key));
@@ -115,12 +115,12 @@ impl<'a> Host<'a> {
     }
 }
 
-/// One of the host's certificates as it is now.
+/// The current state of one of the host's certificates.
 struct Found<'a> {
     files: &'a Files,
-    /// The signer's certificate of the same kind.
+    /// The files of the same kind of certificate on the signing host.
     theirs: &'a Files,
-    /// The CA's file on the signer, as PEM.
+    /// The CA certificate from the signing host, as PEM.
     ca: String,
     model: Model,
     is_valid: bool,
@@ -131,16 +131,15 @@ struct Issue<'a> {
     args: &'a Args,
     own: Host<'a>,
     signer: Host<'a>,
-    /// The run's directory on the host.
     directory: String,
     /// The addresses that the certificates must cover.
     addresses: Vec<String>,
-    /// The exchange directory for an external CA. If set, `signer` does not sign and only serves as the model.
+    /// The exchange directory for an external CA. If set, `signer` only supplies certificates to use as templates.
     exchange: Option<Exchange>,
 }
 
 impl Issue<'_> {
-    /// Checks a certificate against the signer's CA, and picks a model for a new one: the old one, else the signer's.
+    /// Verifies a certificate against the CA, and picks a template for reissuing it: itself, or the signing host's.
     async fn inspect<'f>(&'f self, files: &'f Files) -> Result<Found<'f>, ModuleError> {
         let same = self.signer.files.iter().find(|theirs| theirs.kind == files.kind);
         let theirs = same.or(self.signer.files.first()).unwrap_or(files);
@@ -176,7 +175,7 @@ impl Issue<'_> {
         })
     }
 
-    /// Creates a key and returns its signed certificate and chain. Peer certificates are tried on the running etcd.
+    /// Creates a key and returns its signed certificate chain. A running etcd must accept a new peer certificate.
     async fn signed(&self, found: &Found<'_>) -> Result<String, ModuleError> {
         let Host { context, layout, .. } = &self.own;
         let for_peers = found.files.is_for_peers();
@@ -216,7 +215,6 @@ impl Issue<'_> {
         Ok(certificate)
     }
 
-    /// Signs a request on the signer's host.
     async fn sign(
         &self,
         found: &Found<'_>,
@@ -236,7 +234,6 @@ impl Issue<'_> {
         format!("{}-{}", found.files.kind, self.own.name())
     }
 
-    /// Installs a certificate and its key in place of the old ones.
     async fn place(&self, found: &Found<'_>, certificate: &str) -> Result<(), ModuleError> {
         let Files { certificate: path, key, ca, kind } = found.files;
         // Kubespray's directory holds only these certificates, so its owner can be set too.

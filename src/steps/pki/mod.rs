@@ -1,7 +1,8 @@
 //! `pki`: issues or removes the etcd certificates of one host.
 //!
-//! `action: issue` replaces missing or invalid certificates, modelled on the old one or a peer's. It never creates a
-//! CA, as members trust the old one. `action: forget` removes exactly the six files of a permanently removed host.
+//! `action: issue` replaces missing or invalid certificates, using the old certificate or a peer's as a template. It
+//! never creates a CA, because members trust the existing CA. `action: forget` removes exactly the six certificate and
+//! key files of a permanently removed host.
 
 mod exchange;
 mod files;

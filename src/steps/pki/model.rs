@@ -1,4 +1,4 @@
-//! Extracts the subject, key type, usages, names and chain of a certificate, as the model for a new one.
+//! Extracts the subject, key type, usages, names and chain of a certificate, as a template for a new certificate.
 
 use crate::clients::signer::{Certificate, ip_address};
 use crate::steps::etcd_config::renamed;
@@ -6,7 +6,7 @@ use std::net::IpAddr;
 use x509_cert::ext::pkix::name::GeneralName;
 use x509_cert::ext::pkix::{ExtendedKeyUsage, KeyUsage, KeyUsages, SubjectAltName};
 
-/// Object identifiers.
+/// X.509 object identifiers (OIDs).
 const COMMON_NAME: &str = "2.5.4.3";
 const ED25519: &str = "1.3.101.112";
 const CURVES: [(&str, &str); 3] = [
@@ -34,14 +34,14 @@ pub(super) struct Model {
     pub(super) key: String,
     usages: Vec<String>,
     extended_usages: Vec<String>,
-    /// Its DNS names and IP addresses.
+    /// The subject alternative names: DNS names and IP addresses.
     pub(super) names: Vec<String>,
-    /// The certificates that follow it in its file, as PEM.
+    /// The CA certificates that follow the leaf certificate in its file, as PEM.
     pub(super) chain: String,
 }
 
 impl Model {
-    /// Returns Kubespray's default model, valid for both servers and clients.
+    /// Returns the properties of a default Kubespray certificate, valid for both servers and clients.
     pub(super) fn usual(common_name: String) -> Self {
         Self {
             subject: vec![(COMMON_NAME.to_owned(), common_name)],
@@ -53,7 +53,7 @@ impl Model {
         }
     }
 
-    /// Reads the first certificate of a file; `None` if there is no readable one.
+    /// Parses the first certificate in PEM text. Returns `None` if no certificate can be parsed.
     pub(super) fn read(file: &str) -> Option<Self> {
         let Certificate { body: certificate, chain, .. } = Certificate::read(file)?;
         let subject = certificate.subject().iter().map(|part| {
@@ -86,7 +86,7 @@ impl Model {
         })
     }
 
-    /// Adapts a peer's model to another host: drops the peer's `addresses`, and applies the `(old, new)` `names`.
+    /// Adapts a peer's certificate template to another host: removes the peer's addresses and replaces its names.
     pub(super) fn for_other_host(
         mut self,
         names: &[(String, String)],
@@ -114,7 +114,7 @@ impl Model {
         self
     }
 
-    /// The subject as `openssl req -subj` takes it.
+    /// Formats the subject for `openssl req -subj`.
     pub(super) fn subject(&self) -> String {
         let escaped =
             |value: &str| value.replace('\\', "\\\\").replace('/', "\\/").replace('+', "\\+");
@@ -122,7 +122,7 @@ impl Model {
         format!("/{}", parts.collect::<Vec<_>>().join("/"))
     }
 
-    /// The usages as lines of openssl's extensions.
+    /// Formats the key usages as lines of an openssl extensions file.
     pub(super) fn usages(&self) -> String {
         let lists = [("keyUsage", &self.usages), ("extendedKeyUsage", &self.extended_usages)];
         let set = lists.into_iter().filter(|(_, list)| !list.is_empty());
@@ -132,7 +132,7 @@ impl Model {
     }
 }
 
-/// A DNS name or an IP address, if it is safe in openssl's configuration.
+/// Returns the DNS name or IP address as text, or `None` if it is unsafe to put in openssl's configuration.
 fn name(name: &GeneralName) -> Option<String> {
     match name {
         GeneralName::DnsName(name) => {

@@ -34,7 +34,7 @@ pub(super) fn is_host(name: &str) -> bool {
     !name.is_empty() && !name.starts_with(['-', '.']) && name.chars().all(inside)
 }
 
-/// `subjectAltName` for a host: Kubespray's list, and the host's own addresses.
+/// Builds a host's `subjectAltName` value from Kubespray's default names and the host's own addresses.
 pub(super) fn alternative_names(host: &str, addresses: &[String], more: &[String]) -> String {
     let fixed = ["localhost", host];
     let names = fixed.into_iter().chain(addresses.iter().map(String::as_str));

@@ -1,4 +1,4 @@
-//! `kept_files`: puts back the files that earlier runs replaced on this host.
+//! `kept_files`: restores the saved copies of the files that earlier runs replaced on this host.
 
 use super::super::host_script::HostScript;
 use super::super::{Args, Context, Module, ModuleError, Outcome, Parameter};
@@ -34,14 +34,14 @@ impl Module for KeptFiles {
             return Err(ModuleError::Argument { name: "runs".to_owned(), reason });
         }
         let script = script(settings(context, args)?, &etcdctl::paths(context, args)?, &runs);
-        let output = script.run(context, "putting files back", "cp -a").await?;
+        let output = script.run(context, "restoring the saved files", "cp -a").await?;
         Ok(outcome(&output.stdout_text(), context, ["restore", "restored"]))
     }
 }
 
-/// A script that changes nothing, and prints `file PATH` for each file that the module would put back, and
-/// `before PATH` for each one whose readers an interrupted run has not restarted. It refuses as the module does: with
-/// exit code 3, and the reason and the remedy as the last lines of standard error.
+/// Returns a read-only script that prints `file PATH` for each file that `kept_files` would restore, and `before PATH`
+/// for each restored file whose services an interrupted run did not restart. To refuse, the script exits with code 3
+/// and prints the reason and the remedy as the last lines of standard error.
 pub(crate) fn kept_files_that_differ(paths: &EtcdPaths, runs: &[String]) -> String {
     let settings = HostScript::default()
         .set("directory", "/var/lib/rrecover/check")

@@ -1,5 +1,5 @@
 # shellcheck shell=sh
-# Puts back the saved copies of files that earlier runs replaced. The function `restore` is restore.sh. Inputs:
+# Restores the saved copies of files that earlier runs replaced. The function `restore` is restore.sh. Inputs:
 #   runs                              the runs' IDs, oldest first; the oldest copy of a file is used
 #   directory                         this run's directory, next to theirs
 #   cert_dir env_file manifest_dir    the destinations of files that were saved without their path
@@ -35,7 +35,7 @@ add() {
 			;;
 		esac
 		if is_expired "$1" && ! is_expired "$2"; then
-			refuse "the old certificate in $2 has expired, and would be rejected" "keep the one that is in place"
+			refuse "the old certificate in $2 has expired, and would be rejected" "keep the current certificate"
 		fi
 	fi
 	mkdir -p "$stage${2%/*}"

@@ -29,11 +29,9 @@ const PARAMETERS: &[Parameter] = &[
     Parameter::optional("remote_dir"),
 ];
 
-/// The archive for [`UNPACK`], if it comes on standard input.
+/// Defines the shell function `archive` for [`UNPACK`] so that the archive is read from standard input.
 const FROM_INPUT: &str = "archive() { cat; }";
-/// Unpacks a `tar` into a temporary directory.
 const UNPACK: &str = include_str!("unpack.sh");
-/// Installs the unpacked files.
 const RESTORE: &str =
     concat!(include_str!("../peer_copy/architecture.sh"), include_str!("restore.sh"));
 
@@ -85,8 +83,7 @@ impl Module for RestoreFiles {
     }
 }
 
-/// Runs a script that unpacks its input, gives the files new addresses if there are any, and puts them in place.
-/// Returns what `restore.sh` prints.
+/// Unpacks the archive, replaces any changed addresses, and installs the files. Returns the output of `restore.sh`.
 async fn restore(
     context: &Context,
     args: &Args,
@@ -101,7 +98,7 @@ async fn restore(
         None => unpack,
     };
     let script = script.then(RELABEL).then(SYNC_DISKS).then(RESTORE);
-    Ok(script.run_with(context, "putting files back", "tar -x", input).await?.stdout_text())
+    Ok(script.run_with(context, "installing files", "tar -x", input).await?.stdout_text())
 }
 
 /// Builds the result from the output of `restore.sh`. `verb` holds the present and past tense for the message.
@@ -146,7 +143,7 @@ fn settings(context: &Context, args: &Args) -> Result<HostScript, ModuleError> {
         .set("except", &args.words("except")?.join("\n")))
 }
 
-/// Returns the distinct services that read these files. Static pods are omitted: the kubelet restarts them.
+/// Returns the services that read these files, without duplicates or static pods (the kubelet restarts those).
 fn readers(files: &[&str]) -> Vec<String> {
     let mut services: Vec<String> = Vec::new();
     for file in files {

@@ -30,7 +30,7 @@ impl Module for HostAddresses {
         let unpack = kubernetes_paths(context, args)?
             .set("cert_dir", &cert_dir(context, args)?)
             .then(settings(context, args)?.text())
-            // A file that changes while it is read is no reason to fail.
+            // Ignore tar's exit code, which is non-zero if a file changes while it is read.
             .then(&format!("archive() {{ (\n{}) || :; }}", include_str!("own.sh")))
             .then(UNPACK);
         let output = restore(context, args, (unpack, Input::Empty), Origin::Host).await?;

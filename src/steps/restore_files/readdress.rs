@@ -14,11 +14,10 @@ const CAS: [&str; 4] = ["ca.pem", "ca.crt", "../ca.crt", "etcd/ca.crt"];
 /// The validity in days when an expired certificate is reissued. Other certificates keep their expiry date.
 const DAYS_IF_EXPIRED: u64 = 365;
 
-/// Where the files come from.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Origin {
     Backup,
-    /// The host itself. Its certificates keep an old address as long as the host still has it.
+    /// The files come from the host itself. Certificates keep an old address while the host still has that address.
     Host,
 }
 
@@ -26,7 +25,7 @@ pub(super) enum Origin {
 pub(super) struct Moves(Vec<(String, String)>);
 
 impl Moves {
-    /// Reads the argument `addresses`; `None` if it names none.
+    /// Parses the task's argument `addresses`. Returns `None` if it is missing or empty.
     pub(super) fn of(args: &Args) -> Result<Option<Self>, ModuleError> {
         let Some(Value::Object(addresses)) = args.0.get("addresses") else { return Ok(None) };
         let is_word = |text: &str| !text.is_empty() && !text.contains(char::is_whitespace);
@@ -41,7 +40,7 @@ impl Moves {
         Ok((!moves.is_empty()).then_some(Self(moves)))
     }
 
-    /// Runs `unpack`, changes what it has unpacked, and returns the directory for `restore.sh`.
+    /// Runs `unpack`, replaces the addresses in the unpacked files, and returns their directory for `restore.sh`.
     ///
     /// # Errors
     /// A certificate names an old address, and its CA's key is not among the files. The directory is then removed.
@@ -66,7 +65,7 @@ impl Moves {
         Ok(work.to_owned())
     }
 
-    /// Reissues those of the certificates in the `output` of `readdress.sh` that name an old address.
+    /// Reissues each certificate that `readdress.sh` printed and that contains an old address.
     async fn reissue(
         &self,
         context: &Context,
@@ -91,7 +90,7 @@ impl Moves {
             let signer = Signer::new(context, &cas);
             match signer.reissue(&certificate, days.unwrap_or(DAYS_IF_EXPIRED)).await? {
                 Some(new) => write(context, work, &file, new).await?,
-                // etcd clients have these certificates without the CA key, and their addresses are not checked.
+                // Skip: etcd clients lack the CA key, and the addresses in client certificates are not checked.
                 None if origin == Origin::Host && is_etcd_client(&path) => {}
                 None => return Err(no_key(context, &path, origin)),
             }
@@ -100,7 +99,7 @@ impl Moves {
     }
 }
 
-/// Replaces the first certificate of an unpacked file. Owner and mode stay.
+/// Replaces the first certificate in an unpacked file, keeping the file's owner and mode.
 async fn write(context: &Context, work: &str, file: &str, new: String) -> Result<(), ModuleError> {
     let script = HostScript::default().set("work", work).set("file", file).then(PEM).then(
         r#"cd "$work" && cat >new && with_certificate new "$file" >text && cat text >"$file""#,
@@ -118,7 +117,7 @@ fn no_key(context: &Context, path: &str, origin: Origin) -> ModuleError {
     let (place, hint) = match origin {
         Origin::Backup => ("in the backup", "restore on a host with the old address"),
         Origin::Host => {
-            ("on this host", "put that key next to the CA's certificate, then run again")
+            ("on this host", "put the CA key next to the CA certificate, then run again")
         }
     };
     let host = context.connection.host();

@@ -1,4 +1,4 @@
-//! Tests that undoing a restore puts the old data back and deletes nothing.
+//! Tests that undoing a restore brings back the old data and deletes nothing.
 
 use super::super::undo_script;
 use super::{Bench, list};
