@@ -46,7 +46,6 @@ impl Module for KubectlCommand {
     }
 }
 
-/// Returns the task's `script`, or the command line for its `cmd`.
 fn script(args: &Args) -> Result<String, ModuleError> {
     match (args.text("cmd")?, args.text("script")?) {
         (Some(cmd), None) => Ok(format!("kubectl {}", kubectl::quoted(&split_words(&cmd)?))),

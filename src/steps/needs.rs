@@ -20,11 +20,9 @@ pub(crate) enum Need {
     Creatable(String),
     /// Permission to replace a file, or the target of a symbolic link.
     Replaceable(String),
-    /// Permission to write to the run's directory.
     RunDirectory,
     /// Permission to rename the data directory and its write-ahead log.
     MovableData,
-    /// Permission to write certificates.
     CertificateDirectory,
     /// etcd must have a configuration, and its files must be replaceable.
     Configuration,

@@ -93,7 +93,6 @@ impl Module for EtcdAddress {
 struct Proof<'a> {
     context: &'a Context,
     args: &'a Args,
-    /// The new member's peer URL.
     url: String,
     /// The inventory name and peer URL of each existing member.
     hosts: Vec<(String, String)>,
@@ -103,7 +102,6 @@ struct Proof<'a> {
 
 /// The temporary process that listens on the new member's peer address.
 enum Listener {
-    /// An etcd with this member id.
     Etcd(u64),
     /// An openssl server that answers with this token.
     StandIn(String),
@@ -317,7 +315,6 @@ impl<'a> Proof<'a> {
 enum Unproved {
     /// The check could not run: the member's host is unreachable over SSH, or has no etcdctl or openssl.
     NotAsked,
-    /// The connection failed, for this reason.
     No(String),
 }
 

@@ -3,10 +3,8 @@
 use crate::cluster::url;
 use std::net::{IpAddr, Ipv6Addr};
 
-/// The host's addresses and peer listen URLs, as `look.sh` reports them.
 #[derive(Debug, Default)]
 pub(super) struct Own {
-    /// The URLs on which the member will listen for peers.
     pub(super) listen: Vec<String>,
     /// The host's addresses; empty if they could not be read.
     addresses: Vec<IpAddr>,

@@ -80,7 +80,6 @@ struct Change<'a> {
     after: &'a File,
 }
 
-/// Builds the result that lists the changed files, with diffs in diff mode.
 fn outcome(context: &Context, changes: &[Change<'_>]) -> Outcome {
     if changes.is_empty() {
         return Outcome::ok("etcd's configuration is up to date");
@@ -104,7 +103,6 @@ fn missing(context: &Context, path: &str) -> Result<Outcome, ModuleError> {
     Err(ModuleError::Failed(format!("{path} is missing, and `like` names no host to copy it from")))
 }
 
-/// Validates the argument `set` and returns its keys and values.
 fn settings(args: &Args) -> Result<Vec<(String, String)>, ModuleError> {
     let wrong = |reason: String| ModuleError::Argument { name: "set".to_owned(), reason };
     let map = match args.0.get("set") {

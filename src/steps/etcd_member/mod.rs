@@ -212,7 +212,6 @@ impl<'a> Change<'a> {
     }
 }
 
-/// Adds the member's details to the result, for later tasks.
 fn describe(outcome: Outcome, member: &Member, members: &[Member], name: &str) -> Outcome {
     outcome
         .with("found", true)

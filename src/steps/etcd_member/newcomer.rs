@@ -31,7 +31,6 @@ pub(super) struct Newcomer {
     reading: Duration,
     /// The last observed progress, and when it was first seen.
     seen: Option<(String, Instant)>,
-    /// The problem that etcd reports in its log, if any.
     complaint: Option<String>,
     /// Whether `wake` has already restarted the member.
     woken: bool,

@@ -47,7 +47,6 @@ impl Change<'_> {
         Ok(outcome.with("withdrawn", true))
     }
 
-    /// Explains that the member cannot be removed because adding it broke quorum.
     fn no_quorum(&self) -> String {
         let name = self.member_name().unwrap_or_else(|_| "the new member".to_owned());
         format!(

@@ -3,7 +3,6 @@
 use crate::cluster::status::beside_data;
 use crate::steps::Args;
 
-/// The placeholder for the run's ID in the plan.
 const RUN: &str = "(run)";
 
 /// The data directory's location, used to show a restore's commands in the plan.

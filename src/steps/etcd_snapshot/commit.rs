@@ -76,7 +76,6 @@ async fn read<E, F: Future<Output = Result<Output, E>>>(
     }
 }
 
-/// Parses the four words that `describe_segment` prints.
 fn parse_description(text: &str) -> Option<(&str, usize, usize, &str)> {
     let mut words = text.trim_end().splitn(4, ' ');
     Some((words.next()?, words.next()?.parse().ok()?, words.next()?.parse().ok()?, words.next()?))

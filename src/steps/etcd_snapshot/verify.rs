@@ -6,13 +6,11 @@ use crate::steps::{ModuleError, Outcome};
 use crate::transport::Output;
 use std::path::Path;
 
-/// The size, checksums and status of a snapshot file.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(super) struct Verified {
     /// The path on the host, for messages.
     file: String,
     pub(super) bytes: u64,
-    /// SHA-256 of the whole file.
     pub(super) sha256: String,
     /// The digest stored at the end of the file, and the one computed over the rest; `None` if none is stored.
     digests: Option<(String, String)>,

@@ -222,7 +222,6 @@ impl Space<'_> {
     }
 }
 
-/// Returns whether etcd rejects writes because it has exceeded its quota.
 fn is_full(view: &View) -> bool {
     view.alarms.iter().any(|(_, alarm)| *alarm == Alarm::NoSpace)
 }
@@ -256,7 +255,6 @@ fn due(view: &View, full: bool) -> Vec<(String, String)> {
     due.into_iter().map(|(_, name, url)| (name, url)).collect()
 }
 
-/// Appends the largest key prefixes to the message.
 fn told(message: &str, fills: &[Fill]) -> String {
     let fills: Vec<String> = fills
         .iter()

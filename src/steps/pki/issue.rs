@@ -101,7 +101,6 @@ impl<'a> Host<'a> {
         self.context.connection.host()
     }
 
-    /// Returns the host's inventory name and its member name.
     fn names(&self) -> [String; 2] {
         [self.name(), self.layout.setting("ETCD_NAME").unwrap_or_default()].map(str::to_owned)
     }
@@ -132,7 +131,6 @@ struct Issue<'a> {
     own: Host<'a>,
     signer: Host<'a>,
     directory: String,
-    /// The addresses that the certificates must cover.
     addresses: Vec<String>,
     /// The exchange directory for an external CA. If set, `signer` only supplies certificates to use as templates.
     exchange: Option<Exchange>,

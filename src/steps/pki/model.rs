@@ -25,7 +25,6 @@ const USAGES: [(KeyUsages, &str); 5] = [
 /// The minimum size of a new RSA key, in bits.
 const RSA_BITS: usize = 2048;
 
-/// The properties to give a new certificate.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Model {
     /// Each attribute's object identifier and value.

@@ -50,7 +50,6 @@ pub(super) fn alternative_names(host: &str, addresses: &[String], more: &[String
     entries.join(",")
 }
 
-/// Returns whether a certificate's names include every address.
 pub(super) fn covers(names: &[String], addresses: &[String]) -> bool {
     addresses.iter().all(|address| match address.parse::<IpAddr>() {
         // An IPv6 address has several spellings.

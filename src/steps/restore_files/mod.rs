@@ -134,7 +134,6 @@ fn whole(src: &Path, args: &Args) -> Result<(), ModuleError> {
     })
 }
 
-/// Returns the script variables that all modules in this folder share.
 fn settings(context: &Context, args: &Args) -> Result<HostScript, ModuleError> {
     Ok(HostScript::default()
         .set("directory", &run_directory(context, args)?)
