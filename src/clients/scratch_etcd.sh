@@ -1,8 +1,8 @@
 # shellcheck shell=sh
-# Runs a temporary etcd on a copy of data in the directory $scratch, for at most $seconds. Follows ca.sh.
+# Runs a temporary etcd on a copy of the data in the directory $scratch, for at most $seconds. Requires ca.sh.
 #
-# etcd serves every Secret, so it listens on a socket in that directory, which only its owner may enter. That needs none
-# of the cluster's certificates, which may have expired.
+# This etcd serves every Secret, so it listens only on a socket in $scratch, which only the owner may enter. The socket
+# needs none of the cluster's certificates, which may have expired.
 : inputs "${root_variables-} ${scratch-} ${seconds-}"
 
 # A script that has a network namespace of its own may set $extra_url to a second client URL.

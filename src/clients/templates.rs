@@ -1,8 +1,7 @@
-//! Renders the files that a recovery writes whole on hosts, from the templates in `templates/`.
+//! Renders the files that a recovery creates from scratch on hosts, using the templates in `templates/`.
 //!
-//! Most files have no template. etcd's configuration and unit, and the load balancers' configuration, come
-//! from a host that has them, and only the lines that have to differ are changed: a template would
-//! lose what the operator has set there.
+//! Most files have no template. etcd's configuration and unit, and load balancer configurations, are copied from a host
+//! that has them, and only the lines that must differ are changed: a template would lose the operator's settings.
 
 use crate::modules::{Context, ModuleError, source};
 use crate::template::{Scope, Whitespace};

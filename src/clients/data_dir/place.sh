@@ -1,6 +1,6 @@
 # shellcheck shell=sh
-# Locates and moves the old and new content of etcd's data directory. Follows on_host.sh, with data_dir and run set.
-# set_names derives aside, new, trial, scratch and undone from them.
+# Locates and moves the old and new contents of etcd's data directory. Requires on_host.sh, data_dir and run.
+# set_names derives the path variables aside, new, trial, scratch and undone from data_dir and run.
 #
 # An ordinary directory is renamed as a whole. A mount point cannot be renamed, so its content is moved into a
 # subdirectory. Both stay on one file system, so that every move is a rename.
@@ -86,7 +86,7 @@ must_be_stopped() {
 	embeddedinactive | embeddedfailed) stop_orphaned_etcd ;;
 	esac
 	if etcd_uses_data; then
-		refuse "etcd (process $user) runs with $data_dir" "stop it first: systemctl disable --now etcd"
+		refuse "etcd (process $user) is using $data_dir" "stop it first: systemctl disable --now etcd"
 	fi
 	if [ -n "$pod" ] && [ -f "$manifest" ]; then
 		refuse "the kubelet runs etcd from $manifest" "move that file to ${manifest%/*/*}"
@@ -94,7 +94,7 @@ must_be_stopped() {
 	[ -n "$unit" ] || return 0
 	case $(systemctl is-active "$unit" 2>/dev/null || :) in
 	active | activating | reloading | deactivating)
-		refuse "the service $unit runs, or is being started" "systemctl disable --now $unit"
+		refuse "the service $unit is running or starting" "systemctl disable --now $unit"
 		;;
 	esac
 	if has_mount_inside "$real"; then
@@ -110,8 +110,8 @@ has_outer_log() {
 # etcd removes the directory of its log when it creates one, so nothing can be kept inside.
 log_must_be_movable() {
 	[ -z "$wal_dir" ] || ! is_mount_point "$wal_dir" ||
-		refuse "$wal_dir (ETCD_WAL_DIR) is a mount point, which etcd cannot create a log in" \
-			"move the log into a directory on that disk, and name that directory in etcd's configuration"
+		refuse "$wal_dir (ETCD_WAL_DIR) is a mount point, where etcd cannot create its WAL" \
+			"move the WAL into a subdirectory on that disk, and set that path in etcd's configuration"
 }
 
 # move_log_to DIRECTORY
@@ -141,7 +141,7 @@ move_data_to() {
 	[ -n "$(old_entries)" ] || return 0
 	if [ "$mounted" = no ]; then
 		if [ -e "$1" ] && ! rmdir "$1" 2>/dev/null; then
-			refuse "$1 is not empty: this run kept data there before" "rename it"
+			refuse "$1 is not empty: this run has already saved data there" "rename it"
 		fi
 		mv "$data_dir" "$1"
 	else

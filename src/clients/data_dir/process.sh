@@ -3,7 +3,7 @@
 : inputs "${data_dir-}"
 : outputs "${user-}"
 
-# The database is the same file from inside a container too, so its inode is what is looked for.
+# Search by inode: the database file has the same inode inside a container.
 etcd_uses_data() {
 	database=$(stat -c %d:%i "$data_dir/member/snap/db" 2>/dev/null) || return 1
 	for process in /proc/[0-9]*; do

@@ -1,5 +1,5 @@
 # shellcheck shell=sh
-# Defines `client`, which runs etcdctl with this host's certificate and ignores inherited proxies. Follows on_host.sh.
+# Defines `client`, which runs etcdctl with this host's certificate and without proxies. Requires on_host.sh.
 : inputs "${cert_dir-} ${client_ca-} ${client_certificate-} ${client_key-} ${deployment-} ${endpoint-} ${host-}"
 : inputs "${pod_cert_dir-}"
 
@@ -23,7 +23,7 @@ https:*)
 		else
 			looked_for="$cert_dir/{admin,member,node}-$host.pem"
 		fi
-		echo "no certificate for etcd's clients: $looked_for" >&2
+		echo "found no etcd client certificate: $looked_for" >&2
 		exit 1
 	}
 	;;

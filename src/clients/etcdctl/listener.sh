@@ -1,6 +1,6 @@
 # shellcheck shell=sh
 # Defines `nobody_listens`, which succeeds if no process listens on the port of this host's own etcd. It needs neither
-# certificates nor etcdctl, so it works on a reinstalled host. It fails for another host's endpoint. Follows on_host.sh.
+# certificates nor etcdctl, so it works on a reinstalled host. Fails for another host's endpoint. Requires on_host.sh.
 : inputs "${endpoint-}"
 
 nobody_listens() {

@@ -322,7 +322,7 @@ impl std::fmt::Display for Answer {
 /// The last line, which is where etcdctl puts the reason; JSON log lines stand before it.
 fn last_line(text: &str) -> String {
     let line = text.lines().rev().map(str::trim).find(|line| !line.is_empty());
-    line.unwrap_or("it gave no reason").trim_start_matches("Error: ").to_owned()
+    line.unwrap_or("etcdctl gave no reason").trim_start_matches("Error: ").to_owned()
 }
 
 #[cfg(test)]

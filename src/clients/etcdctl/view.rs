@@ -119,7 +119,7 @@ impl View {
     pub(crate) fn all_healthy(&self) -> Result<(), String> {
         let faults = self.faults();
         if self.voters.is_empty() {
-            return Err("there is no voter".to_owned());
+            return Err("the cluster has no voting member".to_owned());
         }
         if faults.is_empty() { Ok(()) } else { Err(faults.join("; ")) }
     }

@@ -97,7 +97,7 @@ impl Answer {
     fn advice(&self) -> &'static str {
         match self {
             Self::NotFound(_) | Self::Other(_) => "",
-            Self::Conflict(_) => "another client changed it at the same time: try again",
+            Self::Conflict(_) => "another client changed the object at the same time: try again",
             Self::NoServer(_) => {
                 "check `kube-apiserver` on this host (`crictl ps -a`, `crictl logs`), or delegate \
                  the task to a control-plane host whose API server answers"
@@ -105,14 +105,14 @@ impl Answer {
             Self::NoEtcd(_) => "run `rrecover diagnose`: etcd has no quorum, or is overloaded",
             Self::Unauthorized(_) => {
                 "the client certificate in the kubeconfig may have expired: `kubeadm certs \
-                 check-expiration` on the host shows it, `kubeadm certs renew admin.conf` renews it"
+                 check-expiration` on the host shows its expiry, `kubeadm certs renew admin.conf` renews it"
             }
             Self::Forbidden(_) => {
                 "set `kubeconfig` to a cluster administrator's file, or change the rule that denies it"
             }
             Self::Expired(_) => {
                 "check the host's clock, then `kubeadm certs check-expiration` on it; `kubeadm certs \
-                 renew apiserver` and a restart of `kube-apiserver` renew it"
+                 renew apiserver` and a restart of `kube-apiserver` renew the certificate"
             }
             Self::Untrusted(_) => {
                 "the kubeconfig belongs to another cluster, or the API server's certificate is not \

@@ -17,7 +17,7 @@ command -v kubectl >/dev/null 2>&1 || {
 	exit 1
 }
 [ -r "$kubeconfig" ] || {
-	echo "rrecover: $kubeconfig is not there, or cannot be read" >&2
+	echo "rrecover: $kubeconfig is missing or unreadable" >&2
 	exit 1
 }
 

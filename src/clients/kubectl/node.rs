@@ -177,7 +177,7 @@ impl Node {
         match self.condition.as_str() {
             "True" => Ok(()),
             "" => Err("its kubelet has not reported its status yet".to_owned()),
-            other => Err(format!("its condition Ready is {other}: {}", self.reason)),
+            other => Err(format!("its Ready condition is {other}: {}", self.reason)),
         }
     }
 

@@ -1,4 +1,4 @@
-//! Parses a certificate with `x509-cert`, and prepares it for being reissued.
+//! Parses a certificate with `x509-cert`, and extracts the fields needed to reissue it.
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;

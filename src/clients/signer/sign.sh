@@ -1,7 +1,7 @@
 # shellcheck shell=sh
 # Signs with a CA of this host and prints the certificate, or nothing if no CA qualifies. Nothing stays on the host.
-# Follows ca.sh.
-#   input     the type of standard input: a `request`, or a `certificate` whose subject and public key the new one gets
+# Requires ca.sh.
+#   input     the type of standard input: `request`, or `certificate` to reuse a certificate's subject and public key
 #   cas       the CAs' files, one per line; the first that qualifies signs
 #   chain     intermediate CAs that are not in those files, as PEM
 #   valid_at  if not empty, only the certificate's issuer qualifies; it was valid at this time, in seconds since 1970
@@ -17,7 +17,7 @@ cd "$scratch"
 cat >input.pem
 
 command -v openssl >/dev/null || {
-	printf '%s\n' 'a certificate has to be signed, and there is no openssl here' 'install openssl on the host, then run again' >&2
+	printf '%s\n' 'cannot sign a certificate: openssl is not installed on this host' 'install openssl on the host, then run again' >&2
 	exit 3
 }
 

@@ -14,7 +14,6 @@ use serde_json::{Map, Value, json};
 /// Seconds to wait for the proxy to start. Its image may have to be pulled first.
 const WAIT: u64 = 300;
 
-/// The parameters of the proxy to create.
 struct Created {
     proxy: Proxy,
     image: String,
@@ -74,8 +73,8 @@ impl Created {
     }
 }
 
-/// Returns the port on which the kubelet of the control plane `like` connects to its own host, which in Kubespray means
-/// that workers have a proxy. `None` if it uses another host, or its own address without a `declared` proxy.
+/// Returns the port on which the kubelet of the control plane `like` reaches its local API server; in Kubespray, that
+/// implies workers have a proxy. `None` if the kubelet uses another host, or its own address and no proxy is declared.
 async fn asked_at(context: &Context, args: &Args, like: &str) -> Result<Option<u64>, ModuleError> {
     let paths = kubernetes_paths(context, args)?;
     let host = Host::look(&paths, &context.on(like).await?).await?;

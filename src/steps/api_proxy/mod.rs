@@ -22,7 +22,7 @@ use upstreams::{Proxy, Server, with_servers};
 
 pub(super) struct ApiProxy;
 
-/// Seconds to wait for the kubelet to restart the proxy: immediate the first time, later with a back-off.
+/// Seconds to wait for the kubelet to restart the proxy. The first restart is immediate; later ones have a back-off.
 const WAIT: u64 = 120;
 
 /// Reloads haproxy. Open connections stay with the old process.
@@ -101,10 +101,10 @@ impl Module for ApiProxy {
                 let name = proxy.pod();
                 Err(ModuleError::Failed(match pod.restart(context).await {
                     Ok(()) => {
-                        format!("{error}; the old {path} was put back, and {name} runs again")
+                        format!("{error}; the old {path} was restored, and {name} runs again")
                     }
                     Err(why) => {
-                        format!("{error}; the old {path} was put back, but {name} is not up: {why}")
+                        format!("{error}; the old {path} was restored, but {name} is not running: {why}")
                     }
                 }))
             }
@@ -113,7 +113,6 @@ impl Module for ApiProxy {
     }
 }
 
-/// The static pod of a proxy.
 struct Pod {
     proxy: Proxy,
     /// Seconds to wait for the kubelet to restart the pod.
@@ -156,7 +155,6 @@ impl Pod {
     }
 }
 
-/// The proxy found on a host.
 struct Found {
     proxy: Proxy,
     /// Whether systemd runs the proxy, rather than the kubelet.
@@ -239,7 +237,7 @@ fn servers(args: &Args) -> Result<Option<Vec<Server>>, ModuleError> {
         Some(Value::Array(list)) if !list.is_empty() => list,
         Some(other) => {
             return Err(wrong(format!(
-                "must be a list of `{{name: HOST, address: HOST:PORT}}` that is not empty, not {other}"
+                "must be a non-empty list of `{{name: HOST, address: HOST:PORT}}`, not {other}"
             )));
         }
     };

@@ -1,6 +1,5 @@
 //! Edits the list of API servers in a proxy's configuration, line by line.
 
-/// The kinds of proxy in front of API servers.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Proxy {
     Nginx,
@@ -8,7 +7,6 @@ pub(super) enum Proxy {
 }
 
 impl Proxy {
-    /// Returns the name of the proxy's static pod.
     pub(super) fn pod(self) -> &'static str {
         match self {
             Self::Nginx => "nginx-proxy",
@@ -16,7 +14,6 @@ impl Proxy {
         }
     }
 
-    /// Returns the name of the proxy's main process.
     pub(super) fn process(self) -> &'static str {
         match self {
             Self::Nginx => "nginx",
@@ -67,7 +64,6 @@ impl Proxy {
     }
 }
 
-/// An API server.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Server {
     /// The host's name, which haproxy displays.
@@ -76,12 +72,11 @@ pub(super) struct Server {
     pub(super) address: String,
 }
 
-/// Why a configuration cannot be changed.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub(super) enum ConfigError {
-    #[error("it has no `server HOST:PORT` line")]
+    #[error("the file has no `server HOST:PORT` line")]
     NoServers,
-    #[error("its `server HOST:PORT` lines are in more than one place")]
+    #[error("the file's `server HOST:PORT` lines are not in one block")]
     Scattered,
 }
 

@@ -82,7 +82,7 @@ impl Module for ContainerImages {
         };
         if !left.is_empty() {
             msg = format!(
-                "{msg}; these could not be copied, so the kubelet will pull them: {}",
+                "{msg}; these images could not be copied, so the kubelet will pull them: {}",
                 left.join(", ")
             );
         }
@@ -92,7 +92,6 @@ impl Module for ContainerImages {
     }
 }
 
-/// A host's container runtime and its images.
 #[derive(Debug, Clone, Default)]
 struct Runtime {
     script: HostScript,
@@ -174,7 +173,7 @@ async fn bring_all(
     runtime: &Runtime,
     images: Vec<String>,
 ) -> Result<(Vec<String>, Vec<String>), ModuleError> {
-    // Try all at once, then one by one: together they may need too much space or time.
+    // Try all images in one archive, then one by one: a single archive may need too much space or time.
     if images.is_empty() || bring(from, to, runtime, &images).await.is_ok() {
         return Ok((images, Vec::new()));
     }
@@ -234,7 +233,6 @@ async fn export(
     })
 }
 
-/// Returns the last non-empty line of `text`.
 fn last(text: &str) -> &str {
     text.lines().rev().map(str::trim).find(|line| !line.is_empty()).unwrap_or("no reason was given")
 }

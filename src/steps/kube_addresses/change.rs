@@ -5,13 +5,13 @@ use serde_json::Value;
 use sha2::{Digest as _, Sha256};
 use std::collections::{BTreeMap, HashSet};
 
-/// The annotation of a changed ConfigMap, and of the pod templates that were restarted for it.
+/// The annotation key set on a changed ConfigMap, and on the pod templates that read it, to restart their pods.
 const MARK: &str = "rrecover/moved";
 
 /// The environment variables and ConfigMap keys that give network plugins the API server's host.
 const HOST_KEYS: [&str; 3] = ["KUBERNETES_SERVICE_HOST", "k8s-service-host", "K8S_SERVICE_HOST"];
 
-/// Returns whether a namespace belongs to Kubernetes or to a network plugin, judging by its name.
+/// Returns whether a namespace belongs to Kubernetes or to a network plugin, based on its name.
 pub(super) fn is_of_system(namespace: &str) -> bool {
     let plugins = [
         "antrea", "calico", "cilium", "cni", "flannel", "multus", "network", "ovn", "tigera",
@@ -22,17 +22,17 @@ pub(super) fn is_of_system(namespace: &str) -> bool {
 
 /// Old addresses and their replacements.
 pub(super) struct Change {
-    /// Replaced wherever they are a whole word.
+    /// Old address to new address; replaced wherever the old address is a whole word.
     words: BTreeMap<String, String>,
-    /// Replaced where they are the value of one of [`HOST_KEYS`].
+    /// Old host to new host; replaced only in the value of one of [`HOST_KEYS`].
     hosts: BTreeMap<String, String>,
     /// Whether the hosts themselves have moved, so that pods on the host network must restart.
     moved: bool,
     /// How many old addresses the hosts still have.
     assigned: usize,
-    /// The value of [`MARK`].
+    /// The value that this change gives the [`MARK`] annotation.
     mark: String,
-    /// The ConfigMaps with that mark that were seen so far, as `namespace/name`.
+    /// The ConfigMaps seen so far whose [`MARK`] annotation equals `mark`, as `namespace/name`.
     marked: HashSet<String>,
 }
 
@@ -156,7 +156,6 @@ impl Change {
     }
 }
 
-/// Returns `namespace/name`.
 pub(super) fn full_name(object: &Value) -> String {
     let field = |name: &str| object["metadata"][name].as_str().unwrap_or_default();
     format!("{}/{}", field("namespace"), field("name"))

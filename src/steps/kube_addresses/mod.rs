@@ -33,9 +33,9 @@ const KINDS: [(&str, &str, &str); 4] = [
     ("/apis/apps/v1", "statefulsets", "StatefulSet"),
 ];
 
-/// How many objects one request lists.
+/// The page size of list requests.
 const PAGE: usize = 250;
-/// How often a write is attempted when it conflicts with another client's.
+/// The maximum number of attempts at a write that conflicts with another client's.
 const CONFLICTS: usize = 5;
 
 #[async_trait]
@@ -97,7 +97,7 @@ impl Module for KubeAddresses {
         for (why, names) in [("immutable", &immutable), ("in application namespaces", &left)] {
             if !names.is_empty() {
                 outcome.msg +=
-                    &format!("; {why}, and still with an old address: {}", names.join(", "));
+                    &format!("; {why}, so still using an old address: {}", names.join(", "));
             }
         }
         Ok(outcome.with("changes", changed).with("immutable", immutable).with("left", left))
@@ -116,7 +116,7 @@ fn wanted(args: &Args) -> Result<(Change, Change), ModuleError> {
             .map_err(|_| wrong("moved", "must map old addresses to new ones"));
     }
     let successor = given(args, "successor")?;
-    let successor = successor.ok_or_else(|| wrong("successor", "or `moved` has to be given"))?;
+    let successor = successor.ok_or_else(|| wrong("successor", "is required unless `moved` is given"))?;
     let gone = args.words("gone")?;
     Ok((Change::gone(&gone, &successor), Change::gone(&gone, &successor)))
 }

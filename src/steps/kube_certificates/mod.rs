@@ -29,7 +29,6 @@ pub(super) struct KubeCertificates;
 /// The validity of a kubelet's certificate in days, as with kubeadm. The kubelet then rotates it by itself.
 const KUBELET_DAYS: u64 = 365;
 
-/// The extensions of a kubelet's client certificate.
 const KUBELET_EXTENSIONS: &str = "basicConstraints = critical, CA:FALSE
 keyUsage = critical, digitalSignature, keyEncipherment
 extendedKeyUsage = clientAuth
@@ -105,7 +104,6 @@ fn places(context: &Context, args: &Args) -> Result<HostScript, ModuleError> {
         .set("bin_dir", &bin_dir(context, args)?))
 }
 
-/// The host whose certificates are inspected or renewed.
 struct Host<'a> {
     context: &'a Context,
     args: &'a Args,
@@ -210,10 +208,10 @@ fn told(mut found: Vec<Certificate>, seconds: i64) -> Outcome {
             _ if one.not_after < now => "  has expired",
             _ => "  expires soon",
         };
-        // Explain the certificates that recover-certificates does not renew.
+        // For certificates that recover-certificates does not renew, say why.
         let by = match one.issuer() {
             _ if note.is_empty() || !one.counts() => "",
-            Issuer::Nobody => ": a CA, which everything trusts",
+            Issuer::Nobody => ": a CA, which is not renewed",
             Issuer::Other => ": its issuer has to renew it",
             Issuer::Kubeadm | Issuer::Kubelet | Issuer::Etcd | Issuer::Installer => "",
         };

@@ -1,10 +1,10 @@
 # shellcheck shell=sh
-# Installs the certificate from standard input and its key as the kubelet does: in one file, behind a symlink.
+# Installs the certificate from standard input, with its key, in the kubelet's layout: one file behind a symlink.
 : inputs "${config-} ${directory-} ${kubelet-}"
 
 set -eu
 umask 077
-# Otherwise each `openssl x509` first loads all system CAs, which takes six times as long as the command itself.
+# Skip the system CAs: loading them takes six times as long as the rest of each `openssl x509` call.
 export SSL_CERT_FILE=/dev/null
 pki=$kubelet/pki
 current=$pki/kubelet-client-current.pem

@@ -13,7 +13,6 @@ use std::time::Duration;
 /// The default deadline in seconds: as long as OpenShift's procedure waits for the requests of new hosts.
 const DEADLINE: u64 = 600;
 
-/// The task's arguments.
 #[derive(Debug)]
 pub(super) struct WantedApproval {
     /// The nodes whose requests may be approved, with their addresses. Without addresses, the Node object's are used.
@@ -29,7 +28,7 @@ impl WantedApproval {
     pub(super) fn read(args: &Args) -> Result<Self, ModuleError> {
         let nodes = nodes(args)?;
         if nodes.is_empty() {
-            return Err(wrong("nodes", "names no node"));
+            return Err(wrong("nodes", "must list at least one node"));
         }
         let purpose = |word: &String| match word.trim() {
             "client" => Ok(Purpose::Client),
@@ -76,7 +75,7 @@ fn nodes(args: &Args) -> Result<Nodes, ModuleError> {
     Ok(nodes)
 }
 
-/// Seconds since 1970, or a time as `2026-01-02T03:04:05Z`.
+/// Parses seconds since 1970, or a time such as `2026-01-02T03:04:05Z`.
 fn time(text: &str) -> Result<Timestamp, ModuleError> {
     let seconds = text.parse().ok().and_then(|seconds| Timestamp::from_second(seconds).ok());
     seconds.or_else(|| timestamp(text)).ok_or_else(|| {

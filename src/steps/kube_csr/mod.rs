@@ -63,11 +63,9 @@ impl Module for KubeCsr {
     }
 }
 
-/// The state of one approval task.
 struct Task<'a> {
     kubectl: Kubectl<'a>,
     wanted: WantedApproval,
-    /// The requests approved so far.
     approved: Vec<Value>,
     check: bool,
 }
@@ -204,7 +202,7 @@ impl Task<'_> {
                 match look.answered.get(&(node.clone(), *purpose)) {
                     Some(true) => {}
                     Some(false) => missing.push(format!(
-                        "the {word} certificate of `{node}` is approved and not issued yet"
+                        "the {word} certificate of `{node}` is approved but not issued yet"
                     )),
                     None => {
                         missing.push(format!("`{node}` has not requested its {word} certificate"));
@@ -254,7 +252,6 @@ impl Task<'_> {
     }
 }
 
-/// Adds the `Approved` condition to the object.
 fn approval(mut object: Value, now: &str) -> Value {
     object["apiVersion"] = json!("certificates.k8s.io/v1");
     object["kind"] = json!("CertificateSigningRequest");
@@ -268,7 +265,6 @@ fn approval(mut object: Value, now: &str) -> Value {
     object
 }
 
-/// Describes a request that was not approved, for the result.
 fn told(csr: &Csr, reason: &str) -> Value {
     json!({
         "name": csr.name,

@@ -49,13 +49,13 @@ impl Request {
         }
     }
 
-    /// Reads `spec.request`.
+    /// Parses the base64 value of a CertificateSigningRequest's `spec.request`.
     pub(super) fn read(base64: &str) -> Result<Self, String> {
         let pem = STANDARD.decode(base64).map_err(|_| "the request is not base64".to_owned())?;
         Self::of_pem(&pem)
     }
 
-    /// Reads a request as openssl prints it.
+    /// Parses a PEM-encoded PKCS#10 request.
     pub(in crate::steps) fn of_pem(pem: &[u8]) -> Result<Self, String> {
         let request = CertReq::from_pem(pem)
             .map_err(|error| format!("the request is not PKCS#10 in PEM: {error}"))?;
@@ -119,6 +119,6 @@ fn name(name: &GeneralName) -> Result<Name, String> {
             let address = v4.or_else(|_| <[u8; 16]>::try_from(octets).map(IpAddr::from));
             address.map(Name::Address).map_err(|_| "an IP address has an invalid length".to_owned())
         }
-        _ => Err("it requests a name that is neither a DNS name nor an IP address".to_owned()),
+        _ => Err("the request has a name that is neither a DNS name nor an IP address".to_owned()),
     }
 }

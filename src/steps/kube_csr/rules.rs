@@ -14,15 +14,14 @@ const OLDEST: i64 = 3600;
 /// The allowed clock skew between control-plane hosts, in seconds.
 const SKEW: i64 = 60;
 
-/// The prefix of the users of bootstrap tokens, which request the first certificate of a node.
+/// The user name prefix of bootstrap tokens, with which a node requests its first certificate.
 const BOOTSTRAP_TOKEN: &str = "system:bootstrap:";
 
-/// What a certificate is for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Purpose {
-    /// The kubelet presents it to the API server.
+    /// The kubelet's client certificate for the API server.
     Client,
-    /// The kubelet presents it to its own clients.
+    /// The kubelet's serving certificate.
     Serving,
 }
 
@@ -51,7 +50,7 @@ impl Purpose {
     }
 }
 
-/// A request as the API server keeps it.
+/// A CertificateSigningRequest object.
 #[derive(Debug, Clone)]
 pub(super) struct Csr {
     pub(super) name: String,
@@ -108,10 +107,10 @@ struct Condition {
 }
 
 impl Csr {
-    /// Reads one object of the list.
+    /// Parses one item of a CertificateSigningRequest list.
     pub(super) fn read(value: &Value) -> Result<Self, String> {
         let object = Object::deserialize(value)
-            .map_err(|error| format!("a certificate request is not as expected: {error}"))?;
+            .map_err(|error| format!("cannot parse a certificate request: {error}"))?;
         let created = object.metadata.creation_timestamp;
         Ok(Self {
             name: object.metadata.name,
@@ -144,7 +143,7 @@ impl Csr {
     pub(super) fn judge(&self, nodes: &Nodes, now: Timestamp) -> Result<(String, Purpose), String> {
         let purpose = self
             .purpose()
-            .ok_or_else(|| format!("its signer is `{}`, which is not for nodes", self.signer))?;
+            .ok_or_else(|| format!("the request's signer `{}` is not a kubelet signer", self.signer))?;
         self.young_enough(now)?;
         self.for_this_use_only(purpose)?;
         let request = Request::read(&self.request)?;
@@ -166,13 +165,13 @@ impl Csr {
     }
 
     fn young_enough(&self, now: Timestamp) -> Result<(), String> {
-        let created = self.created.ok_or("it has no creation time")?;
+        let created = self.created.ok_or("the request has no creation time")?;
         let age = now.as_second() - created.as_second();
         if age >= OLDEST {
-            return Err(format!("it is {} minutes old, and the limit is one hour", age / 60));
+            return Err(format!("the request is {} minutes old, and the limit is one hour", age / 60));
         }
         if age < -SKEW {
-            return Err(format!("it was created {} s in the future: check the clocks", -age));
+            return Err(format!("the request was created {} s in the future: check the clocks", -age));
         }
         Ok(())
     }
@@ -188,7 +187,7 @@ impl Csr {
             return Ok(());
         }
         let usages: Vec<&str> = usages.into_iter().collect();
-        Err(format!("it requests the usages `{}`", usages.join("`, `")))
+        Err(format!("the requested usages `{}` are not a kubelet's", usages.join("`, `")))
     }
 
     fn asked_by_itself(&self, purpose: Purpose, node: &str) -> Result<(), String> {
@@ -203,23 +202,23 @@ impl Csr {
     }
 }
 
-/// The node that a request names: `O=system:nodes, CN=system:node:NAME` and nothing else.
+/// Returns the node name from the request's subject, which must be exactly `O=system:nodes, CN=system:node:NAME`.
 fn subject(request: &Request) -> Result<String, String> {
     if request.organizations != ["system:nodes"] {
-        return Err(format!("its organization is `{}`", request.organizations.join("`, `")));
+        return Err(format!("the request's organization is `{}`, not `system:nodes`", request.organizations.join("`, `")));
     }
     let [name] = request.common_names.as_slice() else {
         return Err("the request must have exactly one common name".to_owned());
     };
     let node = name.strip_prefix("system:node:").filter(|node| !node.is_empty());
     node.map(str::to_owned)
-        .ok_or_else(|| format!("its common name is `{name}`, which is not a node's"))
+        .ok_or_else(|| format!("the request's common name `{name}` is not `system:node:NAME`"))
 }
 
 /// Checks that each name is the node's name or one of its addresses.
 fn own_names(names: &[Name], node: &str, addresses: &[String]) -> Result<(), String> {
     if names.is_empty() {
-        return Err("it names neither a host nor an address".to_owned());
+        return Err("the request has no DNS name or IP address".to_owned());
     }
     let own = |name: &&Name| match name {
         Name::Dns(name) => {
@@ -237,5 +236,5 @@ fn own_names(names: &[Name], node: &str, addresses: &[String]) -> Result<(), Str
     if foreign.is_empty() {
         return Ok(());
     }
-    Err(format!("it names {}, which `{node}` is not known to have", foreign.join(", ")))
+    Err(format!("the request names {}, which `{node}` is not known to have", foreign.join(", ")))
 }

@@ -3,9 +3,8 @@
 /// The name and addresses of a host in its kubelet's configuration.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(super) struct Identity {
-    /// Its addresses, one of each family.
+    /// At most one IPv4 and one IPv6 address.
     pub(super) addresses: Vec<String>,
-    /// Its node's name.
     pub(super) name: String,
 }
 
@@ -57,7 +56,7 @@ fn adapted_part(text: &str, theirs: &Identity, ours: &Identity) -> Result<String
         }
         let Some(own) = ours.addresses.get(index) else {
             return Err(format!(
-                "the configuration names the address {address}, and no `address` is given"
+                "the configuration names the address {address}, but no `address` is given to replace it"
             ));
         };
         text = replaced(&text, address, own);
@@ -84,7 +83,6 @@ fn replaced(text: &str, from: &str, to: &str) -> String {
     result + rest
 }
 
-/// Removes an argument and its value from the text.
 fn without(text: &str, flag: &str) -> String {
     let mut result = String::new();
     let mut rest = text;

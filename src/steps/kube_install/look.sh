@@ -1,6 +1,6 @@
 # shellcheck shell=sh
-# Compares this host with another node's survey, which is read from standard input. The module sets bin_dir, and defines
-# the functions sha256 and configured_sysctls.
+# Compares this host with the reference node's list of files, users and sysctls, read from standard input. The module
+# sets bin_dir, and defines the functions sha256 and configured_sysctls.
 : inputs "${bin_dir-}"
 
 PATH=$bin_dir:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin

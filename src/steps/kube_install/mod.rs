@@ -72,7 +72,7 @@ impl Module for KubeInstall {
         let there = Looked::of(&peer, &paths, &survey).await?;
         let install = Install { context, peer: &peer, from: &from, ours, survey: &survey };
         let changes = install.changes(&here, &there).await?;
-        let mut outcome = Outcome::ok(format!("has everything that `{from}` has"));
+        let mut outcome = Outcome::ok(format!("already has all node software of `{from}`"));
         if !changes.is_empty() {
             let count = changes.len();
             let would = if context.check { "would copy" } else { "copied" };
@@ -135,7 +135,7 @@ impl Survey {
     }
 }
 
-/// The output of `look.sh`: the surveyed files that a host has, and everything else that it lacks.
+/// The output of `look.sh`: which of the reference node's files this host has, and what else this host lacks.
 #[derive(Default)]
 struct Looked {
     files: BTreeMap<String, Seen>,
@@ -143,7 +143,7 @@ struct Looked {
     groups: Vec<String>,
     /// Missing users, each with its group.
     users: Vec<(String, String)>,
-    /// Paths that the other node has and that are not copied.
+    /// Paths on the reference node that are excluded from the copy.
     left_out: Vec<String>,
     tools: Vec<String>,
     swap: bool,
@@ -160,7 +160,7 @@ impl Looked {
         let script = paths.clone().then(files::SHA256).then(SYSCTLS).then(include_str!("look.sh"));
         let input = Input::Bytes(survey.text.clone().into_bytes().into());
         let output =
-            script.run_with(context, "comparing with another node", "sha256sum", input).await?;
+            script.run_with(context, "comparing this host with another node", "sha256sum", input).await?;
         let mut looked = Self::default();
         for line in output.stdout_text().lines() {
             let mut fields = line.splitn(3, '\t');
@@ -211,13 +211,12 @@ impl Looked {
     }
 }
 
-/// One file that has to be written here.
+/// A file to write on the joining host.
 enum Change {
     /// An exact copy of the other node's file.
     Copy(String, Seen),
     /// The other node's file with its text adapted to this host.
     Text(String, Seen, String),
-    /// A symbolic link.
     Link(String, String),
 }
 
@@ -308,7 +307,7 @@ impl Install<'_> {
             }
             Change::Link(path, target) => {
                 let link = format!("ln -s -- {} {}", quote(target), quote(path));
-                self.context.must("making a link", link).await?;
+                self.context.must("creating a symbolic link", link).await?;
             }
         }
         Ok(())

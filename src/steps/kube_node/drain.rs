@@ -8,7 +8,7 @@ use crate::transport::{Input, Output};
 use serde_json::{Value, json};
 use std::time::Duration;
 
-/// The maximum grace period in seconds, unless `grace_period` is set. Kubespray gives this to every pod.
+/// The cap on a pod's grace period in seconds, unless `grace_period` is set. Kubespray uses this value for every pod.
 pub(super) const GRACE_PERIOD: u64 = 300;
 /// Kubespray's `drain_timeout`, in seconds.
 const TIMEOUT: u64 = 360;
@@ -17,7 +17,7 @@ const RETRIES: u64 = 3;
 /// Kubespray's `drain_retry_delay_seconds`.
 const DELAY: u64 = 10;
 
-/// How long after its own timeout kubectl is killed.
+/// The extra time that kubectl gets after its own timeout, before it is killed.
 const SPARE: Duration = Duration::from_secs(30);
 
 /// The first Kubernetes version that accepts `policy/v1` evictions.
@@ -95,8 +95,8 @@ impl Task<'_> {
         }
     }
 
-    /// Evicts the pods whose grace period exceeds [`GRACE_PERIOD`], with that period instead. `kubectl drain` cannot
-    /// cap grace periods, but it does not extend that of a pod that is already terminating.
+    /// Evicts pods whose grace period exceeds [`GRACE_PERIOD`], capping it at that value. `kubectl drain` cannot cap
+    /// grace periods, but it does not extend the grace period of a pod that is already terminating.
     async fn evict_slow(&self, pods: &[Pod]) -> Result<(), ModuleError> {
         let slow: Vec<&Pod> = pods.iter().filter(|pod| pod.grace_period > GRACE_PERIOD).collect();
         if slow.is_empty() {
@@ -179,12 +179,11 @@ fn advice(blocking: &[String]) -> &'static str {
     if blocking.is_empty() {
         "; if you have confirmed that the machine is permanently off, use `state: evicted_by_force`"
     } else {
-        "; make room for these pods on other nodes, add replicas or change the budget, then try \
+        "; free capacity for these pods on other nodes, add replicas or change the budget, then try \
          again"
     }
 }
 
-/// Formats an action and the pods that it applies to.
 fn sentence(done: &str, pods: &[Pod]) -> String {
     if pods.is_empty() { format!("{done} no pods") } else { format!("{done} {}", labels(pods)) }
 }

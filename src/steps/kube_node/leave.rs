@@ -9,9 +9,9 @@ use serde_json::{Value, json};
 use std::time::Duration;
 use tokio::time::Instant;
 
-/// Kubespray's `delete_node_retries`.
+/// The default number of retries when deleting a node, as in Kubespray's `delete_node_retries`.
 const RETRIES: u64 = 10;
-/// Kubespray's `delete_node_delay_seconds`.
+/// The default delay between retries in seconds, as in Kubespray's `delete_node_delay_seconds`.
 const DELAY: u64 = 3;
 /// The default wait for volumes to detach, in seconds: three grace periods, as in Kubespray. Without the
 /// out-of-service taint, the controller waits six minutes before it force-detaches a volume.
@@ -20,7 +20,7 @@ const DETACH: u64 = 3 * GRACE_PERIOD;
 const GONE: u64 = 60;
 
 /// The error for a deleted node that reappears, because a kubelet registers its node when it starts.
-const COMES_BACK: &str = "it was deleted and came back: stop the kubelet on that host first";
+const COMES_BACK: &str = "the deleted node registered again: stop the kubelet on that host first";
 
 /// The Kubernetes version in which the out-of-service taint became generally available.
 const OUT_OF_SERVICE_SINCE: (u64, u64) = (1, 28);
@@ -47,7 +47,7 @@ impl Task<'_> {
         let pods = self.movable_pods().await?;
         let marked = self.mark_out_of_service().await?;
         let text = match (pods.is_empty(), &marked) {
-            (true, None) => "no pods are left on it".to_owned(),
+            (true, None) => "no pods are left on the node".to_owned(),
             (true, Some(mark)) => mark.clone(),
             (false, None) => format!("removed {}", labels(&pods)),
             (false, Some(mark)) => format!("{mark}, removed {}", labels(&pods)),
@@ -147,7 +147,6 @@ impl Task<'_> {
         }
     }
 
-    /// Waits until no volume is attached to the node any more.
     pub(super) async fn wait_detached(&self) -> Result<Outcome, ModuleError> {
         let deadline = self.seconds("deadline", DETACH)?;
         let end = Instant::now() + deadline;
@@ -159,7 +158,7 @@ impl Task<'_> {
                 (0, _) => "no volume is attached".to_owned(),
                 (_, true) => format!("would wait for {count} volumes: {words}"),
                 (_, false) => format!(
-                    "still attached to node `{}` after {} s: {words}; the storage driver's \
+                    "volumes are still attached to node `{}` after {} s: {words}; the storage driver's \
                      controller detaches them: check its pods and `kubectl describe \
                      volumeattachment`",
                     self.name,
@@ -229,13 +228,12 @@ impl Task<'_> {
     }
 }
 
-/// Returns the volumes in a node's `status.volumesAttached`.
 fn attached_by(node: &Value) -> Vec<String> {
     let volumes = node["status"]["volumesAttached"].as_array().into_iter().flatten();
     volumes.filter_map(|volume| volume["name"].as_str()).map(str::to_owned).collect()
 }
 
-/// Returns the node's entries in a VolumeAttachment list, by the persistent volume's name or else their own.
+/// Returns the node's volumes in a VolumeAttachment list, named by PersistentVolume or else by VolumeAttachment.
 fn attached_to(list: &Value, node: &str) -> Result<Vec<String>, String> {
     let items: Vec<Value> = crate::clients::kubectl::items("volume attachments", list)?;
     let here = items.iter().filter(|item| item["spec"]["nodeName"] == node);

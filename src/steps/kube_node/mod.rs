@@ -51,7 +51,7 @@ const PARAMETERS: &[Parameter] = &[
     kubectl::BIN_DIR,
 ];
 
-/// The states to which each argument applies.
+/// The values of `state` with which each argument may be used.
 const MEANT_FOR: &[(&str, &[&str])] = &[
     ("labels", &["present"]),
     ("annotations", &["present"]),
@@ -64,7 +64,7 @@ const MEANT_FOR: &[(&str, &[&str])] = &[
     ("fenced", &["evicted_by_force"]),
 ];
 
-/// How often a change is attempted while other clients change the node's taints.
+/// The maximum number of attempts at a patch while other clients change the node's taints.
 const ATTEMPTS: usize = 5;
 
 #[async_trait]
@@ -127,7 +127,6 @@ fn fits(args: &Args, state: &str) -> Result<(), ModuleError> {
     Ok(())
 }
 
-/// One run of the step, for one node.
 struct Task<'a> {
     args: &'a Args,
     kubectl: Kubectl<'a>,
@@ -155,13 +154,11 @@ impl<'a> Task<'a> {
         Ok(Some(if looks { nothing(outcome) } else { outcome }))
     }
 
-    /// Returns the node, or `None` if it does not exist.
     async fn node(&self) -> Result<Option<Node>, ModuleError> {
         let node = self.kubectl.node(&self.name).await?;
         node.map_err(|answer| answer.error(&format!("cannot inspect node `{}`", self.name)))
     }
 
-    /// Returns the node, or an error if it does not exist.
     async fn must_node(&self) -> Result<Node, ModuleError> {
         self.node().await?.ok_or_else(|| {
             ModuleError::Failed(format!(
@@ -228,7 +225,7 @@ impl<'a> Task<'a> {
         }
     }
 
-    /// Sends the patches, taints first: the node controller changes them in response to a cordon.
+    /// Sends the patches. The taints go first, because the node controller changes taints in response to a cordon.
     async fn patch(&self, change: &Change) -> Result<Result<(), Answer>, ModuleError> {
         for (kind, patch) in [("json", &change.taints), ("merge", &change.fields)] {
             let Some(patch) = patch.as_ref().map(Value::to_string) else { continue };
@@ -261,12 +258,12 @@ impl<'a> Task<'a> {
     }
 }
 
-/// Adds the registered values for a node that does not exist.
+/// Adds the result fields (for `register`) of a node that does not exist.
 fn nothing(outcome: Outcome) -> Outcome {
     outcome.with("found", false).with("ready", false).with("pods", json!([]))
 }
 
-/// Adds the registered values for a node.
+/// Adds the node's state to the result fields (for `register`).
 fn describe(outcome: Outcome, node: &Node) -> Outcome {
     let addresses = node.addresses.iter();
     let addresses: Vec<Value> =
@@ -284,7 +281,7 @@ fn describe(outcome: Outcome, node: &Node) -> Outcome {
         .with("kubelet_version", node.kubelet_version.clone())
 }
 
-/// Returns the registered values for pods.
+/// Formats pods for the result fields (for `register`).
 fn told(pods: &[Pod]) -> Vec<Value> {
     pods.iter().map(Pod::told).collect()
 }

@@ -11,7 +11,6 @@ const COMMON_NAME: ObjectIdentifier = ObjectIdentifier::new_unwrap("2.5.4.3");
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 #[expect(clippy::struct_excessive_bools, reason = "each is a line of the script's answer")]
 pub(super) struct Identity {
-    /// Whether the script ran as root.
     root: bool,
     /// Whether there is a `kubelet.conf`.
     conf: bool,
@@ -19,7 +18,7 @@ pub(super) struct Identity {
     etcd: bool,
     /// Whether the configuration directory has any files.
     files: bool,
-    /// Whether any of those files belong to Kubernetes.
+    /// Whether any file in the configuration directory belongs to Kubernetes.
     kubernetes: bool,
     /// The common names of the kubelet's certificates; `Err` says why one cannot be read.
     names: Vec<Result<String, String>>,
@@ -70,7 +69,7 @@ impl Identity {
                 Ok(name) if *name == wanted => {}
                 Ok(name) => {
                     return refuse(
-                        format!("its kubelet is `{name}`, not `{wanted}`"),
+                        format!("its kubelet's certificate is for `{name}`, not `{wanted}`"),
                         "correct `node`, or run the task on the host of that node".to_owned(),
                     );
                 }
@@ -100,7 +99,7 @@ impl Identity {
         }
         if self.etcd && !claim.stacked_etcd_removed {
             return refuse(
-                "it runs an etcd member as a static pod".to_owned(),
+                "this host runs an etcd member as a static pod".to_owned(),
                 "remove the member from the cluster first, then set `stacked_etcd_removed: true`; its \
                  data stays where it is"
                     .to_owned(),
@@ -113,7 +112,7 @@ impl Identity {
 fn common_name(pem: &str) -> Result<String, String> {
     let end =
         pem.find("-----END CERTIFICATE-----").map(|at| at + "-----END CERTIFICATE-----".len());
-    let pem = end.and_then(|end| pem.get(..end)).ok_or("its PEM block is truncated")?;
+    let pem = end.and_then(|end| pem.get(..end)).ok_or("the PEM block is truncated")?;
     let certificate = Certificate::from_pem(pem).map_err(|error| error.to_string())?;
     let subject = certificate.tbs_certificate().subject();
     let mut names = subject.iter().filter(|part| part.oid == COMMON_NAME);
@@ -126,7 +125,7 @@ fn common_name(pem: &str) -> Result<String, String> {
             };
             text.map_err(|error| error.to_string())
         }
-        _ => Err("it must have exactly one common name".to_owned()),
+        _ => Err("the certificate must have exactly one common name".to_owned()),
     }
 }
 

@@ -1,6 +1,6 @@
 # shellcheck shell=sh
-# Prints the facts that identify this host's kubelet: `is root`, `is conf` and so on where they apply, and its
-# certificates. Never prints a key.
+# Prints the facts that identify this host's kubelet: a line such as `is root` or `is conf` for each fact that is true,
+# and the kubelet's certificates. Never prints a key.
 : inputs "${config_dir-} ${manifest_dir-}"
 
 [ "$(id -u)" = 0 ] && echo 'is root'
@@ -34,7 +34,7 @@ fi
 for manifest in "$manifest_dir/etcd.yaml" "$manifest_dir/etcd.yml"; do
 	[ -f "$manifest" ] && echo 'is etcd'
 done
-# A directory that is given by mistake must not be emptied.
+# Report the directory's contents, so that a wrong config_dir is refused rather than emptied.
 if [ -n "$(ls -A -- "$config_dir" 2>/dev/null)" ]; then
 	echo 'is files'
 	for known in kubelet.conf bootstrap-kubelet.conf admin.conf manifests pki ssl; do

@@ -25,14 +25,14 @@ pub(super) struct KubeReset;
 const IDENTITY: &str = include_str!("identity.sh");
 const RESET: &str = include_str!("reset.sh");
 
-/// The steps in order: first stop what starts containers, then what uses mounts, then unmount before removing. The
-/// files that identify the node go last.
+/// The steps in order: stop the kubelet before its containers, and the containers before unmounting; unmount before
+/// deleting. The files that identify the node are moved last.
 const STEPS: &[&str] = &["kubelet", "containers", "mounts", "state", "network", "rules", "files"];
 
 /// The timeout of one step in seconds. Each container gets a minute to stop, and several stop in parallel.
 const DEADLINE: u64 = 300;
 
-/// How many items of one step a message names; the rest are only counted.
+/// The maximum number of items per step that a message lists; the rest are only counted.
 const NAMED: usize = 3;
 
 const PARAMETERS: &[Parameter] = &[
@@ -87,12 +87,11 @@ struct Item {
     text: String,
 }
 
-/// The host, and the script with its variables.
 struct Host<'a> {
     context: &'a Context,
     config_dir: String,
     manifest_dir: String,
-    /// The directory that files are moved to.
+    /// The directory to which the node's certificates and configuration are moved, instead of being deleted.
     kept: String,
     script: HostScript,
     limit: Duration,
@@ -179,7 +178,7 @@ impl<'a> Host<'a> {
         } else {
             msg.push_str(&format!("; done before: {}", summary(done)));
         }
-        msg.push_str("; the steps after it were not started: fix it, and run it again");
+        msg.push_str("; later steps were not started: fix the cause, then run again");
         let outcome = self.told(msg, done, left);
         Outcome { failed: true, stderr: stderr.to_owned(), ..outcome }
     }
@@ -223,7 +222,7 @@ fn summary(items: &[Item]) -> String {
             items.iter().filter(|item| item.step == *step).map(|item| item.text.as_str()).collect();
         parts.extend(of.iter().take(NAMED).map(ToString::to_string));
         if of.len() > NAMED {
-            parts.push(format!("{} more like that", of.len() - NAMED));
+            parts.push(format!("{} more of the same kind", of.len() - NAMED));
         }
     }
     parts.join(", ")
@@ -241,7 +240,7 @@ mod tests {
         items.push(of("files", "move /etc/kubernetes to /x"));
         assert_eq!(
             summary(&items),
-            "stop the kubelet, remove c0 (ctr), remove c1 (ctr), remove c2 (ctr), 2 more like that, \
+            "stop the kubelet, remove c0 (ctr), remove c1 (ctr), remove c2 (ctr), 2 more of the same kind, \
              move /etc/kubernetes to /x"
         );
         assert_eq!(item(("nothing", "x")), None);

@@ -104,7 +104,7 @@ look_containers() {
 	fi
 }
 
-# Sends a signal to those processes, and waits up to ten seconds for them to exit.
+# Sends a signal to the container processes, and waits up to ten seconds for them to exit.
 end_processes() {
 	processes | while read -r pid _; do kill "-$1" "$pid" 2>/dev/null; done
 	tries=0
@@ -135,7 +135,7 @@ mount_points() {
 	cut -d ' ' -f 5 /proc/self/mountinfo | sed 's/\\040/ /g; s/\\011/	/g; s/\\134/\\/g'
 }
 
-# The mount points below a directory, the deepest first.
+# Prints the mount points below a directory, deepest first.
 mounts_below() {
 	below=$(readlink -f -- "$1") || return 0
 	mount_points | while IFS= read -r point; do
@@ -187,7 +187,7 @@ do_state() {
 		if [ -L "$path" ] || [ -z "$(mounts_below "$path")" ]; then
 			rm -rf --one-file-system -- "$path"
 		else
-			echo "$path stays: there are mounts below it" >&2
+			echo "$path was not deleted: there are mounts below it" >&2
 		fi
 	done
 }
@@ -266,7 +266,7 @@ do_rules() {
 
 # --- irreplaceable files -------------------------------------------------------------------------
 
-# Lists the paths to move aside. The manifests come last: they show that a proxy's configuration is Kubernetes'.
+# Lists the paths to move aside. Manifests come last: they are the evidence that a proxy's files belong to Kubernetes.
 files() {
 	for proxy in nginx-proxy:/etc/nginx haproxy:/etc/haproxy; do
 		for manifest in "$manifest_dir/${proxy%%:*}.yml" "$manifest_dir/${proxy%%:*}.yaml"; do

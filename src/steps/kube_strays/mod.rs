@@ -20,7 +20,7 @@ const RESTART: &str = "\
 for unit in kubelet $units; do
 	if systemctl is-active --quiet $unit; then exec systemctl restart $unit; fi
 done
-echo 'no kubelet runs here' >&2
+echo 'no kubelet service is active on this host' >&2
 exit 1
 ";
 
@@ -92,7 +92,7 @@ impl Look<'_> {
         }
         let left = if found.unregistered { found } else { self.settle(PATIENCE).await? };
         if left.is_none() {
-            let text = format!("the kubelet has stopped them by itself: {words}");
+            let text = format!("the kubelet has stopped the stray pods by itself: {words}");
             return Ok(told(Outcome::ok(text), &left));
         }
         let words = left.words(&self.node);
@@ -110,7 +110,7 @@ impl Look<'_> {
         )))
     }
 
-    /// Waits until there are no differences, and returns those left at the deadline. Tolerates transient API errors.
+    /// Waits until no stray pod runs and the node is registered; returns the last state. Tolerates transient API errors.
     async fn settle(&self, patience: Duration) -> Result<Strays, ModuleError> {
         let end = Instant::now() + patience;
         loop {
@@ -124,7 +124,7 @@ impl Look<'_> {
         }
     }
 
-    /// Finds the differences. The host is read first, so that a pod created in between is not taken for a stray.
+    /// Finds the stray pods. The host is read before the API server, so that a pod created in between is not a stray.
     async fn strays(&self) -> Result<Result<Strays, Answer>, ModuleError> {
         let output = self.context.must("listing the running pods", RUNNING).await?;
         let pods = match self.kubectl.pods(&self.node).await? {
@@ -165,7 +165,6 @@ fn strays(running: &str, known: &[&str]) -> Vec<String> {
     running.filter(|(uid, _)| !known.contains(uid)).map(|(_, name)| name.to_owned()).collect()
 }
 
-/// Adds the registered values.
 fn told(outcome: Outcome, found: &Strays) -> Outcome {
     outcome.with("pods", json!(found.pods)).with("unregistered", found.unregistered)
 }

@@ -89,7 +89,7 @@ fn with_ca(kubeconfig: &str, ca: &str) -> Option<String> {
     Some(format!("{start}{KEY}{}{rest}", STANDARD.encode(ca)))
 }
 
-/// Returns, for each public key after the first in `sa.pub`, a string that occurs in every token of that key.
+/// Returns, for each public key after the first in `sa.pub`, a string that occurs in every token signed by that key.
 fn old_token_patterns(pem: &str) -> Vec<String> {
     let pattern = |block: &str| {
         let (_, body) = block.split_once("-----BEGIN PUBLIC KEY-----")?;

@@ -3,27 +3,23 @@
 use crate::cluster::version::Version;
 use serde_json::{Map, Value, json};
 
-/// One host that joins.
+/// The settings of a host that joins the cluster.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Joiner {
-    /// The name that its node gets.
     pub(super) node: String,
-    /// Its address, or an IPv4 and an IPv6 address separated by a comma. If empty, the kubelet chooses.
+    /// The node's address, or an IPv4 and an IPv6 address separated by a comma. If empty, the kubelet chooses.
     pub(super) address: String,
-    /// The port of its API server; `None` for a worker.
+    /// The port of the host's API server; `None` for a worker.
     pub(super) api_port: Option<u64>,
-    /// Whether it carries workloads.
+    /// Whether the node runs ordinary workloads.
     pub(super) worker: bool,
     /// The container runtime's socket. If empty, kubeadm detects it.
     pub(super) runtime: String,
-    /// The directory of the cluster's certificates.
     pub(super) cert_dir: String,
-    /// The directory of kubeadm's patches.
     pub(super) patches: Option<String>,
 }
 
-/// Returns the newest configuration API version that this kubeadm supports. It rejects newer ones, and older ones are
-/// deprecated and later removed.
+/// Returns the newest configuration API version that this kubeadm supports; older ones are deprecated, then removed.
 fn api_version(kubeadm: Version) -> &'static str {
     match (kubeadm.major, kubeadm.minor) {
         (1, ..=21) => "v1beta2",

@@ -45,20 +45,18 @@ impl Host {
         addresses.split(',').map(str::trim).find(is_strange).filter(|_| !own.is_empty())
     }
 
-    /// The host's addresses, for messages.
     pub(in crate::steps) fn addresses(&self) -> String {
         self.values("own").take(6).collect::<Vec<_>>().join(", ")
     }
 
-    /// The version of kubeadm.
     pub(in crate::steps) fn kubeadm(&self, context: &Context) -> Result<Version, ModuleError> {
         Version::parse(self.value("kubeadm")).ok_or_else(|| {
             ModuleError::Failed(format!("there is no kubeadm on `{}`", context.connection.host()))
         })
     }
 
-    /// Returns the local proxy or API server that the kubeconfig `conf` should use to match the similar node `other`,
-    /// if that differs from the server that kubeadm wrote. `address` is this host's address.
+    /// Returns the URL (local proxy or API server) that the kubeconfig `conf` needs in order to match `other`, a node of
+    /// the same role; `None` if kubeadm already wrote that URL. `address` is this host's address.
     pub(in crate::steps) fn server_like(
         &self,
         other: &Self,

@@ -12,7 +12,7 @@ for one in nginx-proxy.yml nginx-proxy.yaml haproxy.yml haproxy.yaml; do
 	[ ! -f "$manifest_dir/$one" ] || echo 'is proxied'
 done
 echo "kubeadm $(kubeadm version -o short 2>/dev/null)"
-# With docker there is a containerd behind it.
+# Check Docker's socket first: a host with Docker also has a containerd socket.
 for one in /run/cri-dockerd.sock /run/crio/crio.sock /run/containerd/containerd.sock; do
 	[ -S "$one" ] && echo "runtime unix://$one" && break
 done

@@ -96,7 +96,7 @@ impl Module for Kubeadm {
             let name = context.connection.host();
             return Err(ModuleError::Refused {
                 reason: format!(
-                    "{name} does not have the address {strange}. It has {}. It did not join",
+                    "{name} does not have the address {strange}. Its addresses are {}. The host was not joined",
                     host.addresses()
                 ),
                 hint: format!(
@@ -113,7 +113,6 @@ impl Module for Kubeadm {
     }
 }
 
-/// The arguments of a join.
 struct Join {
     node: String,
     /// A control-plane host with a working API server; `api_server` is that server's address.
@@ -123,12 +122,12 @@ struct Join {
     worker: bool,
     address: String,
     port: u64,
-    /// An existing node with the same role, whose choice of API server is copied.
+    /// An existing node with the same role; the new node connects to the API server in the same way.
     like: Option<String>,
-    /// The port of a worker's API proxy, used if `like` does not reveal it.
+    /// The port of a worker's API proxy, used if it cannot be read from the node `like`.
     proxy_port: Option<u64>,
     limit: u64,
-    /// The host's directories, which the scripts read.
+    /// A script prefix that sets the variables for the host's directories.
     script: HostScript,
     directory: String,
 }
@@ -234,7 +233,7 @@ impl Join {
         to.must("adding the load balancer to /etc/hosts", write).await.map(drop)
     }
 
-    /// The two files that kubeadm reads, as `join.sh` takes them.
+    /// Renders the discovery kubeconfig and the join configuration as the standard input of `join.sh`.
     fn files(
         &self,
         context: &Context,
@@ -266,12 +265,12 @@ impl Join {
              kubelet`",
             context.connection.host(),
             reason.unwrap_or("kubeadm gave no reason"),
-            etcd.map(|complaint| format!("; its etcd logs: {complaint}")).unwrap_or_default(),
+            etcd.map(|complaint| format!("; its etcd log says: {complaint}")).unwrap_or_default(),
             self.directory
         )))
     }
 
-    /// Points the host at the same API servers as similar nodes, and makes sure that its kubelet runs.
+    /// Points the host at the same API servers as other nodes of its role, and makes sure that its kubelet runs.
     async fn settle(
         &self,
         context: &Context,
@@ -288,7 +287,7 @@ impl Join {
         Ok(if joined {
             Outcome::changed(format!("joined as node `{}`", self.node))
         } else if led {
-            Outcome::changed("now uses the same API servers as similar nodes")
+            Outcome::changed("now uses the same API servers as other nodes of its role")
         } else if stopped {
             let started = if context.check { "would start" } else { "started" };
             Outcome::changed(format!("{started} the kubelet of node `{}`", self.node))
@@ -297,7 +296,7 @@ impl Join {
         })
     }
 
-    /// Points the kubeconfigs at other API servers if needed, and returns whether it was. May stop the kubelet.
+    /// Points the kubeconfigs at other API servers if needed, and returns whether they changed. May stop the kubelet.
     async fn lead(&self, context: &Context, host: &Host) -> Result<bool, ModuleError> {
         let Some(like) = &self.like else { return Ok(false) };
         let other = Host::look(&self.script, &context.on(like).await?).await?;

@@ -10,21 +10,19 @@ use crate::steps::{Args, Context, ModuleError, Outcome};
 /// A script that lists the shared files on a control plane.
 pub(in crate::steps) const SHARED_FILES: &str = include_str!("shared.sh");
 
-/// The shared files found on one control plane.
 pub(super) struct Shared {
-    /// The directory of the cluster's certificates.
     pub(super) cert_dir: String,
     /// The directory of kubeadm's patches, if there are any.
     pub(super) patches: Option<String>,
     paths: Vec<String>,
 }
 
-/// Which existing files on the receiving host are acceptable.
+/// The policy for shared files that already exist on the receiving host.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Whole {
-    /// Only identical files; others are overwritten.
+    /// Keep an existing file only if it is identical; overwrite it otherwise.
     Same,
-    /// Any existing file, because it may be specific to the host.
+    /// Keep any existing file, because it may be specific to the host.
     Any,
 }
 

@@ -6,12 +6,12 @@
 LC_ALL=C
 export LC_ALL
 
-# arguments MANIFEST: `NAME PATH` of each argument that is a path
+# arguments MANIFEST: prints `NAME PATH` for each argument whose value is a path
 arguments() {
 	tr -d "\"'" <"$1" | sed -n 's,^ *- --\([a-z-]*\)=\(/.*\)$,\1 \2,p'
 }
 
-# mounts MANIFEST: `CONTAINER-PATH<TAB>HOST-PATH` of each hostPath volume, the longest first
+# mounts MANIFEST: prints `CONTAINER-PATH<TAB>HOST-PATH` for each hostPath volume, longest path first
 mounts() {
 	tr -d "\"'" <"$1" | awk '
 		function keep() {
@@ -41,7 +41,7 @@ on_host() {
 	}
 }
 
-# Whether kubeadm creates this file for each host.
+# Succeeds if kubeadm generates this file separately on each host.
 is_generated() {
 	case ${1#"$config_dir"/} in
 	admin.conf | super-admin.conf | kubelet.conf | controller-manager.conf | scheduler.conf) return 0 ;;

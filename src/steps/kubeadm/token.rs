@@ -11,7 +11,6 @@ const SECRETS: &str = "/api/v1/namespaces/kube-system/secrets";
 /// The token's lifetime. It is normally deleted right after the join; this limit covers an interrupted run.
 const LIFE: SignedDuration = SignedDuration::from_hours(1);
 
-/// A bootstrap token that exists in the cluster.
 pub(super) struct Token {
     id: String,
     secret: String,

@@ -6,14 +6,13 @@
 use crate::yaml::{Node, NodeKind, parse};
 use serde_json::Value;
 
-/// Why a YAML text cannot be edited.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub(super) enum EditError {
-    #[error("it cannot be parsed as YAML: {0}")]
+    #[error("the text cannot be parsed as YAML: {0}")]
     NotYaml(String),
     #[error("`{0}` is missing, or is not in the form that kubeadm writes")]
     Missing(&'static str),
-    #[error("`{0}` is not on its own lines, as kubeadm writes it: change it by hand")]
+    #[error("`{0}` is not in the YAML block style that kubeadm writes: change it by hand")]
     Shape(&'static str),
     #[error("`apiEndpoints` would be left without any control plane")]
     LastNode,
@@ -107,7 +106,7 @@ pub(super) fn kubeconfig_server(text: &str, server: &str) -> Result<String, Edit
     proven(lines.concat(), 0, &wanted, SERVER)
 }
 
-/// The edited lines, the value that they must parse to, and the edited key; `None` if nothing changed.
+/// An edit's result: the new lines, the value that they must parse to, and the edited key; `None` if nothing changed.
 type Edited = Option<(Vec<String>, Value, &'static str)>;
 
 /// Applies `edit` to the document at index `at`, if that is a `ClusterConfiguration`.
@@ -161,7 +160,7 @@ fn like(url: &str, model: &str) -> Option<String> {
     Some(format!("{scheme}://{host}:{port}"))
 }
 
-/// Makes a list hold exactly the wanted URLs.
+/// Edits a YAML list so that it contains exactly the desired URLs.
 fn urls(
     mut lines: Vec<String>,
     document: &Node,
@@ -297,7 +296,7 @@ fn only_document(text: &str) -> Result<Node, EditError> {
     let mut documents = documents(text)?;
     match documents.pop() {
         Some(node) if documents.is_empty() && matches!(node.kind, NodeKind::Mapping(_)) => Ok(node),
-        _ => Err(EditError::NotYaml("it is not a single mapping".to_owned())),
+        _ => Err(EditError::NotYaml("the document is not a single mapping".to_owned())),
     }
 }
 

@@ -37,7 +37,7 @@ const PARAMETERS: &[Parameter] = &[
 /// How many times an update is attempted when it conflicts with another client's.
 const CONFLICTS: usize = 5;
 
-/// Saves the old text, without overwriting the copies from earlier attempts.
+/// A script that backs up the text before an edit, without overwriting the backups of earlier attempts.
 const KEEP: &str = "\
 set -eu
 umask 077
@@ -104,7 +104,6 @@ impl Module for KubeadmConfig {
     }
 }
 
-/// The two ConfigMaps that this module edits.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Map {
     KubeadmConfig,
@@ -150,7 +149,7 @@ impl Task<'_> {
     async fn look(&self, map: Map) -> Result<Result<Value, Answer>, ModuleError> {
         Ok(match self.kubectl.get(map.path()).await? {
             Ok(seen) => Ok(seen.value),
-            // Clusters without anonymous access lack it; their nodes join with a discovery file.
+            // Clusters without anonymous access have no `cluster-info`; their nodes join with a discovery file.
             Err(Answer::NotFound(_)) if map == Map::ClusterInfo => Ok(Value::Null),
             Err(answer) => Err(answer),
         })
@@ -182,7 +181,7 @@ impl Task<'_> {
         let written = self.write(seen, file, &mut done).await;
         match written {
             Err(error) if !done.is_empty() => Err(ModuleError::Failed(format!(
-                "{error}; changed before that: {}; run it again to continue",
+                "{error}; already changed: {}; run again to continue",
                 done.join(", ")
             ))),
             Err(error) => Err(error),
@@ -254,7 +253,7 @@ impl Task<'_> {
 }
 
 impl Change {
-    /// The last part of its place: the object's key, or the file's name.
+    /// Returns the last component of `place`: the ConfigMap's key, or the file name.
     fn key(&self) -> &str {
         self.place.rsplit(['/', ' ']).next().unwrap_or(&self.place)
     }

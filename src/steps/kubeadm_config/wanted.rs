@@ -63,7 +63,7 @@ impl WantedConfig {
         Ok(wanted)
     }
 
-    /// The objects that may have to change.
+    /// Returns the ConfigMaps that may need a change.
     pub(super) fn maps(&self) -> Vec<Map> {
         let configuration = self.etcd_endpoints.is_some()
             || self.etcd_overrides.is_some()
@@ -75,7 +75,6 @@ impl WantedConfig {
         maps
     }
 
-    /// Returns the changes to a ConfigMap.
     pub(super) fn changes(&self, map: Map, object: &Value) -> Result<Vec<Change>, ModuleError> {
         let keys: &[&str] = match map {
             Map::KubeadmConfig => &["ClusterConfiguration", "ClusterStatus"],
@@ -95,7 +94,6 @@ impl WantedConfig {
         Ok(changes)
     }
 
-    /// Returns the change to a kubeadm configuration file, if any.
     pub(super) fn change_of_file(
         &self,
         path: &str,

@@ -68,7 +68,6 @@ fn paths(args: &Args) -> Result<Vec<String>, ModuleError> {
     }
 }
 
-/// Copies one of the task's files.
 async fn copy(context: &Context, args: &Args, path: &str) -> Result<Outcome, ModuleError> {
     let optional = match args.0.get("optional") {
         Some(Value::Array(paths)) => paths.iter().any(|one| one == path),
@@ -129,7 +128,7 @@ pub(super) struct Seen {
 }
 
 impl Seen {
-    /// Reads `MODE OWNER GROUP DIGEST`.
+    /// Parses a line of the form `MODE OWNER GROUP DIGEST`.
     pub(super) fn read(text: &str) -> Option<Self> {
         let words: Vec<&str> = text.split_whitespace().collect();
         let [mode, owner, group, digest, ..] = words[..] else { return None };
@@ -152,7 +151,7 @@ pub(super) async fn look(context: &Context, path: &str) -> Result<Option<Seen>, 
     Ok(Seen::read(&output.stdout_text()))
 }
 
-/// Creates the missing directories above these files, with the mode and the owner that they have on the source.
+/// Creates the missing parent directories of these files, with the mode and owner that they have on the source host.
 pub(super) async fn directories(
     source: &Context,
     target: &Context,
@@ -204,7 +203,7 @@ pub(super) async fn place(target: &Context, path: &str, file: &Seen) -> Result<P
     );
     let output = match (file.owner.as_str(), file.group.as_str()) {
         ("root", "root") => "root\nroot".to_owned(),
-        _ => target.must("searching for the file's owner", known).await?.stdout_text(),
+        _ => target.must("looking up the file's owner", known).await?.stdout_text(),
     };
     let mut names = output.lines().map(str::to_owned);
     Ok(Place {

@@ -1,11 +1,10 @@
 //! Edits the arguments in a static pod's manifest line by line, leaving every other byte unchanged.
 
-/// Why a manifest cannot be changed.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub(in crate::steps) enum ManifestError {
-    #[error("it has no `- --NAME=VALUE` line, so its arguments are not in kubeadm's format")]
+    #[error("the manifest has no `- --NAME=VALUE` line, so its arguments are not in kubeadm's format")]
     NoArguments,
-    #[error("it has `--{0}` more than once")]
+    #[error("the manifest has `--{0}` more than once")]
     Twice(String),
 }
 
@@ -35,7 +34,7 @@ pub(in crate::steps) fn set(
     Ok(lines.concat())
 }
 
-/// The value of an argument in a manifest.
+/// Returns the value of an argument in a manifest.
 #[cfg(test)]
 pub(super) fn get(text: &str, name: &str) -> Option<String> {
     let line = text.lines().find(|line| argument(line).is_some_and(|(_, found)| found == name))?;

@@ -31,14 +31,14 @@ started_before() {
 	done | grep -q x
 }
 
-# The last line that the pod's newest container has logged, without the runtime's prefix.
+# Prints the last log line of the pod's newest container, without the runtime's prefix.
 last_log_line() {
 	# shellcheck disable=SC2012 # the kubelet's file names have no spaces or line breaks
 	log=$(ls -t /var/log/pods/*_"$PROCESS"-*/*/*.log 2>/dev/null | head -n 1)
 	[ -z "$log" ] || tail -n 1 "$log" | sed 's/^[^ ]* std[a-z]* [FP] //; s/^/; its last log line: /' | cut -c 1-400
 }
 
-# Whether the process has every one of these words among its arguments.
+# Succeeds if the process has all of these words among its arguments.
 has_arguments() {
 	found=/proc/$1
 	shift

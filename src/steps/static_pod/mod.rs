@@ -105,7 +105,6 @@ impl Module for StaticPod {
     }
 }
 
-/// One static pod on one host.
 struct Pod {
     name: String,
     process: String,
@@ -118,7 +117,6 @@ struct Pod {
     graceful: bool,
 }
 
-/// A manifest's path and current contents.
 struct Manifest {
     path: String,
     text: String,
@@ -148,7 +146,6 @@ impl Pod {
         })
     }
 
-    /// Reads the pod's manifest, `NAME.yaml` or `NAME.yml`.
     async fn manifest(&self, context: &Context) -> Result<Manifest, ModuleError> {
         let place = format!("{}/{}", self.manifest_dir, self.name);
         let script = format!(
@@ -169,7 +166,7 @@ impl Pod {
         }
     }
 
-    /// Makes sure that the pod runs with its current manifest, kubeconfig and `reads` files, whatever wrote them.
+    /// Makes sure that the pod runs with its current manifest, kubeconfig and `reads` files, even if changed externally.
     async fn catch_up(
         &self,
         context: &Context,
@@ -196,8 +193,7 @@ impl Pod {
         })
     }
 
-    /// Replaces the manifest, and saves the old one in the run's directory. Returns the main processes that were
-    /// running before.
+    /// Replaces the manifest, saving the old one in the run's directory. Returns the pod's previous main processes.
     async fn replace(
         &self,
         context: &Context,
@@ -246,7 +242,7 @@ impl Pod {
         arguments: &[String],
     ) -> Result<(), ModuleError> {
         let wait = format!(
-            "wait_for_new {} {} || {{ echo \"the kubelet did not start it with its new arguments \
+            "wait_for_new {} {} || {{ echo \"the kubelet did not start the pod with its new arguments \
              within $WAIT s\" >&2; exit 1; }}",
             quote(old),
             arguments.join(" ")
@@ -267,18 +263,18 @@ impl Pod {
             // Accept any process with the old arguments: the kubelet may not have stopped the old one yet.
             Ok(_) => self.wait(context, "", &lost_arguments(&before.text, after)).await,
             Err(why) => {
-                return ModuleError::Failed(format!("{error}; {path} is still the new one: {why}"));
+                return ModuleError::Failed(format!("{error}; the old {path} could not be restored: {why}"));
             }
         };
         ModuleError::Failed(match back {
-            Ok(()) => format!("{error}; the old {path} was put back, and {name} runs again"),
+            Ok(()) => format!("{error}; the old {path} was restored, and {name} runs again"),
             Err(why) => {
-                format!("{error}; the old {path} was put back, but {name} is not up: {why}")
+                format!("{error}; the old {path} was restored, but {name} is not running: {why}")
             }
         })
     }
 
-    /// Runs a step, and for an API server waits until it is ready.
+    /// Runs the shell commands `step`; for an API server, then waits until it is ready.
     async fn run(&self, context: &Context, step: &str) -> Result<(), ModuleError> {
         let script = self.script().set("WAIT", &self.wait.to_string()).then(step);
         let what = format!("restarting {}", self.name);

@@ -39,12 +39,10 @@ pub(super) struct Change {
     pub(super) fields: Option<Value>,
     /// A summary of the change, for the operator.
     pub(super) said: String,
-    /// The change as a diff.
     pub(super) diff: String,
 }
 
 impl WantedNode {
-    /// Reads the labels, annotations and taints from a task's arguments.
     pub(super) fn read(args: &Args) -> Result<Self, ModuleError> {
         let taints = args.list("taints")?;
         let taints = taints.iter().map(|text| WantedTaint::read(text));
@@ -56,7 +54,6 @@ impl WantedNode {
         })
     }
 
-    /// Returns the state of a cordoned node.
     pub(super) fn cordoned() -> Self {
         Self { unschedulable: Some(true), ..Self::default() }
     }
@@ -67,7 +64,6 @@ impl WantedNode {
         Ok(Self { unschedulable: Some(false), taints: vec![gone], ..Self::default() })
     }
 
-    /// Returns the state of a cordoned node with the out-of-service taint.
     pub(super) fn out_of_service() -> Result<Self, ModuleError> {
         Ok(Self { taints: vec![WantedTaint::read(OUT_OF_SERVICE)?], ..Self::cordoned() })
     }
@@ -112,7 +108,6 @@ impl WantedNode {
     }
 }
 
-/// Returns the JSON patch for [`Change::taints`].
 fn replace_taints(before: &[Taint], after: &[Taint]) -> Value {
     let list = |taints: &[Taint]| taints.iter().map(Taint::entry).collect::<Value>();
     // The API omits an empty list, and a missing field passes a test for `null`.
@@ -217,7 +212,7 @@ fn picture(node: &Node) -> Vec<String> {
     lines
 }
 
-/// The cordon line in [`picture`], for a schedulable and an unschedulable node.
+/// The line that [`picture`] prints for a schedulable node and for an unschedulable node.
 const CORDON: [&str; 2] = ["not cordoned", "cordoned"];
 
 fn text(lines: &[String]) -> String {
