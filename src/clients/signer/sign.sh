@@ -17,7 +17,7 @@ cd "$scratch"
 cat >input.pem
 
 command -v openssl >/dev/null || {
-	printf '%s\n' 'cannot sign a certificate: openssl is not installed on this host' 'install openssl on the host, then run again' >&2
+	printf '%s\n' 'cannot sign a certificate: there is no openssl on this host' 'install openssl on the host, then run again' >&2
 	exit 3
 }
 

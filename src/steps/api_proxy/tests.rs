@@ -67,7 +67,7 @@ async fn changed(directory: &Path, up: bool) -> String {
 async fn a_proxy_that_was_up_gets_its_old_settings_back() {
     let directory = tempfile::tempdir().unwrap();
     let error = changed(directory.path(), true).await;
-    assert!(error.contains("was put back, and nginx-proxy runs again"), "{error}");
+    assert!(error.contains("was restored, and nginx-proxy runs again"), "{error}");
 }
 
 #[tokio::test]

@@ -99,8 +99,8 @@ fn whoever_asks_for_somebody_else_or_is_unknown_is_refused() {
         ("may not request", asks("system:serviceaccount:kube-system:node-bootstrapper")),
         ("may not request", but(serving(NAMES), "username", "system:bootstrap:abcdef")),
         ("`w2` is not one of", subject("/O=system:nodes/CN=system:node:w2")),
-        ("is not a node's", subject("/O=system:nodes/CN=system:node:")),
-        ("is not a node's", subject("/O=system:nodes/CN=kubernetes-admin")),
+        ("is not `system:node:NAME`", subject("/O=system:nodes/CN=system:node:")),
+        ("is not `system:node:NAME`", subject("/O=system:nodes/CN=kubernetes-admin")),
         ("one common name", subject("/O=system:nodes/CN=system:node:w1/CN=system:node:w10")),
         ("one common name", subject("/O=system:nodes")),
         ("organization is `system:masters`", subject("/O=system:masters/CN=system:node:w1")),
@@ -114,14 +114,14 @@ fn whoever_asks_for_somebody_else_or_is_unknown_is_refused() {
 fn another_use_or_signer_is_refused() {
     let uses = |usages: Value| but(client(), "usages", usages);
     refused(&[
-        ("requests the usages", uses(json!(["digital signature", "client auth", "server auth"]))),
-        ("requests the usages", uses(json!(["client auth", "key encipherment"]))),
-        ("requests the usages", uses(json!([]))),
-        ("requests the usages", uses(json!(["any"]))),
-        ("not for nodes", but(client(), "signerName", "kubernetes.io/kube-apiserver-client")),
-        ("not for nodes", but(client(), "signerName", "kubernetes.io/legacy-unknown")),
-        ("not for nodes", but(client(), "signerName", "")),
-        ("requests the usages", but(client(), "signerName", "kubernetes.io/kubelet-serving")),
+        ("requested usages", uses(json!(["digital signature", "client auth", "server auth"]))),
+        ("requested usages", uses(json!(["client auth", "key encipherment"]))),
+        ("requested usages", uses(json!([]))),
+        ("requested usages", uses(json!(["any"]))),
+        ("not a kubelet signer", but(client(), "signerName", "kubernetes.io/kube-apiserver-client")),
+        ("not a kubelet signer", but(client(), "signerName", "kubernetes.io/legacy-unknown")),
+        ("not a kubelet signer", but(client(), "signerName", "")),
+        ("requested usages", but(client(), "signerName", "kubernetes.io/kubelet-serving")),
     ]);
 }
 
@@ -135,7 +135,7 @@ fn names_that_the_node_has_not_are_refused() {
         ("`*`", names("DNS:*")),
         ("neither a DNS name", names("DNS:w1,email:a@b.c")),
         ("neither a DNS name", names("DNS:w1,URI:spiffe://x")),
-        ("neither a host nor", but(serving(NAMES), "request", request(W1, &[]))),
+        ("no DNS name or IP", but(serving(NAMES), "request", request(W1, &[]))),
         ("must not have subject", but(client(), "request", request(W1, &[NAMES]))),
         ("more than subject", but(client(), "request", request(W1, &["keyUsage=keyCertSign"]))),
         (

@@ -110,7 +110,7 @@ impl Look<'_> {
         )))
     }
 
-    /// Waits until no stray pod runs and the node is registered; returns the last state. Tolerates transient API errors.
+    /// Waits until no stray runs and the node is registered; returns the last state. Tolerates transient API errors.
     async fn settle(&self, patience: Duration) -> Result<Strays, ModuleError> {
         let end = Instant::now() + patience;
         loop {

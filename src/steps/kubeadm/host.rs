@@ -55,7 +55,7 @@ impl Host {
         })
     }
 
-    /// Returns the URL (local proxy or API server) that the kubeconfig `conf` needs in order to match `other`, a node of
+    /// Returns the URL (local proxy or API server) that the kubeconfig `conf` needs to match `other`, a node of
     /// the same role; `None` if kubeadm already wrote that URL. `address` is this host's address.
     pub(in crate::steps) fn server_like(
         &self,

@@ -166,7 +166,7 @@ impl Pod {
         }
     }
 
-    /// Makes sure that the pod runs with its current manifest, kubeconfig and `reads` files, even if changed externally.
+    /// Ensures that the pod runs with its current manifest, kubeconfig and `reads` files, even if changed externally.
     async fn catch_up(
         &self,
         context: &Context,

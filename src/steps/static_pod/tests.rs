@@ -78,7 +78,7 @@ async fn changed(directory: &Path, up: bool) -> String {
 async fn an_api_server_that_was_ready_gets_its_old_manifest_back() {
     let directory = tempfile::tempdir().unwrap();
     let error = changed(directory.path(), true).await;
-    assert!(error.contains("was put back, and kube-apiserver runs again"), "{error}");
+    assert!(error.contains("was restored, and kube-apiserver runs again"), "{error}");
 }
 
 #[tokio::test]
