@@ -86,7 +86,7 @@ must_be_stopped() {
 	embeddedinactive | embeddedfailed) stop_orphaned_etcd ;;
 	esac
 	if etcd_uses_data; then
-		refuse "etcd (process $user) is using $data_dir" "stop it first: systemctl disable --now etcd"
+		refuse "etcd (process $user) runs with $data_dir" "stop it first: systemctl disable --now etcd"
 	fi
 	if [ -n "$pod" ] && [ -f "$manifest" ]; then
 		refuse "the kubelet runs etcd from $manifest" "move that file to ${manifest%/*/*}"

@@ -19,8 +19,9 @@ pub(super) fn document(text: &str) -> Option<Value> {
 
 /// Deserializes the items of a list. `what` names the resource in errors.
 pub(crate) fn items<T: DeserializeOwned>(what: &str, list: &Value) -> Result<Vec<T>, String> {
-    let items =
-        list["items"].as_array().ok_or_else(|| format!("the list of {what} has no `items` field"))?;
+    let items = list["items"]
+        .as_array()
+        .ok_or_else(|| format!("the list of {what} has no `items` field"))?;
     items.iter().map(|item| typed(what, item)).collect()
 }
 

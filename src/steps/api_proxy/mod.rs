@@ -104,7 +104,9 @@ impl Module for ApiProxy {
                         format!("{error}; the old {path} was restored, and {name} runs again")
                     }
                     Err(why) => {
-                        format!("{error}; the old {path} was restored, but {name} is not running: {why}")
+                        format!(
+                            "{error}; the old {path} was restored, but {name} is not running: {why}"
+                        )
                     }
                 }))
             }

@@ -116,7 +116,8 @@ fn wanted(args: &Args) -> Result<(Change, Change), ModuleError> {
             .map_err(|_| wrong("moved", "must map old addresses to new ones"));
     }
     let successor = given(args, "successor")?;
-    let successor = successor.ok_or_else(|| wrong("successor", "is required unless `moved` is given"))?;
+    let successor =
+        successor.ok_or_else(|| wrong("successor", "is required unless `moved` is given"))?;
     let gone = args.words("gone")?;
     Ok((Change::gone(&gone, &successor), Change::gone(&gone, &successor)))
 }

@@ -141,9 +141,9 @@ impl Csr {
 
     /// Returns the node and purpose if the request may be approved, or else the reason why not.
     pub(super) fn judge(&self, nodes: &Nodes, now: Timestamp) -> Result<(String, Purpose), String> {
-        let purpose = self
-            .purpose()
-            .ok_or_else(|| format!("the request's signer `{}` is not a kubelet signer", self.signer))?;
+        let purpose = self.purpose().ok_or_else(|| {
+            format!("the request's signer `{}` is not a kubelet signer", self.signer)
+        })?;
         self.young_enough(now)?;
         self.for_this_use_only(purpose)?;
         let request = Request::read(&self.request)?;
@@ -168,10 +168,16 @@ impl Csr {
         let created = self.created.ok_or("the request has no creation time")?;
         let age = now.as_second() - created.as_second();
         if age >= OLDEST {
-            return Err(format!("the request is {} minutes old, and the limit is one hour", age / 60));
+            return Err(format!(
+                "the request is {} minutes old, and the limit is one hour",
+                age / 60
+            ));
         }
         if age < -SKEW {
-            return Err(format!("the request was created {} s in the future: check the clocks", -age));
+            return Err(format!(
+                "the request was created {} s in the future: check the clocks",
+                -age
+            ));
         }
         Ok(())
     }
@@ -205,7 +211,10 @@ impl Csr {
 /// Returns the node name from the request's subject, which must be exactly `O=system:nodes, CN=system:node:NAME`.
 fn subject(request: &Request) -> Result<String, String> {
     if request.organizations != ["system:nodes"] {
-        return Err(format!("the request's organization is `{}`, not `system:nodes`", request.organizations.join("`, `")));
+        return Err(format!(
+            "the request's organization is `{}`, not `system:nodes`",
+            request.organizations.join("`, `")
+        ));
     }
     let [name] = request.common_names.as_slice() else {
         return Err("the request must have exactly one common name".to_owned());

@@ -118,7 +118,10 @@ fn another_use_or_signer_is_refused() {
         ("requested usages", uses(json!(["client auth", "key encipherment"]))),
         ("requested usages", uses(json!([]))),
         ("requested usages", uses(json!(["any"]))),
-        ("not a kubelet signer", but(client(), "signerName", "kubernetes.io/kube-apiserver-client")),
+        (
+            "not a kubelet signer",
+            but(client(), "signerName", "kubernetes.io/kube-apiserver-client"),
+        ),
         ("not a kubelet signer", but(client(), "signerName", "kubernetes.io/legacy-unknown")),
         ("not a kubelet signer", but(client(), "signerName", "")),
         ("requested usages", but(client(), "signerName", "kubernetes.io/kubelet-serving")),

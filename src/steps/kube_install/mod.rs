@@ -159,8 +159,9 @@ impl Looked {
     ) -> Result<Self, ModuleError> {
         let script = paths.clone().then(files::SHA256).then(SYSCTLS).then(include_str!("look.sh"));
         let input = Input::Bytes(survey.text.clone().into_bytes().into());
-        let output =
-            script.run_with(context, "comparing this host with another node", "sha256sum", input).await?;
+        let output = script
+            .run_with(context, "comparing this host with another node", "sha256sum", input)
+            .await?;
         let mut looked = Self::default();
         for line in output.stdout_text().lines() {
             let mut fields = line.splitn(3, '\t');

@@ -153,10 +153,13 @@ mod tests {
         assert_eq!(Identity::read(&proof).prove(claim("node3")), Ok(()));
         for other in ["node30", "node", "node2"] {
             let said = refusal(&proof, other);
-            assert!(said.contains("its kubelet is `system:node:node3`"), "{said}");
+            assert!(
+                said.contains("its kubelet's certificate is for `system:node:node3`"),
+                "{said}"
+            );
         }
         // Without a kubelet.conf, what is left of its certificates still tells.
-        assert!(refusal(&format!("is root\n{NODE3}"), "node2").contains("its kubelet is"));
+        assert!(refusal(&format!("is root\n{NODE3}"), "node2").contains("certificate is for"));
     }
 
     #[test]

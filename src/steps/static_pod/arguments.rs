@@ -2,7 +2,9 @@
 
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub(in crate::steps) enum ManifestError {
-    #[error("the manifest has no `- --NAME=VALUE` line, so its arguments are not in kubeadm's format")]
+    #[error(
+        "the manifest has no `- --NAME=VALUE` line, so its arguments are not in kubeadm's format"
+    )]
     NoArguments,
     #[error("the manifest has `--{0}` more than once")]
     Twice(String),

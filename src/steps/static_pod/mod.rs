@@ -263,7 +263,9 @@ impl Pod {
             // Accept any process with the old arguments: the kubelet may not have stopped the old one yet.
             Ok(_) => self.wait(context, "", &lost_arguments(&before.text, after)).await,
             Err(why) => {
-                return ModuleError::Failed(format!("{error}; the old {path} could not be restored: {why}"));
+                return ModuleError::Failed(format!(
+                    "{error}; the old {path} could not be restored: {why}"
+                ));
             }
         };
         ModuleError::Failed(match back {
