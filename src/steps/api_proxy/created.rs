@@ -19,7 +19,6 @@ struct Created {
     image: String,
     /// The port that the proxy listens on, on localhost.
     port: u64,
-    /// The port of the proxy's health check.
     healthcheck_port: u64,
     manifest: String,
 }

@@ -195,7 +195,6 @@ fn is_brought(result: Result<(), ModuleError>) -> Result<Result<(), String>, Mod
     }
 }
 
-/// Copies images between two hosts through a temporary local file.
 async fn bring(
     from: &Context,
     to: &Context,

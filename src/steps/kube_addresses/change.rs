@@ -20,7 +20,6 @@ pub(super) fn is_of_system(namespace: &str) -> bool {
     namespace.starts_with("kube-") || namespace.split('-').any(|word| plugins.contains(&word))
 }
 
-/// Old addresses and their replacements.
 pub(super) struct Change {
     /// Old address to new address; replaced wherever the old address is a whole word.
     words: BTreeMap<String, String>,

@@ -33,7 +33,6 @@ const KINDS: [(&str, &str, &str); 4] = [
     ("/apis/apps/v1", "statefulsets", "StatefulSet"),
 ];
 
-/// The page size of list requests.
 const PAGE: usize = 250;
 /// The maximum number of attempts at a write that conflicts with another client's.
 const CONFLICTS: usize = 5;

@@ -83,7 +83,6 @@ impl Module for KubeCertificates {
     }
 }
 
-/// Returns the directories of the Kubernetes configuration and certificates.
 fn directories(context: &Context, args: &Args) -> Result<(String, String), ModuleError> {
     let config = path_or(context, args, "kube_config_dir", "kube_config_dir", "/etc/kubernetes")?;
     let certs = path_or(context, args, "kube_cert_dir", "kube_cert_dir", &format!("{config}/ssl"))?;

@@ -46,7 +46,6 @@ impl WantedApproval {
         })
     }
 
-    /// Returns whether the task waits for any certificate.
     pub(super) fn waits(&self) -> bool {
         !self.wait_for.is_empty()
     }

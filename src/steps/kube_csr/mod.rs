@@ -70,7 +70,6 @@ struct Task<'a> {
     check: bool,
 }
 
-/// The result of one pass over the certificate requests.
 #[derive(Default)]
 struct Look {
     /// Pending requests that must not be approved, with the reason.
@@ -193,7 +192,6 @@ impl Task<'_> {
         Ok(())
     }
 
-    /// Describes the awaited certificates that have not been issued.
     fn missing(&self, look: &Look) -> Vec<String> {
         let mut missing = Vec::new();
         for node in self.wanted.nodes.keys() {

@@ -23,7 +23,6 @@ pub(in crate::steps) struct Request {
     pub(super) names: Vec<Name>,
 }
 
-/// A subject alternative name.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum Name {
     Dns(String),
@@ -40,7 +39,6 @@ impl std::fmt::Display for Name {
 }
 
 impl Request {
-    /// Returns the request that a node makes for its client certificate.
     pub(in crate::steps) fn of_node(node: &str) -> Self {
         Self {
             organizations: vec!["system:nodes".to_owned()],
@@ -55,7 +53,6 @@ impl Request {
         Self::of_pem(&pem)
     }
 
-    /// Parses a PEM-encoded PKCS#10 request.
     pub(in crate::steps) fn of_pem(pem: &[u8]) -> Result<Self, String> {
         let request = CertReq::from_pem(pem)
             .map_err(|error| format!("the request is not PKCS#10 in PEM: {error}"))?;

@@ -50,7 +50,6 @@ impl Purpose {
     }
 }
 
-/// A CertificateSigningRequest object.
 #[derive(Debug, Clone)]
 pub(super) struct Csr {
     pub(super) name: String,

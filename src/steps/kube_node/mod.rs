@@ -115,7 +115,6 @@ impl Module for KubeNode {
     }
 }
 
-/// Rejects arguments that do not apply to this state.
 fn fits(args: &Args, state: &str) -> Result<(), ModuleError> {
     for (name, states) in MEANT_FOR {
         let given = args.0.get(*name).is_some_and(|value| !value.is_null());
@@ -169,7 +168,6 @@ impl<'a> Task<'a> {
         })
     }
 
-    /// Returns the node's pods that a drain would evict.
     async fn movable_pods(&self) -> Result<Vec<Pod>, ModuleError> {
         let pods = self.kubectl.pods(&self.name).await?;
         let pods = pods.map_err(|answer| {
@@ -178,7 +176,6 @@ impl<'a> Task<'a> {
         Ok(pods.into_iter().filter(Pod::moves).collect())
     }
 
-    /// Reports the node's state without changing it.
     async fn look_up(&self) -> Result<Outcome, ModuleError> {
         let pods = self.movable_pods().await?;
         let Some(node) = self.node().await? else {

@@ -14,7 +14,6 @@ pub(super) struct Identity {
     root: bool,
     /// Whether there is a `kubelet.conf`.
     conf: bool,
-    /// Whether there is a static pod manifest for etcd.
     etcd: bool,
     /// Whether the configuration directory has any files.
     files: bool,

@@ -80,7 +80,6 @@ impl Module for KubeReset {
     }
 }
 
-/// One action of the reset, and the step that it belongs to.
 #[derive(Debug, Clone, PartialEq, Eq)]
 struct Item {
     step: String,

@@ -68,12 +68,10 @@ struct Look<'a> {
     node: String,
 }
 
-/// The differences between a host and the API server.
 #[derive(Debug, Default, PartialEq, Eq)]
 struct Strays {
     /// The running pods that are unknown to the API server, as `NAMESPACE/NAME`.
     pods: Vec<String>,
-    /// Whether the node is missing from the API server.
     unregistered: bool,
 }
 

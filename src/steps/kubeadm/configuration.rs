@@ -3,7 +3,6 @@
 use crate::cluster::version::Version;
 use serde_json::{Map, Value, json};
 
-/// The settings of a host that joins the cluster.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Joiner {
     pub(super) node: String,

@@ -7,7 +7,6 @@ use super::host::Host;
 use crate::clients::kube_paths::kubernetes_paths;
 use crate::steps::{Args, Context, ModuleError, Outcome};
 
-/// A script that lists the shared files on a control plane.
 pub(in crate::steps) const SHARED_FILES: &str = include_str!("shared.sh");
 
 pub(super) struct Shared {

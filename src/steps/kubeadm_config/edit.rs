@@ -86,7 +86,6 @@ pub(super) fn cluster_status(text: &str, forget: &[String]) -> Result<String, Ed
     proven(kept, 0, &wanted, API_ENDPOINTS)
 }
 
-/// Sets the server of every cluster in a kubeconfig.
 pub(super) fn kubeconfig_server(text: &str, server: &str) -> Result<String, EditError> {
     let document = only_document(text)?;
     let missing = || EditError::Missing(SERVER);
@@ -250,7 +249,6 @@ fn argument(
     Ok(Some((lines, meaning, ARGUMENTS)))
 }
 
-/// Replaces a single-line scalar.
 fn set_scalar(lines: &mut [String], node: &Node, new: &str) -> Option<()> {
     let line = lines.get_mut(node.location.line.checked_sub(1)?)?;
     let start = line.char_indices().nth(node.location.column.checked_sub(1)?)?.0;

@@ -63,7 +63,6 @@ impl WantedConfig {
         Ok(wanted)
     }
 
-    /// Returns the ConfigMaps that may need a change.
     pub(super) fn maps(&self) -> Vec<Map> {
         let configuration = self.etcd_endpoints.is_some()
             || self.etcd_overrides.is_some()

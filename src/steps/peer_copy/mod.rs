@@ -104,7 +104,6 @@ async fn copy(context: &Context, args: &Args, path: &str) -> Result<Outcome, Mod
     Ok(outcome)
 }
 
-/// Refuses a binary that the target cannot run.
 async fn need_same_architecture(
     (source, path): (&Context, &str),
     target: &Context,
@@ -118,7 +117,6 @@ async fn need_same_architecture(
     check.run(target, what, "od").await.map(drop)
 }
 
-/// A file's checksum, mode and ownership on a host.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Seen {
     pub(super) digest: String,

@@ -36,7 +36,6 @@ pub(in crate::steps) fn set(
     Ok(lines.concat())
 }
 
-/// Returns the value of an argument in a manifest.
 #[cfg(test)]
 pub(super) fn get(text: &str, name: &str) -> Option<String> {
     let line = text.lines().find(|line| argument(line).is_some_and(|(_, found)| found == name))?;

@@ -30,7 +30,6 @@ enum WantedTaint {
     Gone(String, Option<String>),
 }
 
-/// The patches that bring a node to its desired state.
 #[derive(Debug, PartialEq)]
 pub(super) struct Change {
     /// A JSON patch that replaces the list of taints, and fails if that list has changed since it was read.
@@ -68,7 +67,6 @@ impl WantedNode {
         Ok(Self { taints: vec![WantedTaint::read(OUT_OF_SERVICE)?], ..Self::cordoned() })
     }
 
-    /// Returns whether no label, annotation or taint is specified.
     pub(super) fn is_empty(&self) -> bool {
         self.labels.is_empty() && self.annotations.is_empty() && self.taints.is_empty()
     }
