@@ -23,10 +23,9 @@ const SCRIPT: &str = include_str!("acceptance.sh");
 /// Extra time for starting one process per request, which is slow on a loaded host.
 const FOR_PROCESSES: Duration = Duration::from_secs(2);
 
-const UNKNOWN_AUTHORITY: &str = "it is signed by a CA that is not trusted there";
+const UNKNOWN_AUTHORITY: &str = "it is signed by a CA that the receiving member does not trust";
 
-/// Requests the version from the member at a peer URL, using the given peer credentials. `Err` means that the check was
-/// inconclusive.
+/// Sends a version request to a peer URL with the given peer credentials. `Err` means that the check was inconclusive.
 pub(super) async fn ask(
     connection: &dyn Connection,
     url: &str,
@@ -42,7 +41,7 @@ pub(super) async fn ask(
     }
 }
 
-/// Whether to retry with curl or openssl on the host after this error.
+/// Whether this error calls for a retry with curl or openssl on the host.
 pub(super) fn is_worth_a_second_way(error: &PeerError) -> bool {
     matches!(
         error,
@@ -83,7 +82,7 @@ fn judge(text: &str) -> Result<PeerAnswer, PeerError> {
     }
     if text.is_empty() {
         // etcd closes the connection silently if the certificate has the right CA but names other addresses.
-        let reason = "it does not name the address that it is used from".to_owned();
+        let reason = "its SANs do not include the address that the member connects from".to_owned();
         return Ok(PeerAnswer::Refused { reason, expired: false });
     }
     Err(PeerError::Lost("the response is not from etcd".to_owned()))
@@ -133,15 +132,14 @@ fn told(alert: Alert) -> Option<PeerAnswer> {
         | Alert::UnsupportedCertificate
         | Alert::CertificateRevoked
         | Alert::CertificateUnknown
-        | Alert::AccessDenied => "etcd's log there says why",
+        | Alert::AccessDenied => "see the etcd log of the refusing member for the reason",
         _ => return None,
     };
     let expired = alert == Alert::CertificateExpired;
     Some(PeerAnswer::Refused { reason: reason.to_owned(), expired })
 }
 
-/// Makes a refusal more specific if the certificate also fails verification against the member's own CA. etcd gives its
-/// peers little detail.
+/// Adds the exact cause to a refusal, which etcd does not give, by verifying the certificate against its own CA.
 pub(super) fn explained(answer: PeerAnswer, credentials: Option<&Credentials>) -> PeerAnswer {
     if !matches!(answer, PeerAnswer::Refused { .. }) {
         return answer;
@@ -152,7 +150,7 @@ pub(super) fn explained(answer: PeerAnswer, credentials: Option<&Credentials>) -
     }
 }
 
-/// Classifies the output of curl or openssl.
+/// Parses the output of curl or openssl into the member's response to the certificate.
 fn said(lines: &[&str]) -> PeerAnswer {
     let text = lines.join("\n").to_lowercase();
     let has = |words: &[&str]| words.iter().any(|word| text.contains(word));
@@ -181,7 +179,7 @@ fn said(lines: &[&str]) -> PeerAnswer {
     } else if has(&["issuer certificate", "self-signed", "self signed", "signature failure"]) {
         distrusted(UNKNOWN_AUTHORITY, false)
     } else if has(&["subject name"]) {
-        distrusted("it does not name its address", false)
+        distrusted("its SANs do not include the member's address", false)
     } else {
         let last = lines.iter().rev().find(|line| !line.trim().is_empty());
         PeerAnswer::NotChecked { reason: last.map_or("no answer", |line| line.trim()).to_owned() }

@@ -16,7 +16,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::OnceCell;
 
-/// Access to etcd members from one host. Every request has its own deadline.
+/// A client that queries etcd members from one host. Every request has its own deadline.
 #[derive(Debug, Clone)]
 pub struct EtcdAccess {
     pub(super) connection: Arc<dyn Connection>,
@@ -26,17 +26,17 @@ pub struct EtcdAccess {
     pub(super) credentials: Option<Credentials>,
     /// The peer credentials of the host's own member.
     peer_credentials: Option<Credentials>,
-    /// Credentials for etcd's user `root`, issued once etcd has denied access with the normal ones.
+    /// Credentials for etcd's user `root`. They are issued only after etcd has denied access to the normal client.
     root: Arc<OnceCell<Option<Credentials>>>,
     pub(super) deadline: Duration,
 }
 
 /// Fragments of etcd's errors when authentication is enabled and the client is not the user `root`.
 const NOT_AUTHORIZED: [&str; 3] = ["permission denied", "user name", "user not found"];
-/// How long issuing a certificate may take.
+/// The timeout for issuing a client certificate for `root`.
 const ISSUING: Duration = Duration::from_secs(20);
 
-/// Whether an error is etcd's answer to a user who lacks the role `root`.
+/// Whether `reason` is the error that etcd returns to a user without the role `root`.
 pub(super) fn is_denied(reason: &str) -> bool {
     NOT_AUTHORIZED.iter().any(|text| reason.contains(text))
 }
@@ -97,8 +97,8 @@ impl EtcdAccess {
         self
     }
 
-    /// The same access as etcd's user `root`, with a certificate that is issued for it on the host and kept only in memory.
-    /// `None` if the host does not have the CA's key.
+    /// Returns a client that authenticates as etcd's user `root`, with a certificate that is issued on the host and
+    /// kept only in memory. `None` if the host does not have the CA's key.
     pub(super) async fn as_root(&self) -> Option<Self> {
         let own = self.credentials.as_ref()?;
         let issue = async {
@@ -134,7 +134,7 @@ impl EtcdAccess {
         let view = self.ask_one(url, Questions::Members).await?;
         view.members.ok_or_else(|| AccessError::Refused {
             url: url.to_owned(),
-            reason: "it did not return its member list".to_owned(),
+            reason: "the member did not return its member list".to_owned(),
         })
     }
 
@@ -228,7 +228,6 @@ impl EtcdAccess {
         answers
     }
 
-    /// Returns the host's etcdctl, with a deadline for each request.
     pub(super) fn etcdctl(&self, deadline: Duration) -> etcdctl::Tool<'_> {
         etcdctl::Tool {
             connection: &*self.connection,
@@ -240,8 +239,8 @@ impl EtcdAccess {
     }
 }
 
-/// Whether to retry with etcdctl. A forbidden tunnel says nothing about the member, and TLS libraries differ in what
-/// they accept, so etcd's own library decides.
+/// Whether to retry with etcdctl after this error: the tunnel was forbidden, which says nothing about the member, or
+/// TLS failed, and etcd's TLS library may accept what rustls rejects.
 fn is_worth_a_second_way(error: &AccessError) -> bool {
     matches!(
         error,

@@ -3,10 +3,9 @@
 use crate::cluster::kube::status::{Components, NodeView, Outage};
 use jiff::Timestamp;
 
-/// The shell function `components`.
 pub(super) const COMPONENTS: &str = include_str!("components.sh");
 
-/// A pod of a workload that has too few ready pods.
+/// A pod of a workload (DaemonSet or Deployment) that has too few ready pods.
 struct Pod<'a> {
     /// Empty while the pod is unscheduled, unless its affinity pins it to one node.
     node: &'a str,
@@ -14,7 +13,7 @@ struct Pod<'a> {
     since: Option<i64>,
 }
 
-/// Reads the section; `None` if it is empty or incomplete.
+/// Parses the probe's `components` section; `None` if the section is empty or incomplete.
 pub(super) fn read(lines: &[&str], nodes: Option<&[NodeView]>) -> Option<Components> {
     let unchecked =
         |reason: &str| Components { unchecked: Some(reason.to_owned()), ..Components::default() };
@@ -90,10 +89,11 @@ fn workload(
     });
     let mut outages: Vec<Outage> = unready.collect();
     let lacks_pods = kind == "DaemonSet" && pods.len() < wanted;
-    // A workload without any ready pod is a single outage, so it stays the same outage when nodes join.
+    // A workload with no ready pod is reported as one outage, not one per node, so new nodes add no outages.
     let nowhere = ready == 0 && (kind != "DaemonSet" || !outages.is_empty());
     if nowhere || outages.is_empty() && lacks_pods {
-        // A pod that is ready, as while it terminates, or that is not scheduled does not say when the outage began.
+        // The outage's start time cannot be derived from unscheduled pods, or from terminating pods that are still
+        // ready.
         let times: Option<Vec<i64>> =
             pods.iter().map(|pod| pod.since.filter(|_| !pod.ready)).collect();
         let since = times.into_iter().flatten().max();

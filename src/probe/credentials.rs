@@ -2,8 +2,7 @@
 
 use crate::redact::Secret;
 
-/// A CA certificate, a client certificate and its key: their paths on the host and their contents. The contents are
-/// kept only in memory.
+/// A CA certificate, a client certificate and its key: paths on the host, and contents that are kept only in memory.
 #[derive(Debug, Clone)]
 pub(super) struct Credentials {
     pub(super) ca_path: String,
@@ -12,6 +11,6 @@ pub(super) struct Credentials {
     pub(super) ca: String,
     pub(super) certificate: String,
     pub(super) key: Secret,
-    /// The host's clock minus ours, in milliseconds.
+    /// The host's clock minus this machine's clock, in milliseconds.
     pub(super) clock_offset_ms: i64,
 }

@@ -12,7 +12,7 @@ pub enum AccessError {
     /// The URL cannot be used.
     #[error("`{url}` is not a valid client URL")]
     Url {
-        /// The URL.
+        /// The invalid URL.
         url: String,
     },
     /// The port accepts connections, but the TLS or HTTP/2 handshake failed.
@@ -23,12 +23,12 @@ pub enum AccessError {
         /// The library's error chain, outermost first.
         reason: String,
     },
-    /// No answer in time.
+    /// The member did not answer before the deadline.
     #[error("`{url}` does not answer within {deadline:?}")]
     Deadline {
         /// The client URL.
         url: String,
-        /// The deadline.
+        /// The time that the request was allowed to take.
         deadline: Duration,
     },
     /// The member rejected the request or could not serve it.

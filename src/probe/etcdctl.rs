@@ -14,18 +14,16 @@ const SCRIPT: &str = include_str!("etcdctl.sh");
 /// Extra time for starting one process per request, which is slow on a loaded host.
 const FOR_PROCESSES: Duration = Duration::from_secs(2);
 
-/// etcdctl on one host.
 pub(super) struct Tool<'a> {
     pub(super) connection: &'a dyn Connection,
     pub(super) run_as: Option<RunAs>,
     pub(super) bin_dir: &'a str,
     pub(super) credentials: Option<&'a Credentials>,
-    /// The deadline for each request.
     pub(super) deadline: Duration,
 }
 
 impl Tool<'_> {
-    /// Asks each member for its status, its members and a linearizable read, all at once.
+    /// Requests the status, the member list and a linearizable read from each member, in parallel.
     pub(super) async fn ask(&self, urls: &[String]) -> Vec<Result<MemberView, AccessError>> {
         let output = match self.run(urls, &["status", "members", "read"]).await {
             Ok(output) => output,
@@ -47,7 +45,7 @@ impl Tool<'_> {
         }
     }
 
-    /// The member's hash up to `revision`, where 0 is its current one; `Err` is etcdctl's reason.
+    /// Returns the member's key-value hash up to `revision` (0 means the current revision), or etcdctl's error.
     pub(super) async fn hash(&self, url: &str, revision: i64) -> Result<EndpointHash, String> {
         let kind = format!("hash={revision}");
         let output = self.run(&[url.to_owned()], &[&kind]).await;
@@ -102,7 +100,6 @@ fn answer(sections: &Sections<'_>, number: usize, url: &str) -> Result<MemberVie
     Ok(view)
 }
 
-/// The output of one request.
 struct Answer {
     stdout: String,
     stderr: Vec<String>,

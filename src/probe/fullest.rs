@@ -12,9 +12,8 @@ use tokio::time::{Instant, timeout_at};
 const ROOT: &str = "/registry/";
 /// Values sampled per directory to estimate its size. A value has up to 1.5 MiB, and a response at most 4 MiB.
 const SAMPLE: i64 = 2;
-/// How many resource kinds are scanned concurrently.
 const KINDS: usize = 16;
-/// The time limit for the scan, which delays the probe. The largest directory found by then is reported.
+/// The time limit for the scan, which delays the probe. On timeout, the largest directory so far is reported.
 const PATIENCE: Duration = Duration::from_secs(3);
 
 /// Whether the database has reached 80 % of its quota, or has raised the NOSPACE alarm.
@@ -50,8 +49,8 @@ pub(super) async fn fullest(
     found.into_iter().flatten().max_by_key(|directory| directory.bytes)
 }
 
-/// Returns the largest directory of one kind found before the deadline. Each directory costs one request: its key count
-/// is the difference between the counts of remaining keys before and after it.
+/// Returns the largest key directory of a resource kind that is found before `until`. Each directory costs one request:
+/// its key count is the number of keys from its start onwards, minus the number of keys after its end.
 async fn heaviest(client: &Client, kind: &str, until: Instant) -> Option<Directory> {
     let mut heaviest: Option<Directory> = None;
     let mut last: Option<(String, i64, u64)> = None;

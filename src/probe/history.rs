@@ -1,4 +1,4 @@
-//! Reads what runs and operators have left on a host: records, marks, copies of the data, unsafe settings.
+//! Parses the traces of earlier runs and manual repairs on a host: restore records, marks, data copies, unsafe flags.
 
 use super::sections::Sections;
 use crate::cluster::goal::NAMES;
@@ -53,8 +53,8 @@ pub(super) fn unsafe_settings(sections: &Sections<'_>) -> Vec<UnsafeSetting> {
     found
 }
 
-/// Returns the run that holds the lock, or else the run in the last-run mark. Validates its ID and goal, because they
-/// appear in suggested commands.
+/// Returns the most recent run on the host, from the lock or else from the last-run mark. The run's ID and goal are
+/// validated, because they appear in suggested commands.
 pub(super) fn last_run(sections: &Sections<'_>) -> Option<RunMark> {
     let read = |name| serde_json::from_str::<RunMark>(&sections.text(name)?).ok();
     let mut mark = match (read("locked"), read("last_run")) {

@@ -30,33 +30,30 @@ pub(super) struct Look {
     pub(super) credentials: Option<Credentials>,
     /// The member's peer certificate, and the CA with which it verifies its peers.
     pub(super) peer_credentials: Option<Credentials>,
-    /// The directory of etcd's binaries.
     pub(super) programs: Option<String>,
-    /// The path of etcd's CA key.
     ca_key: Option<String>,
     /// The configured space quota, in bytes; 0 if unknown.
     pub(super) quota: i64,
     /// The sections that timed out.
     pub(super) unanswered: Vec<String>,
-    /// Whether the data directory was inspected. If not, `etcd.data` says nothing.
+    /// Whether the data directory was inspected. If not, `etcd.data` is meaningless.
     pub(super) data_seen: bool,
 }
 
-/// etcd's quota where none is set, in bytes.
+/// etcd's default space quota, in bytes.
 const DEFAULT_QUOTA: i64 = 2 << 30;
 
-/// Why a host could not be probed.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum LookError {
     #[error(transparent)]
     Transport(#[from] TransportError),
     #[error(transparent)]
     Frame(#[from] FrameError),
-    #[error("commands run there as uid {0}, not as root: set `ansible_become`")]
+    #[error("commands on the host run as uid {0}, not as root: set `ansible_become`")]
     NotRoot(String),
     #[error("the probe script exited with status {rc}: {stderr}")]
     Script { rc: i32, stderr: String },
-    /// Holds the sections that timed out.
+    /// The probe timed out. Holds the names of the unfinished sections.
     #[error("{}", super::too_slow(.0))]
     Unanswered(Vec<String>),
 }
@@ -95,8 +92,8 @@ pub(super) async fn look(
     Ok(Look { unanswered: [late, answer.unanswered].concat(), ..look })
 }
 
-/// Returns shell functions that print where runs may have left data. They check both next to the data directory and
-/// inside it, because a disk may have been mounted or unmounted since.
+/// Returns shell functions that print the paths where earlier runs may have left data. The paths are both next to the
+/// data directory and inside it, because a disk may have been mounted or unmounted since.
 fn left_places() -> String {
     let of = |kind: LeftoverKind| {
         let place = |mount_point| beside_data("\"$directory\"", mount_point, kind.word(), "*");
@@ -105,7 +102,7 @@ fn left_places() -> String {
     of(LeftoverKind::Aside) + &of(LeftoverKind::Restored)
 }
 
-/// Reads the script's output; `our_ms` is our clock midway between its first and its last line.
+/// Parses the host script's output. `our_ms` is this machine's time midway between the first and last output line.
 pub(super) fn read(text: &str, data_dir: &str, our_ms: i64) -> Result<Look, LookError> {
     let sections = Sections::parse(text)?;
     let user = sections.lines("user").first().copied().unwrap_or("unknown");
@@ -171,7 +168,7 @@ fn moved(lines: &[&str]) -> IndexMap<String, String> {
     pairs.map(|(old, new)| (old.to_owned(), new.to_owned())).collect()
 }
 
-/// The configuration, with the directory of the write-ahead log from wherever that is set.
+/// Builds etcd's configuration from `settings`, and adds the WAL directory, which may be set elsewhere.
 fn config(settings: &EnvFile, sections: &Sections<'_>) -> EtcdConfig {
     let config = settings.config();
     let restored = format!("{}-rr-", config.token);

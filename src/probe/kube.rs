@@ -21,7 +21,6 @@ const SCRIPT: &str = include_str!("kube.sh");
 /// The container runtimes. The first one that is installed is assumed to be the kubelet's.
 const RUNTIMES: [&str; 3] = ["containerd", "crio", "docker"];
 
-/// The command-line clients of container runtimes.
 const CLIENTS: [&str; 4] = ["crictl", "nerdctl", "ctr", "docker"];
 
 /// Caches the `versions` section of each host's last probe. The script checks whether it is still valid.
@@ -62,7 +61,7 @@ pub(super) async fn look(
         reaches(connection, api_servers, limits.host / 2)
     );
     let answer = answer.map_err(|error| error.to_string())?;
-    // Without its later sections, a control plane would be taken for a host that has none.
+    // Fails on partial output: with sections missing, a control plane would be mistaken for a plain node.
     if !answer.unanswered.is_empty() {
         return Err(too_slow(&answer.unanswered));
     }
@@ -73,7 +72,7 @@ pub(super) async fn look(
     Ok(KubeHost { reaches, ..host })
 }
 
-/// Whether each address can be connected to from this host. Empty where sshd forbids forwarding.
+/// Tests a TCP connection from this host to each address. The result is empty if sshd forbids forwarding.
 async fn reaches(
     connection: &dyn Connection,
     addresses: &[String],
@@ -177,7 +176,7 @@ fn processes(lines: &[(&str, &str)]) -> IndexMap<String, i64> {
     processes
 }
 
-/// Lines of `df -Pk` and `df -Pi` with a tab between; each file system once.
+/// Parses lines that hold `df -Pk` and `df -Pi` output, separated by a tab. Returns each file system once.
 fn disks(lines: &[&str]) -> Vec<Disk> {
     let mut disks: Vec<Disk> = Vec::new();
     for (space, inodes) in lines.iter().filter_map(|line| line.split_once('\t')) {

@@ -1,4 +1,4 @@
-//! Reads a host's units and configuration files, and follows what they refer to.
+//! Reads etcd's systemd units and configuration files on a host, and follows their references to other files.
 
 use super::host::LookError;
 use super::sections::Sections;

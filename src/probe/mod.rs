@@ -58,14 +58,14 @@ use std::collections::BTreeMap;
 use std::pin::pin;
 use std::time::Duration;
 
-/// Shell that lists the files and services that make a host a node. The file describes its inputs and output.
+/// A shell script that lists the files and services that make a host a node. Its header lists inputs and output.
 pub const NODE_PARTS: &str = include_str!("node_parts.sh");
-/// Shell that lists a node's additional files that no package installed. Runs after [`SYSCTLS`].
+/// A shell script that lists a node's additional files that no package installed. Runs after [`SYSCTLS`].
 pub(crate) const NODE_EXTRAS: &str = include_str!("node_extras.sh");
-/// The shell function `configured_sysctls`.
+/// Defines the shell function `configured_sysctls`, which prints the sysctls that the host applies at boot.
 pub(crate) const SYSCTLS: &str = include_str!("sysctls.sh");
 
-/// Shell that defines `print_unsafe_candidates`. Runs after the script from `EtcdPaths::script`.
+/// Defines the shell function `print_unsafe_candidates`. Runs after the script from `EtcdPaths::script`.
 pub(crate) const CANDIDATES: &str = include_str!("candidates.sh");
 
 /// A host to probe.
@@ -87,23 +87,22 @@ pub struct ProbeHost {
     pub api_servers: Vec<String>,
 }
 
-/// The time and size limits of a probe. A whole probe takes at most the time for connecting, the script, one request,
-/// and its retry with etcdctl if tunnels are forbidden; then the request and retry again for members that are not in
-/// the inventory.
+/// The time and size limits of a probe. At worst, a probe takes the sum of: connecting, the script, and two rounds of
+/// member requests (members in the inventory, then the others), each with one retry through etcdctl.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct ProbeLimits {
-    /// The limit for connecting and logging in. It is a backstop, and must be longer than the pool's own deadline,
-    /// which also records the hosts that did not answer.
+    /// The timeout for connecting and logging in. It is only a fallback, and must exceed the connection pool's timeout,
+    /// because the pool has to record which hosts did not answer.
     pub connect: Duration,
-    /// How long the script on a host may print nothing; twice as long once it has begun to answer.
+    /// How long a host's script may produce no output. The limit doubles after the first output.
     pub host: Duration,
-    /// Extra time for a busy host: the script may always be silent for at least `host` plus this.
+    /// Extra time for a busy host: the script's no-output limit is never less than `host` plus this value.
     pub busy_host: Duration,
     /// The limit for the whole script, even if it makes progress.
     pub total: Duration,
     /// The limit for querying a member, including connecting to it.
     pub member: Duration,
-    /// The size in bytes of the largest database that is hashed. etcd reads all of it, and delays writes meanwhile.
+    /// The size limit in bytes for hashing a database. To hash it, etcd reads the whole file and delays writes.
     pub hash_bytes: u64,
 }
 
@@ -121,7 +120,7 @@ impl Default for ProbeLimits {
 }
 
 impl ProbeLimits {
-    /// Returns limits for use in a step, which can afford to wait for a busy host.
+    /// Returns longer limits, for playbook steps, which can afford to wait for a busy host.
     pub(crate) fn patient() -> Self {
         let usual = Self::default();
         Self { busy_host: usual.total, ..usual }
@@ -132,7 +131,7 @@ impl ProbeLimits {
 pub const BUSY: &str =
     "wait until the load is lower, or allow more time with `--probe-timeout SECONDS`";
 
-/// A host counts as slow if its script takes longer. This exceeds an idle host's wait for its API server.
+/// A host counts as slow if its script takes longer than this, which exceeds the script's wait for an API server.
 const SLOW: Duration = Duration::from_secs(9);
 /// The factor by which the deadline for member requests grows on a slow host.
 const SLOW_MEMBERS: u32 = 3;
@@ -169,8 +168,8 @@ pub(crate) async fn observe_telling(
     ClusterStatus { observed_at, hosts, ..ClusterStatus::default() }
 }
 
-/// Returns the hosts without a member to probe again with their peers' data directory, each with its index. A new
-/// member is configured like its peers, and old data may have survived in that directory.
+/// Returns new probe targets, with their indexes, for hosts that have no member. Each target uses the peers' data
+/// directory, because a new member is configured like its peers, and old data may have survived there.
 fn like_their_peers<'a>(
     targets: &[ProbeHost],
     seen: impl Iterator<Item = &'a HostStatus>,
@@ -187,8 +186,8 @@ fn like_their_peers<'a>(
     targets.iter().zip(layouts.iter().copied()).enumerate().filter_map(again).collect()
 }
 
-/// Queries, from every host, the members that the inventory lacks or has at other addresses, using the URLs in the
-/// member lists. A member must not count as dead only because it was never queried.
+/// Queries, from every host, the listed members whose URLs are not in the inventory. Otherwise such a member would
+/// count as dead only because it was never queried.
 async fn ask_the_unasked(
     hosts: &mut IndexMap<String, HostStatus>,
     ways: &[(String, EtcdAccess)],
@@ -225,7 +224,7 @@ fn unasked(hosts: &IndexMap<String, HostStatus>, targets: &[ProbeHost]) -> Vec<S
     urls
 }
 
-/// Probes one host. Returns its status, and access for querying members from it.
+/// Probes one host. Returns the host's status, and a client that queries etcd members from that host.
 async fn observe_host(
     pool: &Pool,
     target: &ProbeHost,
@@ -297,7 +296,7 @@ fn too_slow(unanswered: &[String]) -> String {
     format!("the host is too slow: its probe timed out at `{}`", unanswered.join("`, `"))
 }
 
-/// Runs the scripts for etcd and Kubernetes side by side. The last value says whether the host was slow.
+/// Runs the etcd and Kubernetes probe scripts in parallel. The last return value is true if the host was slow.
 async fn scripts(
     connection: &dyn Connection,
     run_as: Option<RunAs>,
@@ -357,7 +356,7 @@ fn other_peers(etcd: &EtcdHost) -> Vec<String> {
     urls
 }
 
-/// Returns the unchecked peer URLs of the other members that answer client requests.
+/// Returns the peer URLs that still need a certificate check, for other members that answer client requests.
 fn unasked_peers(etcd: &EtcdHost) -> Vec<String> {
     let Ok(own) = &etcd.own_view else { return Vec::new() };
     let answers = |member: &&Member| {
@@ -382,7 +381,7 @@ fn reach(error: &TransportError) -> Reach {
     }
 }
 
-/// Asks the host's own member and every other one, all at once.
+/// Queries the host's own member and all other members in parallel.
 async fn ask_members(mut etcd: EtcdHost, access: &EtcdAccess, target: &ProbeHost) -> EtcdHost {
     let own = own_urls(target, etcd.config.as_ref());
     let mut peers: Vec<_> = target.peers.iter().filter(|url| !own.contains(url)).cloned().collect();

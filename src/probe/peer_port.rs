@@ -18,14 +18,13 @@ use tonic::transport::Uri;
 /// The response size limit, which exceeds any member list.
 const MOST_BYTES: u64 = 1 << 20;
 
-/// Why a request to a peer port failed.
 #[derive(Debug, Clone, PartialEq, thiserror::Error)]
 pub(super) enum PeerError {
     #[error(transparent)]
     Transport(#[from] TransportError),
     #[error("the peer URL is not valid")]
     Url,
-    #[error("the peer certificate on its host cannot be used: {0}")]
+    #[error("the member's peer certificate cannot be used: {0}")]
     Credentials(String),
     /// One side aborted the handshake, or closed the connection right after it.
     #[error("{0}")]
@@ -67,7 +66,7 @@ pub(super) async fn get(
     if uri.scheme_str() != Some("https") {
         return exchange(connection.open_tcp(&address, port).await?, &request).await;
     }
-    let missing = || PeerError::Credentials("a file is missing".to_owned());
+    let missing = || PeerError::Credentials("a certificate or key file is missing".to_owned());
     let config = client(credentials.ok_or_else(missing)?).map_err(PeerError::Credentials)?;
     let name = ServerName::try_from(address.clone()).map_err(|_| PeerError::Url)?;
     let stream = connection.open_tcp(&address, port).await?;
@@ -134,8 +133,7 @@ fn roots(credentials: &Credentials) -> Result<RootCertStore, String> {
     Ok(roots)
 }
 
-/// Verifies a member's certificate against its own trusted CA, and returns the error. `None` if the certificate is
-/// valid or cannot be checked.
+/// Verifies a member's certificate against the CA that it trusts, and returns the error; `None` if valid or unknown.
 pub(super) fn own_fault(credentials: &Credentials) -> Option<rustls::Error> {
     let chain = certificates(&credentials.certificate).ok()?;
     let (own, others) = chain.split_first()?;

@@ -10,29 +10,27 @@ use indexmap::IndexMap;
 use std::time::Duration;
 use tokio::time::{Instant, timeout};
 
-/// Why the hashes of a database above the limit are not requested.
+/// The reason reported when a database exceeds the size limit for hashing.
 const TOO_LARGE: &str = "the database is too large to hash it in every probe";
 
-/// How often the revisions are read at most, while writes keep the members at different indexes.
+/// The maximum number of attempts to read all revisions at the same raft index, which ongoing writes can prevent.
 const REVISION_ROUNDS: usize = 8;
 /// The maximum number of hash attempts. A compaction can fall between two requests, and a mismatch is rechecked.
 const HASH_ROUNDS: usize = 3;
-/// How many bytes of its database a member on a slow disk hashes in a second.
+/// The assumed hashing speed of a member on a slow disk, in bytes per second.
 const HASHED_PER_SECOND: u64 = 32 << 20;
 
-/// One member while it is sampled.
 struct Sampler<'a> {
     access: &'a EtcdAccess,
     url: String,
     /// `None` if only etcdctl can reach the member.
     client: Option<Client>,
-    /// Its latest status.
     status: MemberView,
     sample: DataSample,
 }
 
-/// Samples the voters of the cluster that has quorum. Every view of a voter gets the sample, and indexes and a revision
-/// that were read from all voters at the same time. Databases larger than `hash_bytes` are not hashed.
+/// Reads the raft indexes, revisions and hashes of all voters together, if their cluster has quorum, and stores the
+/// results in every host's view of each voter. Databases larger than `hash_bytes` are not hashed.
 pub(super) async fn add(
     hosts: &mut IndexMap<String, HostStatus>,
     ways: &[(String, EtcdAccess)],
@@ -65,7 +63,7 @@ pub(super) async fn add(
     }
 }
 
-/// The voters that follow a leader, each with a host and a URL at which it has answered.
+/// Returns the voters that have a leader, each with a host and a URL through which the voter has answered.
 fn voters<'a>(
     hosts: &IndexMap<String, HostStatus>,
     ways: &'a [(String, EtcdAccess)],
@@ -81,7 +79,7 @@ fn voters<'a>(
         let url = target.and_then(|target| own_urls(target, etcd.config.as_ref()).pop());
         own.extend(url.zip(etcd.own_view.as_ref().ok()).map(|(url, view)| (access, url, view)));
     }
-    // Last, because it is not known at which of its URLs a host's own member answered.
+    // The hosts' own members come last, because the URL at which each of them answered is unknown.
     answers.extend(own);
     let serving = answers.iter().find(|(.., view)| view.linearizable_read);
     let cluster = serving.map(|(.., view)| view.cluster_id);
@@ -96,7 +94,7 @@ fn voters<'a>(
     voters
 }
 
-/// Reads the revisions until all are known to belong to the same log index.
+/// Reads the voters' revisions repeatedly, until all were read at the same raft index.
 async fn read_revisions(voters: &mut [Sampler<'_>]) {
     let patience = voters.iter().map(|voter| voter.access.deadline).max().unwrap_or_default();
     let until = Instant::now() + patience;
@@ -115,7 +113,7 @@ async fn read_hashes(voters: &mut [Sampler<'_>]) {
     for round in 0..HASH_ROUNDS {
         read_revisions(voters).await;
         let common = voters.iter().map(|voter| voter.status.revision).min().unwrap_or(0);
-        // Once the store is compacted up to its current revision, etcd hashes that only as revision 0.
+        // If the store is compacted up to its current revision, etcd returns a hash only when asked for revision 0.
         let revision = if round == 1 { 0 } else { common };
         let timely = join_all(voters.iter_mut().map(|voter| voter.read_hash(revision))).await;
         let samples = || voters.iter().map(|voter| &voter.sample);
@@ -168,7 +166,7 @@ impl Sampler<'_> {
         Some(sample)
     }
 
-    /// Requests the hash up to `revision`, where 0 is the current one. Returns whether any answer came in time.
+    /// Requests the hash up to `revision` (0 means the current revision). Returns whether the member answered in time.
     async fn read_hash(&mut self, revision: i64) -> bool {
         let deadline = self.access.deadline + Duration::from_secs(self.bytes() / HASHED_PER_SECOND);
         let mut answer = timeout(deadline, self.hash(revision, deadline)).await;

@@ -12,11 +12,10 @@ const OPTIONAL: [&str; 3] = ["crash", "database", "log"];
 /// The output limit, which exceeds what any probe prints.
 const MOST_BYTES: usize = 64 << 20;
 
-/// The output of a probe script.
 pub(super) struct Answer {
     /// Complete sections, the last of which is `end`. They may contain a private key.
     pub(super) text: Zeroizing<String>,
-    /// Our clock, in milliseconds since 1970, midway between the first and the last output.
+    /// This machine's time midway between the first and the last output, in Unix milliseconds.
     pub(super) our_ms: i64,
     /// The sections that timed out. If the script was aborted in a section, all later ones are absent.
     pub(super) unanswered: Vec<String>,
@@ -76,7 +75,7 @@ pub(super) async fn run(
     }
 }
 
-/// The output so far, and the local times of its first and last piece.
+/// The script's output so far, and the local times at which its first and last chunks arrived.
 #[derive(Default)]
 struct Printed {
     bytes: Zeroizing<Vec<u8>>,

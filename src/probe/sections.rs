@@ -38,22 +38,19 @@ impl<'a> Sections<'a> {
         Ok(Self(sections))
     }
 
-    /// Every section with its lines.
     pub(super) fn all(&self) -> impl Iterator<Item = (&'a str, &[&'a str])> {
         self.0.iter().map(|(name, lines)| (*name, lines.as_slice()))
     }
 
-    /// The lines of a section; `None` when it was not printed.
     pub(super) fn get(&self, name: &str) -> Option<&[&'a str]> {
         self.0.iter().find(|(found, _)| *found == name).map(|(_, lines)| lines.as_slice())
     }
 
-    /// The lines of a section, none when it was not printed.
+    /// Returns a section's lines, or an empty slice if the section is missing.
     pub(super) fn lines(&self, name: &str) -> &[&'a str] {
         self.get(name).unwrap_or_default()
     }
 
-    /// The text of a section; `None` when it was not printed.
     pub(super) fn text(&self, name: &str) -> Option<String> {
         self.get(name).map(|lines| lines.iter().flat_map(|line| [*line, "\n"]).collect())
     }

@@ -1,4 +1,4 @@
-//! Reads the member list and progress from a database file on a host, fetching only the pages that it needs.
+//! Reads the member list and latest revision from a database file on a host, fetching only the pages that it needs.
 #![expect(
     clippy::redundant_closure_for_method_calls,
     reason = "a method is not generic over its type's lifetime"
@@ -19,9 +19,9 @@ const PIECE: u64 = 16 * 1024;
 const STEP: u64 = 4096;
 /// The size of the first read, which covers both meta pages at any page size.
 const BEGINNING: u64 = 64 * 1024 + STEP;
-/// The limit on reads, which exceeds what the bucket tree and the path to the last key need.
+/// The maximum number of reads per query. It is more than is needed to reach the buckets and the last key.
 const MOST_PIECES: usize = 24;
-/// Roughly how many commands reading a database's progress takes. Each may take as long as a member request.
+/// The approximate number of commands needed to read a database's progress. Each gets a member request's timeout.
 const COMMANDS_PER_READ: u32 = 8;
 /// A placeholder for an unknown file size. A short read reveals the real size.
 const UNKNOWN_SIZE: u64 = 1 << 62;
@@ -67,7 +67,7 @@ pub(super) async fn members(
     tokio::time::timeout(deadline, file.read_twice(|database| database.members())).await.ok()?
 }
 
-/// Reads from disk what no member reports: the progress of a silent member's data, and the revisions of copies.
+/// Reads from disk the progress of a member that does not answer, and the revisions of the host's data copies.
 pub(super) async fn read_idle_data(
     etcd: &mut EtcdHost,
     access: &EtcdAccess,
@@ -92,7 +92,7 @@ pub(super) async fn read_idle_data(
         let file = File::of(access, &path, *db_bytes);
         etcd.data_time = tokio::time::timeout(deadline, file.time()).await.ok().flatten();
     }
-    // Newest first: the oldest are the ones without a revision if time runs out.
+    // Reads the newest copies first, so that only the oldest lack a revision if time runs out.
     etcd.copies.sort_by_key(|copy| std::cmp::Reverse(copy.at));
     let end = tokio::time::Instant::now() + deadline;
     for copy in &mut etcd.copies {
@@ -115,7 +115,6 @@ pub(crate) async fn progress_of(
         .await
 }
 
-/// A database file on a host.
 struct File<'a> {
     connection: &'a dyn Connection,
     run_as: Option<RunAs>,

@@ -16,11 +16,11 @@ use tonic::transport::{Certificate, ClientTlsConfig, Endpoint, Identity, Uri};
 /// The requests to send to a member.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Questions {
-    /// Its status.
+    /// Only the member's status.
     Status,
-    /// Its status and its member list.
+    /// The member's status and member list.
     Members,
-    /// Both, and a linearizable read, which shows that there is a quorum.
+    /// The status, the member list, and a linearizable read, which verifies quorum.
     All,
 }
 
@@ -49,7 +49,7 @@ pub(super) async fn ask(
     Ok(MemberView { members, linearizable_read: read, ..view(&status) })
 }
 
-/// `member list` with `linearizable: false`, which etcd answers from its own memory.
+/// Fetches the member list without quorum: with `linearizable: false`, etcd answers from its own memory.
 async fn members(client: &Client, wanted: bool, until: Instant) -> Option<Vec<Member>> {
     if !wanted {
         return None;
@@ -101,7 +101,7 @@ fn member(member: etcd_api::Member) -> Member {
     }
 }
 
-/// A client whose only connection is a tunnel from the host to the member.
+/// Creates an etcd client whose only connection is an SSH tunnel from the host to the member.
 pub(super) async fn connect(
     connection: &dyn Connection,
     url: &str,

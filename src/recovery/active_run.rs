@@ -22,15 +22,11 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use tokio::task::JoinSet;
 
-/// The arguments of `ActiveRun::begin`.
 pub(super) struct Begin<'b> {
-    /// The loaded playbooks, session and options.
     pub run: &'b Run,
-    /// The connections to the hosts.
     pub pool: &'b Arc<Pool>,
-    /// The hosts to lock.
     pub lock_hosts: Vec<String>,
-    /// The decision, if the playbooks use one.
+    /// The recovery decision; `None` if the playbooks have no `decide:` goal.
     pub known: Option<&'b Decision>,
 }
 
@@ -112,7 +108,7 @@ impl ActiveRun {
         }
     }
 
-    /// Runs a plan; its hash is in the journal before its first step.
+    /// Runs a plan. The plan's hash is written to the journal before the first step starts.
     pub(super) async fn run(&mut self, plan: &Plan) -> Result<RunOutcome, Failure> {
         if let Some(journal) = &self.claim.journal {
             journal.plan(&view(plan)).map_err(unwritable)?;
@@ -129,7 +125,6 @@ impl ActiveRun {
         self.outcome = self.runner.again();
     }
 
-    /// Returns the outcome so far.
     pub(super) fn outcome(&self) -> RunOutcome {
         self.outcome.clone()
     }
@@ -148,7 +143,8 @@ impl ActiveRun {
         if outcome.unknown.is_empty() {
             self.unlock(written.is_ok(), code).await;
         } else if self.claim.lock.is_some() {
-            let message = "the lock stays: a step may still be running on a host".to_owned();
+            let message =
+                "the lock stays in place: a step may still be running on a host".to_owned();
             self.events.send(Event::Notice { message });
         }
         self.claim.revoke().await;
@@ -181,7 +177,7 @@ impl ActiveRun {
         journal.sync().await
     }
 
-    /// Ends a run that cannot go on.
+    /// Closes the journal and releases the lock after a failure that stops the run.
     pub(super) async fn abandon(mut self, failure: &Failure) {
         let exit_code = failure.kind.exit_code();
         if let Some(journal) = &self.claim.journal {
@@ -192,7 +188,7 @@ impl ActiveRun {
         self.events.send(Event::RunFinished { stats: self.outcome.stats.clone(), exit_code });
     }
 
-    /// Releases the lock. If the journal was closed, the hosts store its final hash: a local copy could be forged too.
+    /// Releases the lock. If the journal was closed, stores its final hash on the hosts, to detect local tampering.
     async fn unlock(&mut self, ended: bool, exit_code: u8) {
         if let Some(marker) = self.marker.as_mut().filter(|_| ended) {
             marker.end(exit_code).await;
@@ -211,7 +207,6 @@ impl ActiveRun {
     }
 }
 
-/// Builds the runner's options from the command line.
 fn options(run: &Run) -> Options {
     Options {
         run_id: run.session.run_id.clone(),
@@ -224,7 +219,7 @@ fn options(run: &Run) -> Options {
     }
 }
 
-/// Handles SIGINT: the first lets the current task finish, and the second aborts it.
+/// Handles SIGINT: the first signal lets the current task finish, and the second aborts the task.
 async fn listen(cancel: Cancel, operator: Arc<dyn Operator>) {
     loop {
         operator.interrupts().await;

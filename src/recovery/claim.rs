@@ -15,9 +15,9 @@ use std::sync::Arc;
 #[derive(Default)]
 pub(super) struct Claim {
     pub journal: Option<Arc<Journal>>,
-    /// `None` where no host is to be locked.
+    /// The cluster lock; `None` if there are no hosts to lock.
     pub lock: Option<Lock>,
-    /// `None` without shared state.
+    /// The lease in the shared state; `None` without `--state`.
     lease: Option<Arc<Lease>>,
 }
 
@@ -71,7 +71,7 @@ impl Claim {
         Ok(())
     }
 
-    /// Tells other machines that this run has ended.
+    /// Revokes the lease, which tells other machines that this run has finished.
     pub(super) async fn revoke(&self) {
         if let Some(lease) = &self.lease {
             lease.revoke().await;
@@ -129,6 +129,6 @@ fn locked(error: &LockError) -> Failure {
         LockError::NoHost(_) => failure.hint("restore SSH access to the hosts, then run again"),
         _ => failure
             .hint("wait for that run to end, then run again")
-            .hint("only if that run is definitely dead: `--take-over`"),
+            .hint("use `--take-over` only if that run is definitely dead"),
     }
 }

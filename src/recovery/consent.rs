@@ -9,7 +9,7 @@ use crate::error::{Failure, Kind};
 use crate::report;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-/// Whether two decisions do the same to the same hosts. Ignores revisions and sizes, which change constantly.
+/// Whether two decisions plan the same actions on the same hosts. Ignores revisions and sizes, which keep changing.
 pub(super) fn same_way(shown: &Decision, now: &Decision) -> bool {
     let way = |decision: &Decision| {
         let etcd = decision.etcd.clone();
@@ -33,8 +33,7 @@ pub(super) fn same_way(shown: &Decision, now: &Decision) -> bool {
     way(shown) == way(now)
 }
 
-/// Builds the failure for a run that stops before its goal. `changed` means that an earlier round ran, which may have
-/// started members, rebuilt a host from a backup or reverted a move.
+/// Builds the failure for a run that stops early. `changed` is true if an earlier round may have changed hosts.
 pub(super) fn ended(changed: bool, message: impl Into<String>) -> Failure {
     let (kind, so_far) = if changed {
         let stays = "the changes made so far remain in place; etcd's old data is still there";
@@ -62,14 +61,14 @@ pub(super) fn interrupted(changed: bool) -> Failure {
 pub(super) struct Question {
     /// The lines that the operator confirms.
     pub(super) about: Vec<String>,
-    /// Whether the run has done something already.
+    /// Whether the run has already changed hosts.
     pub(super) changed: bool,
-    /// Why `--yes` would be refused here, and what to do instead.
+    /// The reason why `--yes` would be refused for this prompt, and the alternatives.
     pub(super) unattended: Option<(String, Vec<Remedy>)>,
 }
 
 impl Question {
-    /// Succeeds only for a yes. `None` means that there was no terminal to ask on.
+    /// Returns `Ok` only if the operator answered yes. `answer` is `None` if there was no terminal to prompt on.
     pub(super) fn answered(self, answer: Option<Answer>) -> Result<(), Failure> {
         match answer {
             Some(Answer::Yes) => Ok(()),
@@ -110,7 +109,7 @@ impl Run {
     }
 }
 
-/// Whether a decision needs confirmation. Starting members and plain joins remove nothing, so they do not.
+/// Whether a decision needs confirmation. One that only starts or adds members removes nothing, and needs none.
 pub(super) fn needs_a_yes(decision: &Decision) -> bool {
     let harmless = matches!(decision.action, Action::Join | Action::Follow);
     decision.action != Action::Start && (!harmless || !decision.confirm.is_empty())
@@ -130,7 +129,7 @@ pub(super) fn question(
     }
 }
 
-/// Returns when Ctrl-C is pressed before anything runs on the hosts.
+/// Waits for a Ctrl-C that is pressed before any task has started on the hosts.
 pub(super) async fn left_before(begun: &AtomicBool, operator: &dyn Operator) {
     loop {
         operator.interrupts().await;

@@ -10,11 +10,11 @@ use jiff::Timestamp;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-/// How long the backup store may take to name its newest backup.
+/// The timeout for looking up the newest backup in the backup store.
 const STORE_DEADLINE: Duration = Duration::from_secs(10);
 
 impl Session {
-    /// Returns this cluster's copies, but only if at least one host was probed and no host has data in place.
+    /// Returns the snapshots and backups of this cluster, but only if hosts were probed and none has live etcd data.
     pub(super) async fn copies(&self, status: &ClusterStatus) -> Vec<DataCopy> {
         let mut hosts = status.hosts.values().flat_map(|host| &host.etcd).peekable();
         let probed = hosts.peek().is_some();
@@ -36,7 +36,7 @@ impl Session {
         copies
     }
 
-    /// Whether a past run used one of this session's inventories. Other clusters have hosts of the same names.
+    /// Whether a past run used one of this session's inventories. Host names alone do not identify a cluster.
     fn has_inventory_of(&self, run: &Run) -> bool {
         let own: Vec<PathBuf> =
             self.inventory.sources().iter().flat_map(|path| path.canonicalize()).collect();
@@ -58,7 +58,6 @@ fn snapshot(file: &Path) -> Option<DataCopy> {
     })
 }
 
-/// The newest backup in the store of these inventories.
 async fn newest_backup(inventories: &[String]) -> Option<DataCopy> {
     let store = Settings::of(inventories).ok()?.store()?.ok()?;
     let manifest = Backup::newest(&store, None, |_, _| ()).await.ok()?.manifest;

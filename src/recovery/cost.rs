@@ -1,4 +1,4 @@
-//! Tells the operator what restoring a snapshot would lose, before asking for confirmation.
+//! Tells the operator which data a snapshot restore would lose, before asking for confirmation.
 
 use super::consent::question;
 use super::run::Run;
@@ -28,8 +28,7 @@ impl Run {
         self.confirm(question(decision, wanted, status, changed)).await
     }
 
-    /// Reports how the snapshot to restore differs from the live cluster, if an API server is ready. The result is
-    /// informational only.
+    /// Shows how the snapshot differs from the live cluster, if an API server is ready. This is only informational.
     pub(super) async fn tell_cost(&self, pool: &Pool, status: &ClusterStatus, decision: &Decision) {
         let restore = decision.etcd.restore.as_ref();
         let Some(snapshot) = restore.and_then(|restore| restore.snapshot.as_ref()) else { return };

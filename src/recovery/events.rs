@@ -13,16 +13,15 @@ use crate::transport::Pool;
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, Mutex, OnceLock};
 
-/// The heading of the output about the etcd for events.
+/// The output heading for the separate etcd cluster that stores Kubernetes events.
 pub const EVENTS: &str = "the etcd for events (`etcd-events`)";
-/// The heading of the output about the main etcd.
 const MAIN: &str = "the main etcd and Kubernetes";
 
 /// The part of a run that deals with one etcd cluster. Parts run in sequence.
 pub(super) struct Part {
     /// The heading, if the run has two parts.
     pub(super) title: Option<&'static str>,
-    /// The session that replaces the run's own for this part.
+    /// The session to use for this part; `None` to use the run's session.
     pub(super) session: Option<Session>,
     pub(super) wanted: WantedCluster,
 }
@@ -90,7 +89,7 @@ impl Run {
         Ok(parts)
     }
 
-    /// Recovers one part after the other, and stops at the first that does not succeed.
+    /// Recovers each etcd cluster (main and events) in turn, and stops at the first failure.
     pub(super) async fn recover(&mut self, goal: &str, pool: &Arc<Pool>) -> Result<u8, Failure> {
         for Part { title, mut session, wanted } in self.parts(goal)? {
             if let Some(title) = title {
@@ -110,7 +109,7 @@ impl Run {
         Ok(0)
     }
 
-    /// Shows what each part would do.
+    /// Shows the plan for each etcd cluster (main and events).
     pub(super) async fn plan_parts(&mut self, goal: &str, pool: &Pool) -> Result<(), Failure> {
         for Part { title, mut session, wanted } in self.parts(goal)? {
             if let Some(title) = title {

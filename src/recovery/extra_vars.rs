@@ -1,6 +1,6 @@
 //! Detects `-e` variables that have no effect: misspelt names, and groups passed as variables.
 //!
-//! A false alarm during an outage is worse than none, so a variable is not reported if something might read it.
+//! A false warning during an outage is worse than a missed one, so a variable that might be read is not reported.
 
 use super::session::Session;
 use super::wanted::{MARKS, groups_as_variables};
@@ -13,7 +13,7 @@ use std::path::{Path, PathBuf};
 
 /// The prefix of Ansible's own variables, many of which have no meaning here.
 const ANSIBLE: &str = "ansible_";
-/// How many files of the operator's own playbooks are searched, and how large they may be.
+/// The maximum number of files to search for variable names in the operator's own playbooks.
 const MOST_FILES: usize = 2_000;
 const MOST_BYTES: u64 = 1 << 20;
 /// Signs that a playbook may build variable names at run time, or read files outside its directory.
@@ -82,7 +82,6 @@ fn overridden(inventory: &Inventory, playbooks: &[Playbook]) -> Vec<Problem> {
     given.map(problem).collect()
 }
 
-/// A variable of `-e` that nothing reads.
 struct Unread {
     name: String,
     /// Similar known names, to suggest.
@@ -105,7 +104,6 @@ impl Unread {
     }
 }
 
-/// The variables that nothing reads.
 fn unread(session: &Session, playbooks: &[Playbook], typed: &[String]) -> Vec<Unread> {
     let inventory = &session.inventory;
     let given = inventory.extra_vars();
@@ -133,8 +131,8 @@ fn unread(session: &Session, playbooks: &[Playbook], typed: &[String]) -> Vec<Un
     unread.collect()
 }
 
-/// Returns the known names that resemble `name`. With `strict`, for names that may be valid for another tool, only the
-/// last word may differ, and only slightly.
+/// Returns the known names that resemble `name`. If `strict` is set, only the last word may differ, and only slightly:
+/// use it for names that may be valid for another tool.
 fn near(name: &str, known: &BTreeSet<String>, strict: bool) -> Vec<String> {
     let (prefix, tail) = match name.rfind('_') {
         Some(at) if strict => name.split_at(at + 1),
@@ -144,7 +142,7 @@ fn near(name: &str, known: &BTreeSet<String>, strict: bool) -> Vec<String> {
     near_matches(tail, tails).iter().map(|tail| format!("{prefix}{tail}")).collect()
 }
 
-/// The variables that built-in playbooks and connections read.
+/// Returns the names of the variables that built-in playbooks and connections read.
 fn variables() -> BTreeSet<&'static str> {
     let declared = reference::variables().map(|variable| variable.name.as_str());
     declared.chain(Target::variables()).collect()

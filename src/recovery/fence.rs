@@ -10,7 +10,6 @@ use std::sync::Arc;
 /// The exit code of a command that was blocked because the lock was lost.
 const LOST: i32 = 76;
 
-/// The error output of a command that was blocked because the lock was lost.
 const SAYS: &str = "rrecover: the lock is lost";
 
 /// The hosts that a run has locked, and the shell code that checks the lock before each command.

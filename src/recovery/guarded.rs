@@ -1,4 +1,4 @@
-//! Makes a decision, checks it with the guard, and lists what this round and the next may lose.
+//! Makes a recovery decision, checks it with the guard, and lists the possible data loss of this round and the next.
 
 use crate::cluster::decide;
 use crate::cluster::decide::restore_after;
@@ -6,20 +6,16 @@ use crate::cluster::decision::{Decision, Refusal, WantedCluster};
 use crate::cluster::guard::{Change, Guard, Loss};
 use crate::cluster::status::ClusterStatus;
 
-/// A decision that has passed the guard, and that may run once the operator agrees.
+/// A decision that has passed the guard's data-loss checks, and may run once the operator confirms it.
 pub(super) struct Guarded {
-    /// The decision, including descriptions of the losses for the operator.
     pub(super) decision: Decision,
-    /// What this round may lose.
+    /// The possible data loss in this round.
     pub(super) losses: Vec<Loss>,
-    /// What the next round may lose.
+    /// The possible data loss in the next round.
     pub(super) may_follow: Vec<Loss>,
 }
 
-/// Decides, and has the guard check the decision against this observation and the earlier ones.
-///
-/// # Errors
-/// The refusal of the decision, or that of the guard.
+/// Makes a decision, and has the guard check it against the current and earlier probes. Either step may refuse.
 pub(super) fn guarded(
     guard: Option<&mut Guard>,
     wanted: &WantedCluster,
@@ -29,7 +25,7 @@ pub(super) fn guarded(
         Guarded { decision: decide(wanted, status)?, losses: Vec::new(), may_follow: Vec::new() };
     let distribution = plan.decision.distribution();
     if let Some(caveat) = distribution.caveat(plan.decision.etcd.stacked, &wanted.goal) {
-        // First, because a full screen drops the last warnings.
+        // Inserted first, because the last warnings are dropped if they do not fit on the screen.
         plan.decision.warnings.insert(0, caveat.to_owned());
     }
     let Some(guard) = guard else { return Ok(plan) };

@@ -15,7 +15,7 @@ use std::sync::Arc;
 /// The environment variable in which `rrecover resume` names the run that it resumes.
 pub(crate) const RESUMES: &str = "RRECOVER_RESUMES";
 
-/// Returns the directory of this user's run journals.
+/// Returns the directory that holds the current user's run journals.
 pub fn directory() -> Result<PathBuf, Failure> {
     root(|name| std::env::var(name).ok()).ok_or_else(|| {
         Failure::new(Kind::Usage, "cannot locate the journal directory from XDG_STATE_HOME or HOME")

@@ -1,4 +1,4 @@
-//! Writes the mark on the hosts that tells any bastion whether the last run finished.
+//! Writes the last-run mark: a file on the hosts that tells any bastion whether the last run finished.
 
 use super::journal::directory;
 use crate::cluster::status::{ClusterStatus, RunMark, RunState};
@@ -11,14 +11,12 @@ use serde_json::json;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// The path of the mark on each host.
 const PATH: &str = "/var/lib/rrecover/last-run";
-/// The version of the mark's format.
 const VERSION: u32 = 1;
 /// The deadline for writing the mark, which takes only two file operations.
 const DEADLINE: Duration = Duration::from_secs(20);
 
-/// Writes the mark on the hosts that a run has locked.
+/// Writes the last-run mark on the hosts that a run has locked.
 pub(super) struct Marker {
     pool: Arc<Pool>,
     hosts: Vec<String>,
@@ -80,7 +78,7 @@ impl Marker {
     }
 }
 
-/// Flags the marks as resumable if their run was interrupted on this machine, which has the journal to resume.
+/// Flags a last-run mark as resumable if the run was interrupted on this machine, so its journal is available.
 pub(super) fn note_resumable(status: &mut ClusterStatus) {
     let (Some(id), Ok(journals)) =
         (status.unfinished_run().map(|mark| mark.run.clone()), directory())

@@ -62,7 +62,7 @@ impl Run {
         }
     }
 
-    /// Tells the operator if the last run did not finish, and makes this run continue it.
+    /// If the previous run did not finish, tells the operator and makes this run continue it.
     pub(super) fn succeed_unfinished(
         &mut self,
         status: &ClusterStatus,
@@ -91,7 +91,7 @@ impl Run {
     }
 }
 
-/// A run with its connections.
+/// The real environment of the round loop: a run and its host connections.
 struct Live<'r> {
     run: &'r Run,
     pool: &'r Arc<Pool>,
@@ -210,7 +210,7 @@ impl Environment for Live<'_> {
             findings.push(diagnosis.sentence.clone());
             let kubernetes = judge(wanted, &status);
             findings.extend(kubernetes.iter().map(|kubernetes| kubernetes.sentence.clone()));
-            // The plan may leave something that only the operator can do.
+            // The cluster may still have problems that only the operator can fix.
             if diagnosis.verdict != Verdict::Ok || !diagnosis.ways.is_empty() {
                 findings.push(format!("next: {}", diagnosis.next));
             } else if let Some(left) = kubernetes.filter(|one| one.verdict != KubeVerdict::Ok) {
@@ -229,13 +229,13 @@ impl Environment for Live<'_> {
     }
 }
 
-/// The hosts that can hold the lock.
+/// Returns the hosts that the probe reached, which are the hosts that can be locked.
 fn reached(status: &ClusterStatus) -> Vec<String> {
     let seen = status.hosts.iter().filter(|(_, host)| host.etcd.is_some());
     seen.map(|(name, _)| name.clone()).collect()
 }
 
-/// A line for each member that ran `before` a run that failed, and does not run `after` it.
+/// Returns a message for each member that was running `before` a failed run and is stopped `after` it.
 fn left_stopped(before: &ClusterStatus, after: &ClusterStatus) -> Vec<String> {
     let etcd = |status: &ClusterStatus, host: &str| {
         status.hosts.get(host).and_then(|host| host.etcd.clone())
@@ -243,7 +243,7 @@ fn left_stopped(before: &ClusterStatus, after: &ClusterStatus) -> Vec<String> {
     let restores = |status: &ClusterStatus| -> Vec<_> {
         status.hosts.values().filter_map(|host| host.etcd.as_ref()?.restored.clone()).collect()
     };
-    // Next to a restored member, an old one would be a second cluster.
+    // Starting an old member alongside a restored member would create a second cluster.
     let is_as_before = restores(before) == restores(after);
     let line = |host: &String| {
         etcd(before, host)?.running_for?;
@@ -252,10 +252,10 @@ fn left_stopped(before: &ClusterStatus, after: &ClusterStatus) -> Vec<String> {
             now.layout.as_ref().filter(|layout| layout.has_member() && now.manifest.is_none());
         let start = match layout.filter(|_| is_as_before && now.has_data()) {
             Some(layout) => format!(
-                "`systemctl enable --now {}` there starts it with its old data",
+                "run `systemctl enable --now {}` on that host to start etcd with its old data",
                 layout.unit
             ),
-            None => "`rrecover play recover-control-plane` starts it".to_owned(),
+            None => "run `rrecover play recover-control-plane` to start etcd".to_owned(),
         };
         Some(format!("etcd ran on {host} before this run, and is down now: {start}"))
     };

@@ -9,7 +9,7 @@ use std::path::Path;
 const ANSIBLE: (u64, u64, u64) = (2, 19, 14);
 
 impl Run {
-    /// `ansible_check_mode` and the like: known before the run, the same for every host.
+    /// Returns the magic variables, such as `ansible_check_mode`, that are the same for every host and task.
     pub(super) fn magic(&self) -> Map<String, Value> {
         let run_tags = match self.selection.tags.as_slice() {
             [] => json!(["all"]),

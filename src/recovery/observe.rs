@@ -23,9 +23,9 @@ use std::time::{Duration, Instant};
 const BETWEEN_LOOKS: u32 = 1;
 /// How many seconds a cluster may take after a run to reach the planned state.
 pub(super) const SETTLING: u32 = 120;
-/// The maximum number of seconds for which a powered-off node still counts as ready. A missing kubelet is noticed after
-/// 40 s (50 s from Kubernetes 1.32). If the active controller manager went down too, another one takes over after 15 s
-/// and restarts that timer.
+/// The maximum time in seconds for which Kubernetes reports a powered-off node as ready. It detects a missing kubelet
+/// after 40 s (50 s from 1.32). If the active controller manager is down too, another takes over after 15 s and
+/// restarts that timer.
 pub(super) const MISSED: u32 = 120;
 /// The factor by which a run extends the time limit for a busy host. That is enough for a loaded host, and costs half a
 /// minute for a host whose disk hangs.
@@ -37,14 +37,14 @@ const FEWEST_LOOKS: usize = 4;
 /// How long a command waits for slow hosts, and the callback that tells the operator.
 #[derive(Clone)]
 pub(crate) struct Patience {
-    /// `--probe-timeout`.
+    /// The value of `--probe-timeout`.
     timeout: Option<Duration>,
     say: fn(&str),
     said: Arc<Once>,
 }
 
 impl Patience {
-    /// Waits for `timeout` even while a host is silent; without one, only while hosts make progress.
+    /// With a `timeout`, probes wait that long even for a silent host. Without one, they wait only while hosts respond.
     pub(crate) fn new(timeout: Option<Duration>, say: fn(&str)) -> Self {
         Self { timeout, say, said: Arc::new(Once::new()) }
     }
@@ -78,7 +78,7 @@ impl Patience {
     }
 }
 
-/// Whether members were not hashed because their databases are large.
+/// Whether hashing was skipped for any member because its database is too large.
 pub(super) fn hashes_postponed(status: &ClusterStatus) -> bool {
     let views = status.hosts.values().filter_map(|host| host.etcd.as_ref()?.own_view.as_ref().ok());
     views.flat_map(|view| &view.sample).any(|one| one.hash_postponed)
@@ -90,9 +90,8 @@ fn all_too_busy(status: &ClusterStatus) -> bool {
     !status.hosts.is_empty() && status.hosts.values().all(busy)
 }
 
-/// Whether to probe again because of a slow answer: a host's Kubernetes probe failed, or API servers run but none
-/// reports ready and lists the components. The latter is ignored while etcd has no leader, because no API server can be
-/// ready then.
+/// Whether to probe again because of a slow answer: a host's Kubernetes probe failed, or etcd has a leader and API
+/// servers are running, but none reports ready and lists the components.
 fn too_slow(status: &ClusterStatus) -> bool {
     let kubes = || status.hosts.values().filter_map(HostStatus::kube);
     let ready = |kube: &KubeHost| {
@@ -116,7 +115,7 @@ impl Session {
         wanted: &WantedCluster,
     ) -> Result<ClusterStatus, Failure> {
         let limits = self.patience.limits(MORE_TIME);
-        // A recovery has to find every difference that would fail its verification.
+        // A recovery hashes databases of any size, to find every data mismatch that would later fail its verification.
         let hash_bytes = if wanted.goal == Goal::Recover { u64::MAX } else { limits.hash_bytes };
         self.look(pool, wanted, ProbeLimits { hash_bytes, ..limits }).await
     }
@@ -147,7 +146,7 @@ impl Session {
         loop {
             let begun = Instant::now();
             let status = observe_telling(pool, &hosts, &limits, &waits_for).await;
-            // Another probe that ran out of time would know less than this one.
+            // Probes again only if there is enough time: a probe that times out would return less than this one.
             let in_time = start.elapsed() + begun.elapsed() < total;
             if in_time && limits.busy_host.is_zero() && all_too_busy(&status) {
                 limits.busy_host = limits.host * MORE_TIME;
@@ -179,7 +178,7 @@ impl Session {
         }
     }
 
-    /// Notes where the inventory disagrees with a host.
+    /// Records in `status` where the inventory differs from the layout found on each host.
     fn compare_layouts(&self, status: &mut ClusterStatus) {
         for (name, host) in &mut status.hosts {
             let Some(layout) = host.etcd.as_mut().and_then(|etcd| etcd.layout.as_mut()) else {
@@ -220,8 +219,8 @@ impl Session {
         }
     }
 
-    /// Probes until the result of a run `holds`, or the time for it to settle is over. Once all else holds, databases
-    /// of any size are hashed.
+    /// Probes until `holds` is true or the settling time is over. Databases of any size are hashed once all other
+    /// checks pass.
     pub(super) async fn observe_result(
         &self,
         pool: &Pool,
@@ -269,26 +268,24 @@ impl Session {
         names.into_iter().map(probe_host).collect()
     }
 
-    /// Where etcd's files are on a host.
     pub(crate) fn paths(&self, host: &str) -> Result<EtcdPaths, Problem> {
         let found = self.rendered(host, &EtcdPaths::VARIABLES)?;
         EtcdPaths::from_variables(|name| found.get(name).cloned(), &self.kube_paths(host)?)
             .or_else(|error| self.usual(Problem::new(format!("host `{host}`: {error}"))))
     }
 
-    /// Where Kubernetes' files are on a host.
     pub(crate) fn kube_paths(&self, host: &str) -> Result<KubePaths, Problem> {
         let found = self.rendered(host, &KubePaths::VARIABLES)?;
         KubePaths::from_variables(|name| found.get(name).cloned())
             .or_else(|error| self.usual(Problem::new(format!("host `{host}`: {error}"))))
     }
 
-    /// Falls back to the default paths if this command tolerates the problem.
+    /// Returns the default value if this command skips unreadable input; otherwise returns `problem` as an error.
     fn usual<T: Default>(&self, problem: Problem) -> Result<T, Problem> {
         self.go_on_without(problem).map(|()| T::default())
     }
 
-    /// Renders those of the named variables that the host defines.
+    /// Renders the variables in `names` for a host, and skips those that are undefined.
     fn rendered(&self, host: &str, names: &[&str]) -> Result<Map<String, Value>, Problem> {
         let mut found = Map::new();
         for name in names {

@@ -18,7 +18,7 @@ pub trait Operator: EventSink {
     /// Called before the run if all playbooks are built in, so that the output can omit individual steps.
     fn built_in(&self, _options: RunOptions) {}
 
-    /// Shows what a round is about to do, and its decision. `first` is true in the run's first round.
+    /// Shows a round's plan and decision before they run. `first` is true in the run's first round.
     fn propose(&self, plan: &Plan, decision: Option<&Decision>, first: bool) {
         if first {
             self.plan(plan);
@@ -28,7 +28,7 @@ pub trait Operator: EventSink {
         }
     }
 
-    /// Shows people what the run is doing between its tasks.
+    /// Shows a progress message while no task is running, for example during a probe.
     fn busy(&self, _with: &str) {}
 
     /// Shows the diagnosis behind a refusal.
@@ -43,7 +43,7 @@ pub trait Operator: EventSink {
     /// Prompts for a line of text, without echo if it is secret; `None` if there is no terminal to ask on.
     fn ask_text(&self, prompt: &str, secret: bool) -> Option<String>;
 
-    /// Returns when Ctrl-C is pressed.
+    /// Waits until Ctrl-C is pressed.
     async fn interrupts(&self);
 
     /// Shows a run's closing line. Machine-readable output omits it, so that `run_finished` stays last.
@@ -56,11 +56,11 @@ pub trait Operator: EventSink {
 /// The operator's answer to a confirmation prompt.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Answer {
-    /// Proceed.
+    /// The operator confirmed.
     Yes,
     /// Any answer other than yes.
     No,
-    /// Ctrl-C.
+    /// The operator pressed Ctrl-C.
     Interrupted,
 }
 

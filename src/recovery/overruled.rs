@@ -4,15 +4,12 @@ use crate::transport::Target;
 use crate::transport::settings::{Endpoint, Route};
 use std::path::PathBuf;
 
-/// The connection options from the command line. Values from `ansible.cfg` are not included, because they are only
-/// expected to be defaults.
+/// The connection options from the command line. Excludes values from `ansible.cfg`, which are only defaults.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Given {
-    /// `-u`.
     pub(crate) user: Option<String>,
-    /// `--private-key`.
     pub(crate) private_key: Option<PathBuf>,
-    /// Whether there is a `-J`.
+    /// Whether a jump host was given with `-J`.
     pub(crate) jump: bool,
 }
 

@@ -13,7 +13,7 @@ use crate::transport::Pool;
 use std::sync::Arc;
 
 impl Run {
-    /// Observes, decides and prints the plan.
+    /// Probes the cluster, makes a decision and prints the plan.
     pub async fn plan(&mut self) -> Result<(), Failure> {
         self.ask()?;
         // Creating the pool registers the passwords with the redactor, so that the plan does not show them.
@@ -34,7 +34,7 @@ impl Run {
         planned
     }
 
-    /// Shows what would be done about one etcd.
+    /// Shows the decision and the plan for one etcd cluster.
     pub(super) async fn plan_one(
         &mut self,
         mut wanted: WantedCluster,
@@ -80,7 +80,7 @@ impl Run {
         result
     }
 
-    /// Runs playbooks that use no decision: once, without rounds.
+    /// Runs playbooks that have no `decide:` goal. They run once, without recovery rounds.
     async fn run_plain(&mut self, pool: &Arc<Pool>) -> Result<u8, Failure> {
         self.need_hosts_of_plays()?;
         let plan = self.compile(None)?;

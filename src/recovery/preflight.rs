@@ -1,4 +1,4 @@
-//! Checks everything that a plan needs on all hosts, before it changes any.
+//! Checks the plan's prerequisites on all hosts before any host is changed.
 
 use super::consent::ended;
 use super::run::Run;
@@ -15,12 +15,10 @@ use indexmap::IndexSet;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-/// How long the checks on one host may take.
 const DEADLINE: Duration = Duration::from_secs(60);
-/// How many hosts are checked at a time.
 const MOST_AT_ONCE: usize = 100;
 
-/// The decision and the observation that a plan is for.
+/// The decision and the cluster status from which a plan was compiled.
 #[derive(Clone, Copy)]
 pub(super) struct Planned<'a> {
     pub(super) plan: &'a Plan,
@@ -29,10 +27,8 @@ pub(super) struct Planned<'a> {
 }
 
 impl Run {
-    /// Checks the needs of every step that may run. `changed` says whether an earlier round has changed hosts.
-    ///
-    /// # Errors
-    /// A refusal with everything that is missing.
+    /// Checks the prerequisites of every step that may run, and refuses with a list of all that are missing. `changed`
+    /// is true if an earlier round has changed hosts.
     pub(super) async fn preflight(
         &self,
         pool: &Pool,
@@ -79,9 +75,8 @@ impl Run {
         if causes.is_empty() {
             return Ok(());
         }
-        let failure =
-            ended(changed, "refused (I-32): the plan needs something that hosts do not have");
-        let hint = "fix that, or remove the host from the inventory if it is only joining; then run the same command again";
+        let failure = ended(changed, "refused (I-32): some hosts lack prerequisites of the plan");
+        let hint = "fix the hosts, or remove a joining host from the inventory; then run the same command again";
         Err(Failure { causes, ..failure }.hint(hint))
     }
 
@@ -118,7 +113,7 @@ impl Run {
     }
 }
 
-/// The needs of the tasks that may run, by host.
+/// Returns the prerequisites of the tasks that may run, by host.
 fn needs_of(plan: &Plan) -> BTreeMap<String, BTreeSet<Need>> {
     let mut all: BTreeMap<String, BTreeSet<Need>> = BTreeMap::new();
     for task in plan.plays.iter().flat_map(PlannedPlay::tasks) {
@@ -132,13 +127,13 @@ fn needs_of(plan: &Plan) -> BTreeMap<String, BTreeSet<Need>> {
     all
 }
 
-/// Returns one line for each thing that a host lacks. An unreachable host yields none: the steps report it later.
+/// Returns one line per missing prerequisite on a host. An unreachable host yields none: the steps report it later.
 async fn missing(pool: &Pool, host: &str, script: String) -> IndexSet<String> {
     let said = output(pool, host, script).await.map(|it| it.stdout_text()).unwrap_or_default();
     said.lines().map(str::to_owned).collect()
 }
 
-/// Runs a script as the user of the steps; `None` if the host does not answer.
+/// Runs a script as the same user as the steps; `None` if the host does not answer.
 async fn output(pool: &Pool, host: &str, script: String) -> Option<Output> {
     let command = Command::new(script).run_as(pool.run_as(host)).deadline(DEADLINE);
     pool.connect(host).await.ok()?.run(command).await.ok()

@@ -6,7 +6,7 @@ use crate::playbook::Prompt;
 use crate::redact::Secret;
 use serde_json::Value;
 
-/// How many attempts the operator gets to enter a confirmed value twice identically.
+/// The number of attempts that the operator gets to type the same value twice, for a prompt with `confirm`.
 const TRIES: usize = 3;
 
 impl Run {
@@ -23,7 +23,7 @@ impl Run {
     /// Uses every prompt's default without asking, for commands that run nothing.
     pub(crate) fn ask_nothing(&mut self) {
         for playbook in &mut self.playbooks {
-            // Nothing is asked, so nothing can go wrong.
+            // Cannot fail, because no prompt is shown.
             let _ = playbook
                 .ask(|prompt| Ok::<_, Failure>(Some(prompt.default.clone().unwrap_or_default())));
         }
@@ -70,6 +70,6 @@ fn default(prompt: &Prompt) -> Result<Option<Value>, Failure> {
     }
     let problem = format!("`{}` needs a value, and there is no terminal to ask on", prompt.name);
     Err(Problem::at(prompt.location.clone(), problem)
-        .hint(format!("give it with `-e {}=VALUE`", prompt.name))
+        .hint(format!("set the variable with `-e {}=VALUE`", prompt.name))
         .into())
 }

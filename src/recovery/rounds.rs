@@ -18,13 +18,11 @@ use crate::error::{Failure, Kind};
 /// The round limit: one to start members, one for members with older data, the recovery itself, and one retry.
 const MOST_ROUNDS: usize = 4;
 
-/// The hosts and the operator of a run.
+/// The round loop's interface to the hosts and the operator.
 pub(super) trait Environment {
     /// Whether the run holds the lock, and may have changed something.
     fn has_begun(&self) -> bool;
-    /// Tells the operator.
     fn notice(&self, message: &str);
-    /// Probes all hosts.
     async fn observe(&mut self, wanted: &WantedCluster) -> Result<ClusterStatus, Failure>;
     /// Probes all hosts until `holds` is true, or the time for the cluster to settle has passed.
     async fn observe_result(
@@ -38,9 +36,9 @@ pub(super) trait Environment {
         wanted: &WantedCluster,
         status: &mut ClusterStatus,
     ) -> Result<(), Failure>;
-    /// Reports what a round has seen and decided.
+    /// Reports a round's probe result, and its decision or refusal.
     fn decided(&mut self, status: &ClusterStatus, decided: Result<&Decision, &Refusal>);
-    /// Shows the decision, in the first round with its plan.
+    /// Shows the decision. In the first round, also shows the plan.
     async fn show(&mut self, status: &ClusterStatus, decision: &Decision) -> Result<(), Failure>;
     /// Fails unless the operator or `--yes` confirms. Returns whether the operator was prompted.
     async fn agree(
@@ -51,11 +49,11 @@ pub(super) trait Environment {
     ) -> Result<bool, Failure>;
     /// Takes the lock and starts the journal.
     async fn begin(&mut self, status: &ClusterStatus, decision: &Decision) -> Result<(), Failure>;
-    /// Carries out the plan for a decision.
+    /// Compiles and runs the plan for a decision.
     async fn act(&mut self, decision: &Decision) -> Result<Acted, Failure>;
-    /// Forgets the steps that failed, as another round follows.
+    /// Clears the recorded step failures before the next round starts.
     fn forget_failure(&mut self);
-    /// Reports the verification.
+    /// Reports the result of verifying the cluster to the operator and the journal.
     fn verified(
         &mut self,
         wanted: &WantedCluster,
@@ -65,30 +63,27 @@ pub(super) trait Environment {
     );
 }
 
-/// The result of running a plan.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Acted {
     /// Every step succeeded.
     Done,
-    /// A step failed, and none still runs. Holds the exit code.
+    /// A step failed, and no step is still running. Holds the exit code.
     Failed(u8),
     /// The run was interrupted, or a step may still be running. Holds the exit code.
     Stopped(u8),
 }
 
-/// A run between its first observation and its exit code.
+/// The state of the round loop, from a run's first probe until it exits.
 pub(super) struct Rounds<'e, E> {
     environment: &'e mut E,
     options: RunOptions,
     wanted: WantedCluster,
-    /// The latest observation.
     status: ClusterStatus,
-    /// `None` only in the simulation, to show what happens without the guard.
+    /// Checks decisions for data loss. `None` only in the simulation, to show what happens without the guard.
     pub(super) guard: Option<Guard>,
 }
 
 impl<'e, E: Environment> Rounds<'e, E> {
-    /// Creates the loop from the first probe of the cluster.
     pub(super) fn new(
         environment: &'e mut E,
         options: RunOptions,
@@ -109,7 +104,7 @@ impl<'e, E: Environment> Rounds<'e, E> {
             Kind::Unverified,
             "the cluster keeps changing while it is being recovered",
         )
-        .hint("find out what changes it, then run again; nothing was restored"))
+        .hint("find out what is changing the cluster, then run again; nothing was restored"))
     }
 
     /// Runs one round. Returns the exit code, or `None` if another round follows.
@@ -126,7 +121,7 @@ impl<'e, E: Environment> Rounds<'e, E> {
         }
         let asked = needs_a_yes(&plan.decision)
             && self.environment.agree(&self.wanted, &self.status, &plan.decision).await?;
-        // `--yes` covers only the first plan and the later losses that it announces.
+        // `--yes` confirms only the first plan, and the data loss that this plan announces for later rounds.
         if let Some(guard) = self.guard.as_mut().filter(|_| asked || !begun) {
             guard.agree(plan.losses.iter().chain(&plan.may_follow).cloned());
         }
@@ -143,9 +138,9 @@ impl<'e, E: Environment> Rounds<'e, E> {
         self.act(&plan.decision).await
     }
 
-    /// Decides again under the lock, because the cluster may have changed during the prompt or while another run
-    /// finished, and only what was shown may be done. Returns `None` to leave a changed decision to the next round: if
-    /// nothing is left to do, members were only to be started, or `--yes` was given.
+    /// Decides again after taking the lock, because the cluster may have changed in the meantime and only the plan that
+    /// was shown may run. A changed decision is an error, unless nothing is left to do, the plan only started members,
+    /// or `--yes` was given: then this returns `None`, and the next round handles the change.
     async fn decide_again(
         &mut self,
         shown: &Decision,
@@ -169,7 +164,7 @@ impl<'e, E: Environment> Rounds<'e, E> {
         }
     }
 
-    /// Fails if the plan loses anything beyond what the operator confirmed.
+    /// Fails if the plan would lose more data than the operator confirmed.
     fn must_be_agreed(&self, plan: &Guarded, changed: bool) -> Result<(), Failure> {
         let more = self.guard.iter().flat_map(|guard| guard.not_agreed(&plan.losses));
         let causes: Vec<String> = more.map(|loss| format!("it loses {loss}")).collect();
@@ -265,7 +260,7 @@ impl<'e, E: Environment> Rounds<'e, E> {
     }
 }
 
-/// Makes a run the successor of one that did not finish, and returns what the operator is told first.
+/// Makes this run continue an unfinished run, if there is one, and returns the notice for the operator.
 ///
 /// An interrupted restore continues under its original run ID, because that ID is part of the file names on the hosts
 /// and of the new cluster's token.

@@ -1,5 +1,4 @@
-//! Tracks the routes to a run's hosts: inventory hosts, hosts that a playbook adds at run time, and hosts whose
-//! connection variables a task overrides.
+//! Tracks the SSH route to each host, including hosts added at run time and tasks that override connection variables.
 
 use super::fence::Fence;
 use super::targets::Targets;
@@ -22,7 +21,7 @@ pub(super) struct Routes {
     redactor: Redactor,
     /// Caches the latest route to each host with its variables, which are the same for most tasks.
     known: Mutex<HashMap<String, Found>>,
-    /// Maps a route's name in the pool to its host, where the two differ.
+    /// Maps a route's name in the connection pool to the host's name, if the names differ.
     hosts: Mutex<HashMap<String, String>>,
     /// Blocks commands on hosts whose lock the run has lost.
     fence: Option<Fence>,
@@ -47,7 +46,7 @@ impl Routes {
         fence.around(host.as_deref().unwrap_or(name), connection)
     }
 
-    /// Finds the route to a host that was added to the inventory.
+    /// Resolves the route to a host that a playbook added at run time.
     pub(super) fn add(&self, scopes: &HostScopes, host: &str) {
         match self.targets.target(scopes, host) {
             Ok(target) => {

@@ -23,13 +23,13 @@ use std::sync::atomic::AtomicBool;
 pub struct RunOptions {
     /// Report what would change, and write nothing.
     pub check: bool,
-    /// Show line by line what changes.
+    /// Show a diff of each change (`--diff`).
     pub diff: bool,
     /// Confirm the plan without a prompt.
     pub yes: bool,
     /// Take the lock from a run that is known to be dead.
     pub take_over: bool,
-    /// How often `-v` was given.
+    /// The number of `-v` flags.
     pub verbosity: u8,
 }
 
@@ -50,9 +50,9 @@ pub struct Run {
     pub(crate) state: Option<SharedState>,
     /// Whether tasks may be running on the hosts. Once set, Ctrl-C stops the run gracefully instead of at once.
     pub(super) begun: Arc<AtomicBool>,
-    /// Variables of `-e` that nothing reads.
+    /// The `-e` variables that no playbook reads.
     pub(crate) unread: Vec<String>,
-    /// What an undo brings back and what it loses, shown right above the question.
+    /// For an undo: lines that describe the restored and the lost data, shown above the confirmation prompt.
     pub(super) remarks: Vec<String>,
 }
 
@@ -91,7 +91,7 @@ impl Run {
         })
     }
 
-    /// Compiles the playbooks against what was decided.
+    /// Compiles the playbooks into a plan, using the recovery decision if there is one.
     pub fn compile(&self, decision: Option<&Decision>) -> Result<Plan, Failure> {
         let limit = self.limit()?;
         Ok(plan::compile(&PlanInput {

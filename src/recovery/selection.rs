@@ -5,13 +5,13 @@ use crate::error::Problem;
 /// The playbooks, tasks and hosts that the command line selects.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Selection {
-    /// The playbooks as they were named.
+    /// The playbook names or paths from the command line.
     pub playbooks: Vec<String>,
-    /// The pattern of the hosts that may be changed.
+    /// The `--limit` pattern, which selects the hosts that may be changed.
     pub limit: Option<String>,
-    /// Only tasks with these tags.
+    /// Run only tasks with these tags.
     pub tags: Vec<String>,
-    /// No tasks with these tags.
+    /// Skip tasks with these tags.
     pub skip_tags: Vec<String>,
     /// The task at which the run starts.
     pub start_at_task: Option<String>,
@@ -30,7 +30,7 @@ impl Selection {
             Some((option, _)) => Err(Problem::new(format!(
                 "`{option}` cannot be used with this playbook: its steps depend on each other"
             ))
-            .hint("run all of it: steps that are already done are skipped")),
+            .hint("run the whole playbook: steps that are already done are skipped")),
         }
     }
 }

@@ -25,7 +25,7 @@ pub(super) type HostTargets = Vec<(String, Result<Target, Problem>)>;
 pub struct Session {
     /// Groups, hosts and variables.
     pub inventory: Arc<Inventory>,
-    /// The inventories as they were given.
+    /// The inventory sources as given on the command line.
     pub sources: Vec<String>,
     /// The run's id.
     pub run_id: String,
@@ -39,7 +39,6 @@ pub struct Session {
     pub(crate) defaults: Defaults,
     /// Defaults from `ansible.cfg` for connection variables that a host does not set.
     pub(crate) configured: Map<String, Value>,
-    /// The connection options from the command line.
     pub(crate) given: Given,
     /// How each host is reached, resolved on first use.
     pub(crate) routes: OnceLock<HostTargets>,
@@ -49,9 +48,8 @@ pub struct Session {
     pub(crate) ask_secret: fn(&str) -> std::io::Result<Secret>,
     /// Describes where `etcd_snapshot` came from, if it is known to belong to this cluster.
     pub(crate) snapshot_origin: Option<String>,
-    /// How long probes wait for slow hosts.
     pub(crate) patience: super::Patience,
-    /// The real duration of one second of waiting for the cluster. Tests shorten it.
+    /// The actual length of one second when waiting for the cluster to settle. Tests shorten it to run faster.
     pub(crate) second: Duration,
 }
 
@@ -105,17 +103,17 @@ impl Session {
         self.defaults.user.clone()
     }
 
-    /// The password that the command line gave for becoming another user.
+    /// Returns the privilege escalation (`become`) password from the command line.
     pub fn become_password(&self) -> Option<Secret> {
         self.defaults.run_as_password.clone()
     }
 
-    /// The host's variables, rendered when they are read.
+    /// Returns the host's variables. Their templates are rendered on access.
     pub fn scope(&self, host: &str) -> Scope {
         self.scopes.of(host)
     }
 
-    /// One variable of a host, rendered; `None` when it is not defined.
+    /// Renders one variable of a host; `None` if the variable is undefined.
     pub fn lookup(&self, host: &str, name: &str) -> Result<Option<Value>, Problem> {
         match rendered(&self.scope(host), host, name) {
             Ok(value) => Ok(value),
@@ -123,7 +121,7 @@ impl Session {
         }
     }
 
-    /// The hosts of etcd and of the control plane, also those that a limit leaves out.
+    /// Returns all etcd and control plane hosts, regardless of `--limit`.
     pub fn control_plane(&self) -> Vec<String> {
         let groups = CONTROL_PLANE.iter().chain([&ETCD]);
         let hosts: BTreeSet<String> =
@@ -132,7 +130,6 @@ impl Session {
     }
 }
 
-/// One variable in the scope of a host, rendered; `None` when it is not defined.
 pub(super) fn rendered(scope: &Scope, host: &str, name: &str) -> Result<Option<Value>, Problem> {
     scope.get(name).map_err(|error| {
         let message = format!("the variable `{name}` of `{host}` cannot be rendered: {error}");

@@ -10,15 +10,15 @@ use crate::cluster::status::ClusterStatus;
 use crate::error::Failure;
 use crate::transport::Pool;
 
-/// Rules that refuse where no API server is ready.
+/// The decision rules that refuse to act while no API server is ready.
 const NEED_API: [&str; 3] = ["P19", "P20", "P22"];
 
 /// The maximum duration of `kubeadm join` in seconds, unless a playbook allows longer.
 const JOINING: u32 = 600;
 
 impl Run {
-    /// Makes the run's first probe. If a host is unreachable but its node is still ready, waits for Kubernetes to
-    /// notice whether the host is off, because the decision depends on that.
+    /// Runs the first probe. If a host is unreachable but its node is still ready, waits for Kubernetes to update the
+    /// node's status, because the decision depends on whether the host is off.
     pub(super) async fn first_look(
         &self,
         pool: &Pool,
@@ -40,7 +40,7 @@ impl Run {
         self.session.observe_until(pool, wanted, MISSED, known).await
     }
 
-    /// Probes after waiting for another run's `kubeadm join`. Until that exits, its host may or may not need a reset.
+    /// Probes the hosts once any `kubeadm join` of another run has exited. Until then, the need for a reset is unknown.
     async fn look_after_joins(
         &self,
         pool: &Pool,
@@ -52,7 +52,7 @@ impl Run {
             return Ok(status);
         }
         self.notice(&format!(
-            "`kubeadm join` of another run still runs on {}: waiting up to {} for it to end",
+            "`kubeadm join` of another run is still running on {}: waiting up to {} for it to exit",
             hosts.join(", "),
             minutes(JOINING)
         ));
@@ -78,8 +78,8 @@ impl Run {
             return Ok(());
         }
         self.notice(&format!(
-            "etcd has only just come back, and the API server of {} is not ready yet: waiting up to {}, as kubelets \
-             pause before they start it again",
+            "etcd has just recovered, and the API server of {} is not ready yet: waiting up to {}, as kubelets \
+             back off before restarting a failed pod",
             hosts.join(", "),
             minutes(LONGEST_PAUSE)
         ));

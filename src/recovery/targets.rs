@@ -62,11 +62,11 @@ impl Session {
         problems.or(())
     }
 
-    /// How each host of the run is reached, found when it is first asked for.
+    /// Returns the route to each host, and resolves the routes on first use.
     fn routes(&self) -> &HostTargets {
         self.routes.get_or_init(|| {
             let hosts = self.inventory.hosts().map(str::to_owned);
-            // This machine is a host without being in the inventory, as in Ansible.
+            // As in Ansible, `localhost` is a valid host even if it is not in the inventory.
             let here = LOCALHOST.iter().filter(|name| !self.inventory.contains(name));
             let known = self.targets();
             let route = |host: String| {
@@ -85,7 +85,6 @@ impl Session {
         }
     }
 
-    /// Returns the resolver for the routes to this run's hosts.
     pub(super) fn targets(&self) -> Targets {
         let mut targets = Targets {
             defaults: self.defaults.clone(),
@@ -128,7 +127,7 @@ pub(super) struct Targets {
     defaults: Defaults,
     /// Defaults from `ansible.cfg` for connection variables that a host does not set.
     configured: Map<String, Value>,
-    /// Kubespray's group `bastion`.
+    /// The hosts in Kubespray's group `bastion`.
     bastions: Vec<String>,
     /// The error, if the route to the bastion cannot be resolved.
     closed: Option<Problem>,

@@ -13,12 +13,11 @@ use crate::inventory::{Inventory, Variable};
 use serde_json::Value;
 use std::path::Path;
 
-/// The groups that mark hosts as broken. Old instructions pass them as variables, which marks no host.
+/// The inventory groups that mark hosts as broken. Older guides pass them with `-e`, which has no effect.
 pub(super) const MARKS: [&str; 3] = [BROKEN_ETCD, BROKEN_CONTROL_PLANE[0], BROKEN_CONTROL_PLANE[1]];
 
 impl Session {
-    /// Builds the desired state for a playbook's goal, and inspects the files that `-e etcd_snapshot` and `-e backup`
-    /// name.
+    /// Builds the desired state for a playbook's goal, and inspects the files given as `etcd_snapshot` and `backup`.
     pub fn wanted(&self, goal: &str, limit: Option<&str>) -> Result<WantedCluster, Failure> {
         let lookup = |host: &str, name: &str| {
             let value = self.lookup(host, name)?;
@@ -80,7 +79,7 @@ impl Session {
         Ok(wanted)
     }
 
-    /// The backup that `-e backup` names.
+    /// Opens the backup given with `-e backup`.
     fn backup(&self, host: &str) -> Result<OpenedBackup, Failure> {
         let Some(Value::String(directory)) = self.lookup(host, "backup")? else {
             return Err(Problem::new("no backup is given")
@@ -98,7 +97,7 @@ impl Session {
     }
 }
 
-/// Dates a fetched snapshot by its backup, unless its content has a time. The file's time is only that of the fetch.
+/// Sets a fetched snapshot's time to that of its backup, unless its content has a time. The mtime is the fetch time.
 fn date(file: &mut SnapshotFile) {
     let taken = backup::manifest_of(file).and_then(|manifest| manifest.taken_at.parse().ok());
     if let Some((time, taken)) = file.time.as_mut().filter(|time| !time.from_content).zip(taken) {
@@ -106,8 +105,8 @@ fn date(file: &mut SnapshotFile) {
     }
 }
 
-/// The backup that a snapshot was fetched from, if it is of this cluster: the one that the cluster is rebuilt from, or
-/// one of a host that the inventory still has at the same address.
+/// Names the backup that a snapshot was fetched from, if the backup belongs to this cluster: either the cluster is
+/// being rebuilt from it, or it was taken on a host that the inventory still lists at the same address.
 fn own_backup(file: &SnapshotFile, wanted: &WantedCluster) -> Option<String> {
     let manifest = backup::manifest_of(file)?;
     let is_known = |saved: &backup::SavedHost| {
@@ -125,7 +124,7 @@ fn own_backup(file: &SnapshotFile, wanted: &WantedCluster) -> Option<String> {
         .then(|| format!("backup {}", manifest.id))
 }
 
-/// Warns about fenced names that look like mistyped hosts. Other unknown names may be a member's name or ID.
+/// Warns about names in `rr_fence_confirmed` that look like mistyped hosts. Other names may be member names or IDs.
 fn warn_of_unknown(wanted: &WantedCluster) {
     let hosts: Vec<&str> = wanted.hosts.iter().map(|host| host.host.as_str()).collect();
     let of_kubernetes = |name: &String| wanted.nodes.iter().any(|node| node.host == *name);
@@ -139,7 +138,7 @@ fn warn_of_unknown(wanted: &WantedCluster) {
     }
 }
 
-/// Groups that were given as variables, each with the command that marks the hosts.
+/// Returns an error for each `broken_*` group that was passed with `-e`, with the command that marks the hosts.
 pub(super) fn groups_as_variables(inventory: &Inventory) -> Vec<Problem> {
     let given = MARKS.iter().filter_map(|name| Some((name, inventory.extra_vars().get(*name)?)));
     let problem = |(name, variable): (&&str, &Variable)| {

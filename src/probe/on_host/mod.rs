@@ -9,22 +9,22 @@ use crate::distribution::shell;
 use crate::formats::env_file::EnvFile;
 use crate::transport::quote;
 
-/// Shell that finds etcd's configuration, certificates, binaries and state on a host. It writes nothing.
+/// The shell script that finds etcd's configuration, certificates, binaries and state on a host. It writes nothing.
 const ON_HOST: &str = include_str!("on_host.sh");
 
-/// Shell that defines `ca_key_of` and `certificate_of`.
+/// Defines the shell functions `ca_key_of` and `certificate_of`, which find a CA's key and matching certificate.
 pub(crate) const CA: &str = include_str!("ca.sh");
 
 impl EtcdPaths {
-    /// Returns shell that locates etcd at the inventory's paths. `host` is the host's inventory name.
+    /// Returns a shell script that locates etcd at the inventory's paths. `host` is the host's inventory name.
     pub fn script(&self, host: &str) -> String {
         Layout::declared(self).script(self, host)
     }
 }
 
 impl Layout {
-    /// Returns shell that locates etcd by this layout. `host` is the host's inventory name. Code appended to it may use
-    /// `setting NAME`, `$unit`, `$cert_dir` and `$wal_dir`.
+    /// Returns a shell script that locates etcd using this layout. `host` is the host's inventory name. Code appended
+    /// to the script may use `setting NAME`, `$unit`, `$cert_dir` and `$wal_dir`.
     pub(crate) fn script(&self, declared: &EtcdPaths, host: &str) -> String {
         let mut settings = EnvFile::default();
         for (key, setting) in &self.settings {

@@ -7,10 +7,9 @@ const CLIENT_PORT: u16 = 2379;
 /// The endpoints of an etcd cluster, and a key prefix in it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Address {
-    /// Each member as `HOST:PORT`.
+    /// Each member's endpoint, as `HOST:PORT`.
     pub members: Vec<String>,
     pub tls: bool,
-    /// The prefix of all keys.
     pub prefix: String,
 }
 
@@ -18,15 +17,17 @@ impl Address {
     /// Parses a URL. Errors never quote it, because it may contain a password.
     pub(super) fn parse(url: &str) -> Result<Self, String> {
         let form = || {
-            "write it as `etcds://HOST[:PORT][,HOST[:PORT]…][/NAME]`, or with `etcd://` where there is no TLS"
+            "write the URL as `etcds://HOST[:PORT][,HOST[:PORT]…][/NAME]`, or with `etcd://` for no TLS"
                 .to_owned()
         };
         let (scheme, rest) = url.trim().split_once("://").ok_or_else(form)?;
         let tls = scheme.eq_ignore_ascii_case("etcds");
         if rest.contains('@') {
-            return Err("its URL takes no user or password; name a client certificate with \
+            return Err(
+                "the URL must not contain a user or password; set a client certificate with \
                         `RRECOVER_STATE_CERT` and `RRECOVER_STATE_KEY`"
-                .to_owned());
+                    .to_owned(),
+            );
         }
         let rest = rest.trim_end_matches('/');
         let (members, name) = rest.split_once('/').unwrap_or((rest, "default"));

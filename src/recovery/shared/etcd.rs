@@ -8,17 +8,16 @@ use std::time::Duration;
 use tonic::Status;
 use tonic::transport::{Certificate, ClientTlsConfig, Endpoint, Identity};
 
-/// How long a member has for one request.
 const DEADLINE: Duration = Duration::from_secs(3);
-/// How often each member is asked, with [`PAUSE`] between: enough for an election.
+/// The number of attempts per member, with [`PAUSE`] between them. Together they outlast a leader election.
 const ROUNDS: usize = 4;
 const PAUSE: Duration = Duration::from_secs(1);
-/// The most bytes in one value; etcd takes 1.5 MiB in a request.
+/// The maximum size of one value in bytes. etcd limits a request to 1.5 MiB.
 pub(super) const PIECE: usize = 96 << 10;
 /// Values per response, chosen to stay below gRPC's 4 MiB limit.
 const PAGE: i64 = 32;
 
-/// A client of each member.
+/// A connection to the shared state's etcd, with one client per member.
 pub(super) struct Etcd {
     pub address: Address,
     clients: Vec<Client>,
@@ -33,7 +32,7 @@ impl std::fmt::Debug for Etcd {
 }
 
 impl Etcd {
-    /// Reads the certificates; no member is contacted yet.
+    /// Loads the TLS certificates and creates the clients. No member is contacted yet.
     pub(super) fn connect(address: Address) -> Result<Self, String> {
         let tls = address.tls.then(tls).transpose()?;
         let mut clients = Vec::new();
@@ -50,7 +49,6 @@ impl Etcd {
         Ok(Self { address, clients, answered: AtomicUsize::new(0) })
     }
 
-    /// Returns `name` with the key prefix.
     pub(super) fn key(&self, name: &str) -> String {
         format!("{}{name}", self.address.prefix)
     }
@@ -128,7 +126,7 @@ fn tls() -> Result<ClientTlsConfig, String> {
         path.map(read).transpose()
     };
     let ca = read("RRECOVER_STATE_CACERT")?
-        .ok_or("`etcds://` needs the file with its CA's certificate in `RRECOVER_STATE_CACERT`")?;
+        .ok_or("`etcds://` needs the path of the CA certificate in `RRECOVER_STATE_CACERT`")?;
     let tls = ClientTlsConfig::new().ca_certificate(Certificate::from_pem(ca));
     match (read("RRECOVER_STATE_CERT")?, read("RRECOVER_STATE_KEY")?) {
         (Some(certificate), Some(key)) => Ok(tls.identity(Identity::from_pem(certificate, key))),

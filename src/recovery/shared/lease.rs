@@ -17,17 +17,17 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::{Mutex, oneshot};
 
-/// Seconds after its last renewal at which a lease expires.
+/// The lease's time to live in seconds.
 pub(crate) const LEASE: i64 = 15;
 const RENEWAL: Duration = Duration::from_secs(2);
 
-/// The right to work on a run. It is renewed until it is dropped.
+/// An etcd lease that gives this process the exclusive right to execute a run. It is renewed until it is dropped.
 #[derive(Debug)]
 pub(crate) struct Lease {
     etcd: Arc<Etcd>,
     id: i64,
     run: String,
-    /// How many bytes of the journal are shared, or why no more will be.
+    /// The number of journal bytes replicated so far, or the error that stopped replication.
     sent: Mutex<Result<u64, String>>,
     _renewal: oneshot::Sender<()>,
 }
@@ -71,7 +71,7 @@ impl Lease {
         Ok(Self { etcd, id, run, sent: Mutex::new(Ok(0)), _renewal: renewal })
     }
 
-    /// Registers this lease for the run, or returns the other holder that is working on the run.
+    /// Registers this lease for the run. If another process already holds the run, returns that holder instead.
     async fn claim(&self, holder: &Holder, take_over: bool) -> Result<Option<Holder>, String> {
         let read = self.etcd.ask(|client| client.range(RangeRequest::key(self.key()))).await?;
         let known = read.kvs.first();
@@ -111,13 +111,13 @@ impl Lease {
         self.etcd.ask(|client| client.txn(txn.clone())).await
     }
 
-    /// Writes, if this is still the run's lease.
+    /// Applies a write only if this lease still holds the run, and fails otherwise.
     async fn write(&self, write: RequestOp) -> Result<(), String> {
         let ours = Compare::has_lease(self.key(), self.id);
         if self.commit(ours, vec![write]).await? {
             return Ok(());
         }
-        Err("this run has lost its lease, and another one may have taken over".to_owned())
+        Err("this run has lost its lease, and another run may have taken over".to_owned())
     }
 
     async fn send(&self, name: &str, offset: u64, content: &[u8]) -> Result<(), String> {
@@ -127,7 +127,7 @@ impl Lease {
         Ok(())
     }
 
-    /// Replicates the journal from byte `sent` on, after the files that it refers to. Returns the new offset.
+    /// Replicates the files that the journal refers to, then the journal from byte `sent` on. Returns the new offset.
     async fn send_from(&self, directory: &Path, sent: u64) -> Result<u64, String> {
         let records = read(&directory.join(FILE), sent)?;
         if sent == 0 {

@@ -1,7 +1,7 @@
 //! Keeps journals and leases in an etcd outside the cluster (`--state`), so that every bastion sees the others' runs
 //! and can resume them.
 //!
-//! The lock stays on the cluster's hosts, where a run without this state sees it too. A lease says whether its
+//! The lock stays on the cluster's hosts, so that runs without `--state` see it too. A lease shows whether the lock's
 //! holder is alive (`docs/decisions/0034-shared-state.md`).
 //!
 //! ```text
@@ -28,11 +28,11 @@ use std::collections::BTreeSet;
 use std::path::Path;
 use std::sync::Arc;
 
-/// The hint for when the shared state blocks a run.
+/// The hint shown when a problem with the shared state blocks a run.
 pub(super) const WITHOUT: &str =
     "to continue on this machine only, run the playbook without `--state` and `RRECOVER_STATE`";
 
-/// The state of one cluster's runs.
+/// The journals and leases of one cluster's runs, stored in an external etcd.
 #[derive(Debug, Clone)]
 pub(crate) struct SharedState {
     etcd: Arc<Etcd>,
@@ -44,12 +44,12 @@ pub(crate) struct SharedState {
 pub(crate) struct Holders {
     /// Holders whose lease is valid.
     pub alive: Vec<Holder>,
-    /// All other holders. They cannot start another step.
+    /// Holders whose lease has expired. They cannot start another step.
     pub expired: Vec<Holder>,
 }
 
 impl SharedState {
-    /// Connects to the etcd that `url` names. Fails where it does not answer, or has no quorum.
+    /// Connects to the etcd at `url`. Fails if that etcd does not answer or has no quorum.
     pub(crate) async fn open(url: &str) -> Result<Self, Failure> {
         let opened = async {
             let etcd = Arc::new(Etcd::connect(Address::parse(url)?)?);
@@ -59,11 +59,12 @@ impl SharedState {
         opened.await.map_err(|reason| Failure { kind: Kind::Usage, ..unusable(reason) })
     }
 
-    /// Refuses the cluster's own etcd: a recovery would stop it, and then stop itself half-way.
+    /// Fails if the shared state is in the cluster's own etcd: a recovery would stop that etcd and then be stuck.
     pub(super) fn must_be_outside(&self, status: &ClusterStatus) -> Result<(), Failure> {
         let etcds = status.hosts.values().filter_map(|host| host.etcd.as_ref());
         if etcds.flat_map(|etcd| &etcd.own_view).any(|view| view.cluster_id == self.cluster_id) {
-            let reason = "it is the cluster's own etcd, which a recovery may have to stop";
+            let reason =
+                "the URL points to the cluster's own etcd, which a recovery may have to stop";
             return Err(unusable(reason.to_owned()));
         }
         Ok(())
@@ -75,7 +76,7 @@ impl SharedState {
         // `holders/RUN` sorts before `holders/RUN/SINCE`, so a live holder is seen first.
         for (key, value) in self.etcd.below("holders/").await.map_err(unusable)? {
             let holder = serde_json::from_slice::<Holder>(&value).ok();
-            // The id becomes the name of a directory.
+            // Validates the run ID, because it is used as a directory name.
             let holder = holder.filter(|holder| ulid::Ulid::from_string(&holder.run).is_ok());
             let holder = holder.ok_or_else(|| unusable(format!("`holders/{key}` is damaged")))?;
             if key == holder.run && !holder.has_ended_here() {

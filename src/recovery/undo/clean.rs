@@ -1,7 +1,7 @@
 //! Removes the data and files that runs have kept on hosts.
 //!
-//! Only [`Item`]s are removed. The lock and the marks in `/var/lib/rrecover`, which say which restore made the cluster,
-//! are not among them.
+//! Only [`Item`]s are removed, never the lock or the marks in `/var/lib/rrecover` that record the cluster's last
+//! restore.
 
 use super::super::consent::Question;
 use super::super::operator::Operator;
@@ -19,21 +19,19 @@ use crate::transport::{Command, Pool, RunAs, quote};
 use futures_util::future::join_all;
 use std::sync::Arc;
 
-/// The items that runs keep on one cluster's hosts, and which of them may be removed.
+/// The data and files that runs have kept on a cluster's hosts, and which of them may be removed.
 pub(crate) struct Cleaning {
     /// Every item, oldest run first, with the reason why it has to stay; `None` if it may be removed.
     pub items: Vec<(Item, Option<&'static str>)>,
-    /// Why hosts could not be listed.
+    /// The errors of hosts whose items could not be listed.
     pub unseen: Vec<String>,
-    /// Why nothing may be removed, or only temporary copies.
+    /// The refusal that blocks the removal of all items, or of all except temporary copies.
     pub obstacle: Option<Failure>,
 }
 
 impl Cleaning {
-    /// Lists the hosts and probes the cluster; changes nothing. `only` is the start of a run's ID.
-    ///
-    /// # Errors
-    /// If the inventory cannot be used, or no host answers.
+    /// Lists the items on the hosts and probes the cluster, without changing anything. `only` filters by run ID prefix.
+    /// Fails if the inventory cannot be used or no host answers.
     pub(crate) async fn survey(
         session: &Session,
         pool: &Arc<Pool>,
@@ -75,15 +73,11 @@ impl Cleaning {
         Ok(Self { items, unseen, obstacle: locked.or(waiting).or(unhealthy) })
     }
 
-    /// The items that may be removed.
     pub(crate) fn removable(&self) -> impl Iterator<Item = &Item> {
         self.items.iter().filter(|(_, stays)| stays.is_none()).map(|(item, _)| item)
     }
 
-    /// Asks the operator to confirm these lines.
-    ///
-    /// # Errors
-    /// Unless the answer is yes.
+    /// Asks the operator to confirm the removal, and fails unless the answer is yes.
     pub(crate) async fn confirm(
         operator: &dyn Operator,
         about: Vec<String>,
@@ -92,10 +86,8 @@ impl Cleaning {
         Question { about, changed: false, unattended: None }.answered(answer)
     }
 
-    /// Removes the removable items under the cluster's lock.
-    ///
-    /// # Errors
-    /// If another run holds the lock, if the cluster stopped being healthy meanwhile, or if an item cannot be removed.
+    /// Removes the removable items while holding the cluster's lock. Fails if another run holds the lock, the cluster
+    /// has become unhealthy, or an item cannot be removed.
     pub(crate) async fn remove(&self, session: &Session, pool: &Arc<Pool>) -> Result<(), Failure> {
         let (hosts, holder) = (session.control_plane(), Holder::this_process(&session.run_id));
         let lock =
@@ -112,9 +104,9 @@ impl Cleaning {
         Err(Failure { causes: problems, ..failure })
     }
 
-    /// Returns what could not be removed.
+    /// Removes the items while the lock is held, and returns the errors for those that could not be removed.
     async fn remove_locked(&self, session: &Session, pool: &Pool) -> Result<Vec<String>, Failure> {
-        // The operator may have taken a long time to answer.
+        // Checks the cluster's health again, because the operator may have taken a long time to confirm.
         if self.removable().any(|item| item.kind != ItemKind::Temporary)
             && let Some(failure) = unhealthy(session, pool).await?
         {
@@ -134,7 +126,7 @@ impl Cleaning {
     }
 }
 
-/// Shell that removes an item.
+/// Returns the shell commands that remove an item.
 fn removal(item: &Item) -> String {
     let path = quote(&item.path);
     match item.kind {
@@ -143,7 +135,7 @@ fn removal(item: &Item) -> String {
             let named = item.path.trim_end_matches(&item.run).trim_end_matches('-');
             let beside = named.trim_end_matches(|letter: char| letter.is_ascii_lowercase());
             let temporary = quote(&format!("{beside}scratch-{}", item.run));
-            // Its write-ahead log may be on another disk, with the same suffix.
+            // The directory's WAL may be on another disk, in a directory with the same suffix.
             let ending = quote(&item.path[beside.len()..]);
             format!(
                 "rm -rf {temporary}\n[ ! -e {path} ] || mv {path} {temporary}\n\
@@ -177,11 +169,11 @@ async fn locked(
     let held = Lock::held(Arc::clone(pool) as Arc<_>, &hosts, own, RunAs::default()).await?;
     Some(
         refused(held.to_string())
-            .hint("wait until that run ends, or finish it where it was started"),
+            .hint("wait until that run ends, or resume it on the machine that started it"),
     )
 }
 
-/// Returns a refusal if the cluster is unhealthy, because any copy may then be the only one of some data.
+/// Returns a refusal if the cluster is unhealthy, because a saved copy may then hold data that exists nowhere else.
 async fn unhealthy(session: &Session, pool: &Pool) -> Result<Option<Failure>, Failure> {
     let events = session.for_events()?;
     for session in [session].into_iter().chain(&events) {
@@ -199,7 +191,8 @@ async fn unhealthy(session: &Session, pool: &Pool) -> Result<Option<Failure>, Fa
             (None, None) => continue,
         };
         let failure = refused(
-            "the cluster is not healthy, so a copy may be the only one of some data".to_owned(),
+            "the cluster is not healthy, so saved copies may hold data that exists nowhere else"
+                .to_owned(),
         );
         return Ok(Some(failure.cause(reason).hint("`rrecover diagnose` says what to do first")));
     }

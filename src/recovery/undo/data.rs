@@ -1,8 +1,8 @@
 //! Undoes a restore by rolling back to the data from before it.
 //!
-//! A restore saves a snapshot first, but a cluster with quorum goes on acknowledging writes until it is stopped. Only
-//! the directories that were set aside have those, each write on a majority of the members. So all of them are read,
-//! and the copy with the highest revision is restored.
+//! A restore saves a snapshot first, but a cluster with quorum keeps acknowledging writes until it is stopped. Those
+//! writes exist only in the set-aside data directories, each on a majority of the members. The undo therefore reads all
+//! these directories and restores the copy with the highest revision.
 
 use super::history::{Attempt, Change, Operation};
 use super::kept::{COPYING, Item, ItemKind, Kept, as_root};
@@ -19,31 +19,31 @@ use serde_json::{Value, json};
 use std::path::PathBuf;
 use tempfile::NamedTempFile;
 
-/// The snapshot that was fetched for an undo, in the directory of the run that is undone. A resumed undo finds the
-/// same file there, and so recognizes a restore that is in place.
+/// The file name of the snapshot that an undo fetches, in the directory of the run being undone. A resumed undo reuses
+/// the file, and so recognizes that its restore is already installed.
 const FETCHED: &str = "etcd-before.db";
 
 /// A copy of the data from before the run, on this machine.
 struct Candidate {
     file: SnapshotFile,
-    /// A description of its source, for the operator.
+    /// A description of where the copy came from, for the operator.
     origin: String,
-    /// Holds the file if it was fetched just now.
+    /// The temporary file, if the copy was just fetched from a host.
     fetched: Option<NamedTempFile>,
 }
 
-/// The search for the most advanced copy.
+/// The state of the search for the copy with the highest revision.
 struct Search<'s> {
     main: &'s Attempt,
     with: &'s Preparation<'s>,
     best: Option<Candidate>,
-    /// How many directories were read with all of their write-ahead log.
+    /// The number of data directories that were read together with their complete WAL.
     complete: usize,
     /// Copies that cannot be used, and why.
     problems: Vec<String>,
 }
 
-/// Prepares the rollback. `None` in check mode if only a set-aside directory has the data: reading one needs writes.
+/// Prepares the rollback. Returns `None` in check mode if only set-aside data exists, as reading it writes on the host.
 pub(super) async fn prepare(
     undo: &Undo<'_>,
     with: &Preparation<'_>,
@@ -57,7 +57,7 @@ pub(super) async fn prepare(
     let kept = kept?;
     must_be_its_cluster(operation, decision, &kept, with)?;
     let asides = asides(operation, decision, &kept);
-    // Fewer directories than this may all lack a write that a quorum acknowledged.
+    // A write that a quorum acknowledged is only certain to be found if at least `enough` directories are read.
     let quorum = decision.diagnosis.quorum;
     let enough = quorum.voters.saturating_sub(quorum.needed) + 1;
     let replaced = |one: &Attempt| one.succeeded() || kept.restored_by(&one.run.id);
@@ -89,7 +89,7 @@ pub(super) async fn prepare(
     if quorum.present && search.complete < enough && !with.check {
         remarks.push(format!(
             "warning: writes from the last moments before that run stopped etcd may be missing: {} of the \
-             directories that it set aside could be read, and {enough} are needed to have them all",
+             data directories that it set aside could be read, but {enough} are needed to recover every write",
             search.complete
         ));
     }
@@ -108,7 +108,7 @@ pub(super) async fn prepare(
     Ok(Some(Prepared { playbook, variables, remarks, temporary }))
 }
 
-/// Refuses unless the hosts are the run's own cluster. The inventory may point to another cluster by now.
+/// Fails unless the hosts belong to the cluster that the run changed. The inventory may have been edited since.
 fn must_be_its_cluster(
     operation: &Operation,
     decision: &Decision,
@@ -127,7 +127,7 @@ fn must_be_its_cluster(
         return Ok(());
     }
     let mut failure =
-        refused(format!("no etcd host has a trace of {label}, so this may be another cluster"));
+        refused(format!("no etcd host has a record of {label}, so this may be another cluster"));
     failure.causes.extend(kept.unseen.values().cloned());
     let saved = local_snapshots(operation.main()).into_iter().find(|path| path.is_file());
     failure.hints.extend(saved.map(|path| {
@@ -137,14 +137,14 @@ fn must_be_its_cluster(
     Err(failure)
 }
 
-/// The directories that hold the cluster's data from before the operation: the first one that it set aside on each
-/// host. Those of other clusters and of corrupt members are left out, whatever their revision.
+/// Returns the first data directory that the operation set aside on each host, which holds the data from before it.
+/// Skips the directories of other clusters and of corrupt members, whatever their revision.
 pub(super) fn asides<'k>(
     operation: &Operation,
     decision: &Decision,
     kept: &'k Kept,
 ) -> Vec<&'k Item> {
-    // Once a restore is in place, later attempts set restored data aside.
+    // Ignores attempts after the one that installed the restore: they set aside data that was already restored.
     let mut runs = Vec::new();
     for attempt in operation.attempts() {
         runs.push(&attempt.run.id);
@@ -157,7 +157,7 @@ pub(super) fn asides<'k>(
         | MemberVerdict::Corrupt
         | MemberVerdict::StorageLost
         | MemberVerdict::NotAMember => false,
-        // With quorum, a stopped member is behind at best, and the cluster that its data belongs to is unknown.
+        // If the cluster had quorum, a stopped member's data is at best stale, and may belong to another cluster.
         MemberVerdict::EtcdDown => !decision.diagnosis.quorum.present,
         _ => true,
     });
@@ -200,7 +200,7 @@ fn nothing_left(operation: &Operation, problems: Vec<String>, kept: &Kept) -> Fa
 }
 
 impl Search<'_> {
-    /// Looks for the snapshot that the run saved: on this machine, else on the hosts.
+    /// Looks for the snapshot that the run saved, first on this machine and then on the hosts.
     async fn snapshots(&mut self, kept: &Kept) {
         for path in local_snapshots(self.main).into_iter().filter(|path| path.exists()) {
             let origin = format!("`{}`", path.display());
@@ -221,14 +221,14 @@ impl Search<'_> {
         }
     }
 
-    /// Considers a snapshot unless it holds the restored data, as one that a resumed run saved again does.
+    /// Adds a snapshot as a candidate, unless it holds already restored data, which a resumed run may have saved.
     fn offer_snapshot(&mut self, candidate: Candidate) {
         if self.main.restored_revision().is_none_or(|restored| candidate.file.revision < restored) {
             self.offer(candidate);
         }
     }
 
-    /// Reads the directories one at a time. A host sends a snapshot only if it is ahead of the best one so far.
+    /// Reads the data directories in turn. A host sends a snapshot only if it is newer than the best candidate so far.
     async fn directories(&mut self, asides: &[&Item]) {
         let session = self.with.session;
         for item in asides {
@@ -264,8 +264,8 @@ impl Search<'_> {
         }
     }
 
-    /// Runs a script that prints a snapshot of `item`, or nothing. Returns that and the script's standard error;
-    /// `None` after a failure, which is noted.
+    /// Runs a script that may print a snapshot of `item`. Returns the snapshot, if any, and the script's standard
+    /// error. On failure, records the problem and returns `None`.
     async fn fetch(&mut self, item: &Item, script: String) -> Option<(Option<Candidate>, String)> {
         let origin = format!("`{}` on {}", item.path, item.host);
         let fetched = async {

@@ -17,20 +17,20 @@ use serde_json::{Map, json};
 
 const PLAYBOOK: &str = "parts/undo-files.yml";
 
-/// A host with files to put back. The playbook reads it as an item of `rr_undo.hosts`.
+/// A host with files to restore. The playbook reads it as an item of `rr_undo.hosts`.
 #[derive(Debug, Serialize)]
 struct Host {
     #[serde(skip)]
     name: String,
     #[serde(skip)]
     files: IndexSet<String>,
-    /// Whether its etcd member is healthy; `None` if it has none, or if no file concerns etcd.
+    /// Whether the host's etcd member is healthy; `None` if there is no member, or no etcd file is restored.
     etcd: Option<bool>,
-    /// Whether its API server is ready; `None` if it has none.
+    /// Whether the host's API server is ready; `None` if there is no API server.
     api_server: Option<bool>,
 }
 
-/// Lists the files that differ on each host, and orders the hosts.
+/// Prepares the undo: lists the saved files that differ from the current ones, and orders the hosts for restarting.
 pub(super) async fn prepare(undo: &Undo<'_>, with: &Preparation<'_>) -> Result<Prepared, Failure> {
     let (operation, label) = (undo.operation, undo.operation.label());
     must_have_same_addresses(undo)?;
@@ -43,7 +43,7 @@ pub(super) async fn prepare(undo: &Undo<'_>, with: &Preparation<'_>) -> Result<P
     }
     if hosts.is_empty() {
         return Err(refused(format!("no file that {label} saved differs from the current one"))
-            .hint("it was undone already, its files were removed by `rrecover runs clean`, or it only restarted services"));
+            .hint("the run was undone already, `rrecover runs clean` removed its files, or it only restarted services"));
     }
     if !with.session.control_plane().is_empty() {
         let wanted = with.session.wanted("recover-control-plane", None)?;
@@ -55,13 +55,14 @@ pub(super) async fn prepare(undo: &Undo<'_>, with: &Preparation<'_>) -> Result<P
     }
     // Hosts that are down go first: they have nothing to lose, and may be needed before another member can restart.
     hosts.sort_by_key(|host| (host.etcd != Some(false), host.api_server != Some(false)));
-    let mut remarks =
-        vec![format!("undo {label}: these files get the content that they had before it")];
+    let mut remarks = vec![format!(
+        "undo {label}: these files are restored to their content from before that run"
+    )];
     for host in &hosts {
         remarks.extend(host.files.iter().map(|file| format!("  {}: {file}", host.name)));
     }
     remarks.push(
-        "files that it added, and objects that it changed in Kubernetes, stay as they are"
+        "files that the run added, and Kubernetes objects that it changed, stay as they are"
             .to_owned(),
     );
     remarks.extend(
@@ -82,8 +83,10 @@ fn must_have_same_addresses(undo: &Undo<'_>) -> Result<(), Failure> {
         kube.is_some_and(|kube| !kube.moved.hosts.is_empty())
     };
     undo.history.after(undo.operation).find(moved).map_or(Ok(()), |later| {
-        Err(refused(format!("{} cannot be undone", undo.operation.label()))
-            .cause(format!("its files name the addresses from before {}", later.label())))
+        Err(refused(format!("{} cannot be undone", undo.operation.label())).cause(format!(
+            "the saved files contain the host addresses from before {}",
+            later.label()
+        )))
     })
 }
 
@@ -128,7 +131,7 @@ fn refusal(operation: &Operation, host: &str, output: &Output) -> Failure {
 }
 
 impl Host {
-    /// Parses a host's survey; `None` if the host has no file to restore.
+    /// Parses the output of a host's file check; `None` if the host has no file to restore.
     fn read(name: &str, survey: &Output) -> Option<Self> {
         let text = survey.stdout_text();
         let paths = text
@@ -152,7 +155,7 @@ impl Host {
     }
 }
 
-/// `None` if the host has no API server.
+/// Whether the host's API server is ready; `None` if the host has no API server.
 pub(super) fn api_server_is_ready(host: &HostStatus) -> Option<bool> {
     let api = host.kube()?.api.as_ref()?;
     Some(api.as_ref().is_ok_and(|api| api.failing.is_empty()))

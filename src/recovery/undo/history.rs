@@ -1,7 +1,7 @@
-//! Reads from the journals what past runs changed.
+//! Reads the journals to determine the changes that past runs made.
 //!
-//! A run that is interrupted is continued by another run with an ID of its own. Such runs are one [`Operation`], and
-//! are undone together.
+//! An interrupted run and the runs that continue it, each with its own ID, form one [`Operation`] and are undone
+//! together.
 
 use crate::cluster::decision::{Action, Decision, SnapshotFile};
 use crate::error::Kind;
@@ -14,7 +14,7 @@ use std::path::{Path, PathBuf};
 /// The prefix that an undo records instead of a playbook name, followed by the ID of the run that it undoes.
 pub(super) const UNDO: &str = "undo ";
 
-/// The modules that keep the files which they replace.
+/// The modules that save a copy of each file that they replace.
 const KEEP_FILES: [&str; 9] = [
     "api_proxy",
     "certificate_renewal",
@@ -27,16 +27,16 @@ const KEEP_FILES: [&str; 9] = [
     "static_pod",
 ];
 
-/// What a run changed. Of several changes, the greatest counts.
+/// The kind of change that a run made, in increasing order of impact. A run is classified by its highest kind.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Change {
     /// The run replaced and removed nothing.
     Nothing,
-    /// It replaced files, which the hosts keep.
+    /// The run replaced files, and the hosts keep copies of the originals.
     Files,
-    /// It changed members, nodes, addresses or a CA, or let a distribution change its own files.
+    /// The run changed members, nodes, addresses or a CA, or had a distribution change its own files.
     Permanent,
-    /// It replaced etcd's data.
+    /// The run replaced etcd's data.
     Data,
 }
 
@@ -45,15 +45,15 @@ pub(super) enum Change {
 pub(super) struct Attempt {
     pub run: Run,
     pub call: Invocation,
-    /// Its first decision to restore, else its last decision that changes something.
+    /// The run's first decision to restore, or else its last decision that changes something.
     pub decision: Option<Decision>,
     pub change: Change,
-    /// The hosts on which it may have replaced files.
+    /// The hosts on which the run may have replaced files.
     pub hosts: IndexSet<String>,
 }
 
 impl Attempt {
-    /// `None` if the journal or the command line cannot be read.
+    /// Reads an attempt from a run's journal; `None` if the journal or the command line cannot be read.
     fn read(run: Run) -> Option<Self> {
         let (call, state) = (run.invocation.clone()?, run.state.as_ref().ok()?);
         let names = run.task_names();
@@ -83,39 +83,38 @@ impl Attempt {
         self.exit_code() == Some(0)
     }
 
-    /// Whether it is still running, or was interrupted.
+    /// Whether the run is still in progress or was interrupted.
     pub(super) fn is_open(&self) -> bool {
         self.exit_code().is_none_or(|code| code == Kind::Interrupted.exit_code())
     }
 
-    /// Whether it stopped before its last step.
     fn stopped_early(&self) -> bool {
         !self.succeeded() && self.exit_code() != Some(Kind::Unverified.exit_code())
     }
 
-    /// The snapshot that it was given to restore.
+    /// Returns the snapshot that the run was given to restore.
     pub(super) fn snapshot(&self) -> Option<&SnapshotFile> {
         self.decision.as_ref()?.etcd.restore.as_ref()?.snapshot.as_ref()
     }
 
-    /// The run that it undoes, if it is an undo.
+    /// If this run is an undo, returns the ID of the run that it undoes.
     pub(super) fn undoes(&self) -> Option<&str> {
         self.call.playbooks.first()?.strip_prefix(UNDO)
     }
 
-    /// The highest revision that its journal shows the cluster to have had.
+    /// Returns the highest etcd revision recorded in the run's journal.
     pub(super) fn highest_revision(&self) -> Option<i64> {
         self.decision.as_ref()?.diagnosis.revision.max(self.restored_revision())
     }
 
-    /// The revision at which its restored cluster started, if it raised the revision.
+    /// Returns the revision at which the restored cluster started, if the restore bumped the revision.
     pub(super) fn restored_revision(&self) -> Option<i64> {
         let restore = self.decision.as_ref()?.etcd.restore.as_ref()?;
         let from = self.snapshot().map_or(restore.revision_before, |file| file.revision);
         (restore.bump_revision > 0).then(|| from.saturating_add_unsigned(restore.bump_revision))
     }
 
-    /// Whether both were run on the same inventory.
+    /// Whether this run and `other` used the same inventory.
     pub(super) fn shares_cluster(&self, other: &Self) -> bool {
         let inventory = |call: &Invocation| -> Option<PathBuf> {
             let path = Path::new(&call.directory).join(call.inventories.first()?);
@@ -145,7 +144,7 @@ struct Round {
     followed: bool,
 }
 
-/// The first round that restores, else the last one that does more than start members.
+/// Returns the first round that restores data, or else the last round that does more than start members.
 fn main_round(run: &Run) -> Option<Round> {
     let mut rounds: Vec<Round> = Vec::new();
     let read = State::read_with(&run.directory, |line| match (&line.record, rounds.last_mut()) {
@@ -170,7 +169,7 @@ fn main_round(run: &Run) -> Option<Round> {
 }
 
 impl Round {
-    /// Classifies the round's change; `None` if it changed nothing but files, if anything.
+    /// Classifies the round's change; `None` if the round changed only files, or nothing.
     fn change(&self, run: &Run) -> Option<Change> {
         let Decision { action, etcd, kube, .. } = &self.decision;
         let kube = kube.clone().unwrap_or_default();
@@ -206,7 +205,7 @@ impl Round {
     }
 }
 
-/// Whether one of these tasks is destructive in this part of a plan.
+/// Whether any of `tasks` is marked destructive in `plan`, which is a stored plan or a subtree of one.
 fn has_destructive(plan: &Value, tasks: &IndexSet<String>) -> bool {
     let below = |part| has_destructive(part, tasks);
     match plan {
@@ -227,12 +226,11 @@ pub(super) struct Operation {
 }
 
 impl Operation {
-    /// Returns the attempts, oldest first.
     pub(super) fn attempts(&self) -> impl DoubleEndedIterator<Item = &Attempt> {
         std::iter::once(&self.first).chain(&self.continued)
     }
 
-    /// The first attempt that made its greatest change.
+    /// Returns the first attempt that made the operation's highest kind of [`Change`].
     pub(super) fn main(&self) -> &Attempt {
         self.attempts().rev().max_by_key(|attempt| attempt.change).unwrap_or(&self.first)
     }
@@ -256,12 +254,12 @@ impl Operation {
     }
 }
 
-/// All operations that this machine knows, oldest first.
+/// All operations that have journals on this machine, oldest first.
 #[derive(Debug)]
 pub(crate) struct History(pub(super) Vec<Operation>);
 
 impl History {
-    /// Takes runs newest first, as they are listed. Runs that cannot be read are left out.
+    /// Groups `runs`, which are ordered newest first, into operations. Skips runs that cannot be read.
     pub(crate) fn of(runs: Vec<Run>) -> Self {
         let mut operations: Vec<Operation> = Vec::new();
         for attempt in runs.into_iter().rev().filter_map(Attempt::read) {
@@ -281,12 +279,11 @@ impl History {
         Self(operations)
     }
 
-    /// The operation that a run belongs to.
     pub(super) fn find(&self, run: &str) -> Option<&Operation> {
         self.0.iter().find(|operation| operation.has(run))
     }
 
-    /// The operations on the same cluster that changed something after this one.
+    /// Returns the later operations that changed the same cluster.
     pub(super) fn after<'h>(
         &'h self,
         earlier: &'h Operation,
@@ -298,7 +295,7 @@ impl History {
         })
     }
 
-    /// The runs of operations that are running or were interrupted, and that no later recovery has made obsolete.
+    /// Returns the run IDs of running or interrupted operations, except those that a later recovery made obsolete.
     pub(super) fn unfinished(&self) -> Vec<&str> {
         let recovered =
             |later: &Operation| later.last().succeeded() && later.main().decision.is_some();

@@ -1,4 +1,4 @@
-//! Lists what runs keep on hosts: data that was set aside, snapshots, and replaced files.
+//! Lists the items that runs keep on hosts: set-aside data directories, snapshots, and copies of replaced files.
 
 use super::super::session::Session;
 use crate::cluster::layout::Layout;
@@ -15,12 +15,11 @@ pub(super) const LISTING: Duration = Duration::from_secs(120);
 /// The deadline for copying or removing a database, as in the playbooks.
 pub(super) const COPYING: Duration = Duration::from_secs(1800);
 
-/// The kinds of [`Item`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum ItemKind {
     /// A data directory that a run replaced.
     Aside,
-    /// Restored data that was never put in place, or was taken out again.
+    /// Restored data that was never installed as the data directory, or was rolled back.
     Unused,
     /// A working copy that a killed run left behind.
     Temporary,
@@ -31,7 +30,6 @@ pub(crate) enum ItemKind {
 }
 
 impl ItemKind {
-    /// Returns the display name.
     pub(crate) fn name(self) -> &'static str {
         match self {
             Self::Aside => "data set aside",
@@ -46,13 +44,11 @@ impl ItemKind {
 /// A file or directory that a run keeps on a host.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Item {
-    /// The host's name in the inventory.
     pub host: String,
     pub kind: ItemKind,
-    /// The ID of the run.
+    /// The ID of the run that created the item.
     pub run: String,
     pub path: String,
-    /// The disk space that it takes.
     pub bytes: u64,
 }
 
@@ -83,22 +79,22 @@ impl Item {
     }
 }
 
-/// What runs keep on some hosts.
+/// The items, restore records and locks that runs have left on a set of hosts.
 #[derive(Debug, Default)]
 pub(super) struct Kept {
     pub items: Vec<Item>,
-    /// The tokens of all restores that were put in place.
+    /// The cluster tokens of all restores that were installed on these hosts.
     pub restored: Vec<String>,
     /// The holders of the lock, as the hosts store them.
     pub locks: Vec<String>,
-    /// The checkpoints of runs that ended.
+    /// The journal checkpoints (final hashes) of finished runs.
     ended: Vec<String>,
     /// The hosts that could not be listed, and why.
     pub unseen: IndexMap<String, String>,
 }
 
 impl Kept {
-    /// Lists these hosts in parallel. A host that does not answer is noted in `unseen`.
+    /// Lists the kept items on these hosts in parallel. A host that does not answer is recorded in `unseen`.
     pub(super) async fn on(
         hosts: &[String],
         session: &Session,
@@ -124,7 +120,7 @@ impl Kept {
         Ok(kept)
     }
 
-    /// Adds what `kept.sh` printed on a host.
+    /// Parses a host's output of `kept.sh` and adds its entries.
     pub(super) fn add(&mut self, host: &str, listing: &str) {
         for (word, rest) in listing.lines().filter_map(|line| line.split_once(' ')) {
             match word {
@@ -137,19 +133,19 @@ impl Kept {
         }
     }
 
-    /// Whether a restore of this run was put in place on any host.
+    /// Whether any host has installed data that `run` restored.
     pub(super) fn restored_by(&self, run: &str) -> bool {
         self.restored.iter().any(|token| token.contains(run))
     }
 
-    /// Whether any host has a trace of this run.
+    /// Whether any host has a record of `run`.
     pub(super) fn knows(&self, run: &str) -> bool {
         let mut marks = self.restored.iter().chain(&self.locks).chain(&self.ended);
         self.items.iter().any(|item| item.run == run) || marks.any(|mark| mark.contains(run))
     }
 }
 
-/// Reads a host's layout as root. The error says why it could not be read.
+/// Reads a host's etcd layout as root.
 pub(super) async fn layout(
     pool: &Pool,
     host: &str,
@@ -160,7 +156,7 @@ pub(super) async fn layout(
     probe::layout(&*connection, run_as, declared).await.map_err(|error| error.to_string())
 }
 
-/// Runs a command as root, whatever its exit code. The error says why it could not be run.
+/// Runs a command as root. Fails only if the command could not be run, not on a non-zero exit code.
 pub(super) async fn send(pool: &Pool, host: &str, command: Command) -> Result<Output, String> {
     let run_as = pool.run_as(host).or_else(|| Some(RunAs::default()));
     let connection = pool.connect(host).await.map_err(|error| error.to_string())?;

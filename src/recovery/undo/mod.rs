@@ -1,4 +1,4 @@
-//! Undoes a run, and removes what runs keep on hosts for that purpose.
+//! Undoes a run, and cleans up the data and files that runs keep on hosts to make an undo possible.
 //!
 //! An undo is an ordinary run, with a plan, a prompt, a journal and the lock, so it can be resumed and undone in turn.
 //! `data` restores etcd's data with the playbook `restore-cluster-state`, and `files` restores files with
@@ -33,29 +33,27 @@ use serde_json::Value;
 use std::path::Path;
 use std::sync::Arc;
 
-/// The undo of one operation.
 pub(crate) struct Undo<'h> {
     history: &'h History,
     operation: &'h Operation,
 }
 
-/// The run that undoes an operation.
+/// The prepared inputs of the run that undoes an operation.
 struct Prepared {
     playbook: Playbook,
-    /// Extra variables, which win over those of the command line.
+    /// Extra variables, which override those from the command line.
     variables: Vec<(&'static str, Value)>,
     /// What is restored and what is lost, shown above the confirmation prompt.
     remarks: Vec<String>,
-    /// A file that the variables name, and that is removed after the run.
+    /// A temporary file that `variables` refers to. It is removed after the run.
     temporary: Option<tempfile::NamedTempFile>,
 }
 
-/// The context for preparing an undo.
 struct Preparation<'p> {
     session: &'p Session,
     pool: &'p Pool,
     means: Means,
-    /// Whether nothing may be written, here or on the hosts.
+    /// Check mode: nothing may be written on this machine or on the hosts.
     check: bool,
     operator: &'p dyn Operator,
 }
@@ -67,10 +65,8 @@ impl Preparation<'_> {
 }
 
 impl History {
-    /// The undo of the run with this ID, or of the latest run that replaced or removed something.
-    ///
-    /// # Errors
-    /// If there is no such run, if it is still running, or if what it did cannot be undone.
+    /// Returns the undo of `run`, or by default of the latest run that replaced or removed something. Fails if there is
+    /// no such run, or if the run is still in progress or cannot be undone.
     pub(crate) fn undo(&self, run: Option<&str>) -> Result<Undo<'_>, Failure> {
         let changed = |operation: &&Operation| operation.main().change != Change::Nothing;
         let operation = match run {
@@ -98,7 +94,7 @@ impl History {
         };
         failure.hints.extend(self.0.iter().rfind(possible).map(|earlier| {
             format!(
-                "an earlier run can be undone, {}: `rrecover undo {}`",
+                "the earlier {} can be undone: `rrecover undo {}`",
                 earlier.label(),
                 earlier.id()
             )
@@ -106,7 +102,7 @@ impl History {
         Err(failure)
     }
 
-    /// The line that says how to undo a run; `None` if it cannot be undone.
+    /// Returns the hint with the command that undoes a run; `None` if the run cannot be undone.
     pub(crate) fn advice(&self, run: &str) -> Option<String> {
         let operation = self.find(run).filter(|one| permanent::refusal(one).is_none())?;
         Some(format!("to undo this run: rrecover undo {}", operation.id()))
@@ -116,7 +112,7 @@ impl History {
 /// Returns the undo hint that closes a run's output, if the run replaced etcd's data or completed a run that did.
 pub(super) fn last_line(directory: &Path) -> Option<String> {
     let (root, run) = (directory.parent()?, directory.file_name()?.to_str()?);
-    // Most runs decide nothing, and need not read every journal.
+    // Returns early for runs without a decision, which are the majority, to avoid reading every journal.
     let own = journal::Run::read(directory);
     if own.state.ok()?.decision.is_none() && own.invocation?.resumes.is_none() {
         return None;
@@ -127,7 +123,6 @@ pub(super) fn last_line(directory: &Path) -> Option<String> {
 }
 
 impl Undo<'_> {
-    /// The ID of the run that is undone.
     pub(crate) fn id(&self) -> &str {
         self.operation.id()
     }
@@ -137,10 +132,8 @@ impl Undo<'_> {
         &self.operation.last().call
     }
 
-    /// Finds what the run kept, shows the plan, asks for confirmation, and restores it. Returns the exit code.
-    ///
-    /// # Errors
-    /// If nothing is left to bring back, if a safety rule or the operator refuses, or as any other run fails.
+    /// Finds the saved data or files, shows the plan, asks for confirmation, and restores them. Returns the exit code.
+    /// Fails if nothing is left to restore, if a safety rule or the operator refuses, or like any other run.
     pub(crate) async fn run(
         &self,
         (mut session, means): (Session, Means),
@@ -175,7 +168,7 @@ impl Undo<'_> {
         run.play_on(pool).await
     }
 
-    /// Warnings about earlier undos of the same run, and about later runs of this kind, whose changes are lost too.
+    /// Returns warnings about earlier undos of the same run, and about later runs whose changes this undo also reverts.
     fn overtaken(&self, change: Change) -> Vec<String> {
         let own = self.operation.main().undoes().map(|run| {
             format!("run {} is itself an undo: this brings back the result of run {run}", self.id())
@@ -188,7 +181,7 @@ impl Undo<'_> {
                 "run {} has undone this run already; what changed since then is lost",
                 later.id()
             )),
-            _ => Some(format!("{} came later; what it changed is lost too", later.label())),
+            _ => Some(format!("{} came later; its changes are lost too", later.label())),
         });
         own.into_iter().chain(later).map(|text| format!("warning: {text}")).collect()
     }

@@ -7,7 +7,7 @@ use crate::cluster::kube::decision::KubeDecision;
 use crate::distribution::Topic;
 use crate::error::Failure;
 
-/// Why an operation cannot be undone; `None` if it can.
+/// Returns the refusal that explains why an operation cannot be undone; `None` if it can be undone.
 pub(super) fn refusal(operation: &Operation) -> Option<Failure> {
     let (main, label) = (operation.main(), operation.label());
     let reasons = match (main.change, &main.decision) {
@@ -30,7 +30,7 @@ pub(super) fn refusal(operation: &Operation) -> Option<Failure> {
     Some(failure)
 }
 
-/// What the run did, and the closest alternative to undoing it.
+/// A description of the run's change, and the closest alternative to undoing it.
 type Reason = (String, String);
 
 fn by_distribution(decision: &Decision, run: &str) -> Reason {
@@ -51,27 +51,27 @@ fn permanent(decision: &Decision) -> Vec<Reason> {
     let kube = decision.kube.clone().unwrap_or_default();
     let (reason, nearest) = match decision.action {
         Action::Restore => (
-            "it restored the etcd for events, and events expire within an hour",
-            "a restore of the main etcd is a run of its own: `rrecover runs` lists it",
+            "the run restored the etcd for events, and events expire within an hour",
+            "a restore of the main etcd is a separate run: find it with `rrecover runs`",
         ),
         Action::Rebuild => (
-            "it rebuilt hosts from a backup",
+            "the run rebuilt hosts from a backup",
             "to use another backup: `rrecover play bootstrap-from-backup -e backup=DIRECTORY`",
         ),
         Action::ReplaceAuthority | Action::RetireAuthority => (
-            "it changed the CA, and certificates and tokens that were issued since depend on the new one",
+            "the run changed the CA, and certificates and tokens issued since then depend on the new CA",
             "to change the CA again: `rrecover play replace-ca`",
         ),
         Action::Renew => (
-            "it renewed certificates that the distribution manages",
-            "to renew them again: `rrecover play recover-certificates`",
+            "the run renewed certificates that the distribution manages",
+            "to renew the certificates again: `rrecover play recover-certificates`",
         ),
         _ if !kube.moved.hosts.is_empty() => (
-            "it changed the addresses of hosts",
+            "the run changed the addresses of hosts",
             "put the old addresses into the inventory, then run `rrecover play change-addresses`",
         ),
         _ if !decision.etcd.readdress.is_empty() => (
-            "it changed the peer URLs of members",
+            "the run changed the peer URLs of members",
             "put the old addresses into the inventory, then run `rrecover play repair-peer-urls`",
         ),
         _ => return membership(decision, &kube),
@@ -91,28 +91,28 @@ fn membership(decision: &Decision, kube: &KubeDecision) -> Vec<Reason> {
     };
     let removed = kube.remove.iter().map(|one| one.node.as_str());
     add(
-        "it deleted from Kubernetes:",
+        "the run deleted from Kubernetes:",
         removed.chain(kube.forget.iter().map(String::as_str)).collect(),
         "to join a host as a new node, list it in the inventory, then run `rrecover play scale` for a worker or \
          `rrecover play add-control-plane`",
     );
     add(
-        "it removed from etcd, which never accepts a removed member again:",
+        "the run removed from etcd, which never accepts a removed member again:",
         etcd.dead.iter().map(|one| one.host.as_deref().unwrap_or(&one.name)).collect(),
         "to join a host as a new member, list it in `etcd`, then run `rrecover play grow-etcd`",
     );
     add(
-        "it added to etcd:",
+        "the run added to etcd:",
         etcd.joining.iter().map(|one| one.host.as_str()).collect(),
         "to remove members: `rrecover play remove-etcd -e node=HOSTS`",
     );
     add(
-        "it joined to Kubernetes:",
+        "the run joined to Kubernetes:",
         kube.joining.iter().map(|one| one.host.as_str()).collect(),
         "to remove nodes: `rrecover play remove-node -e node=HOSTS`",
     );
     add(
-        "it set aside data that the cluster did not use, on",
+        "the run set aside data that the cluster did not use, on",
         etcd.retire.iter().map(String::as_str).collect(),
         "to see where that data is: `rrecover runs clean --check`",
     );
