@@ -23,7 +23,7 @@ const SCRIPT: &str = include_str!("acceptance.sh");
 /// Extra time for starting one process per request, which is slow on a loaded host.
 const FOR_PROCESSES: Duration = Duration::from_secs(2);
 
-const UNKNOWN_AUTHORITY: &str = "it is signed by a CA that the receiving member does not trust";
+const UNKNOWN_AUTHORITY: &str = "it is signed by a CA that the verifying member does not trust";
 
 /// Sends a version request to a peer URL with the given peer credentials. `Err` means that the check was inconclusive.
 pub(super) async fn ask(

@@ -92,8 +92,7 @@ fn workload(
     // A workload with no ready pod is reported as one outage, not one per node, so new nodes add no outages.
     let nowhere = ready == 0 && (kind != "DaemonSet" || !outages.is_empty());
     if nowhere || outages.is_empty() && lacks_pods {
-        // The outage's start time cannot be derived from unscheduled pods, or from terminating pods that are still
-        // ready.
+        // Unscheduled pods, and terminating pods that are still ready, do not show when the outage began.
         let times: Option<Vec<i64>> =
             pods.iter().map(|pod| pod.since.filter(|_| !pod.ready)).collect();
         let since = times.into_iter().flatten().max();

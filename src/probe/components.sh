@@ -4,9 +4,9 @@
 #   short      KIND NAMESPACE NAME WANTED READY   a DaemonSet of the system, or the cluster's DNS, that lacks ready pods
 #   pod        NODE READY SINCE                   each of its pods
 #   apiservice NAME SINCE MESSAGE                 an APIService that is not available
-#   lease      NAME RENEWED SECONDS NOW           of the scheduler and of the controller manager
+#   lease      NAME RENEWED SECONDS NOW           the leader lease of the scheduler or controller manager
 #   server     OBJECT HOST                        an API server that an object names
-#   unchecked  REASON                             instead of all these, if kubectl fails
+#   unchecked  REASON                             the only line, if kubectl fails
 
 unchecked() { printf 'unchecked\t%s\n' "$(printf '%s\n' "${1:-no answer in time}" | tail -n 1 | cut -c 1-200)"; }
 

@@ -28,7 +28,7 @@ members() {
 		ctl "$1" member list
 }
 
-# Passes JSON on; fails when there is none.
+# Copies JSON input to standard output, and fails if the input has no JSON.
 json() { grep '^{'; }
 
 gateway=/v3/cluster/member/list

@@ -41,7 +41,7 @@ credentials() {
 	section "$1_key"
 	file "$4"
 }
-# Early, so that members can be asked even if a later section hangs.
+# Prints the credentials early, so that members can be queried even if a later section hangs.
 if find_client_certificate; then
 	credentials client "$client_ca" "$client_certificate" "$client_key"
 fi
@@ -169,7 +169,7 @@ fi
 section last_run
 file /var/lib/rrecover/last-run
 
-# With data in place, etcd ignores initial-cluster-state.
+# If the data directory has data, etcd ignores initial-cluster-state.
 section unsafe
 pattern=force.new.cluster
 [ -s "$db" ] || pattern="$pattern|initial.cluster.state"

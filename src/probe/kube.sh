@@ -16,7 +16,7 @@ own_kubeconfig='' other_kubeconfig='' old_client='' api_server_file='' api_serve
 shared_balancer='' other_kubelet_units=''
 adapt_kubernetes
 
-# The state of a systemd unit on one line; nothing where there is no such unit.
+# Prints the state of a systemd unit on one line, or nothing if the unit does not exist.
 unit() {
 	timeout 2 systemctl show "$1" --property=LoadState,ActiveState 2>/dev/null |
 		sed -n 's/^LoadState=not-found$/absent/p; s/^ActiveState=//p' | head -n 1

@@ -7,7 +7,7 @@
 : "${files?}"
 PATH=$bin_dir:$PATH:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin:/opt/bin
 
-# A file in base64, unless it is a binary.
+# Prints a file in base64, unless the file is a binary.
 print_file() {
 	case $printed in *"<$1>"*) return ;; esac
 	[ -f "$1" ] || return
@@ -32,7 +32,7 @@ for name in $binaries; do
 	! command -v "$name" >/dev/null || { printf '|' && command -v "$name"; }
 done
 
-# The unit may have any name. The etcd for events has its own.
+# etcd's unit may have any name. The etcd for events has a separate unit.
 set -- "$unit"
 if [ "$unit" = etcd ]; then
 	# shellcheck disable=SC2013 # names of units have no spaces

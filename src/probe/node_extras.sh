@@ -15,7 +15,7 @@ cluster='kube|k8s|etcd|calico|cilium|flannel|containerd|crictl|nerdctl'
 say() { printf '%s\t%s\n' "$1" "$2"; }
 property() { systemctl show "$1" --property="$2" 2>/dev/null | sed -n "s/^$2=//p"; }
 
-# The paths on standard input that belong to no package.
+# Prints the paths on standard input that belong to no OS package.
 unpackaged() {
 	paths=$(cat)
 	printf '%s\n' "$paths" | grep -vxF -e "$(grep -hsxF -e "$paths" /var/lib/dpkg/info/*.list)" | while IFS= read -r path; do

@@ -219,8 +219,7 @@ impl Session {
         }
     }
 
-    /// Probes until `holds` is true or the settling time is over. Databases of any size are hashed once all other
-    /// checks pass.
+    /// Probes until `holds` is true or the settling time is over. Hashes large databases only after the rest holds.
     pub(super) async fn observe_result(
         &self,
         pool: &Pool,

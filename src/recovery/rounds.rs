@@ -140,7 +140,7 @@ impl<'e, E: Environment> Rounds<'e, E> {
 
     /// Decides again after taking the lock, because the cluster may have changed in the meantime and only the plan that
     /// was shown may run. A changed decision is an error, unless nothing is left to do, the plan only started members,
-    /// or `--yes` was given: then this returns `None`, and the next round handles the change.
+    /// or `--yes` covers it: then this returns `None`, and the next round handles the change.
     async fn decide_again(
         &mut self,
         shown: &Decision,

@@ -1,7 +1,7 @@
 # shellcheck shell=sh
 # Finds the key of a CA and the certificate that it belongs to, and issues certificates for etcd's user `root`.
 
-# ca_key_of FILE: the path of the private key that is kept with a CA's certificate.
+# ca_key_of FILE: prints the path of the private key that is stored next to the CA certificate FILE.
 ca_key_of() {
 	for found in "${1%.pem}-key.pem" "${1%.*}.key" "${1%.*}-key.pem" "${1%/*}/ca-key.pem" "${1%/*}/ca.key" "${1%/*}/ca/ca.key"; do
 		[ ! -e "$found" ] || { echo "$found" && return; }

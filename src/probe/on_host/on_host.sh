@@ -74,7 +74,7 @@ fi
 pod=
 [ "$deployment" != kubeadm ] || pod=pod
 
-# The CA and its key, by the names that Kubespray gives them, or openshift-ansible.
+# The CA certificate and key, under the file names that Kubespray or openshift-ansible uses.
 ca_certificate=$cert_dir/ca.pem ca_key=$cert_dir/ca-key.pem
 if [ "$deployment" = kubeadm ]; then
 	ca_certificate=$pod_cert_dir/ca.crt ca_key=$pod_cert_dir/ca.key
@@ -148,7 +148,7 @@ container_settings() {
 
 if [ "$deployment" = container ]; then container_settings=$(container_settings); fi
 
-# setting NAME: its value, empty where it is not set
+# setting NAME: prints the value of an etcd setting, or nothing if it is not set.
 setting() {
 	settings 2>/dev/null | sed -n "s/^[[:space:]]*$1[[:space:]]*=//p" | tail -n 1 | tr -d "\"'\r "
 }
@@ -265,7 +265,7 @@ pod_log() {
 	ls -t $pod_logs 2>/dev/null | head -n 1
 }
 
-# etcd_log SECONDS: the last lines of etcd's log, as far as they can be read in that time.
+# etcd_log SECONDS: prints the last lines of etcd's log, with a timeout of SECONDS.
 etcd_log() {
 	if [ -n "$pod" ]; then
 		last=$(pod_log)

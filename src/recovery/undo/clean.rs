@@ -1,7 +1,6 @@
 //! Removes the data and files that runs have kept on hosts.
 //!
-//! Only [`Item`]s are removed, never the lock or the marks in `/var/lib/rrecover` that record the cluster's last
-//! restore.
+//! Only [`Item`]s are removed, never the lock or the marks in `/var/lib/rrecover` that record the last restore.
 
 use super::super::consent::Question;
 use super::super::operator::Operator;

@@ -57,7 +57,7 @@ pub(super) async fn prepare(
     let kept = kept?;
     must_be_its_cluster(operation, decision, &kept, with)?;
     let asides = asides(operation, decision, &kept);
-    // A write that a quorum acknowledged is only certain to be found if at least `enough` directories are read.
+    // At least `enough` directories must be read to find every write that a quorum acknowledged.
     let quorum = decision.diagnosis.quorum;
     let enough = quorum.voters.saturating_sub(quorum.needed) + 1;
     let replaced = |one: &Attempt| one.succeeded() || kept.restored_by(&one.run.id);

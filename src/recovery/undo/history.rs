@@ -1,7 +1,6 @@
 //! Reads the journals to determine the changes that past runs made.
 //!
-//! An interrupted run and the runs that continue it, each with its own ID, form one [`Operation`] and are undone
-//! together.
+//! An interrupted run and the runs that continue it under new IDs form one [`Operation`], and are undone together.
 
 use crate::cluster::decision::{Action, Decision, SnapshotFile};
 use crate::error::Kind;

@@ -1,5 +1,5 @@
 # shellcheck shell=sh
-# Lists what runs keep on this host, and writes nothing. Follows on_host.sh. Set before: data, etcd's data directory.
+# Lists the items that runs keep on this host; read-only. Runs after on_host.sh. Input: data, etcd's data directory.
 # Prints `item KIND KIBIBYTES PATH`, `restored TOKEN` for each restore, `lock HOLDER`, and `ended CHECKPOINT`.
 : inputs "${data-}"
 
