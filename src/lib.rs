@@ -1,7 +1,7 @@
 //! `rrecover` brings a broken Kubernetes control plane back over SSH.
 //!
-//! A run observes, decides, plans, acts and verifies; `docs/architecture.md` has the picture. What reaches hosts is in
-//! `rrecover_ssh`, what runs playbooks in `rrecover_playbook`; both are here under their own names, too.
+//! A run observes, decides, plans, acts and verifies; `docs/architecture.md` has the picture. The SSH transport is in
+//! `rrecover_ssh` and the playbook engine in `rrecover_playbook`; this crate re-exports their modules.
 //!
 //! ```text
 //! cli -> recovery -> steps, backup -> clients -> probe -> formats -> cluster

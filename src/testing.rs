@@ -1,4 +1,4 @@
-//! What tests need of this machine: ports and programs that are theirs alone.
+//! Provides tests with ports and executables that no other test uses.
 
 use std::net::TcpListener;
 use std::path::Path;

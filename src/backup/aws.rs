@@ -67,7 +67,7 @@ pub(super) fn certificates(access: &Access) -> Result<Vec<Certificate>, String> 
     let text = std::fs::read(path).map_err(|error| wrong(error.to_string()))?;
     match Certificate::from_pem_bundle(&text) {
         Ok(found) if found.is_empty() => {
-            Err(wrong("it has no certificate in PEM format".to_owned()))
+            Err(wrong("the file has no certificate in PEM format".to_owned()))
         }
         found => found.map_err(|error| wrong(error.to_string())),
     }

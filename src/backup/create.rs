@@ -107,7 +107,7 @@ impl BackupCreator<'_> {
     async fn etcd(&self) -> Result<(EtcdSource, Part), Failure> {
         let (name, view) = backup_source(self.status).map_err(|error| {
             Failure::new(Kind::Refused, format!("etcd cannot be saved: {error}"))
-                .hint("`rrecover diagnose` says what is wrong with it; `--tags control-plane` saves only files")
+                .hint("`rrecover diagnose` shows what is wrong with etcd; `--tags control-plane` saves only files")
         })?;
         let failed = |reason: String| BackupError::Source {
             host: name.to_owned(),
@@ -115,7 +115,7 @@ impl BackupCreator<'_> {
             reason,
         };
         let host = self.hosts.iter().find(|host| host.name == name);
-        let host = host.ok_or_else(|| failed("it is not in the inventory".to_owned()))?;
+        let host = host.ok_or_else(|| failed("the host is not in the inventory".to_owned()))?;
         let etcd = self.status.hosts.get(name).and_then(|host| host.etcd.as_ref());
         let advertised = etcd.and_then(|etcd| etcd.config.as_ref()?.client_urls.first());
         let url = advertised.unwrap_or(&host.client_url);
@@ -185,11 +185,7 @@ impl BackupCreator<'_> {
             if let Some(member) = self.hosts.iter().find(runs_etcd) {
                 self.host(member, Content::Programs, manifest).await?;
             } else if let Some(host) = self.hosts.iter().find(unseen) {
-                self.no_programs(
-                    &host.name,
-                    "no etcd host with the binaries is reachable",
-                    manifest,
-                );
+                self.no_programs(&host.name, "no host with etcd's binaries is reachable", manifest);
             }
         }
         if let (None, Some(node)) = (plane, wanted.nodes.iter().find(|node| node.control_plane)) {

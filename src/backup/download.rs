@@ -50,7 +50,7 @@ async fn open(
             Content::EtcdSnapshot => {
                 let value = quote(&format!("etcd_snapshot={}", path.display()));
                 let play = "rrecover play restore-cluster-state -i INVENTORY -e";
-                said.push(format!("  to roll the cluster back to it: {play} {value}"));
+                said.push(format!("  to roll the cluster back to this backup: {play} {value}"));
             }
             Content::Containers => said.push(runnable(&path).await?),
             _ => {}

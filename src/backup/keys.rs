@@ -35,7 +35,7 @@ fn recipient(key: &str) -> Result<Box<dyn Recipient + Send + Sync>, BackupError>
         // Whoever gives a private key must not see it again in a message.
         Err(_) if key.to_ascii_uppercase().starts_with("AGE-SECRET-KEY") => Err(BackupError::Key {
             key: "AGE-SECRET-KEY-…".to_owned(),
-            reason: "it is a private key; give the public one, `age1…`".to_owned(),
+            reason: "this is a private key; give the public key, `age1…`".to_owned(),
         }),
         Err(reason) => Err(BackupError::Key { key: key.to_owned(), reason: reason.to_owned() }),
     }
@@ -91,7 +91,7 @@ impl Identities {
             .map_err(|error| wrong(error.to_string()))?;
         let identities = file.into_identities().map_err(|error| wrong(error.to_string()))?;
         if identities.is_empty() {
-            return Err(wrong("there is no `AGE-SECRET-KEY-…` in it".to_owned()));
+            return Err(wrong("the file contains no `AGE-SECRET-KEY-…`".to_owned()));
         }
         Ok(Self(identities))
     }

@@ -10,7 +10,7 @@ pub const VERSION: u32 = 1;
 pub const MANIFEST: &str = "manifest.json";
 /// The signature's object; `ssh-keygen -Y verify` reads it too.
 pub const SIGNATURE: &str = "manifest.json.sig";
-/// What a rehearsal leaves beside a backup that would save the cluster: its result.
+/// The file next to a backup that holds the result of a successful rehearsal.
 pub const REHEARSED: &str = "rehearsed.json";
 
 /// One backup. It names hosts and addresses, and no secret: it can be read without a key.
@@ -171,7 +171,10 @@ impl Manifest {
         let value: serde_json::Value =
             serde_json::from_slice(text).map_err(|error| wrong(error.to_string()))?;
         if value["version"] != VERSION {
-            let reason = format!("its format is {}, this tool reads {VERSION}", value["version"]);
+            let reason = format!(
+                "its format version is {}, but this rrecover reads version {VERSION}",
+                value["version"]
+            );
             return Err(wrong(reason));
         }
         let manifest: Self =
@@ -180,7 +183,9 @@ impl Manifest {
         let leads_out =
             |name: &&String| name.starts_with('/') || name.split('/').any(|one| one == "..");
         match manifest.parts.iter().map(|part| &part.name).find(leads_out) {
-            Some(name) => Err(wrong(format!("its part `{name}` lies outside the backup"))),
+            Some(name) => {
+                Err(wrong(format!("the path of part `{name}` points outside the backup")))
+            }
             None => Ok(manifest),
         }
     }
@@ -248,7 +253,10 @@ mod tests {
     fn another_format_and_unknown_keys_are_refused() {
         let newer = Manifest { version: VERSION + 1, ..manifest() }.text().unwrap();
         let error = Manifest::read(&newer, "01J", "prod").unwrap_err().to_string();
-        assert!(error.contains("its format is 2, this tool reads 1"), "{error}");
+        assert!(
+            error.contains("its format version is 2, but this rrecover reads version 1"),
+            "{error}"
+        );
         let mut value = serde_json::to_value(manifest()).unwrap();
         value["surprise"] = true.into();
         let error = Manifest::read(value.to_string().as_bytes(), "01J", "prod").unwrap_err();

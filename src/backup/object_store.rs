@@ -44,13 +44,13 @@ pub(super) fn cause(error: &str) -> Option<&'static str> {
             "UnknownIssuer",
             "its certificate is from an unknown CA; for S3, name that CA's file in `AWS_CA_BUNDLE`",
         ),
-        ("not valid for name", "its certificate is for another name"),
+        ("not valid for name", "its TLS certificate is for another host name"),
         ("NoSuchBucket", "the bucket does not exist"),
-        ("InvalidAccessKeyId", "it does not know the access key"),
+        ("InvalidAccessKeyId", "the access key is unknown"),
         ("SignatureDoesNotMatch", "the secret key is wrong"),
         ("ExpiredToken", "the credentials have expired"),
         ("RequestTimeTooSkewed", "the clock of this machine is wrong"),
-        ("AccessDenied", "the credentials do not allow this"),
+        ("AccessDenied", "the credentials lack the required permission"),
         (
             "latest/api/token",
             "there are no credentials; set `AWS_ACCESS_KEY_ID` and `AWS_SECRET_ACCESS_KEY`, or `AWS_PROFILE`",
@@ -102,7 +102,11 @@ impl Access {
                 let set = self.set(new, "AZURE_", |new, key, value| new.with_config(key, value));
                 set.with_url(url).build().map(|storage| Arc::new(storage) as _)
             }
-            _ => return Err(unusable("it is neither `s3://`, `gs://` nor `az://`".to_owned())),
+            _ => {
+                return Err(unusable(
+                    "the URL must start with `s3://`, `gs://` or `az://`".to_owned(),
+                ));
+            }
         };
         Ok((storage.map_err(|error| unusable(error.to_string()))?, path))
     }

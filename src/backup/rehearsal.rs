@@ -19,7 +19,7 @@ pub(crate) struct Rehearsal {
     taken_at: Option<String>,
     /// When it was rehearsed.
     rehearsed_at: String,
-    /// Why it would not save the cluster; none when it would.
+    /// Why the backup cannot restore the cluster; empty if it can.
     pub(crate) problems: Vec<String>,
     /// From the first byte until the API server answered from it.
     seconds: f64,
@@ -47,7 +47,8 @@ impl Rehearsal {
     ) -> Result<(), Failure> {
         self.backup = Some(manifest.id.clone());
         self.taken_at = Some(manifest.taken_at.clone());
-        self.problems.extend(manifest.gaps().map(|gaps| format!("it is incomplete: {gaps}")));
+        self.problems
+            .extend(manifest.gaps().map(|gaps| format!("the backup is incomplete: {gaps}")));
         let begun = Instant::now();
         let twin = open.await?;
         self.seconds = begun.elapsed().as_secs_f64();
@@ -63,13 +64,13 @@ impl Rehearsal {
         self.objects = counts.map(|(kind, count)| (kind.to_string(), *count)).collect();
         self.revision = manifest.etcd.as_ref().map(|etcd| etcd.revision);
         if let Some(path) = &twin.lacks {
-            self.problems.push(format!("it lacks `{path}`, which has the encryption keys"));
+            self.problems.push(format!("the backup lacks `{path}`, which has the encryption keys"));
         }
         for (kind, reason) in &inventory.unread {
             self.problems.push(format!("its {kind} objects cannot be read: {reason}"));
         }
         if !self.objects.contains_key("Namespace") {
-            self.problems.push("it has no namespaces".to_owned());
+            self.problems.push("the backup has no namespaces".to_owned());
         }
         Ok(())
     }
@@ -91,7 +92,7 @@ impl Rehearsal {
         let count: usize = self.objects.values().sum();
         let (id, taken) = (self.backup.as_deref().unwrap_or_default(), self.taken_at.as_deref());
         format!(
-            "backup {id}, taken at {}, would save the cluster: Kubernetes reads all its {count} objects, {:.0} seconds \
+            "backup {id}, taken at {}, can restore the cluster: Kubernetes reads all its {count} objects, {:.0} seconds \
              after the restore started",
             taken.unwrap_or_default(),
             self.seconds
@@ -102,7 +103,7 @@ impl Rehearsal {
     pub(crate) fn metrics(&self) -> String {
         let mut metrics = Exposition::new(Some(&self.cluster));
         let seconds = |at: &str| at.parse::<Timestamp>().map_or(0, Timestamp::as_second);
-        let gauge = ("rehearsal_success", "Whether the newest backup would save the cluster.");
+        let gauge = ("rehearsal_success", "Whether the newest backup can restore the cluster.");
         metrics.set(gauge, &[], u8::from(self.problems.is_empty()));
         let gauge = ("rehearsal_timestamp_seconds", "When the rehearsal ran.");
         metrics.set(gauge, &[], seconds(&self.rehearsed_at));

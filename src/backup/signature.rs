@@ -43,7 +43,7 @@ impl Trusted {
             text.lines().map(str::trim).filter(|line| !line.is_empty() && !line.starts_with('#'));
         let keys: Result<Vec<_>, _> = lines.map(PublicKey::from_openssh).collect();
         match keys {
-            Ok(keys) if keys.is_empty() => Err(wrong("it holds no public key".to_owned())),
+            Ok(keys) if keys.is_empty() => Err(wrong("the file contains no public key".to_owned())),
             Ok(keys) => Ok(Self(keys)),
             Err(error) => {
                 let public = PathBuf::from(format!("{}.pub", path.display()));

@@ -82,7 +82,7 @@ impl<'a> Backup<'a> {
         Ok(())
     }
 
-    /// Whether a rehearsal has proved that it would save the cluster.
+    /// Whether a rehearsal has verified that the backup can restore the cluster.
     pub fn is_rehearsed(&self) -> bool {
         self.objects.contains_key(REHEARSED) && self.manifest.missing.is_empty()
     }

@@ -64,8 +64,9 @@ impl Verification<'_> {
         let damaged = |reason: String| BackupError::Part { name: part.name.clone(), reason };
         let found = inspect(&path).await.map_err(damaged)?;
         if found.total_keys == 0 {
-            let empty =
-                damaged("is a snapshot of an empty etcd: a restore would refuse it".to_owned());
+            let empty = damaged(
+                "is a snapshot of an empty etcd: a restore would refuse this snapshot".to_owned(),
+            );
             return Err(Failure::from(empty)
                 .hint("if this etcd is new, as in a lab, write a key and take another backup"));
         }

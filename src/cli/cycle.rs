@@ -1,4 +1,4 @@
-//! Keeps the deprecated type names of version 0.1.
+//! Provides the deprecated type names of version 0.1.
 
 /// A run of playbooks.
 #[deprecated(note = "use `recovery::Run`")]

@@ -52,7 +52,7 @@ pub async fn run(args: ExecArgs) -> Result<ExitCode, Failure> {
     if arguments.trim().is_empty() && ["shell", "command"].contains(&args.module.as_str()) {
         let example = format!("`rrecover exec {} -- uptime`", quote(&args.pattern));
         return Err(Failure::new(Kind::Usage, "no command given")
-            .hint(format!("put it after `--`, for example {example}")));
+            .hint(format!("put the command after `--`, for example {example}")));
     }
     // Every JSON text is YAML: the loader checks it as it checks a file.
     let text = json!([{

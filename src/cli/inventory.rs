@@ -39,7 +39,7 @@ pub struct Args {
     /// Also read group_vars and host_vars from this directory, as for a playbook in it
     #[arg(long, value_name = "DIRECTORY", default_value = ".")]
     pub playbook_dir: PathBuf,
-    /// Show only this group and those below it
+    /// Show only this group and its child groups
     #[arg(value_name = "GROUP", conflicts_with_all = ["list", "host"])]
     pub group: Option<String>,
     #[command(subcommand)]

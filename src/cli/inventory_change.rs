@@ -16,7 +16,7 @@ pub use crate::inventory::Edit;
 pub enum Change {
     /// Mark an etcd or control-plane host as broken: the next recovery rebuilds or removes it
     MarkBroken(HostArgs),
-    /// Remove a host's mark as broken
+    /// Unmark a host that is marked as broken
     Unmark(HostArgs),
     /// Add a host to existing groups
     Add {
@@ -35,7 +35,7 @@ pub enum Change {
         /// Which host, in which inventory.
         #[command(flatten)]
         of: HostArgs,
-        /// Remove it from this group only; may be repeated
+        /// Remove the host from this group only; may be repeated
         #[arg(short, long, value_name = "GROUP")]
         group: Vec<String>,
     },
@@ -212,7 +212,7 @@ fn more_members(before: &Inventory, after: &Inventory, host: &str) -> Option<Str
         after.named_in(first, "etcd").iter().flat_map(|group| [" --group ", group]).collect();
     Some(format!(
         "etcd will have {} members: {} is marked as broken, but still in `etcd`, so it joins again if it is reachable\n\
-         to replace it with {host}:\n  rrecover inventory remove {first}{out}",
+         to replace {first} with {host}:\n  rrecover inventory remove {first}{out}",
         members.len(),
         first
     ))

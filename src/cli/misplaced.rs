@@ -22,7 +22,7 @@ pub(super) fn meant(error: &clap::Error, words: &[String]) -> Option<Failure> {
         let place = words.iter().position(|word| cli.find_subcommand(word).is_some())?;
         let command = words.remove(place);
         words.insert(0, command);
-        format!("`{stranger}` belongs to a command, and goes after it")
+        format!("`{stranger}` is an option of a command, and must follow the command")
     } else if !stranger.starts_with('-') && Path::new(stranger).exists() {
         let place = words.iter().position(|word| word == stranger)?;
         words.insert(place, "-i".to_owned());

@@ -73,9 +73,9 @@ enum Command {
     Exec(exec::ExecArgs),
     /// Continue an interrupted run.
     Resume(resume::ResumeArgs),
-    /// Bring back the etcd data or the files that a run replaced.
+    /// Restore the etcd data or the files that a run replaced.
     Undo(undo::UndoArgs),
-    /// Show past runs, or remove what they keep on hosts.
+    /// Show past runs, or remove the files they left on hosts.
     Runs(runs::RunsArgs),
     /// Show or change the inventory.
     Inventory(inventory::Args),

@@ -34,7 +34,7 @@ pub struct TargetOptions {
     /// Run commands as this user instead of root.
     #[arg(long, value_name = "USER", help_heading = CONNECTION)]
     pub become_user: Option<String>,
-    /// How to switch to that user.
+    /// How to switch to root, or to `--become-user`.
     #[arg(long, value_name = "METHOD", value_enum, help_heading = CONNECTION)]
     pub become_method: Option<BecomeMethod>,
     /// Ask for the sudo, su or doas password.
@@ -114,7 +114,7 @@ pub enum HostKeys {
 /// The form of the output.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub enum OutputForm {
-    /// For people.
+    /// Human-readable text.
     Human,
     /// One JSON object per line.
     Json,

@@ -27,7 +27,7 @@ pub struct PlayArgs {
     /// Show changes line by line.
     #[arg(short = 'D', long)]
     pub diff: bool,
-    /// Confirm what the plan shows without being asked.
+    /// Carry out the plan without asking for confirmation.
     #[arg(long)]
     pub yes: bool,
     /// Take over the cluster's lock from a run that is definitely dead.

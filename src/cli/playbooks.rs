@@ -23,7 +23,7 @@ enum Action {
     List,
     /// Print a playbook.
     Show {
-        /// Its name; `.yml` may be left out, and `_` is the same as `-`.
+        /// The playbook's name; `.yml` may be left out, and `_` is the same as `-`.
         name: String,
     },
     /// Write all playbooks to a directory, to change them there.

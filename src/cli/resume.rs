@@ -23,7 +23,7 @@ use std::process::Command;
 pub struct ResumeArgs {
     /// The run's ID, or its first characters [default: the latest interrupted run].
     run: Option<String>,
-    /// Confirm what the plan shows without being asked.
+    /// Carry out the plan without asking for confirmation.
     #[arg(long)]
     yes: bool,
     /// Run the command in this directory [default: where the run was started].
@@ -62,7 +62,7 @@ fn resume(args: &ResumeArgs, runs: Result<Runs, Failure>, screen: &Screen) -> Fa
         let message =
             format!("there is no directory `{}` to resume run {} in", call.directory, call.run);
         return Failure::new(Kind::Usage, message)
-            .hint("name the directory that has the same inventory here: `--directory DIRECTORY`");
+            .hint("name a local directory with the run's inventory: `--directory DIRECTORY`");
     }
     again(&call, screen)
 }
@@ -94,7 +94,7 @@ fn invocation(args: &ResumeArgs, runs: &Runs) -> Result<Invocation, Failure> {
         Standing::Interrupted => {}
         Standing::Running => {
             let mut failure = Failure::new(Kind::Usage, format!("run {} is still running", run.id))
-                .hint("wait until it finishes, or stop it with Ctrl-C in its own terminal");
+                .hint("wait until the run finishes, or stop it with Ctrl-C in its own terminal");
             failure.hints.extend(run.leased_by.map(|machine| {
                 format!(
                     "if `{machine}` is dead, try again in {LEASE} s, when its lease has expired"
@@ -104,13 +104,14 @@ fn invocation(args: &ResumeArgs, runs: &Runs) -> Result<Invocation, Failure> {
         }
         standing => {
             let message = format!("run {} was not interrupted, but {standing}", run.id);
-            return Err(Failure::new(Kind::Usage, message)
-                .hint("run its command again to start over; `rrecover runs` lists the others"));
+            return Err(Failure::new(Kind::Usage, message).hint(
+                "repeat the original command to start over; `rrecover runs` lists all runs",
+            ));
         }
     }
     run.invocation.ok_or_else(|| {
         let message = format!("the command of run {} cannot be read", run.id);
-        Failure::new(Kind::Usage, message).hint("type its command again")
+        Failure::new(Kind::Usage, message).hint("type the original command again")
     })
 }
 
@@ -146,7 +147,7 @@ fn again(call: &Invocation, screen: &Screen) -> Failure {
                 call.run
             ),
         )
-        .hint(format!("type them again in place of `{STRUCK_OUT}`: `{command}`"));
+        .hint(format!("type the secrets again in place of `{STRUCK_OUT}`: `{command}`"));
     }
     screen.send(Event::Notice { message: format!("resuming run {}: {command}", call.run) });
     let error = replace_process(arguments, &call.directory, (RESUMES, &call.run));

@@ -1,4 +1,4 @@
-//! Builds a run from the command line.
+//! Sets up a playbook run from the command-line options.
 
 use super::options::{self, TargetOptions};
 use super::screen::Screen;

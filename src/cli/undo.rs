@@ -28,7 +28,7 @@ const UNDOES: &str = "RRECOVER_UNDOES";
 pub(super) struct UndoArgs {
     /// The run's ID, or its first characters [default: the latest run that replaced or removed something].
     run: Option<String>,
-    /// Confirm what the plan shows without being asked.
+    /// Carry out the plan without asking for confirmation.
     #[arg(long)]
     yes: bool,
     /// Show what would change, and change nothing.
@@ -82,7 +82,7 @@ fn start_again(args: &UndoArgs, undo: &Undo<'_>) -> Result<std::convert::Infalli
         let message =
             format!("run {id} was given secrets on its command line, and they are not kept");
         return Err(Failure::new(Kind::Usage, message)
-            .hint(format!("add them again in place of `{STRUCK_OUT}`: `-e {secret}`")));
+            .hint(format!("add the secrets again in place of `{STRUCK_OUT}`: `-e {secret}`")));
     }
     // A command that was printed in a hint names the run's inventory, relative to the run's directory.
     let typed = &args.target.sources.inventory;
@@ -93,7 +93,7 @@ fn start_again(args: &UndoArgs, undo: &Undo<'_>) -> Result<std::convert::Infalli
     std::env::set_current_dir(directory).map_err(|error| {
         Failure::new(Kind::Usage, format!("cannot undo run {id} in `{directory}`"))
             .cause(error)
-            .hint("name the directory that has the same inventory here: `--directory DIRECTORY`")
+            .hint("name a local directory with the run's inventory: `--directory DIRECTORY`")
     })?;
     // The run may have found its inventory through an environment variable that is different now.
     if let Some(file) =

@@ -22,7 +22,7 @@ pub enum LabError {
         reason: String,
     },
     /// Something has to be built, and only root can.
-    #[error("{what} must be built once, and only root can; run the same command as root once")]
+    #[error("{what} must be built once, which requires root; run the same command as root once")]
     NotRoot {
         /// What is to be built.
         what: String,
@@ -101,7 +101,7 @@ fn others(up: &[String]) -> String {
     match up {
         [] => "no lab is up: `rrecover lab up` starts one".to_owned(),
         [one] => format!("`{one}` is up: add `--name {one}`"),
-        all => format!("these are up: {}; choose one with `--name`", all.join(", ")),
+        all => format!("several labs are up: {}; choose one with `--name`", all.join(", ")),
     }
 }
 

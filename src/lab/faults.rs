@@ -115,7 +115,8 @@ impl Lab {
             Layout::K0s => ("k0scontroller", "/var/lib/k0s/etcd"),
             Layout::Microshift => ("microshift", "/var/lib/microshift/etcd"),
             _ => {
-                let reason = "this flavour has no systemd unit for etcd; use `rrecover lab exec`";
+                let reason =
+                    "this distribution has no systemd unit for etcd; use `rrecover lab exec`";
                 return LabError::invalid(reason);
             }
         };

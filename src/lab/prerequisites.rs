@@ -23,7 +23,7 @@ pub(super) async fn need_docker() -> Result<(), LabError> {
     }
     if !is_root() {
         return missing(
-            "`docker info` fails, and only root can start one; start it or run as root",
+            "`docker info` fails, and only root can start Docker; start Docker or run as root",
         );
     }
     // The client may be there alone; and what installs the engine may start it.
@@ -114,7 +114,7 @@ async fn engine_answers() -> bool {
 /// the machine's, not ours.
 async fn start_engine() -> Result<(), LabError> {
     if is_engine_running() {
-        return wait_for_engine("an engine is starting", is_engine_running).await;
+        return wait_for_engine("a Docker engine is starting", is_engine_running).await;
     }
     tracing::info!("starting the Docker engine");
     if std::path::Path::new("/run/systemd/system").is_dir() {
@@ -152,7 +152,7 @@ async fn wait_for_engine(started: &str, mut lives: impl FnMut() -> bool) -> Resu
             return Ok(());
         }
         let end = if !lives() {
-            "it exited before it answered".to_owned()
+            "the engine exited during startup".to_owned()
         } else if start.elapsed() > ENGINE_START {
             format!("`docker info` still fails after {} s", start.elapsed().as_secs())
         } else {

@@ -367,7 +367,7 @@ fn check_size(size: &str) -> Result<(), LabError> {
     let number = number.bytes().all(|b| b.is_ascii_digit()).then(|| number.parse::<u64>().ok());
     let bytes = number.flatten().and_then(|number| number.checked_mul(unit)).ok_or_else(wrong)?;
     if bytes < SMALLEST_DISK {
-        let reason = format!("etcd needs a disk of at least 192m, and `{size}` is less");
+        let reason = format!("etcd needs a disk of at least 192m, so `{size}` is too small");
         return Err(LabError::invalid(reason));
     }
     Ok(())

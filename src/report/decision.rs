@@ -274,7 +274,9 @@ fn steps(decision: &Decision) -> Vec<String> {
         let from = from.map_or("its own data", String::as_str);
         let reset = |host| format!("make {host} a new etcd cluster of one member, from {from}");
         steps.extend(embedded.reset.iter().map(reset));
-        steps.extend(embedded.join.iter().map(|host| format!("let the server on {host} join")));
+        steps.extend(
+            embedded.join.iter().map(|host| format!("join the server on {host} to the cluster")),
+        );
     }
     let dead = etcd.dead.iter();
     steps.extend(dead.map(|member| format!("remove member {}: {}", member.id, named(member))));
@@ -339,7 +341,7 @@ fn joins(kube: &KubeDecision) -> Vec<String> {
         }
         let kind = if one.control_plane { "a control plane" } else { "a worker" };
         let from = one.from.as_ref().map(|from| format!(", with binaries copied from {from}"));
-        let first = if one.leftovers { ", after clearing what an earlier join left" } else { "" };
+        let first = if one.leftovers { ", after cleaning up an earlier join" } else { "" };
         format!("join {} as {kind}{}{first}", one.host, from.unwrap_or_default())
     }));
     if !kube.proxies.is_empty() && kube.remove.is_empty() {

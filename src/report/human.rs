@@ -1,4 +1,4 @@
-//! Prints events for people: plays, tasks, one line per host, failures with their output, and a recap.
+//! Prints events as human-readable text: plays, tasks, one line per host, failures with their output, and a recap.
 
 use super::style::harmless;
 use super::table::table;

@@ -70,7 +70,7 @@ impl Waiting {
         text.push_str(&format!(", waiting for {}", self.hosts.join(", ")));
         if let Some(left) = self.deadline.and_then(|most| most.checked_sub(since)) {
             let end = jiff::Zoned::now().saturating_add(left);
-            text.push_str(&format!("; it gives up at {} at the latest", end.strftime("%H:%M:%S")));
+            text.push_str(&format!("; it times out at {} at the latest", end.strftime("%H:%M:%S")));
         }
         Some(text)
     }
@@ -102,7 +102,7 @@ mod tests {
         assert_eq!(waiting.late(at(49)), None, "a result is progress");
         let text = waiting.late(at(50)).unwrap();
         assert!(
-            text.contains(": still running after 50s, waiting for node2; it gives up at "),
+            text.contains(": still running after 50s, waiting for node2; it times out at "),
             "{text}"
         );
         assert_eq!(waiting.late(at(99)), None, "not every second");

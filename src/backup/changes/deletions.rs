@@ -65,9 +65,9 @@ impl Deletions {
                 began - 1
             ),
             ([], _) if self.forgotten => {
-                "a gap follows its last recorded deletion, and may hide a later one"
+                "the recording has a gap after the last recorded deletion, so a later one may be missing"
             }
-            ([], _) => "no deletion of it is recorded",
+            ([], _) => "no deletion of the selected objects is recorded",
             ([_], _) => "deletions are recorded without labels, so `--selector` cannot find one",
             _ => "several of these objects were deleted, at different times",
         };
@@ -104,7 +104,7 @@ mod tests {
         for (history, expected) in [
             ("created terminating deleted created", Ok(1)),
             ("terminating deleted gap created terminating deleted", Ok(4)),
-            ("terminating deleted created gap", Err("a gap follows")),
+            ("terminating deleted created gap", Err("the recording has a gap")),
             ("terminating gap deleted", Err("the start")),
             ("created gap", Err("no deletion")),
         ] {

@@ -246,7 +246,7 @@ impl Follower<'_> {
             let step = tokio::select! {
                 response = responses.message() => match response {
                     Ok(Some(response)) => recorder.take(response, client).await,
-                    Ok(None) => Err(Ended::Interrupted("the member has closed it".to_owned())),
+                    Ok(None) => Err(Ended::Interrupted("the etcd member closed the watch".to_owned())),
                     Err(error) => Err(Ended::Interrupted(error.message().to_owned())),
                 },
                 _ = ticks.tick() => recorder.check(client).await,
@@ -342,7 +342,7 @@ impl Follower<'_> {
                     return Ok::<_, Failure>(found);
                 }
                 self.console.talk(
-                    "taking a backup; the changes after it can be restored once it is complete",
+                    "taking a backup; later changes can be restored once the backup is complete",
                 );
                 let manifest = back_up().await?;
                 let other = || {

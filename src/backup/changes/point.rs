@@ -79,7 +79,7 @@ impl Point {
                     if timeline.bases(store, trusted, (end.closed, 1)).await?.is_empty() =>
                 {
                     let until = moment(end.closed);
-                    console.talk(&format!("warning: the changes up to {until} are left out: no backup was completed during them"));
+                    console.talk(&format!("warning: the changes up to {until} are left out: no backup was completed in that period"));
                 }
                 Self::Latest => {
                     return must_be_newest(store, trusted, end).await.map(|()| target(end.last));
@@ -88,7 +88,7 @@ impl Point {
                     if found.is_some_and(|newer| newer.timeline.cluster_id != timeline.cluster_id) {
                         console.talk(&format!(
                             "warning: revision {revision} occurred both before and after a restore, and the later one is \
-                             used; `--at TIME` tells them apart"
+                             used; `--at TIME` can select either"
                         ));
                     }
                     found.get_or_insert(target(revision));

@@ -79,7 +79,7 @@ impl Replay<'_> {
         {
             self.console.talk(&format!(
                     "warning: certificates and keys are those of backup {id}; {newer} is newer, but has fewer \
-                     parts. To use it, give its ID"
+                     parts. To use the newer backup, give its ID"
                 ));
         }
         for backup in &bases {
@@ -94,7 +94,7 @@ impl Replay<'_> {
         let which = self.base.map_or("no backup is".to_owned(), |id| format!("backup {id} is not"));
         Err(Failure::new(Kind::Refused, format!("{which} from before revision {} with the changes since then recorded", target.revision))
             .hint("nothing was changed; `rrecover backup list` shows which moments can be restored")
-            .hint("changes can be restored only after a backup that was taken while `rrecover backup follow` ran; it takes one by itself"))
+            .hint("changes can be restored only after a backup that was taken while `rrecover backup follow` ran; that command takes backups automatically"))
     }
 
     /// Brings a fetched backup to the target, and says so; `None` if its snapshot turns out to be later.
@@ -211,8 +211,9 @@ fn must_be_complete(target: Target, from: i64, names: &[Name]) -> Result<(), Fai
         reached + 1,
         target.timeline
     );
-    Err(Failure::new(Kind::Refused, message)
-        .hint(format!("nothing was changed; revision {reached} is the last one before it")))
+    Err(Failure::new(Kind::Refused, message).hint(format!(
+        "nothing was changed; revision {reached} is the last one before the missing segment"
+    )))
 }
 
 fn failed(reason: &str) -> Failure {
@@ -293,7 +294,7 @@ impl<'a> Etcd<'a> {
                 .await?;
         if self.revision != revision.number {
             return Err(failed(&format!(
-                "revision {} became revision {}",
+                "the change recorded at revision {} was replayed at revision {}",
                 revision.number, self.revision
             )));
         }

@@ -89,7 +89,7 @@ pub(super) async fn provide_etcd(
         }
     }
     Err(format!(
-        "there is no etcd {version} in `PATH`, and no backup has one that runs on this machine"
+        "there is no etcd {version} in `PATH`, and no backup contains an etcd binary that runs on this machine"
     ))
 }
 

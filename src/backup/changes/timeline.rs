@@ -46,7 +46,7 @@ pub(crate) async fn recorded(store: &Store) -> Result<Vec<String>, BackupError> 
             match from.map(jiff::Timestamp::as_millisecond).filter(|from| *from < end.closed) {
                 Some(from) => format!("changes: from {} to {until}", moment(from + 1)),
                 None => format!(
-                    "changes: from {} to {until}; not restorable, as no backup was completed during them",
+                    "changes: from {} to {until}; not restorable, as no backup was completed in that period",
                     moment(timeline.began())
                 ),
             },
@@ -155,7 +155,7 @@ impl Timeline {
     /// The failure of a segment that is not what it has to be.
     pub(super) fn refused(self, name: Name, reason: &str) -> Failure {
         Failure::new(Kind::Refused, format!("the segment `changes/{self}/{name}` {reason}"))
-            .hint("nothing was changed; `--at` with an earlier time or revision does not need it")
+            .hint("nothing was changed; `--at` with an earlier time or revision does not need this segment")
     }
 
     /// Whether a backup was taken of this timeline's cluster after it began. That it was taken before the timeline ended

@@ -229,7 +229,7 @@ impl Take for Choosing {
 }
 
 /// The reason for leaving out an object whose deletion has begun.
-pub(super) const TERMINATING: &str = "it was being deleted";
+pub(super) const TERMINATING: &str = "the object was being deleted";
 
 /// Why an object must not come back: it was about to go, or would do its work again.
 fn is_over(kind: &str, item: &Value) -> Option<&'static str> {
@@ -242,7 +242,7 @@ fn is_over(kind: &str, item: &Value) -> Option<&'static str> {
         return Some("restoring it would take a new snapshot of the volume as it is now");
     }
     let over = kind == "Pod" && ["Failed", "Succeeded"].contains(&text(item, "/status/phase"));
-    over.then_some("it has finished, and would run again")
+    over.then_some("it has finished, and would run again if restored")
 }
 
 /// Takes out what belonged to the object's former life, and what a new one is given by the cluster. The plan

@@ -127,7 +127,7 @@ impl OwnersAndStatus {
             {
                 let held = if is_job { ", and stays suspended" } else { "" };
                 problems.push(format!(
-                    "{} did not get its status back{held}: {}",
+                    "the status of {} was not restored{held}: {}",
                     object.label(),
                     words.trim()
                 ));
@@ -139,7 +139,7 @@ impl OwnersAndStatus {
         problems.extend(
             adopted
                 .err()
-                .map(|words| format!("not all objects got their owners back: {}", words.trim())),
+                .map(|words| format!("some owner references were not restored: {}", words.trim())),
         );
         Ok(problems)
     }

@@ -102,9 +102,9 @@ impl Return {
             let mut failure =
                 Failure::new(Kind::Refused, "the snapshot has no such objects to restore");
             failure.causes = left_out(&chosen);
-            return Err(
-                failure.hint("`rrecover backup open SNAPSHOT -- kubectl get …` shows what it has")
-            );
+            return Err(failure.hint(
+                "`rrecover backup open SNAPSHOT -- kubectl get …` shows what the snapshot contains",
+            ));
         }
         let names: Vec<&str> =
             NEEDED.iter().map(|(kind, _)| *kind).chain([VOLUME]).chain(REFERRING).collect();
@@ -212,8 +212,9 @@ impl Return {
         }
         let failure =
             Failure::new(Kind::Unverified, format!("{summary}, but not everything works"));
-        Err(Failure { causes: problems, ..failure }
-            .hint("`kubectl describe` and `kubectl get events` show why; the objects stay"))
+        Err(Failure { causes: problems, ..failure }.hint(
+            "`kubectl describe` and `kubectl get events` show why; the restored objects are kept",
+        ))
     }
 
     /// Leaves out what the cluster has, and fits the rest to it. Returns what it has of the selection.

@@ -77,7 +77,7 @@ pub(super) fn bind(
                     let namespace = original.map_or("", |it| text(it, "/metadata/namespace"));
                     volumes.reserved.push(reserved_for(free, namespace, &claim.name));
                 }
-                Some(format!("volume {name} stays with the original"))
+                Some(format!("volume {name} stays with the original claim"))
             }
             (None, Some(there)) => volumes.reserve(there, &claim).err(),
             (None, None) => match saved.objects.get(&volume).zip(saved.originals.get(&volume)) {
@@ -115,7 +115,7 @@ fn unused(claim: &Object, then: &Value, saved: &Chosen, living: &Originals) -> O
         !is_deleted_with_its_claim(volume) || volume["spec"]["claimRef"]["uid"].is_null();
     (text(now, "/spec/volumeName") != old && has_disk).then(|| {
         format!(
-            "{} was created again, and does not have its old data, which is on volume {old}; to get that back, \
+            "{} was created again, and does not have its old data, which is on volume {old}; to recover that data, \
              stop its pods, delete the claim and its current data, and run this command again",
             claim.label()
         )

@@ -215,7 +215,10 @@ async fn send(
         piece.clear();
         let count = from.read_buf(&mut piece).await;
         if count.map_err(|error| TwinError::Cut(error.to_string()))? == 0 {
-            return Err(TwinError::Cut(format!("it is {} bytes too short", from.limit())));
+            return Err(TwinError::Cut(format!(
+                "the snapshot is {} bytes too short",
+                from.limit()
+            )));
         }
         if into.write_all(&piece).await.is_err() {
             break;

@@ -57,9 +57,9 @@ impl CreateArgs {
         let recipients =
             Some(self.recipients.clone()).filter(|given| !given.is_empty()).or_else(saved);
         let recipients =
-            recipients.ok_or_else(|| lacks("the key to encrypt for", "`--recipient KEY`"))?;
+            recipients.ok_or_else(|| lacks("the encryption key", "`--recipient KEY`"))?;
         let key = self.sign_with.clone().or_else(|| settings.get(SIGN_WITH).map(PathBuf::from));
-        let key = key.ok_or_else(|| lacks("the key to sign with", "`--sign-with FILE`"))?;
+        let key = key.ok_or_else(|| lacks("the signing key", "`--sign-with FILE`"))?;
         Store::open(&place, &cluster)?;
         let (recipients, key) = (Recipients::parse(&recipients)?, signing_key(&key)?);
         let store = Store::for_writing(&place, &cluster).await?.watched(screen.meter());

@@ -1,4 +1,4 @@
-//! `rrecover backup diff`: shows which objects a restore would bring back, lose or revert.
+//! `rrecover backup diff`: shows which objects a restore would recreate, lose or revert.
 
 use super::place::PlaceArgs;
 use super::source::StoredArgs;
@@ -18,7 +18,7 @@ pub(super) struct DiffArgs {
     /// complete backup].
     #[arg(value_name = "SNAPSHOT|BACKUP")]
     from: Option<String>,
-    /// What to compare it with: `live`, the cluster as it is now, or another snapshot or backup.
+    /// What to compare the snapshot with: `live`, the cluster as it is now, or another snapshot or backup.
     #[arg(long, value_name = "SNAPSHOT|BACKUP", default_value = "live")]
     against: String,
     /// Also compare what Kubernetes generates itself: events, leases, objects created by its controllers, and the

@@ -37,7 +37,7 @@ fn duration(text: &str) -> Result<Duration, &'static str> {
     let parsed = text.parse::<SignedDuration>().ok().filter(SignedDuration::is_positive);
     parsed
         .map(SignedDuration::unsigned_abs)
-        .ok_or("write hours, minutes or seconds, such as `24h` or `30m`")
+        .ok_or("give a duration in hours, minutes or seconds, such as `24h` or `30m`")
 }
 
 fn listen(kind: SignalKind) -> Result<Signal, Failure> {

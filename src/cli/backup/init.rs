@@ -46,7 +46,9 @@ pub(super) async fn run(args: &InitArgs) -> Result<String, Failure> {
         (Settings::of(&inventories)?.path, args.cluster.clone().unwrap_or(name));
     if settings.exists() {
         return Err(refused(&format!("backups are already set up, in `{}`", settings.display()))
-            .hint("take one with `rrecover backup create`; to use another store, edit that file"));
+            .hint(
+                "take a backup with `rrecover backup create`; to use another store, edit that file",
+            ));
     }
     let keys = keys_directory()?.join(&cluster);
     let identity = whole(args.identity.clone().unwrap_or_else(|| keys.join("backup.key")))?;
@@ -112,8 +114,8 @@ fn check_paths(
             .hint("add `--cluster NAME`, without a slash or a leading dot"));
     }
     if let Some(path) = [identity, signing].into_iter().find(|path| path.exists()) {
-        return Err(refused(&format!("`{}` exists, and backups may need it", path.display()))
-            .hint("give this cluster another name with `--cluster NAME`, or its key another file with `--identity FILE`"));
+        return Err(refused(&format!("`{}` exists and is not overwritten: backups may need it", path.display()))
+            .hint("choose another cluster name with `--cluster NAME`, or another key file with `--identity FILE`"));
     }
     if args.identity.is_some() {
         must_be_outside(identity, inventories)?;

@@ -54,10 +54,10 @@ pub(super) struct PruneArgs {
     /// How many complete backups signed by a trusted key to keep; damaged and unfinished ones don't count.
     #[arg(long, value_name = "N", group = "kept")]
     keep: Option<NonZeroUsize>,
-    /// Also keep one backup of each of the last N days (UTC) that have one.
+    /// Also keep one backup per day (UTC), for the last N days with backups.
     #[arg(long, value_name = "N", group = "kept")]
     keep_daily: Option<NonZeroUsize>,
-    /// Also keep one backup of each of the last N weeks that have one.
+    /// Also keep one backup per week, for the last N weeks with backups.
     #[arg(long, value_name = "N", group = "kept")]
     keep_weekly: Option<NonZeroUsize>,
 }

@@ -103,7 +103,7 @@ fn complete<'a>(manifests: impl IntoIterator<Item = &'a Manifest>) -> Result<Exi
     let mut failure = Failure::new(Kind::Unverified, message);
     failure.causes = newest.missing.iter().map(|one| one.reason.clone()).collect();
     Err(failure.hint(
-        "fix that, then take another one with `rrecover backup create`; the parts that are there can still be fetched",
+        "fix the cause, then take a new backup with `rrecover backup create`; the saved parts can still be fetched",
     ))
 }
 

@@ -57,8 +57,8 @@ impl StoredArgs {
         });
         let (reads, stored) = (runs(&OF_BACKUP) || runs(&OF_SNAPSHOT), given.is_none_or(is_stored));
         if self.at.is_some() && !(reads && stored) {
-            return Err(Failure::new(Kind::Usage, "`--at` is for a recovery from the backup store")
-                .hint("use it with `restore-cluster-state` or `bootstrap-from-backup`, and without a directory in `backup`"));
+            return Err(Failure::new(Kind::Usage, "`--at` works only in a recovery from the backup store")
+                .hint("use `--at` with `restore-cluster-state` or `bootstrap-from-backup`, and without a directory in `backup`"));
         }
         if !reads || given.is_none() && self.at.is_none() {
             return unzip(opening, changes, target).await;
@@ -136,7 +136,7 @@ async fn unzip(
                 format!("cannot unpack the zip archive `{archive}`: {error}"),
             )
             .hint("nothing was contacted and nothing was changed")
-            .hint("unpack it yourself, and give the snapshot in it as `etcd_snapshot`")
+            .hint("unpack the archive yourself, and give the snapshot file as `etcd_snapshot`")
         })
     };
     let (fetched, place) = Fetched::new(&archive.to_string(), resumable, unpack).await?;
@@ -168,7 +168,7 @@ impl Fetched {
                     Kind::Refused,
                     format!("another run is using the backup in `{}`", into.display()),
                 )
-                .hint("nothing was changed; `rrecover runs` lists it")
+                .hint("nothing was changed; `rrecover runs` lists that run")
             })
         };
         if into.exists() {

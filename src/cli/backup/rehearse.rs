@@ -28,7 +28,7 @@ pub(super) struct RehearseArgs {
     place: PlaceArgs,
 }
 
-/// Rehearses and keeps the result. Exits with 6 when the backup would not save the cluster.
+/// Rehearses and keeps the result. Exits with 6 when the backup cannot restore the cluster.
 pub(super) async fn run(args: RehearseArgs, screen: &Screen) -> Result<ExitCode, Failure> {
     let (inventory, id) = (&args.place.target.sources.inventory, args.id.as_deref());
     let mut rehearsal = Rehearsal::new(&args.stored.keys.store.locate(inventory)?.cluster);
@@ -76,7 +76,7 @@ pub(super) async fn run(args: RehearseArgs, screen: &Screen) -> Result<ExitCode,
         && rehearsal.problems.is_empty()
     {
         if let Err(error) = rehearsal.mark(&store).await {
-            screen.talk(&format!("`check-upgrade` won't know of this rehearsal: {error}"));
+            screen.talk(&format!("cannot record this rehearsal for `check-upgrade`: {error}"));
         }
         screen.result(&rehearsal.in_words());
         return Ok(ExitCode::SUCCESS);
@@ -92,9 +92,9 @@ fn failed(rehearsal: &Rehearsal, unreached: Option<Failure>) -> Failure {
     }
     let backup =
         rehearsal.backup.as_ref().map_or("no backup".to_owned(), |id| format!("backup {id}"));
-    let verb = if rehearsal.backup.is_some() { "would not save" } else { "would save" };
+    let verb = if rehearsal.backup.is_some() { "cannot restore" } else { "can restore" };
     let message = format!("{backup} {verb} the cluster: {}", rehearsal.problems.join("; "));
     Failure::new(Kind::Unverified, message).hint(
-        "take one with `rrecover backup create`, which saves etcd and the control planes' files",
+        "take a backup with `rrecover backup create`, which saves etcd and the control planes' files",
     )
 }

@@ -44,7 +44,7 @@ pub(super) struct RestoreArgs {
     /// Also overwrite fields that another field manager has changed and now owns.
     #[arg(long)]
     force_conflicts: bool,
-    /// Restore without being asked.
+    /// Restore without asking for confirmation.
     #[arg(long)]
     yes: bool,
     /// Show what would be restored, and change nothing.
@@ -78,7 +78,7 @@ pub(super) async fn run(args: RestoreArgs, screen: &Screen) -> Result<String, Fa
         let unlocked = stored.keys.unlock(inventory, screen)?;
         if args.since.is_none() {
             screen.talk(
-                "searching all recorded changes for the deletion; `--since TIME` reads fewer",
+                "searching all recorded changes for the deletion; `--since TIME` shortens the search",
             );
         }
         stored.at =

@@ -50,7 +50,7 @@ impl KeyArgs {
         let (store, trusted) = (located.open(screen)?, located.trusted(&self.signer)?);
         let identity = self.identity.as_ref().ok_or_else(|| {
             Failure::new(Kind::Usage, "backups are encrypted")
-                .hint("add `--identity FILE` with their private key")
+                .hint("add `--identity FILE` with the private key that decrypts the backups")
         })?;
         Ok(Unlocked { store, trusted, identities: Identities::read(identity)? })
     }
@@ -113,7 +113,7 @@ impl StoredArgs {
                     Ok(found) if found.total_keys > 0 => {
                         return Ok(Source::Snapshot(path.to_owned()));
                     }
-                    Ok(_) => "it has no keys".to_owned(),
+                    Ok(_) => "it contains no etcd keys".to_owned(),
                     Err(reason) => reason,
                 };
                 let message = format!("`{}` is not a snapshot: {message}", path.display());

@@ -41,18 +41,18 @@ pub(super) async fn run(args: VerifyArgs, screen: &Screen) -> Result<ExitCode, F
     let backup =
         backup(&store, &located.trusted(&args.signer)?, args.id.as_deref(), screen).await?;
     let id = &backup.manifest.id;
-    let every =
-        if backup.manifest.missing.is_empty() { "every part" } else { "every part that it has" };
+    let every = if backup.manifest.missing.is_empty() { "every part" } else { "every saved part" };
     let Some(identities) = identities else {
         check_parts(&backup, screen).await?;
         screen.result(&format!(
-            "backup {id}: {every} is intact; add `--identity FILE` to decrypt them and test the restore"
+            "backup {id}: {every} is intact; add `--identity FILE` to decrypt the parts and test the restore"
         ));
         return complete([&backup.manifest]);
     };
     let inventory = if args.target.sources.inventory.is_empty() { " -i INVENTORY" } else { "" };
-    let elsewhere =
-        &format!("test it on a host of the inventory that has etcd: `--on HOST{inventory}`");
+    let elsewhere = &format!(
+        "test the restore on a host of the inventory that has etcd: `--on HOST{inventory}`"
+    );
     let verification =
         Verification { backup: &backup, identities: &identities, console: screen, elsewhere };
     let restored = verification.run(async || place(&args).await).await.map_err(|mut failure| {

@@ -172,7 +172,7 @@ pub(super) const SETTINGS: &[Setting] = &[
         &[("defaults", "allow_broken_conditionals")],
         &["ANSIBLE_ALLOW_BROKEN_CONDITIONALS"],
         NO,
-        "a condition must give true or false; compare it, or write `| bool`",
+        "a condition must give true or false; use a comparison, or add `| bool`",
     ),
     refused(
         &[("defaults", "allow_embedded_templates")],
@@ -196,14 +196,14 @@ pub(super) const SETTINGS: &[Setting] = &[
         &[("defaults", "ansible_managed")],
         &[],
         &["", "ansible managed"],
-        "set it as a variable in `group_vars/all`",
+        "set the corresponding variable in `group_vars/all`",
     ),
     // How plays run.
     refused(
         &[("defaults", "gathering")],
         &["ANSIBLE_GATHERING"],
         &["", "implicit", "smart"],
-        "write `gather_facts: false` in the plays that need none",
+        "write `gather_facts: false` in the plays that need no facts",
     ),
     refused(
         &[("defaults", "strategy")],
@@ -239,13 +239,13 @@ pub(super) const SETTINGS: &[Setting] = &[
         &[("defaults", "no_log")],
         &["ANSIBLE_NO_LOG"],
         NO,
-        "write `no_log: true` at the tasks that need it",
+        "write `no_log: true` on each task whose output must be hidden",
     ),
     refused(
         &[("defaults", "task_timeout")],
         &["ANSIBLE_TASK_TIMEOUT"],
         &["", "0"],
-        "write `timeout:` at the tasks; there is a default",
+        "set `timeout:` on each task; otherwise a default timeout applies",
     ),
     refused(
         &[("defaults", "enable_task_debugger")],
@@ -257,7 +257,7 @@ pub(super) const SETTINGS: &[Setting] = &[
         &[("defaults", "module_args")],
         &["ANSIBLE_MODULE_ARGS"],
         &[""],
-        "write the arguments at the task",
+        "set the module arguments on each task",
     ),
     refused(&[("tags", "run")], &["ANSIBLE_RUN_TAGS"], &["", "all"], "use `--tags`"),
     refused(&[("tags", "skip")], &["ANSIBLE_SKIP_TAGS"], &[""], "use `--skip-tags`"),
@@ -266,13 +266,13 @@ pub(super) const SETTINGS: &[Setting] = &[
         &[("defaults", "transport")],
         &["ANSIBLE_TRANSPORT"],
         &["", "ssh", "smart", "paramiko", "paramiko_ssh", "ansible.builtin.ssh"],
-        "hosts are reached over SSH; set `ansible_connection` in the inventory for others",
+        "hosts are reached over SSH; set `ansible_connection` in the inventory for other connection types",
     ),
     refused(
         &[("defaults", "executable")],
         &["ANSIBLE_EXECUTABLE"],
         &["", "/bin/sh"],
-        "commands run under `/bin/sh`; write `executable:` at the task",
+        "commands run under `/bin/sh`; set `executable:` on the task",
     ),
     refused(
         &[("privilege_escalation", "become_exe"), ("sudo_become_plugin", "executable")],
@@ -320,7 +320,7 @@ pub(super) const SETTINGS: &[Setting] = &[
         &[("connection", "ssh_agent")],
         &["ANSIBLE_SSH_AGENT"],
         &["", "none"],
-        "start the agent yourself; SSH_AUTH_SOCK is used",
+        "start the SSH agent yourself; SSH_AUTH_SOCK is used",
     ),
     refused(
         &[],

@@ -1,4 +1,4 @@
-//! `rrecover diagnose --bundle`: collects what the bundle holds besides the diagnosis.
+//! `rrecover diagnose --bundle`: collects the contents of the support bundle other than the diagnosis.
 
 use super::Diagnosed;
 use crate::cli::files;

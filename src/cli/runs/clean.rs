@@ -1,4 +1,4 @@
-//! `rrecover runs clean`: shows what runs keep on hosts, asks, and removes it.
+//! `rrecover runs clean`: lists the files that runs left on hosts, and removes them after confirmation.
 
 use super::{inventories, times};
 use crate::cli::configuration::Configuration;
@@ -17,9 +17,9 @@ use std::sync::Arc;
 /// The arguments of `rrecover runs clean`.
 #[derive(Debug, Args)]
 pub(super) struct CleanArgs {
-    /// Remove only what this run keeps: its ID, or its first characters [default: all runs].
+    /// Remove only the files of this run: its ID, or its first characters [default: all runs].
     run: Option<String>,
-    /// Remove without being asked.
+    /// Remove without asking for confirmation.
     #[arg(long)]
     yes: bool,
     /// Show what would be removed, and remove nothing.

@@ -74,7 +74,7 @@ enum RunsCommand {
     },
     /// Check the integrity of a run's journal: no record was changed, truncated or moved.
     Verify(Box<verify::VerifyArgs>),
-    /// Show what runs keep on hosts (data set aside, snapshots, replaced files), ask, and remove it.
+    /// Remove the files that runs left on hosts (data set aside, snapshots, replaced files), after confirmation.
     Clean(Box<clean::CleanArgs>),
     /// Write a post-mortem of a run: outage, data loss, cause, members before and after, and timeline.
     Report {

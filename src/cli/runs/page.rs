@@ -117,7 +117,7 @@ fn loss_card(progress: &Progress, names: &TaskNames) -> Option<Value> {
         losses.clone_from(&decision.confirm);
     }
     Some(if losses.is_empty() {
-        card("good", "None", "No acknowledged write was given up.")
+        card("good", "None", "No acknowledged write was lost.")
     } else if progress.first_change(*decided, names).is_none() {
         card("good", "None", "The run stopped before it changed etcd.")
     } else {

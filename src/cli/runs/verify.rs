@@ -36,12 +36,12 @@ type Known = (String, Checkpoint);
 pub(super) async fn run(args: &VerifyArgs, runs: &Runs) -> Result<String, Failure> {
     let run = runs.latest(args.run.as_deref())?;
     let hashes = sound(&run)?;
-    let whole = format!("run {}: all {} records are as they were written", run.id, hashes.len());
+    let whole = format!("run {}: all {} records are unaltered", run.id, hashes.len());
     if let Some(hash) = &args.hash {
         let hash = hash.trim().to_ascii_lowercase();
         return match hashes.iter().position(|known| hash.len() >= 16 && known.starts_with(&hash)) {
             Some(index) if index + 1 == hashes.len() => {
-                Ok(format!("{whole}; the last has this hash"))
+                Ok(format!("{whole}; the last record has this hash"))
             }
             Some(index) => Ok(format!("{whole}; record {} has this hash", index + 1)),
             None => Err(changed(&run, &format!("no record has the hash `{hash}`"))),
@@ -50,19 +50,23 @@ pub(super) async fn run(args: &VerifyArgs, runs: &Runs) -> Result<String, Failur
     let (known, silent) = ask(&run, args.target.clone()).await?;
     if let Some((host, found)) = known.iter().find(|(_, known)| !has(&hashes, known)) {
         let what = format!("`{host}` has a different hash for record {}", found.record);
-        let cut =
-            format!("`{host}` knows of {} records, but there are {}", found.record, hashes.len());
+        let cut = format!(
+            "`{host}` has a checkpoint for {} records, but the journal has {}",
+            found.record,
+            hashes.len()
+        );
         return Err(changed(&run, if found.record > hashes.len() as u64 { &cut } else { &what }));
     }
     let silent = silent.iter().fold(String::new(), |text, why| text + "\nnot compared: " + why);
     let Some(last) = known.iter().map(|(_, known)| known.record).max() else {
-        let message = format!("{whole}, but no host has anything to compare them with{silent}");
-        return Err(Failure::new(Kind::Unverified, message)
-            .hint("only runs that lock hosts leave their last hash there; plain playbooks don't"));
+        let message = format!("{whole}, but no host has a hash to compare with{silent}");
+        return Err(Failure::new(Kind::Unverified, message).hint(
+            "only runs that lock hosts store their last hash on the hosts; plain playbooks don't",
+        ));
     };
     let mut hosts: Vec<&str> = known.iter().map(|(host, _)| host.as_str()).collect();
     hosts.dedup();
-    Ok(format!("{whole}\n{} confirm it up to record {last}{silent}", hosts.join(", ")))
+    Ok(format!("{whole}\n{} confirm the journal up to record {last}{silent}", hosts.join(", ")))
 }
 
 /// The hash of each record, when every one follows from the one before, and the plan is the one that was carried out.
@@ -81,7 +85,7 @@ fn sound(run: &Run) -> Result<Vec<String>, Failure> {
 
 fn changed(run: &Run, what: &str) -> Failure {
     Failure::new(Kind::Unverified, format!("the journal of run {} was changed: {what}", run.id))
-        .hint("do not trust what `rrecover runs` shows of it")
+        .hint("do not trust what `rrecover runs` shows for this run")
 }
 
 fn has(hashes: &[String], known: &Checkpoint) -> bool {

@@ -1,4 +1,4 @@
-//! Parses a command line into its arguments, and merges it with another one.
+//! Parses a command line into its arguments, and merges two command lines.
 
 use crate::journal::clean_arguments;
 use crate::transport::quote;
