@@ -245,7 +245,7 @@ mod tests {
         };
         read("a.etcd.db.zst.age").unwrap();
         for name in ["../.profile", "/etc/cron.d/a", "a/../../b"] {
-            assert!(read(name).unwrap_err().to_string().contains("lies outside"), "{name}");
+            assert!(read(name).unwrap_err().to_string().contains("points outside"), "{name}");
         }
     }
 

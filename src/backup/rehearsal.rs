@@ -92,8 +92,8 @@ impl Rehearsal {
         let count: usize = self.objects.values().sum();
         let (id, taken) = (self.backup.as_deref().unwrap_or_default(), self.taken_at.as_deref());
         format!(
-            "backup {id}, taken at {}, can restore the cluster: Kubernetes reads all its {count} objects, {:.0} seconds \
-             after the restore started",
+            "backup {id}, taken at {}, can restore the cluster: Kubernetes reads all its {count} objects, {:.0} \
+             seconds after the restore started",
             taken.unwrap_or_default(),
             self.seconds
         )
