@@ -1,4 +1,4 @@
-//! What can go wrong, as data: where a mistake stands, what it is, and what to type next.
+//! Defines the errors that the operator sees, each with its location, message and hints.
 //!
 //! Each module has its own typed errors. They reach the user as one [`Failure`], whose [`Kind`]
 //! is the exit code.
@@ -9,19 +9,19 @@ use std::fmt;
 
 pub use near::{did_you_mean, near_matches};
 
-/// A place in a file that the operator wrote. Lines and columns count from 1.
+/// A position in one of the operator's input files. Lines and columns count from 1.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Location {
-    /// The file as the operator named it.
+    /// The file's path, as the operator gave it.
     pub file: String,
-    /// The line, from 1.
+    /// The line number, starting at 1.
     pub line: usize,
-    /// The column in characters, from 1.
+    /// The column number in characters, starting at 1.
     pub column: usize,
 }
 
 impl Location {
-    /// A place in `file`.
+    /// Creates a location in `file`.
     pub fn new(file: impl Into<String>, line: usize, column: usize) -> Self {
         Self { file: file.into(), line, column }
     }
@@ -33,48 +33,44 @@ impl fmt::Display for Location {
     }
 }
 
-/// One mistake in what the operator wrote. Nothing has been contacted yet.
+/// An error in the operator's input, found before any host is contacted.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Problem {
-    /// Where it stands, when it stands in a file.
+    /// The location of the problem, if it is in a file.
     pub location: Option<Location>,
-    /// What is wrong: a lower-case fragment without a final period.
+    /// The description of the problem, in lower case and without a final period.
     pub message: String,
-    /// What to type instead.
+    /// A suggestion for fixing the problem.
     pub hint: Option<String>,
 }
 
 impl Problem {
-    /// A mistake at a place.
+    /// Creates a problem at a location in a file.
     pub fn at(location: Location, message: impl Into<String>) -> Self {
         Self { location: Some(location), message: message.into(), hint: None }
     }
 
-    /// A mistake that stands in no file, on the command line for example.
+    /// Creates a problem without a location, for example one on the command line.
     pub fn new(message: impl Into<String>) -> Self {
         Self { location: None, message: message.into(), hint: None }
     }
 
-    /// Adds what to type instead.
+    /// Sets the suggestion for fixing the problem.
     #[must_use]
     pub fn hint(mut self, hint: impl Into<String>) -> Self {
         self.hint = Some(hint.into());
         self
     }
-}
 
-impl Problem {
-    /// What is wrong and where, without the hint: for a text that has its own.
+    /// Returns the location and the message without the hint, for callers that add their own hint.
     pub fn place_and_message(&self) -> String {
         match &self.location {
             Some(location) => format!("{location}: {}", self.message),
             None => self.message.clone(),
         }
     }
-}
 
-impl Problem {
-    /// All of it as one sentence, for a list or a table.
+    /// Returns the location, message and hint on one line, for a list or a table.
     pub fn in_one_line(&self) -> String {
         let hint = self.hint.iter().map(|hint| format!("; {hint}"));
         let text = self.place_and_message() + &hint.collect::<String>();
@@ -92,30 +88,30 @@ impl fmt::Display for Problem {
     }
 }
 
-/// All mistakes of a load, reported at once.
+/// All problems found while loading the input, so that they can be reported together.
 #[derive(Debug, Clone, Default, PartialEq, Eq, thiserror::Error)]
 #[error("{}", .0.iter().map(ToString::to_string).collect::<Vec<_>>().join("\n"))]
 pub struct Problems(pub Vec<Problem>);
 
 impl Problems {
-    /// `Ok(value)` when nothing was found wrong.
+    /// Returns `Ok(value)` if there are no problems, and the problems otherwise.
     pub fn or<T>(self, value: T) -> Result<T, Self> {
         if self.0.is_empty() { Ok(value) } else { Err(self) }
     }
 
-    /// Notes one more mistake.
+    /// Appends a problem.
     pub fn push(&mut self, problem: Problem) {
         self.0.push(problem);
     }
 
-    /// Notes a mistake unless it is known already.
+    /// Appends a problem unless it is a duplicate.
     pub fn add(&mut self, problem: &Problem) {
         if !self.0.contains(problem) {
             self.0.push(problem.clone());
         }
     }
 
-    /// Notes the mistakes of a part and gives its value when it has one.
+    /// Returns the value of `part` if it is `Ok`; otherwise appends its problems and returns `None`.
     pub fn take<T>(&mut self, part: Result<T, Self>) -> Option<T> {
         part.map_err(|problems| self.0.extend(problems.0)).ok()
     }
@@ -127,25 +123,25 @@ impl From<Problem> for Problems {
     }
 }
 
-/// Why a run did not end well. Stable: scripts read it as the exit code.
+/// The category of a failure, which determines the exit code. Scripts rely on these codes, so they must not change.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Kind {
     /// Usage or load error; nothing was contacted.
     Usage,
     /// A host failed a step.
     HostFailed,
-    /// A safety rule refused; nothing was changed.
+    /// A safety check refused the operation; nothing was changed.
     Refused,
     /// A host could not be reached.
     Unreachable,
-    /// Interrupted; the run can be resumed.
+    /// The run was interrupted and can be resumed.
     Interrupted,
-    /// Something was changed, and what the run promised does not hold.
+    /// The run made changes, but its result failed verification.
     Unverified,
 }
 
 impl Kind {
-    /// The process's exit code.
+    /// Returns the process exit code for this kind of failure.
     pub fn exit_code(self) -> u8 {
         match self {
             Self::Usage => 1,
@@ -158,36 +154,36 @@ impl Kind {
     }
 }
 
-/// What the user is told when a command does not end well.
+/// The error report that the user sees when a command fails.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Failure {
-    /// The exit code's reason.
+    /// The category of the failure, which determines the exit code.
     pub kind: Kind,
-    /// What happened, where.
+    /// The main message, which says what failed and where.
     pub message: String,
-    /// What lies behind it, outermost first.
+    /// The underlying causes, outermost first.
     pub causes: Vec<String>,
-    /// What was and was not changed, and what to type next.
+    /// Hints that say what was or was not changed, and which command to run next.
     pub hints: Vec<String>,
-    /// Whether the operator ended the command: then it is no error.
+    /// True if the operator chose to stop the command, which is then not displayed as an error.
     pub chosen: bool,
 }
 
 impl Failure {
-    /// A failure without causes or hints yet.
+    /// Creates a failure without causes or hints.
     pub fn new(kind: Kind, message: impl Into<String>) -> Self {
         let (causes, hints) = (Vec::new(), Vec::new());
         Self { kind, message: message.into(), causes, hints, chosen: false }
     }
 
-    /// Adds what to type next.
+    /// Appends a hint, such as the command to run next.
     #[must_use]
     pub fn hint(mut self, hint: impl Into<String>) -> Self {
         self.hints.push(hint.into());
         self
     }
 
-    /// Adds what lies behind it.
+    /// Appends an underlying cause.
     #[must_use]
     pub fn cause(mut self, cause: impl fmt::Display) -> Self {
         self.causes.push(cause.to_string());

@@ -70,7 +70,7 @@ pub enum TransportError {
     },
     /// The connection was lost after the command was sent: its outcome is unknown.
     #[error(
-        "`{host}`: the connection was lost while a command ran, its outcome is unknown: {reason}"
+        "`{host}`: the connection was lost while a command ran, so its outcome is unknown: {reason}"
     )]
     Lost {
         /// The inventory's name.

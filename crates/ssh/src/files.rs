@@ -178,10 +178,10 @@ pub async fn put(
     };
     let Some((directory, name)) = place.path.rsplit_once('/').filter(|(_, name)| !name.is_empty())
     else {
-        return Err(failed("it is not the absolute path of a file".into()));
+        return Err(failed("the path must be absolute and name a file".into()));
     };
     if !place.path.starts_with('/') {
-        return Err(failed("it is not an absolute path".into()));
+        return Err(failed("the path is not absolute".into()));
     }
     let directory = if directory.is_empty() { "/" } else { directory };
     // The name's end stays: programs that check a file look at its suffix.
@@ -243,7 +243,8 @@ pub async fn download(
     }
     let said = output.stderr_text();
     let digest = said.lines().last().and_then(|line| line.split_whitespace().next());
-    let expected = digest.ok_or_else(|| failed("the host gave no digest".into()))?.to_owned();
+    let expected =
+        digest.ok_or_else(|| failed("the host returned no SHA-256 digest".into()))?.to_owned();
     let found = digest_of(&Input::File(temporary.to_path_buf())).await?;
     if found != expected {
         return Err(FileError::Digest { path: into.display().to_string(), expected, found });

@@ -1,8 +1,8 @@
-//! How hosts are reached: one connection a host, one channel a command, files as streams.
+//! Runs commands on hosts and streams files, with one connection per host and one channel per command.
 //!
-//! [`Connection`] is the seam: SSH, the local machine and the tests' fake stand behind it. Nothing
-//! here knows of plans or clusters. Everything has a deadline. A connection lost after a command
-//! was sent is [`TransportError::Lost`]: its outcome is unknown, and it is never retried silently.
+//! [`Connection`] is the interface that SSH, the local machine and the fake host for tests implement. This crate
+//! does not depend on plans or clusters. Every operation has a deadline. Losing the connection after a command
+//! was sent yields [`TransportError::Lost`]: the command's outcome is unknown, so it is never retried silently.
 
 mod connection;
 pub mod error;
@@ -34,7 +34,7 @@ pub use settings::{Defaults, HostKeyPolicy, Target};
 pub use ssh::private_key;
 pub use traffic::bytes_transferred;
 
-/// `text` as one word for `sh`.
+/// Quotes `text`, if necessary, so that `sh` reads it as one word.
 pub fn quote(text: &str) -> String {
     let plain = |b: u8| b.is_ascii_alphanumeric() || b"_-./:=@%+,".contains(&b);
     if !text.is_empty() && text.bytes().all(plain) {

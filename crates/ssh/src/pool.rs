@@ -176,7 +176,7 @@ impl Pool {
     fn host(&self, name: &str) -> Result<Arc<Host>, TransportError> {
         self.hosts().get(name).cloned().ok_or_else(|| TransportError::Local {
             what: format!("host `{name}`"),
-            reason: "it is not among the hosts of this run".into(),
+            reason: "the host is not part of this run".into(),
         })
     }
 

@@ -90,7 +90,7 @@ impl Collected {
                 let sent = sender.send(Bytes::copy_from_slice(bytes)).await;
                 sent.map_err(|_| TransportError::Local {
                     what: "output of a command".into(),
-                    reason: "its receiver was closed".into(),
+                    reason: "the receiver was closed".into(),
                 })
             }
         }
@@ -108,7 +108,7 @@ impl Collected {
         }
         Err(TransportError::Local {
             what: "output of a command".into(),
-            reason: format!("it is more than {} MiB; the command was stopped", CAPTURED_MOST >> 20),
+            reason: format!("it exceeds {} MiB; the command was stopped", CAPTURED_MOST >> 20),
         })
     }
 

@@ -135,5 +135,5 @@ fn unknown(state: &BatchState, name: &str) -> String {
         state.handlers.iter().flat_map(|handler| handler.task.listen.iter().map(String::as_str));
     let near = did_you_mean(&near_matches(name, known.chain(topics)));
     let hint = near.map_or_else(String::new, |hint| format!("; {hint}"));
-    format!("no handler is named `{name}` or listens to it{hint}")
+    format!("no handler has the name or `listen` topic `{name}`{hint}")
 }

@@ -260,7 +260,7 @@ impl Lock {
             }
             expected = Some(text);
         }
-        let text = "its holder keeps changing".to_owned();
+        let text = "the lock holder keeps changing".to_owned();
         Answer::Refused(LockError::Unreadable { host: host.to_owned(), text })
     }
 
@@ -272,7 +272,7 @@ impl Lock {
         take_over: &TakeOver,
     ) -> Result<Option<String>, LockError> {
         let Ok(holder) = serde_json::from_str::<Holder>(text) else {
-            let text = if text.is_empty() { "it is empty" } else { text };
+            let text = if text.is_empty() { "the lock file is empty" } else { text };
             let (host, text) = (host.to_owned(), text.to_owned());
             if take_over.any {
                 return Ok(Some(format!("`{host}`: an unreadable lock was taken over")));

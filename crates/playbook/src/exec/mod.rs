@@ -1,4 +1,4 @@
-//! Runs a plan: plays, tasks, hosts, barriers.
+//! Executes a plan: runs its plays and tasks on the hosts, and synchronizes the hosts between tasks.
 //!
 //! By default, each task finishes on every host before the next one starts. Up to `forks` hosts run in parallel, and
 //! `serial` splits them into batches. A failed host goes to the enclosing `rescue`, or else leaves the run, as does an

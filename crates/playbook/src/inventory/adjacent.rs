@@ -97,7 +97,9 @@ impl Place {
             if directory.exists() {
                 let message = format!("`{}` is not a directory", directory.display());
                 let problem = Problem::new(message);
-                files.problems.push(problem.hint("make it a directory with a file for each name"));
+                files
+                    .problems
+                    .push(problem.hint("make it a directory with a file for each group or host"));
             }
             return HashMap::new();
         }

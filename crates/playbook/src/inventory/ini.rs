@@ -187,7 +187,7 @@ impl Reader<'_> {
 pub(super) fn hosts(pattern: &str) -> Result<(Vec<String>, Option<u32>), (String, String)> {
     let wrong = |message: String, hint: &str| Err((message, hint.to_owned()));
     if pattern.is_empty() {
-        return wrong("a host without a name".into(), "remove the empty quotes");
+        return wrong("the host name is empty".into(), "remove the empty quotes");
     }
     visible(pattern)?;
     let (name, port) = address::parse(pattern).unwrap_or_else(|| (pattern.to_owned(), None));
@@ -229,7 +229,9 @@ pub(super) fn visible(name: &str) -> Result<(), (String, String)> {
 
 fn variable(name: &str, text: &str, at: Location) -> Result<Variable, Problem> {
     if name.is_empty() {
-        return Err(Problem::at(at, "a value without a name").hint("write `key=value`"));
+        return Err(
+            Problem::at(at, "the variable name before `=` is missing").hint("write `key=value`")
+        );
     }
     match literal::value(text) {
         Ok(value) => Ok(Variable::at(value, at)),

@@ -28,7 +28,7 @@ pub(super) fn read(source: &str, hosts: &[Node], tree: &mut Tree) -> Result<(), 
         match host(source, node, tree) {
             Ok(name) if names.contains(&name) => problems.push(
                 Problem::at(node.location.clone(), format!("two hosts are called `{name}`"))
-                    .hint("give each its own `hostname`"),
+                    .hint("give each host its own `hostname`"),
             ),
             Ok(name) => names.push(name),
             Err(problem) => problems.push(problem),

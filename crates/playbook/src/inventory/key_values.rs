@@ -14,7 +14,7 @@ pub(super) fn parse(text: &str) -> Result<Vec<(String, String)>, String> {
         };
         let (key, value) = (word[..at].trim(), word[at + 1..].trim());
         if key.is_empty() {
-            return Err("a value without a name".into());
+            return Err("the variable name before `=` is missing".into());
         }
         pairs.push((key.to_owned(), unquote(value).to_owned()));
     }

@@ -352,7 +352,8 @@ impl Loader {
         if let Some(kind) = other_kind(&text) {
             // Beside the hosts it is what somebody keeps there, as Kubespray keeps the cluster's kubeconfig.
             if depth == 0 {
-                let problem = Problem::at(Location::new(name, 1, 1), format!("this is {kind}"));
+                let problem =
+                    Problem::at(Location::new(name, 1, 1), format!("this file is {kind}"));
                 self.files.problems.push(problem.hint("`-i` takes an inventory"));
             }
             return;

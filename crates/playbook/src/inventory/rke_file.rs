@@ -39,7 +39,7 @@ pub(super) fn read(
         match host(source, top, node, tree) {
             Ok(name) if names.contains(&name) => problems.push(
                 Problem::at(node.location.clone(), format!("two nodes are called `{name}`"))
-                    .hint("give each its own `hostname_override`"),
+                    .hint("give each node its own `hostname_override`"),
             ),
             Ok(name) => names.push(name),
             Err(problem) => problems.push(problem),

@@ -19,7 +19,7 @@ const META: &str = "_meta";
 /// The only spelling of JSON that inventories use.
 const PROFILE: &str = "inventory_legacy";
 
-const FORMAT_HINT: &str = "it must print `{\"GROUP\": {\"hosts\": […], \"vars\": {…}, \"children\": […]}, \
+const FORMAT_HINT: &str = "the script must print `{\"GROUP\": {\"hosts\": […], \"vars\": {…}, \"children\": […]}, \
                            \"_meta\": {\"hostvars\": {\"HOST\": {…}}}}`";
 
 /// Whether `text` is what a script prints for `--list`. Ansible reads no such files.
@@ -73,7 +73,7 @@ fn ask(path: &Path, source: &str, options: &[&str]) -> Result<String, ProgramErr
 fn failed(path: &Path, options: &[&str], error: &ProgramError) -> Problem {
     let command = format!("{} {}", path.display(), options.join(" "));
     Problem::new(format!("the inventory script `{command}` {error}"))
-        .hint("run it by hand; if it is not a script, make it not executable: `chmod -x`")
+        .hint("run the script by hand; if the file is not a script, run `chmod -x` on it")
 }
 
 fn object(path: &Path, options: &[&str], text: &str) -> Result<Map<String, Value>, Problem> {

@@ -94,7 +94,7 @@ impl Tree {
             return Err(format!("the group `{child}` cannot be its own child"));
         }
         if child == ALL {
-            return Err("the group `all` holds every group and cannot be a child".into());
+            return Err("the group `all` contains every group and cannot be a child".into());
         }
         if self.ancestors(parent).contains(child) {
             return Err(format!("the groups `{parent}` and `{child}` would contain each other"));

@@ -57,7 +57,7 @@ fn quoted(
 ) -> Result<(), Unfinished> {
     let unfinished = || Unfinished {
         what: "a quote is not closed",
-        hint: "close it; to use a quote inside a value, put the value in the other kind of quotes",
+        hint: "close the quote; to use a quote inside a value, put the value in the other kind of quotes",
         column,
     };
     loop {

@@ -33,25 +33,25 @@ pub(super) fn write(line: &Line, previous: &str) -> Result<(String, String), ser
 /// The record in `text`, which has to follow `previous` as number `n`, and its hash.
 pub(super) fn read(text: &str, previous: &str, n: u64) -> Result<(Line, String), Broken> {
     let (body, rest) =
-        text.rsplit_once(MARK).ok_or_else(|| Broken::Form("it has no hash".to_owned()))?;
+        text.rsplit_once(MARK).ok_or_else(|| Broken::Form("the record has no hash".to_owned()))?;
     let hash = rest
         .strip_suffix("\"}")
-        .ok_or_else(|| Broken::Form("it has unexpected data after the hash".to_owned()))?;
+        .ok_or_else(|| Broken::Form("the record has unexpected data after the hash".to_owned()))?;
     let version = serde_json::from_str::<serde_json::Value>(&format!("{body}}}"))
         .map_err(|error| Broken::Form(error.to_string()))?["v"]
         .as_u64()
         .and_then(|version| u32::try_from(version).ok())
-        .ok_or_else(|| Broken::Form("it has no version".to_owned()))?;
+        .ok_or_else(|| Broken::Form("the record has no version".to_owned()))?;
     if version > VERSION {
         return Err(Broken::Newer(version));
     }
     if digest(previous, body) != hash {
-        return Err(Broken::Chain("its hash does not match the hash chain".to_owned()));
+        return Err(Broken::Chain("the record's hash does not match the hash chain".to_owned()));
     }
     let line: Line = serde_json::from_str(&format!("{body}}}"))
         .map_err(|error| Broken::Form(error.to_string()))?;
     if line.n != n {
-        return Err(Broken::Chain(format!("it is record {}, not {n}", line.n)));
+        return Err(Broken::Chain(format!("found record {}, expected record {n}", line.n)));
     }
     Ok((line, hash.to_owned()))
 }

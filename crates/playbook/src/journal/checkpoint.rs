@@ -1,4 +1,4 @@
-//! Records a journal's position, to be stored elsewhere. This detects a journal that was rewritten or truncated, which
+//! Records a journal's position, to be stored elsewhere. This detects a rewritten or truncated journal, which
 //! is consistent in itself but no longer has that record.
 
 use super::error::JournalError;

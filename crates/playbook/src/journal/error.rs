@@ -26,7 +26,7 @@ pub enum JournalError {
         reason: String,
     },
     /// A newer version wrote it.
-    #[error("`{}` has format version {found}, this program reads up to {known}", .path.display())]
+    #[error("`{}` has format version {found}, but this binary reads up to {known}", .path.display())]
     Newer {
         /// The journal.
         path: PathBuf,

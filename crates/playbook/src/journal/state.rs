@@ -84,7 +84,7 @@ impl State {
                 break;
             };
             let text = std::str::from_utf8(raw)
-                .map_err(|_| JournalError::damaged(path, number, "it is not UTF-8"))?;
+                .map_err(|_| JournalError::damaged(path, number, "the record is not UTF-8"))?;
             let (line, hash) =
                 chain::read(text, &state.hash, state.records).map_err(|broken| match broken {
                     Broken::Newer(found) => {
@@ -135,7 +135,7 @@ impl State {
             return Err("the first record is not `run_started`".to_owned());
         }
         if self.finished.is_some() && !matches!(line.record, Record::Resumed { .. }) {
-            return Err("it follows `run_finished`".to_owned());
+            return Err("a record follows `run_finished`".to_owned());
         }
         match line.record {
             Record::RunStarted { run, pid, .. } => {

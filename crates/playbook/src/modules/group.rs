@@ -29,7 +29,10 @@ impl Module for Group {
                 Parameter::optional("non_unique"),
                 Parameter::optional("system"),
                 Parameter::optional("force"),
-                Parameter::refused("local", "the libuser tools are not supported; leave it out"),
+                Parameter::refused(
+                    "local",
+                    "the libuser tools are not supported; remove this argument",
+                ),
             ]
         }
     }

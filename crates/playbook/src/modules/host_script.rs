@@ -1,4 +1,4 @@
-//! Runs scripts that are kept in separate files: prepends their variables and reports their refusals.
+//! Runs a shell script file on a host: prepends its input variables, and reports an error if the script refuses.
 
 use super::{Args, Context, ModuleError};
 use crate::transport::{Input, Output, Sink, quote};

@@ -47,7 +47,7 @@ pub(super) fn check(name: &str, text: &str) -> Result<String, ModuleError> {
         return refuse("is a glob");
     }
     if text.contains(['\n', '\0']) {
-        return refuse("is not one line");
+        return refuse("must be a single line");
     }
     if text.split('/').any(|part| part == "..") {
         return refuse("contains `..`");
@@ -65,7 +65,7 @@ pub(super) fn check_removable(path: &str) -> Result<(), ModuleError> {
     if SYSTEM.contains(&path) {
         return Err(ModuleError::Refused {
             reason: format!("`{path}` is a system directory and cannot be removed"),
-            hint: "name the file or directory inside it".to_owned(),
+            hint: "give the path of a file or subdirectory instead".to_owned(),
         });
     }
     Ok(())

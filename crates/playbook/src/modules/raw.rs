@@ -1,4 +1,4 @@
-//! Implements `raw`, which runs a script unmodified and without guards.
+//! Implements `raw`, which runs a script unmodified, with no `creates` or `removes` check.
 
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter, command};
 use crate::transport::quote;

@@ -48,7 +48,7 @@ impl Module for Reboot {
         if context.connection.is_local() {
             return Err(ModuleError::Refused {
                 reason: "cannot reboot the machine that runs the playbook".to_owned(),
-                hint: "reboot it by hand".to_owned(),
+                hint: "reboot this machine by hand".to_owned(),
             });
         }
         let began = Instant::now();

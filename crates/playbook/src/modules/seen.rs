@@ -1,4 +1,4 @@
-//! Holds the raw, named records that scripts printed about a host.
+//! Holds the output of scripts that inspect a host, split into named records.
 
 use std::collections::HashMap;
 

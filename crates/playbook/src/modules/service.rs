@@ -28,10 +28,11 @@ const OF_SERVICE: &[Parameter] = &[
     Parameter::optional("scope").one_of(&["system", "user", "global"]),
     Parameter::optional("no_block"),
     Parameter::optional("missing_ok"),
-    Parameter::refused("arguments", "it does not apply to systemd; leave it out").or(&["args"]),
-    Parameter::refused("pattern", "it does not apply to systemd; leave it out"),
-    Parameter::refused("runlevel", "it does not apply to systemd; leave it out"),
-    Parameter::refused("sleep", "it does not apply to systemd; leave it out"),
+    Parameter::refused("arguments", "this argument does not apply to systemd; remove it")
+        .or(&["args"]),
+    Parameter::refused("pattern", "this argument does not apply to systemd; remove it"),
+    Parameter::refused("runlevel", "this argument does not apply to systemd; remove it"),
+    Parameter::refused("sleep", "this argument does not apply to systemd; remove it"),
 ];
 
 /// What `systemd_service` takes; `missing_ok` is ours.

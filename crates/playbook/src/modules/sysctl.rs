@@ -31,9 +31,9 @@ impl Module for Sysctl {
                 Parameter::optional("sysctl_set"),
                 Parameter::optional("ignoreerrors"),
                 Parameter::optional("sysctl_file"),
-                Parameter::refused("mode", "set it with `file: path=… mode=…`"),
-                Parameter::refused("owner", "set it with `file: path=… owner=…`"),
-                Parameter::refused("group", "set it with `file: path=… group=…`"),
+                Parameter::refused("mode", "set the mode with `file: path=… mode=…`"),
+                Parameter::refused("owner", "set the owner with `file: path=… owner=…`"),
+                Parameter::refused("group", "set the group with `file: path=… group=…`"),
             ]
         }
     }
@@ -96,7 +96,7 @@ impl WantedSetting {
         let value = match value.to_ascii_lowercase().as_str() {
             "yes" | "on" | "1" | "true" | "y" | "t" => "1".to_owned(),
             "no" | "off" | "0" | "false" | "n" | "f" => "0".to_owned(),
-            _ if value.contains('\n') => return Err(wrong("value", "is not one line")),
+            _ if value.contains('\n') => return Err(wrong("value", "must be a single line")),
             _ => value.trim().to_owned(),
         };
         let file = args.text("sysctl_file")?.unwrap_or_else(|| "/etc/sysctl.conf".to_owned());

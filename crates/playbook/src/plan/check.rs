@@ -62,12 +62,12 @@ impl Checker<'_> {
             if known.iter().any(|known| known == name) {
                 continue;
             }
-            let problem = format!("no handler is named `{name}` or listens to it");
+            let problem = format!("no handler has the name or `listen` topic `{name}`");
             let problem = Problem::at(written.location.clone(), problem);
             let near = did_you_mean(&near_matches(name, known.iter().map(String::as_str)));
             let problem = match near {
                 Some(hint) => problem.hint(hint),
-                None => problem.hint("add it under `handlers`"),
+                None => problem.hint("add the handler under `handlers`"),
             };
             if !self.problems.0.contains(&problem) {
                 self.problems.push(problem);

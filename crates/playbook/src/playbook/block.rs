@@ -77,7 +77,7 @@ impl Loader {
         if around.depth >= MAX_DEPTH {
             return self.problems.push(Problem::at(
                 node.location.clone(),
-                format!("blocks and imports are nested more than {MAX_DEPTH} deep: does a file import itself?"),
+                format!("blocks and imports are nested more than {MAX_DEPTH} levels deep: does a file import itself?"),
             ));
         }
         let frame = self.read_frame(node, around);

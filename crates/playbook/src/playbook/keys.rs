@@ -147,7 +147,9 @@ pub(super) fn refused(key: &Node, name: &str) -> Problem {
     match name {
         "include" => problem.hint("use `import_tasks` or `include_tasks`"),
         "module_defaults" => problem.hint("set the arguments in each task"),
-        "collections" => problem.hint("leave it out: modules are found by their short names"),
+        "collections" => {
+            problem.hint("remove this keyword: modules are found by their short names")
+        }
         "set_stats" => problem.hint("use `set_fact`"),
         _ => problem,
     }

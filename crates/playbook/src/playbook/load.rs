@@ -177,7 +177,7 @@ impl Loader {
             return self.problems.push(Problem::at(
                 node.location.clone(),
                 format!(
-                    "playbooks import each other more than {MAX_IMPORTS} deep: does one import itself?"
+                    "playbooks import each other more than {MAX_IMPORTS} levels deep: does a playbook import itself?"
                 ),
             ));
         }

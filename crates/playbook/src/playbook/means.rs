@@ -1,4 +1,4 @@
-//! Holds the resources, other than its files, that are needed to load a playbook.
+//! Holds the resources that the playbook loader needs in addition to the playbook's files.
 
 use super::catalog::Catalog;
 use crate::vault::Vault;

@@ -50,7 +50,7 @@ impl Loader {
         if chain.len() >= MAX_CHAIN {
             self.problems.push(Problem::at(
                 used.place.location.clone(),
-                format!("roles depend on each other more than {MAX_CHAIN} deep: does one depend on itself?"),
+                format!("roles depend on each other more than {MAX_CHAIN} levels deep: does a role depend on itself?"),
             ));
             return None;
         }

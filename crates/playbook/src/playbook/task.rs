@@ -72,7 +72,7 @@ impl Loader {
         if action.is_none() && !has_problem {
             problems.push(
                 Problem::at(node.location.clone(), "this task has no module")
-                    .hint("add one, for example `command: id`"),
+                    .hint("add a module, for example `command: id`"),
             );
         }
         match action? {
@@ -358,7 +358,7 @@ impl<'a> Reader<'a> {
                         task.module
                     ),
                 )
-                .hint("leave `async` out; `timeout` sets how long a task may take"),
+                .hint("remove `async`; `timeout` sets how long a task may take"),
             );
         }
     }

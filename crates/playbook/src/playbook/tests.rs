@@ -304,7 +304,7 @@ fn a_file_that_imports_itself_is_refused() {
     let path = directory.path().join("loop.yml");
     std::fs::write(&path, "- import_playbook: loop.yml\n").unwrap();
     let problems = load(&path.display().to_string(), &Few).unwrap_err().to_string();
-    assert!(problems.contains("does one import itself?"), "{problems}");
+    assert!(problems.contains("does a playbook import itself?"), "{problems}");
     let tasks = directory.path().join("tasks.yml");
     std::fs::write(&tasks, "- import_tasks: tasks.yml\n").unwrap();
     std::fs::write(&path, "- hosts: all\n  tasks:\n    - import_tasks: tasks.yml\n").unwrap();

@@ -83,7 +83,8 @@ fn statement(node: &Stmt<'_>) -> Result<(), TemplateError> {
         Stmt::Do(_) => Err(TemplateError::Syntax {
             what: "template",
             template: "{% do … %}".to_owned(),
-            message: "Ansible's templates have no `do`; write `{% set _ = … %}`".to_owned(),
+            message: "Ansible's templates have no `do` statement; write `{% set _ = … %}`"
+                .to_owned(),
         }),
         Stmt::EmitRaw(_)
         | Stmt::Import(_)

@@ -89,7 +89,8 @@ impl TemplateError {
             Self::Undefined { near, .. } | Self::Unknown { near, .. } => did_you_mean(near),
             Self::Refused { instead, .. } => Some((*instead).to_owned()),
             Self::NotBoolean { .. } => Some(
-                "compare it or convert it, for example `x | bool` or `x | length > 0`".to_owned(),
+                "compare or convert the value, for example `x | bool` or `x | length > 0`"
+                    .to_owned(),
             ),
             Self::Sealed(problem) => problem.hint.clone(),
             Self::Cycle { .. }

@@ -14,7 +14,7 @@ const FUNCTIONS: &[Plugin] = &[
     plugin("cycler", &["*"], |call| {
         let items = call.rest.positional.clone();
         if items.is_empty() {
-            return Err(refuse("`cycler` needs something to cycle"));
+            return Err(refuse("`cycler` needs at least one argument"));
         }
         Ok(Value::from_object(Cycler::new(items)))
     }),

@@ -44,7 +44,9 @@ impl LoopState {
     pub(super) fn method(&self, name: &str, call: &Call) -> Option<Result<Value, Error>> {
         let values = &call.positional;
         match name {
-            "cycle" if values.is_empty() => Some(Err(refuse("`cycle` needs something to cycle"))),
+            "cycle" if values.is_empty() => {
+                Some(Err(refuse("`cycle` needs at least one argument")))
+            }
             "cycle" => values.get(self.at % values.len()).cloned().map(Ok),
             "changed" => {
                 let mut seen = self.last_seen.lock().unwrap_or_else(PoisonError::into_inner);

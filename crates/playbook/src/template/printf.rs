@@ -59,7 +59,7 @@ fn fill(text: &str, list: &[Value], map: Option<&Value>) -> Result<(String, usiz
 }
 
 fn too_wide() -> Error {
-    refuse("the field is too wide")
+    refuse("the field width in the format string is too large")
 }
 
 fn width(value: &Value) -> Result<usize, Error> {
@@ -113,7 +113,7 @@ impl<'a> Place<'a> {
             'd' | 'i' | 'u' => self.integer(value)?,
             'x' | 'X' | 'o' => self.based(value)?,
             'f' | 'F' | 'e' | 'E' | 'g' | 'G' => self.float(value)?,
-            other => return Err(refuse(format!("`%{other}` is not a format"))),
+            other => return Err(refuse(format!("`%{other}` is not a format specifier"))),
         };
         Ok(self.pad(sign, &body))
     }

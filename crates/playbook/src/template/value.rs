@@ -167,7 +167,7 @@ pub(super) fn may_hold(container: &Value, part: &Value) -> Result<(), Error> {
 
 fn not_into_itself(part: &Value, container: &Value) -> Result<(), Error> {
     if same_object(part, container) {
-        return Err(refuse("a list or a mapping cannot be put into itself"));
+        return Err(refuse("a list or a mapping cannot contain itself"));
     }
     let inner = match (part.downcast_object_ref::<List>(), part.downcast_object_ref::<Dict>()) {
         (Some(list), _) => list.lock().clone(),

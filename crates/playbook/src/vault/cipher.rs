@@ -39,23 +39,25 @@ pub(super) fn decrypt(body: &str, password: &[u8]) -> Result<Vec<u8>, CipherErro
     let (encryption, rest) = keys.split_at(KEY);
     let (authentication, counter) = rest.split_at(KEY);
     let mut mac = Hmac::<Sha256>::new_from_slice(authentication)
-        .map_err(|_| CipherError::Malformed("the key has a wrong length"))?;
+        .map_err(|_| CipherError::Malformed("the key has the wrong length"))?;
     mac.update(&text);
     // Compares in constant time.
     mac.verify_slice(&code).map_err(|_| CipherError::WrongPassword)?;
     ctr::Ctr128BE::<Aes256>::new_from_slices(encryption, counter)
-        .map_err(|_| CipherError::Malformed("the key has a wrong length"))?
+        .map_err(|_| CipherError::Malformed("the key has the wrong length"))?
         .apply_keystream(&mut text);
     unpad(text)
 }
 
 fn unhex(digits: &[u8]) -> Result<Vec<u8>, CipherError> {
-    hex::decode(digits).map_err(|_| CipherError::Malformed("its lines must be hexadecimal digits"))
+    hex::decode(digits).map_err(|_| {
+        CipherError::Malformed("the lines after the header must be hexadecimal digits")
+    })
 }
 
 /// Takes off PKCS #7 padding: as many bytes at the end as each of them says.
 fn unpad(mut text: Vec<u8>) -> Result<Vec<u8>, CipherError> {
-    let wrong = CipherError::Malformed("its padding is wrong");
+    let wrong = CipherError::Malformed("the padding is invalid");
     let Some(count) = text.last().map(|byte| usize::from(*byte)) else { return Err(wrong) };
     let Some(end) = text.len().checked_sub(count) else { return Err(wrong) };
     let fits = (1..=BLOCK).contains(&count)

@@ -174,15 +174,16 @@ impl VaultError {
             }
             Self::NoPassword { id } | Self::WrongPassword { id, .. } => {
                 format!(
-                    "its vault id is `{id}`: give that password with `--vault-id {id}@FILE` or \
+                    "the vault id is `{id}`: give that password with `--vault-id {id}@FILE` or \
                      `--vault-id {id}@prompt`"
                 )
             }
             Self::Malformed(_) => {
-                "copy all of it, from `$ANSIBLE_VAULT` to the last line of digits".to_owned()
+                "copy the whole vault text, from `$ANSIBLE_VAULT` to the last line of digits"
+                    .to_owned()
             }
             Self::Unsupported { .. } => {
-                "run `ansible-vault rekey` on it, which writes version 1.1 or 1.2 with AES256"
+                "run `ansible-vault rekey` on the file, which writes version 1.1 or 1.2 with AES256"
                     .to_owned()
             }
             Self::NotText => "variables, inventories and playbooks must be UTF-8 text".to_owned(),

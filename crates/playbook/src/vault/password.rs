@@ -98,14 +98,17 @@ fn from_file(id: &str, path: &Path, known: &Vault) -> Result<Zeroizing<Vec<u8>>,
         Err(error) => return wrong(format!("cannot be read: {error}"), "check the path"),
     };
     if metadata.is_dir() {
-        return wrong("is a directory".to_owned(), "give the path of the file in it");
+        return wrong(
+            "is a directory".to_owned(),
+            "give the path of the password file, not its directory",
+        );
     }
     if metadata.permissions().mode() & 0o111 != 0 {
         let printed = from_program(id, path).or_else(|error| {
             let hint = if error.is_no_program() {
-                "if it contains the password itself, make it not executable: `chmod -x`"
+                "if the file contains the password itself, run `chmod -x` on it"
             } else {
-                "it must print the password and exit with 0"
+                "the script must print the password and exit with 0"
             };
             wrong(error.to_string(), hint)
         })?;
@@ -113,7 +116,9 @@ fn from_file(id: &str, path: &Path, known: &Vault) -> Result<Zeroizing<Vec<u8>>,
     }
     let bytes = match std::fs::read(path) {
         Ok(bytes) => Zeroizing::new(bytes),
-        Err(error) => return wrong(format!("cannot be read: {error}"), "check its permissions"),
+        Err(error) => {
+            return wrong(format!("cannot be read: {error}"), "check the file's permissions");
+        }
     };
     let password = trimmed(&bytes, u8::is_ascii_whitespace);
     if !is_sealed(&password) {
@@ -137,7 +142,7 @@ fn from_program(id: &str, path: &Path) -> Result<Zeroizing<Vec<u8>>, ProgramErro
     match program::run(&mut command, PROGRAM_DEADLINE) {
         Ok(printed) => Ok(printed.stdout),
         Err(ProgramError::Failed { code: Some(UNKNOWN_ID), stderr, .. }) => {
-            let status = format!("exit code 2: it has no password for the vault id `{id}`");
+            let status = format!("exit code 2: the script has no password for the vault id `{id}`");
             Err(ProgramError::Failed { status, code: Some(UNKNOWN_ID), stderr })
         }
         Err(error) => Err(error),

@@ -84,7 +84,7 @@ fn the_id_is_a_nickname_unless_only_it_may_match() {
     let strict = passwords.unlock_with(&["a@wrong", "b@p2"], true, &Redactor::default()).unwrap();
     assert_eq!(
         open(&strict, PROD).unwrap_err(),
-        "all.yml:2:6: no vault password decrypts this; tried: none\n  hint: its vault id is `prod`: give \
+        "all.yml:2:6: no vault password decrypts this; tried: none\n  hint: the vault id is `prod`: give \
          that password with `--vault-id prod@FILE` or `--vault-id prod@prompt`"
     );
 }
@@ -112,7 +112,7 @@ fn damaged_texts_are_told_from_wrong_passwords() {
             first_line.to_owned(),
             "this Ansible Vault text is incomplete: salt, HMAC or ciphertext is missing",
         ),
-        (format!("{first_line}\nxyz\n"), "its lines must be hexadecimal digits"),
+        (format!("{first_line}\nxyz\n"), "the lines after the header must be hexadecimal digits"),
         ("$ANSIBLE_VAULT;1.1\n31\n".to_owned(), "the header is not `$ANSIBLE_VAULT;1.1;AES256`"),
         (DEFAULT.replace("AES256", "AES"), "1.1 with the cipher `AES` is not supported"),
         (DEFAULT.replace("1.1", "1.3"), "1.3 with the cipher `AES256` is not supported"),
@@ -152,7 +152,7 @@ fn a_password_that_cannot_be_had_is_an_error_at_once() {
     for (identity, expected) in [
         ("missing", "cannot be read"),
         ("empty", "the vault password for `default` is empty"),
-        ("data", "make it not executable"),
+        ("data", "run `chmod -x` on it"),
         ("fails", "ended with exit status: 1"),
         ("dev@keys-client", "it has no password for the vault id `dev`"),
         (".", "is a directory"),

@@ -76,7 +76,10 @@ impl<'a> Builder<'a> {
     fn node(&mut self, event: Event<'a>, span: Span, depth: usize) -> Result<Node, Problem> {
         let location = self.location(span);
         if depth > MAX_DEPTH {
-            return Err(Problem::at(location, format!("nested deeper than {MAX_DEPTH} levels")));
+            return Err(Problem::at(
+                location,
+                format!("the YAML is nested deeper than {MAX_DEPTH} levels"),
+            ));
         }
         self.plain = matches!(event, Event::Scalar(_, ScalarStyle::Plain, _, None));
         if self.plain && self.has_no_break_spaces {
@@ -134,7 +137,7 @@ impl<'a> Builder<'a> {
             let merges = self.plain && key.as_str() == Some("<<");
             let value = self
                 .child(depth, &Event::MappingEnd)?
-                .ok_or_else(|| Problem::at(location, "a key without a value"))?;
+                .ok_or_else(|| Problem::at(location, "a key has no value"))?;
             if merges {
                 merge(&value, &mut merged)?;
             } else {
@@ -180,10 +183,8 @@ fn usable(key: &Node) -> Result<(), Problem> {
             let (what, hint) = mistakes::BARE_TEMPLATE;
             Err(Problem::at(at(), format!("not valid YAML: {what}")).hint(hint))
         }
-        NodeKind::Sequence(_) => {
-            Err(Problem::at(at(), "not valid YAML: a key cannot be a list")
-                .hint("put it in quotes"))
-        }
+        NodeKind::Sequence(_) => Err(Problem::at(at(), "not valid YAML: a key cannot be a list")
+            .hint("put the key in quotes")),
         _ => Ok(()),
     }
 }

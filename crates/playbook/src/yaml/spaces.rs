@@ -46,7 +46,7 @@ fn problem(file: &str, line: usize, column: usize) -> Problem {
         Location::new(file, line, column),
         format!("not valid YAML: this is a no-break space ({code}), which only looks like a space"),
     )
-    .hint("delete it and type a plain space")
+    .hint("replace the character with a plain space")
 }
 
 #[cfg(test)]

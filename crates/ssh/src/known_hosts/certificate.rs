@@ -42,7 +42,9 @@ impl KnownHost {
             return Err(invalid("has expired".into()));
         }
         if let Some((option, _)) = certificate.critical_options().iter().next() {
-            return Err(invalid(format!("has the critical option `{option}`, which is not known")));
+            return Err(invalid(format!(
+                "has the critical option `{option}`, which is not supported"
+            )));
         }
         let fingerprint = certificate.signature_key().fingerprint(HashAlg::Sha256);
         certificate

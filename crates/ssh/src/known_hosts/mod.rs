@@ -132,7 +132,7 @@ impl KnownHost {
         match self.marked(Mark::Authority).next() {
             Some(authority) => Err(Distrust {
                 reason: format!(
-                    "it is known only through the certificate authority at {}, but presented no \
+                    "the host is known only through the certificate authority at {}, but presented no \
                      certificate from it, only the {} key {}",
                     authority.place(),
                     key.kind,
@@ -208,7 +208,7 @@ impl KnownHost {
         let Some(path) = self.trust.files.first() else { return Err(self.unknown(key)) };
         let failed = |error: std::io::Error| Distrust {
             reason: format!("its key cannot be written to `{}`: {error}", path.display()),
-            hint: "name a file that can be written".into(),
+            hint: "use a writable `known_hosts` file".into(),
         };
         if path == Path::new("/dev/null") {
             return Ok(());

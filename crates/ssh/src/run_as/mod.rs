@@ -1,4 +1,4 @@
-//! Handles the exchange before a script starts: privilege escalation, and unrelated output.
+//! Answers privilege escalation prompts and skips unrelated output, such as banners, before a script starts.
 //!
 //! Every script first prints a random marker on both output streams. Output before it (from a shell's rc file, or
 //! `sudo`'s prompt, lecture and warnings) is removed. If the marker is missing, the script never ran, and that output
@@ -112,7 +112,7 @@ pub(super) fn prepare(
     };
     let script = shell.line(&talk.command_line(script, terminal), &talk.shell_mark());
     if script.len() > LONGEST || script.contains('\0') {
-        let reason = "it is too long for one command, or contains a NUL byte";
+        let reason = "the script is too long for one command, or contains a NUL byte";
         return Err(local("script", format!("{reason}; send it over standard input")));
     }
     Ok(Prepared { script, talk })

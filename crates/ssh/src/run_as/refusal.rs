@@ -36,7 +36,7 @@ impl Talk {
             return TransportError::Auth {
                 host: host.to_owned(),
                 user: self.user.clone(),
-                reason: format!("its shell did not run the command{rc}: `{words}`"),
+                reason: format!("the login shell did not run the command{rc}: `{words}`"),
             };
         };
         let method = match run_as.method {
@@ -67,17 +67,17 @@ impl Talk {
                 if !password
                     && ["password", "uthentication"].iter().any(|it| words.contains(it)) =>
             {
-                format!("it needs a password: -K{said}")
+                format!("a password is required: use -K{said}")
             }
-            RunAsMethod::Su if !password => format!("it needs a password: -K{said}"),
+            RunAsMethod::Su if !password => format!("a password is required: use -K{said}"),
             RunAsMethod::Doas if password && !self.terminal => {
                 format!("doas reads the password from a terminal, and there is none{said}")
             }
             RunAsMethod::Doas if self.answered > 0 => format!("wrong password{said}"),
             RunAsMethod::Doas if words.contains("uthenti") || words.contains("password") => {
-                format!("it needs a password: -K{said}")
+                format!("a password is required: use -K{said}")
             }
-            _ if words.is_empty() => "it exited without a message".into(),
+            _ if words.is_empty() => "the command exited without a message".into(),
             _ => words.to_owned(),
         }
     }

@@ -80,7 +80,7 @@ fn sudo_without_a_password_that_needs_one_says_what_to_type() {
     let mut talk = talk(Some(&run_as));
     assert_eq!(talk.hear(b"sudo: a password is required\n"), Step::Wait);
     let reason = reason(talk.refused("h", Some(1)));
-    assert!(reason.starts_with("it needs a password: -K"), "{reason}");
+    assert!(reason.starts_with("a password is required: use -K"), "{reason}");
 }
 
 /// sudo-rs, which Ubuntu has as `sudo`, puts the prompt that it is given into one of its own.
@@ -95,7 +95,7 @@ fn the_sudo_that_is_written_in_rust_is_understood() {
     let mut talk = self::talk(Some(&root(RunAsMethod::Sudo, None)));
     assert_eq!(talk.hear(b"sudo: interactive authentication is required\n"), Step::Wait);
     let reason = reason(talk.refused("h", Some(1)));
-    assert!(reason.starts_with("it needs a password: -K"), "{reason}");
+    assert!(reason.starts_with("a password is required: use -K"), "{reason}");
 }
 
 #[test]

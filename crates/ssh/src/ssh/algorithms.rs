@@ -44,8 +44,8 @@ pub(super) fn preferred(known: &KnownHost, options: &Algorithms) -> Result<Prefe
     }
     if keys.is_empty() {
         return Err(NoOffer::HostKey(Distrust {
-            reason: format!("none of its known key types is enabled: {}", kinds.join(", ")),
-            hint: "add its ed25519, ecdsa or rsa key to `known_hosts`".into(),
+            reason: format!("none of the host's known key types is enabled: {}", kinds.join(", ")),
+            hint: "add the host's ed25519, ecdsa or rsa key to `known_hosts`".into(),
         }));
     }
     let certificates = if known.has_authority() { host_keys } else { Vec::new() };

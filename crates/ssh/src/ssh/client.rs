@@ -89,7 +89,8 @@ impl client::Handler for Client {
                         reason: format!(
                             "its certificate is signed with `{signed_with}`, which is not trusted"
                         ),
-                        hint: "have it reissued, or set `CASignatureAlgorithms`".into(),
+                        hint: "have the certificate reissued, or set `CASignatureAlgorithms`"
+                            .into(),
                     }));
                 }
                 let since = std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH);

@@ -46,7 +46,7 @@ pub(crate) async fn dial(
         NoOffer::HostKey(distrust) => distrusted(distrust),
         NoOffer::Option { name, list } => TransportError::Local {
             what: format!("`{host}`: `{name} {list}`"),
-            reason: "it leaves no algorithm that is supported".into(),
+            reason: "this option leaves no supported algorithm".into(),
         },
     })?);
     let drops_idle = Arc::new(AtomicBool::new(false));
@@ -160,7 +160,7 @@ async fn tcp(endpoint: &Endpoint, deadline: Instant) -> io::Result<TcpStream> {
             && endpoint.line.from.is_none_or(|from| from.is_ipv6() == address.is_ipv6())
     };
     let addresses: Vec<_> = found.filter(wanted).collect();
-    let mut last = io::Error::new(io::ErrorKind::NotFound, "the name has no address");
+    let mut last = io::Error::new(io::ErrorKind::NotFound, "the host name resolves to no address");
     for (index, address) in addresses.iter().enumerate() {
         let now = Instant::now();
         let left = u32::try_from(addresses.len() - index).unwrap_or(1);

@@ -65,7 +65,7 @@ impl Child {
         if lines.is_empty() {
             String::new()
         } else {
-            format!("; its proxy said `{}`", lines.join("; "))
+            format!("; the proxy command printed `{}`", lines.join("; "))
         }
     }
 }

@@ -39,7 +39,7 @@ impl Directive {
         let Some(keyword) = keywords::find(name) else {
             let near = did_you_mean(&near_matches(name, keywords::names()));
             let hint = near.unwrap_or_else(|| {
-                "if another program needs it, add `IgnoreUnknown` above it".into()
+                "if another program needs this option, add `IgnoreUnknown` above it".into()
             });
             return Err(problem(format!("`{name}` is not an ssh option")).hint(hint));
         };
@@ -149,7 +149,7 @@ impl Reader<'_> {
             "include" => {
                 let patterns = words("Include")?;
                 if depth >= DEEPEST {
-                    return Err(Problem::at(at, "too many files include each other"));
+                    return Err(Problem::at(at, "`Include` is nested too deeply"));
                 }
                 let mut files = Vec::new();
                 for pattern in patterns {

@@ -244,12 +244,15 @@ pub(super) fn seconds(text: &str) -> Option<u64> {
 impl Keyword {
     /// What is wrong with `args`, if anything.
     pub(super) fn check(&self, args: &[String]) -> Result<(), String> {
-        let [first, rest @ ..] = args else { return Err("it needs a value".into()) };
+        let [first, rest @ ..] = args else { return Err("the option needs a value".into()) };
         let many = matches!(self.takes, Words | Line);
         if !many && (first.is_empty() || !rest.is_empty()) {
-            return Err(
-                if first.is_empty() { "it needs a value" } else { "it takes one value" }.into()
-            );
+            return Err(if first.is_empty() {
+                "the option needs a value"
+            } else {
+                "the option takes one value"
+            }
+            .into());
         }
         let fits = match self.takes {
             YesNo => yes_no(first).is_some(),

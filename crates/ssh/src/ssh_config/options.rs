@@ -77,7 +77,10 @@ impl Options {
             return Err(Problem {
                 location: directive.location.clone(),
                 message: format!("`{name} {}` is not supported", directive.args.join(" ")),
-                hint: Some(format!("remove it or set it to `{}` for this host", allowed[0])),
+                hint: Some(format!(
+                    "remove the option or set it to `{}` for this host",
+                    allowed[0]
+                )),
             });
         }
         if PROXIES.contains(&name) {

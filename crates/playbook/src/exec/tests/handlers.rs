@@ -99,7 +99,7 @@ async fn a_failed_handler_is_rescued_where_it_was_flushed() {
 async fn a_handler_that_is_not_there_is_found_out_before_anything_is_sent() {
     let refused =
         play(&format!("{HANDLERS}  tasks:\n    - {{shell: x, notify: thre}}\n")).refused();
-    assert!(refused.contains("no handler is named `thre`"), "{refused}");
+    assert!(refused.contains("no handler has the name or `listen` topic `thre`"), "{refused}");
     assert!(refused.contains("did you mean `three`"), "{refused}");
     let ran = play("  tasks:\n    - {shell: x, notify: \"{{ 'no' ~ num }}\"}\n").run().await;
     assert_eq!(ran.outcome.failed, ["a", "b", "c"]);

@@ -14,7 +14,7 @@ pub(super) fn check(before: &Inventory, steps: &[Step], after: &Inventory) -> Re
     let moved = moved.map(|(name, _)| format!("the order of the hosts in `{name}`"));
     match difference(&expected, &after.tree).or(moved) {
         None => Ok(()),
-        Some(what) => Err(Problem::new(format!("this would also change {what}"))
+        Some(what) => Err(Problem::new(format!("this edit would also change {what}"))
             .hint("edit the file by hand; nothing was written")),
     }
 }

@@ -70,8 +70,9 @@ impl Inventory {
         let scripts: Vec<String> =
             scripts.map(|file| format!("`{}`", file.path.display())).collect();
         let names = scripts.join(", ");
-        (!scripts.is_empty())
-            .then(|| format!("hosts come from the script {names}; change them at its source"))
+        (!scripts.is_empty()).then(|| {
+            format!("hosts come from the script {names}; change them in the script's data source")
+        })
     }
 }
 

@@ -107,7 +107,7 @@ impl Inventory {
             if !through.contains(group) {
                 let through = through.join("`, `");
                 let message = format!("`{host}` is in `{group}` because it is in `{through}`");
-                return Err(Problem::new(message).hint(format!("take it out of `{through}`")));
+                return Err(Problem::new(message).hint(format!("remove the host from `{through}`")));
             }
         }
         Ok(groups.iter().map(|group| out_of(group, host, true)).collect())

@@ -254,7 +254,7 @@ fn a_file_that_somebody_else_changes_is_left_alone() {
     let files = Files::new(&[("hosts", "[db]\nn1\n")]);
     let changes = files.edit(&Retire("n1")).unwrap();
     std::fs::write(files.path().join("hosts"), "[db]\nn1\nn2\n").unwrap();
-    assert!(changes[0].write().unwrap_err().message.contains("changed by someone else"));
+    assert!(changes[0].write().unwrap_err().message.contains("changed by another process"));
 }
 
 #[test]
@@ -281,7 +281,7 @@ fn lines_that_only_yaml_counts_are_refused() {
         let files = Files::new(&[("hosts.yml", text)]);
         for edit in [Retire("n1"), Remove("n1"), Add("n2", &["db"], &[])] {
             let found = files.refused(&edit);
-            assert!(found.contains("a carriage return without a line feed"), "{text:?}: {found}");
+            assert!(found.contains("a carriage return but no line feed"), "{text:?}: {found}");
         }
     }
 }

@@ -21,9 +21,9 @@ impl Change {
         let (text, form) = text::decode_with_form(found).map_err(|error| failed(error.into()))?;
         if text != self.before {
             return Err(Problem::new(format!(
-                "`{shown}` was changed by someone else in the meantime"
+                "`{shown}` was changed by another process during this edit"
             ))
-            .hint("their version was kept; run this again"));
+            .hint("the file was not overwritten; run this command again"));
         }
         replace(&path, &form.encode(&self.after)).map_err(failed)
     }

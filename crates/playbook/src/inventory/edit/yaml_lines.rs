@@ -46,7 +46,7 @@ fn entries(node: &Node) -> &[(Node, Node)] {
 fn parsed(file: &str, text: &str) -> Result<Option<Node>, Problem> {
     if let Some(number) = text.lines().position(|line| line.contains('\r')) {
         let place = Location::new(file, number + 1, 1);
-        return Err(Problem::at(place, "a carriage return without a line feed ends a line here")
+        return Err(Problem::at(place, "this line ends with a carriage return but no line feed")
             .hint("make the line endings consistent, then run this again"));
     }
     Ok(yaml::parse(file, text)?.into_iter().next())
@@ -97,7 +97,7 @@ impl Page<'_> {
 fn braces(key: &Node) -> Problem {
     Problem::at(
         key.location.clone(),
-        "this is written in braces or quotes, which this command cannot edit",
+        "this entry is written in braces or quotes, which this command cannot edit",
     )
     .hint("edit it by hand, or write one line for each name")
 }

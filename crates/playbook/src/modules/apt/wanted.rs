@@ -33,7 +33,10 @@ pub(super) const PARAMETERS: &[Parameter] = &[
     ]),
     Parameter::optional("allow_change_held_packages"),
     Parameter::refused("policy_rc_d", "mask the unit first, with `systemd: masked: true`"),
-    Parameter::refused("auto_install_module_deps", "nothing has to be installed; leave it out"),
+    Parameter::refused(
+        "auto_install_module_deps",
+        "the module needs no helper packages; remove this argument",
+    ),
 ];
 
 /// How a version has to compare.
@@ -121,7 +124,10 @@ impl WantedPackages {
             return Err(wrong("package", "cannot name a version with `state: absent`"));
         }
         if self.everything && (self.state != "latest" || !self.specs.is_empty()) {
-            return Err(wrong("package", "can be `*` only alone and with `state: latest`"));
+            return Err(wrong(
+                "package",
+                "can be `*` only as the sole name and with `state: latest`",
+            ));
         }
         Ok(())
     }

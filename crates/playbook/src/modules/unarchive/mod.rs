@@ -17,7 +17,7 @@ const OWN: &[Parameter] = &[
     Parameter::required("src"),
     Parameter::required("dest"),
     Parameter::optional("remote_src"),
-    Parameter::refused("copy", "write `remote_src`, which is its opposite"),
+    Parameter::refused("copy", "use `remote_src`, which has the opposite meaning"),
     Parameter::optional("creates"),
     Parameter::optional("list_files"),
     Parameter::optional("keep_newer"),
@@ -26,7 +26,10 @@ const OWN: &[Parameter] = &[
     Parameter::optional("extra_opts"),
     Parameter::optional("decrypt"),
     Parameter::on("validate_certs", "fetch the archive with `get_url` first"),
-    Parameter::refused("io_buffer_size", "leave it out; the host's own tools read the archive"),
+    Parameter::refused(
+        "io_buffer_size",
+        "remove this argument; the host's own tools read the archive",
+    ),
 ];
 
 #[async_trait]

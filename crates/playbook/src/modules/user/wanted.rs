@@ -38,13 +38,16 @@ pub(super) const PARAMETERS: &[Parameter] = &[
     Parameter::optional("ssh_key_comment"),
     Parameter::optional("ssh_key_file"),
     Parameter::optional("ssh_key_type"),
-    Parameter::refused("ssh_key_passphrase", "the host would see it; create the key by hand"),
-    Parameter::refused("local", "the libuser tools are not supported; leave it out"),
-    Parameter::refused("authorization", "it has no effect on Linux; leave it out"),
-    Parameter::refused("hidden", "it has no effect on Linux; leave it out"),
-    Parameter::refused("login_class", "it has no effect on Linux; leave it out"),
-    Parameter::refused("profile", "it has no effect on Linux; leave it out"),
-    Parameter::refused("role", "it has no effect on Linux; leave it out"),
+    Parameter::refused(
+        "ssh_key_passphrase",
+        "the passphrase would be exposed on the host; create the key by hand",
+    ),
+    Parameter::refused("local", "the libuser tools are not supported; remove this argument"),
+    Parameter::refused("authorization", "this argument has no effect on Linux; remove it"),
+    Parameter::refused("hidden", "this argument has no effect on Linux; remove it"),
+    Parameter::refused("login_class", "this argument has no effect on Linux; remove it"),
+    Parameter::refused("profile", "this argument has no effect on Linux; remove it"),
+    Parameter::refused("role", "this argument has no effect on Linux; remove it"),
 ];
 
 const SECONDS_OF_A_DAY: f64 = 86_400.0;

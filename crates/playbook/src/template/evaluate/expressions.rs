@@ -192,7 +192,7 @@ impl<'t> Evaluator<'t> {
             (Some(Expr::Filter(inner)), start) => self.filter(frame, inner, start)?,
             (Some(expression), _) => self.value(frame, expression)?,
             (None, Some(start)) => start,
-            (None, None) => return Err(refuse("a filter without a value")),
+            (None, None) => return Err(refuse("the filter has no input value")),
         };
         let call = self.arguments(frame, &filter.args)?;
         filters::apply(self.scope, filter.name, input, call)

@@ -64,7 +64,7 @@ impl<'t> Evaluator<'t> {
     pub(super) fn recurse(&mut self, state: &LoopState, call: Call) -> Result<Value, Error> {
         let found = state.recursive.and_then(|number| self.recursive.get(number).cloned());
         let Some((node, frame)) = found else {
-            return Err(refuse("`loop` can only be called where the loop is `recursive`"));
+            return Err(refuse("`loop` can only be called inside a `recursive` loop"));
         };
         let Some(over) = call.positional.into_iter().next() else {
             return Err(refuse("`loop` needs items to iterate over"));

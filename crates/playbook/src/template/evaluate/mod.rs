@@ -118,7 +118,7 @@ impl<'t> Evaluator<'t> {
         if is_printable(&value) || why_missing(&value).is_some() {
             return Ok(value);
         }
-        Err(refuse("this is not data: call it, or convert it with `list` or `string`"))
+        Err(refuse("this value is not plain data: call it, or convert it with `list` or `string`"))
     }
 
     /// The value of a bare expression.

@@ -63,11 +63,11 @@ static FILTERS: LazyLock<BTreeMap<&'static str, &'static Plugin>> = LazyLock::ne
 
 /// Filters that Ansible has and this does not, and what to do instead.
 const REFUSED: &[(&str, &str)] = &[
-    ("password_hash", "hash it once with `mkpasswd` and keep the hash in the vault"),
-    ("vault", "encrypt it with `ansible-vault encrypt_string`"),
+    ("password_hash", "hash the password once with `mkpasswd` and keep the hash in the vault"),
+    ("vault", "encrypt the value with `ansible-vault encrypt_string`"),
     ("unvault", "tag the value with `!vault`; it is then decrypted when it is read"),
     ("pprint", "use `to_nice_json` or `to_nice_yaml`"),
-    ("x509_certificate_info", "read it on the host with `openssl x509 -noout -text`"),
+    ("x509_certificate_info", "read the certificate on the host with `openssl x509 -noout -text`"),
     ("xmlattr", "write the attributes explicitly"),
     ("urlize", "write the links explicitly"),
     ("parse_xml", "use a command on the host that reads XML"),

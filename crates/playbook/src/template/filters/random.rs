@@ -66,11 +66,11 @@ fn random(call: &Arguments<'_>) -> Result<Value, Error> {
     let mut source = Source::of(call)?;
     if is_list(&call.input) || call.input.as_str().is_some() {
         if call.some("start").is_some() || call.some("step").is_some() {
-            return Err(refuse("`start` and `step` of `random` are for numbers"));
+            return Err(refuse("`start` and `step` of `random` apply only to numbers"));
         }
         let items = call.input_items()?;
         if items.is_empty() {
-            return Err(refuse("there is nothing to choose from"));
+            return Err(refuse("`random` cannot choose from an empty sequence"));
         }
         return Ok(items.get(source.below(items.len())?).cloned().unwrap_or_default());
     }
@@ -82,7 +82,7 @@ fn random(call: &Arguments<'_>) -> Result<Value, Error> {
     let count = (end - start + step - step.signum()).div_euclid(step);
     let count = usize::try_from(count).unwrap_or(0);
     if count == 0 {
-        return Err(refuse("there is no number to choose from"));
+        return Err(refuse("`random` cannot choose from an empty range"));
     }
     let drawn = i128::try_from(source.below(count)?).map_err(|error| refuse(error.to_string()))?;
     Ok(Value::from(Number::Integer(start + drawn * step)))

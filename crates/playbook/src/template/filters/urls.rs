@@ -95,7 +95,7 @@ fn url_split(call: &Arguments<'_>) -> Result<Value, Error> {
             .into_iter()
             .find(|(name, _)| *name == wanted)
             .map(|(_, value)| value)
-            .ok_or_else(|| refuse(format!("a URL has no part `{wanted}`"))),
+            .ok_or_else(|| refuse(format!("`{wanted}` is not a URL component"))),
     }
 }
 

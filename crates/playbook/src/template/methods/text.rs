@@ -174,11 +174,11 @@ fn justify(call: &Arguments<'_>, before: fn(usize) -> usize) -> Result<Value, Er
     let text = call.input_str()?;
     let fill = call.some_text("fill")?.unwrap_or_else(|| " ".to_owned());
     if fill.chars().count() != 1 {
-        return Err(refuse("the fill must be a single character"));
+        return Err(refuse("the fill character must be a single character"));
     }
     let width = call.count("width")?.unwrap_or(0);
     if width > WIDEST {
-        return Err(refuse("the text would be too wide"));
+        return Err(refuse("the requested width is too large"));
     }
     let blanks = width.saturating_sub(text.chars().count());
     let mut left = before(blanks);
