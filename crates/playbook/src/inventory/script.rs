@@ -19,7 +19,7 @@ const META: &str = "_meta";
 /// The only spelling of JSON that inventories use.
 const PROFILE: &str = "inventory_legacy";
 
-const FORMAT_HINT: &str = "the script must print `{\"GROUP\": {\"hosts\": […], \"vars\": {…}, \"children\": […]}, \
+const FORMAT_HINT: &str = "expected output: `{\"GROUP\": {\"hosts\": […], \"vars\": {…}, \"children\": […]}, \
                            \"_meta\": {\"hostvars\": {\"HOST\": {…}}}}`";
 
 /// Whether `text` is what a script prints for `--list`. Ansible reads no such files.

@@ -171,9 +171,9 @@ fn a_key_or_a_kubeconfig_beside_the_hosts_is_passed_over() {
     let source = directory.path().display().to_string();
     assert_eq!(load(&source).unwrap().hosts().collect::<Vec<_>>(), ["n1"]);
     let named = load(&format!("{source}/artifacts/admin.conf")).unwrap_err().to_string();
-    assert!(named.contains("admin.conf:1:1: this is a Kubernetes object"), "{named}");
+    assert!(named.contains("admin.conf:1:1: this file is a Kubernetes object"), "{named}");
     let named = load(&format!("{source}/key")).unwrap_err().to_string();
-    assert!(named.contains("this is a key") && !named.contains("c2V"), "{named}");
+    assert!(named.contains("this file is a key") && !named.contains("c2V"), "{named}");
 }
 
 #[test]

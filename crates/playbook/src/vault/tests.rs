@@ -154,7 +154,7 @@ fn a_password_that_cannot_be_had_is_an_error_at_once() {
         ("empty", "the vault password for `default` is empty"),
         ("data", "run `chmod -x` on it"),
         ("fails", "ended with exit status: 1"),
-        ("dev@keys-client", "it has no password for the vault id `dev`"),
+        ("dev@keys-client", "the script has no password for the vault id `dev`"),
         (".", "is a directory"),
     ] {
         let problem = passwords.unlock(&[identity]).unwrap_err().to_string();

@@ -235,7 +235,7 @@ fn a_host_leaves_one_group_and_keeps_its_variables() {
     assert!(files.refused(&TakeOut("n1", "db")).contains("`n1` is not in `db`"));
     let files = Files::new(&[("hosts", "[masters]\nn1\n[db:children]\nmasters\n")]);
     let refused = files.refused(&TakeOut("n1", "db"));
-    assert!(refused.contains("take it out of `masters`"), "{refused}");
+    assert!(refused.contains("remove the host from `masters`"), "{refused}");
 }
 
 #[test]
