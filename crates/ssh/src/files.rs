@@ -243,8 +243,7 @@ pub async fn download(
     }
     let said = output.stderr_text();
     let digest = said.lines().last().and_then(|line| line.split_whitespace().next());
-    let expected =
-        digest.ok_or_else(|| failed("the host returned no SHA-256 digest".into()))?.to_owned();
+    let expected = digest.ok_or_else(|| failed("the host returned no digest".into()))?.to_owned();
     let found = digest_of(&Input::File(temporary.to_path_buf())).await?;
     if found != expected {
         return Err(FileError::Digest { path: into.display().to_string(), expected, found });

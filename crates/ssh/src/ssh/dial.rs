@@ -46,7 +46,7 @@ pub(crate) async fn dial(
         NoOffer::HostKey(distrust) => distrusted(distrust),
         NoOffer::Option { name, list } => TransportError::Local {
             what: format!("`{host}`: `{name} {list}`"),
-            reason: "this option leaves no supported algorithm".into(),
+            reason: "this option leaves no algorithm that is supported".into(),
         },
     })?);
     let drops_idle = Arc::new(AtomicBool::new(false));
