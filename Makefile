@@ -30,8 +30,7 @@ test-kube: setup
 
 # Accepts changed decisions, plans, help texts and the reference of playbooks; review them with `git diff`.
 snapshots:
-	INSTA_UPDATE=always cargo test --locked --test decisions --test playbooks --test cli
-	INSTA_UPDATE=always cargo test --locked --lib playbook_help
+	INSTA_UPDATE=always cargo test --locked --lib --test decisions --test playbooks --test cli
 
 # Records their input again in real labs, or some of it: `ONLY='okd3 rke1'`.
 recordings: setup
@@ -66,7 +65,7 @@ docs: setup
 
 # Generates the support matrix from the distributions and tests/results.tsv.
 matrix:
-	RRECOVER_WRITE=1 cargo test --locked --lib the_support_matrix_is_current
+	RRECOVER_WRITE=1 cargo test --locked $(FLAGS) --lib the_support_matrix_is_current
 
 # Records a recovery in a lab for the README; needs tmux.
 picture: setup

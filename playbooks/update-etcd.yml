@@ -73,7 +73,7 @@
       changed_when: false
       loop: "{{ units }}"
 
-    - name: Remove settings that would break up the cluster
+    - name: Remove settings that would split the cluster
       etcd_service:
         state: restartable
         unit: "{{ item }}"

@@ -245,7 +245,7 @@ def main() -> bool:
         if options.all:
             results.write(rows, complete=not options.test)
     if options.all:
-        subprocess.run(["make", "--silent", "matrix"], check=True, timeout=DEADLINE)
+        subprocess.run(["make", "--silent", "matrix", f"FLAGS={CARGO[1]}"], check=True, timeout=DEADLINE)
     passed = sum(map(results.has_passed, selected))
     for test in sorted(selected):
         if results.has_passed(test) and results.outcome(test) != "passed":

@@ -228,7 +228,7 @@ impl<'a> EtcdView<'a> {
         let words: Vec<String> =
             stale.map(|(id, alarm)| format!("{} of {id:x}", alarm.word())).collect();
         (!words.is_empty()).then(|| {
-            format!("etcd takes no writes: alarms of members that are gone, {}", words.join(", "))
+            format!("etcd takes no writes: alarms of removed members, {}", words.join(", "))
         })
     }
 

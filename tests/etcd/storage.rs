@@ -281,7 +281,7 @@ async fn a_storage_that_cannot_be_used_says_why() {
         ("az://backups", &[&key[..]][..], "Account must be specified"),
         ("az://backups", &[&account, &wrong], "Invalid Access Key"),
         ("gs://backups", &[&[("GOOGLE_APPLICATION_CREDENTIALS", "/nowhere")]], "/nowhere"),
-        ("memory:///", &[], "neither `s3://`, `gs://` nor `az://`"),
+        ("memory:///", &[], "must start with `s3://`, `gs://` or `az://`"),
     ] {
         let error = open(place, settings).unwrap_err();
         assert!(matches!(error, BackupError::Store { .. }), "{error}");

@@ -101,7 +101,7 @@ async fn only_what_is_expected_is_approved(servers: &Servers) {
     assert_eq!(reasons.len(), 3, "{reasons:?}");
     assert!(reasons[0].starts_with("foreign: `w2` is not one of"), "{reasons:?}");
     assert!(reasons[1].starts_with("stolen: `system:node:w2` may not"), "{reasons:?}");
-    assert!(reasons[2].starts_with("wide: it names `10.0.0.9`"), "{reasons:?}");
+    assert!(reasons[2].starts_with("wide: the request names `10.0.0.9`"), "{reasons:?}");
     for name in ["foreign", "stolen", "wide"] {
         assert_eq!(servers.stands(name), ("Pending".to_owned(), false));
     }

@@ -181,7 +181,7 @@ async fn a_deleted_application_reads_its_old_data() {
 
     let at = format!("--at={}", jiff::Timestamp::now());
     recorded(&metrics).await;
-    backup(&["rehearse", &at]).exits(0).says("would save the cluster");
+    backup(&["rehearse", &at]).exits(0).says("can restore the cluster");
     no_restore_deletes_a_disk(&cluster, |arguments| restore(&[arguments, &[&at]].concat())).await;
 
     let since = format!("--since={}", jiff::Timestamp::now());

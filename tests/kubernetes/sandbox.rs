@@ -256,7 +256,7 @@ async fn a_rehearsal_says_whether_a_backup_would_save_the_cluster() {
     let (report, metrics) = (file("report.json"), file("rrecover.prom"));
     let rehearse = ["rehearse", "--report", &report, "--metrics", &metrics];
     site.check_upgrade().exits(3).says("was never rehearsed");
-    site.backup(&rehearse).exits(0).says("would save the cluster");
+    site.backup(&rehearse).exits(0).says("can restore the cluster");
     assert!(!site.check_upgrade().said.contains("rehearse"));
     let read = |path: &str| std::fs::read_to_string(path).unwrap();
     assert!(read(&metrics).contains("rrecover_rehearsal_success{cluster=\"lab\"} 1\n"));
@@ -266,6 +266,9 @@ async fn a_rehearsal_says_whether_a_backup_would_save_the_cluster() {
 
     // The keys are on the host, and the host is what will be lost.
     site.take("etcd");
-    site.backup(&rehearse).exits(6).says("would not save").says("Secret objects cannot be read");
+    site.backup(&rehearse)
+        .exits(6)
+        .says("cannot restore the cluster")
+        .says("Secret objects cannot be read");
     assert!(read(&metrics).contains("rrecover_rehearsal_success{cluster=\"lab\"} 0\n"));
 }

@@ -53,7 +53,8 @@ async fn resume_does_not_restore_again() {
     lab.here(&["runs", "report", "--html", report.to_str().unwrap()]).exits(0);
     let report = std::fs::read_to_string(report).unwrap();
     assert!(report.contains("interrupted and resumed") && report.contains("permanently lost"));
-    let (first, _) = steps.split_once("resumed at").expect(&steps);
+    assert!(steps.contains("resumed at"), "{steps}");
+    let (first, _) = steps.split_once("resumed at").unwrap();
     assert!(first.contains("changed      node1: Restore the snapshot"), "{steps}");
     assert_eq!(database(&lab, "node1").await, restored);
     lab.assert_cluster(&ALL).await;
@@ -74,7 +75,7 @@ async fn the_advice_of_another_bastion_finishes_it(version: EtcdVersion) {
         Ran::of(&mut rrecover(home.path(), &[words, &["-i", &inventory]].concat()))
     };
 
-    let diagnosis = elsewhere(&["diagnose"]).exits(0).says("complete the restore that is in place");
+    let diagnosis = elsewhere(&["diagnose"]).exits(0).says("complete the interrupted restore");
     assert!(diagnosis.stdout.starts_with("run 0"), "{}", diagnosis.stdout);
     assert!(!diagnosis.stdout.contains("nothing is lost"), "{}", diagnosis.stdout);
     lab.start("node3").await.unwrap();

@@ -49,14 +49,16 @@ async fn killed_again_and_again_it_still_finishes(version: EtcdVersion) {
 
 /// Without its last records a journal is sound in itself; the hosts know better.
 fn assert_a_cut_journal_is_noticed(lab: &Rehearsal) {
-    lab.here(&["runs", "verify"]).exits(0).says("node1, node2, node3 confirm it");
+    lab.here(&["runs", "verify"]).exits(0).says("node1, node2, node3 confirm the journal");
     let journal = run_directories(&lab.state()).pop().unwrap().join("journal.jsonl");
     let text = std::fs::read_to_string(&journal).unwrap();
     let last = text.rsplit('"').nth(1).unwrap();
-    lab.here(&["runs", "verify", "--hash", &last[..16]]).exits(0).says("the last has this hash");
+    lab.here(&["runs", "verify", "--hash", &last[..16]])
+        .exits(0)
+        .says("the last record has this hash");
     let records: Vec<&str> = text.split_inclusive('\n').collect();
     std::fs::write(&journal, records[..records.len() - 2].concat()).unwrap();
-    lab.here(&["runs", "verify"]).exits(6).says("was changed").says("`node1` knows of");
+    lab.here(&["runs", "verify"]).exits(6).says("was changed").says("`node1` has a checkpoint for");
     lab.here(&["runs", "verify", "--hash", last]).exits(6).says("no record has the hash");
     std::fs::write(&journal, text).unwrap();
 }

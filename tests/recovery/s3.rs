@@ -99,7 +99,7 @@ async fn backups_are_created_listed_verified_fetched_and_pruned() {
     for (name, value, cause) in [
         ("AWS_CA_BUNDLE", "", "from an unknown CA"),
         ("AWS_PROFILE", "mistyped", "the secret key is wrong"),
-        ("AWS_PROFILE", "stranger", "does not know the access key"),
+        ("AWS_PROFILE", "stranger", "the access key is unknown"),
     ] {
         assert_ne!(Ran::of(lab.command(&init).env(name, value)).says(cause).code, 0);
     }

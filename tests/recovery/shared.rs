@@ -54,7 +54,7 @@ async fn another_bastion_resumes_a_run_whose_lease_has_expired() {
     lab.assert_cluster(&ALL).await;
     lab.assert_keys("node3").await;
     lab.here(&["resume"]).exits(1).says("no interrupted run");
-    lab.here(&["runs", "verify"]).exits(0).says("node1, node2, node3 confirm it");
+    lab.here(&["runs", "verify"]).exits(0).says("node1, node2, node3 confirm the journal");
 }
 
 async fn without_its_shared_state_a_run_begins_no_further_step() {

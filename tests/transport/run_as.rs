@@ -90,7 +90,7 @@ async fn sudo_without_a_password_works_where_none_is_needed_and_else_says_what_t
     let asked = User::make(Some(WITH_PASSWORD));
     let (_sshd, pool) = host_of(&asked);
     let reason = reason(connect(&pool).await.run(command).await);
-    assert!(reason.starts_with("it needs a password: -K"), "{reason}");
+    assert!(reason.starts_with("a password is required: use -K"), "{reason}");
 }
 
 #[tokio::test]
@@ -269,7 +269,7 @@ async fn su_takes_the_wanted_users_password_and_refuses_a_wrong_or_missing_one()
     let wrong = reason(run(Some("not it")).await);
     assert!(wrong.starts_with("wrong password"), "{wrong}");
     let missing = reason(run(None).await);
-    assert!(missing.starts_with("it needs a password: -K"), "{missing}");
+    assert!(missing.starts_with("a password is required: use -K"), "{missing}");
 }
 
 /// The rules of doas stand in one file of the machine; it is put back.
@@ -308,7 +308,7 @@ async fn doas_works_with_and_without_a_password() {
     let connection = connect(&pool).await;
     let needs = Command::new("id").run_as(Some(User::run_as(Doas, "root", None)));
     let needs = reason(connection.run(needs).await);
-    assert!(needs.starts_with("it needs a password: -K"), "{needs}");
+    assert!(needs.starts_with("a password is required: use -K"), "{needs}");
     carries_everything(&connection, &User::run_as(Doas, "root", Some(asked.password.expose())))
         .await;
     let wrong = Command::new("id").run_as(Some(User::run_as(Doas, "root", Some("not it"))));

@@ -58,7 +58,7 @@ fn unsupported(goal: &Goal) -> Option<(&'static str, &'static str)> {
         ),
         _ => (
             "etcd is run by k0s, whose members are added with their controllers",
-            "to add one: put it into the inventory, then `rrecover play recover-control-plane`",
+            "add the controller to the inventory, then run `rrecover play recover-control-plane`",
         ),
     })
 }

@@ -70,7 +70,7 @@ fn unsupported(goal: &Goal) -> Option<(&'static str, &'static str)> {
         ),
         _ => (
             "etcd is run by k3s or RKE2, whose members are added with their servers",
-            "to add one: put it into the inventory, then `rrecover play recover-control-plane`",
+            "add the server to the inventory, then run `rrecover play recover-control-plane`",
         ),
     })
 }

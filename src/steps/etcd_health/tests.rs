@@ -77,7 +77,7 @@ async fn a_client_that_cannot_ask_proves_nothing() {
         let state = json!({"state": "no_quorum", "endpoint": secure, "cert_dir": certificates});
         let bare = cluster.task(0, "etcd_health", state.clone()).await.unwrap_err();
         assert!(
-            matches!(&bare, ModuleError::Refused { reason, .. } if reason.contains("no certificate")),
+            matches!(&bare, ModuleError::Refused { reason, .. } if reason.contains("no etcd client certificate")),
             "{bare}"
         );
         let (key, pem) = ("admin-node1-key.pem", "admin-node1.pem");

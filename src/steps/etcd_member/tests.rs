@@ -151,7 +151,10 @@ async fn a_member_that_does_not_make_it_is_taken_back(version: &str) {
     cluster.wait_for_leader();
     cluster.task(0, "etcd_health", json!({"deadline": 60})).await.unwrap();
     let healthy = cluster.task(0, "etcd_member", withdrawn).await.unwrap();
-    assert!(healthy.values["withdrawn"] == false && healthy.msg.contains("stays"), "{healthy:?}");
+    assert!(
+        healthy.values["withdrawn"] == false && healthy.msg.contains("not removed"),
+        "{healthy:?}"
+    );
     assert_eq!(cluster.etcdctl(0, &["member", "list"]).unwrap().lines().count(), 2);
 }
 

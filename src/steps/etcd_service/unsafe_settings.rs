@@ -33,7 +33,7 @@ pub(super) async fn remove(
             return Err(ModuleError::Refused {
                 reason: format!(
                     "etcd was not started (I-31): {} still sets `{FORCE}` or `initial-cluster-state=new`, which \
-                     would break up the cluster",
+                     would split the cluster",
                     left.name
                 ),
                 hint: "remove that setting by hand (recreate a container without it), then run the same command \

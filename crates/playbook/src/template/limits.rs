@@ -122,7 +122,7 @@ mod tests {
         let took = worked().saturating_sub(before);
         assert!(took < Duration::from_secs(60), "{template}: {took:?}");
         let known =
-            ["longer than", "more than", "too wide", "at most", "too big", "fit into", "must be"];
+            ["longer than", "more than", "too large", "at most", "too big", "fit into", "must be"];
         assert!(known.iter().any(|word| error.contains(word)), "{template}: {error}");
     }
 

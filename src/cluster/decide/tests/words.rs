@@ -245,7 +245,7 @@ fn an_alarm_is_named_whosever_it_is() {
     let reasons = diagnosis(&dead).findings[2].reasons.join("\n");
     assert!(reasons.contains("NOSPACE"), "{reasons}");
     let gone = diagnosis(&dead.moved("node3").no_member("node3"));
-    assert!(gone.sentence.contains("members that are gone, NOSPACE of e3"), "{}", gone.sentence);
+    assert!(gone.sentence.contains("removed members, NOSPACE of e3"), "{}", gone.sentence);
     assert_eq!(gone.next, "rrecover play recover-control-plane");
 }
 
