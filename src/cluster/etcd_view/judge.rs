@@ -307,7 +307,11 @@ fn signs(logged: &[LogSign]) -> Option<Judgement> {
             Verdict::ForeignCluster,
             "its log says that it was removed from the cluster",
         ),
-        (Sign::ClusterIdMismatch, Verdict::ForeignCluster, "its log reports a cluster ID mismatch"),
+        (
+            Sign::ClusterIdMismatch,
+            Verdict::ForeignCluster,
+            "its log reports the ID of another cluster",
+        ),
         (Sign::NoSpace, Verdict::NoSpace, "its log says that the disk is full"),
         (Sign::CertificateExpired, Verdict::CertExpired, "its log reports an expired certificate"),
         (Sign::CertificateRefused, Verdict::CertMismatch, "its log reports a refused certificate"),

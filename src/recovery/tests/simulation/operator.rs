@@ -89,7 +89,7 @@ impl Operator {
                 .then_some(Fault::Heal)
                 .into_iter()
                 .collect()
-        } else if back.is_empty() && way.contains(" add new hosts ") {
+        } else if back.is_empty() && (way.contains(" put ") || way.contains(" add new hosts ")) {
             off.map(Fault::Reinstall).collect()
         } else {
             let count = if way.contains("one at a time") { 1 } else { back.len() };
