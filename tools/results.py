@@ -130,5 +130,5 @@ def summary(lines: list[dict[str, str]]) -> str:
     text += ["", "## Failures and reruns", "", f"{len(lines) - len(others)} of {len(lines)} rows passed every attempt."]
     if others:
         text += ["", "| test | result | commit |", "|---|---|---|"]
-        text += [f"| `{line['test']}` | {line['result']} | {line['commit']} |" for line in others]
+        text += [f"| {line['test']} | {line['result']} | {line['commit']} |" for line in others]
     return "\n".join(text) + "\n"

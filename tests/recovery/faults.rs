@@ -9,7 +9,7 @@ use super::snapshot::save;
 use super::witness::Witness;
 use rrecover::lab::{DataDirectory, EtcdVersion, Fault, Spec};
 
-on_one_version!(ci: two_hosts_are_destroyed);
+on_one_version!(two_hosts_are_destroyed);
 on_one_version!(slow:
     one_member_is_stopped_and_then_two,
     the_first_host_is_off_for_good_and_another_takes_its_place,

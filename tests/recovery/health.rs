@@ -6,8 +6,10 @@ use super::rehearsal::{ALL, Rehearsal};
 use rrecover::lab::{EtcdVersion, Spec};
 use serde_json::Value;
 
-on_one_version!(archives_pass_a_terminal_and_an_incomplete_backup_fails);
-on_one_version!(ci: a_leader_with_other_values_is_rebuilt);
+on_one_version!(
+    archives_pass_a_terminal_and_an_incomplete_backup_fails,
+    a_leader_with_other_values_is_rebuilt
+);
 on_one_version!(
     slow: of_two_members_that_differ_the_operator_chooses,
     writes_and_compactions_raise_no_alarm,

@@ -95,17 +95,16 @@ const NEWEST: EtcdVersion = EtcdVersion::V3_7;
 macro_rules! on_both_versions {
     ($($scenario:ident),+ $(,)?) => {
         $(mod $scenario {
-            crate::on_version!(with_the_oldest_etcd, super::$scenario, crate::OLDEST);
-
             mod ci {
+                crate::on_version!(with_the_oldest_etcd, super::super::$scenario, crate::OLDEST);
                 crate::on_version!(with_the_newest_etcd, super::super::$scenario, crate::NEWEST);
             }
         })+
     };
 }
 
-/// Makes two tests of each scenario, which takes the etcd version. The test on the scenario's usual version is in
-/// the tier that the list begins with, `ci:` or `slow:`; without one, `make test` runs it. The other is always slow.
+/// Makes two tests of each scenario, which takes the etcd version. `.ci/run` runs the one on the scenario's usual
+/// version, unless the list begins with `slow:`. The one on the other version is always slow.
 macro_rules! on_one_version {
     (slow: $($scenario:ident),+ $(,)?) => {
         $(mod $scenario {
@@ -115,20 +114,11 @@ macro_rules! on_one_version {
             }
         })+
     };
-    (ci: $($scenario:ident),+ $(,)?) => {
+    ($($scenario:ident),+ $(,)?) => {
         $(mod $scenario {
             mod ci {
                 crate::on_one_version!(@0 with_etcd, super::super::$scenario, $scenario);
             }
-
-            mod slow {
-                crate::on_one_version!(@1 with_the_other_etcd, super::super::$scenario, $scenario);
-            }
-        })+
-    };
-    ($($scenario:ident),+ $(,)?) => {
-        $(mod $scenario {
-            crate::on_one_version!(@0 with_etcd, super::$scenario, $scenario);
 
             mod slow {
                 crate::on_one_version!(@1 with_the_other_etcd, super::super::$scenario, $scenario);

@@ -10,7 +10,7 @@ use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;
 use std::process::Command;
 
-on_one_version!(ci: monitoring_follows_an_outage_and_the_bundle_has_no_secrets);
+on_one_version!(monitoring_follows_an_outage_and_the_bundle_has_no_secrets);
 
 /// The value of the first sample of a metric.
 fn sample(metrics: &str, name: &str) -> f64 {

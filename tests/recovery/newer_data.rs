@@ -5,8 +5,10 @@ use super::on_one_version;
 use super::rehearsal::{ALL, Rehearsal};
 use rrecover::lab::EtcdVersion;
 
-on_one_version!(force_new_cluster_is_removed_wherever_it_is_set);
-on_one_version!(ci: a_member_that_went_on_alone_is_not_the_cluster);
+on_one_version!(
+    force_new_cluster_is_removed_wherever_it_is_set,
+    a_member_that_went_on_alone_is_not_the_cluster
+);
 on_one_version!(slow: data_that_advances_after_the_plan_is_not_moved);
 
 const UNIT: &str = "/etc/systemd/system/etcd.service";

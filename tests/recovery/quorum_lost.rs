@@ -5,7 +5,7 @@ use super::on_one_version;
 use super::rehearsal::Rehearsal;
 use rrecover::lab::{DataDirectory, EtcdVersion, Fault, Spec};
 
-/// The main job runs on the oldest and the newest etcd, and on each that Debian has.
+/// `make test` runs the main job on each etcd that Debian has, and `.ci/run` also on the newest.
 mod two_of_three_dead_and_the_survivor_is_listed_last {
     use super::two_of_three_dead_and_the_survivor_is_listed_last as scenario;
     use crate::on_version;

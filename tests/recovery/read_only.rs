@@ -4,7 +4,7 @@ use super::on_one_version;
 use super::rehearsal::Rehearsal;
 use rrecover::lab::EtcdVersion;
 
-on_one_version!(ci: looking_changes_nothing);
+on_one_version!(looking_changes_nothing);
 
 async fn looking_changes_nothing(version: EtcdVersion) {
     let mut lab = Rehearsal::three("look", version).await;

@@ -16,6 +16,7 @@ use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 use tokio::time::sleep;
 
+ci!(a_gap_is_named_and_never_bridged);
 slow!(
     a_total_loss_costs_at_most_ten_seconds,
     any_moment_comes_back_although_the_follower_is_killed,
@@ -341,7 +342,6 @@ async fn a_total_loss_costs_at_most_ten_seconds() {
     assert_eq!(fs::read_dir(site.lab.state().join("rrecover/opened")).unwrap().count(), 0);
 }
 
-#[tokio::test]
 async fn a_gap_is_named_and_never_bridged() {
     let site = Site::new("gap", 1, crate::OLDEST).await;
     let (writer, follow) = (Writer::new(&site.lab).await, || site.follow(&["--tags", "etcd"]));

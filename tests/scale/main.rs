@@ -82,7 +82,7 @@ async fn each_faulty_server_ends_as_what_it_is() {
         ("dropping", "unknown", "connection was lost"),
         ("half-open", "unknown", ""),
         ("hanging", "unknown", ""),
-        ("flooding", "failed", "more than 64 MiB"),
+        ("flooding", "failed", "exceeds 64 MiB"),
         ("dead", "unreachable", "no SSH key exchange"),
         ("reinstalled", "unreachable", "host key"),
         ("late", "changed", ""),

@@ -291,7 +291,7 @@ async fn output_without_end_is_cut_off_with_an_error() {
     let sshd = Sshd::start(&[]);
     let pool = Pool::new(vec![sshd.target("root")]);
     let error = connect(&pool).await.run(Command::new("cat /dev/zero")).await.unwrap_err();
-    assert!(error.to_string().contains("more than 64 MiB"), "{error}");
+    assert!(error.to_string().contains("exceeds 64 MiB"), "{error}");
 }
 
 #[tokio::test]
