@@ -27,9 +27,9 @@ pub enum Verdict {
     Ok,
     /// etcd has quorum, but some members are unhealthy or missing.
     DegradedQuorumKept,
-    /// No quorum, but starting or fixing members with intact data brings it back without a restore.
+    /// Quorum is lost, but starting or fixing members with intact data brings it back without a restore.
     QuorumLostRecoverable,
-    /// No quorum, and only a restore can bring it back; at least one member's data is intact.
+    /// Quorum is lost, and only a restore can bring it back. At least one member's data is intact.
     QuorumLostSurvivor,
     /// There is no quorum, and no host has data.
     QuorumLostNoData,
@@ -69,7 +69,7 @@ pub enum MemberVerdict {
     Unstarted,
     /// The host runs etcd with the data of a removed member, or of another cluster.
     ForeignCluster,
-    /// The host is unreachable over SSH and by the other members. It may be powered off or partitioned.
+    /// Neither SSH nor the other members can reach the host. It may be powered off or partitioned.
     HostDown,
     /// The host is unreachable over SSH, but other members reach its etcd, so it counts as healthy.
     ServingWithoutSsh,
@@ -128,7 +128,7 @@ impl Finding {
 pub struct Diagnosis {
     /// The state of the whole cluster.
     pub verdict: Verdict,
-    /// How urgently the cluster needs an operator.
+    /// How urgently the cluster needs human attention.
     #[serde(default)]
     pub severity: Severity,
     /// The verdict in one sentence.
@@ -137,11 +137,11 @@ pub struct Diagnosis {
     pub quorum: Quorum,
     /// One finding for each member, then one for each inventory host that is not a member.
     pub findings: Vec<Finding>,
-    /// The hexadecimal ID of the cluster that is considered authoritative.
+    /// The etcd cluster ID in hexadecimal. If the probe finds several clusters, this is the authoritative one.
     pub cluster_id: Option<String>,
     /// The host of the etcd leader.
     pub leader: Option<String>,
-    /// The highest revision that was seen.
+    /// The highest etcd revision that the probe found.
     pub revision: Option<i64>,
     /// The etcd version of the authoritative cluster's members.
     pub version: Option<String>,
@@ -246,19 +246,19 @@ pub struct Decision {
     pub warnings: Vec<String>,
     /// The sentences that the operator must confirm before the round starts.
     pub confirm: Vec<String>,
-    /// Descriptions of possible data loss beyond a restore's `expected_loss`. Filled in by the caller of `decide`.
+    /// The data that this round may lose in addition to a restore's `expected_loss`. The caller of `decide` sets it.
     #[serde(default)]
     pub losses: Vec<String>,
-    /// Descriptions of the data that a later round may lose. Filled in by the caller of `decide`.
+    /// The data that a later round may lose. The caller of `decide` sets it.
     #[serde(default)]
     pub may_follow: Vec<String>,
     /// Manual steps for the operator after the run. Each is also in `warnings`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub afterwards: Vec<String>,
-    /// A possible remediation that needs no run and loses no data. It is also in `warnings` or `confirm`.
+    /// A lossless fix that the user can try instead of this run. The text also appears in `warnings` or `confirm`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub alternative: Option<String>,
-    /// Maps lines of `warnings` and `confirm` to shorter forms for the summary, which omit facts shown elsewhere in it.
+    /// Maps lines of `warnings` and `confirm` to shortened versions, so that the plan's summary repeats no fact.
     #[serde(default, skip_serializing_if = "IndexMap::is_empty")]
     pub abridged: IndexMap<String, String>,
 }
@@ -290,7 +290,7 @@ pub enum Action {
     Restore,
     /// Permanently remove nodes and etcd members.
     Remove,
-    /// Update the endpoints that point to etcd members and API servers, without adding or removing any.
+    /// Update the addresses that clients use for etcd members and API servers. No member or node is added or removed.
     Follow,
     /// Join hosts to Kubernetes, or update the clients of its API servers, without changing etcd.
     Join,
@@ -326,7 +326,7 @@ pub struct Rebuilt {
     pub images: Vec<String>,
     /// Whether the host becomes a Kubernetes node, rather than only an etcd host.
     pub node: bool,
-    /// This host's member in the separate etcd for events. That etcd is recreated with only this member.
+    /// The host's member in the separate etcd cluster for Kubernetes events, which is recreated with only this member.
     #[serde(default)]
     pub events: Option<WantedHost>,
     /// Maps the host's old address to its new one, if they differ.

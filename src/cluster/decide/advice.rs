@@ -25,7 +25,7 @@ pub(super) fn ways_out(view: &EtcdView<'_>) -> Vec<Remedy> {
         limit: None,
         restore_from: None,
         unattended: false,
-        // No recommended command sets this option.
+        // No recommended command sets `trust_declared`.
         trust_declared: false,
         ..view.wanted.clone()
     };
@@ -47,7 +47,7 @@ pub(super) fn ways_out(view: &EtcdView<'_>) -> Vec<Remedy> {
     ways.into_iter().map(whole).collect()
 }
 
-/// Advises deleting just-removed hosts from the inventory, because a recovery would add them again.
+/// Advises deleting removed hosts from the inventory; otherwise a recovery would add them back.
 fn left(view: &EtcdView<'_>) -> Option<Remedy> {
     let Goal::Remove(removal) = &view.wanted.goal else { return None };
     let has_left = |node: &&EtcdNode<'_>| {
@@ -67,7 +67,7 @@ fn left(view: &EtcdView<'_>) -> Option<Remedy> {
     })
 }
 
-/// Advises on hosts that are waiting to become members, if the distribution adds members itself.
+/// Returns the distribution's advice for etcd hosts that are not members yet, if all current members are healthy.
 fn left_to_installer(view: &EtcdView<'_>) -> Option<Remedy> {
     let members: Vec<&EtcdNode<'_>> = view.members().collect();
     let waits = |node: &&EtcdNode<'_>| node.member.is_none() && node.in_etcd();
@@ -84,7 +84,7 @@ fn etcd(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuilder> {
     guards::after(Stage::Decided, view, recovery::etcd(view))
 }
 
-/// Returns the advice when a recovery would change the cluster. Bringing unreachable hosts back comes first.
+/// Returns the remediations for a cluster that needs a recovery. The first is to bring unreachable hosts back online.
 fn acting(view: &EtcdView<'_>, draft: DecisionBuilder) -> Vec<Remedy> {
     let etcd = draft.etcd.clone();
     if let Err(veto) = Guard::default().check(view.wanted, view.status, &Change::from(&etcd)) {

@@ -6,7 +6,7 @@ use super::super::kube::decision::KubeDecision;
 use super::super::kube_view::KubeView;
 use super::draft::{DecisionBuilder, RefusalBuilder};
 
-/// Plans to approve the requests of the inventory's nodes, through a ready control plane.
+/// Plans to approve the certificate signing requests (CSRs) of the inventory's nodes.
 pub(super) fn decide(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuilder> {
     let kube_view = KubeView::new(view.wanted, view.status);
     let coordinator = coordinator(&kube_view)?;
@@ -25,7 +25,7 @@ pub(super) fn decide(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuil
     Ok(draft)
 }
 
-/// Returns a control plane with a ready API server, to which requests are sent.
+/// Picks the control plane that receives the run's API requests. Refuses if no API server is ready.
 pub(super) fn coordinator<'a>(kube_view: &KubeView<'a>) -> Result<&'a str, RefusalBuilder> {
     kube_view.ready_apis().next().ok_or_else(|| {
         RefusalBuilder::new("P19", "no API server is ready")

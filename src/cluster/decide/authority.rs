@@ -72,7 +72,7 @@ pub(super) fn retire(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuil
     Ok(draft)
 }
 
-/// Returns one sentence for each certificate that was not signed by its host's CA.
+/// Returns a message for each certificate whose issuer is not the CA on the same host.
 pub(in crate::cluster) fn strangers(view: &EtcdView<'_>) -> Vec<String> {
     let nodes = view.wanted.nodes.iter();
     let hosts =
@@ -95,7 +95,7 @@ struct Cluster<'a> {
 }
 
 impl<'a> Cluster<'a> {
-    /// Collects all nodes. Refuses if any is unprobed or outside `--limit`, because the rotation would lock it out.
+    /// Collects all nodes. Refuses if a node is unprobed or outside `--limit`, as it would not trust the new CA.
     fn seen(view: &EtcdView<'a>) -> Result<Self, RefusalBuilder> {
         let kube_view = KubeView::new(view.wanted, view.status);
         let (mut nodes, mut unseen) = (Vec::new(), Vec::new());
@@ -168,7 +168,7 @@ impl<'a> Cluster<'a> {
         });
         let own = ["ca.crt", "front-proxy-ca.crt"].map(|name| authority(kube, name));
         let own = own.into_iter().flatten().map(|one| one.path.clone()).collect();
-        // The keys are switched once the new CA comes first in `ca.crt` on all control planes.
+        // The signing keys are switched only after `ca.crt` lists the new CA first on all control planes.
         let is_first = |kube| authority(kube, "ca.crt").is_some_and(|one| is_new(&one.common_name));
         let in_front = self.planes().any(|(_, kube)| is_first(kube));
         let mut decision = self.decision(&node.host);

@@ -1,4 +1,4 @@
-//! Handles members whose data has diverged with no majority, so that the operator must choose which data to keep.
+//! Handles members with diverged data. If no majority of them agrees, the operator must choose which data to keep.
 
 use super::super::decision::Remedy;
 use super::super::etcd_view::{EtcdNode, EtcdView, names, seen};
@@ -40,7 +40,7 @@ fn keep(disputed: &[&EtcdNode<'_>], wrong: &[String]) -> Remedy {
         .losing(format!("what is only on {}", listed(wrong, "or")))
 }
 
-/// Returns whether members must be removed before being stopped: their data diverged, but quorum needs their votes.
+/// Returns whether to remove diverged members before stopping them, because stopping them first would lose quorum.
 pub(super) fn remove_first(view: &EtcdView<'_>, voting: &[&EtcdNode<'_>]) -> bool {
     let diverged = voting.iter().all(|node| !node.differs_from.is_empty());
     let left = view.quorum.healthy.saturating_sub(voting.len());

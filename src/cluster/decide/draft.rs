@@ -12,7 +12,7 @@ pub(super) struct DecisionBuilder {
     pub(super) action: Action,
     pub(super) etcd: EtcdDecision,
     pub(super) kube: Option<KubeDecision>,
-    /// Stacked etcd members that are added when their control planes join.
+    /// The stacked etcd members to add. Each is added when its control plane node joins Kubernetes.
     pub(super) with_planes: Vec<JoiningMember>,
     pub(super) rebuild: Vec<Rebuilt>,
     pub(super) warnings: Vec<String>,
@@ -43,7 +43,7 @@ impl DecisionBuilder {
         self.warnings.push(text.into());
     }
 
-    /// Adds a warning that the summary omits, because the summary shows the same fact elsewhere.
+    /// Adds a warning to the full plan only. The plan's summary already shows the same fact in another line.
     pub(super) fn warn_in_plan(&mut self, text: String) {
         self.abridged.insert(text.clone(), String::new());
         self.warn(text);
@@ -78,11 +78,11 @@ pub(super) struct RefusalBuilder {
     pub(super) way_out: Vec<Remedy>,
     /// The remediation that is listed last. `last_resort::ways_out` produces its text.
     pub(super) last_resort: Option<LastResort>,
-    /// Whether the refusal applies only with `--yes`; an operator at the prompt may confirm instead.
+    /// Whether the run is refused only with `--yes`. In an interactive run, the user can confirm at the prompt.
     pub(super) only_unattended: bool,
 }
 
-/// A remediation that declares hosts lost. Its data loss depends on the recovery that would follow.
+/// A remediation in which the user declares hosts lost. The recovery that follows determines the data loss.
 pub(super) enum LastResort {
     /// The operator confirms that these unreachable hosts are powered off.
     Fence(Box<[String]>),

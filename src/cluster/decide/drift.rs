@@ -47,7 +47,7 @@ fn crashing(view: &EtcdView<'_>) -> Option<Remedy> {
     Some(Remedy::from(what).by(remedy::log(view, node)))
 }
 
-/// Reports a database that lists removed members, or lists voters as learners. etcd 3.6 would trust that list.
+/// Reports a stale member list in an etcd database (removed members, voters as learners). etcd 3.6 would use that list.
 fn other_members_stored(view: &EtcdView<'_>) -> Option<Remedy> {
     let members: Vec<&Member> = view.members().filter_map(|node| node.member.as_ref()).collect();
     let others = |node: &EtcdNode<'_>| -> Vec<String> {
@@ -85,8 +85,8 @@ fn other_members_stored(view: &EtcdView<'_>) -> Option<Remedy> {
     Some(Remedy::from(what).by("rrecover play update-etcd -e etcd_programs=DIRECTORY"))
 }
 
-/// Reports current members that another member's database also lists as removed. When etcd 3.5.26 or later repairs a
-/// database, it wrongly records members that joined after the last snapshot as removed.
+/// Reports current members that another member's database marks as removed. The cause is the database repair in etcd
+/// 3.5.26 and later: it wrongly marks members as removed if they joined after the last snapshot.
 fn stored_as_removed(view: &EtcdView<'_>) -> Option<Remedy> {
     let refused = |node: &EtcdNode<'_>| -> Vec<String> {
         let stored = node.etcd().and_then(|etcd| etcd.stored_members.as_deref());
@@ -125,7 +125,7 @@ fn without_tool(view: &EtcdView<'_>) -> Option<Remedy> {
     )
 }
 
-/// Advises deleting unreachable non-members from the inventory if etcd has enough members without those hosts.
+/// Advises deleting unreachable non-members from the inventory, if etcd already has enough members.
 fn replaced(view: &EtcdView<'_>, hosts: &[&EtcdNode<'_>]) -> Option<Remedy> {
     let voters = view.quorum.voters;
     let enough = voters >= 3 && voters % 2 == 1 && view.strategy().manager == Manager::Rrecover;
@@ -175,7 +175,7 @@ fn missing(view: &EtcdView<'_>, hosts: &[&EtcdNode<'_>]) -> Option<Remedy> {
     Some(way.into())
 }
 
-/// Returns the command that adds a new host to the groups of `old`; `None` if the distribution adds hosts.
+/// Returns the command that adds a replacement for `old` to the inventory; `None` unless rrecover manages the members.
 pub(super) fn add_in_place_of(view: &EtcdView<'_>, old: &EtcdNode<'_>) -> Option<String> {
     let host = &old.wanted.filter(|_| view.strategy().manager == Manager::Rrecover)?.host;
     let node = view.wanted.nodes.iter().find(|node| node.host == *host);
@@ -194,7 +194,7 @@ fn etcd_group(view: &EtcdView<'_>) -> &'static str {
 /// Returns whether hosts that have been unreachable since a restore could form a quorum of the old cluster.
 fn together_they_return(view: &EtcdView<'_>, hosts: &[&EtcdNode<'_>]) -> bool {
     let restored = |node: &EtcdNode<'_>| node.etcd().is_some_and(|etcd| etcd.restored.is_some());
-    // With an etcd operator, the distribution's script restores and leaves no rrecover mark.
+    // On OpenShift 4, OpenShift's own script performs the restore, so the hosts have no restore record.
     let was_restored = view.operated() || view.members().any(restored);
     hosts.iter().filter(|node| !node.reached()).count() > 1 && was_restored
 }
@@ -232,7 +232,7 @@ fn unlisted(view: &EtcdView<'_>, members: &[&EtcdNode<'_>]) -> Option<Remedy> {
     })
 }
 
-/// Reports etcd configuration that the distribution's next run would change.
+/// Reports etcd configuration values that the installer would overwrite the next time it runs.
 fn rewritten(view: &EtcdView<'_>) -> Option<Remedy> {
     let next = view.wanted.initial_cluster.as_ref()?;
     let config = |node: &EtcdNode<'_>| node.etcd()?.config.clone();
@@ -242,7 +242,7 @@ fn rewritten(view: &EtcdView<'_>) -> Option<Remedy> {
         .map(|config| [config.initial_cluster_state, config.token])
         .collect();
     now.dedup();
-    // The values differ between members if the distribution added some of them itself.
+    // Members have different values if the installer added some of them later.
     let [now] = &now[..] else { return None };
     let names = INITIAL_CLUSTER.iter().zip(now.iter().zip(next));
     let lines = names.filter(|(_, (now, next))| now != next);

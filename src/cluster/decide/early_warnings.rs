@@ -13,7 +13,7 @@ pub(super) fn soon(view: &EtcdView<'_>) -> Vec<Remedy> {
     ways.into_iter().flatten().collect()
 }
 
-/// Warns of expiring member certificates. With Kubernetes, the Kubernetes diagnosis lists them instead.
+/// Warns of etcd certificates that expire soon. In a Kubernetes cluster, the Kubernetes diagnosis reports them instead.
 fn certificates(view: &EtcdView<'_>) -> Option<Remedy> {
     let due = certificates_due(view, RENEW_BEFORE_SECONDS);
     let ends = due.iter().flat_map(|node| own_certificates(node)).map(|one| one.not_after);

@@ -46,8 +46,8 @@ fn reset(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuilder> {
     Ok(draft)
 }
 
-/// Plans a renewal by restarting the servers, which reissue certificates from their existing CAs on startup: k0s
-/// reissues all of them, k3s and RKE2 those that expire soon.
+/// Plans to renew certificates by restarting the servers. On startup, a server reissues certificates from its existing
+/// CAs: k0s reissues all certificates, and k3s and RKE2 reissue those that expire soon.
 pub(super) fn renew(view: &EtcdView<'_>, days: u32) -> DecisionBuilder {
     let ending = early_warnings::certificates_due(view, i64::from(days) * 86_400);
     let is_due = |node: &&EtcdNode<'_>| {

@@ -53,14 +53,14 @@ pub(super) fn kube<'a>(status: &'a ClusterStatus, host: &str) -> Option<&'a Kube
     status.hosts.get(host).and_then(HostStatus::kube)
 }
 
-/// Returns the host's current or future API server, as a proxy upstream.
+/// Returns the name and address under which proxies reach the host's API server; `None` if it has no address.
 pub(super) fn api_server(node: &WantedNode) -> Option<ApiServer> {
     let address = node.api_server.clone()?;
     Some(ApiServer { name: node.host.clone(), address })
 }
 
-/// Returns the members' client URLs if an API server on `nodes` is configured with different ones. Empty for stacked
-/// etcd, where each API server uses only its local member.
+/// Returns the members' client URLs if an API server on `nodes` has different URLs in `--etcd-servers`. Returns an
+/// empty list for stacked etcd, where each API server uses only its local member.
 pub(super) fn etcd_servers<'a>(
     status: &ClusterStatus,
     nodes: impl Iterator<Item = &'a WantedNode>,
@@ -77,7 +77,7 @@ pub(super) fn etcd_servers<'a>(
     if other { urls } else { Vec::new() }
 }
 
-/// Returns the new `--etcd-servers-overrides`, or "" if no API server on `nodes` has outdated events etcd URLs.
+/// Returns the new `--etcd-servers-overrides` value; empty if all API servers have the current URLs of the events etcd.
 pub(super) fn etcd_overrides<'a>(
     view: &EtcdView<'_>,
     mut nodes: impl Iterator<Item = &'a WantedNode>,
@@ -106,8 +106,8 @@ fn overridden(text: &str, urls: &[String]) -> Option<String> {
     changed.then(|| parts.join(","))
 }
 
-/// Returns whether the control plane on `host` can be reconfigured: its API server is ready, or uses no current etcd
-/// member. Updating an API server that is unhealthy for another reason would fail and block the other updates.
+/// Returns whether the API server on `host` can be reconfigured: it is ready, or it points to no current etcd member.
+/// If it is unhealthy for another reason, its update would fail and block the updates of other hosts.
 pub(super) fn listens(view: &EtcdView<'_>, host: &str, members: &[JoiningMember]) -> bool {
     let kube_view = KubeView::new(view.wanted, view.status);
     let manifest = kube(view.status, host).and_then(|kube| kube.manifests.get("kube-apiserver"));
@@ -138,7 +138,7 @@ pub(super) fn proxy_follows(status: &ClusterStatus, host: &str, servers: &[ApiSe
     upstreams.is_none_or(|upstreams| same_urls(upstreams, &servers))
 }
 
-/// Returns whether the proxies, API servers and kubeconfigs already have the decided endpoints.
+/// Returns whether the proxies, API servers and kubeconfigs already use the endpoints in `decision`.
 pub(super) fn follow(status: &ClusterStatus, decision: &KubeDecision) -> bool {
     let mut planes = decision.control_plane.iter().filter_map(|host| kube(status, host));
     decision.etcd_servers.is_empty()

@@ -1,4 +1,4 @@
-//! Predicts the restore that may follow a round that only starts members or rebuilds a host.
+//! Predicts whether a restore will be needed after the run has started members or rebuilt a host.
 
 use super::super::decision::WantedCluster;
 use super::super::etcd_view::EtcdView;
@@ -7,8 +7,8 @@ use super::super::quorum_options::QuorumOptions;
 use super::super::status::ClusterStatus;
 use super::{rebuild, seed};
 
-/// Returns the restore that the next round would plan if quorum is still missing, with a description of its source.
-/// `None` if there is quorum, or that round would be refused.
+/// Returns the restore that the next round would plan if quorum stays lost, and the name of its source host or file.
+/// Returns `None` if etcd has quorum, or if that restore would be refused.
 pub(crate) fn restore_after(
     wanted: &WantedCluster,
     status: &ClusterStatus,

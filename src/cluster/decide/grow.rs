@@ -1,4 +1,4 @@
-//! Plans adding etcd members until the cluster matches the inventory.
+//! Plans to add etcd members until the cluster matches the inventory.
 
 use super::super::decision::{EtcdOperator, JoiningMember, MemberVerdict, Remedy, WantedHost};
 use super::super::etcd_view::{EtcdNode, EtcdView, names};
@@ -14,10 +14,10 @@ const MAX_SKEW_MS: i64 = 2000;
 
 /// The existing or restored cluster that new members join.
 pub(super) struct Base {
-    /// The members that stay, or the restored member.
+    /// The members that stay in the cluster. After a restore, this is only the restored member.
     pub(super) kept: Vec<JoiningMember>,
     pub(super) version: Option<Version>,
-    /// The size of the database that each joiner receives.
+    /// The size in bytes of the database that each new member receives.
     pub(super) db_bytes: u64,
 }
 
@@ -149,8 +149,8 @@ fn joiners<'p, 'a>(
     Ok(joiners)
 }
 
-/// Returns whether the restore reuses the host's etcd container. The flags that RKE created the container with matter
-/// only when etcd has no data.
+/// Returns whether the restore reuses the etcd container that RKE created on the host. The container's old flags do no
+/// harm, because etcd uses them only when it has no data.
 fn keeps_container(view: &EtcdView<'_>, node: &EtcdNode<'_>, draft: &DecisionBuilder) -> bool {
     let is_there = node.etcd().is_some_and(|etcd| etcd.unit != Unit::Absent);
     let begins = |host| {
@@ -160,7 +160,7 @@ fn keeps_container(view: &EtcdView<'_>, node: &EtcdNode<'_>, draft: &DecisionBui
     node.is_run(Deployment::Container) && is_there && node.host.is_some_and(begins)
 }
 
-/// Returns instructions for adding the host, if only its distribution can make it a member.
+/// Returns instructions for adding the host to etcd with the installer; `None` if rrecover can add the host.
 pub(super) fn left_to_installer(view: &EtcdView<'_>, node: &EtcdNode<'_>) -> Option<String> {
     node.etcd().and(view.advice(Topic::AddMember)).map(|advice| advice.what)
 }
@@ -226,7 +226,7 @@ fn reached(view: &EtcdView<'_>, members: &[JoiningMember]) -> Vec<String> {
     hosts.filter(|host| answers(host)).collect()
 }
 
-/// Returns the permanently lost hosts, the only ones whose certificates are deleted.
+/// Returns the permanently lost hosts. Only these hosts' certificates are deleted.
 fn gone(view: &EtcdView<'_>, promised: &[JoiningMember]) -> Vec<String> {
     let wanted = view.wanted.hosts.iter();
     wanted
@@ -263,7 +263,7 @@ pub(super) fn ca_host(view: &EtcdView<'_>, near: Option<&str>) -> Option<String>
     sources.first().map(|(host, _)| (*host).to_owned())
 }
 
-/// Returns a host with `etcd` and `etcdctl` to copy from, preferring one that is not itself joining.
+/// Picks the host from which `etcd` and `etcdctl` are copied. Hosts that are not joining are preferred.
 fn programs_from(
     view: &EtcdView<'_>,
     near: Option<&str>,
@@ -281,13 +281,13 @@ fn image_of(view: &EtcdView<'_>, host: Option<&str>) -> Option<String> {
     view.status.hosts.get(host?)?.etcd.as_ref()?.tools.image.clone()
 }
 
-/// Checks that joiners can get certificates and binaries: an added member that can't start counts against quorum.
+/// Checks that joining hosts can get certificates and binaries. A new member that can't start endangers quorum.
 fn ready(
     view: &EtcdView<'_>,
     joiners: &[&EtcdNode<'_>],
     draft: &DecisionBuilder,
 ) -> Result<(), RefusalBuilder> {
-    // A host that has lost only its data still has its own certificate and the CA's.
+    // A host that has lost only its etcd data still has its own certificate and the CA certificate.
     let has_own =
         |node: &&EtcdNode<'_>| node.etcd().is_some_and(|etcd| etcd.certificates.len() > 1);
     let is_external = draft.with_planes.is_empty();
@@ -323,7 +323,7 @@ fn ready(
     ))
 }
 
-/// Refuses to copy binaries to a host with a different CPU architecture, which must have etcd installed already.
+/// Refuses to copy binaries to a host with a different CPU architecture. The user must install etcd there first.
 fn same_architecture(
     view: &EtcdView<'_>,
     joiners: &[&EtcdNode<'_>],

@@ -1,7 +1,7 @@
 //! Lists the safety rules that can refuse a run, in the order in which they are checked.
 //!
-//! A decision passes through several [`Stage`]s. At each, the guards for that stage run from top to bottom, and the
-//! first refusal wins. A planner itself refuses only what it cannot plan, such as a restore without a source.
+//! A decision passes through several [`Stage`]s. At each stage, its guards run from top to bottom until one refuses. A
+//! planner refuses only what it cannot plan, such as a restore without a source.
 
 use self::Check::{Outcome, Plan, State};
 use self::Stage::{
@@ -12,7 +12,7 @@ use super::super::etcd_view::EtcdView;
 use super::draft::{self, DecisionBuilder, RefusalBuilder};
 use super::{divergence, refuse, two_quorums, unsafe_settings};
 
-/// Every guard, with the stages at which it applies. `docs/reference/rules.md` explains the codes that they refuse with.
+/// All guards, each with the stages at which it runs. `docs/reference/rules.md` explains their refusal codes.
 const GUARDS: &[(Check, &[Stage])] = &[
     (State(two_quorums::split_brain), &[Goal]),
     (State(refuse::etcd_alone), &[Goal]),
@@ -50,11 +50,11 @@ pub(super) enum Stage {
     Rebuild,
     /// Before a recovery of etcd.
     Recovery,
-    /// With quorum, before stopped members are started.
+    /// Before stopped members are started in a cluster that has quorum.
     Quorum,
-    /// With quorum and nothing to start, before members are removed or added.
+    /// Before members are removed from or added to a cluster that has quorum and no member to start.
     Repair,
-    /// With quorum, before a snapshot is restored.
+    /// Before a snapshot is restored over a cluster that has quorum.
     RollBack,
     /// Before a restore, when quorum is lost and starting members would not bring it back.
     Restore,
@@ -73,18 +73,18 @@ type Passed = Result<(), RefusalBuilder>;
 enum Check {
     /// Checks the probed state of the cluster.
     State(fn(&EtcdView<'_>) -> Passed),
-    /// Checks the plan, if there is one.
+    /// Checks the plan. The check is skipped if the planner refused.
     Plan(fn(&EtcdView<'_>, &DecisionBuilder) -> Passed),
-    /// Checks the plan, which is `None` if the planner refused. A refusal by this guard replaces the planner's.
+    /// Checks the plan, or receives `None` if the planner refused. This check's refusal overrides the planner's.
     Outcome(fn(&EtcdView<'_>, Option<&DecisionBuilder>) -> Passed),
 }
 
-/// Checks the guards of a stage that comes before planning.
+/// Runs the guards of `stage` before planning, and returns the first refusal.
 pub(super) fn before(stage: Stage, view: &EtcdView<'_>) -> Passed {
     check(stage, view, None)
 }
 
-/// Checks the guards of a stage that comes after planning, and passes the outcome on if none refuses.
+/// Runs the guards of `stage` after planning. Returns the first refusal, or else `outcome` unchanged.
 pub(super) fn after(stage: Stage, view: &EtcdView<'_>, outcome: draft::Outcome) -> draft::Outcome {
     // A refused recovery was already checked at an earlier stage, which gave a more specific reason.
     if stage == Decided && outcome.is_err() && view.wanted.goal == super::super::goal::Goal::Recover

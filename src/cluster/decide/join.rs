@@ -1,4 +1,4 @@
-//! Plans joining hosts to Kubernetes, and updating everything that depends on the control planes.
+//! Plans to join hosts to Kubernetes, and to update the components that depend on the control planes.
 //!
 //! A host's role is read from the host itself, so it is known even when no API server responds. One run can therefore
 //! recover etcd and then the control planes.
@@ -12,7 +12,7 @@ use super::super::status::{HostStatus, Reach, Unit};
 use super::draft::{DecisionBuilder, RefusalBuilder};
 use super::{endpoints, operator, quorum_kept};
 
-/// Plans joining the hosts of `kube_node` that are not nodes yet.
+/// Plans to join the hosts of `kube_node` that are not Kubernetes nodes yet.
 pub(super) fn workers(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuilder> {
     let mut draft = DecisionBuilder::new(Action::Nothing);
     if view.operated() {
@@ -29,12 +29,12 @@ pub(super) fn workers(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBui
     Ok(draft)
 }
 
-/// Plans adding control planes to a healthy cluster.
+/// Plans to add control planes to a healthy cluster.
 pub(super) fn more_control_planes(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuilder> {
     control_planes(view, growth(view)?)
 }
 
-/// Plans adding members to a healthy etcd. In Kubernetes, only the etcd endpoints are updated.
+/// Plans to add members to a healthy etcd cluster. The only change to Kubernetes is an update of the etcd endpoints.
 pub(super) fn more_members(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuilder> {
     let mut draft = growth(view)?;
     if !view.wanted.nodes.is_empty() {
@@ -48,7 +48,7 @@ pub(super) fn more_members(view: &EtcdView<'_>) -> Result<DecisionBuilder, Refus
     Ok(draft)
 }
 
-/// Plans adding etcd members. Refuses if etcd is degraded, which needs a recovery first.
+/// Plans to add etcd members. Refuses if etcd is degraded, because it must be recovered first.
 fn growth(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuilder> {
     let refuse = |reason: &str| {
         let way = "recover etcd first: `rrecover play recover-control-plane`";
@@ -95,8 +95,8 @@ struct Joining<'p, 'a> {
     kube_view: KubeView<'a>,
     /// Selects the nodes that this run may join.
     who: fn(&WantedNode) -> bool,
-    /// Control planes that have lost their stacked etcd member, and with it their API server. They join again even if
-    /// they are already nodes.
+    /// The control plane hosts whose stacked etcd member is lost, so that their API server is down too. These hosts
+    /// join again even if they are already nodes.
     lost: Vec<String>,
     /// Whether the run is a recovery, which may restart control planes.
     revives: bool,
@@ -183,7 +183,7 @@ impl<'p, 'a> Joining<'p, 'a> {
         let needs = |node: &&&WantedNode| {
             draft.action == Action::Restore
                 || anew(&node.host)
-                // Restart an API server in back-off only if no host joins: a failed restart must not block the joins.
+                // Restart a crash-looping API server only if no host joins: a failed restart would block joins.
                 || may(&node.host) && (self.is_outdated(node) || (alone && self.waits(node)))
         };
         works.iter().filter(needs).map(|node| node.host.clone()).collect()
@@ -213,8 +213,8 @@ impl<'p, 'a> Joining<'p, 'a> {
             && !self.kube(node).is_some_and(runs)
     }
 
-    /// Returns whether to update the node's endpoints. Always true if no API server is ready, as health is then
-    /// unknown.
+    /// Returns whether to update the endpoints on this control plane. Always true if no API server is ready, because
+    /// the control plane's own health is then unknown.
     fn is_told(&self, node: &WantedNode, restart: &[String], draft: &DecisionBuilder) -> bool {
         self.kube_view.ready_apis().next().is_none()
             || restart.contains(&node.host)
@@ -280,7 +280,7 @@ impl<'p, 'a> Joining<'p, 'a> {
         }
     }
 
-    /// Returns the control planes after the run, including unprobed ones that are not marked broken.
+    /// Returns the hosts that will be control planes after the run. Unprobed hosts count unless marked broken.
     fn planes(&self, joining: &[&'a WantedNode]) -> Vec<&'a WantedNode> {
         let joins = |node: &WantedNode| joining.iter().any(|one| one.host == node.host);
         let is_one = |node: &WantedNode| match self.kube(node) {
@@ -291,7 +291,7 @@ impl<'p, 'a> Joining<'p, 'a> {
         nodes.filter(|node| joins(node) || is_one(node)).collect()
     }
 
-    /// Returns the addresses of dead API servers. If no API server is ready, those waiting for etcd count as live.
+    /// Returns the addresses of dead API servers. If none is ready, an API server that only waits for etcd is not dead.
     fn gone(&self, works: &[&WantedNode]) -> Vec<String> {
         let ready: Vec<&str> = self.kube_view.ready_apis().collect();
         let answers = |node: &WantedNode| match ready.as_slice() {
@@ -398,7 +398,7 @@ impl<'p, 'a> Joining<'p, 'a> {
         })
     }
 
-    /// Picks a running node of the same architecture to copy from; a control plane needs a control plane's images.
+    /// Picks a running node of the same architecture to copy binaries from. A control plane copies from another one.
     fn source(&self, joiner: &WantedNode) -> Result<&'a WantedNode, RefusalBuilder> {
         let machine = self.kube(joiner).map_or("", |kube| kube.machine.as_str());
         let fits = |node: &&WantedNode| {

@@ -1,4 +1,4 @@
-//! Builds a refusal's last remediation, declaring hosts lost, and simulates that recovery to find its data loss.
+//! Builds the last-resort remediation, in which the user declares hosts lost. A simulated recovery gives its data loss.
 
 use super::super::decision::{Remedy, WantedCluster};
 use super::super::etcd_view::EtcdView;
@@ -35,11 +35,11 @@ fn fence(view: &EtcdView<'_>, hosts: &[String]) -> Remedy {
     }
 }
 
-/// Returns the remediation that replaces members (by a restore, without quorum); `None` if it would be refused.
+/// Returns the remediation that replaces `hosts`, by a restore if quorum is lost; `None` if it would be refused.
 fn replace(view: &EtcdView<'_>, hosts: &[String]) -> Option<Remedy> {
     let unseen = QuorumOptions::of(view).unknown(view);
     let draft = what_if(view, |wanted| {
-        // The recovery asks about unreachable hosts separately.
+        // Assume that unreachable hosts are fenced; the real recovery asks the user about them separately.
         wanted.fenced.extend(unseen.iter().map(|node| node.label()));
         for host in &mut wanted.hosts {
             host.declared_broken |= hosts.contains(&host.host);
@@ -57,7 +57,7 @@ fn replace(view: &EtcdView<'_>, hosts: &[String]) -> Option<Remedy> {
     )))
 }
 
-/// Plans a recovery as if `change` had been applied to the operator's input.
+/// Simulates a recovery with a copy of the desired state that `change` has modified.
 fn what_if(view: &EtcdView<'_>, change: impl FnOnce(&mut WantedCluster)) -> Outcome {
     let mut wanted = WantedCluster { unattended: false, ..view.wanted.clone() };
     change(&mut wanted);

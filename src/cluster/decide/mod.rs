@@ -78,7 +78,7 @@ pub fn decide(wanted: &WantedCluster, status: &ClusterStatus) -> Result<Decision
     let view = EtcdView::new(wanted, status);
     if let Some(why) = rebuild::superseded(&view) {
         let mut decision = decide(&WantedCluster { snapshot: None, ..wanted.clone() }, status)?;
-        // Add the reason to the prompt if there is one, and to the warnings otherwise.
+        // Tell the user why the snapshot is skipped: in the confirmation prompt if there is one, else in a warning.
         let asks = !decision.confirm.is_empty();
         let said = if asks { &mut decision.confirm } else { &mut decision.warnings };
         said.push(why);
@@ -117,7 +117,7 @@ pub fn decide(wanted: &WantedCluster, status: &ClusterStatus) -> Result<Decision
     }
 }
 
-/// Returns why `--yes` would be refused, with the non-interactive remediations; `None` if `--yes` is accepted.
+/// Returns why a run with `--yes` would be refused, and the remediations; `None` if the run would proceed.
 pub(crate) fn refused_unattended(
     wanted: &WantedCluster,
     status: &ClusterStatus,
@@ -130,7 +130,7 @@ pub(crate) fn refused_unattended(
     Some((refusal.reason, refusal.way_out))
 }
 
-/// Plans the goal, checking the safety rules before and after.
+/// Plans the changes for the run's goal, and checks the safety rules before and after planning.
 fn guarded(view: &EtcdView<'_>) -> Outcome {
     let outcome = guards::before(Stage::Goal, view).and_then(|()| toward_goal(view));
     guards::after(Stage::Decided, view, outcome)
@@ -175,7 +175,7 @@ pub(super) fn diagnose(view: &EtcdView<'_>) -> Diagnosis {
     diagnosis
 }
 
-/// Returns etcd's file locations on leaving, restored and joining hosts, and on the host that provides the binaries.
+/// Returns etcd's file locations on each host that leaves, is restored, joins, or provides the binaries.
 fn places(view: &EtcdView<'_>, etcd: &EtcdDecision) -> IndexMap<String, EtcdPlaces> {
     let restored = etcd.restore.iter().map(|restore| &restore.host);
     let joining = etcd.joining.iter().map(|member| &member.host);

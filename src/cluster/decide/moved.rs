@@ -1,4 +1,4 @@
-//! Plans updating the cluster after the IP addresses of its hosts have changed.
+//! Plans to update the cluster after the IP addresses of its hosts have changed.
 
 use super::super::decision::{Action, JoiningMember};
 use super::super::etcd_view::{EtcdNode, EtcdView, names as names_of, seen};
@@ -74,7 +74,7 @@ fn possible(
         .remedy("repair etcd first: `rrecover play recover-control-plane`"))
 }
 
-/// Plans pointing the clients of the API servers and of etcd at the new addresses.
+/// Plans to point the clients of the API servers and of etcd at the new addresses.
 fn kubernetes(view: &EtcdView<'_>, moved: Moved, members: &[JoiningMember]) -> KubeDecision {
     let nodes = &view.wanted.nodes;
     let planes = nodes.iter().filter(|node| node.control_plane && !node.declared_broken);
@@ -88,7 +88,7 @@ fn kubernetes(view: &EtcdView<'_>, moved: Moved, members: &[JoiningMember]) -> K
         planes.map(|node| node.host.clone()).filter(is_there).collect();
     let ready = KubeView::new(view.wanted, view.status).ready_apis().next().map(str::to_owned);
     KubeDecision {
-        // An API server is not ready for a moment when its connections lose their old source address.
+        // API servers are briefly not ready after their host's old IP address is removed, so fall back to any.
         coordinator: ready.or_else(|| control_plane.first().cloned()),
         control_plane,
         proxies: endpoints::senders(view).cloned().collect(),
@@ -100,8 +100,8 @@ fn kubernetes(view: &EtcdView<'_>, moved: Moved, members: &[JoiningMember]) -> K
     }
 }
 
-/// Plans to add the old IP addresses back until all hosts have moved: members know their peers only by the old
-/// addresses, so etcd lost quorum without them. `None` if this was already tried, or no address has changed.
+/// Plans to add the old IP addresses back until all hosts have moved. This restores quorum, because members know their
+/// peers only by the old addresses. Returns `None` if the run already tried this, or if no address has changed.
 fn bring_back(view: &EtcdView<'_>) -> Option<DecisionBuilder> {
     let addresses = addresses(view);
     let mut draft = DecisionBuilder::new(Action::Start);

@@ -5,9 +5,9 @@ use super::super::etcd_view::{EtcdNode, EtcdView};
 use super::super::wanted::{CLIENT_PORT, PEER_PORT, url_at};
 use super::draft::RefusalBuilder;
 
-/// Returns the name and URLs for a member on this host. A name from the member list or the host's configuration
-/// overrides the inventory's. The inventory's address overrides both, since a host may have come back with a new one.
-/// Another member's name is never reused, because `initial-cluster` would treat the two as one member.
+/// Returns the name and URLs for a member on this host. The name comes from the member list, else the host's
+/// configuration, else the inventory. The inventory's URLs take precedence, as the host's address may have changed. A
+/// name in `others` is never reused, because `initial-cluster` would treat the two members as one.
 pub(super) fn identity(
     node: &EtcdNode<'_>,
     others: &[JoiningMember],
@@ -72,8 +72,8 @@ fn free_name(others: &[JoiningMember]) -> String {
         .unwrap_or_default()
 }
 
-/// Picks the healthy voter that sends requests to etcd, preferring one with a working `etcdctl`, then a follower. The
-/// choice does not depend on the inventory's order.
+/// Picks the healthy voter whose host sends the run's requests to etcd. Prefers a host with a working `etcdctl`, then a
+/// follower. The choice does not depend on the inventory's order.
 pub(super) fn coordinator(view: &EtcdView<'_>, stays: &[&EtcdNode<'_>]) -> Option<String> {
     let leader = view.authority().and_then(|cluster| cluster.count.leader);
     stays

@@ -26,14 +26,14 @@ pub(super) fn backup(view: &EtcdView<'_>) -> Remedy {
     .losing("everything written after that backup")
 }
 
-/// Adds the snapshot and backup remediations to `ways`, with the newest copy of the data first.
+/// Adds the remediations that restore a snapshot or a backup to `ways`. The one with the newest data comes first.
 pub(super) fn advise(view: &EtcdView<'_>, ways: &mut Vec<Remedy>) {
     let copies = view.status.all_copies();
     let newest = copies.iter().find(|copy| copy.kind == "directory" || copy.host.is_none());
     let newest = newest.map_or("", |copy| copy.kind.as_str());
     let is_here = copies.iter().any(|copy| copy.kind == "snapshot" && copy.host.is_none());
     let restores = ways.iter().position(|way| !way.loses.is_empty());
-    // Options that lose nothing stay first, unless they only install tools that a backup includes.
+    // Lossless remediations stay first, except the advice to install tools: a backup already includes them.
     let mut add = |way: Remedy, first: bool| {
         if ways.iter().all(|known| known.command != way.command) {
             ways.insert(if first { restores.unwrap_or(0) } else { ways.len() }, way);

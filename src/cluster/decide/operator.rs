@@ -1,5 +1,5 @@
-//! Plans for clusters managed by operators (OpenShift 4): the distribution's scripts restore one host, and its
-//! operators do the rest. This module covers the manual steps: removing dead members and approving nodes' CSRs.
+//! Plans changes to OpenShift 4, where OpenShift's scripts restore one host and Kubernetes Operators do the rest. This
+//! module covers the remaining manual steps: it removes dead members and approves the nodes' CSRs.
 
 use super::super::decision::{Action, InstallerRestore, WantedNode};
 use super::super::etcd_view::{EtcdNode, EtcdView};
@@ -15,7 +15,7 @@ use super::restore_consent::{confirm, confirm_unseen};
 use super::{approve as requests, names as identities, seed};
 use indexmap::IndexMap;
 
-/// Plans a restore after quorum loss, or a rollback to a snapshot; `None` if no operator manages etcd.
+/// Plans a restore after quorum loss, or a rollback to a snapshot; `None` unless OpenShift's etcd Operator runs etcd.
 pub(super) fn restore(view: &EtcdView<'_>) -> Option<Result<DecisionBuilder, RefusalBuilder>> {
     view.operated().then(|| of_one_host(view))
 }
@@ -32,7 +32,7 @@ fn of_one_host(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuilder> {
         usable_snapshot(view, snapshot, etcd, &mut draft)?;
     }
     draft.etcd.coordinator = Some(identity.host.clone());
-    // A new machine has nothing to stop.
+    // A new machine does not run etcd yet, so it is not stopped.
     let others =
         view.nodes.iter().filter(|one| seed::is_its_own(one) && one.label() != identity.host);
     draft.etcd.by_installer = Some(InstallerRestore {
@@ -123,8 +123,8 @@ pub(super) fn renew(view: &EtcdView<'_>) -> DecisionBuilder {
     draft
 }
 
-/// Plans to approve the pending requests of the inventory's nodes and their follow-up requests: a new node sends its
-/// second request only after the first is approved.
+/// Plans to approve the pending CSRs of the inventory's nodes, and the CSRs that follow them. A new node sends its
+/// second CSR only after the first is approved.
 pub(super) fn approve(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuilder> {
     let mut draft = requests::decide(view)?;
     let mut admitted = DecisionBuilder::new(Action::Nothing);
@@ -137,7 +137,7 @@ pub(super) fn approve(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBui
     Ok(draft)
 }
 
-/// Removes from the plan the steps that the cluster's operators perform.
+/// Strips the plan of the steps that OpenShift's Operators perform automatically.
 pub(super) fn leave_to_operators(draft: &mut DecisionBuilder) {
     let etcd = &mut draft.etcd;
     etcd.operator.get_or_insert_default();

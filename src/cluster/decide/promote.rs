@@ -1,4 +1,4 @@
-//! Plans making another host the first control plane.
+//! Plans to make another host the first control plane.
 
 use super::super::decision::Action;
 use super::super::etcd_view::EtcdView;
@@ -7,7 +7,7 @@ use super::super::kube_view::KubeView;
 use super::draft::{DecisionBuilder, RefusalBuilder};
 use super::{grow, remove};
 
-/// Plans to point clients of the other control planes at `host`. Clients that already use `host` stay unchanged.
+/// Plans to make `host` the API endpoint of all clients that use another control plane.
 pub(super) fn decide(view: &EtcdView<'_>, host: &str) -> Result<DecisionBuilder, RefusalBuilder> {
     let mut draft =
         remove::decide(view, &Removal::default(), DecisionBuilder::new(Action::Nothing))?;

@@ -1,4 +1,4 @@
-//! Chooses between starting members, a repair and a rollback when etcd has quorum.
+//! Chooses the action when etcd has quorum: start stopped members, repair the cluster, or roll it back.
 
 use super::super::decision::Action;
 use super::super::etcd_view::EtcdView;
@@ -48,9 +48,9 @@ fn roll_back(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuilder> {
     restore::restore(view)
 }
 
-/// Returns the ID of the run that restored this cluster from the operator's snapshot; `None` for any other source. The
-/// evidence is on a healthy member's host: the restore record, the moved-aside data, and the new token, which is
-/// written after the first start.
+/// Returns the ID of the run that restored this cluster from the user's snapshot; `None` if no run did. The evidence
+/// comes from a healthy member's host: the restore record, the moved-aside data, and the new cluster token. A run
+/// writes that token after the restored member first starts.
 fn continues_restore(view: &EtcdView<'_>) -> Option<String> {
     let snapshot = view.wanted.snapshot.as_ref()?;
     view.voters().filter(|node| node.counted).find_map(|node| {

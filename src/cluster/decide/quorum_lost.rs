@@ -1,4 +1,4 @@
-//! Chooses between starting members and a restore when quorum could not be verified.
+//! Chooses the action when etcd has no verified quorum: start stopped members, or restore the cluster.
 
 use super::super::etcd_view::EtcdView;
 use super::super::quorum_options::QuorumOptions;

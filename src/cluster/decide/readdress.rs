@@ -1,4 +1,4 @@
-//! Plans correcting wrong peer URLs: `force-new-cluster` leaves `localhost` behind, and a host may have moved.
+//! Plans to correct peer URLs. A peer URL is wrong if `force-new-cluster` set it to `localhost` or the host has moved.
 
 use super::super::decision::{Action, ReaddressedMember};
 use super::super::etcd_view::{EtcdNode, EtcdView};
@@ -43,7 +43,7 @@ pub(super) fn decide(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuil
         view.status.hosts.get(host).is_some_and(|seen| seen.reach == Reach::Reached)
     };
     let hosts = draft.etcd.promised.iter().map(|one| one.host.clone());
-    // kubeadm configures the member list of stacked etcd only once, so it is not updated.
+    // Skip stacked etcd: kubeadm writes the member list into its configuration only once.
     draft.etcd.converge = hosts.filter(|host| !view.stacked() && reached(host)).collect();
     Ok(draft)
 }

@@ -1,4 +1,4 @@
-//! Plans rebuilding a host from a backup after all control planes are lost.
+//! Plans to rebuild a host from a backup after all control planes are lost.
 //!
 //! A normal recovery follows: etcd is restored on that host from the backup's snapshot, and the other new hosts join.
 
@@ -43,14 +43,14 @@ pub(super) fn superseded(view: &EtcdView<'_>) -> Option<String> {
     })
 }
 
-/// Returns whether the hosts' data is older than the snapshot that will replace it, or of unknown age. etcd is not
+/// Returns whether the snapshot will replace the hosts' data because that data is older or of unknown age. etcd is not
 /// started on such data, because running Kubernetes components would revert to that old state.
 pub(super) fn gives_way(view: &EtcdView<'_>) -> bool {
     let newer = |snapshot: &SnapshotFile| highest(view) >= Some(snapshot.revision);
     view.wanted.goal == Goal::Bootstrap && view.snapshot.is_some_and(|one| !newer(one))
 }
 
-/// Returns whether the snapshot is the backup's own, rather than one that the operator named.
+/// Returns whether the snapshot comes from the backup, rather than from `-e etcd_snapshot`.
 fn is_of_backup(view: &EtcdView<'_>, snapshot: &SnapshotFile) -> bool {
     let backup = view.wanted.backup.as_ref();
     backup.and_then(|backup| backup.snapshot.as_ref()) == Some(&snapshot.path)
@@ -208,7 +208,7 @@ fn in_vain(view: &EtcdView<'_>, backup: &OpenedBackup, host: &str) -> RefusalBui
         ))
 }
 
-/// Picks one control plane and one etcd host to rebuild, each only if none survives. The other hosts join later.
+/// Picks the hosts to rebuild: one control plane if all are lost, and one etcd host if all are lost. Others join later.
 fn first_hosts<'a>(
     view: &EtcdView<'a>,
     backup: &OpenedBackup,
@@ -287,7 +287,7 @@ fn gone(unseen: &[&str]) -> Result<(), RefusalBuilder> {
     .remedy(format!("only if {list} {are} permanently gone, take {list} out of the inventory")))
 }
 
-/// Returns whether no host of the group `etcd` responds, has data, or has the binaries to restore.
+/// Returns whether etcd is entirely lost: no etcd host has a responding member, data, or the restore tools.
 fn no_etcd(view: &EtcdView<'_>) -> Result<bool, RefusalBuilder> {
     // A half-rebuilt host may have the binaries, but no certificates yet.
     let rebuilding = |node: &EtcdNode<'_>| {

@@ -17,7 +17,7 @@ pub(super) fn unsupported(view: &EtcdView<'_>) -> Result<(), RefusalBuilder> {
     why.map_or(Ok(()), |(reason, way)| Err(RefusalBuilder::new("P07", reason).remedy(way)))
 }
 
-/// Refuses etcd-only changes if kubeadm or an operator runs etcd: members change with their control planes.
+/// Refuses etcd-only changes if kubeadm or an Operator runs etcd, because each member belongs to a control plane node.
 pub(super) fn etcd_alone(view: &EtcdView<'_>) -> Result<(), RefusalBuilder> {
     let instead = match &view.wanted.goal {
         Goal::GrowEtcd => "add-control-plane",
@@ -44,7 +44,7 @@ pub(super) fn rollback(view: &EtcdView<'_>) -> RefusalBuilder {
         "etcd has quorum: restoring a snapshot now would roll the cluster back",
     )
     .seen(["quorum was verified by a linearizable read".to_owned()])
-    // A single responding member needs no repair, so the operator must have meant a rollback.
+    // A single-member cluster with quorum has nothing to repair, so suggest only the rollback.
     .ways((view.quorum.voters > 1).then(|| {
         "leave out `-e etcd_snapshot`: members are repaired without it, and nothing is lost".into()
     }))
@@ -138,9 +138,9 @@ pub(super) fn declared_but_healthy(view: &EtcdView<'_>) -> Result<(), RefusalBui
         .remedy(Remedy::from(all_the_same).by("-e trust_declared=true")))
 }
 
-/// Returns whether a recovery has made this member healthy although it is still marked broken: this run started or
-/// joined it, or an earlier run left marks on its host (ignored with `trust_declared`). This lets an interrupted run be
-/// repeated with the same inventory.
+/// Returns whether a recovery has already repaired a member that is still marked broken. This is so if this run started
+/// or joined the member, or if its host has records of an earlier run (ignored with `trust_declared`). The user can
+/// therefore repeat an interrupted run with the same inventory.
 pub(super) fn is_replaced(view: &EtcdView<'_>, node: &EtcdNode<'_>) -> bool {
     let listed = |host: &str| view.wanted.started.iter().any(|name| name == host);
     let marked = node.etcd().is_some_and(|etcd| {
@@ -152,7 +152,7 @@ pub(super) fn is_replaced(view: &EtcdView<'_>, node: &EtcdNode<'_>) -> bool {
     node.host.is_some_and(listed) || (marked && !view.wanted.trust_declared)
 }
 
-/// Refuses membership changes while a voter that stays is unhealthy.
+/// Refuses membership changes while a voter is unhealthy, unless that voter is dead or marked broken.
 pub(super) fn unhealthy(view: &EtcdView<'_>) -> Result<(), RefusalBuilder> {
     let unwell: Vec<&EtcdNode<'_>> = view
         .voters()
@@ -260,7 +260,7 @@ pub(super) fn unseen_members(view: &EtcdView<'_>) -> Result<(), RefusalBuilder> 
     unseen(view, &QuorumOptions::of(view))
 }
 
-/// Refuses a restore while any etcd host is unreachable, because the member list may come from the discarded side.
+/// Refuses a restore while any etcd host is unreachable, member or not: the member list may be from the losing cluster.
 pub(super) fn unseen_hosts(view: &EtcdView<'_>) -> Result<(), RefusalBuilder> {
     let down = view.nodes.iter().filter(|node| node.verdict == MemberVerdict::HostDown).collect();
     unseen(view, &QuorumOptions { unseen: down, ..QuorumOptions::of(view) })
@@ -285,8 +285,8 @@ fn unseen(view: &EtcdView<'_>, options: &QuorumOptions<'_, '_>) -> Result<(), Re
         .or_else(Some(LastResort::Fence(certify.collect()))))
 }
 
-/// Refuses to remove an unreachable member with `--yes` alone, since the host may only be rebooting. An operator at the
-/// prompt can judge that; an unattended run must name the host.
+/// Refuses to remove an unreachable member with `--yes` alone, because the host may only be rebooting. An interactive
+/// run asks the user; an unattended run must list the host in `rr_fence_confirmed`.
 pub(super) fn removed_unseen(
     view: &EtcdView<'_>,
     draft: &DecisionBuilder,
@@ -353,8 +353,8 @@ pub(super) fn alive_without_ssh(view: &EtcdView<'_>) -> Result<(), RefusalBuilde
     .remedy(format!("take {list} out of `rr_fence_confirmed`")))
 }
 
-/// Refuses to change an etcd that an unsupported distribution installed, except to start it under systemd. That
-/// distribution's own records of the members would be wrong after a change.
+/// Refuses to change etcd if an unsupported distribution installed it, because that distribution's records of the
+/// members would become wrong. Starting etcd under systemd is still allowed.
 pub(super) fn another_installer(
     view: &EtcdView<'_>,
     draft: Option<&DecisionBuilder>,
@@ -413,7 +413,7 @@ pub(super) fn data_elsewhere(
                     "set `etcd_data_dir: {data}` for {host} in the inventory, then try again"
                 )));
         }
-        // A pod or a container may see that directory under another path than the host.
+        // The WAL directory may have a different path inside a pod or container than on the host.
         let is_known = etcd.layout.as_ref().is_some_and(|layout| layout.wal_dir.is_some());
         let elsewhere = !wal.is_empty() && wal != format!("{looked}/member/wal") && !is_known;
         if elsewhere && draft.action != Action::Start {

@@ -7,7 +7,7 @@ use super::super::words::{PLAY, are, listed};
 use super::draft::LastResort;
 use super::space;
 
-/// Returns a fix for each unhealthy member. Members with intact data are replaced only if the cause is unknown.
+/// Returns a remediation for each unhealthy member. None of them replaces a member; `last_resort` offers that.
 pub(super) fn remedies(view: &EtcdView<'_>, unwell: &[&EtcdNode<'_>]) -> Vec<Remedy> {
     let full = unwell.iter().any(|node| space::is_used_up(node));
     let mut ways: Vec<Remedy> = full.then(|| space::make_room(view)).into_iter().collect();
@@ -77,7 +77,7 @@ pub(super) fn log(view: &EtcdView<'_>, node: &EtcdNode<'_>) -> String {
     format!("rrecover exec -b {} -- {log}", node.label())
 }
 
-/// Advises unmarking healthy hosts, which the next run would otherwise treat as broken.
+/// Advises removing the broken mark from healthy hosts; otherwise the next run would treat them as broken.
 pub(super) fn unmark(view: &EtcdView<'_>, nodes: &[&EtcdNode<'_>]) -> Remedy {
     let (list, are) = (names(nodes), are(nodes.len(), "is", "are"));
     let group = view.broken_group();

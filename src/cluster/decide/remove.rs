@@ -14,7 +14,7 @@ use super::names::coordinator;
 use super::repair::{dead_member, is_converged};
 use super::{endpoints, grow, names};
 
-/// Plans the removal, which takes place after any joins that `draft` already contains.
+/// Plans to remove the hosts of `removal`. Any hosts that `draft` adds join first.
 pub(super) fn decide(
     view: &EtcdView<'_>,
     removal: &Removal,
@@ -36,7 +36,7 @@ pub(super) fn decide(
     draft.etcd.joining.clone_from(&joined.joining);
     draft.etcd.operator = joined.operator;
     if let Some(kube) = &mut draft.kube {
-        // Drop hosts that are not control planes yet and do not join in this run: they have no API server.
+        // Keep only hosts that are control planes or join in this run; the others have no API server.
         let joins = |host: &str| nodes.joining.iter().any(|one| one.host == host);
         let serves = |host: &str| leaving.kube(host).is_none_or(KubeHost::is_node) || joins(host);
         kube.api_servers.retain(|one| serves(&one.name));
@@ -98,7 +98,7 @@ impl<'a> Leaving<'_, 'a> {
         Ok(())
     }
 
-    /// Plans removing the etcd members of the leaving hosts, without losing quorum.
+    /// Plans to remove the etcd members of the leaving hosts without losing quorum.
     fn etcd(&self, draft: &mut DecisionBuilder) -> Result<(), RefusalBuilder> {
         let view = self.view;
         let of_leaving = |node: &&EtcdNode<'a>| node.host.is_some_and(|host| self.leaves(host));
@@ -154,7 +154,7 @@ impl<'a> Leaving<'_, 'a> {
         Ok(())
     }
 
-    /// Refuses a removal that loses quorum, removes the last member, or leaves an unhealthy member.
+    /// Refuses if the removal would lose quorum or remove the last member, or if a remaining member is unhealthy.
     fn removable(
         &self,
         dead: &[&EtcdNode<'_>],
@@ -202,7 +202,7 @@ impl<'a> Leaving<'_, 'a> {
             .remedy("repair etcd first: `rrecover play recover-control-plane`"))
     }
 
-    /// Returns the reachable leaving hosts on which etcd could still run.
+    /// Returns the hosts being removed that are reachable and still have an etcd service or etcd data.
     fn retire(&self) -> Vec<String> {
         let traces = |host: &&String| {
             let etcd = self.seen(host).and_then(|seen| seen.etcd.as_ref());
@@ -238,7 +238,7 @@ impl<'a> Leaving<'_, 'a> {
             .copied()
             .filter(|node| self.kube(&node.host).is_some_and(KubeHost::is_node))
             .partition(|node| endpoints::listens(self.view, &node.host, members));
-        // Nodes that the distribution installs are not managed by kubeadm.
+        // kubeadm does not manage nodes that the distribution's installer set up.
         let kubeadm = !self.view.strategy().installs_nodes;
         let only = |hosts: Vec<String>, when: bool| if when { hosts } else { Vec::new() };
         draft.kube = Some(KubeDecision {
@@ -281,7 +281,7 @@ impl<'a> Leaving<'_, 'a> {
         })
     }
 
-    /// Returns the reachable leaving hosts on which Kubernetes components could still run.
+    /// Returns the hosts to reset: those being removed that still have static pods, or a configured or running kubelet.
     fn reset(&self) -> Vec<String> {
         let traces = |host: &&String| {
             let kube = self.kube(host);
@@ -330,7 +330,7 @@ impl<'a> Leaving<'_, 'a> {
         }
     }
 
-    /// Returns whether the playbook must compare the distribution's own member lists, although no host is removed.
+    /// Returns whether the playbook must check the installer's own etcd member lists, even though no host is removed.
     fn compares(&self) -> bool {
         self.removal.hosts.is_empty() && self.view.strategy().installs_nodes
     }

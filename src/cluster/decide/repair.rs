@@ -31,7 +31,7 @@ pub(super) fn repair(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuil
     let alarms = view.stale_alarms();
     let told_operator =
         view.members().any(|node| node.etcd().is_some_and(|etcd| etcd.told_operator));
-    // Containers that a distribution created keep their original configuration.
+    // An etcd container that the installer created keeps its original configuration.
     let settles =
         finishes(view) && has_settings(view) && view.strategy().manager != Manager::Installer;
     draft.etcd.unwritten_token = unwritten_token(&stays).filter(|_| settles);
@@ -87,8 +87,8 @@ fn is_taken_up(view: &EtcdView<'_>, node: &EtcdNode<'_>) -> bool {
     learns || grow::is_adopted(node)
 }
 
-/// Checks that each removal preserves quorum and that one member remains. All removed members are stopped first, while
-/// the cluster still has its old size, so quorum must also survive that.
+/// Checks that each removal preserves quorum and that at least one member remains. Also checks that quorum survives
+/// stopping all `dead` members, because they are stopped before the first one is removed.
 fn removable(view: &EtcdView<'_>, dead: &[&EtcdNode<'_>]) -> Result<(), RefusalBuilder> {
     let mut voters = view.quorum.voters;
     let mut healthy = view.quorum.healthy;
@@ -246,10 +246,10 @@ fn confirm_stragglers(view: &EtcdView<'_>, draft: &mut DecisionBuilder) {
     }
 }
 
-/// Returns the last restore's cluster token, if an interrupted run did not write it to every remaining member.
+/// Returns the last restore's cluster token if a remaining member's configuration lacks it after an interrupted run.
 fn unwritten_token(stays: &[&EtcdNode<'_>]) -> Option<String> {
     let etcds = || stays.iter().filter_map(|node| node.etcd());
-    // The last restore on a host may belong to its other etcd cluster, whose tokens have another prefix.
+    // A host can run two etcd clusters. Ignore a restore of the other cluster, whose token has a different prefix.
     let restored = etcds().filter_map(|etcd| {
         let (token, written) = (&etcd.restored.as_ref()?.token, &etcd.config.as_ref()?.token);
         (token.split("-rr-").next() == written.split("-rr-").next()).then_some(token)
@@ -267,7 +267,7 @@ fn is_unsettled(stays: &[&EtcdNode<'_>]) -> bool {
         && etcds().flat_map(|etcd| &etcd.config).any(|config| config.initial_cluster_state == "new")
 }
 
-/// Returns whether rrecover writes the members' configuration, rather than kubeadm, a server or an operator.
+/// Returns whether rrecover writes etcd's configuration. False if kubeadm, an embedding server or an Operator does.
 fn has_settings(view: &EtcdView<'_>) -> bool {
     let in_server = view.nodes.iter().any(|node| node.is_run(Deployment::Server));
     !(view.stacked() || view.embedded() || view.operated() || in_server)
@@ -289,8 +289,8 @@ pub(super) fn is_converged(view: &EtcdView<'_>, promised: &[JoiningMember]) -> b
         })
 }
 
-/// Returns whether the restore recorded on the hosts was made by the interrupted run that is being resumed. For a
-/// rollback, the run IDs must match, because the record may be from an earlier rollback.
+/// Returns whether this run finishes an interrupted run. A rollback also requires that the interrupted run made the
+/// newest restore on the hosts, because that restore could instead be from an earlier rollback.
 pub(super) fn finishes(view: &EtcdView<'_>) -> bool {
     let restored_by = newest_restore(view.status).map(|run| run.trim_end_matches("-alone"));
     let interrupted = view.wanted.interrupted_run.as_deref();

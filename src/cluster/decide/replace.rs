@@ -8,7 +8,7 @@ use super::{grow, join, remove};
 /// Adds the new members or control planes, then removes those of `removal`.
 ///
 /// # Errors
-/// If either step is refused, or a member would leave while no new host can join, so that etcd would only shrink.
+/// Refuses if either step is refused, or if a member would be removed while its replacement cannot join.
 pub(super) fn decide(view: &EtcdView<'_>, removal: &Removal) -> Outcome {
     let add = if removal.only_etcd { join::more_members } else { join::more_control_planes };
     let draft = remove::decide(view, removal, add(view)?)?;

@@ -1,4 +1,4 @@
-//! Plans a restore after permanent quorum loss: of all members at once, or of one member that the others join.
+//! Plans a restore after permanent quorum loss. It restores all members at once, or one member that the others join.
 
 use super::super::decision::{Action, Restore, ToolSource};
 use super::super::etcd_view::{EtcdNode, EtcdView};
@@ -17,8 +17,8 @@ use super::{embedded, names as identities, operator, repair};
 /// Kubespray's cluster token, used if no host has a token configured.
 const DEFAULT_TOKEN: &str = "k8s_etcd";
 
-/// Plans a restore from the host in `rr_restore_from`. `None` if none is named, or if its member is healthy and part of
-/// a quorum, because the cluster then already has its data.
+/// Plans a restore from the host in `rr_restore_from`. Returns `None` if that variable is unset, or if the host's
+/// member is healthy and part of a quorum: the cluster then already has that host's data.
 pub(super) fn as_named(view: &EtcdView<'_>) -> Option<Result<DecisionBuilder, RefusalBuilder>> {
     let host = view.wanted.restore_from.as_deref()?;
     let serves = view.voters().any(|node| node.host == Some(host) && node.healthy());
@@ -48,7 +48,7 @@ pub(super) fn restore(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBui
     let identity = identities::identity(node, &[])?;
     let needs_free_bytes = room(view, node, etcd)?;
     let bump_revision = bump(view, node, version, &mut draft);
-    // Without a revision bump, the restored member cannot reach the other members' later revisions; the plan warns.
+    // Without a bump, the restored revision may stay below other members' revisions. The plan warns about this.
     let own = node.revision().filter(|_| bump_revision == 0 && view.snapshot.is_none());
     let before = own.or_else(|| highest(view)).unwrap_or(0);
     draft.etcd.restore = Some(Restore {
@@ -122,7 +122,7 @@ fn token(view: &EtcdView<'_>, etcd: &EtcdHost) -> String {
     format!("{base}-rr-{}{alone}", view.wanted.run_id)
 }
 
-/// Returns the revision bump. The revision must not fall behind what Kubernetes has seen, or caches stay stale.
+/// Returns how much to raise the revision. If it fell below what Kubernetes has seen, watch caches would stay stale.
 fn bump(
     view: &EtcdView<'_>,
     node: &EtcdNode<'_>,
@@ -152,7 +152,7 @@ fn bump(
     0
 }
 
-/// Returns how many revisions the restore's source is behind the most advanced data that was probed.
+/// Returns the number of revisions by which the data to restore lags behind the newest data on any probed host.
 fn behind(view: &EtcdView<'_>, node: &EtcdNode<'_>) -> u64 {
     let highest = highest(view).unwrap_or(0);
     let source = match view.snapshot {

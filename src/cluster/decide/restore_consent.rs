@@ -77,7 +77,7 @@ pub(super) fn confirm(
     }
 }
 
-/// Asks to confirm that unreachable hosts in `broken_etcd` are off: a running host would form a second cluster.
+/// Asks the user to confirm that unreachable broken hosts are powered off; otherwise they could form a second cluster.
 pub(super) fn confirm_unseen(view: &EtcdView<'_>, draft: &mut DecisionBuilder) {
     let unseen: Vec<&EtcdNode<'_>> = view
         .nodes
@@ -100,7 +100,7 @@ pub(super) fn confirm_unseen(view: &EtcdView<'_>, draft: &mut DecisionBuilder) {
 
 /// Warns that the control plane must be restarted manually, if the run does not restart it.
 pub(super) fn warn_of_caches(view: &EtcdView<'_>, etcd: &EtcdHost, draft: &mut DecisionBuilder) {
-    // RKE's control planes are restarted by the run, and MicroShift's with its etcd.
+    // The run itself restarts RKE's control planes, and MicroShift's control plane restarts together with etcd.
     let restarted = matches!(etcd.deployment, Some(Deployment::Container | Deployment::Server));
     if view.wanted.nodes.is_empty() && !restarted {
         draft.warn_in_plan(format!("afterwards, {RESTART_CONTROL_PLANE}"));
@@ -134,8 +134,8 @@ pub(super) fn expected_loss(view: &EtcdView<'_>, node: &EtcdNode<'_>) -> String 
     }
 }
 
-/// Returns whether a member has every acknowledged write: enough of the members that ever started respond, and none of
-/// them is ahead of it in term, index or revision.
+/// Returns whether the member has every acknowledged write. This requires that enough of the members that ever started
+/// respond, and that none of them has a higher term, index or revision.
 fn has_all(view: &EtcdView<'_>, node: &EtcdNode<'_>) -> bool {
     let Some((term, index, revision)) = node.view.map(rank) else { return false };
     let mut others = view.voters().filter_map(|node| node.view.map(rank));
@@ -169,7 +169,7 @@ fn compare(
                      restoring from it would lose those revisions",
                     chosen - revision
                 );
-                // Preferring a stopped member's data to a running member's needs confirmation.
+                // The user must confirm a restore from a stopped member while another member is running.
                 if other.view.is_some() && node.view.is_none() && view.snapshot.is_none() {
                     draft.confirm.push(format!("etcd answers on {label} and not on {host}, but {text}"));
                 } else {

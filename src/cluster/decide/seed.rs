@@ -1,4 +1,4 @@
-//! Chooses the seed, the host on which etcd is restored: the one with the newest data, regardless of inventory order.
+//! Chooses the seed, which is the host on which etcd is restored. The host with the newest data is preferred.
 
 use super::super::decision::{Remedy, ToolSource};
 use super::super::etcd_view::{EtcdNode, EtcdView, rank, seen};
@@ -14,8 +14,8 @@ use std::cmp::Reverse;
 /// The state of a candidate seed's data, in order of preference.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Source {
-    /// An earlier run chose this host and was interrupted while swapping in the restored data. Restored data alone does
-    /// not show this, because a run that never reached the swap leaves it too.
+    /// An earlier run was interrupted while it replaced this host's data with restored data. A restored copy on the
+    /// host does not prove this, because a run that stopped before the replacement also leaves one.
     Interrupted,
     /// The member responds, so its data can be compared.
     Answering,
@@ -83,7 +83,7 @@ fn named<'p, 'a>(view: &'p EtcdView<'a>, host: &str) -> Result<&'p EtcdNode<'a>,
     })
 }
 
-/// Picks a host on which the distribution restores a snapshot, preferring a member to a new machine.
+/// Picks the host on which the distribution's own tool restores a snapshot. Prefers a member to a new machine.
 pub(super) fn any<'p, 'a>(view: &'p EtcdView<'a>) -> Result<&'p EtcdNode<'a>, RefusalBuilder> {
     let hosts = view.nodes.iter().filter(|node| node.in_etcd() && node.reached());
     let is_new = |node: &EtcdNode<'_>| node.etcd().is_none_or(|etcd| etcd.unit == Unit::Absent);
@@ -120,8 +120,8 @@ fn nothing_left(view: &EtcdView<'_>) -> RefusalBuilder {
     refusal.ways(view.snapshot.is_none().then(|| no_data::backup(view)))
 }
 
-/// Moves a stopped survivor ahead of the best responding one if its revision is higher. The revision is the only value
-/// known for both, so it alone decides.
+/// Moves a stopped member to the front if its revision is higher than that of the best responding member. Only the
+/// revision is compared, because no other value is known for both members.
 fn stopped_ahead(survivors: &mut [&EtcdNode<'_>]) {
     let Some(first) = survivors.first().filter(|node| source(node) == Source::Answering) else {
         return;
@@ -147,9 +147,9 @@ type Order = (
     String,
 );
 
-/// Returns the sort key of a candidate seed: hosts not marked broken first, then by `Source`, newest interrupted run,
-/// revision, Raft position, size and name. The revision outranks the term because it counts committed writes, whereas a
-/// partitioned member can raise its term on its own.
+/// Returns the sort key of a candidate seed. Hosts marked broken come last; ties are broken by `Source`, newest
+/// interrupted run, revision, Raft position, size and name. The revision outranks the Raft term because it counts
+/// committed writes, whereas a partitioned member can raise its term on its own.
 fn order(node: &EtcdNode<'_>) -> Order {
     let source = source(node);
     let run = node.etcd().and_then(EtcdHost::cut_off_run).unwrap_or_default().to_owned();
@@ -214,7 +214,7 @@ pub(super) fn tool(etcd: &EtcdHost) -> Result<(&'static str, Version), String> {
     ))
 }
 
-/// Returns the missing restore tools with the server's version, and the matching pronoun ("it" or "them").
+/// Returns the names and version of the missing restore tools for a message, and their pronoun ("it" or "them").
 pub(super) fn missing_tools(etcd: &EtcdHost) -> (String, &'static str) {
     let version = etcd.tools.etcd.as_deref().unwrap_or("of the server's version");
     match etcd.tools.etcdctl {
@@ -241,7 +241,7 @@ fn can_restore(etcd: &EtcdHost) -> bool {
     tool(etcd).is_ok() && !etcd.data.read_only
 }
 
-/// Returns whether a host is an installed control plane of an operator-managed cluster, not a new machine.
+/// Returns whether OpenShift 4's control plane is installed on the host; false for a new machine.
 pub(super) fn is_its_own(node: &EtcdNode<'_>) -> bool {
     let found = node.etcd().and_then(Distribution::recognized);
     found.is_some_and(|one| one.strategy().manager == Manager::Operator)

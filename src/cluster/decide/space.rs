@@ -1,4 +1,4 @@
-//! Advises on a database at its quota: etcd rejects writes until space is freed and the alarm is disarmed.
+//! Suggests a fix for a database at its quota. etcd rejects writes until space is freed and the alarm is disarmed.
 
 use super::super::decision::{MemberVerdict, Remedy};
 use super::super::etcd_view::{EtcdNode, EtcdView};
@@ -10,7 +10,7 @@ pub(super) fn is_used_up(node: &EtcdNode<'_>) -> bool {
     node.verdict == MemberVerdict::NoSpace && node.view.is_some()
 }
 
-/// Returns the command that reclaims space, and names the largest key prefix if it was probed.
+/// Returns the remediation that reclaims database space. Its text names the largest key prefix, if known.
 pub(super) fn make_room(view: &EtcdView<'_>) -> Remedy {
     let fullest = view.members().find_map(|node| node.view?.fullest.as_ref());
     let fullest = fullest.map_or_else(String::new, |Directory { path, keys, bytes }| {

@@ -1,4 +1,4 @@
-//! Plans starting members that are only stopped. This loses no data, and may be all that is needed.
+//! Plans to start stopped members. This loses no data, and may be enough to recover the cluster.
 
 use super::super::decision::{Action, MemberVerdict};
 use super::super::etcd_view::{EtcdNode, EtcdView, names};
@@ -7,7 +7,7 @@ use super::super::replica::{Replica, newest_restore};
 use super::super::status::{EtcdHost, LeftoverKind};
 use super::draft::DecisionBuilder;
 
-/// Plans starting the stopped members of a cluster with quorum, unless they are marked broken.
+/// Plans to start the stopped members of a cluster with quorum, except members that are marked broken.
 pub(super) fn stopped_members(view: &EtcdView<'_>) -> Option<DecisionBuilder> {
     let stopped: Vec<&EtcdNode<'_>> = view
         .members()
@@ -18,7 +18,7 @@ pub(super) fn stopped_members(view: &EtcdView<'_>) -> Option<DecisionBuilder> {
     start(view, &stopped)
 }
 
-/// Plans starting stopped members if that brings quorum back, including members marked broken if quorum needs them.
+/// Plans to start stopped members if that restores quorum. Members marked broken start only if quorum needs them.
 pub(super) fn back_to_quorum(
     view: &EtcdView<'_>,
     options: &QuorumOptions<'_, '_>,
@@ -45,9 +45,9 @@ pub(super) fn back_to_quorum(
     Some(draft)
 }
 
-/// Plans starting only the members whose data an earlier run may have replaced: such a member may be a restored
-/// single-voter cluster, which has quorum alone. Starting other members would reveal nothing, because etcd never
-/// responds when started without quorum.
+/// Plans to start the members whose data an earlier run may have replaced. Such a member may be a restored single-voter
+/// cluster, which has quorum on its own. Other members stay stopped: etcd never responds when started without quorum,
+/// so starting them would reveal nothing.
 pub(super) fn put_in_place(
     view: &EtcdView<'_>,
     options: &QuorumOptions<'_, '_>,
@@ -97,13 +97,13 @@ fn of_one_cluster<'p, 'a>(
         return unrecorded;
     }
     let newest = newest_restore(view.status);
-    // If the member list could be read from the data, it is known whether the data is outdated.
+    // If the probe could read a host's database, the member list in it shows whether the data is outdated.
     let is_certain = |etcd: &EtcdHost| etcd.lineage() == newest || etcd.progress.is_some();
     let certain = of(&|node| node.etcd().is_some_and(is_certain));
     if certain.is_empty() { nodes } else { certain }
 }
 
-/// Returns whether the host's data is from a cluster that a restore has since replaced. False for quorum members.
+/// Returns whether the host's data belongs to a cluster that a later restore replaced. False for members of a quorum.
 pub(super) fn is_outdated(view: &EtcdView<'_>, node: &EtcdNode<'_>) -> bool {
     let Some((host, etcd)) = node.host.zip(node.etcd()) else { return false };
     let replica = Replica { host, etcd };

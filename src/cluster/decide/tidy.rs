@@ -1,4 +1,4 @@
-//! Plans the cleanup after a restore: stops pods and re-registers running nodes that the API server does not know.
+//! Plans the cleanup after a restore: stops pods unknown to the API server, and re-registers unknown running nodes.
 
 use super::super::decision::Action;
 use super::super::etcd_view::EtcdView;

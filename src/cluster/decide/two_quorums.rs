@@ -39,8 +39,8 @@ pub(super) fn rival_leaders(view: &EtcdView<'_>) -> Result<(), RefusalBuilder> {
     Err(RefusalBuilder::new("I-03", reason).ways(leaders.iter().map(way)))
 }
 
-/// Describes one of the two clusters, and how to stop it. If SSH does not reach all of the cluster's hosts, member
-/// names replace host names, and no command is offered.
+/// Describes one of the two clusters, and how to stop it. If any of its hosts is unreachable over SSH, the text uses
+/// member names instead of host names and includes no command.
 fn one_of_two(view: &EtcdView<'_>, cluster: &Cluster<'_>) -> (String, Remedy) {
     let (id, hosts) = (cluster.id, view.hosts_in(cluster));
     let answers = cluster.members.iter().filter(|member| cluster.views.contains_key(&member.id));

@@ -21,7 +21,7 @@ struct InPlace<'a> {
 }
 
 impl<'a> InPlace<'a> {
-    /// Finds an interrupted restore; `None` unless the other members can get identical data (same snapshot and bump).
+    /// Finds an interrupted restore; `None` unless all members can get the same snapshot and the same revision bump.
     fn of(view: &EtcdView<'a>) -> Option<Self> {
         let recovers = matches!(view.wanted.goal, Goal::Recover | Goal::RollBack | Goal::Bootstrap);
         let run = newest_restore(view.status).filter(|_| recovers && !view.quorum.present)?;
@@ -32,7 +32,7 @@ impl<'a> InPlace<'a> {
         let is_untouched = |node: &EtcdNode<'_>| {
             let Some(etcd) = node.etcd() else { return true };
             let restored = etcd.restored.as_ref().is_some_and(|own| own.token == record.token);
-            // A run moves a host's data aside only once, so data that etcd has created since then can't be moved aside.
+            // A run can move a host's data aside only once. Data that etcd created afterwards blocks the restore.
             let aside = |left: &Leftover| left.kind == LeftoverKind::Aside && left.run == run;
             let renewed = etcd.has_data() && !restored && etcd.leftovers.iter().any(aside);
             etcd.undone_by.as_deref() != Some(run) && (etcd.has_data() || !restored) && !renewed
@@ -71,7 +71,7 @@ pub(super) fn is_in_place(view: &EtcdView<'_>) -> bool {
     InPlace::of(view).is_some()
 }
 
-/// Plans completing an interrupted restore: copies the data to the members that lack it, and starts all members.
+/// Plans to complete an interrupted restore: copies the data to the members that lack it, and starts all members.
 pub(super) fn restore(view: &EtcdView<'_>) -> Option<Result<DecisionBuilder, RefusalBuilder>> {
     let InPlace { run, record, replicas, members } = InPlace::of(view)?;
     let source = replicas[0];
@@ -121,7 +121,7 @@ pub(super) fn advise(view: &EtcdView<'_>, ways: &mut Vec<Remedy>) {
     let (run, goal) = (&mark.run, mark.goal.as_str());
     let recovers = matches!(goal, "" | "recover-control-plane");
     let way = if mark.resumable {
-        // Resuming is refused like any other recovery if the cluster has changed since.
+        // Do not suggest resuming if the cluster has changed so that a recovery would now be refused.
         if !ways.is_empty()
             && recovers
             && !is_in_place(view)

@@ -8,8 +8,8 @@ use super::super::unsafe_settings::FORCE;
 use super::super::words::PLAY;
 use super::draft::{DecisionBuilder, RefusalBuilder};
 
-/// Returns the settings to remove from a host. `initial-cluster-state=new` is normal for a first start, so it counts
-/// only if some host has etcd data.
+/// Returns the unsafe settings to remove from a host. `initial-cluster-state=new` is normal for a first start, so it is
+/// unsafe only if some host already has etcd data.
 fn of<'a>(view: &EtcdView<'a>, node: &EtcdNode<'a>) -> Vec<UnsafeSetting> {
     let lives = view.nodes.iter().any(|other| other.etcd().is_some_and(EtcdHost::has_data));
     let settings = node.etcd().into_iter().flat_map(|etcd| &etcd.unsafe_settings);
@@ -47,7 +47,7 @@ pub(super) fn advice(view: &EtcdView<'_>) -> Option<Remedy> {
     (!forced.is_empty()).then(|| Remedy::from(what).by(PLAY))
 }
 
-/// Refuses goals that may restart a member with `force-new-cluster`, or copy its configuration to a new member.
+/// Refuses goals that could restart a member that has `force-new-cluster` set, or copy that flag to a new member.
 pub(super) fn refuse_restarts(view: &EtcdView<'_>) -> Result<(), RefusalBuilder> {
     let restarts = matches!(
         view.wanted.goal,

@@ -11,7 +11,7 @@ use super::{advice, drift};
 
 const DAY: i64 = 86_400;
 
-/// Checks readiness without planning any change. Refuses with the list of problems, if there are any.
+/// Checks that the cluster is ready for an upgrade, and changes nothing. Refuses with a list of any problems.
 pub(super) fn decide(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuilder> {
     let mut ways = advice::ways_out(view);
     ways.extend(learners(view));
@@ -93,7 +93,7 @@ fn kubernetes_versions(view: &EtcdView<'_>) -> Vec<String> {
     ways.into_iter().filter(|(names, _)| !names.is_empty()).map(|(_, way)| way).collect()
 }
 
-/// Checks that a rollback is possible: the newest backup must be rehearsed and at most one day old.
+/// Checks that the upgrade could be rolled back: the newest backup must be rehearsed and at most one day old.
 fn backup(view: &EtcdView<'_>) -> Option<Remedy> {
     let now = KubeView::new(view.wanted, view.status).now();
     let why = match view.status.backup.as_ref()? {

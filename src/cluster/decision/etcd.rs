@@ -15,29 +15,29 @@ pub struct EtcdDecision {
     /// Whether kubeadm runs etcd. Members then join with their control planes; `joining` and `converge` are empty.
     #[serde(default)]
     pub stacked: bool,
-    /// The host that sends requests to etcd: a healthy voter, or the restored host. Inventory order is irrelevant.
+    /// The host that sends requests to etcd: a healthy voter or the restored host, regardless of inventory order.
     pub coordinator: Option<String>,
-    /// The host with the newest data, which is saved before a restore and is its source unless a snapshot was given.
+    /// The host with the newest data. A restore saves this data first, and restores it unless a snapshot was given.
     pub survivor: Option<String>,
-    /// Hosts whose stopped etcd is started.
+    /// The hosts on which the run starts a stopped etcd member.
     pub start: Vec<String>,
     /// Settings that would split the cluster, by host. They are removed from the configuration first.
     #[serde(default)]
     pub unsafe_settings: IndexMap<String, Vec<UnsafeSetting>>,
-    /// Hosts on which etcd is stopped and disabled, and its data moved aside: reachable hosts of dead members, and
-    /// hosts left over from another cluster. In a restore: every reachable etcd host except the one that is restored.
+    /// The hosts on which the run stops and disables etcd and moves its data aside. In a repair, these are reachable
+    /// hosts with a dead member or another cluster's data; in a restore, all reachable etcd hosts but the restored one.
     pub retire: Vec<String>,
     /// Members to be removed from the member list, one at a time.
     pub dead: Vec<DeadMember>,
-    /// Whether to remove members before stopping them, because their data has diverged but quorum needs their votes.
+    /// Whether to remove diverged members before stopping them, because stopping them first would lose quorum.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub remove_first: bool,
     /// The restore parameters, if the action is a restore.
     pub restore: Option<Restore>,
-    /// The restore that OpenShift 4's own scripts perform; its etcd operator adds the other members.
+    /// The restore that OpenShift 4's own scripts perform. The etcd Operator then adds the other members.
     #[serde(default)]
     pub by_installer: Option<InstallerRestore>,
-    /// The changes left to OpenShift 4's etcd operator; `None` on other distributions.
+    /// The changes that OpenShift 4's etcd Operator makes; `None` on other distributions.
     #[serde(default)]
     pub operator: Option<EtcdOperator>,
     /// The changes to the embedded etcd of k3s, RKE2 or k0s.
@@ -49,10 +49,10 @@ pub struct EtcdDecision {
     pub joining: Vec<JoiningMember>,
     /// The members that the cluster must have at the end of the run.
     pub promised: Vec<JoiningMember>,
-    /// Reachable hosts of `promised` whose `/etc/etcd.env` is updated at the end. Empty for stacked etcd: an update
-    /// would restart it, and etcd reads the configured members only when it has no data.
+    /// The reachable members whose `/etc/etcd.env` is updated at the end of the run. Empty for stacked etcd: an update
+    /// would restart etcd, which reads the configured member list only when it has no data.
     pub converge: Vec<String>,
-    /// The cluster token of an interrupted restore that is still missing from some members' configuration.
+    /// The cluster token that an interrupted restore did not write to every member's configuration.
     #[serde(default)]
     pub unwritten_token: Option<String>,
     /// The host that has the etcd CA's key and signs new certificates.
@@ -61,13 +61,13 @@ pub struct EtcdDecision {
     pub forget_certificates_of: Vec<String>,
     /// A reachable host from which joining hosts copy etcd's binaries and unit file.
     pub programs_from: Option<String>,
-    /// The etcd image on `programs_from`, if its unit starts a Docker container.
+    /// The etcd container image on the host `programs_from`, if that host's systemd unit runs etcd in Docker.
     #[serde(default)]
     pub image: Option<String>,
     /// The location of etcd's files on each host whose data is moved, so that the plan can show the paths.
     #[serde(default)]
     pub places: IndexMap<String, EtcdPlaces>,
-    /// The highest expected revision of each host's data. `etcd_restore` does not move data aside that is newer.
+    /// The highest expected revision of each host's data. `etcd_restore` refuses to move newer data aside.
     #[serde(default)]
     pub revision_limits: IndexMap<String, i64>,
 }
@@ -79,23 +79,23 @@ pub struct InstallerRestore {
     pub host: String,
     /// The local path of a snapshot from the distribution's backup script; `None` restores the host's own data.
     pub snapshot: Option<String>,
-    /// The other reachable hosts, where etcd is stopped: no old member may run alongside a restored backup.
+    /// The other reachable hosts. etcd is stopped on them, because no old member may run next to the restored one.
     pub stop: Vec<String>,
 }
 
-/// The changes left to OpenShift 4's etcd operator, which issues certificates and adds members while none is dead.
+/// The changes that OpenShift 4's etcd Operator makes. It issues certificates, and adds members if no member is dead.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct EtcdOperator {
-    /// Hosts that the etcd operator adds as members.
+    /// The hosts that the etcd Operator adds as members.
     pub adds: Vec<String>,
 }
 
-/// Changes to the etcd embedded in k3s, RKE2 or k0s servers, which issue its certificates and add its members.
+/// The changes to the etcd embedded in k3s, RKE2 or k0s. Their servers issue etcd's certificates and add its members.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct EmbeddedEtcd {
     /// The host whose server becomes a new cluster of one member.
     pub reset: Option<String>,
-    /// The local path of the snapshot that `reset` restores; `None` uses the host's own data.
+    /// The local path of the snapshot to restore on the host `reset`; `None` uses that host's own data.
     pub snapshot: Option<String>,
     /// The directory to which an earlier run moved the host's data, if the data directory is now empty.
     pub aside: Option<String>,

@@ -17,13 +17,13 @@ pub struct Restore {
     pub client_url: String,
     /// The etcd data directory on `host`.
     pub data_dir: String,
-    /// The directory with the survivor's data: `data_dir`, or wherever an interrupted run left it. Empty if only a
-    /// snapshot is restored.
+    /// The directory with the data to restore: `data_dir`, or the directory to which an interrupted run moved the data.
+    /// Empty if only a snapshot is restored.
     #[serde(default)]
     pub source_dir: String,
     /// The new cluster's token, which prevents members of the old cluster from joining.
     pub token: String,
-    /// The operator's snapshot; `None` restores the survivor's own data.
+    /// The snapshot that the user supplied; `None` restores the data that is on `host`.
     pub snapshot: Option<SnapshotFile>,
     /// The restore tool: `etcdutl` if it exists, otherwise an `etcdctl` old enough to support restores.
     pub tool: String,
@@ -47,7 +47,7 @@ pub struct Restore {
     pub initial_cluster: String,
     /// The data that may be lost, such as `writes after revision 7 of node1, if any`; empty if none.
     pub expected_loss: String,
-    /// The time of the last write to the restored data.
+    /// The time of the last write in the data to restore.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub time: Option<DataTime>,
     /// Hosts on which an interrupted run already installed the restored data. They are not restored again.
@@ -67,11 +67,11 @@ pub struct ToolSource {
 /// The locations of etcd's files on one host.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct EtcdPlaces {
-    /// The data directory itself, not a link to it.
+    /// The path of etcd's data directory, with a symbolic link resolved to its target.
     pub data_dir: String,
     /// Whether the data directory is a mount point.
     pub mount_point: bool,
-    /// The kubelet's directory with etcd's manifest; `None` if etcd is not a static pod.
+    /// The static pod manifest directory; `None` if etcd is not a static pod.
     pub manifest_dir: Option<String>,
 }
 

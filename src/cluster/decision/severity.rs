@@ -1,4 +1,4 @@
-//! Defines how urgently a diagnosis needs an operator.
+//! Defines the severity of a diagnosis: how urgently the cluster needs human attention.
 
 use serde::{Deserialize, Serialize};
 

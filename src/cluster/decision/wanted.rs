@@ -11,13 +11,13 @@ pub struct WantedCluster {
     pub hosts: Vec<WantedHost>,
     /// The file given with `-e etcd_snapshot=FILE`, already inspected locally.
     pub snapshot: Option<SnapshotFile>,
-    /// A description of the snapshot, if it is known to come from this cluster: `the data from before run 01J…`.
+    /// The origin of `snapshot`, such as `the data from before run 01J…`; `None` if it may be from another cluster.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub snapshot_origin: Option<String>,
     /// The backup given with `-e backup=DIRECTORY`, as unpacked by `rrecover backup fetch`.
     #[serde(default)]
     pub backup: Option<OpenedBackup>,
-    /// `rr_fence_confirmed`: hosts that the operator certifies as powered off.
+    /// `rr_fence_confirmed`: the hosts that the user has confirmed to be powered off.
     pub fenced: Vec<String>,
     /// `rr_restore_from`: the host whose data the operator has chosen to keep.
     #[serde(default)]
@@ -25,7 +25,7 @@ pub struct WantedCluster {
     /// `etcd_signing_dir`: whether etcd's certificate requests are signed outside the cluster.
     #[serde(default)]
     pub signs_elsewhere: bool,
-    /// `--yes`: no prompts are shown, so an unreachable host is declared lost only if the operator named it.
+    /// `--yes`: whether prompts are skipped. An unreachable host then counts as lost only if the user named it.
     #[serde(default)]
     pub unattended: bool,
     /// `etcd_snapshot_without_digest`: whether a copied database file may be restored without confirmation.
@@ -36,21 +36,21 @@ pub struct WantedCluster {
     /// `node_bootstrap`: whether the operator's own playbook prepares hosts for joining.
     #[serde(default)]
     pub bootstrap: bool,
-    /// The hosts that `--limit` allows to be changed; `None` means all. It never restricts probing or quorum counting.
+    /// The hosts that the run may change (`--limit`); `None` means all. Probes and quorum counts ignore this limit.
     pub limit: Option<Vec<String>>,
     /// The run's ID, used in the names of moved-aside data and in the new cluster's token.
     pub run_id: String,
     /// `rr_bump_revision`: the amount by which a restore bumps the revision.
     pub bump_revision: u64,
-    /// Hosts whose etcd this run, or the run that it resumes, has already started or joined. They are not started
-    /// again, so a member that keeps crashing causes a refusal instead of a loop. A host that is healthy now stays a
-    /// member even if it is still marked broken.
+    /// The hosts on which this run, or the run that it resumes, has already started etcd or added a member. etcd is not
+    /// started there again, so a member that keeps crashing causes a refusal instead of a loop. A listed host that is
+    /// now healthy stays a member even if it is still marked broken.
     #[serde(default)]
     pub started: Vec<String>,
     /// Hosts that this run has already rebuilt from a backup. Rebuilding them again would change nothing.
     #[serde(default)]
     pub rebuilt: Vec<String>,
-    /// Whether an earlier run did not finish, so that its last steps may still have to be done.
+    /// Whether this run resumes an interrupted run, whose last steps may still be pending.
     #[serde(default)]
     pub resumes: bool,
     /// The ID of the interrupted earlier run, if the hosts have a record of it.
@@ -66,23 +66,23 @@ pub struct WantedCluster {
     /// order; empty where the inventory has no Kubernetes.
     #[serde(default)]
     pub nodes: Vec<WantedNode>,
-    /// Masters and nodes that openshift-ansible or RKE manages; rrecover handles only their files.
+    /// The masters and nodes that openshift-ansible or RKE manages. rrecover handles their files, but never joins them.
     #[serde(default)]
     pub others: Vec<WantedNode>,
-    /// The desired members of the separate etcd for events; empty if there is none, or the run does not affect it.
+    /// The desired members of the etcd cluster for Kubernetes events; empty if it is absent or unaffected by the run.
     #[serde(default)]
     pub events: Vec<WantedHost>,
     /// The hosts of `lb`, the OpenShift inventory group for load balancers in front of the API servers.
     #[serde(default)]
     pub balancers: Vec<String>,
-    /// The distribution that the inventory is for; `None` means Kubespray, unless the hosts show another.
+    /// The distribution that the inventory describes. `None` means Kubespray, unless the probe detects another one.
     #[serde(default)]
     pub distribution: Option<String>,
     /// Whether `distribution` is `okd3`. Kept for compatibility with earlier releases.
     #[serde(default)]
     pub openshift3: bool,
-    /// The values of `ETCD_INITIAL_CLUSTER_STATE` and `ETCD_INITIAL_CLUSTER_TOKEN` that the distribution's next run
-    /// would write; `None` if it does not write them.
+    /// The values of `ETCD_INITIAL_CLUSTER_STATE` and `ETCD_INITIAL_CLUSTER_TOKEN` that the installer would write the
+    /// next time it runs; `None` if the installer does not write them.
     #[serde(default)]
     pub initial_cluster: Option<[String; 2]>,
 }
@@ -102,8 +102,8 @@ pub struct Baseline {
 pub type Wanted = WantedCluster;
 
 impl WantedCluster {
-    /// Returns the desired state of the events etcd, without nodes or load balancers; `None` if the goal does not
-    /// affect it.
+    /// Returns the desired state of the etcd cluster for Kubernetes events, without nodes or load balancers. Returns
+    /// `None` if the goal does not affect that cluster.
     #[must_use]
     pub fn for_events(self) -> Option<Self> {
         let goal = self.goal.clone().for_events(&self.hosts)?;
@@ -158,12 +158,12 @@ pub struct WantedHost {
     pub in_etcd: bool,
     /// Whether the host is in the group `broken_etcd`.
     pub declared_broken: bool,
-    /// `etcd_member_name`, or `etcd<N>` by position in the group. An existing name in the host's configuration or in
-    /// the member list takes precedence.
+    /// The member's name: `etcd_member_name`, or else `etcd<N>`, where N is the host's position in the group. An
+    /// existing name in the host's configuration or in the member list takes precedence.
     pub member_name: String,
-    /// `https://<etcd_access_address>:2380`; empty when no address is known.
+    /// The member's peer URL, `https://<etcd_access_address>:2380`; empty if no address is known.
     pub peer_url: String,
-    /// `https://<etcd_access_address>:2379`; empty when no address is known.
+    /// The member's client URL, `https://<etcd_access_address>:2379`; empty if no address is known.
     pub client_url: String,
 }
 

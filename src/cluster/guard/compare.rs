@@ -1,4 +1,4 @@
-//! Checks whether the data that a plan keeps contains every write in a host's data.
+//! Compares each host's etcd data with the data that a plan keeps, to find writes that would be lost.
 
 use super::Change;
 use crate::cluster::decision::WantedCluster;
@@ -15,7 +15,7 @@ pub(super) enum Relation {
     Contained,
     /// The host's data cannot be compared, so it may be newer.
     Unknown,
-    /// The host has writes that the kept data lacks, or may have acknowledged such writes as a separate cluster.
+    /// The host has writes that the kept data lacks, or it may have accepted such writes in a separate cluster.
     Newer,
 }
 
@@ -24,7 +24,7 @@ pub(super) struct Remaining<'a> {
     status: &'a ClusterStatus,
     /// The most up-to-date host that holds the kept data; `None` for a snapshot or a moved-aside directory.
     pub(super) replica: Option<Replica<'a>>,
-    /// The member status of `replica`, if it has quorum and is not the source of a restore.
+    /// The status that `replica`'s member reports; `None` if the member has no quorum or is the source of a restore.
     pub(super) serving: Option<&'a MemberView>,
     pub(super) revision: Option<i64>,
 }
@@ -78,7 +78,7 @@ impl<'a> Remaining<'a> {
             };
         }
         let newer = match (own.is_superseded(self.status), other.is_superseded(self.status)) {
-            // The restore already reported this loss, but until the restored cluster serves, the writes can be saved.
+            // A restore superseded `other`. Its later writes can still be saved until the restored cluster has served.
             (false, true) => source_of_unused(own).is_some_and(|at| other.revision() > Some(at)),
             (true, false) => true,
             _ if self.is_behind(other) => true,
@@ -90,13 +90,13 @@ impl<'a> Remaining<'a> {
         if newer { Relation::Newer } else { Relation::Unknown }
     }
 
-    /// Returns the last kept revision, if `other` has later revisions.
+    /// Returns the last revision of the kept data; `None` unless `other` has later revisions.
     pub(super) fn kept_of(&self, other: Replica<'_>) -> Option<i64> {
         let kept = self.replica.and_then(source_of_unused).or(self.revision);
         kept.filter(|kept| other.revision() > Some(*kept))
     }
 
-    /// Returns whether a quorum may have acknowledged writes without any of the members that responded.
+    /// Returns whether members that did not respond may have formed a quorum and acknowledged writes on their own.
     pub(super) fn may_lack_writes(&self) -> bool {
         let members = self.replica.and_then(Replica::view).and_then(|view| view.members.as_ref());
         let Some(members) = members else { return true };
@@ -106,7 +106,7 @@ impl<'a> Remaining<'a> {
         started.clone().filter(|member| answers(member.id)).count() < needed(started.count())
     }
 
-    /// Returns whether `other` does not respond to clients, but runs and may still replicate writes from the quorum.
+    /// Returns whether `other` may still replicate the quorum's writes: its etcd runs, but does not answer clients.
     pub(super) fn may_be_followed_by(&self, other: Replica<'_>) -> bool {
         self.serving.is_some() && other.view().is_none() && other.etcd.running_for.is_some()
     }
@@ -126,7 +126,7 @@ impl<'a> Remaining<'a> {
         }
         let (members, ids, theirs) = (own.members(true), other.ids(), other.members(true));
         let urls = other.etcd.config.as_ref().map_or(&[][..], |config| &config.peer_urls);
-        // If the configuration is read only from the process, a stopped member has no known name or address.
+        // A stopped member has no known name or address if its configuration comes only from the running process.
         let anonymous = ids.is_empty() && urls.is_empty() && !theirs.is_empty();
         if (ids.is_empty() && !anonymous) || members.is_empty() {
             // Only the address of `other` is known.
@@ -134,21 +134,21 @@ impl<'a> Remaining<'a> {
             return listed.is_none_or(|all| all.iter().any(|one| share_url(&one.peer_urls, urls)));
         }
         let removed = other.etcd.progress.as_ref().map_or(&[][..], |progress| &progress.removed);
-        // Without quorum, the other members in the list may have been removed since.
+        // Without quorum, `own`'s member list may be stale, so only its own IDs are known to be current.
         let current = if self.serving.is_some() { members.clone() } else { own.ids() };
         let has_left = if other.serving().is_some() {
             !theirs.is_empty() && !own.ids().iter().any(|id| theirs.contains(id))
         } else {
             current.iter().any(|id| removed.contains(id) && !theirs.contains(id))
         };
-        // If most of `other`'s members are listed here, the rest cannot have formed a quorum.
+        // If `own` lists a majority of `other`'s members, the rest cannot have formed a quorum.
         let shared = theirs.iter().filter(|id| members.contains(id)).count();
         let mostly_listed = anonymous && shared >= needed(theirs.len());
         (mostly_listed || ids.iter().any(|id| members.contains(id))) && !has_left
     }
 
-    /// Returns whether the non-member `other` may have served as a separate cluster: it serves now, its hosts form a
-    /// quorum of their own member list, or the kept member removed them with `force-new-cluster`.
+    /// Returns whether the non-member `other` may have served clients in a separate cluster. This is so if it serves
+    /// now, if enough hosts share its member list to form a quorum, or if `own` split off with `force-new-cluster`.
     fn may_have_served(&self, own: Replica<'_>, other: Replica<'_>) -> bool {
         let voters = other.members(false);
         let alike = Replica::all(self.status).filter(|one| {
@@ -161,14 +161,14 @@ impl<'a> Remaining<'a> {
     }
 }
 
-/// Compares a member with its quorum. The quorum has all of the member's writes, unless data diverged or was lost.
+/// Compares a member's data with the quorum's data, which has all of its writes unless data diverged or was lost.
 fn beside_quorum(quorum: &MemberView, member: Replica<'_>) -> Relation {
     let samples = quorum.sample.as_ref().zip(member.view().and_then(|view| view.sample.as_ref()));
     if samples.is_some_and(|(own, other)| own.differs(other)) {
         return Relation::Unknown;
     }
     let ahead = match (member.view(), &member.etcd.progress) {
-        // Members are queried in turn while writes continue, so only a leaderless member counts as ahead.
+        // A follower may only seem ahead because it was queried later, so only a member without a leader counts.
         (Some(view), _) => view.leader.is_none() && view.revision > quorum.revision,
         (None, Some(stored)) if member.etcd.running_for.is_none() => {
             stored.term > quorum.raft_term
@@ -182,7 +182,7 @@ fn beside_quorum(quorum: &MemberView, member: Replica<'_>) -> Relation {
     if ahead { Relation::Newer } else { Relation::Contained }
 }
 
-/// Returns the revision before the bump, if the host's own data was restored and has never served.
+/// Returns the revision before a restore bumped it, if the host was restored from its own data and has never served.
 fn source_of_unused(replica: Replica<'_>) -> Option<i64> {
     let record = replica.unused_restore().filter(|record| record.snapshot.is_none())?;
     replica.revision()?.checked_sub_unsigned(record.bump_revision?)

@@ -1,8 +1,8 @@
 //! Checks every plan for data loss, independently of the code that made the decision.
 //!
-//! The guard reads from a decision only whose data is started, restored and discarded, and computes the loss itself.
-//! Data known to be newer than the kept data is discarded only if the operator named it; any other loss must be shown
-//! and confirmed. A [`Guard`] also remembers the observations and confirmations of earlier rounds.
+//! The guard takes only three facts from a decision: which hosts' data is started, restored and discarded. Data that is
+//! known to be newer than the kept data is discarded only if the user named it; the user must confirm any other loss. A
+//! [`Guard`] also remembers the observations and confirmations of earlier rounds.
 
 mod compare;
 mod loss;
@@ -67,7 +67,7 @@ impl Change {
 #[derive(Debug, Default)]
 pub(crate) struct Allowed {
     pub(crate) losses: Vec<Loss>,
-    /// Each host's revision at the time of the check. Data that has advanced past it is not moved aside.
+    /// Each host's revision at the time of the check. A host's data is not moved aside if its revision is now higher.
     pub(crate) revision_limits: IndexMap<String, i64>,
 }
 
@@ -82,7 +82,7 @@ pub(crate) struct Veto {
 /// The observations and confirmed losses of a run so far.
 #[derive(Debug, Default)]
 pub(crate) struct Guard {
-    /// The cluster ID and the voters of each quorum that served.
+    /// The cluster ID and voter IDs of each quorum that served clients during this run.
     quorums: BTreeSet<(u64, Vec<u64>)>,
     /// For each host, the highest revision of its data, and whether its member ever served clients.
     revisions: BTreeMap<String, (i64, bool)>,
@@ -109,7 +109,7 @@ impl Guard {
     /// Computes the writes that a change may lose. Has no side effects.
     ///
     /// # Errors
-    /// If the change discards or starts newer data that the operator has not named, or discards a quorum seen earlier.
+    /// Fails if the change discards or starts newer data that the user has not named, or discards an earlier quorum.
     pub(crate) fn check(
         &self,
         wanted: &WantedCluster,
@@ -202,7 +202,7 @@ impl Guard {
         losses.iter().filter(|loss| !self.agreed.iter().any(|agreed| agreed.covers(loss))).collect()
     }
 
-    /// Returns a message if etcd's revision is now lower than one that this run saw acknowledged on a kept host.
+    /// Reports lost writes: etcd's revision is now lower than one that this run saw on a host whose data was kept.
     pub(crate) fn missing_writes(
         &self,
         etcd: &EtcdDecision,
@@ -246,7 +246,7 @@ fn loss(remaining: &Remaining<'_>, replica: Replica<'_>) -> Loss {
     }
 }
 
-/// Builds the veto for two sides with different writes. The option that keeps the higher revision comes first.
+/// Builds the veto for hosts with writes that the kept data lacks. The option that keeps the higher revision is first.
 fn newer_data(remaining: &Remaining<'_>, newer: &[Replica<'_>]) -> Veto {
     let hosts: Vec<String> = newer.iter().map(|one| one.host.to_owned()).collect();
     let list = listed(&hosts, "and");

@@ -15,7 +15,7 @@ use super::{approve, grow};
 use crate::distribution::{Conventions, Distribution, Topic};
 use indexmap::IndexMap;
 
-/// Plans renewing the certificates that expire within `days`.
+/// Plans to renew the certificates that expire within `days`.
 pub(super) fn decide(view: &EtcdView<'_>, days: u32) -> Result<DecisionBuilder, RefusalBuilder> {
     let kube_view = KubeView::new(view.wanted, view.status);
     let ending = Ending { view, kube_view, seconds: i64::from(days) * 86_400 };
@@ -83,7 +83,7 @@ impl<'a> Ending<'_, 'a> {
         let all = due(certificates, self.kube_view.now(), self.seconds);
         all.filter(|one| match one.issuer() {
             Issuer::Etcd => self.view.status.hosts.contains_key(one.owner()),
-            // Skip the operator's own certificates from a CA that is unrelated to the cluster.
+            // Skip certificates that the user obtained from a CA outside the cluster.
             Issuer::Installer => self.authorities_of(one).next().is_some(),
             _ => is_node,
         })
@@ -122,8 +122,8 @@ impl<'a> Ending<'_, 'a> {
         Ok(renew)
     }
 
-    /// Plans to restart non-kubeadm control planes that still use the certificates they loaded before a renewal, as
-    /// happens after an interrupted run.
+    /// Plans to restart non-kubeadm control planes that still use old certificates. This happens if a run was
+    /// interrupted after it renewed the certificate files.
     fn unread(&self, renew: &mut Renewal, draft: &mut DecisionBuilder) {
         for (host, kube) in self.hosts().filter(|(host, _)| self.within_limit(host)) {
             let outdated = kube.outdated(self.kube_view.now()).next().is_some();
@@ -170,8 +170,8 @@ impl<'a> Ending<'_, 'a> {
         planes.map(|(host, _)| host.to_owned()).collect()
     }
 
-    /// Plans renewing etcd certificates. A host's own certificates are reissued there. Copies of another host's
-    /// certificates, such as those that API servers have from the first control plane, are copied again.
+    /// Plans to renew a host's etcd certificates. The host's own certificates are reissued. Copies of another host's
+    /// certificates are copied again; for example, API servers use copies from the first control plane.
     fn of_etcd(&self, host: &str, due: &[&Certificate], renew: &mut Renewal) {
         for one in due.iter().filter(|one| one.issuer() == Issuer::Etcd) {
             let owner = one.owner();
@@ -225,7 +225,7 @@ impl<'a> Ending<'_, 'a> {
         Ok(())
     }
 
-    /// Refuses if all members reject each other and have different CAs, since the cluster's own CA is then unknown.
+    /// Refuses if all members reject each other's certificates and have different CAs: the correct CA is unknown.
     fn one_authority(&self) -> Result<(), RefusalBuilder> {
         let mismatch =
             |node: &&EtcdNode<'_>| node.verdict == MemberVerdict::CertMismatch && !node.declared();
@@ -258,7 +258,7 @@ impl<'a> Ending<'_, 'a> {
         all.filter(|one| one.issuer() == Issuer::Nobody && one.common_name == signed.issued_by)
     }
 
-    /// Returns, by host, the paths of the CA certificates whose key is present.
+    /// Maps each host to the paths of the CA certificates whose private key it has.
     fn authorities_with_keys(&self) -> IndexMap<String, Vec<String>> {
         let hosts = self.certificates().map(|(host, certificates, _)| {
             let signs = |one: &&Certificate| one.issuer() == Issuer::Nobody && one.has_key;
@@ -268,7 +268,7 @@ impl<'a> Ending<'_, 'a> {
         hosts.filter(|(_, paths)| !paths.is_empty()).collect()
     }
 
-    /// Picks the hosts that sign the certificates kubeadm does not renew, and refuses if clocks differ.
+    /// Picks the hosts that sign new certificates where kubeadm does not. Refuses if the hosts' clocks differ.
     fn signers(&self, renew: &mut Renewal) -> Result<(), RefusalBuilder> {
         let signs = |kube: &KubeHost| {
             let mut authorities =
@@ -295,7 +295,7 @@ impl<'a> Ending<'_, 'a> {
     }
 }
 
-/// Builds the refusal for a certificate that the distribution issued, if no host has its CA's key.
+/// Builds the refusal for an installer-issued certificate that can't be renewed because no host has the CA key.
 fn of_installer(one: &Certificate) -> RefusalBuilder {
     let issues =
         |own: &Conventions| own.certificates.iter().any(|place| one.path.starts_with(place));
@@ -305,7 +305,7 @@ fn of_installer(one: &Certificate) -> RefusalBuilder {
     no_key(if is_pem { "kube-ca-key.pem" } else { "ca.key" }).ways(advice.map(Remedy::from))
 }
 
-/// Returns the validity period of the CA that a member trusts, which serves to tell CAs apart.
+/// Returns the validity period of the CA that a member trusts. Callers compare these periods to tell CAs apart.
 fn authority(node: &EtcdNode<'_>) -> Option<(i64, i64)> {
     let certificates = &node.etcd()?.certificates;
     let ca = certificates.iter().find(|one| one.path.ends_with("/ca.pem"))?;
