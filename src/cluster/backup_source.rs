@@ -1,4 +1,4 @@
-//! Chooses the member to take a backup from, preferring one that can best afford the load.
+//! Chooses the etcd member to back up, preferring one where the extra load does the least harm.
 
 use super::quorum::{MAX_LAG, applied};
 use super::status::{Alarm, ClusterStatus, MemberView};
@@ -11,7 +11,7 @@ pub enum NoBackupSource {
     /// No healthy member responds.
     #[error("no healthy etcd member answers")]
     Silent,
-    /// The responding members belong to this many different clusters.
+    /// The responding members belong to different clusters. The value is the number of clusters.
     #[error("members of {0} different clusters answer")]
     Clusters(usize),
 }

@@ -49,7 +49,7 @@ fn severity(view: &EtcdView<'_>, verdict: Verdict, ways: &[Remedy]) -> Severity 
     }
 }
 
-/// Describes the first remedy. A remedy without a description is shown as its bare command, even if it loses data.
+/// Describes the first remedy as the next step. With no description, shows just its command, even if that loses data.
 fn next(view: &EtcdView<'_>, severity: Severity, ways: &[Remedy]) -> String {
     match ways.first() {
         Some(way) if way.what.is_empty() => way.command.clone(),
@@ -71,7 +71,7 @@ impl Diagnosis {
     pub(crate) const PARTLY_CHECKED: &str = "nothing, as far as was checked";
 }
 
-/// The checks that could not be made on members that answer.
+/// Describes the checks that were skipped or timed out on responding members.
 fn unchecked(view: &EtcdView<'_>) -> Vec<String> {
     let hashes = view.hashes_unconfirmed().map(|_| {
         let why = view.hashes_skipped().map(|why| format!(" ({why})")).unwrap_or_default();
@@ -249,7 +249,7 @@ fn may_have_quorum(view: &EtcdView<'_>) -> bool {
     !view.membership_seen || unseen.count() >= view.quorum.needed
 }
 
-/// Describes a cluster of which too little could be probed for a verdict.
+/// Describes a cluster for which the probe returned too little to reach a verdict.
 fn unknown(view: &EtcdView<'_>) -> String {
     let unseen: Vec<&EtcdNode<'_>> = view.nodes.iter().filter(|node| !node.reached()).collect();
     let why = troubles(view, &unseen);

@@ -1,10 +1,10 @@
 //! Validates directory paths that come from variables.
 
-/// A variable whose value is not a directory that rrecover can safely read and move files in.
+/// The error for a variable that does not name a directory in which rrecover can safely read and move files.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("`{variable}` must be an absolute path other than `/`, not `{value}`")]
 pub struct PathError {
-    /// The variable.
+    /// The variable's name.
     pub variable: &'static str,
     /// The variable's rendered value.
     pub value: String,

@@ -25,7 +25,7 @@ use super::url::{same_url, share_url};
 use crate::distribution::{Advice, Distribution, Manager, Strategy, Topic};
 use std::collections::BTreeSet;
 
-/// etcd preallocates this much for each WAL file, and exits if the allocation fails.
+/// The number of bytes that etcd preallocates for each WAL file. etcd exits if the allocation fails.
 const WAL_FILE_BYTES: u64 = 64 << 20;
 
 /// A member of the authoritative cluster, or an inventory host that is not a member.
@@ -51,10 +51,10 @@ pub(super) struct EtcdView<'a> {
     pub(super) distribution: Distribution,
     /// Every etcd cluster that was found, the authoritative one first.
     pub(super) clusters: Vec<Cluster<'a>>,
-    /// Whether the membership was read from a real member, not from configuration.
+    /// Whether a running member reported the member list. Otherwise the list is inferred from configuration.
     pub(super) membership_seen: bool,
     pub(super) quorum: Quorum,
-    /// The snapshot that is to be restored, unless an earlier run restored it just before.
+    /// The snapshot to restore; `None` if there is none, or if an interrupted run has already restored it.
     pub(super) snapshot: Option<&'a SnapshotFile>,
     /// The members, followed by the inventory hosts that are not members.
     pub(super) nodes: Vec<EtcdNode<'a>>,
@@ -97,9 +97,9 @@ impl<'a> EtcdView<'a> {
         view
     }
 
-    /// Whether a run restored the snapshot and was then interrupted while a second member was joining: the restored
-    /// host (old data moved aside) has the only started member, and another is listed. As voters the two have no
-    /// quorum, and the first may by now have newer data than any snapshot.
+    /// Whether a run restored the snapshot and was then interrupted while a second member was joining. In that state,
+    /// the only started member is on the restored host, and the member list has another member. If both are voters,
+    /// there is no quorum. The restored member may already have newer data than any snapshot.
     fn grows_from_restore(&self) -> bool {
         let mut started =
             self.members().filter(|node| node.member.as_ref().is_some_and(Member::started));
@@ -139,18 +139,18 @@ impl<'a> EtcdView<'a> {
         self.strategy().manager == Manager::Servers
     }
 
-    /// Whether an operator manages etcd and the control planes.
+    /// Whether a Kubernetes Operator manages etcd and the control planes, as in OpenShift 4.
     pub(super) fn operated(&self) -> bool {
         self.strategy().manager == Manager::Operator
     }
 
-    /// Returns the last log line of a crashing member. Only for a sole voter, which cannot be waiting for peers.
+    /// Returns the last log line of a crashing sole voter. In a larger cluster, a member may just be waiting for peers.
     pub(super) fn crash(&self, node: &EtcdNode<'a>) -> Option<&'a str> {
         node.etcd().filter(|_| self.quorum.voters == 1)?.crash.as_deref()
     }
 
-    /// Returns the error signs in a host's etcd log. Without quorum, ID mismatches and removals are ignored if the data
-    /// belongs to the cluster: both sides log a mismatch, and a removal may refer to earlier data.
+    /// Returns the errors in a host's etcd log. Without quorum, ignores cluster ID mismatches and removals if the
+    /// host's data belongs to the cluster. Both sides log a mismatch, and a logged removal may refer to earlier data.
     pub(super) fn log_signs(&self, node: &EtcdNode<'_>) -> Vec<LogSign> {
         let Some((host, etcd)) = node.host.zip(node.etcd()) else { return Vec::new() };
         let is_outdated = |sign: &LogSign| {
@@ -171,7 +171,7 @@ impl<'a> EtcdView<'a> {
         self.authority().map(|cluster| cluster.id).or_else(told).map(|id| format!("{id:x}"))
     }
 
-    /// The hosts that run a member of a cluster.
+    /// Returns the hosts that run a member of `cluster`.
     pub(super) fn hosts_in(&self, cluster: &Cluster<'_>) -> Vec<&'a String> {
         let runs = |host: &HostStatus| host.own().is_some_and(|own| own.cluster_id == cluster.id);
         self.status.hosts.iter().filter(|(_, host)| runs(host)).map(|(name, _)| name).collect()
@@ -202,7 +202,7 @@ impl<'a> EtcdView<'a> {
         self.nodes.iter().filter(|node| node.voter())
     }
 
-    /// Returns the running voters that have no leader and are not marked broken; with quorum, these are partitioned.
+    /// Returns the leaderless running voters that are not marked broken. If quorum exists, these are partitioned.
     pub(super) fn cut_off(&self) -> impl Iterator<Item = &EtcdNode<'a>> {
         self.voters()
             .filter(|node| node.verdict == MemberVerdict::NoQuorumSurvivor && !node.declared())
@@ -215,7 +215,7 @@ impl<'a> EtcdView<'a> {
         self.members().filter(|node| node.view.is_some() && node.etcd().is_some_and(full)).collect()
     }
 
-    /// Every alarm that is raised, by member id.
+    /// Returns all active alarms as (member ID, alarm).
     pub(super) fn alarms(&self) -> BTreeSet<(u64, Alarm)> {
         let views = self.authority().into_iter().flat_map(|cluster| cluster.views.values());
         views.flat_map(|view| view.alarms.iter().copied()).collect()
@@ -232,7 +232,7 @@ impl<'a> EtcdView<'a> {
         })
     }
 
-    /// The highest revision that any member shows.
+    /// Returns the highest revision that any member reports.
     pub(super) fn revision(&self) -> Option<i64> {
         self.clusters.iter().flat_map(|one| one.views.values()).map(|view| view.revision).max()
     }
@@ -296,8 +296,8 @@ impl<'a> EtcdView<'a> {
         node
     }
 
-    /// Finds a member's host: by the ID of the running member, then by peer URL, and by name only if no address is
-    /// known. Default names derive from the inventory order, so a name may belong to another host.
+    /// Finds a member's host by member ID, then by peer URL. Matches by name only if the host's address is unknown,
+    /// because default names derive from the inventory order and may belong to another host.
     fn host_of(&self, member: &Member) -> Option<&'a str> {
         let id = self.authority().map(|cluster| cluster.id);
         let runs = |host: &HostStatus| {
@@ -363,13 +363,13 @@ impl EtcdHost {
         self.leftovers.iter().any(|leftover| leftover.kind == kind)
     }
 
-    /// Whether the newest restore here was made from this snapshot.
+    /// Whether the newest restore on this host used `snapshot`.
     pub(super) fn restored_from(&self, snapshot: &SnapshotFile) -> bool {
         let made_from = self.restored.as_ref().and_then(|record| record.snapshot.as_ref());
         made_from == Some(&snapshot.sha256)
     }
 
-    /// Whether the host has an etcd service or data that could run or be mistaken for a member.
+    /// Whether the host has any trace of a member: etcd data, or an etcd service that is running, failed or enabled.
     pub(super) fn has_traces(&self) -> bool {
         let runs = matches!(self.unit, Unit::Active | Unit::Activating | Unit::Failed);
         let data = !matches!(self.data.content, DataContent::Missing | DataContent::Empty);

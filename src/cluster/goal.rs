@@ -1,4 +1,4 @@
-//! Defines the goals of a run. Each playbook that relies on a decision names one.
+//! Defines the goals of a run. A playbook selects its goal with `decide: NAME`.
 
 use crate::error::{Problem, did_you_mean, near_matches};
 use serde::{Deserialize, Serialize};
@@ -54,7 +54,7 @@ pub enum Goal {
     AddControlPlane,
     /// The hosts of `etcd` are added as members, alongside the healthy ones.
     GrowEtcd,
-    /// Like `AddControlPlane` or `GrowEtcd`, after which these hosts are removed.
+    /// New hosts are added as with `AddControlPlane` or `GrowEtcd`. Then the given hosts are removed.
     Replace(Removal),
     /// The peer URLs of etcd's members match the inventory.
     RepairPeerUrls,
@@ -62,7 +62,7 @@ pub enum Goal {
     Move,
     /// All clients of etcd and of the API servers are configured with their current addresses.
     Follow,
-    /// This host takes over the role that Kubespray gives to the first control plane.
+    /// The given host becomes the first control plane, which has a special role in Kubespray.
     Promote(String),
     /// Every API proxy forwards to the current API servers.
     RestartProxies,
@@ -77,7 +77,7 @@ pub enum Goal {
     RetireAuthority,
     /// The pending certificate signing requests of the inventory's nodes are approved.
     Approve,
-    /// No pod is left running that is missing from the restored snapshot.
+    /// Pods that still run but are not in the restored snapshot are stopped.
     Tidy,
     /// Nothing blocks an upgrade.
     CheckUpgrade,
@@ -95,9 +95,9 @@ impl Goal {
 pub struct Removal {
     /// The hosts, by their inventory names.
     pub hosts: Vec<String>,
-    /// `reset_nodes`: whether Kubernetes and etcd are also wiped from the hosts that are reachable.
+    /// Whether to also wipe Kubernetes and etcd from the reachable hosts, from `reset_nodes`.
     pub reset: bool,
-    /// Whether only their etcd members are removed, while the hosts remain nodes.
+    /// Whether to remove only the hosts' etcd members, and keep the hosts as Kubernetes nodes.
     #[serde(default)]
     pub only_etcd: bool,
 }

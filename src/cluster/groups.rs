@@ -2,13 +2,13 @@
 //!
 //! The newest name comes first. Up to Kubespray 2.15, names had dashes and control planes were called masters.
 
-/// Control planes.
+/// The group of control plane hosts.
 pub const CONTROL_PLANE: [&str; 2] = ["kube_control_plane", "kube-master"];
-/// Workers.
+/// The group of worker nodes.
 pub const WORKERS: [&str; 2] = ["kube_node", "kube-node"];
-/// Control planes that are declared broken.
+/// The group of control plane hosts that the user has marked as broken.
 pub const BROKEN_CONTROL_PLANE: [&str; 2] = ["broken_kube_control_plane", "broken_kube-master"];
-/// The etcd hosts. The name is the same in every release.
+/// The group of etcd hosts. It has the same name in every Kubespray release.
 pub const ETCD: &str = "etcd";
-/// etcd hosts that are declared broken.
+/// The group of etcd hosts that the user has marked as broken.
 pub const BROKEN_ETCD: &str = "broken_etcd";

@@ -11,17 +11,17 @@ use serde_json::Value;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Deployment {
-    /// By systemd, with an environment file; the unit may start a Docker container.
+    /// systemd runs etcd with an environment file. The unit may start a Docker container.
     Host,
-    /// By kubeadm, as a static pod on a control plane: "stacked".
+    /// The kubelet runs etcd as a static pod on a control plane host: kubeadm's stacked etcd.
     Kubeadm,
-    /// In a Docker container without a systemd unit, as in RKE 1.
+    /// Docker runs etcd in a container without a systemd unit, as in RKE 1.
     Container,
-    /// By the k3s or RKE2 server, which writes etcd's configuration file at each start.
+    /// The k3s or RKE2 server runs etcd, and writes etcd's configuration file at each start.
     Embedded,
-    /// By the MicroShift or k0s server, which passes etcd its configuration at each start.
+    /// The MicroShift or k0s server runs etcd, and passes the configuration to etcd at each start.
     Server,
-    /// By an unknown distribution. The configuration is read from the running process.
+    /// An unknown tool runs etcd. The configuration is read from the running process.
     Process,
 }
 
@@ -59,21 +59,21 @@ pub struct EtcdPaths {
     pub data_dir: String,
     /// The unit's environment file.
     pub env_file: String,
-    /// The certificates, `etcd_cert_dir`.
+    /// The certificate directory, `etcd_cert_dir`.
     pub cert_dir: String,
     /// `bin_dir`: the directory that is searched for binaries before `PATH`.
     pub bin_dir: String,
     /// The systemd unit.
     pub unit: String,
-    /// kubeadm's manifest, `etcd.yaml` in `kube_manifest_dir`.
+    /// The static pod manifest of stacked etcd: `etcd.yaml` in `kube_manifest_dir`.
     pub manifest: String,
-    /// kubeadm's certificates, `etcd` in `kube_cert_dir`.
+    /// The certificate directory of stacked etcd: `etcd` in `kube_cert_dir`.
     pub pod_cert_dir: String,
-    /// `etcd_deployment_type`; `None` means that it is detected on the host.
+    /// How etcd is deployed, from `etcd_deployment_type`. If `None`, the probe detects the deployment.
     pub deployment: Option<Deployment>,
 }
 
-/// The environment file of a unit.
+/// Returns the path of a systemd unit's environment file.
 pub fn env_file(unit: &str) -> String {
     format!("/etc/{unit}.env")
 }
@@ -140,7 +140,7 @@ impl EtcdPaths {
         })
     }
 
-    /// Whether etcd may run as a static pod although it is configured like a unit, as on OpenShift 3.10 masters.
+    /// Whether etcd might be a static pod that is configured like a systemd service, as on OpenShift 3.10 masters.
     pub fn may_be_a_pod(&self) -> bool {
         Distribution::all(|one| one.pod_dirs).any(|directory| self.manifest.starts_with(directory))
     }

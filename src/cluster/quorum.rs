@@ -5,14 +5,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::decision::Quorum;
 use super::status::{Alarm, ClusterStatus, EtcdHost, Member, MemberView};
 
-/// How many applied log entries a healthy voter may be behind the most advanced one.
+/// The most log entries by which a healthy voter's applied index may trail that of the most advanced member.
 pub const MAX_LAG: u64 = 1000;
 
-/// How long to wait for a leader, in seconds: three of Kubespray's election timeouts.
+/// How long to wait for a leader election, in seconds: three times Kubespray's election timeout.
 pub const ELECTION_SECONDS: u64 = 15;
 
-/// How long a leader may take to confirm quorum, in seconds. Members drop a dead leader after one election timeout, so
-/// a leader that is still followed is alive and its hosts are merely slow.
+/// How long a leader may take to confirm quorum, in seconds. Members stop following a dead leader after one election
+/// timeout. If they still follow the leader after that, it is alive and the hosts are only slow.
 const PROOF_SECONDS: u64 = 60;
 
 /// Returns the quorum size for this many voters: ⌊voters/2⌋+1.
@@ -20,8 +20,8 @@ pub fn needed(voters: usize) -> usize {
     voters / 2 + 1
 }
 
-/// Whether one of `voters` can be removed: the `healthy` others must form a quorum of the remaining voters. The last
-/// voter can never be removed.
+/// Whether quorum survives the removal of one of `voters`. `healthy` is the number of healthy voters that remain. The
+/// last voter can never be removed.
 pub fn keeps_quorum(voters: usize, healthy: usize) -> bool {
     voters > 1 && healthy >= needed(voters - 1)
 }
@@ -35,8 +35,8 @@ pub struct Count {
     pub healthy: Vec<u64>,
     /// The leader that all healthy voters agree on.
     pub leader: Option<u64>,
-    /// Whether enough voters follow a leader. Without a linearizable read this does not confirm quorum, but it is
-    /// enough not to treat quorum as lost.
+    /// Whether a majority of voters follow a leader. Only a linearizable read confirms quorum, but while this is true,
+    /// quorum is not treated as lost.
     pub led: bool,
 }
 
@@ -67,10 +67,10 @@ pub fn count(members: &[Member], views: &BTreeMap<u64, &MemberView>, read: bool)
     }
 }
 
-/// Returns for how many seconds after the first probe the state may still change; 0 if it is stable. It is unstable if
-/// a member has just started, if a member has not yet learned of the leader, or if quorum is unconfirmed although a
-/// member follows a leader or enough members answer to elect one. An earlier diagnosis could mistake a live cluster for
-/// a lost one, or the reverse.
+/// Returns how long after the first probe etcd's state may still change, in seconds; 0 if the state is stable. The
+/// state is unstable if a member has just started or has not yet learned of the leader. It is also unstable if quorum
+/// is unconfirmed, but a member follows a leader or enough members answer to elect one. A diagnosis during that time
+/// could mistake a live cluster for a lost one, or the reverse.
 pub fn unsettled_for(status: &ClusterStatus) -> u64 {
     let etcd = || status.hosts.values().filter_map(|host| host.etcd.as_ref());
     let starts = |etcd: &EtcdHost| {
@@ -92,7 +92,7 @@ pub fn unsettled_for(status: &ClusterStatus) -> u64 {
     if enough(&views, |_| true) { ELECTION_SECONDS } else { starting }
 }
 
-/// Whether a member of a cluster with quorum has no leader. Right after an election, this is not a partition.
+/// Whether a member has no leader although its cluster has quorum. This is normal right after an election.
 fn yet_to_follow(views: &[&MemberView]) -> bool {
     let listed = |view: &MemberView| {
         let proved = |other: &&&MemberView| other.linearizable_read;
@@ -112,7 +112,7 @@ fn disagree(views: &[&MemberView]) -> bool {
     })
 }
 
-/// Whether the members in `views` that satisfy `counts` form a quorum under any reported member list.
+/// Whether the members that pass the `counts` filter are a majority of the voters in any reported member list.
 fn enough(views: &[&MemberView], counts: impl Fn(&MemberView) -> bool) -> bool {
     let there: BTreeSet<u64> =
         views.iter().filter(|view| counts(view)).map(|view| view.member_id).collect();

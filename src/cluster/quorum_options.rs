@@ -8,8 +8,8 @@ use super::status::{EtcdHost, LeftoverKind, LogSign, Member, Unit};
 use super::url::same_urls;
 use super::words::listed;
 
-/// A member younger than this that does not answer may still be starting: a second voter can need an election or two
-/// more than a probe waits. Equal to the recovery playbook's wait for quorum after a start.
+/// How long a member may take to answer after its start, in seconds. A second voter can need one or two more elections
+/// than a probe waits for. The recovery playbook waits equally long for quorum after a start.
 const START_SECONDS: u64 = 60;
 
 /// The free space that etcd needs to start: it preallocates two WAL files of 64 MB.
@@ -19,9 +19,9 @@ const START_BYTES: u64 = 128 << 20;
 pub(super) struct QuorumOptions<'p, 'a> {
     /// The number of voters that answer, with or without a leader.
     pub(super) answering: usize,
-    /// The number of voters that run with their data, and fail to answer only because there is no quorum.
+    /// The number of running voters that have their data, but do not answer because there is no quorum.
     pub(super) waiting: usize,
-    /// Stopped members that can be started, declared broken or not.
+    /// Stopped members that can be started, including those marked broken.
     pub(super) startable: Vec<&'p EtcdNode<'a>>,
     /// Voters with intact data that are not marked broken, and need a repair rather than just a start.
     pub(super) fixable: Vec<&'p EtcdNode<'a>>,
@@ -114,7 +114,7 @@ pub(super) struct Comeback {
     missing: usize,
     /// The voters that are already available.
     here: Vec<String>,
-    /// Whether an available voter was removed by another member, which may have accepted writes of its own.
+    /// Whether one member has removed an available voter from its member list, and so may have accepted writes alone.
     divided: bool,
 }
 
@@ -146,7 +146,7 @@ impl Comeback {
     }
 }
 
-/// Returns the members that were added but never started, if they alone prevent quorum. They have no data to lose.
+/// Returns the voters that were added but never started, if they are the only cause of quorum loss. They have no data.
 pub(super) fn only_unstarted<'p, 'a>(view: &'p EtcdView<'a>) -> Option<Vec<&'p EtcdNode<'a>>> {
     let has_started = |node: &&EtcdNode<'_>| node.member.as_ref().is_some_and(Member::started);
     let (started, idle): (Vec<&EtcdNode<'a>>, Vec<&EtcdNode<'a>>) =
@@ -161,7 +161,7 @@ fn not_looked_at(node: &EtcdNode<'_>) -> bool {
     node.member.is_some() && node.view.is_none() && node.reached() && node.etcd().is_none()
 }
 
-/// Whether the operator has confirmed that the node is powered off, by host name, member name or member ID.
+/// Whether the user has confirmed that the host is powered off. The user may give a host name, member name or ID.
 pub(super) fn fenced(view: &EtcdView<'_>, node: &EtcdNode<'_>) -> bool {
     let names = |text: &String| {
         *text == node.label()
@@ -173,8 +173,8 @@ pub(super) fn fenced(view: &EtcdView<'_>, node: &EtcdNode<'_>) -> bool {
     view.wanted.fenced.iter().any(names)
 }
 
-/// Whether starting the member is worth trying: it is stopped, failed without a logged cause, or is still starting, and
-/// this run has not tried yet.
+/// Whether this run should try to start the member. The member must be stopped, still starting, or failed without a
+/// logged cause. A run tries each member only once.
 pub(super) fn can_start(view: &EtcdView<'_>, node: &EtcdNode<'_>) -> bool {
     let (Some(host), Some(etcd)) = (node.host, node.etcd()) else { return false };
     let down = match etcd.unit {
@@ -197,14 +197,14 @@ pub(super) fn can_start(view: &EtcdView<'_>, node: &EtcdNode<'_>) -> bool {
     down && !tried && !crashes && complete && !etcd.data.read_only
 }
 
-/// Whether the member's log shows no cause for its exit, other than a full disk that now has free space.
+/// Whether the member's log shows no error that would block a start. A disk-full error is ignored once space is free.
 fn nothing_in_the_way(view: &EtcdView<'_>, node: &EtcdNode<'_>) -> bool {
     let has_room = node.etcd().is_some_and(|etcd| etcd.data.free_bytes >= START_BYTES);
     view.log_signs(node).iter().all(|sign| *sign == LogSign::NoSpace && has_room)
 }
 
-/// Whether a member is running and its only problem is that it serves no clients. That is normal for a member started
-/// without quorum, which answers once enough others are running.
+/// Whether a member is running without errors, but does not answer clients. That is normal after a start without
+/// quorum: the member answers once enough other members are running.
 fn waits_for_quorum(view: &EtcdView<'_>, node: &EtcdNode<'_>) -> bool {
     node.view.is_none()
         && node.verdict == MemberVerdict::Unknown
@@ -214,9 +214,8 @@ fn waits_for_quorum(view: &EtcdView<'_>, node: &EtcdNode<'_>) -> bool {
         })
 }
 
-/// Whether a member that was added but never started only needs to be started: its configuration matches the member
-/// list exactly. A partial data directory from an earlier attempt is harmless, because etcd starts afresh without a
-/// WAL.
+/// Whether a member that never started is ready to start, because its configuration matches the member list exactly. A
+/// partial data directory from an earlier attempt is harmless: etcd initializes the directory again if it has no WAL.
 fn is_prepared(view: &EtcdView<'_>, node: &EtcdNode<'_>, member: &Member) -> bool {
     let (Some(cluster), Some(etcd)) = (view.authority(), node.etcd()) else { return false };
     let Some(config) = &etcd.config else { return false };
@@ -248,8 +247,8 @@ fn can_be_fixed(node: &EtcdNode<'_>) -> bool {
         )
 }
 
-/// Whether there is data on the member's host that a cluster could be restored from, wherever an
-/// earlier run left it.
+/// Whether the member's host has data to restore the cluster from. The data may be in the data directory, or in a
+/// directory that an earlier run left.
 pub(super) fn is_survivor(node: &EtcdNode<'_>) -> bool {
     let fit = matches!(
         node.verdict,
@@ -290,8 +289,8 @@ fn has_readable_database(node: &EtcdNode<'_>) -> bool {
         })
 }
 
-/// The survivors whose data is in place, or was when a restore there was interrupted. Directories that other runs have set
-/// aside are copies, not a member's data.
+/// Returns the survivors that have data in their data directory, or had it until a restore was interrupted. Data that
+/// other runs moved aside does not count, because it is only a copy.
 pub(super) fn with_data<'p, 'a>(view: &'p EtcdView<'a>) -> Vec<&'p EtcdNode<'a>> {
     let mut nodes = survivors(view);
     nodes.retain(|node| {
@@ -300,7 +299,7 @@ pub(super) fn with_data<'p, 'a>(view: &'p EtcdView<'a>) -> Vec<&'p EtcdNode<'a>>
     nodes
 }
 
-/// Whether hosts were probed, and no member has data or answers.
+/// Whether all etcd data is lost: at least one host was probed, no member answers, and no member has data.
 pub(super) fn has_no_data(view: &EtcdView<'_>) -> bool {
     view.nodes.iter().any(EtcdNode::reached)
         && view.nodes.iter().all(|node| node.view.is_none() && node.denied().is_none())

@@ -1,7 +1,7 @@
-//! Relates the etcd data on one host to the data on the other hosts.
+//! Determines whether the etcd data on different hosts belongs to the same cluster.
 //!
-//! Marks on a host can be wrong: an installer rewrites the token, a disk is put back by hand. The member IDs in the
-//! data cannot, so they overrule the marks wherever they can be read.
+//! A host's cluster token and restore record can be wrong: an installer may rewrite the token, or a user may swap in an
+//! old disk. The member IDs in the data are reliable, so they take precedence whenever they can be read.
 
 use super::status::{ClusterStatus, DataContent, EtcdHost, MemberView, RestoreRecord};
 
@@ -37,7 +37,7 @@ impl<'a> Replica<'a> {
         self.view().map(|view| view.revision).or_else(|| self.etcd.data_revision())
     }
 
-    /// The IDs in its member list, sorted, with or without learners; empty if that is not known.
+    /// Returns the sorted IDs in this replica's member list; empty if unknown. Omits learners unless `learners` is set.
     pub(super) fn members(self, learners: bool) -> Vec<u64> {
         let listed = self.view().and_then(|view| view.members.as_ref());
         let mut members: Vec<(u64, bool)> = match listed {
@@ -50,8 +50,8 @@ impl<'a> Replica<'a> {
         members.into_iter().filter(|(_, learner)| learners || !learner).map(|(id, _)| id).collect()
     }
 
-    /// Returns the ID of the host's member; empty if unknown. There may be several, because a restore by etcd 3.4
-    /// leaves the old members in the database.
+    /// Returns the possible IDs of the host's member; empty if unknown. There may be several, because an etcd 3.4
+    /// restore leaves the old members in the database.
     pub(super) fn ids(self) -> Vec<u64> {
         if let Some(view) = self.view() {
             return vec![view.member_id];
@@ -68,7 +68,7 @@ impl<'a> Replica<'a> {
         (1..=record.members.len() as u64).contains(&progress.index).then_some(record)
     }
 
-    /// Whether its data belongs to a cluster that a restore has replaced since.
+    /// Whether this replica's data belongs to a cluster that a later restore has replaced.
     pub(super) fn is_superseded(self, status: &ClusterStatus) -> bool {
         let Some(newest) = newest_restore(status).filter(|run| !run.is_empty()) else {
             return false;
@@ -81,8 +81,8 @@ impl<'a> Replica<'a> {
         related.map_or(self.etcd.lineage().is_some(), |related| !related)
     }
 
-    /// Whether the member lists show that this data belongs to the cluster: it is not superseded, and every other
-    /// replica that is not superseded lists its member.
+    /// Whether this replica belongs to the current cluster: no restore has superseded it, and its member is in the
+    /// member list of every current replica.
     pub(super) fn belongs(self, status: &ClusterStatus) -> bool {
         let ids = self.ids();
         let lists = |one: Replica<'_>| one.members(true).iter().any(|id| ids.contains(id));
@@ -113,7 +113,7 @@ impl EtcdHost {
         let written = self.config.as_ref().map(|config| config.token.as_str());
         let recorded = self.restored.as_ref().map(|record| record.token.as_str());
         let tokens = written.into_iter().chain(recorded).filter(|token| !token.is_empty());
-        // The IDs of runs sort by time. The record is written before the configuration.
+        // Run IDs sort by time. Use the newest, because a restore writes its record before the configuration.
         tokens.map(|token| token.rsplit_once("-rr-").map_or("", |(_, run)| run)).max()
     }
 }
@@ -123,8 +123,8 @@ pub(super) fn newest_restore(status: &ClusterStatus) -> Option<&str> {
     status.hosts.values().filter_map(|host| host.etcd.as_ref()?.lineage()).max()
 }
 
-/// Returns the hosts whose data predates a restore, provided that some host has the restored data. Without quorum,
-/// their members' reports describe the old cluster and must be ignored.
+/// Returns the hosts whose data predates a restore; empty unless some host has the restored data. Members on these
+/// hosts describe the old cluster, so their reports must be ignored unless they have quorum.
 pub(super) fn stragglers(status: &ClusterStatus) -> Vec<Replica<'_>> {
     let (old, new): (Vec<_>, Vec<_>) =
         Replica::all(status).partition(|one| one.is_superseded(status));

@@ -20,14 +20,14 @@ use serde::{Deserialize, Serialize};
 /// The result of one probe of the whole cluster.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ClusterStatus {
-    /// When the observation began, RFC 3339, UTC.
+    /// When the probe started, as an RFC 3339 time in UTC.
     pub observed_at: String,
     /// The probed hosts by name, in inventory order: all hosts of the relevant groups, regardless of `--limit`.
     pub hosts: IndexMap<String, HostStatus>,
     /// The newest backup, or why none can be read; `None` if it was not requested or no store is configured.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub backup: Option<Result<SeenBackup, String>>,
-    /// Copies of etcd's data on this machine and in the backup store; only searched for if no host has data.
+    /// Copies of etcd's data on this machine and in the backup store. The probe lists them only if no host has data.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub copies: Vec<DataCopy>,
 }
@@ -46,14 +46,14 @@ impl ClusterStatus {
     }
 }
 
-/// A backup in its store.
+/// A backup that the probe found in the backup store.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SeenBackup {
-    /// Its name.
+    /// The backup's ID.
     pub id: String,
     /// When the backup started, in seconds since 1970.
     pub taken_at: i64,
-    /// Whether a rehearsal has verified that the cluster can be restored from it.
+    /// Whether a rehearsal (a test restore) has verified that the cluster can be restored from this backup.
     pub rehearsed: bool,
 }
 
@@ -101,7 +101,7 @@ impl HostStatus {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case", tag = "state")]
 pub enum Reach {
-    /// Logged in with root privileges.
+    /// The SSH login succeeded, with root privileges.
     Reached,
     /// No response over SSH: the host may be off, or only unreachable from this machine.
     Unreachable {
@@ -119,7 +119,7 @@ pub enum Reach {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[expect(clippy::struct_excessive_bools, reason = "independent facts of a host")]
 pub struct EtcdHost {
-    /// How etcd is deployed; `None` if there is no trace of it.
+    /// How etcd is deployed; `None` if the host has no trace of etcd.
     #[serde(default)]
     pub deployment: Option<Deployment>,
     /// The detected distribution, unless it is Kubespray or kubeadm.
@@ -128,17 +128,17 @@ pub struct EtcdHost {
     /// The path of the static pod manifest; `None` if the kubelet does not run etcd.
     #[serde(default)]
     pub manifest: Option<String>,
-    /// The state of the service. For a static pod, it is derived from the process and the manifest.
+    /// The state of etcd's service. For a static pod, the state is derived from the process and the manifest.
     pub unit: Unit,
     /// Whether the service starts at boot.
     pub enabled: bool,
-    /// How long the service's process has run, in seconds; `None` when there is none.
+    /// How long the etcd process has been running, in seconds; `None` if it is not running.
     #[serde(default)]
     pub running_for: Option<u64>,
     /// The last log line, if the service is in a crash loop.
     #[serde(default)]
     pub crash: Option<String>,
-    /// Its effective configuration.
+    /// etcd's effective configuration on this host.
     pub config: Option<EtcdConfig>,
     /// The data directory.
     pub data: DataDir,
@@ -163,34 +163,34 @@ pub struct EtcdHost {
     /// The record of the newest restore on this host.
     #[serde(default)]
     pub restored: Option<RestoreRecord>,
-    /// The newest run that restored a member here and reverted it, because the restored members reached no quorum.
+    /// The ID of the newest run that rolled back its restore on this host, because the restored cluster had no quorum.
     #[serde(default)]
     pub undone_by: Option<String>,
     /// Whether a run holds the lock on this host.
     #[serde(default)]
     pub locked: bool,
-    /// The run that made this host a member, according to its mark. This identifies a member that has been recovered
-    /// but is still declared broken. Reinstalling the host removes the mark.
+    /// The ID of the run that made this host a member, from a mark on the host. The mark identifies a recovered member
+    /// that is still declared broken. Reinstalling the host removes the mark.
     #[serde(default)]
     pub recovered_by: Option<String>,
-    /// Whether a killed run left an override for OpenShift's etcd operator here. It is reverted after a while.
+    /// Whether a killed run left an override for OpenShift's etcd Operator here. The override is reverted after a time.
     #[serde(default)]
     pub told_operator: bool,
-    /// Maps old addresses to new ones, as recorded here by the run that changed them.
+    /// Maps old addresses to new ones, as recorded on this host by the run that changed them.
     #[serde(default)]
     pub moved: IndexMap<String, String>,
-    /// The member list in the database. etcd uses it from 3.6 on; up to 3.5 it uses a separate list in the WAL. `None`
-    /// if it could not be read, or if the member answers and the stored list does not matter.
+    /// The member list in the database. etcd 3.6 and later use this list; earlier versions use a separate list in the
+    /// WAL. `None` if the list is unreadable, or if the member answers and the stored list is not needed.
     #[serde(default)]
     pub stored_members: Option<Vec<StoredMember>>,
-    /// The certificates in etcd's configuration, without keys: its own and its trusted CAs. Only the first certificate
-    /// of each file is included.
+    /// The member's own certificates and trusted CAs, without keys. Only the first certificate of each file is
+    /// included.
     #[serde(default)]
     pub certificates: Vec<Certificate>,
     /// The database's revision and raft position; `None` if the member answers or the database is unreadable.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub progress: Option<Progress>,
-    /// Directories set aside and snapshots that runs have left here; only listed if no data is in place.
+    /// Old data directories and snapshots that runs left on this host; listed only if the data directory has no data.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub copies: Vec<DataCopy>,
     /// Settings that would split the cluster or bootstrap an empty one when etcd starts on this host.
@@ -202,7 +202,7 @@ pub struct EtcdHost {
     /// The time of the last write to the database; only read if the host's member has no quorum.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub data_time: Option<DataTime>,
-    /// How etcd is set up here.
+    /// etcd's unit, paths and configuration files on this host.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub layout: Option<Box<Layout>>,
 }
@@ -247,8 +247,8 @@ impl Default for EtcdHost {
 }
 
 impl EtcdHost {
-    /// Returns the newest run that was interrupted between moving the old data aside and moving the restored data into
-    /// place: both directories exist with its ID, and the data directory has no data.
+    /// Returns the newest run that moved the old data aside, but was interrupted before it installed the restored data.
+    /// Both directories then have that run's ID in their names, and the data directory has no data.
     pub fn cut_off_run(&self) -> Option<&str> {
         if matches!(self.data.content, DataContent::Present { .. }) {
             return None;
@@ -274,12 +274,12 @@ pub struct EtcdConfig {
     pub initial_cluster: Vec<(String, String)>,
     /// `ETCD_INITIAL_CLUSTER_STATE`.
     pub initial_cluster_state: String,
-    /// `ETCD_INITIAL_CLUSTER_TOKEN`, unless a mark on the host records the token of a restore instead.
+    /// The cluster token: the one that a restore recorded on the host, or else `ETCD_INITIAL_CLUSTER_TOKEN`.
     pub token: String,
     /// `ETCD_DATA_DIR`; empty when not set.
     #[serde(default)]
     pub data_dir: String,
-    /// `ETCD_WAL_DIR` or `--wal-dir`; empty when not set, and the log is in the data directory then.
+    /// `ETCD_WAL_DIR` or `--wal-dir`; empty if unset, in which case the write-ahead log is in the data directory.
     #[serde(default)]
     pub wal_dir: String,
 }
@@ -287,20 +287,20 @@ pub struct EtcdConfig {
 /// The data directory on one host.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DataDir {
-    /// Its path.
+    /// The path of the data directory.
     pub path: String,
     /// The target of `path`, if that is a symbolic link.
     #[serde(default)]
     pub target: Option<String>,
-    /// What is in it.
+    /// What the data directory contains.
     pub content: DataContent,
-    /// Whether it is a mount point (a dedicated disk): it cannot be renamed or removed then.
+    /// Whether the directory is a mount point (a dedicated disk). A mount point cannot be renamed or removed.
     pub mount_point: bool,
-    /// Whether its file system is mounted read-only.
+    /// Whether the directory's file system is mounted read-only.
     pub read_only: bool,
-    /// Free bytes on its file system.
+    /// The free space on the directory's file system, in bytes.
     pub free_bytes: u64,
-    /// The size of its file system in bytes; 0 where it is not known.
+    /// The size of the directory's file system, in bytes; 0 if unknown.
     #[serde(default)]
     pub size_bytes: u64,
 }
@@ -312,8 +312,8 @@ impl DataDir {
     }
 }
 
-/// Returns the path of a run's working directory: next to the data directory, or inside it if that is a mount point,
-/// which can't be renamed. Either is on the same disk, so every move is a rename.
+/// Returns the path of a run's working directory. It is next to the data directory, or inside a data directory that is
+/// a mount point and so cannot be renamed. Both places are on the data's disk, so every move is a rename.
 pub fn beside_data(directory: &str, mount_point: bool, what: &str, run: &str) -> String {
     let joint = if mount_point { '/' } else { '.' };
     format!("{directory}{joint}{what}-{run}")
@@ -326,18 +326,17 @@ pub enum DataContent {
     /// There is no such directory.
     #[default]
     Missing,
-    /// It holds no member data.
+    /// The directory exists, but has no member data.
     Empty,
-    /// `member/snap/db` and the write-ahead log are there.
+    /// The directory has `member/snap/db` and the write-ahead log.
     Present {
-        /// Size of `member/snap/db`.
+        /// The size of `member/snap/db` in bytes.
         db_bytes: u64,
-        /// The key-value store's revision in it. `None` while its member answers, and where it could
-        /// not be read in time.
+        /// The revision in the database file. `None` if the member answers, or if the file could not be read in time.
         #[serde(default)]
         revision: Option<i64>,
     },
-    /// Member data is there only in part, or cannot be read.
+    /// The member data is incomplete or unreadable.
     Damaged {
         /// What is missing or wrong.
         reason: String,
@@ -347,11 +346,11 @@ pub enum DataContent {
 /// The versions of the etcd binaries on a host, such as `3.5.16`; `None` if absent.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Tools {
-    /// The server.
+    /// The version of `etcd`.
     pub etcd: Option<String>,
-    /// The client.
+    /// The version of `etcdctl`.
     pub etcdctl: Option<String>,
-    /// The offline tool, from 3.5 on.
+    /// The version of `etcdutl`, the offline tool of etcd 3.5 and later.
     pub etcdutl: Option<String>,
     /// The path of `etcdutl`.
     #[serde(default)]
@@ -364,13 +363,13 @@ pub struct Tools {
 /// A member as recorded in an etcd database.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct StoredMember {
-    /// Its id.
+    /// The member ID.
     pub id: u64,
-    /// Its name; empty for one that never started.
+    /// The member's name; empty if the member never started.
     pub name: String,
-    /// Whether it is recorded as a learner.
+    /// Whether the database records the member as a learner.
     pub learner: bool,
-    /// Whether the database also lists it as removed.
+    /// Whether the database also lists the member as removed.
     #[serde(default)]
     pub removed: bool,
 }
@@ -379,7 +378,7 @@ pub struct StoredMember {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum LogSign {
-    /// An old member talks to a restored cluster.
+    /// Two members have different cluster IDs, as when an old member contacts a restored cluster.
     ClusterIdMismatch,
     /// The member was removed and must not come back with its data.
     PermanentlyRemoved,
@@ -389,35 +388,35 @@ pub enum LogSign {
     MembershipMismatch,
     /// A certificate expired, or a clock is wrong.
     CertificateExpired,
-    /// A certificate is refused by the other side, or names other addresses.
+    /// A peer rejected a certificate, or the certificate was issued for other addresses.
     CertificateRefused,
-    /// The backend is corrupt.
+    /// etcd's database is corrupt.
     Corrupt,
     /// The disk is full, or the space quota is used up.
     NoSpace,
-    /// The disk or the backend file is broken.
+    /// The disk or the database file is damaged.
     DiskBroken,
 }
 
 /// A directory that an earlier run left on a host.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Leftover {
-    /// The directory.
+    /// The path of the directory.
     pub path: String,
     /// Whether the directory holds old data that was moved aside, or restored data that is not installed yet.
     pub kind: LeftoverKind,
-    /// The run that left it.
+    /// The ID of the run that left the directory.
     pub run: String,
 }
 
 /// The record that a restore writes on its host.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RestoreRecord {
-    /// The new cluster's token, which names the run.
+    /// The restored cluster's token, which contains the run's ID.
     pub token: String,
     /// When the restored data was moved into place, in seconds since 1970 by the host's clock.
     pub at: i64,
-    /// SHA-256 of the operator's snapshot, hexadecimal; `None` when it was the host's own data.
+    /// The hexadecimal SHA-256 of the restored snapshot file; `None` if the restore used the host's own data.
     pub snapshot: Option<String>,
     /// Whether the member was restored as the only member. Otherwise it needs the others for quorum.
     #[serde(default = "yes")]
@@ -425,7 +424,7 @@ pub struct RestoreRecord {
     /// The members that the restored cluster starts with, as (name, peer URL); empty if they are not recorded.
     #[serde(default)]
     pub members: Vec<(String, String)>,
-    /// By how much the revision was raised; `None` if that is not recorded, or the snapshot is no longer on the host.
+    /// The amount added to the revision; `None` if it was not recorded, or the snapshot is no longer on the host.
     #[serde(default)]
     pub bump_revision: Option<u64>,
 }
@@ -438,7 +437,7 @@ fn yes() -> bool {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum LeftoverKind {
-    /// `<dir>.rrecover-<run>`: the old data, kept.
+    /// `<dir>.rrecover-<run>`: the old data, which a run moved aside and kept.
     Aside,
     /// `<dir>.new-<run>`: fully restored data that is not yet installed as the data directory.
     Restored,

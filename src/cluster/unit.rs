@@ -6,13 +6,13 @@ use serde::{Deserialize, Serialize};
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Unit {
-    /// Running.
+    /// The service is running.
     Active,
-    /// Starting. Without quorum, etcd's unit stays in this state although the process is running.
+    /// The service is starting. Without quorum, etcd's unit stays in this state although the process is running.
     Activating,
-    /// Stopped.
+    /// The service is stopped.
     Inactive,
-    /// Exited with an error.
+    /// The service exited with an error.
     Failed,
     /// There is no such unit.
     #[default]

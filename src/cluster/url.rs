@@ -47,7 +47,7 @@ fn parts(url: &str) -> (String, String, String) {
     (scheme.to_owned(), host, port.to_owned())
 }
 
-/// The host in a URL or in `host:port`, without brackets.
+/// Returns the host part of a URL or of `host:port`, without IPv6 brackets.
 pub(crate) fn host_of(url: &str) -> &str {
     let rest = url.trim_matches('"').split_once("://").map_or(url, |(_, rest)| rest);
     let authority = rest.split('/').next().unwrap_or(rest);

@@ -12,9 +12,9 @@ use super::paths::Deployment;
 use super::status::{ClusterStatus, EtcdHost, HostStatus, Member, Reach, Unit};
 use super::url::{same_url, same_urls};
 
-/// Compares a new probe with the outcome that the decision promised. Pure.
+/// Compares a new probe with the outcome that the decision expects. Has no side effects.
 ///
-/// A decision to start members passes if they answer; the next round checks whether quorum has returned.
+/// A decision to start members passes if those members answer. The next round checks whether quorum has returned.
 pub fn verify(decision: &Decision, after: &ClusterStatus, wanted: &WantedCluster) -> Verification {
     let view = EtcdView::new(wanted, after);
     let mut findings = Vec::new();
@@ -47,7 +47,7 @@ pub fn verify(decision: &Decision, after: &ClusterStatus, wanted: &WantedCluster
     Verification { holds: findings.is_empty(), findings, diagnosis: diagnose(&view) }
 }
 
-/// Checks that an API server listed the nodes if any were changed; otherwise their state cannot be verified.
+/// Reports a finding if the run changed nodes but no API server listed them, which leaves them unverified.
 fn nodes_listed(decision: &Decision, view: &EtcdView<'_>, findings: &mut Vec<String>) {
     let Some(kube) = &decision.kube else { return };
     let unchanged = kube.joining.is_empty()
@@ -110,7 +110,7 @@ fn trusting(decision: &Decision, view: &EtcdView<'_>, findings: &mut Vec<String>
     findings.extend(unready(&kube_view, kube.authority.nodes.values().map(|one| &one.node)));
 }
 
-/// Checks that the tidied hosts are ready nodes, and that the nodes to be deleted are gone.
+/// Checks that the nodes on which orphaned pods were stopped are ready, and that the deleted nodes are gone.
 fn tidied(decision: &Decision, view: &EtcdView<'_>, findings: &mut Vec<String>) {
     let Some(kube) = &decision.kube else { return };
     let kube_view = KubeView::new(view.wanted, view.status);
@@ -142,10 +142,10 @@ fn quorum(view: &EtcdView<'_>, findings: &mut Vec<String>) {
     findings.extend(view.stale_alarms());
 }
 
-/// Checks that etcd has exactly the promised members, and that all of them are healthy voters.
+/// Checks that etcd has exactly the members that the decision expects, and that all of them are healthy voters.
 fn membership(decision: &Decision, view: &EtcdView<'_>, findings: &mut Vec<String>) {
     let promised = &decision.etcd.promised;
-    // A run that does not concern etcd promises no members.
+    // The list of expected members is empty if the run does not involve etcd.
     if promised.is_empty() {
         return;
     }
@@ -163,7 +163,7 @@ fn membership(decision: &Decision, view: &EtcdView<'_>, findings: &mut Vec<Strin
             Some(_) => {}
         }
     }
-    // OpenShift's operator adds members on its own schedule.
+    // OpenShift's etcd Operator adds members on its own schedule, so extra voters are not a finding there.
     for node in view.voters().filter(|_| !view.operated()) {
         let Some(member) = &node.member else { continue };
         if promised.iter().all(|one| !is(member, one)) {
@@ -189,8 +189,8 @@ fn unhealthy(node: &EtcdNode<'_>) -> String {
     format!("{} is not healthy: {}", node.label(), node.reasons.join("; "))
 }
 
-/// Checks that all responding members accept each other's certificates, or the next restart would lose one. With
-/// `silent`, for certificate runs, members that do not answer are checked too.
+/// Checks that the responding members accept each other's certificates; otherwise a member could not reconnect after a
+/// restart. Certificate renewals set `silent` to also check the members that do not answer.
 fn peers(view: &EtcdView<'_>, silent: bool, findings: &mut Vec<String>) {
     let refused = [MemberVerdict::CertMismatch, MemberVerdict::CertExpired];
     for node in view.members().filter(|node| silent || node.view.is_some()) {
@@ -212,8 +212,8 @@ fn removed(decision: &Decision, view: &EtcdView<'_>, findings: &mut Vec<String>)
     }
 }
 
-/// Checks that retired members that did not rejoin are stopped, disabled and without data in place. Otherwise they
-/// would form a second cluster.
+/// Checks that etcd is stopped and disabled on each retired host that did not rejoin, and that the data directory has
+/// no data. Otherwise these hosts would form a second cluster.
 fn retired(decision: &Decision, view: &EtcdView<'_>, findings: &mut Vec<String>) {
     let joined = |host: &String| decision.etcd.promised.iter().any(|one| one.host == *host);
     for host in decision.etcd.retire.iter().filter(|host| !joined(host)) {
@@ -231,7 +231,7 @@ fn retired(decision: &Decision, view: &EtcdView<'_>, findings: &mut Vec<String>)
     }
 }
 
-/// Checks that each member's `ETCD_INITIAL_CLUSTER` lists exactly the promised members.
+/// Checks that each member's `ETCD_INITIAL_CLUSTER` lists exactly the members that the decision expects.
 fn converged(decision: &Decision, view: &EtcdView<'_>, findings: &mut Vec<String>) {
     let urls: Vec<String> =
         decision.etcd.promised.iter().map(|member| member.peer_url.clone()).collect();
@@ -242,7 +242,7 @@ fn converged(decision: &Decision, view: &EtcdView<'_>, findings: &mut Vec<String
             continue;
         };
         let Some(config) = status.config() else { continue };
-        // A container keeps its arguments until the distribution recreates it, and a server stores no member list.
+        // RKE's container keeps its arguments until RKE recreates it. MicroShift and k0s store no member list.
         let deployment = status.etcd.as_ref().and_then(|etcd| etcd.deployment);
         if matches!(deployment, Some(Deployment::Container | Deployment::Server)) {
             continue;

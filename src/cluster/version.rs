@@ -29,22 +29,22 @@ impl Version {
         Some(Self { major, minor, patch })
     }
 
-    /// Whether both have the same major and minor version. Data is never restored across minor versions.
+    /// Whether two versions have the same major and minor number. Data is never restored across minor versions.
     pub fn same_minor(self, other: Self) -> bool {
         (self.major, self.minor) == (other.major, other.minor)
     }
 
-    /// Whether members can safely join as learners. True from 3.4 on, except for 3.5.1 to 3.5.19, which do not persist
-    /// promotions and so break the upgrade to 3.6. Later versions repair such stores, whether or not a member joins as
-    /// a learner.
+    /// Whether members can safely join as learners. True from 3.4 on, except for 3.5.1 to 3.5.19. Those versions do not
+    /// persist a learner's promotion, which breaks the upgrade to 3.6. Later versions repair an affected database,
+    /// regardless of how new members join.
     pub fn promotes_learners(self) -> bool {
         let forgets = (self.major, self.minor) == (3, 5) && (1..=19).contains(&self.patch);
         (self.major, self.minor) >= (3, 4) && !forgets
     }
 
-    /// Whether the member list in the database, which 3.6 relies on, may differ from the real one: 3.4 restores leave
-    /// old members there, and 3.5.1 to 3.5.19 do not persist promotions. From 3.5.26 on, each start repairs the list,
-    /// but may leave a member listed as removed.
+    /// Whether the member list in the database may be wrong in this version. etcd 3.6 relies on that list. A 3.4
+    /// restore leaves old members in it, and 3.5.1 to 3.5.19 do not persist learner promotions. From 3.5.26 on, etcd
+    /// repairs the list at each start, but may leave a member listed as removed.
     pub fn may_store_others(self) -> bool {
         matches!((self.major, self.minor), (3, 4 | 5))
     }

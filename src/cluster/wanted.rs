@@ -38,7 +38,7 @@ pub(crate) const RESTORE_FROM: &str = "rr_restore_from";
 pub(super) const INITIAL_CLUSTER: [&str; 2] =
     ["etcd_initial_cluster_state", "etcd_initial_cluster_token"];
 
-/// The variables that this module reads, in addition to those of [`super::paths`].
+/// The inventory variables that this module reads. [`super::paths`] lists those for paths.
 #[deprecated(note = "it is no longer updated; the help of each playbook lists its variables")]
 pub const VARIABLES: [&str; 26] = [
     "access_ip",
@@ -69,7 +69,7 @@ pub const VARIABLES: [&str; 26] = [
     "trust_declared",
 ];
 
-/// Returns the rendered value of a variable, given the host and variable names; `None` if it is undefined.
+/// A function that renders a variable, given a host name and a variable name. It returns `None` if undefined.
 pub type Lookup<'a> = dyn Fn(&str, &str) -> Result<Option<Value>, Problem> + 'a;
 
 struct Members {
@@ -120,7 +120,7 @@ impl Members {
     }
 }
 
-/// Returns a variable of one host as text.
+/// A function that renders one host's variable as text, given the variable's name.
 type Text<'a> = dyn Fn(&str) -> Result<Option<String>, Problem> + 'a;
 
 /// Reads the desired cluster from the inventory. Variables are rendered only when they are used.
@@ -291,8 +291,8 @@ pub fn hosts(inventory: &Inventory) -> Vec<String> {
     hosts.collect::<IndexSet<_>>().into_iter().collect()
 }
 
-/// Builds one desired etcd host. No `default_name` means stacked etcd: the member then has its node's name and its API
-/// server's address, regardless of etcd's name and address variables.
+/// Builds the desired state of one etcd host. `default_name` is `None` for stacked etcd. A stacked member uses its
+/// node's name and its API server's address, and ignores etcd's name and address variables.
 fn wanted_host(
     host: &str,
     default_name: Option<String>,
@@ -322,9 +322,9 @@ fn wanted_host(
     })
 }
 
-/// Returns a host's address: the first of `variables` that is set, or else `ansible_host` or the host's name if that is
-/// an IP address. Facts are not used, because a host that is off has none. The IPv6 variables take precedence if the
-/// cluster has no IPv4.
+/// Returns a host's address from the first of `variables` that is set. Falls back to `ansible_host`, then to the host
+/// name, if either is an IP address. Ansible facts are not used, because a powered-off host has none. The IPv6
+/// variables take precedence if the cluster has no IPv4.
 fn address_of(
     host: &str,
     variables: &[&str],
@@ -343,7 +343,7 @@ fn address_of(
         Some(0) => &["ip6", "access_ip6"],
         _ => &["access_ip6", "ip6"],
     };
-    // The `*_address` variables hold an address of either family, and take precedence over both lists.
+    // The `*_address` variables hold either IP family, so they take precedence over the IPv4 and IPv6 variables.
     let named = variables.iter().filter(|name| name.ends_with("_address"));
     let named: Vec<&str> = named.copied().collect();
     let families = if ipv4 { [variables, ipv6] } else { [ipv6, variables] };
@@ -381,7 +381,7 @@ fn text_of(value: &Value) -> Option<String> {
     }
 }
 
-/// Validates the value of a run option. Other variables are accepted unchecked.
+/// Validates the value of a variable that is a run option, such as `trust_declared`. Accepts any other variable.
 pub fn check_option(name: &str, value: Option<&Value>) -> Result<(), Problem> {
     match name {
         "trust_declared" | WITHOUT_DIGEST => truth(name, value).map(|_| ()),

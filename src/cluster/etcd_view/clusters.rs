@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 /// One etcd cluster, as reported by its members.
 pub(in crate::cluster) struct Cluster<'a> {
     pub(in crate::cluster) id: u64,
-    /// Each member's status, preferring the one queried on its own host to one queried from a peer's host.
+    /// Each member's status by member ID. A status queried on the member's own host wins over one from a peer's host.
     pub(in crate::cluster) views: BTreeMap<u64, &'a MemberView>,
     pub(in crate::cluster) members: Vec<Member>,
     pub(in crate::cluster) count: Count,
@@ -56,8 +56,8 @@ fn cluster<'a>(id: u64, seen: &[(bool, &'a MemberView)]) -> Cluster<'a> {
     Cluster { id, views, members, count }
 }
 
-/// Returns the key that picks the authoritative cluster. In order of priority: has quorum; was created by a recovery (a
-/// host has a restore record or data moved aside); number of responding members; most advanced data.
+/// Returns the sort key that picks the authoritative cluster. The criteria, in order: quorum, creation by a recovery (a
+/// host has a restore record or data moved aside), the number of responding members, and the most advanced data.
 fn say(cluster: &Cluster<'_>, status: &ClusterStatus) -> (bool, bool, usize, (u64, u64, i64)) {
     let replaced = status.hosts.values().any(|host| {
         host.own().is_some_and(|own| own.cluster_id == cluster.id)
@@ -72,7 +72,7 @@ fn say(cluster: &Cluster<'_>, status: &ClusterStatus) -> (bool, bool, usize, (u6
     (cluster.count.quorum.present, replaced, answering, rank)
 }
 
-/// How advanced a member is: its term, then its log index, then its revision.
+/// Returns a sort key for a member's progress: raft term, then log index, then revision.
 pub(in crate::cluster) fn rank(view: &MemberView) -> (u64, u64, i64) {
     (view.raft_term, view.raft_index, view.revision)
 }

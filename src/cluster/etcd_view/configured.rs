@@ -18,10 +18,10 @@ pub(super) fn configured_members(wanted: &WantedCluster, status: &ClusterStatus)
         if config.initial_cluster.is_empty() || stragglers.iter().any(|one| one.host == name) {
             continue;
         }
-        // A restore writes the configuration last.
+        // A restore writes the configuration last, so prefer the member list in the restore record.
         let restored = Replica { host: name, etcd }.unused_restore();
         let mut list = restored.map_or(&config.initial_cluster, |record| &record.members).clone();
-        // The database knows who has been removed since the configuration was written.
+        // Drop the members that the database no longer lists: they were removed after the configuration was written.
         if let Some(stored) = etcd.stored_members.as_ref().filter(|_| restored.is_none()) {
             let is_stored = |name: &String| stored.iter().any(|one| one.name == *name);
             if is_stored(&config.name) && stored.iter().all(|one| !one.name.is_empty()) {
@@ -63,7 +63,7 @@ pub(super) fn configured_members(wanted: &WantedCluster, status: &ClusterStatus)
     members
 }
 
-/// The names of the learners in the most advanced database. A configuration does not say who votes.
+/// Returns the learners' names from the most advanced database. The configuration does not identify learners.
 fn learners(status: &ClusterStatus) -> Vec<&String> {
     let current = Replica::all(status).filter(|one| !one.is_superseded(status));
     let newest = current.max_by_key(|one| one.etcd.progress.as_ref().map(|at| (at.term, at.index)));
@@ -71,8 +71,8 @@ fn learners(status: &ClusterStatus) -> Vec<&String> {
     stored.filter(|one| one.learner).map(|one| &one.name).collect()
 }
 
-/// Returns the inventory hosts that may have joined after the `known` members, because a static pod's manifest lists
-/// only the members at the time it joined. Skips hosts that evidently never had a member.
+/// Returns the inventory hosts that may have joined after the `known` members. A static pod manifest lists only the
+/// members that existed when its own member joined. Skips hosts that show no trace of a member.
 fn joined_later(wanted: &WantedCluster, status: &ClusterStatus, known: &[Member]) -> Vec<Member> {
     let has_none = |host: &WantedHost| {
         let etcd = status.hosts.get(&host.host).and_then(|seen| seen.etcd.as_ref());

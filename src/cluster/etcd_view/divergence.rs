@@ -5,11 +5,11 @@ use super::super::status::DataSample;
 use super::super::words::listed;
 use super::{EtcdNode, EtcdView, names};
 
-/// A voter that was sampled, by its position among the nodes.
+/// A voter's index in the list of nodes, and its data sample.
 type Sampled<'a> = (usize, &'a DataSample);
 
-/// Marks as corrupt the members that differ from the majority, or from those that the operator has not marked as
-/// broken. If neither decides, the state of every member that differs from another is unknown.
+/// Marks a member as corrupt if its data differs from the reference group: the majority, or else the members that are
+/// not marked broken. Without a consistent reference group, all differing members get the verdict `Unknown`.
 pub(super) fn judge(view: &mut EtcdView<'_>) {
     if !view.quorum.present {
         return;
@@ -20,7 +20,7 @@ pub(super) fn judge(view: &mut EtcdView<'_>) {
     let unmarked: Vec<Sampled<'_>> =
         all.iter().copied().filter(|(at, _)| !view.nodes[*at].declared()).collect();
     let unmarked = Some(unmarked).filter(|group| is_consistent(group));
-    // Marks are often left over from an earlier recovery, so they overrule a majority only on request.
+    // Hosts often stay marked broken after a recovery, so the marks overrule a majority only with `trust_declared`.
     let right =
         if view.wanted.trust_declared { unmarked.or(majority) } else { majority.or(unmarked) };
     for (at, own) in &all {
@@ -58,7 +58,7 @@ fn is_consistent(group: &[Sampled<'_>]) -> bool {
     !group.is_empty() && group.iter().all(|(_, one)| differing(one, group).is_empty())
 }
 
-/// Returns a group of at least `needed` members that agree, if every other member differs from `needed` of them.
+/// Returns at least `needed` members with matching data; `None` unless each other member differs from `needed` of them.
 fn majority<'a>(all: &[Sampled<'a>], needed: usize) -> Option<Vec<Sampled<'a>>> {
     let (group, others): (Vec<Sampled<'a>>, Vec<Sampled<'a>>) =
         all.iter().partition(|(_, one)| all.len() - differing(one, all).len() >= needed);
@@ -73,12 +73,12 @@ impl<'a> EtcdView<'a> {
         self.nodes.iter().filter(|node| !node.differs_from.is_empty()).filter(open).collect()
     }
 
-    /// Why the members' hashes were not requested, if they were not.
+    /// Returns why the probe skipped the members' hashes; `None` if it requested them.
     pub(in crate::cluster) fn hashes_skipped(&self) -> Option<&'a str> {
         self.nodes.iter().filter_map(sample).find_map(|one| one.hash_skipped.as_deref())
     }
 
-    /// Names the sampled members, unless they are all verified to have the same hash at the same revision.
+    /// Returns the names of the sampled members; `None` if they all have the same hash at the same revision.
     pub(in crate::cluster) fn hashes_unconfirmed(&self) -> Option<String> {
         let nodes: Vec<&EtcdNode<'a>> =
             self.nodes.iter().filter(|node| sample(node).is_some()).collect();

@@ -15,11 +15,11 @@ fn because(verdict: MemberVerdict, reason: impl Into<String>) -> Judgement {
     (verdict, vec![reason.into()])
 }
 
-/// Returns the verdict and reasons for one member or host, ignoring those already in `node`.
+/// Returns the verdict and reasons for one member or host. Ignores the verdict and reasons already stored in `node`.
 pub(super) fn judge(view: &EtcdView<'_>, node: &EtcdNode<'_>) -> Judgement {
     let (verdict, mut reasons) = match (&node.member, node.view) {
         (Some(member), Some(answer)) => answering(view, node, member, answer),
-        // Right after a restore, no member has a name yet; those that have the data count as started.
+        // A member without a name never started, except right after a restore: then having data counts as started.
         (Some(member), None)
             if !member.started()
                 && (view.quorum.present || !node.etcd().is_some_and(EtcdHost::has_data)) =>
@@ -267,7 +267,7 @@ fn running_or_not(view: &EtcdView<'_>, host: &HostStatus, etcd: &EtcdHost) -> Ju
                 return because(MemberVerdict::ClockSkew, text);
             }
             let why = etcd.own_view.as_ref().err().map_or("", String::as_str);
-            // A member that starts without a quorum serves no client before there is one.
+            // A member that starts without quorum does not answer clients until quorum returns.
             let hint = if view.quorum.present {
                 ""
             } else {

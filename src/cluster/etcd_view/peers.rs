@@ -51,7 +51,7 @@ fn runs(node: &EtcdNode<'_>) -> bool {
     node.member.is_some() && (node.view.is_some() || process())
 }
 
-/// Returns the index of each other running member, with the response of its peer port to the member at index `at`.
+/// Returns the result of connecting from the member at index `at` to each running peer, with that peer's index.
 fn answers<'s>(
     nodes: &'s [EtcdNode<'_>],
     at: usize,
@@ -86,9 +86,9 @@ fn refusals(nodes: &[EtcdNode<'_>]) -> Vec<Refusal> {
     refusals.into_iter().map(|(_, one)| one).collect()
 }
 
-/// Returns the members to blame for the rejections, each with whether its certificate has expired. After those with
-/// expired certificates, it repeatedly picks the member with the most conflicts, preferring unhealthy members; on a tie
-/// it picks all tied members.
+/// Returns the members that cause the rejections, each with whether its certificate has expired. Members with expired
+/// certificates are picked first. Then the member with the most remaining conflicts is picked until none remain. A tie
+/// goes to unhealthy members; if members are still tied, all of them are picked.
 fn cut_off(refusals: &[Refusal], nodes: &[EtcdNode<'_>]) -> Vec<(usize, bool)> {
     let mut found: Vec<(usize, bool)> = Vec::new();
     for one in refusals.iter().filter(|one| one.expired) {
@@ -112,7 +112,7 @@ fn cut_off(refusals: &[Refusal], nodes: &[EtcdNode<'_>]) -> Vec<(usize, bool)> {
     }
 }
 
-/// Returns the index of each healthy peer that the healthy member at `at` was not checked against, with the reason.
+/// Returns (peer index, reason) for each skipped certificate check of the member at `at`, if both are healthy.
 fn untried<'s>(nodes: &'s [EtcdNode<'_>], at: usize) -> impl Iterator<Item = (usize, &'s str)> {
     answers(nodes, at).filter_map(move |(other, answer)| match answer {
         PeerAnswer::NotChecked { reason } if nodes[at].healthy() && nodes[other].healthy() => {

@@ -3,7 +3,7 @@
 use super::super::words::listed;
 use super::EtcdNode;
 
-/// Names in the order of the nodes, for sentences: `node1, node2 and node3`.
+/// Joins the nodes' names for use in a sentence: `node1, node2 and node3`.
 pub(in crate::cluster) fn names(nodes: &[&EtcdNode<'_>]) -> String {
     listed(&labels(nodes), "and")
 }

@@ -1,4 +1,4 @@
-//! Determines from a certificate's path what renews it, and when renewal is due.
+//! Determines which component renews a certificate, based on its path, and when renewal is due.
 
 use super::status::{Certificate, KubeHost, ROUNDED};
 use crate::distribution::Distribution;
@@ -6,21 +6,21 @@ use crate::distribution::Distribution;
 /// The component that renews a certificate.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Issuer {
-    /// A CA certificate. It is never renewed, because everything trusts the existing one.
+    /// Nothing renews a CA certificate, because every component trusts the existing one.
     Nobody,
-    /// kubeadm, on a control plane.
+    /// kubeadm renews the certificate on a control plane host.
     Kubeadm,
-    /// The kubelet, through a signing request, as long as the API server still authenticates it.
+    /// The kubelet renews the certificate with a signing request, as long as the API server still authenticates it.
     Kubelet,
-    /// etcd's own CA, on clusters where systemd runs etcd.
+    /// etcd's own CA signs the new certificate. This applies to clusters where systemd runs etcd.
     Etcd,
-    /// openshift-ansible or RKE. rrecover reissues the certificate with the same contents.
+    /// openshift-ansible or RKE issued the certificate. rrecover reissues it with the same contents.
     Installer,
-    /// Some other tool, or nothing: the cluster does not depend on this certificate.
+    /// Another tool renews the certificate, or nothing does. The cluster does not depend on it.
     Other,
 }
 
-/// Path suffixes of the CA certificates of other distributions.
+/// Path suffixes of the CA certificates that openshift-ansible and RKE create.
 const THEIR_AUTHORITIES: &[&str] = &["ca.crt", "ca-bundle.crt", "service-signer.crt", "-ca.pem"];
 
 /// Path suffixes of the certificates that kubeadm issues.
@@ -72,8 +72,8 @@ impl Certificate {
         }
     }
 
-    /// Whether the certificate has expired or expires within `seconds`. The window is capped at 90 % of its lifetime,
-    /// so that a new certificate is never due, and at 10 % for a kubelet, which renews its own before then.
+    /// Whether the certificate has expired or expires within `seconds`. The window is at most 90 % of the lifetime, so
+    /// a new certificate is never due. For a kubelet certificate it is at most 10 %: the kubelet renews it earlier.
     pub fn is_due(&self, now: i64, seconds: i64) -> bool {
         let life = self.not_after.saturating_sub(self.not_before);
         let most = if self.issuer() == Issuer::Kubelet { life / 10 } else { life / 10 * 9 };
@@ -104,7 +104,7 @@ impl Certificate {
     }
 }
 
-/// Returns a host's certificates that are due and can be renewed there. kubeadm's need an API server on the host.
+/// Returns a host's certificates that are due and renewable there. kubeadm certificates count only on API server hosts.
 pub fn due(all: &[Certificate], now: i64, seconds: i64) -> impl Iterator<Item = &Certificate> {
     let serves = all.iter().any(|one| one.path.ends_with("/apiserver.crt"));
     all.iter().filter(move |one| {

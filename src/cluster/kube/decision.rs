@@ -28,7 +28,7 @@ pub struct KubeDecision {
     /// The new value of `--etcd-servers-overrides`, which lists the members of the events etcd.
     #[serde(default)]
     pub etcd_overrides: String,
-    /// Addresses (`host:port`) where no API server runs any longer, or yet. No client may be pointed at them.
+    /// Addresses (`host:port`) whose API server is gone or not yet running. Clients must not be pointed at them.
     pub gone: Vec<String>,
     /// Hosts that become nodes, control planes first.
     pub joining: Vec<JoiningNode>,
@@ -45,7 +45,7 @@ pub struct KubeDecision {
     /// Certificates that have expired or are about to.
     #[serde(default)]
     pub renew: Renewal,
-    /// The replacement of the Kubernetes CA.
+    /// The parameters for replacing the Kubernetes CA.
     #[serde(default)]
     pub authority: Authority,
     /// OpenShift 4 hosts whose kubelets' signing requests need approval, mapped to their node names.
@@ -54,7 +54,7 @@ pub struct KubeDecision {
     /// Hosts on which pods unknown to the API server must be stopped, mapped to their node names.
     #[serde(default)]
     pub tidy: IndexMap<String, String>,
-    /// Hosts whose addresses change.
+    /// The address changes to apply to the hosts.
     #[serde(default)]
     pub moved: Moved,
 }
@@ -73,7 +73,7 @@ impl KubeDecision {
     }
 }
 
-/// The address changes of a cluster that is still configured with its hosts' old addresses.
+/// The changes needed when hosts have new addresses, but the cluster is still configured with the old ones.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Moved {
     /// Maps each old address to the new one.
@@ -84,7 +84,7 @@ pub struct Moved {
     pub one_by_one: Vec<String>,
     /// Unreachable hosts, whose files keep the old addresses.
     pub left: Vec<String>,
-    /// Hosts that first get their old addresses back, because etcd's members cannot reach each other otherwise.
+    /// Hosts whose old addresses are restored first, because the etcd members cannot reach each other otherwise.
     pub stranded: Vec<String>,
 }
 
@@ -101,12 +101,12 @@ pub struct JoiningNode {
     /// The node's own addresses, one for each IP family of the cluster.
     #[serde(default)]
     pub node_ips: Vec<String>,
-    /// Whether it becomes a control plane.
+    /// Whether the host becomes a control plane.
     pub control_plane: bool,
-    /// Whether it runs workloads. A control plane does so only if it is also in `kube_node`.
+    /// Whether the node runs workloads. A control plane does so only if it is also in `kube_node`.
     pub worker: bool,
-    /// The host to copy binaries, configuration and images from. It has the same architecture and, if possible, the
-    /// same role.
+    /// The host to copy binaries, configuration and images from. It has the joining host's architecture and, if
+    /// possible, its role.
     pub from: Option<String>,
     /// The node name of the `from` host.
     pub from_node: Option<String>,
@@ -124,7 +124,7 @@ pub struct Renewal {
     pub etcd: IndexMap<String, Vec<String>>,
     /// The host whose etcd CA signs the new etcd certificates.
     pub etcd_ca_host: Option<String>,
-    /// Copies of the new etcd certificates that other hosts keep, and that must be updated.
+    /// Other hosts' copies of the renewed etcd certificates. These copies must be updated too.
     pub copies: Vec<CopiedCertificate>,
     /// Hosts whose Kubernetes certificates are renewed, mapped to their node names.
     pub hosts: IndexMap<String, String>,
@@ -141,7 +141,7 @@ pub struct Renewal {
 /// The parameters for replacing the Kubernetes CA.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Authority {
-    /// Whether all nodes must trust the new CA alongside the old before it signs. Pointless if the old CA has expired.
+    /// Whether all nodes must trust both CAs before the new CA signs anything. Not needed if the old CA has expired.
     pub trust_first: bool,
     /// Whether the old CA can still sign during the replacement.
     pub signs: bool,
@@ -152,11 +152,11 @@ pub struct Authority {
 /// A node that must trust the new CA.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct TrustingNode {
-    /// Its name in Kubernetes.
+    /// The node's name.
     pub node: String,
-    /// Whether it is a control plane.
+    /// Whether the node is a control plane.
     pub control_plane: bool,
-    /// The directory that contains its `ca.crt`.
+    /// The directory that contains the node's `ca.crt`.
     pub directory: String,
 }
 
@@ -181,19 +181,19 @@ pub struct LeavingNode {
     /// The node's addresses, from the inventory and from the API.
     #[serde(default)]
     pub addresses: Vec<String>,
-    /// Whether its Node object exists.
+    /// Whether the Node object exists in the cluster.
     pub registered: bool,
-    /// Whether its pods can terminate normally, because the host is reachable or the kubelet still reports.
+    /// Whether the node's pods can terminate normally, because the host is reachable or the kubelet still reports.
     pub online: bool,
-    /// Whether it is a control plane.
+    /// Whether the node is a control plane.
     pub control_plane: bool,
 }
 
 /// An API server.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ApiServer {
-    /// The inventory's name of its host.
+    /// The inventory name of the API server's host.
     pub name: String,
-    /// `host:port`.
+    /// The API server's address, as `host:port`.
     pub address: String,
 }

@@ -7,13 +7,13 @@ use serde_json::Value;
 /// The directories and the API server port of Kubernetes on one host.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct KubePaths {
-    /// `kube_config_dir`.
+    /// The Kubernetes configuration directory, `kube_config_dir`.
     pub config_dir: String,
-    /// `kube_manifest_dir`.
+    /// The static pod manifest directory, `kube_manifest_dir`.
     pub manifest_dir: String,
-    /// `kube_cert_dir`. If it does not exist, kubeadm's default `pki` directory is used.
+    /// The certificate directory, `kube_cert_dir`. If it does not exist, kubeadm's default `pki` directory is used.
     pub cert_dir: String,
-    /// `kube_apiserver_port`.
+    /// The API server's port, `kube_apiserver_port`.
     pub port: u16,
 }
 

@@ -58,7 +58,7 @@ pub struct KubeHost {
     pub features: Vec<String>,
 }
 
-/// The maximum combined rounding error of a process start time and a file time, in seconds.
+/// The tolerance for comparing a process start time with a file time, in seconds. Both times are rounded.
 pub(super) const ROUNDED: i64 = 2;
 
 /// The processes that cache cluster state. Names are truncated to 15 characters, as in the kernel.
@@ -86,11 +86,11 @@ impl KubeHost {
 /// One file system.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Disk {
-    /// Where it is mounted.
+    /// The mount point.
     pub mount: String,
-    /// Its size in bytes.
+    /// The file system's size in bytes.
     pub size_bytes: u64,
-    /// Its free space in bytes.
+    /// The file system's free space in bytes.
     pub free_bytes: u64,
     /// Inode usage in percent; `None` if the file system has no fixed number of inodes.
     pub inodes_used_percent: Option<u8>,
@@ -99,9 +99,9 @@ pub struct Disk {
 /// A static pod's manifest.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Manifest {
-    /// `--etcd-servers`.
+    /// The URLs in the API server's `--etcd-servers` flag.
     pub etcd_servers: Vec<String>,
-    /// `--etcd-servers-overrides`, as it is written: `/events#URL;URL`.
+    /// The unparsed value of the API server's `--etcd-servers-overrides` flag: `/events#URL;URL`.
     #[serde(default)]
     pub etcd_overrides: String,
 }
@@ -111,34 +111,34 @@ pub struct Manifest {
 pub struct PodLog {
     /// The container's restart count.
     pub restarts: u32,
-    /// Its last lines.
+    /// The last lines of the container's log.
     pub tail: Vec<String>,
 }
 
 /// One certificate.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Certificate {
-    /// The file it is in.
+    /// The path of the file that contains the certificate.
     pub path: String,
-    /// Its subject's common name.
+    /// The common name of the certificate's subject.
     pub common_name: String,
-    /// The common name of its issuer.
+    /// The common name of the certificate's issuer.
     #[serde(default)]
     pub issued_by: String,
-    /// The start of its validity, in seconds since 1970.
+    /// When the certificate becomes valid, in seconds since 1970.
     pub not_before: i64,
-    /// Its expiry time, in seconds since 1970.
+    /// When the certificate expires, in seconds since 1970.
     pub not_after: i64,
-    /// When its file was written, in seconds since 1970.
+    /// When the certificate file was last written, in seconds since 1970.
     pub written: i64,
-    /// Whether its private key is next to it. For a CA, this means that the host can sign.
+    /// Whether the private key is stored next to the certificate. For a CA, this means that the host can sign.
     pub has_key: bool,
 }
 
 /// The cluster state as one API server reports it.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ApiView {
-    /// The checks of `/readyz` that fail; empty when it is ready.
+    /// The `/readyz` checks that fail; empty if the API server is ready.
     pub failing: Vec<String>,
     /// The UID of the namespace `kube-system`: the cluster's identity.
     pub cluster_uid: Option<String>,
@@ -146,12 +146,12 @@ pub struct ApiView {
     pub nodes: Option<Vec<NodeView>>,
     /// The number of pending certificate signing requests.
     pub pending_csrs: Option<usize>,
-    /// The state of other components that workloads need; `None` if it is not known.
+    /// The state of the components that workloads need, such as DNS; `None` if unknown.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub components: Option<Components>,
 }
 
-/// The pod network, kube-proxy, DNS, aggregated APIs, the scheduler and the controller manager.
+/// The state of the pod network, kube-proxy, DNS, aggregated APIs, the scheduler and the controller manager.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Components {
@@ -179,21 +179,21 @@ pub struct Outage {
 /// A Node object.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct NodeView {
-    /// Its name.
+    /// The node's name.
     pub name: String,
-    /// Its UID.
+    /// The node's UID.
     pub uid: String,
-    /// The status of its condition `Ready`: `True`, `False` or `Unknown`.
+    /// The status of the node's `Ready` condition: `True`, `False` or `Unknown`.
     pub ready: String,
     /// The API's message about why the node is not ready.
     pub message: String,
-    /// Whether it is cordoned.
+    /// Whether the node is cordoned.
     pub unschedulable: bool,
-    /// Whether it has the control plane role label, under its old or new name.
+    /// Whether the node has the control plane role label, under the label's old or new name.
     pub control_plane: bool,
-    /// The version of its kubelet.
+    /// The node's kubelet version.
     #[serde(default)]
     pub kubelet_version: String,
-    /// Its `InternalIP` addresses.
+    /// The node's `InternalIP` addresses.
     pub addresses: Vec<String>,
 }

@@ -22,12 +22,12 @@ impl<'a> KubeView<'a> {
         Some(format!("DNS, the pod network and other components could not be checked: {reason}"))
     }
 
-    /// The components that do not work, as far as an API server says.
+    /// Returns the component outages that an API server reports.
     pub(super) fn outages(&self) -> &'a [Outage] {
         self.components().map_or(&[], |components| &components.outages)
     }
 
-    /// Returns the outages that predate this run. If it continues an interrupted run, that run's start time counts.
+    /// Returns the outages that predate this run. A resumed run uses the start time of the interrupted run.
     pub(in crate::cluster) fn baseline(&self) -> Baseline {
         let interrupted =
             self.wanted.interrupted_run.as_ref().and_then(|run| run.parse::<Ulid>().ok());
@@ -38,7 +38,7 @@ impl<'a> KubeView<'a> {
         Baseline { at: began.unwrap_or(self.now), outages: outages.collect() }
     }
 
-    /// A sentence for each outage that was not there before the run.
+    /// Describes each outage that started during the run, one sentence each.
     pub(in crate::cluster) fn new_outages(&self) -> Vec<String> {
         let Some(before) = &self.wanted.baseline else { return Vec::new() };
         let is_old = |outage: &Outage| {

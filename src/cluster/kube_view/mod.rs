@@ -56,17 +56,17 @@ pub enum KubeVerdict {
 /// The diagnosis of one host or node.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct KubeFinding {
-    /// The inventory's name; `None` for a node that the inventory does not have.
+    /// The host's inventory name; `None` for a node that is not in the inventory.
     pub host: Option<String>,
     /// The node's name.
     pub node: String,
-    /// Whether it is, or is meant to be, a control plane.
+    /// Whether the node is a control plane, according to the inventory or the API server.
     pub control_plane: bool,
     /// The verdict on this host.
     pub verdict: NodeVerdict,
-    /// Whether it is listed in `broken_kube_control_plane`.
+    /// Whether the host is in the group `broken_kube_control_plane`.
     pub declared_broken: bool,
-    /// The evidence, one sentence each.
+    /// The reasons for the verdict, one sentence each.
     pub reasons: Vec<String>,
 }
 
@@ -74,9 +74,9 @@ pub struct KubeFinding {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum NodeVerdict {
-    /// Unreachable over SSH, and its kubelet does not report to the API. The host may be off or partitioned.
+    /// The host is unreachable over SSH, and its kubelet does not report to the API. It may be off or partitioned.
     HostDown,
-    /// Unreachable over SSH, but its kubelet still reports to the API.
+    /// The host is unreachable over SSH, but its kubelet still reports to the API.
     ServingWithoutSsh,
     /// The host answers over SSH, but could not be probed.
     Denied,
@@ -98,7 +98,7 @@ pub enum NodeVerdict {
     CutOff,
     /// The kubelet is running, but its node is not registered with the API server.
     NotJoined,
-    /// The node is not ready, for another reason.
+    /// The node is not ready, and none of the earlier variants explains why.
     NotReady,
     /// The node is ready and has no known problem.
     Healthy,
@@ -108,7 +108,7 @@ pub enum NodeVerdict {
     Unknown,
 }
 
-/// A file system with fewer free bytes counts as full. The kubelet starts evicting pods much earlier.
+/// The free space, in bytes, below which a file system counts as full. The kubelet evicts pods much earlier.
 const FULL_BYTES: u64 = 64 << 20;
 
 /// Diagnoses Kubernetes; `None` if the inventory has no nodes. Pure: the time of the probe serves as the current time.
@@ -143,8 +143,8 @@ pub(crate) fn baseline(wanted: &WantedCluster, status: &ClusterStatus) -> Baseli
     KubeView::new(wanted, status).baseline()
 }
 
-/// Returns the hosts that are being removed or are marked broken, are unreachable over SSH, but still have a ready
-/// node. They are either only unreachable from this machine, or were powered off moments ago.
+/// Returns the hosts that are unreachable over SSH but still have a ready node, among those being removed or marked
+/// broken. Such a host was either powered off moments ago, or is unreachable only from this machine.
 pub fn maybe_off(wanted: &WantedCluster, status: &ClusterStatus) -> Vec<String> {
     let kube_view = KubeView::new(wanted, status);
     let leaves = |host: &String| match &wanted.goal {
@@ -156,10 +156,10 @@ pub fn maybe_off(wanted: &WantedCluster, status: &ClusterStatus) -> Vec<String> 
     silent.map(|node| node.host.clone()).collect()
 }
 
-/// The kubelet's longest back-off, in seconds, before it restarts an API server that exited, as it does without etcd.
+/// The kubelet's longest back-off before it restarts an API server, in seconds. API servers exit while etcd is down.
 pub const LONGEST_PAUSE: u32 = 300;
 
-/// Returns the control planes whose API server may just need time: the kubelet runs, and etcd started recently.
+/// Returns the control planes whose API server may still become ready: the kubelet runs, and etcd started recently.
 pub fn apis_to_come(wanted: &WantedCluster, status: &ClusterStatus) -> Vec<String> {
     let members = status.hosts.values().filter_map(|host| host.etcd.as_ref());
     let youngest = members.filter_map(|etcd| etcd.running_for).min();
@@ -180,14 +180,14 @@ pub fn apis_to_come(wanted: &WantedCluster, status: &ClusterStatus) -> Vec<Strin
 pub(super) struct KubeView<'a> {
     wanted: &'a WantedCluster,
     status: &'a ClusterStatus,
-    /// The API servers that answer, by their hosts.
+    /// The responding API servers, each with the name of its host.
     apis: Vec<(&'a str, &'a ApiView)>,
     /// The nodes, from the first API server that could list them.
     nodes: Option<&'a [NodeView]>,
     named: HashMap<&'a str, &'a NodeView>,
     /// The addresses of all nodes in the inventory.
     addresses: HashSet<&'a str>,
-    /// When the observation began, in seconds since 1970.
+    /// When the probe started, in seconds since 1970.
     now: i64,
 }
 
@@ -209,7 +209,7 @@ impl<'a> KubeView<'a> {
         Self { wanted, status, apis, nodes, named, addresses, now }
     }
 
-    /// When the observation began, in seconds since 1970.
+    /// Returns when the probe started, in seconds since 1970.
     pub(super) fn now(&self) -> i64 {
         self.now
     }
@@ -335,7 +335,7 @@ impl<'a> KubeView<'a> {
         }
     }
 
-    /// Whether the host's stacked etcd member, the only one that its API server uses, has no quorum.
+    /// Whether the host has a stacked etcd member without quorum. The host's API server uses only that member.
     fn lacks_its_etcd(&self, host: &str) -> bool {
         let etcd = self.status.hosts.get(host).and_then(|seen| seen.etcd.as_ref());
         etcd.filter(|etcd| etcd.deployment == Some(Deployment::Kubeadm))
@@ -380,7 +380,7 @@ impl<'a> KubeView<'a> {
         remarks
     }
 
-    /// Nodes that the API knows and the inventory does not.
+    /// Returns a finding for each node that is in the cluster but not in the inventory.
     fn unlisted(&self) -> impl Iterator<Item = KubeFinding> {
         let hosts = self.status.hosts.values().filter_map(HostStatus::kube);
         let own = hosts.filter_map(|kube| kube.node.as_ref());

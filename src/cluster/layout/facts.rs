@@ -15,7 +15,7 @@ pub(crate) struct Facts {
     pub(crate) address: Option<String>,
     /// The binaries in `PATH`, by name.
     pub(crate) binaries: IndexMap<String, String>,
-    /// The loaded units that may run etcd, by name without `.service`.
+    /// The loaded systemd units that might be etcd services, by name without `.service`.
     pub(crate) units: IndexMap<String, UnitFacts>,
     /// The files that were read, by path.
     pub(crate) files: IndexMap<String, File>,
@@ -23,20 +23,20 @@ pub(crate) struct Facts {
 
 #[derive(Debug, Clone, Default)]
 pub(crate) struct UnitFacts {
-    /// Its unit file, then its drop-ins in the order in which systemd applies them.
+    /// The paths of the unit file and its drop-ins, in the order in which systemd applies them.
     pub(crate) files: Vec<String>,
-    /// Its main process; `None` if it is stopped.
+    /// The PID of the unit's main process; `None` if the unit is stopped.
     pub(crate) pid: Option<u32>,
 }
 
 /// A file on a host. It may hold secrets, so `Debug` leaves out its content.
 #[derive(Clone, Default, PartialEq, Eq)]
 pub(crate) struct File {
-    /// Its content; empty for a binary.
+    /// The file's content; empty for a binary.
     pub(crate) text: String,
-    /// Whether it is not UTF-8. Each character of `text` is then one byte, so that it can be written back.
+    /// Whether the file is not UTF-8. Each character of `text` then holds one byte, so writing it back is lossless.
     is_latin1: bool,
-    /// Its permissions in octal, its owner and its group; `None` for a file that is yet to be created.
+    /// The file's octal mode, owner and group; `None` if the file does not exist yet.
     pub(crate) permissions: Option<[String; 3]>,
 }
 
@@ -66,7 +66,7 @@ impl File {
 }
 
 impl Facts {
-    /// The paths of the files that match a path with at most one `*`, sorted.
+    /// Returns the sorted paths of the files that match `pattern`, which may contain one `*`.
     pub(super) fn matching(&self, pattern: &str) -> Vec<String> {
         let matches = |path: &&String| match pattern.split_once('*') {
             Some((start, end)) => path.starts_with(start) && path.ends_with(end),

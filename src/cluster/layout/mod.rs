@@ -16,11 +16,11 @@ use indexmap::IndexMap;
 use serde::{Deserialize, Serialize};
 
 pub(crate) const ETCD_BINARIES: [&str; 3] = ["etcd", "etcdctl", "etcdutl"];
-/// The binaries that a layout locates.
+/// The binaries whose paths a [`Layout`] records.
 pub(crate) const BINARIES: [&str; 6] =
     ["etcd", "etcdctl", "etcdutl", "kubectl", "kubeadm", "kubelet"];
 
-/// One host's layout. Playbooks read it as `cluster.layout[HOST]`.
+/// The paths and configuration of etcd and Kubernetes on one host. Playbooks read it as `cluster.layout[HOST]`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 #[non_exhaustive]
@@ -39,11 +39,11 @@ pub struct Layout {
     pub in_container: bool,
     /// etcd's data directory.
     pub data_dir: String,
-    /// The directory of its write-ahead log; `None` if that is in its usual place, in the data directory.
+    /// etcd's write-ahead log directory; `None` if the log is at its default path in the data directory.
     pub wal_dir: Option<String>,
-    /// The directory of its certificates.
+    /// etcd's certificate directory.
     pub cert_dir: String,
-    /// The private key of etcd's CA.
+    /// The path of the etcd CA's private key.
     pub ca_key: Option<String>,
     /// The files that configure a member under systemd: unit, drop-ins, environment files, wrapper script and
     /// configuration file.
@@ -62,7 +62,7 @@ pub struct Layout {
 pub struct Setting {
     /// The value that etcd gets at its next start.
     pub value: String,
-    /// Where it is set, as `FILE:LINE`.
+    /// The place that sets the value, as `FILE:LINE`.
     pub source: String,
 }
 
@@ -158,7 +158,7 @@ impl Layout {
         self
     }
 
-    /// Whether etcd is configured here as a member that systemd runs.
+    /// Whether this host has the configuration of a systemd-managed etcd member.
     pub(crate) fn has_member(&self) -> bool {
         !self.settings.is_empty()
     }
@@ -174,7 +174,7 @@ pub(crate) fn files_needed(configuration: &Configuration) -> Vec<String> {
     configuration.missing().cloned().chain(siblings).collect()
 }
 
-/// Returns the paths of etcd's binaries next to the one that the unit starts, unless that is the `etcd` in `PATH`.
+/// Returns the paths of etcd's binaries in the directory of the unit's `etcd`; empty if that is the `etcd` in `PATH`.
 fn siblings(configuration: &Configuration) -> Vec<(&'static str, String)> {
     let in_path = configuration.facts().binaries.get("etcd").map(String::as_str);
     let Some(etcd) = configuration.binary().filter(|etcd| Some(*etcd) != in_path) else {

@@ -1,4 +1,4 @@
-//! Defines the history that a host shows: the progress of its data, its copies, and the marks of earlier runs.
+//! Defines what a host records about the past: its database's raft position, data copies, and marks of earlier runs.
 
 use super::ClusterStatus;
 use jiff::Timestamp;
@@ -12,7 +12,7 @@ pub struct Progress {
     pub revision: i64,
     /// The index of the last raft entry that was applied.
     pub index: u64,
-    /// The term of that entry; 0 before etcd 3.5, which does not store it.
+    /// The term of the last applied raft entry; 0 before etcd 3.5, which does not store it.
     pub term: u64,
     /// The IDs of the members that the database lists as removed.
     pub removed: Vec<u64>,
@@ -23,22 +23,22 @@ pub struct Progress {
 pub struct DataTime {
     /// The time in Unix seconds.
     pub at: i64,
-    /// Whether Kubernetes wrote that time into the data. If not, it is the time of the file, which may be later.
+    /// Whether `at` is a timestamp that Kubernetes stored in etcd. Otherwise it is the file's time, which may be later.
     pub from_content: bool,
 }
 
-/// A copy of etcd's data that no member runs on.
+/// A copy of etcd's data that no member uses.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DataCopy {
-    /// `directory` (a data directory that was set aside), `snapshot` or `backup`.
+    /// The kind of copy: `directory` (a data directory that was moved aside), `snapshot` or `backup`.
     pub kind: String,
-    /// The host that has it; `None` on this machine and in the backup store.
+    /// The host that stores the copy; `None` if the copy is on this machine or in the backup store.
     pub host: Option<String>,
-    /// Its path, or the ID of a backup.
+    /// The path of the copy, or the ID if the copy is a backup.
     pub path: String,
-    /// When it was last written, in seconds since 1970.
+    /// When the copy was last written, in seconds since 1970.
     pub at: i64,
-    /// Its revision; `None` if it could not be read.
+    /// The etcd revision of the copy; `None` if it could not be read.
     pub revision: Option<i64>,
 }
 
@@ -56,14 +56,14 @@ pub struct UnsafeSetting {
 pub struct RunMark {
     /// The run's ID.
     pub run: String,
-    /// The decision that its playbook names, such as `remove-node`; empty if that is not recorded.
+    /// The run's goal, such as `remove-node`; empty if it was not recorded.
     #[serde(default)]
     pub goal: String,
-    /// The operator's login name.
+    /// The login name of the user who started the run.
     pub owner: String,
-    /// The machine that it was started on.
+    /// The machine on which the run was started.
     pub machine: String,
-    /// When it started, RFC 3339, UTC.
+    /// When the run started, as an RFC 3339 time in UTC.
     pub since: String,
     /// The state of the run.
     #[serde(default)]
@@ -78,11 +78,11 @@ pub struct RunMark {
 #[serde(rename_all = "snake_case")]
 #[non_exhaustive]
 pub enum RunState {
-    /// It reached its goal.
+    /// The run reached its goal.
     Finished,
-    /// It was stopped or killed.
+    /// The run was stopped or killed.
     Interrupted,
-    /// A step or the verification failed, or a later round was refused.
+    /// A step or the verification failed, or rrecover refused to continue in a later round.
     Failed,
     /// The run holds the lock: it is still running, or was killed on another machine.
     #[default]
@@ -90,7 +90,7 @@ pub enum RunState {
 }
 
 impl ClusterStatus {
-    /// Returns the newest run recorded on any host, unless it has finished. A host that was off has an older mark.
+    /// Returns the newest run recorded on any host; `None` if that run finished. Hosts that were off have older marks.
     pub(crate) fn unfinished_run(&self) -> Option<&RunMark> {
         let marks = self.hosts.values().filter_map(|host| host.etcd.as_ref()?.last_run.as_ref());
         let order = |mark: &&RunMark| {
@@ -99,7 +99,7 @@ impl ClusterStatus {
         marks.max_by_key(order).filter(|mark| mark.state != RunState::Finished)
     }
 
-    /// Every known copy of the data, the newest first.
+    /// Returns all known copies of etcd's data, newest first.
     pub(crate) fn all_copies(&self) -> Vec<&DataCopy> {
         let on_hosts =
             self.hosts.values().flat_map(|host| &host.etcd).flat_map(|etcd| &etcd.copies);

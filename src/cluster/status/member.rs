@@ -10,20 +10,20 @@ pub struct Directory {
     pub path: String,
     /// The number of keys.
     pub keys: u64,
-    /// Their approximate total size in bytes.
+    /// The approximate total size of the keys' data, in bytes.
     pub bytes: u64,
 }
 
 /// The status that one member reports about itself and its cluster.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct MemberView {
-    /// The cluster it belongs to.
+    /// The ID of the member's cluster.
     pub cluster_id: u64,
-    /// Its own id.
+    /// The member's ID.
     pub member_id: u64,
     /// The member's local copy of the member list; `None` if the request failed.
     pub members: Option<Vec<Member>>,
-    /// The leader it follows; `None` without quorum.
+    /// The ID of the leader that the member follows; `None` without quorum.
     pub leader: Option<u64>,
     /// The raft term.
     pub raft_term: u64,
@@ -50,11 +50,11 @@ pub struct MemberView {
     pub sample: Option<DataSample>,
     /// The server's version.
     pub version: String,
-    /// Whether it is a learner.
+    /// Whether the member is a learner.
     pub learner: bool,
     /// Whether a linearizable read through this member succeeded, which confirms quorum.
     pub linearizable_read: bool,
-    /// Alarms that are raised, by member id.
+    /// The cluster's active alarms, as (member ID, alarm).
     pub alarms: Vec<(u64, Alarm)>,
     /// The errors in the member's status response.
     pub errors: Vec<String>,
@@ -83,7 +83,7 @@ pub enum PeerAnswer {
     },
     /// The connection could not be tested.
     NotChecked {
-        /// Why it could not be tested.
+        /// Why the connection could not be tested.
         reason: String,
     },
 }
@@ -91,24 +91,24 @@ pub enum PeerAnswer {
 /// The member list that a member serves on its peer port, from its local data.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PeerList {
-    /// The cluster it belongs to.
+    /// The ID of the member's cluster.
     pub cluster_id: u64,
-    /// Every member.
+    /// All members of the cluster.
     pub members: Vec<Member>,
 }
 
 /// One entry of the member list.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Member {
-    /// The id. On command lines it is hexadecimal without a prefix.
+    /// The member ID. Command lines take it in hexadecimal without a prefix.
     pub id: u64,
-    /// Empty for a member that never started.
+    /// The member's name; empty if the member never started.
     pub name: String,
     /// The peer URLs, which identify the member together with its ID.
     pub peer_urls: Vec<String>,
-    /// Where clients reach it; empty for a member that never started.
+    /// The member's client URLs; empty if the member never started.
     pub client_urls: Vec<String>,
-    /// Whether it is a learner; learners do not vote.
+    /// Whether the member is a learner. Learners do not vote.
     pub learner: bool,
 }
 
@@ -130,7 +130,7 @@ impl Member {
 pub enum Alarm {
     /// The space quota is used up.
     NoSpace,
-    /// The backend differs from the others'.
+    /// The member's database differs from those of the other members.
     Corrupt,
 }
 

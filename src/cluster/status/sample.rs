@@ -5,22 +5,22 @@ use serde::{Deserialize, Serialize};
 /// One member's revisions and hashes, sampled at the same time as those of the other members.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DataSample {
-    /// Its revisions, oldest first.
+    /// The member's sampled revisions, oldest first.
     pub revisions: Vec<RevisionSample>,
-    /// Its hashes, oldest first. There are several if the members did not agree at once.
+    /// The member's sampled hashes, oldest first. There are several if the members' first samples did not match.
     pub hashes: Vec<HashSample>,
-    /// Why the hash was not requested; `None` if it was, even if the request failed.
+    /// Why the probe skipped the hash; `None` if the hash was requested, even if the request failed.
     pub hash_skipped: Option<String>,
-    /// Whether the hash was skipped only because of the database's size, so that a longer probe can get it.
+    /// Whether the hash was skipped only because the database is large. A probe with more time can then get the hash.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub hash_postponed: bool,
 }
 
-/// A revision and the log indexes that enclose it. etcd does not read revision and index atomically, so under writes
-/// a single status may pair a revision with the wrong index.
+/// A revision, with the raft indexes read before and after it. etcd does not read revision and index atomically, so
+/// during writes a single status response may pair a revision with the wrong index.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RevisionSample {
-    /// The revision.
+    /// The revision of the member's key-value store.
     pub revision: i64,
     /// The applied index before the revision was read: the revision includes all entries up to it.
     pub applied_index: u64,
@@ -28,19 +28,19 @@ pub struct RevisionSample {
     pub committed_index: u64,
 }
 
-/// The answer to `HashKV`. Hashes are comparable only if both revisions are equal.
+/// The response to etcd's `HashKV`. Two hashes are comparable only if `revision` and `compact_revision` both match.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct HashSample {
     /// The revision up to which the store was hashed.
     pub revision: i64,
     /// The store's compaction revision at the time of hashing.
     pub compact_revision: i64,
-    /// The hash.
+    /// The hash of the key-value store.
     pub hash: u64,
 }
 
 impl RevisionSample {
-    /// Whether it has a lower revision than `other`, although it includes every log entry that `other` can include.
+    /// Whether this sample has a lower revision than `other`, although it has applied every entry that `other` has.
     fn lacks_writes_of(&self, other: &Self) -> bool {
         self.applied_index >= other.committed_index && self.revision < other.revision
     }

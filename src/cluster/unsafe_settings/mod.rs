@@ -39,13 +39,13 @@ static STATE_NEW: LazyLock<Option<Regex>> = LazyLock::new(|| {
     Regex::new(r#"(?im)^([^#;\n]*initial.cluster.state["']?[ \t]*[=: ][ \t]*["']?)new\b"#).ok()
 });
 
-/// Remnants of a line that had only the setting. They are dropped: an empty `Environment=` resets all variables.
+/// What may remain of a line after the setting is cut. Drop such lines: an empty `Environment=` resets all variables.
 const NOTHING: [&str; 4] = ["", "-", "export", "Environment="];
 
 /// A file, or the configuration loaded by systemd or Docker, that may contain an unsafe setting.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Source {
-    /// Its path, or `systemd` or `docker`.
+    /// The file's path, or `systemd` or `docker` for a loaded configuration.
     pub(crate) name: String,
     pub(crate) text: String,
 }
@@ -70,7 +70,7 @@ impl Source {
     }
 }
 
-/// The text without `force-new-cluster`; `None` if it does not set it. Everything else stays as it is.
+/// Removes `force-new-cluster` from the text and changes nothing else; `None` if the text does not set it.
 pub(crate) fn without_force(text: &str) -> Option<String> {
     let (forced, variable) = (FORCED.as_ref()?, POD_VARIABLE.as_ref()?);
     let mut kept = String::new();
@@ -96,7 +96,7 @@ pub(crate) fn without_force(text: &str) -> Option<String> {
     (kept != text).then_some(kept)
 }
 
-/// The text with `initial-cluster-state` set to `existing`; `None` if it does not set it to `new`.
+/// Changes `initial-cluster-state` from `new` to `existing` in the text; `None` if the value is not `new`.
 pub(crate) fn without_new(text: &str) -> Option<String> {
     let changed = STATE_NEW.as_ref()?.replace_all(text, "${1}existing");
     (changed != text).then(|| changed.into_owned())

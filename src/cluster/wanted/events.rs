@@ -1,6 +1,6 @@
-//! Supports the second etcd cluster that Kubespray can install for Kubernetes events, on the same hosts.
+//! Supports the events etcd: a second cluster for Kubernetes events, which Kubespray can install on the etcd hosts.
 //!
-//! With [`variables`] overriding the inventory, all code that handles the main etcd handles the events etcd instead.
+//! [`variables`] returns inventory overrides that point the code for the main etcd at the events etcd.
 
 use super::{Lookup, Members, WantedHost, address_of, text_of, truth, url_at, wanted};
 use crate::cluster::goal::{Goal, Removal};
@@ -10,7 +10,7 @@ use serde_json::{Map, Value, json};
 
 const CLIENT_PORT: u16 = 2383;
 const PEER_PORT: u16 = 2382;
-/// The systemd unit of the events etcd, which its other files are named after.
+/// The systemd unit of the events etcd. The data directory and the environment file are named after the unit.
 const UNIT: &str = "etcd-events";
 
 /// The variables that this file reads.
@@ -59,7 +59,7 @@ pub fn variables(inventory: &Inventory, lookup: &Lookup<'_>) -> Result<Option<Va
     Ok(Some(variables.map(variable).into_iter().collect()))
 }
 
-/// Derives a host's events member from its member of the main etcd.
+/// Derives a host's member of the events etcd from the same host's member of the main etcd.
 fn second(first: WantedHost, lookup: &Lookup<'_>) -> Result<WantedHost, Problem> {
     let host = first.host.as_str();
     let address = address_of(host, &["etcd_events_access_address", "access_ip", "ip"], lookup)?;
@@ -92,14 +92,14 @@ impl Goal {
         };
         match self {
             Self::Recover | Self::GrowEtcd | Self::RepairPeerUrls | Self::Follow => Some(self),
-            // The first main member exists by now. The events etcd starts empty: events expire after an hour.
+            // The main etcd already has its first member. The events etcd starts empty: events expire after an hour.
             Self::Bootstrap => Some(Self::Recover),
             Self::AddControlPlane => Some(Self::GrowEtcd),
             Self::Replace(removal) => Some(Self::Replace(of_members(removal))),
             Self::Remove(removal) => {
                 Some(of_members(removal)).filter(|one| !one.hosts.is_empty()).map(Self::Remove)
             }
-            // Snapshots are of the main etcd, both share their certificates, and members move with their hosts.
+            // Snapshots cover only the main etcd. Both clusters share certificates, and members move with their hosts.
             Self::RollBack
             | Self::Move
             | Self::Renew { .. }

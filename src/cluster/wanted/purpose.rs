@@ -51,12 +51,12 @@ fn option(
     wanted.hosts.first().map_or(Ok(None), |first| lookup(&first.host, name))
 }
 
-/// Reads the hosts whose etcd members are to be removed from the variable `node`.
+/// Reads the variable `node`, which names the hosts whose etcd members are to be removed.
 fn members(wanted: &WantedCluster, lookup: &Lookup<'_>) -> Result<Removal, Problem> {
     Ok(Removal { only_etcd: true, ..removal(wanted, lookup)? })
 }
 
-/// Reads the hosts to remove from the variables `node` and `reset_nodes`.
+/// Reads which hosts to remove (variable `node`) and whether to wipe them (variable `reset_nodes`).
 fn removal(wanted: &WantedCluster, lookup: &Lookup<'_>) -> Result<Removal, Problem> {
     let Some(first) = wanted.hosts.first().map(|host| host.host.clone()) else {
         return Ok(Removal::default());

@@ -1,12 +1,12 @@
 //! Parses the command that starts etcd: its flags and any wrapper script.
 //!
-//! Scripts are never executed. Values that their text does not determine are read from the running process, if any.
+//! Scripts are never executed. If a value cannot be derived from a script's text, it is read from the running process.
 
 use super::read::{Reader, variable_of_flag};
 use super::syntax::{self, Span, inside_quotes};
 use super::{Assignment, Syntax};
 
-/// Flags without a value, by the end of their name.
+/// The name suffixes of etcd's boolean flags, which take no value.
 const SWITCHES: [&str; 6] =
     ["cert-auth", "auto-tls", "force-new-cluster", "pre-vote", "enable-v2", "enable-pprof"];
 /// Commands that start a container.
@@ -20,7 +20,7 @@ pub(super) struct Place<'a> {
 }
 
 impl<'a> Place<'a> {
-    /// The word at a span, without its quotes.
+    /// Returns the text of the word at `span`, without quotes.
     fn word(self, span: &Span) -> &'a str {
         &self.text[inside_quotes(self.text, span)]
     }
@@ -49,7 +49,7 @@ impl<'a> Reader<'a> {
         }
     }
 
-    /// Reads a script if it starts etcd, and returns whether it does. `arguments` are those passed to the script.
+    /// Reads a wrapper script if it starts etcd, and returns whether it does. `arguments` are the script's arguments.
     fn read_script(&mut self, script: Place<'a>, arguments: Words<'a, '_>) -> bool {
         let before = (self.variables.clone(), self.found.assignments.clone());
         let commands = syntax::commands(script.text);
@@ -116,7 +116,7 @@ impl<'a> Reader<'a> {
         if path.starts_with('/') { path.to_owned() } else { value }
     }
 
-    /// Reads a command whose word at `binary` is etcd.
+    /// Reads the command that starts etcd. `binary` is the index of the etcd binary in `words`.
     fn read_command(
         &mut self,
         (place, words): Words<'a, '_>,
@@ -195,7 +195,7 @@ impl<'a> Reader<'a> {
         let quotes = place.text[flag.start..last.end].matches(['"', '\'']).count();
         let inner = inside_quotes(place.text, last);
         let end = if quotes.is_multiple_of(2) { last.end } else { inner.end };
-        // A quote that is opened and not closed: the value has a space.
+        // An unclosed quote means that the value contains a space, so this word is only its first part.
         let is_cut = end == last.end && !quotes.is_multiple_of(2);
         let known = value.map_or(Some("true".to_owned()), |value| self.value(place, value));
         Assignment {
@@ -228,7 +228,7 @@ impl<'a> Reader<'a> {
         let unknown = self.found.assignments.values().any(|one| one.value.is_none());
         let pid = self.facts.units.get(self.unit).and_then(|unit| unit.pid).filter(|_| unknown);
         let Some(pid) = pid else { return };
-        // A script that does not `exec` is etcd's parent.
+        // If the wrapper script does not use `exec`, etcd is a child of the unit's main process.
         let children = self.peek(&format!("/proc/{pid}/task/{pid}/children")).unwrap_or_default();
         let pid = children.split_whitespace().next().map_or(pid.to_string(), str::to_owned);
         let [arguments, environment] = ["cmdline", "environ"]

@@ -17,11 +17,11 @@ use syntax::Span;
 /// The default unit name. Other units are searched for etcd only if the inventory uses this default.
 const USUAL_UNIT: &str = "etcd";
 
-/// Every member sets at least one of these. New values are written next to the first one that is set.
+/// The variables that identify a member. Every member sets at least one; new values go next to the first that is set.
 const IDENTITY: [&str; 3] =
     ["ETCD_INITIAL_CLUSTER", "ETCD_INITIAL_ADVERTISE_PEER_URLS", "ETCD_ADVERTISE_CLIENT_URLS"];
 
-/// The directories of packaged units. A package upgrade would overwrite changes there.
+/// The directories in which OS packages install units. A package upgrade would overwrite edits there.
 const PACKAGED: [&str; 2] = ["/lib/", "/usr/lib/"];
 
 /// The configuration of one etcd on one host. It may hold passwords, so it has no `Debug`.
@@ -29,7 +29,7 @@ const PACKAGED: [&str; 2] = ["/lib/", "/usr/lib/"];
 pub(crate) struct Configuration {
     /// The host's units and files, including the edits made so far.
     facts: Facts,
-    /// The unit that starts it; `None` if only an environment file is known.
+    /// The systemd unit that starts etcd; `None` if only an environment file is known.
     unit: Option<String>,
     /// An environment file that is applied even if the unit does not appear to read it.
     env_file: Option<String>,
@@ -62,8 +62,8 @@ enum Syntax {
 }
 
 impl Configuration {
-    /// Finds the configuration of the `declared` etcd: its unit, or else the only other unit that serves on port 2379,
-    /// or else its environment file. An environment file with a custom name is used alone unless the unit reads it.
+    /// Finds etcd's configuration. Tries the inventory's unit, then the only other unit that serves port 2379, then the
+    /// inventory's environment file. If that file has a custom name and the unit does not read it, uses only the file.
     pub(crate) fn find(facts: &Facts, declared: &EtcdPaths) -> Self {
         let read = |unit: Option<&String>, env_file: Option<&String>| {
             Self::read(facts.clone(), unit.cloned(), env_file.cloned())
@@ -107,7 +107,7 @@ impl Configuration {
         self.reading = reader.found;
     }
 
-    /// The configuration that this host would have with a copy of the peer's files.
+    /// Returns the configuration that this host would have after copying the configuration files of `peer`.
     pub(crate) fn like(&self, peer: &Self) -> Self {
         let mut facts = self.facts.clone();
         facts.files.extend(peer.files().map(|(path, file)| (path.clone(), file.clone())));
@@ -126,28 +126,28 @@ impl Configuration {
         self.unit.as_deref()
     }
 
-    /// The user that the unit names.
+    /// Returns the value of the unit's `User=`.
     pub(crate) fn user(&self) -> Option<&str> {
         self.reading.user.as_deref()
     }
 
-    /// etcd's binary on the host, if the command has its path.
+    /// Returns the path of the etcd binary, if the start command uses an absolute path outside a container.
     pub(crate) fn binary(&self) -> Option<&str> {
         self.reading.binary.as_deref().filter(|path| path.starts_with('/') && !self.in_container())
     }
 
-    /// Whether etcd runs in a container, and may see other paths than the host.
+    /// Whether etcd runs in a container, where paths may differ from those on the host.
     pub(crate) fn in_container(&self) -> bool {
         self.reading.in_container
     }
 
-    /// Whether it configures a member of a cluster: not a proxy, and not a package's default.
+    /// Whether this is the configuration of a cluster member, rather than of a proxy or an OS package's defaults.
     pub(crate) fn is_member(&self) -> bool {
         let is_proxy =
             self.reading.is_proxy || self.get("ETCD_PROXY").is_some_and(|it| it != "off");
         let is_set = |key: &&str| {
             let assignment = self.reading.assignments.get(*key);
-            // Red Hat's package comes with this client URL.
+            // The default configuration of Red Hat's etcd package sets this client URL.
             assignment.is_some_and(|one| {
                 !matches!(one.value.as_deref(), Some("" | "http://localhost:2379"))
             })
@@ -168,7 +168,7 @@ impl Configuration {
         self.reading.missing.iter()
     }
 
-    /// The names of everything that is set, also of variables that are not etcd's.
+    /// Returns the names of all variables that are set, including those that etcd does not read.
     pub(crate) fn keys(&self) -> Vec<String> {
         self.reading.assignments.keys().cloned().collect()
     }
@@ -271,7 +271,7 @@ impl Configuration {
         Ok(())
     }
 
-    /// Changes the text of every file.
+    /// Applies `change` to the text of every configuration file.
     pub(crate) fn rewrite(&mut self, change: impl Fn(&str) -> String) {
         for path in &self.reading.files {
             if let Some(file) = self.facts.files.get_mut(path) {
@@ -296,7 +296,7 @@ impl Configuration {
         Some(Assignment { value: None, file, syntax, whole: span.clone(), span, insert_at: end })
     }
 
-    /// The text that replaces a value; `None` if it would need quotes there.
+    /// Formats `value` to replace the value of `current`; `None` if that syntax would require quoting.
     fn spell(&self, current: &Assignment, value: &str) -> Option<String> {
         let before = &self.facts.files.get(&current.file)?.text[..current.span.start];
         match current.syntax {
@@ -309,7 +309,7 @@ impl Configuration {
         }
     }
 
-    /// The text that sets a value next to `anchor`; `None` if it would need quotes there.
+    /// Formats a new assignment to insert next to `anchor`; `None` if that syntax would require quoting.
     fn add(&self, anchor: &Assignment, key: &str, value: &str) -> Option<String> {
         let text = &self.facts.files.get(&anchor.file)?.text;
         let newline = if text.contains("\r\n") { "\r\n" } else { "\n" };
@@ -336,7 +336,7 @@ impl Configuration {
     }
 }
 
-/// Returns the value if it needs no quoting: systemd and a shell read it the same way, quoted or not.
+/// Returns the value if it needs no quoting, so that systemd and a shell both read it literally.
 fn bare(value: &str) -> Option<&str> {
     let plain = |c: char| c.is_ascii_alphanumeric() || "_.,:=/@+-[]".contains(c);
     (!value.is_empty() && value.chars().all(plain)).then_some(value)

@@ -1,7 +1,7 @@
-//! Follows a unit to everything that configures etcd, with the precedence of systemd and of etcd.
+//! Reads a systemd unit and all the files that configure etcd, applying the precedence rules of systemd and etcd.
 //!
-//! Later wins: `Environment=`, then `EnvironmentFile=`, then the variables of a wrapper script, then flags. With a
-//! configuration file, etcd ignores all of these.
+//! From lowest to highest precedence: `Environment=`, `EnvironmentFile=`, a wrapper script's variables, flags. If etcd
+//! has a configuration file, it ignores all of these.
 
 use super::command::Place;
 use super::syntax::{self, inside_quotes};
@@ -21,14 +21,14 @@ pub(super) struct Reading {
     pub(super) files: IndexSet<String>,
     /// The files that are referenced, but that the probe has not fetched.
     pub(super) missing: IndexSet<String>,
-    /// The binary as the command names it.
+    /// The name or path of the etcd binary in the start command.
     pub(super) binary: Option<String>,
     pub(super) user: Option<String>,
     /// The unit's absolute working directory; empty for `/`.
     pub(super) working_directory: String,
-    /// Whether the command is a proxy or a gateway, and not a member.
+    /// Whether the command starts an etcd proxy or gateway instead of a member.
     pub(super) is_proxy: bool,
-    /// Whether etcd runs in a container, and may see other paths than the host.
+    /// Whether etcd runs in a container, where paths may differ from those on the host.
     pub(super) in_container: bool,
 }
 
@@ -114,7 +114,7 @@ impl<'a> Reader<'a> {
         }
     }
 
-    /// Reads the environment files that a path with at most one `*` names.
+    /// Reads the environment files that match `pattern`, which may contain one `*`.
     pub(super) fn read_environment_files(&mut self, pattern: &str) {
         let paths = self.facts.matching(pattern);
         if paths.is_empty() || pattern.contains('*') {
@@ -143,7 +143,7 @@ impl<'a> Reader<'a> {
         self.found.assignments.insert(name.to_owned(), assignment);
     }
 
-    /// The text with systemd's specifiers, such as `%H`, replaced.
+    /// Expands systemd's specifiers, such as `%H`, in the text.
     pub(super) fn with_specifiers(&self, text: &str) -> String {
         let (prefix, instance) = self.unit.split_once('@').unwrap_or((self.unit, ""));
         let hostname = self.facts.hostname.as_str();
@@ -163,7 +163,7 @@ impl<'a> Reader<'a> {
         text.split("%%").map(replaced).collect::<Vec<_>>().join("%")
     }
 
-    /// Replaces all of etcd's variables and flags by its configuration file, if it has one.
+    /// Reads etcd's configuration file, if there is one. Its values replace all of etcd's variables and flags.
     pub(super) fn read_configuration_file(&mut self) {
         const KEY: &str = "ETCD_CONFIG_FILE";
         let named = self.found.assignments.get(KEY).and_then(|one| one.value.as_ref());
@@ -211,7 +211,7 @@ impl<'a> Reader<'a> {
 }
 
 impl Reading {
-    /// A path as etcd resolves it.
+    /// Resolves a relative path against the unit's working directory, as etcd does.
     pub(super) fn absolute(&self, path: &str) -> String {
         if path.starts_with('/') {
             return path.to_owned();

@@ -1,5 +1,5 @@
-//! Finds assignments in the kinds of text that configure etcd, with their positions, so that one value can be changed
-//! and every other byte kept.
+//! Finds assignments and their byte positions in units, environment files, scripts and YAML. The positions allow
+//! changing one value without touching the rest of the file.
 
 use regex::Regex;
 use std::ops::Range;
@@ -27,20 +27,20 @@ static SHELL: Pattern = pattern!(
     r"(?m)^[ \t]*(?:export[ \t]+)?([A-Za-z_]\w*)=",
     r#"(\((?:[^()]|\([^()]*\))*\)|(?:"(?:[^"\\]|\\(?s:.))*"|'[^']*'|\$\([^)]*\)|[^\s;"'])*).*\n?"#
 );
-/// The directives of a unit that decide how etcd is started. Comment lines do not end a continued line.
+/// Matches the unit directives that affect how etcd starts. A continued line may span comment lines.
 static DIRECTIVE: Pattern = pattern!(
     r"(?m)^[ \t]*(Environment|EnvironmentFile|ExecStart|User|WorkingDirectory)[ \t]*=[ \t]*",
     r"((?:\\\r?\n(?:[ \t]*[#;].*\n)*|[^\r\n])*).*\n?"
 );
-/// One assignment of `Environment=`.
+/// Matches one `NAME=VALUE` word in an `Environment=` directive.
 static QUOTED_WORD: Pattern =
     pattern!(r#"(?m)^[ \t]*[#;].*|((?:"(?:[^"\\]|\\(?s:.))*"|'[^']*'|[^\s"'\\])+)"#);
-/// A word of a command. Quotes do not group, so the words inside `sh -c '…'` are found, too.
+/// Matches one word of a command. Quoted text is split too, so that the words inside `sh -c '…'` are found.
 static WORD: Pattern = pattern!(
     r"(?m)^[ \t]*;.*|(?:^|[ \t])#.*|",
     r#"((?:\$\([^)]*\)|\$\{[^}]*\}|`[^`]*`|\\["']|[^\s\\;])+)"#
 );
-/// A line of a script with its continuations.
+/// Matches one script line, including its continuation lines.
 static COMMAND: Pattern = pattern!(r"(?m)^[ \t]*([^#\s](?:\\\r?\n|[^\r\n])*)");
 /// `$NAME`, `${NAME}`, `${NAME:-DEFAULT}`, `${NAME[@]}`, or a command substitution.
 static REFERENCE: Pattern =
@@ -49,10 +49,10 @@ static REFERENCE: Pattern =
 static SCALAR: Pattern =
     pattern!(r#"^[ \t]*(?:"(?:[^"\\]|\\(?s:.))*"|'(?:[^']|'')*'|(?:[ \t]*(?:[^\s#,]|,\S)|\b#)*)"#);
 
-/// A name and its value in a text.
+/// One assignment in a file: the name, and the position of the value.
 pub(super) struct Pair<'a> {
     pub(super) name: &'a str,
-    /// The value with its quotes.
+    /// The byte range of the value, including its quotes.
     pub(super) value: Span,
     /// The bytes to delete when removing the assignment.
     pub(super) whole: Span,
@@ -87,12 +87,12 @@ fn spans(pattern: &Pattern, text: &str, within: &Span) -> Vec<Span> {
     found.filter_map(|found| found.get(1).map(shifted)).collect()
 }
 
-/// The words of an `Environment=` directive.
+/// Returns the byte ranges of the words in an `Environment=` directive.
 pub(super) fn quoted_words(text: &str, within: &Span) -> Vec<Span> {
     spans(&QUOTED_WORD, text, within)
 }
 
-/// The words of a command, with their quotes.
+/// Returns the byte ranges of a command's words, including their quotes.
 pub(super) fn words(text: &str, within: &Span) -> Vec<Span> {
     spans(&WORD, text, within)
 }
@@ -128,7 +128,7 @@ pub(super) fn expanded(text: &str, value: impl Fn(&str) -> Option<String>) -> Op
     Some(result + &text[end..])
 }
 
-/// Returns the span of the value of the YAML key at offset `key`, from after the colon, with continuation lines.
+/// Returns the byte range of a YAML value, from the colon to its last continuation line. `key` is its key's offset.
 pub(super) fn yaml_value(text: &str, key: usize) -> Option<Span> {
     let start = key + text[key..].find(':')? + 1;
     let mut end = start + SCALAR.as_ref()?.find(&text[start..])?.end();
