@@ -1,4 +1,4 @@
-//! `cross_sign`: signs a second CA's certificate with a first CA, so that clients that trust the first accept both CAs.
+//! `cross_sign`: signs the CA certificate `src` with the CA `ca`, so that clients that trust `ca` also accept `src`.
 
 use super::host_script::{HostScript, absolute};
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter};

@@ -1,7 +1,7 @@
 //! Declares what each step needs on a host, so that a plan can be refused before its first change.
 //!
-//! Free space and etcd's binaries are checked when the recovery is decided, because another host can then be chosen. A
-//! step must not require what an earlier step may supply, such as the `kubeadm` that `kube_install` copies, or a
+//! Free space and etcd's binaries are checked earlier, during planning, when another host can still be chosen. A
+//! step must not require what an earlier step may supply, such as the `kubeadm` that `kube_install` copies. Otherwise a
 //! recovery that would work is refused.
 
 use super::kubeadm::SHARED_FILES;
@@ -30,9 +30,9 @@ pub(crate) enum Need {
     Unit,
     /// Permission to write the Kubernetes and kubelet configuration.
     NodeDirectories,
-    /// kubeadm and a writable certificate directory, if the certificates expire within this many days.
+    /// kubeadm and a writable certificate directory, required only if certificates expire within this many days.
     KubeadmRenewal(u64),
-    /// This host must match a peer node in what cannot be copied, and be able to create the files that are copied.
+    /// This host must match the peer node in whatever cannot be copied, and must be able to create the copied files.
     LikeNode {
         peer: String,
         /// Whether only Docker is copied from the peer.
@@ -48,7 +48,7 @@ pub(crate) enum Need {
     },
 }
 
-/// Lists a step's prerequisites, each with its host (`None`: the task's host). `args` is empty if not yet known.
+/// Lists a step's prerequisites, each with its host (`None` is the task's host). Pass empty `args` if they are unknown.
 pub(crate) fn needs(module: &str, args: &Map<String, Value>) -> Vec<(Option<String>, Need)> {
     use Need::{Binary, CertificateDirectory, Configuration, MovableData, RunDirectory};
     let text = |name: &str| args.get(name).and_then(Value::as_str);
@@ -131,7 +131,7 @@ impl Need {
         }
     }
 
-    /// Returns shell code, to run after `needs.sh`, that prints unmet needs. `survey` is [`Self::survey`]'s output.
+    /// Returns shell code that prints this need if unmet. Run it after `needs.sh`. `survey` is the peer's output.
     pub(crate) fn check(&self, survey: &str) -> String {
         match self {
             Self::Binary(name) => format!("need_binary {name}"),

@@ -35,7 +35,7 @@ impl Created {
         })
     }
 
-    /// Renders the configuration and the manifest. `asked` is the port that kubelets use, which may not be `port`.
+    /// Renders the proxy's configuration and manifest. The proxy listens on `port` and on `asked`, the kubelets' port.
     fn texts(
         &self,
         context: &Context,
@@ -72,8 +72,8 @@ impl Created {
     }
 }
 
-/// Returns the port on which the kubelet of the control plane `like` reaches its local API server; in Kubespray, that
-/// implies workers have a proxy. `None` if the kubelet uses another host, or its own address and no proxy is declared.
+/// Returns the port on which the kubelet of the control plane `like` reaches its local API server. Returns `None` if
+/// workers need no proxy: that kubelet uses another host, or uses its own address while no proxy is declared.
 async fn asked_at(context: &Context, args: &Args, like: &str) -> Result<Option<u64>, ModuleError> {
     let paths = kubernetes_paths(context, args)?;
     let host = Host::look(&paths, &context.on(like).await?).await?;

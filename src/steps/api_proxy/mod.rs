@@ -133,8 +133,8 @@ impl Pod {
         Ok(self.script().then("mains | grep -q .").output(context).await?.success())
     }
 
-    /// Updates the configuration's SHA-1 in the manifest; with a stale one, Kubespray's next run would restart the
-    /// proxy. Call this after the restart: the kubelet only replaces a pod while it can reach an API server.
+    /// Updates the configuration's SHA-1 in the manifest. With a stale SHA-1, the next Kubespray playbook run would
+    /// restart the proxy. Call this after the restart: the kubelet needs an API server connection to replace a pod.
     async fn update_checksum(
         &self,
         context: &Context,

@@ -68,7 +68,7 @@ impl Proxy {
 pub(super) struct Server {
     /// The host's name, which haproxy displays.
     pub(super) name: String,
-    /// `host:port`.
+    /// The API server's address, as `host:port`.
     pub(super) address: String,
 }
 
@@ -113,7 +113,7 @@ pub(super) fn with_servers(
             block.push(proxy.line(lines[first], server));
         }
     }
-    // Sort as Kubespray's next run would, unless nothing changed or the block contains comments.
+    // Sort the servers in Kubespray's order, unless the list is unchanged or contains comments.
     if block != lines[first..=last] && block.iter().all(|line| is_one(line)) {
         block.sort_by_key(|line| {
             servers.iter().position(|one| proxy.address(line) == Some(&one.address))

@@ -166,7 +166,7 @@ async fn wanted(
     Ok(named(&images))
 }
 
-/// Copies the images. Returns those that were copied, and those that failed with the reason.
+/// Copies the images between two hosts. Returns the copied images, and the failed images with their errors.
 async fn bring_all(
     from: &Context,
     to: &Context,
@@ -187,7 +187,7 @@ async fn bring_all(
     Ok((brought, left))
 }
 
-/// Makes a container runtime's error non-fatal, and returns its last line as the reason.
+/// Turns a failed container runtime command into a non-fatal error that holds the last line of its stderr.
 fn is_brought(result: Result<(), ModuleError>) -> Result<Result<(), String>, ModuleError> {
     match result {
         Err(ModuleError::Command { stderr, .. }) => Ok(Err(last(&stderr).to_owned())),

@@ -1,4 +1,4 @@
-//! `embedded_etcd`: resets embedded etcd to a one-member cluster (k3s, RKE2), or joins it to a cluster (also k0s).
+//! `embedded_etcd`: resets embedded etcd to one member (k3s, RKE2), or joins it to a cluster (k3s, RKE2, k0s).
 //!
 //! The server is started once with extra arguments and makes the change itself, so that its own records stay correct.
 //! Before a reset, a copy of etcd's data is saved next to the data directory.
@@ -84,11 +84,11 @@ fn arguments(args: &Args) -> Result<String, ModuleError> {
             Ok(format!("--token-file={}", absolute("token_file", &path)?))
         });
     }
-    // The server refuses to reset while `--server` is set.
+    // The k3s or RKE2 server refuses to reset etcd while `--server` is set.
     let reset = "--server= --cluster-reset".to_owned();
     Ok(match given(args, "snapshot")? {
         Some(path) => {
-            // With S3 configured, the path would be taken as the name of an S3 object.
+            // Disable S3, or the server would treat the snapshot's path as the name of an S3 object.
             format!(
                 "{reset} --etcd-s3=false --cluster-reset-restore-path={}",
                 absolute("snapshot", &path)?

@@ -4,7 +4,7 @@
 //! before a member is added, a temporary etcd listens on its peer address and port with its certificates. The members
 //! query it at the future peer URL, and the host queries their peer URLs. No member or configuration is changed.
 //!
-//! kubeadm only installs etcd when the host joins, and adds the member itself. There, openssl listens instead of etcd.
+//! With kubeadm, the host has no etcd until `kubeadm join` adds the member, so openssl listens instead of etcd.
 
 mod blame;
 mod own;
@@ -160,7 +160,7 @@ impl<'a> Proof<'a> {
 
     /// Names the inventory variable to correct when peers cannot reach the host.
     fn named_by_url(&self) -> String {
-        // kubeadm's member uses the host's own address.
+        // With kubeadm, the peer URL contains the host's listen address.
         let own = url::host(&self.url).filter(|_| self.stacked);
         self.named(match own {
             Some(address) => blame::variable(self.context, &address),
@@ -187,7 +187,7 @@ impl<'a> Proof<'a> {
         Ok(if self.stacked { script.then(CERTIFICATE).then(STAND_IN) } else { script })
     }
 
-    /// Starts the temporary etcd (openssl for stacked etcd), and returns the ID or token that it answers with.
+    /// Starts the temporary etcd and returns its member ID. For stacked etcd, starts openssl and returns its token.
     async fn listen(&self, own: &Own) -> Result<Listener, ModuleError> {
         let listen = own.listen.join(",");
         let token = format!("rrecover-{}", self.context.run_id);
@@ -318,8 +318,8 @@ enum Unproved {
     No(String),
 }
 
-/// Requests etcd's version at each URL, and returns the first URL that fails, with the reason. A response that lacks
-/// `word` is a failure.
+/// Requests etcd's version at each URL, and returns the first URL that fails, with the reason. A response that does not
+/// contain the string `word` counts as a failure.
 async fn silent(
     context: &Context,
     script: HostScript,

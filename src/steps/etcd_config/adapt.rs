@@ -2,7 +2,7 @@
 
 use crate::cluster::layout::Configuration;
 
-/// The member that a copied configuration is adapted to.
+/// The name and addresses of the member that receives a copy of a peer's configuration.
 pub(super) struct Identity {
     /// The host names to replace, as pairs of (the peer's name, this host's name).
     pub(super) hosts: Vec<(String, String)>,
@@ -13,7 +13,7 @@ pub(super) struct Identity {
     pub(super) listen_address: Option<String>,
 }
 
-/// The variables that hold listen URLs. Copies get this host's address, except in loopback and wildcard URLs.
+/// The variables that hold listen URLs. A copied URL gets this host's address, unless it is a loopback or wildcard URL.
 const LISTEN: &[&str] =
     &["ETCD_LISTEN_CLIENT_URLS", "ETCD_LISTEN_METRICS_URLS", "ETCD_LISTEN_PEER_URLS"];
 
@@ -46,8 +46,8 @@ pub(super) fn adapt(file: &mut Configuration, identity: &Identity) -> Result<(),
     file.set("ETCD_ADVERTISE_CLIENT_URLS", &identity.client_url)
 }
 
-/// Points the listen URLs at `address`. If `address` is `None`, only URLs that use the old advertised peer address
-/// change, to the address in `peer_url`. Variables that list several addresses are left unchanged.
+/// Sets the host of the listen URLs to `address`. Without `address`, replaces only the old advertised peer address
+/// with the host of `peer_url`. Variables that list several addresses are left unchanged.
 pub(super) fn relocate(
     file: &mut Configuration,
     peer_url: &str,

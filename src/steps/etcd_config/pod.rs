@@ -1,6 +1,6 @@
 //! Edits the configuration of kubeadm's etcd: the arguments in its static pod manifest.
 //!
-//! The manifest is only edited after it was moved out of the kubelet's directory; editing it there would restart etcd.
+//! The manifest must first be moved out of the static pod manifest directory, because an edit there would restart etcd.
 
 use super::{Change, Kept, NEVER, missing, outcome, write};
 use crate::cluster::layout::File;

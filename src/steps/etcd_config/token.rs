@@ -23,8 +23,8 @@ sync "${mark%/*}/.new"
 mv "${mark%/*}/.new" "$mark"
 "#;
 
-/// Records the restored cluster's token in a marker file on the host, taking it from the new configuration or from the
-/// marker file on `peer`. Returns Kubespray's original token if that token must stay in the configuration.
+/// Records the restored cluster's token in a marker file on the host. The token comes from `configuration` or from the
+/// marker file on `peer`. Returns Kubespray's original token if the configuration must keep that token.
 pub(super) async fn mark(
     context: &Context,
     args: &Args,

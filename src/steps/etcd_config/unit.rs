@@ -105,7 +105,7 @@ async fn like(
     Ok((new, true))
 }
 
-/// Fails if a file that the host had before, such as a drop-in, overrides what was written.
+/// Fails if an existing file on the host, such as a systemd drop-in, overrides a setting that was just written.
 fn must_count(written: &Configuration, found: &Configuration) -> Result<(), ModuleError> {
     let differs = |key: &String| written.get(key).is_some_and(|it| Some(it) != found.get(key));
     let Some(key) = written.keys().into_iter().find(differs) else { return Ok(()) };

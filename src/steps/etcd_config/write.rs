@@ -12,13 +12,13 @@ use crate::transport::files::{self, Place};
 /// The location in the run's directory at which the replaced file is saved.
 #[derive(Debug, Clone, Copy)]
 pub(in crate::steps) enum Kept {
-    /// Directly in the directory, by file name. `undo` expects the default environment file there.
+    /// The file is saved at the top of the run's directory. `undo` expects the default environment file there.
     ByName,
-    /// In the subdirectory `replaced`, under the file's full path.
+    /// The file is saved under its full path in the subdirectory `replaced`.
     ByPath,
 }
 
-/// A script that saves a copy of `$file`. Prints the path with links resolved, then `exists` if the file exists.
+/// A script that backs up `$file`. It prints the file's resolved path, followed by `exists` if the file exists.
 const KEEP: &str = r#"set -eu
 umask 022
 [ -d "${file%/*}" ] || { mkdir -p "${file%/*}"; relabel "${file%/*}"; }

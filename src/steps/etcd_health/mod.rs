@@ -13,7 +13,7 @@ use std::time::Duration;
 
 pub(super) struct EtcdHealth;
 
-/// The default wait in seconds. An election takes up to three election timeouts, a starting member a little longer.
+/// The default wait in seconds. An election takes up to three election timeouts; starting a member takes a bit longer.
 const DEADLINE: u64 = 60;
 
 /// A script that prints "none" if etcd has no leader and elects none within a second. It uses a watch, which fails
@@ -104,7 +104,7 @@ struct WantedHealth {
     members: Vec<String>,
     cluster_id_not: Option<String>,
     min_revision: i64,
-    /// Whether a member may have the alarm `NOSPACE`.
+    /// Whether the health check tolerates the `NOSPACE` alarm.
     allow_full: bool,
 }
 
@@ -181,7 +181,7 @@ async fn no_quorum(
     if leader.stdout_text().trim() == "none" {
         return Ok(Outcome::ok("there is no quorum: etcd has no leader"));
     }
-    // Without `--debug`, 3.4 does not tell a refused connection from a refused certificate.
+    // Without `--debug`, etcdctl 3.4 prints the same error for a refused connection and a rejected certificate.
     let read = etcdctl.call(&["--debug", "get", "rrecover/quorum"]).await?;
     if read.success() {
         return Err(ModuleError::Refused {
@@ -204,7 +204,7 @@ async fn no_quorum(
 /// Interprets a failed linearizable read: `Ok` with the evidence that there is no quorum, or `Err` with the reason why
 /// the failure is inconclusive.
 fn evidence(stderr: &str) -> Result<&'static str, String> {
-    // Any of these means that etcd is running but rejected this client.
+    // Error messages that mean etcd is running but rejected this client.
     const DOUBTS: [&str; 4] = ["x509", "tls: ", "certificate", "auth token"];
     // Connection errors that mean etcd is down. Any other connection error is inconclusive.
     const DOWN: [&str; 3] = ["connection refused", "i/o timeout", "context deadline exceeded"];
@@ -213,7 +213,7 @@ fn evidence(stderr: &str) -> Result<&'static str, String> {
         ("etcdserver: no leader", "etcd has no leader"),
         ("etcdserver: request timed out", "a linearizable read is not answered in time"),
         ("Error: context deadline exceeded", "a linearizable read is not answered in time"),
-        // etcdctl 3.4 reports this under load: `rpc error: code = Unknown desc = …`.
+        // Under load, etcdctl 3.4 reports the timeout as `rpc error: code = Unknown desc = …`.
         ("desc = context deadline exceeded", "a linearizable read is not answered in time"),
     ];
     let has = |line: &str, signs: &[&str]| signs.iter().any(|sign| line.contains(sign));

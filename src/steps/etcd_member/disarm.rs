@@ -15,8 +15,8 @@ const SETTLE: Duration = Duration::from_secs(60);
 const HASHES: &str = "client_for 300 --command-timeout=290s endpoint hashkv -w json\n";
 
 impl Change<'_> {
-    /// Clears the alarms of removed members, which etcd never clears and which block writes. etcdctl can only clear all
-    /// alarms at once, so this requires that no current member has an alarm.
+    /// Clears the alarms of removed members. These alarms block writes, and etcd never clears them. etcdctl can only
+    /// clear all alarms at once, so no current member may have an alarm.
     pub(super) async fn disarm(&self) -> Result<Outcome, ModuleError> {
         let view = if self.context.check {
             match self.etcdctl.view().await? {
@@ -51,7 +51,7 @@ impl Change<'_> {
         Ok(Outcome::changed(format!("cleared {words}")))
     }
 
-    /// Refuses unless all voters hold the same data. The alarm blocks writes, so their hashes are comparable.
+    /// Refuses unless all voters have the same data hash. The `CORRUPT` alarm blocks writes, so the hashes are stable.
     async fn compare_data(&self, view: &View) -> Result<(), ModuleError> {
         let urls = view.voters.iter().filter_map(|voter| voter.member.client_urls.first());
         let urls: Vec<&str> = urls.map(String::as_str).collect();

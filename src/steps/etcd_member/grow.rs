@@ -23,7 +23,7 @@ const SYNC_RATE: u64 = 5_000_000;
 /// How long to wait for a started learner to serve clients, before considering a restart.
 const UNHEARD: Duration = Duration::from_secs(2);
 
-/// The largest database size, in bytes, that loads without delay. A learner with more data is never restarted.
+/// The size in bytes up to which a database loads quickly. A learner with a larger database is never restarted.
 const QUICKLY_READ: i64 = 100_000_000;
 
 impl Change<'_> {
@@ -103,7 +103,7 @@ impl Change<'_> {
         Ok(Ok(describe(outcome, &added.member, &added.members, &name)))
     }
 
-    /// Waits for the learner to catch up, then promotes it. If the task sets `host`, a stalled learner fails early.
+    /// Waits for the learner to catch up, then promotes it. With the argument `host`, a stall fails the task early.
     pub(super) async fn promote(&self) -> Result<Outcome, ModuleError> {
         let begun = Instant::now();
         let mut end = begun + self.sync_time(0);
@@ -231,7 +231,7 @@ impl Change<'_> {
         Ok(Ok(describe(outcome, now, &list.members, &now.name)))
     }
 
-    /// Returns the time allowed for catching up: `deadline`, or an estimate from the database size times `retries`.
+    /// Returns the learner's time limit to catch up: `deadline`, or else `retries` times the estimated transfer time.
     fn sync_time(&self, database_bytes: i64) -> Duration {
         if let Some(deadline) = self.deadline {
             return deadline;
@@ -249,7 +249,7 @@ fn adopted(member: &Member) -> Outcome {
     })
 }
 
-/// Refuses if another member is still joining or has the same name: only one member may join at a time.
+/// Refuses if another member has the same name, or is still joining: only one member may join at a time.
 fn nothing_pending(view: &View, name: &str, url: &str) -> Result<(), ModuleError> {
     let others = || view.members.iter().filter(|member| !has_peer(member, url));
     let Some((other, what)) = others().find_map(|member| {

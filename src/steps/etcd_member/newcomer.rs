@@ -63,7 +63,7 @@ impl Newcomer {
     /// Probes the member, and returns an error message if it has stalled. `progress` is the state that peers report.
     pub(super) async fn stands_still(&mut self, progress: &str) -> Option<String> {
         let script = self.on_host.clone().then(include_str!("newcomer.sh"));
-        // A failed probe says nothing about etcd.
+        // If the probe itself fails, etcd's state is unknown, so do not report a stall.
         let output = script.output(&self.host).await.ok()?.stdout_text();
         let value =
             |name: &str| output.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix(' '));

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 /// How long to wait for the member to become healthy. After a long partition, it first has to catch up.
 const SETTLE: Duration = Duration::from_secs(120);
-/// The connection timeout. Connecting within one network takes milliseconds.
+/// The timeout for connecting to the new peer URL. Within one network, a connection takes milliseconds.
 const CONNECT: Duration = Duration::from_secs(5);
 
 impl Change<'_> {
@@ -51,7 +51,7 @@ impl Change<'_> {
         let deadline = self.deadline.unwrap_or(SETTLE);
         let settled = self.etcdctl.settle(deadline, GOOD_POLLS, |view| is_healthy(view, id)).await;
         if let Err(error) = settled {
-            // Only roll back to a URL that worked before.
+            // Roll back only if the member was healthy at its old peer URL.
             if !was_healthy {
                 return Err(error);
             }

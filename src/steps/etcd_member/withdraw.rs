@@ -8,7 +8,7 @@ use crate::steps::{ModuleError, Outcome};
 
 impl Change<'_> {
     /// Removes the member with the task's `peer_url`, unless it is healthy or needed for quorum. The result has
-    /// `withdrawn` (whether the member is gone) and `msg` (the reason if not). The cluster's state never fails this
+    /// `withdrawn` (whether the member is gone) and `msg` (why it remains). An unhealthy cluster does not fail this
     /// step, because the caller already has a failure to report.
     pub(super) async fn withdraw(&self) -> Result<Outcome, ModuleError> {
         let url = self.peer_url()?;

@@ -4,7 +4,7 @@
 use crate::probe::progress_of;
 use crate::steps::{Args, Context, ModuleError};
 
-/// Refuses to move data that is newer than the plan assumed, which means that quorum returned in the meantime.
+/// Refuses to move the data if its revision is higher than the plan assumed, which means that etcd regained quorum.
 pub(super) async fn must_not_be_newer(context: &Context, args: &Args) -> Result<(), ModuleError> {
     let limit = context.templates.expression("cluster.etcd.revision_limits[inventory_hostname]");
     let Some(limit) = limit.ok().and_then(|limit| limit.as_i64()) else { return Ok(()) };

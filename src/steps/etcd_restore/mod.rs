@@ -99,7 +99,7 @@ fn state(args: &Args) -> Option<String> {
 async fn data_script(context: &Context, args: &Args) -> Result<HostScript, ModuleError> {
     let mut data_dir = absolute("data_dir", &args.required_text("data_dir")?)?;
     let layout = etcdctl::layout(context, args).await?;
-    // Older exported playbooks pass the inventory's directory, even if the host keeps its data elsewhere.
+    // Playbooks exported by older releases pass the inventory's data directory, even if the host uses another one.
     let usual = EtcdPaths::default().data_dir;
     let declared = path_or(context, &Args::default(), "data_dir", "etcd_data_dir", &usual)?;
     if layout.has_member() && !layout.in_container && data_dir == declared {
@@ -173,7 +173,7 @@ struct Restore {
     initial_cluster: String,
     token: String,
     bump: u64,
-    /// Whether to skip the checksum check. `None` skips it if the file has no checksum, as with a copied database.
+    /// Whether to skip the checksum check. `None` skips it if the snapshot has no checksum, as with a copied database.
     skip_hash_check: Option<bool>,
     tool: String,
 }

@@ -8,7 +8,7 @@ const RUN: &str = "(run)";
 /// The data directory's location, used to show a restore's commands in the plan.
 pub(super) struct Planned {
     data_dir: String,
-    /// Whether the directory is a mount point. `None` if not probed; the plan then avoids paths that may be wrong.
+    /// Whether the data directory is a mount point. If this is unknown (`None`), the plan avoids guessing paths.
     mount_point: Option<bool>,
     /// The label in the name of the staging directory for the restored data.
     new: &'static str,
@@ -28,7 +28,7 @@ impl Planned {
         self.place(self.new)
     }
 
-    /// Returns the path of the directory labelled `word` that this run creates next to or inside the data directory.
+    /// Returns the path of a working directory next to or inside the data directory. Its name contains `word`.
     pub(super) fn place(&self, word: &str) -> String {
         match self.mount_point {
             Some(mount_point) => beside_data(&self.data_dir, mount_point, word, RUN),

@@ -1,8 +1,8 @@
-//! `etcd_service`: starts or stops etcd on this host, now and at boot, however it is deployed.
+//! `etcd_service`: starts and enables, or stops and disables, etcd on this host, for every type of deployment.
 //!
 //! A systemd unit is handled by the `service` module. With kubeadm, OpenShift 4 and OpenShift 3.10 masters, etcd is a
-//! static pod, which runs while its manifest is in the kubelet's directory. With RKE, etcd is a container, which Docker
-//! starts at boot if its restart policy says so.
+//! static pod, which runs while its manifest is in the static pod manifest directory. With RKE, etcd is a container,
+//! and its restart policy decides whether Docker starts it at boot.
 //!
 //! Settings that would split the cluster are removed before etcd starts. `state: restartable` only removes them.
 
@@ -71,7 +71,7 @@ impl Module for EtcdService {
             let unit = args.text("unit").ok().flatten();
             return Service("service").preview(&of_unit(args, unit.as_deref().unwrap_or("etcd")));
         }
-        // The host's variables may override the default directory.
+        // Do not guess the static pod manifest directory: the host's variables may override the default.
         let directory = args.text("manifest_dir").ok().flatten();
         let directory = directory.as_deref().unwrap_or("(the kubelet's manifests)");
         vec![if is_started(args) {

@@ -8,7 +8,7 @@ use crate::steps::host_script::{HostScript, path_or};
 use crate::steps::{Args, Context, ModuleError};
 
 /// A template condition: true if a member without data must join an existing cluster. Bootstrapping a new cluster is
-/// only allowed in a rebuild from a backup, or in a playbook that makes no recovery decision.
+/// only allowed in a rebuild from a backup, or in a playbook that does not set `cluster.etcd.action`.
 const JOINS: &str = "cluster.etcd.action | default('rebuild') != 'rebuild'";
 
 /// Removes unsafe settings, and returns where they were set. The old files are saved in the run's directory.

@@ -9,7 +9,7 @@ use crate::transport::{Output, files, quote};
 
 const SEGMENT: &str = include_str!("segment.sh");
 
-/// How many bytes to read from the end of the WAL at first: a few typical entries. Each retry reads four times more.
+/// The size in bytes of the first read from the end of the WAL: a few typical entries. Each retry quadruples the size.
 const FIRST_READ: usize = 4096;
 
 /// Returns shell code that defines `commit_all` and `commit_was_read` for the copied WAL in `directory`. If the WAL
@@ -43,7 +43,7 @@ enum Failure<E> {
     Unreadable(String),
 }
 
-/// Returns the commit record to append, if one is needed, and the `cksum` output of the segment that it belongs to.
+/// Returns the commit record to append to the WAL, if one is needed, and the `cksum` output of the target segment.
 async fn read<E, F: Future<Output = Result<Output, E>>>(
     directory: &str,
     run: impl Fn(String) -> F,

@@ -110,7 +110,7 @@ impl<'a> Task<'a> {
     fn new(context: &'a Context, args: &'a Args) -> Result<Self, ModuleError> {
         let directory = run_directory(context, args)?;
         let source = text_or(args, "source", "auto")?;
-        // The operator's file must not overwrite the snapshot of the host's own member.
+        // A user-supplied snapshot gets its own name, so that it does not overwrite the snapshot of this host's member.
         let is_given = source == "file" || args.boolean("given", false)?;
         let name = if is_given { "etcd-snapshot-given.db" } else { "etcd-snapshot.db" };
         Ok(Self { context, args, file: format!("{directory}/{name}"), source, directory })
@@ -164,7 +164,7 @@ impl<'a> Task<'a> {
         Ok(Taken { restarted: taken.restarted, ..Taken::read(&saved.stdout_text()) })
     }
 
-    /// Uploads the snapshot file that the operator supplied to the host, and verifies it.
+    /// Uploads the user-supplied snapshot file to the host, and verifies it.
     async fn bring(&self) -> Result<Outcome, ModuleError> {
         let local = self.local_source()?;
         let digests = local_digests(&local).await?;
@@ -187,7 +187,7 @@ impl<'a> Task<'a> {
         Ok(Outcome { changed, ..outcome })
     }
 
-    /// Uploads a snapshot that was verified on another host. Its digest shows that it is the same file.
+    /// Uploads a snapshot that was already verified on another host. Only its SHA-256 digest is checked again.
     async fn pass_on(&self) -> Result<Outcome, ModuleError> {
         let (local, digest) = (self.local_source()?, self.args.required_text("sha256")?);
         if self.context.check {
@@ -262,13 +262,13 @@ impl<'a> Task<'a> {
 /// How the snapshot was taken, parsed from the script's output.
 #[derive(Debug, Default)]
 struct Taken {
-    /// `live`, `started` (etcd on a copy of the data), `copied` (the database alone) or `kept` (by an interrupted run).
+    /// The method: `live`, `started` (etcd ran on a data copy), `copied` (database file only) or `kept` (reused).
     how: String,
     /// The directory with a copy of the member's data, if the snapshot still has to be taken from that copy.
     copy: Option<String>,
     /// Why only the database file was copied.
     reason: Option<String>,
-    /// Why the snapshot may lack acknowledged writes, although etcd did start on the copied data.
+    /// Why the snapshot may lack acknowledged writes, even though the temporary etcd started successfully.
     doubt: Option<String>,
     /// Whether etcd was stopped for the copy and started again.
     restarted: bool,

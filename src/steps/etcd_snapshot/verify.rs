@@ -8,11 +8,11 @@ use std::path::Path;
 
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(super) struct Verified {
-    /// The path on the host, for messages.
+    /// The snapshot's path on the host, used in messages.
     file: String,
     pub(super) bytes: u64,
     pub(super) sha256: String,
-    /// The digest stored at the end of the file, and the one computed over the rest; `None` if none is stored.
+    /// The snapshot's stored digest and the digest computed from its data; `None` if the file stores no digest.
     digests: Option<(String, String)>,
     /// The output of `snapshot status`; `None` if no binary on the host has that command.
     status: Option<SnapshotStatus>,
@@ -58,8 +58,8 @@ impl Verified {
         }
     }
 
-    /// Refuses a snapshot without keys. Only used on files that the operator supplies, as a cluster may really be
-    /// empty.
+    /// Refuses a snapshot that has no keys. Only user-supplied files are checked, because a snapshot of the cluster
+    /// itself may legitimately be empty.
     pub(super) fn holds_keys(&self) -> Result<(), ModuleError> {
         match &self.status {
             Some(status) if status.total_keys == 0 || status.revision <= 0 => {

@@ -52,7 +52,7 @@ impl Module for EtcdSpace {
         let space = Space { context, etcdctl: Etcdctl::new(context, args).await? };
         let view = space.look().await?;
         let full = is_full(&view);
-        // A full etcd rejects writes anyway, so quorum is enough: pausing another member costs nothing.
+        // A full etcd already rejects writes, so require only quorum: pausing another member does no further harm.
         let enough = if full { view.quorum_or_full() } else { view.all_healthy_or_full() };
         if let Err(reason) = enough {
             return Err(ModuleError::Refused {
@@ -138,7 +138,7 @@ impl Space<'_> {
         self.etcdctl.view().await?.map_err(|answer| answer.error("cannot inspect etcd"))
     }
 
-    /// Returns the quota in bytes. Before 3.6 members don't report it, so it is read from the host's configuration.
+    /// Returns the storage quota in bytes. etcd before 3.6 does not report it, so it is read from the configuration.
     async fn quota(&self, view: &View) -> Result<i64, ModuleError> {
         let told = largest(view, |view| view.db_size_quota);
         if told > 0 {
@@ -226,7 +226,7 @@ fn is_full(view: &View) -> bool {
     view.alarms.iter().any(|(_, alarm)| *alarm == Alarm::NoSpace)
 }
 
-/// Returns whether `size` has reached 80% of the quota, which still leaves time to act.
+/// Returns whether `size` has reached 80% of the quota. That threshold leaves time to act before etcd is full.
 fn is_near(size: i64, quota: i64) -> bool {
     size >= quota / 5 * 4
 }
@@ -236,7 +236,7 @@ fn largest(view: &View, of: impl Fn(&MemberView) -> i64) -> i64 {
     urls.filter_map(|url| view.answer(url)).map(of).max().unwrap_or(0)
 }
 
-/// Returns the name and client URL of each member worth defragmenting (all, if etcd is full), the leader last.
+/// Returns the name and client URL of each member to defragment, with the leader last. If etcd is full, returns all.
 fn due(view: &View, full: bool) -> Vec<(String, String)> {
     let pays = |answer: &MemberView| {
         let free = answer.db_size - answer.db_size_in_use;

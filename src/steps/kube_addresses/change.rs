@@ -5,7 +5,7 @@ use serde_json::Value;
 use sha2::{Digest as _, Sha256};
 use std::collections::{BTreeMap, HashSet};
 
-/// The annotation key set on a changed ConfigMap, and on the pod templates that read it, to restart their pods.
+/// The annotation that marks a changed ConfigMap. It is also set on pod templates that read it, to restart their pods.
 const MARK: &str = "rrecover/moved";
 
 /// The environment variables and ConfigMap keys that give network plugins the API server's host.
@@ -21,34 +21,34 @@ pub(super) fn is_of_system(namespace: &str) -> bool {
 }
 
 pub(super) struct Change {
-    /// Old address to new address; replaced wherever the old address is a whole word.
+    /// Maps old addresses to new ones. An old address is replaced wherever it occurs as a whole word.
     words: BTreeMap<String, String>,
-    /// Old host to new host; replaced only in the value of one of [`HOST_KEYS`].
+    /// Maps old API server hosts to new ones. A host is replaced only in the values of [`HOST_KEYS`].
     hosts: BTreeMap<String, String>,
-    /// Whether the hosts themselves have moved, so that pods on the host network must restart.
+    /// Whether hosts have changed their IP addresses. If so, pods on the host network must restart.
     moved: bool,
-    /// How many old addresses the hosts still have.
+    /// The number of old addresses that are still assigned to hosts.
     assigned: usize,
-    /// The value that this change gives the [`MARK`] annotation.
+    /// The value to set for the [`MARK`] annotation: a hash of `words`.
     mark: String,
     /// The ConfigMaps seen so far whose [`MARK`] annotation equals `mark`, as `namespace/name`.
     marked: HashSet<String>,
 }
 
 impl Change {
-    /// Returns the change for moved hosts, which replaces every occurrence of an old address.
+    /// Creates a `Change` that replaces every occurrence of the hosts' old IP addresses with their new ones.
     pub(super) fn moved(addresses: BTreeMap<String, String>) -> Self {
         Self::new(addresses, BTreeMap::new(), true)
     }
 
     /// Records that hosts still have `count` old addresses. When the count changes, pods on the host network restart
-    /// again: Flannel uses an interface's first address, which is the old one until that is removed.
+    /// again, because Flannel uses an interface's first address, and the old address stays first until it is removed.
     pub(super) fn while_assigned(self, count: usize) -> Self {
         Self { assigned: count, ..self }
     }
 
-    /// Returns the change for applications, which replaces only API server addresses. A storage cluster, for example,
-    /// also keeps its members' addresses elsewhere, and must not be restarted as a whole.
+    /// Creates a `Change` for application namespaces. It replaces only API server addresses, because more is unsafe:
+    /// a storage cluster, for example, also stores its members' addresses elsewhere and must not restart all at once.
     pub(super) fn api_servers_moved(addresses: &BTreeMap<String, String>) -> Self {
         let url = |host: &str| {
             let host = if host.contains(':') { format!("[{host}]") } else { host.to_owned() };
@@ -64,8 +64,8 @@ impl Change {
         self.words.keys().any(|old| text.contains(old)) && self.replaced(&text) != text
     }
 
-    /// Returns the change for removed API servers, each `host:port`. An address is replaced only where it refers to
-    /// an API server, and not, for example, in a list of monitoring targets.
+    /// Creates a `Change` that replaces the removed API servers (`host:port`) with `successor`. An address is replaced
+    /// only where it refers to an API server, and not, for example, in a list of monitoring targets.
     pub(super) fn gone(servers: &[String], successor: &str) -> Self {
         let url = |server: &str| format!("server: https://{server}");
         let words = servers.iter().map(|server| (url(server), url(successor)));

@@ -1,7 +1,7 @@
 //! `kube_addresses`: replaces the addresses of moved hosts and removed API servers in objects of all namespaces.
 //!
 //! ConfigMaps are changed first, then the pod templates of workloads. A changed ConfigMap gets an annotation, and a
-//! workload that reads it gets the same one, which restarts its pods. The next run can thus finish an interrupted one.
+//! workload that reads it gets the same annotation, which restarts its pods. This lets an interrupted run be resumed.
 
 mod change;
 
@@ -34,7 +34,7 @@ const KINDS: [(&str, &str, &str); 4] = [
 ];
 
 const PAGE: usize = 250;
-/// The maximum number of attempts at a write that conflicts with another client's.
+/// The maximum number of attempts to write an object that another client keeps changing.
 const CONFLICTS: usize = 5;
 
 #[async_trait]
@@ -103,7 +103,7 @@ impl Module for KubeAddresses {
     }
 }
 
-/// Returns the change for application namespaces, and the one for system namespaces.
+/// Builds two sets of address replacements from the arguments: for application namespaces, then for system namespaces.
 fn wanted(args: &Args) -> Result<(Change, Change), ModuleError> {
     if let Some(moved) = args.0.get("moved").filter(|moved| !moved.is_null()) {
         let assigned = args.words("assigned")?.len();

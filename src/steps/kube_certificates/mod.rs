@@ -26,7 +26,7 @@ use serde_json::{Value, json};
 
 pub(super) struct KubeCertificates;
 
-/// The validity of a kubelet's certificate in days, as with kubeadm. The kubelet then rotates it by itself.
+/// The validity of a kubelet's certificate in days, matching kubeadm's. The kubelet rotates it before it expires.
 const KUBELET_DAYS: u64 = 365;
 
 const KUBELET_EXTENSIONS: &str = "basicConstraints = critical, CA:FALSE

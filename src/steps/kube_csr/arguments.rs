@@ -10,12 +10,12 @@ use serde_json::Value;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-/// The default deadline in seconds: as long as OpenShift's procedure waits for the requests of new hosts.
+/// The default deadline in seconds. OpenShift's procedure waits this long for the certificate requests of new hosts.
 const DEADLINE: u64 = 600;
 
 #[derive(Debug)]
 pub(super) struct WantedApproval {
-    /// The nodes whose requests may be approved, with their addresses. Without addresses, the Node object's are used.
+    /// The nodes whose requests may be approved, with their addresses. The addresses default to the Node object's.
     pub(super) nodes: Nodes,
     /// The kinds of certificate to wait for on every node.
     pub(super) wait_for: BTreeSet<Purpose>,
@@ -50,7 +50,7 @@ impl WantedApproval {
         !self.wait_for.is_empty()
     }
 
-    /// Returns whether a request created at this time is recent enough for `since`.
+    /// Returns whether a request was created at or after `since`. Always true if `since` is not set.
     pub(super) fn recent(&self, created: Option<Timestamp>) -> bool {
         self.since.is_none_or(|since| created.is_some_and(|created| created >= since))
     }

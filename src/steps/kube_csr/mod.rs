@@ -74,7 +74,7 @@ struct Task<'a> {
 struct Look {
     /// Pending requests that must not be approved, with the reason.
     refused: Vec<Value>,
-    /// For each node and purpose with an approved request: whether the certificate was issued.
+    /// Maps the node and purpose of each approved request to whether its certificate was issued.
     answered: BTreeMap<(String, Purpose), bool>,
 }
 
@@ -135,8 +135,8 @@ impl Task<'_> {
         Ok(Ok(look))
     }
 
-    /// Returns the nodes with their addresses. If the task gives none for a node, they are read from its Node object,
-    /// but only when a request needs them.
+    /// Returns the expected nodes with their addresses. If the task lists no addresses for a node that requests a
+    /// serving certificate, they are read from the Node object.
     async fn known_addresses(
         &self,
         objects: &[Value],
@@ -281,7 +281,7 @@ fn text(value: &Value) -> &str {
     value.as_str().unwrap_or_default()
 }
 
-/// Returns the check-mode result when the API server is down: an earlier step might have restored it.
+/// Returns the check-mode result for an unavailable API server. In a real run, an earlier step may restore the server.
 fn blind(answer: &Answer) -> Outcome {
     let text = "not known until the earlier steps have run";
     Outcome::changed(format!("{text}: {answer}"))

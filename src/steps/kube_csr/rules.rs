@@ -26,7 +26,7 @@ pub(super) enum Purpose {
 }
 
 impl Purpose {
-    /// Returns the name used in arguments and results.
+    /// Returns the purpose's name, as used in task arguments and results.
     pub(super) fn word(self) -> &'static str {
         match self {
             Self::Client => "client",
@@ -181,8 +181,8 @@ impl Csr {
         Ok(())
     }
 
-    /// Requires exactly a kubelet's usages. `key encipherment` is optional: it only applies to RSA keys, and since 1.27
-    /// kubelets omit it for other key types.
+    /// Checks that the request has exactly a kubelet's key usages. `key encipherment` is optional: it only applies to
+    /// RSA keys, and since Kubernetes 1.27 kubelets omit it for other key types.
     fn for_this_use_only(&self, purpose: Purpose) -> Result<(), String> {
         let needed = BTreeSet::from(["digital signature", purpose.usage()]);
         let usages: BTreeSet<&str> = self.usages.iter().map(String::as_str).collect();
@@ -223,7 +223,7 @@ fn subject(request: &Request) -> Result<String, String> {
         .ok_or_else(|| format!("the request's common name `{name}` is not `system:node:NAME`"))
 }
 
-/// Checks that each name is the node's name or one of its addresses.
+/// Checks that each requested subject alternative name is the node's name or one of the node's addresses.
 fn own_names(names: &[Name], node: &str, addresses: &[String]) -> Result<(), String> {
     if names.is_empty() {
         return Err("the request has no DNS name or IP address".to_owned());

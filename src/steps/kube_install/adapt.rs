@@ -3,7 +3,7 @@
 /// The name and addresses of a host in its kubelet's configuration.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(super) struct Identity {
-    /// At most one IPv4 and one IPv6 address.
+    /// The host's addresses: at most one IPv4 and one IPv6 address.
     pub(super) addresses: Vec<String>,
     pub(super) name: String,
 }
@@ -11,15 +11,15 @@ pub(super) struct Identity {
 /// Node-specific arguments, which are not copied: the inventory supplies the new node's values.
 const OF_ONE_NODE: [&str; 2] = ["--node-labels=", "--register-with-taints="];
 
-/// Identifies the host-specific document in kubeadm's configuration.
+/// The line that identifies the host-specific YAML document in kubeadm's configuration.
 const INIT: &str = "kind: InitConfiguration";
 
-/// Returns the text with the identity `theirs` replaced by `ours`.
+/// Replaces the reference node's name and addresses (`theirs`) in `text` with this host's (`ours`).
 pub(super) fn adapted(text: &str, theirs: &Identity, ours: &Identity) -> Result<String, String> {
     if !text.lines().any(|line| line.trim_end() == INIT) {
         return adapted_part(text, theirs, ours);
     }
-    // The other documents of kubeadm's configuration list the addresses of all control planes.
+    // Replace addresses only in the InitConfiguration: the other documents list the addresses of all control planes.
     let document = |text: &str| {
         let named = |key: &str, name: &str| format!("{key} {name}");
         let renamed = |text: &str, key: &str| {

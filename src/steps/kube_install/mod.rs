@@ -135,7 +135,7 @@ impl Survey {
     }
 }
 
-/// The output of `look.sh`: which of the reference node's files this host has, and what else this host lacks.
+/// The parsed output of `look.sh`: the reference node's files that a host has, and the prerequisites that it lacks.
 #[derive(Default)]
 struct Looked {
     files: BTreeMap<String, Seen>,

@@ -10,11 +10,11 @@ use std::time::Duration;
 
 /// The cap on a pod's grace period in seconds, unless `grace_period` is set. Kubespray uses this value for every pod.
 pub(super) const GRACE_PERIOD: u64 = 300;
-/// Kubespray's `drain_timeout`, in seconds.
+/// The default drain timeout in seconds, as in Kubespray's `drain_timeout`.
 const TIMEOUT: u64 = 360;
-/// Kubespray's `drain_retries`.
+/// The default number of drain retries, as in Kubespray's `drain_retries`.
 const RETRIES: u64 = 3;
-/// Kubespray's `drain_retry_delay_seconds`.
+/// The default delay between drain retries in seconds, as in Kubespray's `drain_retry_delay_seconds`.
 const DELAY: u64 = 10;
 
 /// The extra time that kubectl gets after its own timeout, before it is killed.
@@ -23,7 +23,7 @@ const SPARE: Duration = Duration::from_secs(30);
 /// The first Kubernetes version that accepts `policy/v1` evictions.
 const EVICTION_V1_SINCE: (u64, u64) = (1, 22);
 
-/// Requests one eviction per input line, `PATH BODY`. Pods that a disruption budget protects are left to the drain.
+/// Evicts one pod per input line (`PATH BODY`). If a disruption budget blocks an eviction, `kubectl drain` retries it.
 const EVICT: &str = "\
 while read -r path body; do
 	printf '%s' \"$body\" | client create --raw \"$path\" -f - >/dev/null 2>&1 || :
@@ -135,7 +135,7 @@ impl Task<'_> {
 
     /// Returns a failed outcome that lists the remaining pods, each with the reason.
     async fn not_drained(&self, output: &Output, stay: &[Pod]) -> Result<Outcome, ModuleError> {
-        // Budgets only add detail, so the pods are still reported if budgets cannot be listed.
+        // Ignore a failure to list disruption budgets: they only add detail to the report of the remaining pods.
         let budgets = self.kubectl.budgets().await?.unwrap_or_default();
         let mut blocking = Vec::new();
         let mut reasons = Vec::new();

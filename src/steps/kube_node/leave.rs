@@ -233,7 +233,7 @@ fn attached_by(node: &Value) -> Vec<String> {
     volumes.filter_map(|volume| volume["name"].as_str()).map(str::to_owned).collect()
 }
 
-/// Returns the node's volumes in a VolumeAttachment list, named by PersistentVolume or else by VolumeAttachment.
+/// Lists the node's volumes in a VolumeAttachment list, by PersistentVolume name or else by attachment name.
 fn attached_to(list: &Value, node: &str) -> Result<Vec<String>, String> {
     let items: Vec<Value> = crate::clients::kubectl::items("volume attachments", list)?;
     let here = items.iter().filter(|item| item["spec"]["nodeName"] == node);

@@ -51,7 +51,7 @@ const PARAMETERS: &[Parameter] = &[
     kubectl::BIN_DIR,
 ];
 
-/// The values of `state` with which each argument may be used.
+/// Maps each argument to the values of `state` that accept it.
 const MEANT_FOR: &[(&str, &[&str])] = &[
     ("labels", &["present"]),
     ("annotations", &["present"]),
@@ -64,7 +64,7 @@ const MEANT_FOR: &[(&str, &[&str])] = &[
     ("fenced", &["evicted_by_force"]),
 ];
 
-/// The maximum number of attempts at a patch while other clients change the node's taints.
+/// The maximum number of attempts to patch a node whose taints another client keeps changing.
 const ATTEMPTS: usize = 5;
 
 #[async_trait]
@@ -213,7 +213,7 @@ impl<'a> Task<'a> {
                 return Ok(outcome);
             }
             let Err(answer) = self.patch(&change).await? else { return Ok(outcome) };
-            // The API server reports a failed `test` like any other invalid request.
+            // The API server reports a failed JSON patch `test` operation like any other invalid request.
             let stale = change.taints.is_some() && matches!(answer, Answer::Other(_));
             if attempt == ATTEMPTS || !(stale || matches!(answer, Answer::Conflict(_))) {
                 return Err(answer.error(&format!("cannot change node `{}`", self.name)));

@@ -48,7 +48,7 @@ impl Task<'_> {
         }
     }
 
-    /// Watches the node until the next poll is due.
+    /// Waits up to one poll interval for the node to become `Ready`, and returns whether it did.
     async fn becomes_ready(&self) -> Result<bool, ModuleError> {
         let timeout = format!("--timeout={}s", POLL.as_secs());
         let watch = ["wait", "node", &self.name, "--for=condition=Ready", &timeout];

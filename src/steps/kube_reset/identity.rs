@@ -12,7 +12,7 @@ const COMMON_NAME: ObjectIdentifier = ObjectIdentifier::new_unwrap("2.5.4.3");
 #[expect(clippy::struct_excessive_bools, reason = "each is a line of the script's answer")]
 pub(super) struct Identity {
     root: bool,
-    /// Whether there is a `kubelet.conf`.
+    /// Whether the host has a `kubelet.conf`.
     conf: bool,
     etcd: bool,
     /// Whether the configuration directory has any files.

@@ -192,7 +192,7 @@ impl<'a> Host<'a> {
             .with("kept", self.kept.clone())
     }
 
-    /// Runs a part of the script, and returns its stdout and stderr.
+    /// Runs `reset.sh` followed by the shell command `part`, and returns stdout and stderr.
     async fn script(&self, part: &str) -> Result<(String, String), ModuleError> {
         let script = self.script.clone().then(SYNC_DISKS).then(RESET).then(part);
         let output = script.output_with(self.context, Input::Empty, self.limit).await?;

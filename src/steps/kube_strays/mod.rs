@@ -24,7 +24,7 @@ echo 'no kubelet service is active on this host' >&2
 exit 1
 ";
 
-/// How long to wait for the kubelet to stop recently deleted pods by itself, before it is restarted.
+/// How long the kubelet gets to stop recently deleted pods before this step restarts the kubelet.
 const PATIENCE: Duration = Duration::from_secs(15);
 /// The default wait for the pods to stop, in seconds. A pod's grace period is 30 s unless it sets a longer one.
 const DEADLINE: u64 = 300;
@@ -108,7 +108,7 @@ impl Look<'_> {
         )))
     }
 
-    /// Waits until no stray runs and the node is registered; returns the last state. Tolerates transient API errors.
+    /// Polls until no stray pod runs and the node is registered, and returns the last state. Retries transient errors.
     async fn settle(&self, patience: Duration) -> Result<Strays, ModuleError> {
         let end = Instant::now() + patience;
         loop {
@@ -122,7 +122,7 @@ impl Look<'_> {
         }
     }
 
-    /// Finds the stray pods. The host is read before the API server, so that a pod created in between is not a stray.
+    /// Finds the stray pods. Queries the host before the API server, so that a new pod is not mistaken for a stray.
     async fn strays(&self) -> Result<Result<Strays, Answer>, ModuleError> {
         let output = self.context.must("listing the running pods", RUNNING).await?;
         let pods = match self.kubectl.pods(&self.node).await? {

@@ -1,4 +1,4 @@
-//! `kube_trust`: publishes the trusted CAs in ConfigMaps, and identifies tokens of old service account keys.
+//! `kube_trust`: publishes the trusted CAs in ConfigMaps, and identifies tokens signed by old service account keys.
 
 #[cfg(test)]
 mod tests;
@@ -95,7 +95,7 @@ fn old_token_patterns(pem: &str) -> Vec<String> {
         let (_, body) = block.split_once("-----BEGIN PUBLIC KEY-----")?;
         let der = STANDARD.decode(body.split_whitespace().collect::<String>()).ok()?;
         // A token starts with `{"alg":"RS256","kid":"ID"}` in base64, where the ID is the key's digest. The slice
-        // is the part of the ID that fills whole groups of three bytes there.
+        // is the part of the ID that aligns with base64's three-byte groups, so every token encodes it the same way.
         let id = URL_SAFE_NO_PAD.encode(Sha256::digest(der));
         Some(URL_SAFE_NO_PAD.encode(id.get(2..41)?))
     };

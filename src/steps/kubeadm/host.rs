@@ -55,8 +55,8 @@ impl Host {
         })
     }
 
-    /// Returns the URL (local proxy or API server) that the kubeconfig `conf` needs to match `other`, a node of
-    /// the same role; `None` if kubeadm already wrote that URL. `address` is this host's address.
+    /// Returns the server URL that the kubeconfig `conf` must use to connect like `other`, a node of the same role.
+    /// Returns `None` if the kubeconfig needs no change. `address` is this host's address.
     pub(in crate::steps) fn server_like(
         &self,
         other: &Self,
@@ -83,7 +83,7 @@ impl Host {
         self.values("own").any(|address| address == host_of(self.value("kubelet")))
     }
 
-    /// Returns the URL of this worker's API proxy, if its kubelet does not use it yet and `other` uses its own address.
+    /// Returns the URL of this worker's API proxy, if the kubelet does not use it yet and `other` uses its own address.
     pub(in crate::steps) fn own_proxy(&self, other: &Self, port: u64) -> Option<String> {
         let server = format!("https://localhost:{port}");
         let wanted = self.is("proxied") && other.asks_own_address();

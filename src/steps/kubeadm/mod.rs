@@ -91,7 +91,7 @@ impl Module for Kubeadm {
                 hint: "remove the node first: `rrecover play remove-node`".to_owned(),
             });
         }
-        // The host would advertise its API server, etcd member and kubelet at an address that it does not have.
+        // Refuse an address that the host does not have: its API server, etcd member and kubelet would advertise it.
         if let Some(strange) = host.lacks(&join.address) {
             let name = context.connection.host();
             return Err(ModuleError::Refused {
@@ -194,7 +194,7 @@ impl Join {
             Ok(text) => self.run(context, args, text).await,
             Err(error) => Err(error),
         };
-        // A token that cannot be deleted expires within an hour, so that does not fail the join.
+        // A failure to delete the token does not fail the join, because the token expires within an hour.
         let left = token.delete(&kubectl).await.err();
         joined.map_err(|error| match left {
             None => error,
@@ -210,8 +210,8 @@ impl Join {
         seen.map_err(|answer| answer.error(&format!("cannot join through `{}`", self.api_host)))
     }
 
-    /// Adds the server name in `cluster-info` to this host's /etc/hosts if it does not resolve. kubeadm switches to
-    /// that server, and a load balancer's name may only exist in the other hosts' /etc/hosts.
+    /// Adds the API server's name from `cluster-info` to this host's /etc/hosts if the name does not resolve. kubeadm
+    /// connects to that name during the join, and a load balancer's name may only exist in other hosts' /etc/hosts.
     async fn resolve(&self, kubectl: &Kubectl<'_>, to: &Context) -> Result<(), ModuleError> {
         let path = "/api/v1/namespaces/kube-public/configmaps/cluster-info";
         let Ok(seen) = kubectl.get(path).await? else { return Ok(()) };

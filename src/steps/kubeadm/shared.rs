@@ -1,5 +1,5 @@
 //! Copies the files that control planes share and kubeadm does not create: CAs, keys, etcd's certificates, and files
-//! that the operator configured.
+//! that the administrator configured.
 
 use super::super::host_script::HostScript;
 use super::super::peer_copy::{carry, directories, look};

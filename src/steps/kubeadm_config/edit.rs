@@ -58,7 +58,7 @@ pub(super) fn api_server_argument(
     Ok(text)
 }
 
-/// Removes these nodes from the `ClusterStatus`, which kubeadm kept up to 1.21.
+/// Removes the nodes in `forget` from the `ClusterStatus` document, which kubeadm maintained up to version 1.21.
 pub(super) fn cluster_status(text: &str, forget: &[String]) -> Result<String, EditError> {
     let document = only_document(text)?;
     let Some(node) = document.get(API_ENDPOINTS) else { return Ok(text.to_owned()) };
@@ -224,7 +224,7 @@ fn control(mut lines: Vec<String>, document: &Node, endpoint: &str) -> Result<Ed
     Ok(Some((lines, value, CONTROL_PLANE)))
 }
 
-/// Changes one of `apiServer.extraArgs`, which is a mapping, or since v1beta4 a list of names and values.
+/// Changes one argument in `apiServer.extraArgs`. That field is a mapping, or since v1beta4 a list of names and values.
 fn argument(
     mut lines: Vec<String>,
     document: &Node,
@@ -278,7 +278,7 @@ fn depends(lines: &[&str], key: &Node, at: usize) -> bool {
     at >= first && lines.get(first..=at).is_some_and(|lines| lines.iter().all(further_in))
 }
 
-/// Returns the text if its document `at` parses to exactly `wanted`.
+/// Returns `text` if its YAML document at index `at` parses to exactly `wanted`, and an error otherwise.
 fn proven(text: String, at: usize, wanted: &Value, key: &'static str) -> Result<String, EditError> {
     let documents = documents(&text).map_err(|_| EditError::Shape(key))?;
     let means = documents.get(at).map(Node::value);

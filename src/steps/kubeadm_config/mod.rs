@@ -34,7 +34,7 @@ const PARAMETERS: &[Parameter] = &[
     kubectl::BIN_DIR,
 ];
 
-/// How many times an update is attempted when it conflicts with another client's.
+/// The maximum number of attempts to update a ConfigMap that another client keeps changing.
 const CONFLICTS: usize = 5;
 
 /// A script that backs up the text before an edit, without overwriting the backups of earlier attempts.
@@ -128,7 +128,7 @@ impl std::fmt::Display for Map {
     }
 }
 
-/// A text before and after an edit. `place` is a ConfigMap's key, or a file.
+/// The text of a ConfigMap key or a file, before and after an edit. `place` names the key or the file.
 #[derive(Debug, Clone, PartialEq, Eq)]
 struct Change {
     place: String,
@@ -233,7 +233,7 @@ impl Task<'_> {
         Err(failed(&Answer::Conflict(format!("{CONFLICTS} times in a row"))))
     }
 
-    /// Returns the change to the configuration file; `None` if there is none or the file does not exist.
+    /// Computes the edit to kubeadm's configuration file. Returns `None` if the file is up to date or does not exist.
     async fn file_change(&self) -> Result<Option<Change>, ModuleError> {
         let Some(path) = &self.file else { return Ok(None) };
         let script = format!("if [ -f {0} ]; then echo there; cat {0}; fi", quote(path));

@@ -144,7 +144,7 @@ fn host(name: &str, text: String) -> Result<String, ModuleError> {
     Err(wrong(name, format!("must be `HOST` or `HOST:PORT`, not `{text}`")))
 }
 
-/// Returns whether `text` is a host or address that YAML reads as a string without quotes, unlike a plain number.
+/// Returns whether `text` is a host name or address that needs no quotes in YAML. A plain number does not qualify.
 fn is_host(text: &str) -> bool {
     let usable = |c: char| c.is_ascii_alphanumeric() || "-.:[]".contains(c);
     let name = text.rsplit_once(':').filter(|_| port(text).is_some()).map_or(text, |it| it.0);

@@ -139,7 +139,7 @@ impl Seen {
     }
 }
 
-/// Inspects a file, following symbolic links because their target is what is needed. `None` if it is missing.
+/// Returns a file's digest, mode and ownership, following symbolic links. Returns `None` if the file is missing.
 pub(super) async fn look(context: &Context, path: &str) -> Result<Option<Seen>, ModuleError> {
     let script = format!(
         "{SHA256}[ -f {0} ] || exit 0; stat -L -c '%a %U %G' {0} && sha256 <{0}",
@@ -190,7 +190,7 @@ pub(super) async fn carry(
     Ok(())
 }
 
-/// Returns the destination on the target, with the file's mode and ownership from the source.
+/// Returns the path, mode and ownership for the copy on `target`. Mode and ownership come from the source file.
 pub(super) async fn place(target: &Context, path: &str, file: &Seen) -> Result<Place, ModuleError> {
     // Fall back to root: the owner may not exist on a freshly installed host.
     let known = format!(

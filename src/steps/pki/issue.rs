@@ -1,4 +1,4 @@
-//! Implements `action: issue`: creates keys on the host, which they never leave, and has the CA's host sign for them.
+//! Implements `action: issue`: creates private keys on the host, and sends only signing requests to the CA's host.
 
 use super::exchange::Exchange;
 use super::files::{Files, KINDS, UNNAMED_KINDS};
@@ -16,7 +16,7 @@ use crate::transport::{Input, quote};
 use crate::units::RENEW_BEFORE_SECONDS;
 use futures_util::future::{join_all, try_join_all};
 
-/// Kubespray's `etcd_cert_alt_names`.
+/// The default subject alternative names, as in Kubespray's `etcd_cert_alt_names`.
 const ALT_NAMES: [&str; 4] =
     ["etcd.kube-system.svc.cluster.local", "etcd.kube-system.svc", "etcd.kube-system", "etcd"];
 
@@ -117,7 +117,7 @@ impl<'a> Host<'a> {
 /// The current state of one of the host's certificates.
 struct Found<'a> {
     files: &'a Files,
-    /// The files of the same kind of certificate on the signing host.
+    /// The paths of the corresponding certificate, key and CA on the signing host.
     theirs: &'a Files,
     /// The CA certificate from the signing host, as PEM.
     ca: String,
@@ -137,7 +137,7 @@ struct Issue<'a> {
 }
 
 impl Issue<'_> {
-    /// Verifies a certificate against the CA, and picks a template for reissuing it: itself, or the signing host's.
+    /// Verifies a certificate against the CA, and picks a template for reissuing: the old certificate or the signer's.
     async fn inspect<'f>(&'f self, files: &'f Files) -> Result<Found<'f>, ModuleError> {
         let same = self.signer.files.iter().find(|theirs| theirs.kind == files.kind);
         let theirs = same.or(self.signer.files.first()).unwrap_or(files);
@@ -173,7 +173,7 @@ impl Issue<'_> {
         })
     }
 
-    /// Creates a key and returns its signed certificate chain. A running etcd must accept a new peer certificate.
+    /// Creates a key and returns its signed certificate chain. Fails if a running etcd rejects a new peer certificate.
     async fn signed(&self, found: &Found<'_>) -> Result<String, ModuleError> {
         let Host { context, layout, .. } = &self.own;
         let for_peers = found.files.is_for_peers();
@@ -234,7 +234,7 @@ impl Issue<'_> {
 
     async fn place(&self, found: &Found<'_>, certificate: &str) -> Result<(), ModuleError> {
         let Files { certificate: path, key, ca, kind } = found.files;
-        // Kubespray's directory holds only these certificates, so its owner can be set too.
+        // Kubespray's certificate directory holds nothing else, so it is safe to change the directory's owner too.
         let owned = if KINDS.contains(kind) { parent(path) } else { "" };
         self.script(found)
             .set("ca", &found.ca)
@@ -258,7 +258,7 @@ impl Issue<'_> {
 
     /// Returns a script with the variables that locate the new certificate's working files.
     fn script(&self, found: &Found<'_>) -> HostScript {
-        // A key whose request is signed externally must outlive the run.
+        // With an external CA, the certificate arrives in a later run, so the key is kept outside this run's directory.
         let pending =
             format!("{}/requests/{}-key.pem", parent(&self.directory), self.file_name(found));
         let pending = if self.exchange.is_some() { &pending } else { "" };

@@ -27,9 +27,9 @@ const RSA_BITS: usize = 2048;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Model {
-    /// Each attribute's object identifier and value.
+    /// The certificate's subject, as pairs of attribute OID and value.
     subject: Vec<(String, String)>,
-    /// The size of an RSA key in bits, the name of a curve, or `ed25519`.
+    /// The key type: the size of an RSA key in bits, the name of an elliptic curve, or `ed25519`.
     pub(super) key: String,
     usages: Vec<String>,
     extended_usages: Vec<String>,

@@ -40,8 +40,8 @@ impl Module for KeptFiles {
 }
 
 /// Returns a read-only script that prints `file PATH` for each file that `kept_files` would restore, and `before PATH`
-/// for each restored file whose services an interrupted run did not restart. To refuse, the script exits with code 3
-/// and prints the reason and the remedy as the last lines of standard error.
+/// for each restored file whose services still need a restart after an interrupted run. To refuse, the script exits
+/// with code 3 and prints the reason and the remedy as the last lines of standard error.
 pub(crate) fn kept_files_that_differ(paths: &EtcdPaths, runs: &[String]) -> String {
     let settings = HostScript::default()
         .set("directory", "/var/lib/rrecover/check")

@@ -142,7 +142,7 @@ fn settings(context: &Context, args: &Args) -> Result<HostScript, ModuleError> {
         .set("except", &args.words("except")?.join("\n")))
 }
 
-/// Returns the services that read these files, without duplicates or static pods (the kubelet restarts those).
+/// Returns the distinct services that read these files. Static pods are omitted, because the kubelet restarts them.
 fn readers(files: &[&str]) -> Vec<String> {
     let mut services: Vec<String> = Vec::new();
     for file in files {

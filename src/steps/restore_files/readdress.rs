@@ -90,7 +90,7 @@ impl Moves {
             let signer = Signer::new(context, &cas);
             match signer.reissue(&certificate, days.unwrap_or(DAYS_IF_EXPIRED)).await? {
                 Some(new) => write(context, work, &file, new).await?,
-                // Skip: etcd clients lack the CA key, and the addresses in client certificates are not checked.
+                // Skip this certificate: etcd client hosts lack the CA key, and etcd ignores its addresses.
                 None if origin == Origin::Host && is_etcd_client(&path) => {}
                 None => return Err(no_key(context, &path, origin)),
             }

@@ -1,7 +1,7 @@
 //! `static_pod`: changes the arguments of a static pod, or restarts it.
 //!
-//! The manifest is replaced atomically from a file outside its directory, and the old one is saved in the run's
-//! directory, because the kubelet would run a backup next to it as a pod. A restart signals the container's main
+//! The manifest is replaced atomically. The temporary file and the backup stay outside the manifest directory, where
+//! the kubelet would run them as pods; the backup goes to the run's directory. A restart signals the container's main
 //! process, which the kubelet then starts again, so no container runtime client is needed
 //! (docs/decisions/0020-static-pods-by-their-process.md).
 
@@ -113,7 +113,7 @@ struct Pod {
     bin_dir: String,
     port: u64,
     wait: u64,
-    /// Whether the process may finish its requests before it is killed.
+    /// Whether the container's process gets time to finish its requests before it is killed.
     graceful: bool,
 }
 
@@ -166,7 +166,7 @@ impl Pod {
         }
     }
 
-    /// Ensures that the pod runs with its current manifest, kubeconfig and `reads` files, even if changed externally.
+    /// Restarts the pod if its manifest, kubeconfig or a `reads` file has changed since the pod started.
     async fn catch_up(
         &self,
         context: &Context,
@@ -260,7 +260,7 @@ impl Pod {
     ) -> ModuleError {
         let (path, name) = (&before.path, &self.name);
         let back = match self.replace(context, args, before, &before.text).await {
-            // Accept any process with the old arguments: the kubelet may not have stopped the old one yet.
+            // Accept any process with the old arguments: the kubelet may not have stopped the original process yet.
             Ok(_) => self.wait(context, "", &lost_arguments(&before.text, after)).await,
             Err(why) => {
                 return ModuleError::Failed(format!(

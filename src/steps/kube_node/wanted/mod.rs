@@ -16,7 +16,7 @@ const EFFECTS: [&str; 3] = ["NoExecute", "NoSchedule", "PreferNoSchedule"];
 /// The desired state of a node. Anything not listed stays unchanged.
 #[derive(Debug, Default)]
 pub(super) struct WantedNode {
-    /// A value of `None` removes the label.
+    /// The labels to set. A value of `None` removes the label.
     labels: Vec<(String, Option<String>)>,
     annotations: Vec<(String, Option<String>)>,
     taints: Vec<WantedTaint>,
@@ -36,7 +36,7 @@ pub(super) struct Change {
     pub(super) taints: Option<Value>,
     /// A merge patch for the other fields. It has no resource version, because nodes change all the time.
     pub(super) fields: Option<Value>,
-    /// A summary of the change, for the operator.
+    /// A summary of the changes to the node, shown to the user.
     pub(super) said: String,
     pub(super) diff: String,
 }
@@ -196,7 +196,7 @@ fn merge(wanted: &[(String, Option<String>)], now: &mut Map<String, Value>) -> M
     part
 }
 
-/// Returns a sorted line for each label, annotation and taint, and one for the cordon.
+/// Describes the node as sorted lines: one per label, annotation and taint, and one that says whether it is cordoned.
 fn picture(node: &Node) -> Vec<String> {
     let pairs = |kind: &str, map: &Map<String, Value>| -> Vec<String> {
         let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
