@@ -41,7 +41,7 @@ pub(super) async fn ask(
     }
 }
 
-/// Whether this error calls for a retry with curl or openssl on the host.
+/// Whether the check should be retried with curl or openssl on the host after this error.
 pub(super) fn is_worth_a_second_way(error: &PeerError) -> bool {
     matches!(
         error,
@@ -81,7 +81,7 @@ fn judge(text: &str) -> Result<PeerAnswer, PeerError> {
         return Ok(PeerAnswer::Accepted);
     }
     if text.is_empty() {
-        // etcd closes the connection silently if the certificate has the right CA but names other addresses.
+        // etcd closes the connection silently if the certificate has the right CA but lacks the client's address.
         let reason = "its SANs do not include the address that the member connects from".to_owned();
         return Ok(PeerAnswer::Refused { reason, expired: false });
     }
@@ -111,7 +111,7 @@ fn shown(fault: &CertificateError) -> Option<PeerAnswer> {
         }
         // `BadSignature` occurs if the CA has the same name but a different key.
         Fault::UnknownIssuer | Fault::BadSignature => UNKNOWN_AUTHORITY.to_owned(),
-        // Skips certificates without SANs: old etcd versions accept the common name instead, unlike rustls.
+        // Skips certificates without SANs: old etcd versions then accept the common name, but rustls does not.
         Fault::NotValidForNameContext { expected, presented } if !presented.is_empty() => {
             format!("it does not name {}", expected.to_str())
         }
@@ -139,7 +139,7 @@ fn told(alert: Alert) -> Option<PeerAnswer> {
     Some(PeerAnswer::Refused { reason: reason.to_owned(), expired })
 }
 
-/// Adds the exact cause to a refusal, which etcd does not give, by verifying the certificate against its own CA.
+/// Adds the exact cause to a refusal, because etcd omits it. Verifies the refused certificate against the host's CA.
 pub(super) fn explained(answer: PeerAnswer, credentials: Option<&Credentials>) -> PeerAnswer {
     if !matches!(answer, PeerAnswer::Refused { .. }) {
         return answer;
@@ -150,7 +150,7 @@ pub(super) fn explained(answer: PeerAnswer, credentials: Option<&Credentials>) -
     }
 }
 
-/// Parses the output of curl or openssl into the member's response to the certificate.
+/// Determines from the output of curl or openssl whether the member accepted the certificate.
 fn said(lines: &[&str]) -> PeerAnswer {
     let text = lines.join("\n").to_lowercase();
     let has = |words: &[&str]| words.iter().any(|word| text.contains(word));

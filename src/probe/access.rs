@@ -26,7 +26,7 @@ pub struct EtcdAccess {
     pub(super) credentials: Option<Credentials>,
     /// The peer credentials of the host's own member.
     peer_credentials: Option<Credentials>,
-    /// Credentials for etcd's user `root`. They are issued only after etcd has denied access to the normal client.
+    /// Credentials for etcd's user `root`. They are issued only after etcd has rejected the normal client certificate.
     root: Arc<OnceCell<Option<Credentials>>>,
     pub(super) deadline: Duration,
 }
@@ -42,8 +42,8 @@ pub(super) fn is_denied(reason: &str) -> bool {
 }
 
 impl EtcdAccess {
-    /// Finds the host's client certificates and returns access that uses them. `name` is the host's inventory name,
-    /// which Kubespray names certificates after.
+    /// Finds the host's client certificates and returns an etcd client that uses them. `name` is the host's inventory
+    /// name. Kubespray uses that name in the file names of certificates.
     pub async fn open(
         connection: Arc<dyn Connection>,
         run_as: Option<RunAs>,
@@ -239,8 +239,8 @@ impl EtcdAccess {
     }
 }
 
-/// Whether to retry with etcdctl after this error: the tunnel was forbidden, which says nothing about the member, or
-/// TLS failed, and etcd's TLS library may accept what rustls rejects.
+/// Whether to retry with etcdctl after this error. A forbidden tunnel says nothing about the member's health. A TLS
+/// failure may be specific to rustls, because etcd's TLS library accepts certificates that rustls rejects.
 fn is_worth_a_second_way(error: &AccessError) -> bool {
     matches!(
         error,

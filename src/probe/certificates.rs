@@ -19,7 +19,7 @@ pub fn read_certificates(text: &str) -> Result<Vec<Certificate>, FrameError> {
     Ok(read(Sections::parse(text)?.lines("certificates")).0)
 }
 
-/// Returns the certificates in files and kubeconfigs, and each kubeconfig's path with its server URL.
+/// Returns the certificates found in PEM files and kubeconfigs, and the path and server URL of each kubeconfig.
 pub(super) fn read(lines: &[&str]) -> (Vec<Certificate>, Vec<(String, String)>) {
     let (mut found, mut servers) = (Vec::new(), Vec::new());
     let (mut path, mut has_key) = ("", false);
@@ -57,7 +57,7 @@ pub(super) fn read(lines: &[&str]) -> (Vec<Certificate>, Vec<(String, String)>) 
 }
 
 fn certificate(path: &str, pem: &str) -> Option<Certificate> {
-    // Only the first certificate: in a bundle, its CA may follow.
+    // Parses only the first certificate. In a bundle, the CA certificate may follow it.
     let end = pem.find("-----END CERTIFICATE-----")? + "-----END CERTIFICATE-----".len();
     let one = X509::from_pem(pem.get(..end)?).ok()?;
     let body = one.tbs_certificate();

@@ -1,13 +1,13 @@
-//! Parses the output of `components.sh` to find failing cluster components that applications depend on.
+//! Parses the output of `components.sh` to find outages of the cluster components that applications depend on.
 
 use crate::cluster::kube::status::{Components, NodeView, Outage};
 use jiff::Timestamp;
 
 pub(super) const COMPONENTS: &str = include_str!("components.sh");
 
-/// A pod of a workload (DaemonSet or Deployment) that has too few ready pods.
+/// One pod of a DaemonSet or Deployment. Pods are listed only for workloads that have too few ready pods.
 struct Pod<'a> {
-    /// Empty while the pod is unscheduled, unless its affinity pins it to one node.
+    /// The pod's node. Empty while the pod is unscheduled, unless the pod's affinity pins it to one node.
     node: &'a str,
     ready: bool,
     since: Option<i64>,
@@ -70,8 +70,8 @@ fn pod<'a>(row: &[&'a str]) -> Pod<'a> {
     Pod { node: field(1), ready: field(2) == "True", since: seconds(field(3)) }
 }
 
-/// Returns a workload's outages. A pod on a node that is not ready counts as that node's problem. One ready replica of
-/// a Deployment is enough: the others may be waiting for a node of their own.
+/// Returns a workload's outages. Ignores pods on NotReady nodes, because the node is reported instead. A Deployment
+/// needs only one ready replica, because the other replicas may be waiting for a free node.
 fn workload(
     kind: &str,
     name: &str,
@@ -89,10 +89,10 @@ fn workload(
     });
     let mut outages: Vec<Outage> = unready.collect();
     let lacks_pods = kind == "DaemonSet" && pods.len() < wanted;
-    // A workload with no ready pod is reported as one outage, not one per node, so new nodes add no outages.
+    // A workload with no ready pod counts as one outage, not one per node. Adding a node thus adds no outage.
     let nowhere = ready == 0 && (kind != "DaemonSet" || !outages.is_empty());
     if nowhere || outages.is_empty() && lacks_pods {
-        // Unscheduled pods, and terminating pods that are still ready, do not show when the outage began.
+        // The start of the outage is unknown if any pod is unscheduled, or is terminating but still ready.
         let times: Option<Vec<i64>> =
             pods.iter().map(|pod| pod.since.filter(|_| !pod.ready)).collect();
         let since = times.into_iter().flatten().max();

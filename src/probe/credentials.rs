@@ -2,7 +2,7 @@
 
 use crate::redact::Secret;
 
-/// A CA certificate, a client certificate and its key: paths on the host, and contents that are kept only in memory.
+/// A CA certificate, a client certificate and its key. Holds their paths on the host and, only in memory, their data.
 #[derive(Debug, Clone)]
 pub(super) struct Credentials {
     pub(super) ca_path: String,

@@ -58,7 +58,7 @@ impl Tool<'_> {
 
     /// Sends each kind of request to each member, and returns the script's output.
     async fn run(&self, urls: &[String], kinds: &[&str]) -> Result<String, TransportError> {
-        // Twice the deadline: if the member list request gets no answer, it is retried with another tool.
+        // Allows twice the deadline, because the script retries an unanswered member list request with another tool.
         let command = Command::new(self.script(urls, kinds))
             .run_as(self.run_as.clone())
             .deadline(self.deadline * 2 + FOR_PROCESSES);
@@ -93,7 +93,7 @@ fn answer(sections: &Sections<'_>, number: usize, url: &str) -> Result<MemberVie
         return Err(AccessError::Refused { url: url.to_owned(), reason: status.reason() });
     };
     let members = etcd_json::member_list(&answers("members").stdout).ok();
-    // The list and the status must come from the same member: a load balancer may be in between.
+    // The member list and the status must come from the same member, but the URL may point to a load balancer.
     let members = members.filter(|list| list.member_id == view.member_id);
     view.members = members.map(|list| list.members);
     view.linearizable_read = answers("read").is_read();

@@ -10,10 +10,10 @@ use tokio::time::{Instant, timeout_at};
 
 /// The prefix of all Kubernetes keys. It has one directory for each resource kind.
 const ROOT: &str = "/registry/";
-/// Values sampled per directory to estimate its size. A value has up to 1.5 MiB, and a response at most 4 MiB.
+/// The number of values sampled to estimate a directory's size. A value can be 1.5 MiB; a response is limited to 4 MiB.
 const SAMPLE: i64 = 2;
 const KINDS: usize = 16;
-/// The time limit for the scan, which delays the probe. On timeout, the largest directory so far is reported.
+/// The time limit for the scan, because the probe waits for it. On timeout, the largest directory so far is reported.
 const PATIENCE: Duration = Duration::from_secs(3);
 
 /// Whether the database has reached 80 % of its quota, or has raised the NOSPACE alarm.
@@ -49,8 +49,8 @@ pub(super) async fn fullest(
     found.into_iter().flatten().max_by_key(|directory| directory.bytes)
 }
 
-/// Returns the largest key directory of a resource kind that is found before `until`. Each directory costs one request:
-/// its key count is the number of keys from its start onwards, minus the number of keys after its end.
+/// Returns the largest key directory of a resource kind. The search stops at `until`. Each directory costs one request:
+/// a directory's key count is the difference between the remaining-key counts of two consecutive range requests.
 async fn heaviest(client: &Client, kind: &str, until: Instant) -> Option<Directory> {
     let mut heaviest: Option<Directory> = None;
     let mut last: Option<(String, i64, u64)> = None;
@@ -77,7 +77,7 @@ fn text(key: &[u8]) -> String {
     String::from_utf8_lossy(key).into_owned()
 }
 
-/// Returns the first key that sorts after everything in a directory: `0` follows `/`.
+/// Returns the first key that sorts after all keys in a directory. In ASCII, `0` is the character after `/`.
 fn after(directory: &str) -> String {
     format!("{}0", directory.strip_suffix('/').unwrap_or(directory))
 }

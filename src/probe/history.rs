@@ -1,12 +1,12 @@
-//! Parses the traces of earlier runs and manual repairs on a host: restore records, marks, data copies, unsafe flags.
+//! Parses what earlier runs and manual repairs left on a host: restore records, run marks, data copies, unsafe flags.
 
 use super::sections::Sections;
 use crate::cluster::goal::NAMES;
 use crate::cluster::status::{DataCopy, RestoreRecord, RunMark, RunState, UnsafeSetting};
 use crate::cluster::unsafe_settings::{FORCE, NEW, Source, without_force, without_new};
 
-/// Parses a restore record. Its lines are the token, the time, `given SHA-256` or `own`, `NAME=PEER_URL,…`, and the
-/// revision bump. Earlier versions did not write the last two.
+/// Parses a restore record. Its lines are: the cluster token, the time, the source (`given SHA-256` or `own`), the
+/// members (`NAME=PEER_URL,…`) and the revision bump. Older rrecover versions did not write the last two lines.
 pub(super) fn restored(lines: &[&str]) -> Option<RestoreRecord> {
     let [token, at, from, more @ ..] = lines else { return None };
     let members = more.first().into_iter().flat_map(|members| members.split(','));
@@ -53,8 +53,8 @@ pub(super) fn unsafe_settings(sections: &Sections<'_>) -> Vec<UnsafeSetting> {
     found
 }
 
-/// Returns the most recent run on the host, from the lock or else from the last-run mark. The run's ID and goal are
-/// validated, because they appear in suggested commands.
+/// Returns the most recent run on the host. Reads the lock file, or the last-run mark if there is no lock. Validates
+/// the run's ID and goal, because they appear in commands that rrecover suggests.
 pub(super) fn last_run(sections: &Sections<'_>) -> Option<RunMark> {
     let read = |name| serde_json::from_str::<RunMark>(&sections.text(name)?).ok();
     let mut mark = match (read("locked"), read("last_run")) {

@@ -17,7 +17,7 @@ use crate::transport::{Connection, RunAs, TransportError, quote};
 use indexmap::IndexMap;
 
 const SCRIPT: &str = include_str!("host.sh");
-/// The script for hosts without etcd, which are the majority. It reports only the user and the clock.
+/// The probe script for the many hosts that do not run etcd. It reports only the user ID and the time.
 const WITHOUT_ETCD: &str =
     "date '+== begin%n|%s %N'; echo '== user'; echo \"|$(id -u)\"; date '+== end%n|%s %N'";
 
@@ -26,7 +26,7 @@ const WITHOUT_ETCD: &str =
 pub(super) struct Look {
     pub(super) etcd: EtcdHost,
     pub(super) clock_offset_ms: Option<i64>,
-    /// `None` when the host has no usable client certificate.
+    /// The credentials for etcd's client port; `None` if the host has no usable client certificate.
     pub(super) credentials: Option<Credentials>,
     /// The member's peer certificate, and the CA with which it verifies its peers.
     pub(super) peer_credentials: Option<Credentials>,
@@ -34,7 +34,7 @@ pub(super) struct Look {
     ca_key: Option<String>,
     /// The configured space quota, in bytes; 0 if unknown.
     pub(super) quota: i64,
-    /// The sections that timed out.
+    /// The names of the probe script's sections that timed out.
     pub(super) unanswered: Vec<String>,
     /// Whether the data directory was inspected. If not, `etcd.data` is meaningless.
     pub(super) data_seen: bool,
@@ -92,8 +92,8 @@ pub(super) async fn look(
     Ok(Look { unanswered: [late, answer.unanswered].concat(), ..look })
 }
 
-/// Returns shell functions that print the paths where earlier runs may have left data. The paths are both next to the
-/// data directory and inside it, because a disk may have been mounted or unmounted since.
+/// Returns shell functions that print the paths where earlier runs may have left data. They cover paths both next to
+/// and inside the data directory, because a disk may have been mounted or unmounted there since the run.
 fn left_places() -> String {
     let of = |kind: LeftoverKind| {
         let place = |mount_point| beside_data("\"$directory\"", mount_point, kind.word(), "*");
@@ -142,7 +142,7 @@ pub(super) fn read(text: &str, data_dir: &str, our_ms: i64) -> Result<Look, Look
         last_run: history::last_run(&sections),
         ..EtcdHost::default()
     };
-    // The host's two timestamps are symmetric around `our_ms`, however long the script took.
+    // Compares the midpoint of the host's two timestamps with `our_ms`, so the script's duration does not matter.
     let times = [sections.lines("begin"), sections.lines("end")].map(clock_ms);
     let clock_offset_ms = match times {
         [Some(begin), Some(end)] => Some(i64::midpoint(begin, end) - our_ms),
@@ -168,7 +168,7 @@ fn moved(lines: &[&str]) -> IndexMap<String, String> {
     pairs.map(|(old, new)| (old.to_owned(), new.to_owned())).collect()
 }
 
-/// Builds etcd's configuration from `settings`, and adds the WAL directory, which may be set elsewhere.
+/// Builds etcd's configuration from `settings`. Adds the WAL directory, because `settings` may not contain it.
 fn config(settings: &EnvFile, sections: &Sections<'_>) -> EtcdConfig {
     let config = settings.config();
     let restored = format!("{}-rr-", config.token);
@@ -198,7 +198,7 @@ fn deployment(lines: &[&str]) -> Option<Deployment> {
     Deployment::named(name).or_else(|| (*name == "process").then_some(Deployment::Process))
 }
 
-/// Parses `SECONDS NANOSECONDS` into milliseconds. BusyBox has no nanoseconds, so it is up to a second off.
+/// Parses `SECONDS NANOSECONDS` into milliseconds. BusyBox prints no nanoseconds, so the result may be 1 s off.
 fn clock_ms(lines: &[&str]) -> Option<i64> {
     let (seconds, fraction) = lines.first()?.split_once(' ')?;
     let milliseconds = fraction.get(..3).and_then(|text| text.parse::<i64>().ok()).unwrap_or(0);
@@ -240,7 +240,7 @@ fn tools(lines: &[&str]) -> Tools {
     }
 }
 
-/// Returns the revision of a database that no etcd has open; `None` if the tool could not read it.
+/// Returns the revision of a stopped member's database; `None` if `snapshot status` could not read the database.
 fn revision(sections: &Sections<'_>) -> Option<i64> {
     snapshot_status(&sections.text("database")?).ok().map(|status| status.revision)
 }
@@ -295,7 +295,7 @@ struct Mount<'a> {
     read_only: bool,
 }
 
-/// Returns the mount that contains `path`: the longest mount point, and among equals the last one.
+/// Returns the mount that contains `path`. The longest mount point wins; if several are equal, the last one wins.
 fn mount<'a>(lines: &[&'a str], path: &str) -> Option<Mount<'a>> {
     lines
         .iter()

@@ -23,10 +23,10 @@ const RUNTIMES: [&str; 3] = ["containerd", "crio", "docker"];
 
 const CLIENTS: [&str; 4] = ["crictl", "nerdctl", "ctr", "docker"];
 
-/// Caches the `versions` section of each host's last probe. The script checks whether it is still valid.
+/// Caches the `versions` section of each host's last probe. The probe script checks whether the cached value is stale.
 static VERSIONS: Mutex<BTreeMap<String, String>> = Mutex::new(BTreeMap::new());
 
-/// Probes Kubernetes on a host. `api_servers` are `host:port`.
+/// Probes Kubernetes on a host. Each entry of `api_servers` has the form `host:port`.
 pub(super) async fn look(
     connection: &dyn Connection,
     run_as: Option<RunAs>,
@@ -61,7 +61,7 @@ pub(super) async fn look(
         reaches(connection, api_servers, limits.host / 2)
     );
     let answer = answer.map_err(|error| error.to_string())?;
-    // Fails on partial output: with sections missing, a control plane would be mistaken for a plain node.
+    // Rejects partial output: with sections missing, a control plane node would be mistaken for a worker.
     if !answer.unanswered.is_empty() {
         return Err(too_slow(&answer.unanswered));
     }
@@ -180,7 +180,7 @@ fn processes(lines: &[(&str, &str)]) -> IndexMap<String, i64> {
 fn disks(lines: &[&str]) -> Vec<Disk> {
     let mut disks: Vec<Disk> = Vec::new();
     for (space, inodes) in lines.iter().filter_map(|line| line.split_once('\t')) {
-        // The file system's name may hold blanks, so the columns are counted from the one with `%`.
+        // The file system's name may contain spaces, so columns are counted back from the one with `%`.
         let columns: Vec<&str> = space.split_whitespace().collect();
         let Some(percent) = columns.iter().position(|column| column.ends_with('%')) else {
             continue;
@@ -237,7 +237,7 @@ fn upstreams(lines: &[&str]) -> Option<Vec<String>> {
     Some(servers.iter().filter_map(address).collect())
 }
 
-/// Parses the exit code and output of the `/readyz` request, and the API queries that followed it.
+/// Parses the exit code and output of the `/readyz` request, and the results of the API queries after that request.
 fn api(lines: &[&str], sections: &Sections<'_>) -> Result<ApiView, String> {
     let said = lines.get(1..).unwrap_or_default();
     let checks = |mark: &str| -> Vec<String> {

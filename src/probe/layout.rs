@@ -12,10 +12,10 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use indexmap::IndexSet;
 
-/// Limits the chain of references: unit, script, environment file, configuration file, process.
+/// The maximum number of reads. Each follows one reference: unit, script, environment file, configuration, process.
 const MOST_ROUND_TRIPS: usize = 6;
 
-/// Reads the configuration of the etcd instance that `declared` identifies. Changes nothing.
+/// Reads etcd's configuration on a host. `declared` holds the inventory's unit name and paths. Changes nothing.
 ///
 /// # Errors
 /// The host did not answer, or systemd did not answer in time.
@@ -44,7 +44,7 @@ pub(crate) async fn configuration(
         }
         let mut facts = facts(&Sections::parse(&answer.text)?);
         if declared.deployment.is_some_and(|how| how != Deployment::Host) {
-            // Ignores the unit, if there is one: it runs a Kubernetes server, not etcd.
+            // etcd is not a systemd service here. Any unit that was found runs a Kubernetes server, so it is ignored.
             (facts.units, facts.files) = Default::default();
         }
         let configuration = Configuration::find(&facts, declared);
@@ -58,10 +58,10 @@ pub(crate) async fn configuration(
     }
 }
 
-/// Returns the layout of the etcd that `declared` identifies. Contacts the host only if systemd may run etcd.
+/// Returns etcd's layout on a host. Skips the host if the inventory says that etcd is not a systemd service.
 ///
 /// # Errors
-/// As [`configuration`].
+/// Fails in the same cases as [`configuration`].
 pub(crate) async fn layout(
     connection: &dyn Connection,
     run_as: Option<RunAs>,

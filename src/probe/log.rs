@@ -32,11 +32,11 @@ const SIGNS: &[(&str, LogSign)] = &[
     ("input/output error", LogSign::DiskBroken),
 ];
 
-/// etcd logs this after a successful start, so earlier errors no longer apply.
+/// The message that etcd logs after a successful start. Errors before this message are obsolete.
 const CAME_UP: &str = "ready to serve client requests";
 
-/// Returns each failure in the log once, in order of first appearance. `lines` are oldest first; those before etcd's
-/// last successful start are ignored.
+/// Returns each failure in the log once, in order of first appearance. `lines` must be ordered oldest first. Lines
+/// before etcd's last successful start are ignored.
 pub(super) fn signs(lines: &[&str]) -> Vec<LogSign> {
     let since = lines.iter().rposition(|line| line.contains(CAME_UP)).map_or(0, |at| at + 1);
     let mut signs = Vec::new();

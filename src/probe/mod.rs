@@ -58,14 +58,14 @@ use std::collections::BTreeMap;
 use std::pin::pin;
 use std::time::Duration;
 
-/// A shell script that lists the files and services that make a host a node. Its header lists inputs and output.
+/// A shell script that lists a Kubernetes node's files and services. The script's header documents inputs and output.
 pub const NODE_PARTS: &str = include_str!("node_parts.sh");
-/// A shell script that lists a node's additional files that no package installed. Runs after [`SYSCTLS`].
+/// A shell script that lists a node's extra files that belong to no package. It must run after [`SYSCTLS`].
 pub(crate) const NODE_EXTRAS: &str = include_str!("node_extras.sh");
 /// Defines the shell function `configured_sysctls`, which prints the sysctls that the host applies at boot.
 pub(crate) const SYSCTLS: &str = include_str!("sysctls.sh");
 
-/// Defines the shell function `print_unsafe_candidates`. Runs after the script from `EtcdPaths::script`.
+/// Defines the shell function `print_unsafe_candidates`. It must follow the script that `EtcdPaths::script` returns.
 pub(crate) const CANDIDATES: &str = include_str!("candidates.sh");
 
 /// A host to probe.
@@ -77,7 +77,7 @@ pub struct ProbeHost {
     pub paths: EtcdPaths,
     /// The client URL of the host's member according to the inventory; empty if no address is known.
     pub client_url: String,
-    /// The client URLs of all desired members, possibly including the host's own.
+    /// The client URLs of all desired members. The list may include the URL of this host's member.
     pub peers: Vec<String>,
     /// Whether to probe etcd.
     pub etcd: bool,
@@ -87,22 +87,22 @@ pub struct ProbeHost {
     pub api_servers: Vec<String>,
 }
 
-/// The time and size limits of a probe. At worst, a probe takes the sum of: connecting, the script, and two rounds of
-/// member requests (members in the inventory, then the others), each with one retry through etcdctl.
+/// The time and size limits of a probe. A probe connects, runs the script, queries the members in the inventory, and
+/// then queries the other members. Each query may be retried once with etcdctl. In the worst case, all timeouts add up.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct ProbeLimits {
-    /// The timeout for connecting and logging in. It is only a fallback, and must exceed the connection pool's timeout,
-    /// because the pool has to record which hosts did not answer.
+    /// The fallback timeout for connecting and logging in. It must exceed the connection pool's own timeout, so that
+    /// the pool times out first and records which hosts did not answer.
     pub connect: Duration,
-    /// How long a host's script may produce no output. The limit doubles after the first output.
+    /// How long a host's probe script may stay silent. This timeout doubles once the script has printed something.
     pub host: Duration,
-    /// Extra time for a busy host: the script's no-output limit is never less than `host` plus this value.
+    /// Extra time for a busy host. The probe script may always stay silent for at least `host` plus this value.
     pub busy_host: Duration,
-    /// The limit for the whole script, even if it makes progress.
+    /// The timeout for the whole probe script. It applies even if the script still makes progress.
     pub total: Duration,
-    /// The limit for querying a member, including connecting to it.
+    /// The timeout for querying a member, including the time to connect.
     pub member: Duration,
-    /// The size limit in bytes for hashing a database. To hash it, etcd reads the whole file and delays writes.
+    /// The size in bytes above which a database is not hashed. Hashing reads the whole file and delays etcd's writes.
     pub hash_bytes: u64,
 }
 
@@ -131,7 +131,7 @@ impl ProbeLimits {
 pub const BUSY: &str =
     "wait until the load is lower, or allow more time with `--probe-timeout SECONDS`";
 
-/// A host counts as slow if its script takes longer than this, which exceeds the script's wait for an API server.
+/// A host counts as slow if its probe takes longer than this. The value exceeds the probe's API server timeout.
 const SLOW: Duration = Duration::from_secs(9);
 /// The factor by which the deadline for member requests grows on a slow host.
 const SLOW_MEMBERS: u32 = 3;
@@ -153,7 +153,7 @@ pub(crate) async fn observe_telling(
 ) -> ClusterStatus {
     let observed_at = jiff::Timestamp::now().to_string();
     let look = async |(at, target)| (at, Box::pin(observe_host(pool, target, limits, slow)).await);
-    // Unordered, so that a host that is off does not hold up the others.
+    // Collects results in any order, so that a powered-off host does not delay the others.
     let looks = stream::iter(targets.iter().enumerate().map(look)).buffer_unordered(MOST_AT_ONCE);
     let mut seen: BTreeMap<usize, _> = looks.collect().await;
     let again = like_their_peers(targets, seen.values().map(|(host, _)| host));
@@ -168,8 +168,8 @@ pub(crate) async fn observe_telling(
     ClusterStatus { observed_at, hosts, ..ClusterStatus::default() }
 }
 
-/// Returns new probe targets, with their indexes, for hosts that have no member. Each target uses the peers' data
-/// directory, because a new member is configured like its peers, and old data may have survived there.
+/// Returns the hosts to probe again, with their indexes: hosts that have no member. The second probe inspects the data
+/// directory path that the peers use, because a new member will use that path, and old data may still be there.
 fn like_their_peers<'a>(
     targets: &[ProbeHost],
     seen: impl Iterator<Item = &'a HostStatus>,
@@ -186,8 +186,8 @@ fn like_their_peers<'a>(
     targets.iter().zip(layouts.iter().copied()).enumerate().filter_map(again).collect()
 }
 
-/// Queries, from every host, the listed members whose URLs are not in the inventory. Otherwise such a member would
-/// count as dead only because it was never queried.
+/// Queries, from every host, the members that are in a member list but not in the inventory. Without this query, such
+/// a member would be wrongly counted as dead.
 async fn ask_the_unasked(
     hosts: &mut IndexMap<String, HostStatus>,
     ways: &[(String, EtcdAccess)],
@@ -205,7 +205,7 @@ async fn ask_the_unasked(
     }
 }
 
-/// Returns the client URLs of listed members that have not answered, except URLs that are in the inventory.
+/// Returns the client URLs of members that are in a member list but have not answered. Skips URLs in the inventory.
 fn unasked(hosts: &IndexMap<String, HostStatus>, targets: &[ProbeHost]) -> Vec<String> {
     let etcds = hosts.values().filter_map(|host| host.etcd.as_ref());
     let views: Vec<&MemberView> = etcds
@@ -277,7 +277,7 @@ async fn observe_host(
         ));
         return (HostStatus { remedy, ..HostStatus::unseen(Reach::Denied { reason }) }, None);
     }
-    // A data directory that was not inspected must not count as missing. A member that answers reports its size.
+    // An uninspected data directory must not count as missing. If the member answers, uses the size that it reports.
     if !data_seen {
         let Ok(view) = &etcd.own_view else { return (seen, Some(access)) };
         let db_bytes = u64::try_from(view.db_size).unwrap_or(0);
@@ -286,7 +286,7 @@ async fn observe_host(
     (HostStatus { etcd: Some(etcd), ..seen }, Some(access))
 }
 
-/// Returns the status of a host whose probe timed out. It counts as not reached, so no decision uses partial data.
+/// Returns the status of a host whose probe timed out. The host counts as unreached, so no decision uses partial data.
 fn unfinished(unanswered: Vec<String>) -> HostStatus {
     let unseen = HostStatus::unseen(Reach::Denied { reason: too_slow(&unanswered) });
     HostStatus { remedy: Some(BUSY.to_owned()), unanswered, ..unseen }
@@ -317,7 +317,7 @@ async fn scripts(
     (look, kube, true)
 }
 
-/// Queries the members' client and peer ports from the host, and adds the results to its etcd state.
+/// Queries the members' client and peer ports from a host, and adds the results to that host's etcd status.
 async fn ask_from(access: &EtcdAccess, look: host::Look, target: &ProbeHost) -> EtcdHost {
     let known = other_peers(&look.etcd);
     let database = stored::database(&look.etcd);
@@ -336,7 +336,7 @@ async fn ask_from(access: &EtcdAccess, look: host::Look, target: &ProbeHost) -> 
     asked
 }
 
-/// Adds the quota, which etcd before 3.6 does not report, and the largest directory of a nearly full database.
+/// Adds the space quota, because etcd before 3.6 omits it. For a nearly full database, adds the largest key prefix.
 async fn size_up(etcd: &mut EtcdHost, quota: i64, access: &EtcdAccess, target: &ProbeHost) {
     let urls = own_urls(target, etcd.config.as_ref());
     if let Ok(view) = &mut etcd.own_view {
@@ -356,7 +356,7 @@ fn other_peers(etcd: &EtcdHost) -> Vec<String> {
     urls
 }
 
-/// Returns the peer URLs that still need a certificate check, for other members that answer client requests.
+/// Returns the unchecked peer URLs of the other members. Includes only members that answer client requests.
 fn unasked_peers(etcd: &EtcdHost) -> Vec<String> {
     let Ok(own) = &etcd.own_view else { return Vec::new() };
     let answers = |member: &&Member| {
@@ -369,7 +369,7 @@ fn unasked_peers(etcd: &EtcdHost) -> Vec<String> {
     urls
 }
 
-/// Classifies a connection error. A silent host may be off; a host that refuses the login is certainly on.
+/// Classifies a connection error. A host that does not answer may be off; a host that refuses the login is running.
 fn reach(error: &TransportError) -> Reach {
     match error {
         // Omits the host's name, which is added when the reason is displayed.
@@ -402,8 +402,8 @@ async fn ask_members(mut etcd: EtcdHost, access: &EtcdAccess, target: &ProbeHost
     etcd
 }
 
-/// Returns the client URLs of the host's own member: the inventory's, which may be missing or outdated, and those that
-/// the member advertises.
+/// Returns the client URLs of the host's own member. Combines the URL from the inventory with the URLs that the member
+/// advertises, because the inventory's URL may be missing or outdated.
 fn own_urls(target: &ProbeHost, config: Option<&EtcdConfig>) -> Vec<String> {
     let mut own = vec![target.client_url.clone()];
     own.extend(config.iter().flat_map(|config| config.client_urls.clone()));

@@ -1,7 +1,7 @@
 //! Reads the member list from a member's peer port.
 //!
 //! A member that started without quorum serves no clients, but still serves its stored member list to peers. The list
-//! in its configuration may be outdated: a static pod's manifest names only the members that existed when it joined.
+//! in its configuration may be outdated: a static pod manifest names only the members that existed at join time.
 
 use super::credentials::Credentials;
 use super::error::AccessError;

@@ -15,7 +15,7 @@ use tokio_rustls::rustls::time_provider::TimeProvider;
 use tokio_rustls::rustls::{self, ClientConfig, RootCertStore};
 use tonic::transport::Uri;
 
-/// The response size limit, which exceeds any member list.
+/// The response size limit in bytes. It is larger than any member list.
 const MOST_BYTES: u64 = 1 << 20;
 
 #[derive(Debug, Clone, PartialEq, thiserror::Error)]
@@ -77,7 +77,7 @@ async fn exchange(
     mut stream: impl AsyncRead + AsyncWrite + Unpin,
     request: &str,
 ) -> Result<String, PeerError> {
-    // The write may fail because the member rejected our certificate and closed. Its alert can still be read.
+    // The write may fail if the member rejected our certificate and disconnected. Its TLS alert is still readable.
     let mut sent = stream.write_all(request.as_bytes()).await;
     if sent.is_ok() {
         // TLS buffers data that the tunnel does not accept at once, and reading does not flush that buffer.
@@ -133,7 +133,7 @@ fn roots(credentials: &Credentials) -> Result<RootCertStore, String> {
     Ok(roots)
 }
 
-/// Verifies a member's certificate against the CA that it trusts, and returns the error; `None` if valid or unknown.
+/// Verifies a member's certificate against that member's CA. Returns the error; `None` if valid or not verifiable.
 pub(super) fn own_fault(credentials: &Credentials) -> Option<rustls::Error> {
     let chain = certificates(&credentials.certificate).ok()?;
     let (own, others) = chain.split_first()?;

@@ -13,9 +13,9 @@ use tokio::time::{Instant, timeout};
 /// The reason reported when a database exceeds the size limit for hashing.
 const TOO_LARGE: &str = "the database is too large to hash it in every probe";
 
-/// The maximum number of attempts to read all revisions at the same raft index, which ongoing writes can prevent.
+/// The maximum number of attempts to read all revisions at the same raft index. Ongoing writes can spoil an attempt.
 const REVISION_ROUNDS: usize = 8;
-/// The maximum number of hash attempts. A compaction can fall between two requests, and a mismatch is rechecked.
+/// The maximum number of hash attempts. Hashes are reread after a mismatch, or if a compaction ran between requests.
 const HASH_ROUNDS: usize = 3;
 /// The assumed hashing speed of a member on a slow disk, in bytes per second.
 const HASHED_PER_SECOND: u64 = 32 << 20;
@@ -23,13 +23,13 @@ const HASHED_PER_SECOND: u64 = 32 << 20;
 struct Sampler<'a> {
     access: &'a EtcdAccess,
     url: String,
-    /// `None` if only etcdctl can reach the member.
+    /// The gRPC client; `None` if only etcdctl can reach the member.
     client: Option<Client>,
     status: MemberView,
     sample: DataSample,
 }
 
-/// Reads the raft indexes, revisions and hashes of all voters together, if their cluster has quorum, and stores the
+/// Reads the raft indexes, revisions and hashes of all voters at the same time, if the cluster has quorum. Stores the
 /// results in every host's view of each voter. Databases larger than `hash_bytes` are not hashed.
 pub(super) async fn add(
     hosts: &mut IndexMap<String, HostStatus>,
@@ -55,7 +55,7 @@ pub(super) async fn add(
         for view in etcd.own_view.iter_mut().chain(etcd.peer_views.values_mut().flatten()) {
             let Some(voter) = voters.iter().find(|voter| voter.is(view)) else { continue };
             view.sample = Some(voter.sample.clone());
-            // Hosts answer at different times. Under heavy writes, the member that was asked first would seem to lag.
+            // Overwrites values read at different times: under heavy writes, the first member read would seem to lag.
             view.raft_index = voter.status.raft_index;
             view.raft_applied_index = voter.status.raft_applied_index;
             view.revision = voter.status.revision;
@@ -63,7 +63,7 @@ pub(super) async fn add(
     }
 }
 
-/// Returns the voters that have a leader, each with a host and a URL through which the voter has answered.
+/// Returns the voting members that have a leader. Each entry includes the host and URL that reached the member.
 fn voters<'a>(
     hosts: &IndexMap<String, HostStatus>,
     ways: &'a [(String, EtcdAccess)],
@@ -79,7 +79,7 @@ fn voters<'a>(
         let url = target.and_then(|target| own_urls(target, etcd.config.as_ref()).pop());
         own.extend(url.zip(etcd.own_view.as_ref().ok()).map(|(url, view)| (access, url, view)));
     }
-    // The hosts' own members come last, because the URL at which each of them answered is unknown.
+    // Prefers peers' views, because a host's view of its own member does not record which URL answered.
     answers.extend(own);
     let serving = answers.iter().find(|(.., view)| view.linearizable_read);
     let cluster = serving.map(|(.., view)| view.cluster_id);
@@ -108,7 +108,7 @@ async fn read_revisions(voters: &mut [Sampler<'_>]) {
     }
 }
 
-/// Reads revisions and hashes until the hashes agree.
+/// Reads the voters' revisions and hashes, and retries if the hashes differ.
 async fn read_hashes(voters: &mut [Sampler<'_>]) {
     for round in 0..HASH_ROUNDS {
         read_revisions(voters).await;
@@ -118,7 +118,7 @@ async fn read_hashes(voters: &mut [Sampler<'_>]) {
         let timely = join_all(voters.iter_mut().map(|voter| voter.read_hash(revision))).await;
         let samples = || voters.iter().map(|voter| &voter.sample);
         let agree = samples().all(|one| samples().all(|other| one.same_hash(other)));
-        // Does not retry after a timeout, because that member is still hashing.
+        // Does not retry after a timeout, because the member that timed out is still hashing.
         if agree || timely.contains(&false) || samples().any(|one| one.hash_skipped.is_some()) {
             return;
         }

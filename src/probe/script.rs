@@ -1,4 +1,4 @@
-//! Runs a probe script for as long as it makes progress, and keeps the complete sections if it times out.
+//! Runs a probe script for as long as it makes progress. After a timeout, keeps the sections that are complete.
 
 use super::ProbeLimits;
 use super::host::LookError;
@@ -7,28 +7,28 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use tokio::time::{Instant, sleep_until};
 use zeroize::Zeroizing;
 
-/// Sections that may time out. They only add a log message or a revision, and their absence implies nothing.
+/// Sections whose timeout is ignored. They only add a log message or a revision, and nothing depends on their presence.
 const OPTIONAL: [&str; 3] = ["crash", "database", "log"];
-/// The output limit, which exceeds what any probe prints.
+/// The output limit in bytes. It is larger than the output of any probe.
 const MOST_BYTES: usize = 64 << 20;
 
 pub(super) struct Answer {
-    /// Complete sections, the last of which is `end`. They may contain a private key.
+    /// The script's complete sections, ending with the section `end`. The text may contain a private key.
     pub(super) text: Zeroizing<String>,
     /// This machine's time midway between the first and the last output, in Unix milliseconds.
     pub(super) our_ms: i64,
-    /// The sections that timed out. If the script was aborted in a section, all later ones are absent.
+    /// The sections that timed out. If the script was aborted, the sections after the aborted one are missing.
     pub(super) unanswered: Vec<String>,
 }
 
 /// Returns the shell code that every probe script starts with.
 pub(super) fn prelude(limits: &ProbeLimits) -> String {
-    // Shorter than the silence limit, so that the probe continues after a command hangs.
+    // Each command's timeout is shorter than the script's no-output timeout, so a hung command does not end the probe.
     let seconds = (silence(limits, true).min(limits.total) * 3 / 4).as_secs().max(1);
     format!("command_seconds={seconds}\n{}", include_str!("script.sh"))
 }
 
-/// Returns how long a host may print nothing. A host that has started to answer is only slow, so it gets longer.
+/// Returns how long a script may print nothing. The timeout is longer after the first output: the host is only slow.
 fn silence(limits: &ProbeLimits, begun: bool) -> Duration {
     let least = if begun { limits.host * 2 } else { Duration::ZERO };
     least.max(limits.host + limits.busy_host)
@@ -37,7 +37,7 @@ fn silence(limits: &ProbeLimits, begun: bool) -> Duration {
 /// Runs `script` until it exits, stays silent for too long, or exceeds `limits.total`.
 ///
 /// # Errors
-/// The connection failed, the script exited with an error, or it did not get past its first sections in time.
+/// The connection failed, the script exited with an error, or the script timed out before it completed `user`.
 pub(super) async fn run(
     connection: &dyn Connection,
     run_as: Option<RunAs>,
@@ -110,7 +110,7 @@ impl Printed {
         Ok(self.answer(late))
     }
 
-    /// Returns the sections completed before a timeout; `None` unless they include `user`.
+    /// Returns the sections that were complete at the timeout; `None` if the section `user` is not among them.
     fn cut_off(&self) -> Option<Answer> {
         let mut answer = self.answer(Vec::new());
         let (kept, last) = answer.text.rsplit_once("\n== ")?;

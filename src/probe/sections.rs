@@ -1,4 +1,4 @@
-//! Parses probe output: sections of `== NAME` and lines prefixed with `|`, then `== end`. Empty lines are ignored.
+//! Parses probe output. A section is a line `== NAME` and lines prefixed with `|`. The last section is `end`.
 
 /// The sections of a probe script's output, in order.
 #[derive(Debug)]
@@ -7,7 +7,7 @@ pub(super) struct Sections<'a>(Vec<(&'a str, Vec<&'a str>)>);
 /// The output does not have the format that probe scripts print.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum FrameError {
-    /// A line that the probe script did not print.
+    /// The output contains a line that the probe script did not print.
     #[error("the probe output contains an unexpected line: `{0}`")]
     Foreign(String),
     /// The last section is missing.
@@ -16,8 +16,8 @@ pub enum FrameError {
 }
 
 impl<'a> Sections<'a> {
-    /// Parses the whole output. A line outside the format, from a login script for example, is an error, because what
-    /// follows it may not be from the probe either.
+    /// Parses the whole output and ignores empty lines. Any other unexpected line, for example from a login script, is
+    /// an error, because the lines after it cannot be trusted either.
     pub(super) fn parse(text: &'a str) -> Result<Self, FrameError> {
         let mut sections: Vec<(&str, Vec<&str>)> = Vec::new();
         for line in text.lines().filter(|line| !line.is_empty()) {
@@ -28,7 +28,7 @@ impl<'a> Sections<'a> {
             {
                 lines.push(content);
             } else {
-                // The line could contain anything, so only enough of it is shown to find its source.
+                // The line could contain anything, so the error quotes only enough to identify its source.
                 return Err(FrameError::Foreign(line.chars().take(80).collect()));
             }
         }

@@ -11,8 +11,8 @@ use tokio::sync::mpsc::Sender;
 use tokio::time::timeout;
 
 impl EtcdAccess {
-    /// Streams a snapshot to `into` in chunks, and fails if it is incomplete. `silence` is the timeout for each chunk.
-    /// There is no overall timeout, because the duration depends on the size.
+    /// Streams a snapshot to `into`, and fails if the snapshot is incomplete. `silence` is the timeout for each chunk.
+    /// There is no overall timeout, because the duration depends on the database size.
     pub async fn snapshot(
         &self,
         url: &str,
@@ -29,7 +29,7 @@ impl EtcdAccess {
         result
     }
 
-    /// Returns a client for the member at `url` that may read every key, verified with a linearizable read.
+    /// Returns a client with permission to read every key from the member at `url`. A linearizable read verifies this.
     pub(crate) async fn client(&self, url: &str) -> Result<Client, AccessError> {
         let connect = async |access: &Self| {
             let client =

@@ -19,9 +19,9 @@ const PIECE: u64 = 16 * 1024;
 const STEP: u64 = 4096;
 /// The size of the first read, which covers both meta pages at any page size.
 const BEGINNING: u64 = 64 * 1024 + STEP;
-/// The maximum number of reads per query. It is more than is needed to reach the buckets and the last key.
+/// The maximum number of reads per query. Reaching the buckets and the last key takes fewer reads.
 const MOST_PIECES: usize = 24;
-/// The approximate number of commands needed to read a database's progress. Each gets a member request's timeout.
+/// About how many remote commands it takes to read a database's progress. The member timeout is multiplied by this.
 const COMMANDS_PER_READ: u32 = 8;
 /// A placeholder for an unknown file size. A short read reveals the real size.
 const UNKNOWN_SIZE: u64 = 1 << 62;
@@ -48,7 +48,7 @@ impl Bytes for Pieces {
     }
 }
 
-/// Returns the database's path and size if this etcd version may store a member list that differs from the cluster's.
+/// Returns the database's path and size, only for etcd versions whose member list on disk can differ from the live one.
 pub(super) fn database(etcd: &EtcdHost) -> Option<(String, u64)> {
     let version = etcd.tools.etcd.as_deref().and_then(Version::parse)?;
     let DataContent::Present { db_bytes, .. } = etcd.data.content else { return None };
@@ -67,7 +67,7 @@ pub(super) async fn members(
     tokio::time::timeout(deadline, file.read_twice(|database| database.members())).await.ok()?
 }
 
-/// Reads from disk the progress of a member that does not answer, and the revisions of the host's data copies.
+/// Reads the progress of an unresponsive member from its database file, and the revisions of the host's data copies.
 pub(super) async fn read_idle_data(
     etcd: &mut EtcdHost,
     access: &EtcdAccess,
@@ -104,7 +104,7 @@ pub(super) async fn read_idle_data(
     }
 }
 
-/// Reads how far a stopped member's database has advanced; `None` if the file is missing or unreadable.
+/// Reads a stopped member's [`Progress`] from its database file; `None` if the file is missing or unreadable.
 pub(crate) async fn progress_of(
     connection: &dyn Connection,
     run_as: Option<RunAs>,
@@ -127,7 +127,7 @@ impl<'a> File<'a> {
         Self { connection: &*access.connection, run_as: access.run_as.clone(), path, bytes }
     }
 
-    /// Returns the time of the last write, from the database's content or else from the file's modification time.
+    /// Returns the time of the last write. Uses the database's content if possible, or else the file's mtime.
     async fn time(&self) -> Option<DataTime> {
         if let Some(at) = self.read(|database| database.last_renewal()).await.flatten() {
             return Some(DataTime { at, from_content: true });

@@ -43,7 +43,7 @@ pub(super) async fn ask(
         members(&client, questions != Questions::Status, until),
     );
     let status = status.map_err(late)?.map_err(|error| refused(url, &error))?;
-    // Without a leader, the read would block until the deadline. Callers that expect an election probe again.
+    // Skips the read if there is no leader, because it would block until the deadline. Callers probe again later.
     let reads = questions == Questions::All && status.leader != 0;
     let read = reads && linearizable_read(&client, until).await;
     Ok(MemberView { members, linearizable_read: read, ..view(&status) })
@@ -61,7 +61,7 @@ async fn members(client: &Client, wanted: bool, until: Instant) -> Option<Vec<Me
 async fn linearizable_read(client: &Client, until: Instant) -> bool {
     match timeout_at(until, client.range(RangeRequest::key(READ_KEY))).await {
         Ok(Ok(_)) => true,
-        // etcd checks permissions after the quorum has answered, so a denial proves quorum. etcdctl does the same.
+        // etcd checks permissions only after a quorum has answered, so a denial proves quorum, as in etcdctl.
         Ok(Err(status)) => status.code() == tonic::Code::PermissionDenied,
         Err(_) => false,
     }
@@ -85,7 +85,7 @@ pub(super) fn view(status: &StatusResponse) -> MemberView {
         version: status.version.clone(),
         learner: status.is_learner,
         linearizable_read: false,
-        // `alarm list` would write to the raft log and wait for quorum; the status includes the alarms too.
+        // Takes the alarms from the status, because `alarm list` would write to the raft log and wait for quorum.
         alarms: status.errors.iter().filter_map(|error| alarm_in_error(error)).collect(),
         errors: status.errors.clone(),
     }

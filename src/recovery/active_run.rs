@@ -1,4 +1,4 @@
-//! Manages the phase of a run that changes hosts: its journal, its lock and its task runner.
+//! Manages the journal, the lock and the task runner while a run changes hosts.
 
 use super::claim::Claim;
 use super::fence::Fence;
@@ -34,7 +34,7 @@ pub(super) struct Begin<'b> {
 pub(super) struct ActiveRun {
     runner: Runner,
     claim: Claim,
-    /// Writes the last-run mark; `None` unless the run uses a decision and holds the lock.
+    /// Writes the last-run mark; `None` if the playbooks have no `decide:` goal or the run holds no lock.
     marker: Option<Marker>,
     events: Arc<dyn Operator>,
     variables: Arc<Current>,
@@ -120,7 +120,7 @@ impl ActiveRun {
         Ok(self.outcome.clone())
     }
 
-    /// Clears earlier failures before a new round decides again.
+    /// Clears the recorded step failures before the next round starts.
     pub(super) fn again(&mut self) {
         self.outcome = self.runner.again();
     }
@@ -159,7 +159,7 @@ impl ActiveRun {
             let message = format!("{again}; `rrecover runs show {}` lists every step", self.run_id);
             self.events.send(Event::Notice { message });
         }
-        // An interrupted run ends with the command that resumes it.
+        // Skips the undo hint after an interruption, so that the output ends with the `resume` command.
         if let Some(journal) = self.claim.journal.as_ref().filter(|_| !outcome.interrupted)
             && let Some(line) = super::undo::last_line(journal.directory())
         {
@@ -188,7 +188,7 @@ impl ActiveRun {
         self.events.send(Event::RunFinished { stats: self.outcome.stats.clone(), exit_code });
     }
 
-    /// Releases the lock. If the journal was closed, stores its final hash on the hosts, to detect local tampering.
+    /// Releases the lock. If the journal was closed, stores its final hash on the hosts, so that edits can be detected.
     async fn unlock(&mut self, ended: bool, exit_code: u8) {
         if let Some(marker) = self.marker.as_mut().filter(|_| ended) {
             marker.end(exit_code).await;
@@ -224,7 +224,7 @@ async fn listen(cancel: Cancel, operator: Arc<dyn Operator>) {
     loop {
         operator.interrupts().await;
         let message = match cancel.escalate() {
-            // During a prompt, Ctrl-C is the answer, and the prompt reports it.
+            // If a prompt is open, the prompt handles and reports the Ctrl-C.
             _ if operator.is_asking() => continue,
             Level::Drop => "aborted: the current task may or may not have finished",
             _ => "stopping after the current task; press Ctrl-C again to abort it now",

@@ -1,4 +1,4 @@
-//! Acquires what a run holds while it changes hosts: its lease, the cluster's lock and its journal.
+//! Acquires the lease, the cluster lock and the journal that a run needs before it changes hosts.
 
 use super::journal::{directory, end, journal};
 use super::run::Run;
@@ -57,7 +57,7 @@ impl Claim {
             }
             Ok::<_, Failure>(Some(Arc::new(journal)))
         };
-        // A run that looks interrupted may still be active, so its journal is opened only after taking the lock.
+        // Opens an existing journal only after taking the lock, because its run may still be active.
         let continues = root.join(&holder.run).join(FILE).is_file();
         if !continues {
             self.journal = open()?;
@@ -71,7 +71,7 @@ impl Claim {
         Ok(())
     }
 
-    /// Revokes the lease, which tells other machines that this run has finished.
+    /// Revokes the lease, so that other machines see that this run has finished.
     pub(super) async fn revoke(&self) {
         if let Some(lease) = &self.lease {
             lease.revoke().await;

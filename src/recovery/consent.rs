@@ -1,4 +1,4 @@
-//! Asks the operator for confirmation, and checks that the decision is still the one that was shown.
+//! Asks the operator to confirm a recovery decision, and checks that the decision has not changed since.
 
 use super::operator::{Answer, Operator};
 use super::run::Run;
@@ -57,7 +57,7 @@ pub(super) fn interrupted(changed: bool) -> Failure {
     Failure { kind: Kind::Interrupted, chosen: true, ..ended(changed, "Interrupted") }
 }
 
-/// A confirmation prompt, with what to report if there is no terminal.
+/// A confirmation prompt, and the details for the error that is reported if there is no terminal.
 pub(super) struct Question {
     /// The lines that the operator confirms.
     pub(super) about: Vec<String>,
@@ -87,7 +87,7 @@ impl Question {
             return failure.hint("to confirm what the plan shows: `--yes`");
         };
         failure.causes.push(reason);
-        // Adds `--yes`, because the option alone would lead to this prompt again.
+        // Adds `--yes` to each suggested option. Without it, the next run would stop at the same prompt.
         let with_yes = |way: Remedy| {
             let yes = if way.command.starts_with('-') { "--yes " } else { "" };
             Remedy { command: format!("{yes}{}", way.command), ..way }
@@ -109,13 +109,13 @@ impl Run {
     }
 }
 
-/// Whether a decision needs confirmation. One that only starts or adds members removes nothing, and needs none.
+/// Whether a decision needs confirmation. A decision that only starts or adds members is harmless and needs none.
 pub(super) fn needs_a_yes(decision: &Decision) -> bool {
     let harmless = matches!(decision.action, Action::Join | Action::Follow);
     decision.action != Action::Start && (!harmless || !decision.confirm.is_empty())
 }
 
-/// Builds the prompt for a decision, including the reason if `--yes` would be refused.
+/// Builds the confirmation prompt for a decision. If `--yes` would be refused, the prompt includes the reason.
 pub(super) fn question(
     decision: &Decision,
     wanted: &WantedCluster,

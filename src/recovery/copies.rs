@@ -14,7 +14,7 @@ use std::time::Duration;
 const STORE_DEADLINE: Duration = Duration::from_secs(10);
 
 impl Session {
-    /// Returns the snapshots and backups of this cluster, but only if hosts were probed and none has etcd data.
+    /// Returns this cluster's saved snapshots and newest backup. Empty if no host was probed or any host has etcd data.
     pub(super) async fn copies(&self, status: &ClusterStatus) -> Vec<DataCopy> {
         let mut hosts = status.hosts.values().flat_map(|host| &host.etcd).peekable();
         let probed = hosts.peek().is_some();

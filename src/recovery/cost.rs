@@ -11,8 +11,8 @@ use std::fmt::Display;
 use std::path::Path;
 
 impl Run {
-    /// Shows what the decision would lose and asks for confirmation. Returns whether the operator was prompted.
-    /// `changed` means that the run has already changed something.
+    /// Shows which data the plan would lose, and asks for confirmation. Returns whether the operator was prompted.
+    /// `changed` is true if an earlier round has changed hosts.
     pub(super) async fn agree(
         &self,
         pool: &Pool,

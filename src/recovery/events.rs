@@ -19,7 +19,7 @@ const MAIN: &str = "the main etcd and Kubernetes";
 
 /// The part of a run that deals with one etcd cluster. Parts run in sequence.
 pub(super) struct Part {
-    /// The heading, if the run has two parts.
+    /// The part's heading in the output; `None` if the run has only one part.
     pub(super) title: Option<&'static str>,
     /// The session to use for this part; `None` to use the run's session.
     pub(super) session: Option<Session>,
@@ -65,8 +65,8 @@ fn of_events(mut failure: Failure) -> Failure {
 }
 
 impl Run {
-    /// Returns the run's parts in order. The etcd for events comes first, because an API server needs both to become
-    /// ready. When hosts are rebuilt from a backup, the main etcd has to come first.
+    /// Returns the run's parts in order. The etcd for events comes first, because an API server becomes ready only if
+    /// both etcd clusters are up. The main etcd comes first only when hosts are rebuilt from a backup.
     pub(super) fn parts(&self, goal: &str) -> Result<Vec<Part>, Failure> {
         let limit = self.selection.limit.as_deref();
         let mut main = self.session.wanted(goal, limit)?;

@@ -1,4 +1,4 @@
-//! Detects `-e` variables that have no effect: misspelt names, and groups passed as variables.
+//! Detects `-e` variables that have no effect: misspelt names, and inventory groups passed as variables.
 //!
 //! A false warning during an outage is worse than a missed one, so a variable that might be read is not reported.
 
@@ -11,20 +11,20 @@ use crate::transport::Target;
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
-/// The prefix of Ansible's own variables, many of which have no meaning here.
+/// The prefix of Ansible's own variables. rrecover ignores many of them.
 const ANSIBLE: &str = "ansible_";
 /// The maximum number of files to search for variable names in the operator's own playbooks.
 const MOST_FILES: usize = 2_000;
 const MOST_BYTES: u64 = 1 << 20;
-/// Signs that a playbook may build variable names at run time, or read files outside its directory.
+/// Text fragments that suggest that a playbook builds variable names at run time, or reads files outside its directory.
 const DYNAMIC: [&str; 6] = ["vars[", "'vars'", "\"vars\"", "varnames", "../", "collections"];
 
-/// The variables that select the data to restore. A misspelling would restore other data, so it is an error. Other
-/// misspellings are only warnings, because many Kubespray variables resemble ours.
+/// The variables that select the data to restore. Misspelling one is an error, because the wrong data would be
+/// restored. Other misspellings are only warnings, because many Kubespray variables resemble rrecover's.
 const RESTORED: [&str; 2] = ["backup", "etcd_snapshot"];
 
-/// Checks the `-e` variables before a run, and returns those that nothing reads. `typed` holds the playbook names from
-/// the command line.
+/// Checks the `-e` variables before a run, and returns the names of the unused ones. `typed` holds the playbook names
+/// from the command line.
 pub(super) fn check(
     session: &Session,
     playbooks: &[Playbook],
@@ -50,18 +50,18 @@ pub(super) fn check(
 }
 
 impl Session {
-    /// Warns about `-e` variables that nothing reads, for a command that runs no playbook.
+    /// Warns about unused `-e` variables. Commands that run no playbook call this.
     pub fn warn_of_unread_variables(&self) {
         unread(self, &[], &[]).iter().for_each(Unread::warn);
     }
 
-    /// Returns the names of the `-e` variables that nothing reads.
+    /// Returns the names of the unused `-e` variables.
     pub(crate) fn unread_variables(&self) -> Vec<String> {
         unread(self, &[], &[]).into_iter().map(|variable| variable.name).collect()
     }
 }
 
-/// Reports `-e` variables that would override a value that a built-in playbook computes.
+/// Returns an error for each `-e` variable that would override a value computed by a built-in playbook.
 fn overridden(inventory: &Inventory, playbooks: &[Playbook]) -> Vec<Problem> {
     let plays = playbooks.iter().flat_map(|playbook| &playbook.entries);
     let plays = plays.filter_map(|entry| match entry {
@@ -86,7 +86,7 @@ struct Unread {
     name: String,
     /// Similar known names, to suggest.
     near: Vec<String>,
-    /// Whether other tools may read it: it comes from a variables file, or has Ansible's prefix.
+    /// Whether the variable may be meant for another tool: it comes from a variables file or starts with `ansible_`.
     shared: bool,
 }
 
@@ -131,8 +131,8 @@ fn unread(session: &Session, playbooks: &[Playbook], typed: &[String]) -> Vec<Un
     unread.collect()
 }
 
-/// Returns the known names that resemble `name`. If `strict` is set, only the last word may differ, and only slightly:
-/// use it for names that may be valid for another tool.
+/// Returns the known names that resemble `name`. If `strict` is set, only the last word may differ, and only slightly.
+/// Set `strict` for variables that may be meant for another tool.
 fn near(name: &str, known: &BTreeSet<String>, strict: bool) -> Vec<String> {
     let (prefix, tail) = match name.rfind('_') {
         Some(at) if strict => name.split_at(at + 1),
@@ -150,23 +150,23 @@ fn variables() -> BTreeSet<&'static str> {
 
 /// Returns all variable names that can be suggested for a misspelt one.
 fn known(ours: &BTreeSet<&str>, inventory: &Inventory) -> BTreeSet<String> {
-    // Includes the `broken_*` groups: passing one as a variable is refused with the command that marks hosts.
+    // Suggests the `broken_*` groups too. Passing one with `-e` then yields an error that explains how to mark hosts.
     let mut known: BTreeSet<String> = ours.iter().chain(&MARKS).map(ToString::to_string).collect();
     known.extend(inventory.names().map(str::to_owned));
     known
 }
 
-/// Returns the text of the operator's own playbooks and all files they may read; `None` if that set is unknown.
+/// Returns the text of the user's playbooks and of all files that they may read; `None` if those files are unknown.
 fn own_texts(session: &Session, playbooks: &[Playbook], typed: &[String]) -> Option<Vec<String>> {
     let extra = session.inventory.extra_vars().values();
-    // A built-in playbook may import a YAML file that a variable names.
+    // A variable may hold the path of a YAML file that a built-in playbook imports.
     let named = extra.filter_map(|variable| variable.value.as_str().map(Path::new));
     let named =
         named.filter(|path| path.extension().is_some_and(|end| end == "yml" || end == "yaml"));
     let mut places: BTreeSet<PathBuf> =
         named.filter_map(Path::parent).map(Path::to_owned).collect();
     if playbooks.iter().any(|playbook| playbook.directory.is_some()) {
-        // A task given on the command line is in no file that could be searched.
+        // An ad hoc task from the command line has no file to search.
         if typed.iter().any(|name| name.contains(' ')) {
             return None;
         }

@@ -1,5 +1,5 @@
-//! Lets a run execute commands only while it holds the lock. A run that was suspended or partitioned from its hosts may
-//! resume after another run has taken over, and must then do nothing.
+//! Lets a run execute commands only while it holds the lock. A run may be suspended or partitioned from its hosts while
+//! another run takes over. When the first run continues, it must not execute any more commands.
 
 use crate::exec::lock::{Lock, PATH};
 use crate::transport::{BoxStream, Command, Connection, Output, TransportError, quote};

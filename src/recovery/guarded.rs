@@ -1,4 +1,4 @@
-//! Makes a recovery decision, checks it with the guard, and lists the possible data loss of this round and the next.
+//! Makes a recovery decision, runs the data-loss guard on it, and lists what this round and the next may lose.
 
 use crate::cluster::decide;
 use crate::cluster::decide::restore_after;
@@ -15,7 +15,7 @@ pub(super) struct Guarded {
     pub(super) may_follow: Vec<Loss>,
 }
 
-/// Makes a decision, and has the guard check it against the current and earlier probes. Either step may refuse.
+/// Makes a recovery decision. The data-loss guard then checks it against all probes so far. Either step may refuse.
 pub(super) fn guarded(
     guard: Option<&mut Guard>,
     wanted: &WantedCluster,
@@ -39,7 +39,7 @@ pub(super) fn guarded(
             evidence: veto.evidence,
             way_out: veto.ways.iter().map(ToString::to_string).collect(),
         })?;
-    // A restore already describes the writes that are newer than its source, so that loss is not repeated.
+    // Avoids a duplicate warning: the restore's `expected_loss` already covers writes newer than the restored data.
     let said =
         decision.etcd.restore.as_ref().is_some_and(|restore| !restore.expected_loss.is_empty());
     let unsaid = allowed.losses.iter().filter(|loss| loss.host.is_some() || !said);

@@ -1,4 +1,4 @@
-//! Writes the last-run mark: a file on the hosts that tells any bastion whether the last run finished.
+//! Writes the last-run mark. This file on the hosts records whether the last run finished, and any bastion can read it.
 
 use super::journal::directory;
 use crate::cluster::status::{ClusterStatus, RunMark, RunState};
@@ -13,7 +13,7 @@ use std::time::Duration;
 
 const PATH: &str = "/var/lib/rrecover/last-run";
 const VERSION: u32 = 1;
-/// The deadline for writing the mark, which takes only two file operations.
+/// The deadline for writing the last-run mark. Writing takes only two file operations.
 const DEADLINE: Duration = Duration::from_secs(20);
 
 /// Writes the last-run mark on the hosts that a run has locked.
@@ -78,7 +78,7 @@ impl Marker {
     }
 }
 
-/// Flags a last-run mark as resumable if the run was interrupted on this machine, so its journal is available.
+/// Flags the last-run mark as resumable if the run was interrupted and its journal is on this machine.
 pub(super) fn note_resumable(status: &mut ClusterStatus) {
     let (Some(id), Ok(journals)) =
         (status.unfinished_run().map(|mark| mark.run.clone()), directory())

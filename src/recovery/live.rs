@@ -1,4 +1,4 @@
-//! Implements the round loop's environment with real hosts and the operator's terminal.
+//! Implements the round loop's `Environment` trait for real hosts and the operator's terminal.
 
 use super::active_run::{ActiveRun, Begin};
 use super::consent::needs_a_yes;
@@ -18,7 +18,7 @@ use serde_json::json;
 use std::sync::Arc;
 
 impl Run {
-    /// Recovers one etcd, and returns the exit code.
+    /// Recovers one etcd cluster, and returns the exit code.
     pub(super) async fn rounds(
         &mut self,
         mut wanted: WantedCluster,
@@ -68,7 +68,7 @@ impl Run {
         status: &ClusterStatus,
         wanted: &mut WantedCluster,
     ) {
-        // Remembered across parts: with two etcd clusters, the first part clears the old lock and mark.
+        // Keeps the flag for the second etcd cluster, because recovering the first clears the old lock and run mark.
         wanted.resumes = self.resumes;
         if let Some(message) = succeed_unfinished(status, wanted) {
             self.notice(&message);
@@ -77,7 +77,7 @@ impl Run {
         self.session.run_id.clone_from(&wanted.run_id);
     }
 
-    /// Reports the probed state, and then the decision or the diagnosis behind a refusal.
+    /// Reports the probe result and then the decision. After a refusal, reports the diagnosis instead.
     pub(super) fn report(&self, status: &ClusterStatus, decided: Result<&Decision, &Refusal>) {
         self.operator.send(Event::Observed { status: json!(status) });
         match decided {
@@ -95,7 +95,7 @@ impl Run {
 struct Live<'r> {
     run: &'r Run,
     pool: &'r Arc<Pool>,
-    /// `None` until the run has taken the lock.
+    /// The active run; `None` until the lock has been taken.
     active: Option<ActiveRun>,
 }
 
@@ -199,7 +199,7 @@ impl Environment for Live<'_> {
         Verification { holds, mut findings, .. }: Verification,
     ) {
         if holds {
-            // Ignores the last-run marks, because this run completes any unfinished one.
+            // Ignores the last-run marks, because this run completes any unfinished run.
             let mut status = status.clone();
             status
                 .hosts
@@ -229,7 +229,7 @@ impl Environment for Live<'_> {
     }
 }
 
-/// Returns the hosts that the probe reached, which are the hosts that can be locked.
+/// Returns the etcd hosts that the probe reached. Only these hosts can be locked.
 fn reached(status: &ClusterStatus) -> Vec<String> {
     let seen = status.hosts.iter().filter(|(_, host)| host.etcd.is_some());
     seen.map(|(name, _)| name.clone()).collect()

@@ -4,8 +4,8 @@ use super::run::Run;
 use serde_json::{Map, Value, json};
 use std::path::Path;
 
-/// The ansible-core release that rrecover is compatible with. Playbooks check it: Kubespray refuses versions that it
-/// was not tested with.
+/// The ansible-core version that rrecover is compatible with and reports to playbooks. Kubespray checks this version
+/// and refuses untested ones.
 const ANSIBLE: (u64, u64, u64) = (2, 19, 14);
 
 impl Run {

@@ -4,8 +4,8 @@ use crate::backup::{Backup, BackupError, Settings, Store};
 use crate::cluster::status::SeenBackup;
 use jiff::Timestamp;
 
-/// Returns the newest backup in these inventories' store, as `rrecover backup` finds it. The signer is not checked,
-/// because nothing is restored here.
+/// Returns the newest backup in the store that the inventories configure, like `rrecover backup` does. The backup's
+/// signer is not checked, because nothing is restored here.
 pub(super) async fn newest_backup(inventories: &[String]) -> Option<Result<SeenBackup, String>> {
     let store = Settings::of(inventories).ok()?.store()?;
     Some(async { newest_in(&store?).await }.await.map_err(|error| error.to_string()))

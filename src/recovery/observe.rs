@@ -23,18 +23,18 @@ use std::time::{Duration, Instant};
 const BETWEEN_LOOKS: u32 = 1;
 /// How many seconds a cluster may take after a run to reach the planned state.
 pub(super) const SETTLING: u32 = 120;
-/// The maximum time in seconds for which Kubernetes reports a powered-off node as ready. It detects a missing kubelet
-/// after 40 s (50 s from 1.32). If the active controller manager is down too, another takes over after 15 s and
-/// restarts that timer.
+/// How many seconds Kubernetes may keep reporting a powered-off node as ready. The controller manager detects a missing
+/// kubelet after 40 s (50 s from 1.32). If the active controller manager is down too, a standby takes over after 15 s
+/// and restarts that timer.
 pub(super) const MISSED: u32 = 120;
-/// The factor by which a run extends the time limit for a busy host. That is enough for a loaded host, and costs half a
-/// minute for a host whose disk hangs.
+/// The factor by which a run extends the probe timeout for a busy host. The result is long enough for a loaded host,
+/// and wastes only half a minute on a host whose disk hangs.
 const MORE_TIME: u32 = 3;
-/// The minimum number of probes before quorum counts as unverified. Loaded hosts answer slowly, so a single probe may
-/// take as long as a whole election.
+/// The minimum number of probes before rrecover stops waiting for quorum. Loaded hosts answer slowly, so a single probe
+/// may take as long as a whole leader election.
 const FEWEST_LOOKS: usize = 4;
 
-/// How long a command waits for slow hosts, and the callback that tells the operator.
+/// How long a command waits for slow hosts, and a callback that reports the wait to the operator.
 #[derive(Clone)]
 pub(crate) struct Patience {
     /// The value of `--probe-timeout`.
@@ -44,12 +44,12 @@ pub(crate) struct Patience {
 }
 
 impl Patience {
-    /// With a `timeout`, probes wait that long even for a silent host. Without one, they wait only while hosts respond.
+    /// With a `timeout`, probes wait that long even for a silent host. Otherwise they wait only while output arrives.
     pub(crate) fn new(timeout: Option<Duration>, say: fn(&str)) -> Self {
         Self { timeout, say, said: Arc::new(Once::new()) }
     }
 
-    /// Returns the probe limits. If `more_time` exceeds 1, a silent host gets that many extra `host` periods.
+    /// Returns the probe limits. If `more_time` exceeds 1, a silent host gets `more_time` extra host timeouts.
     fn limits(&self, more_time: u32) -> ProbeLimits {
         let usual = ProbeLimits::default();
         match self.timeout {
@@ -90,8 +90,8 @@ fn all_too_busy(status: &ClusterStatus) -> bool {
     !status.hosts.is_empty() && status.hosts.values().all(busy)
 }
 
-/// Whether to probe again because of a slow answer: a host's Kubernetes probe failed, or etcd has a leader and API
-/// servers are running, but none reports ready and lists the components.
+/// Whether a slow answer calls for another probe. True if a host's Kubernetes probe failed. Also true if etcd has a
+/// leader and API servers run, but no API server has both reported ready and listed the cluster components.
 fn too_slow(status: &ClusterStatus) -> bool {
     let kubes = || status.hosts.values().filter_map(HostStatus::kube);
     let ready = |kube: &KubeHost| {
@@ -115,13 +115,12 @@ impl Session {
         wanted: &WantedCluster,
     ) -> Result<ClusterStatus, Failure> {
         let limits = self.patience.limits(MORE_TIME);
-        // A recovery hashes databases of any size, to find every data mismatch that would later fail its verification.
+        // A recovery hashes databases of any size. A data mismatch that is missed now would fail verification later.
         let hash_bytes = if wanted.goal == Goal::Recover { u64::MAX } else { limits.hash_bytes };
         self.look(pool, wanted, ProbeLimits { hash_bytes, ..limits }).await
     }
 
-    /// Like [`Self::observe`], for a caller that needs a quick answer: silent hosts get no extra time, as long as any
-    /// host has answered.
+    /// Like [`Self::observe`], but faster: silent hosts get extra time only if no host has answered.
     pub async fn observe_promptly(
         &self,
         pool: &Pool,
@@ -146,7 +145,7 @@ impl Session {
         loop {
             let begun = Instant::now();
             let status = observe_telling(pool, &hosts, &limits, &waits_for).await;
-            // Probes again only if there is enough time: a probe that times out would return less than this one.
+            // Probes again only if enough time is left, because a probe that times out returns less data.
             let in_time = start.elapsed() + begun.elapsed() < total;
             if in_time && limits.busy_host.is_zero() && all_too_busy(&status) {
                 limits.busy_host = limits.host * MORE_TIME;
@@ -189,8 +188,8 @@ impl Session {
         }
     }
 
-    /// Probes repeatedly until `holds` is true or `seconds` have passed. An API server that has just started answers
-    /// late on a busy host, which is not a failure.
+    /// Probes repeatedly until `holds` is true or `seconds` have passed. A single probe is not enough, because a newly
+    /// started API server may be slow to answer on a busy host.
     pub async fn observe_until(
         &self,
         pool: &Pool,
@@ -219,7 +218,7 @@ impl Session {
         }
     }
 
-    /// Probes until `holds` is true or the settling time is over. Hashes large databases only after the rest holds.
+    /// Probes until `holds` is true or the settling time is over. Hashes large databases only once `holds` is true.
     pub(super) async fn observe_result(
         &self,
         pool: &Pool,
@@ -279,7 +278,7 @@ impl Session {
             .or_else(|error| self.usual(Problem::new(format!("host `{host}`: {error}"))))
     }
 
-    /// Returns the default value if this command skips unreadable input; otherwise returns `problem` as an error.
+    /// Read-only commands record `problem` and get the default value. Other commands get `problem` as an error.
     fn usual<T: Default>(&self, problem: Problem) -> Result<T, Problem> {
         self.go_on_without(problem).map(|()| T::default())
     }

@@ -12,10 +12,10 @@ pub trait Operator: EventSink {
     /// Shows the steps of a plan.
     fn plan(&self, plan: &Plan);
 
-    /// Shows the decision directly before its confirmation prompt. `planned` means that the plan was just shown.
+    /// Shows the decision just before the confirmation prompt. `planned` is true if the plan was just shown.
     fn decision(&self, decision: &Decision, planned: bool);
 
-    /// Called before the run if all playbooks are built in, so that the output can omit individual steps.
+    /// Reports, before the run starts, that all playbooks are built in. The output may then omit individual steps.
     fn built_in(&self, _options: RunOptions) {}
 
     /// Shows a round's plan and decision before they run. `first` is true in the run's first round.
@@ -31,13 +31,13 @@ pub trait Operator: EventSink {
     /// Shows a progress message while no task is running, for example during a probe.
     fn busy(&self, _with: &str) {}
 
-    /// Shows the diagnosis behind a refusal.
+    /// Shows the diagnosis that explains a refusal.
     fn diagnosis(&self, diagnosis: &Diagnosis);
 
     /// Asks the operator to confirm these lines; `None` if there is no terminal to ask on.
     async fn ask_yes(&self, about: &[String]) -> Option<Answer>;
 
-    /// Whether a prompt is open, in which case Ctrl-C answers it.
+    /// Whether a prompt is open. Ctrl-C then cancels the prompt.
     fn is_asking(&self) -> bool;
 
     /// Prompts for a line of text, without echo if it is secret; `None` if there is no terminal to ask on.
@@ -46,7 +46,7 @@ pub trait Operator: EventSink {
     /// Waits until Ctrl-C is pressed.
     async fn interrupts(&self);
 
-    /// Shows a run's closing line. Machine-readable output omits it, so that `run_finished` stays last.
+    /// Shows the last line of a run's output. Machine-readable output omits it, so that `run_finished` stays last.
     fn last_line(&self, _text: &str) {}
 
     /// Periodically reports slow tasks until the run ends.

@@ -1,4 +1,4 @@
-//! Warns about command-line options that a host's own variables override, as they do in Ansible.
+//! Warns when a host's variables override a command-line option. The precedence is the same as in Ansible.
 
 use crate::transport::Target;
 use crate::transport::settings::{Endpoint, Route};
@@ -14,7 +14,7 @@ pub(crate) struct Given {
 }
 
 impl Given {
-    /// Returns a warning for each option that some of these hosts override.
+    /// Returns a warning for each command-line option that the variables of any host in `targets` override.
     pub(super) fn overruled(&self, targets: &[Target]) -> Vec<String> {
         let others = |differs: &dyn Fn(&Endpoint) -> bool| {
             let other = |target: &&Target| match &target.route {

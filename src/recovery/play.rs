@@ -98,7 +98,7 @@ impl Run {
             self.operator.propose(&plan, None, true);
             self.remarks.iter().for_each(|remark| self.notice(remark));
             let mut about = vec!["Run these destructive tasks?".to_owned()];
-            // A built-in playbook has tasks for every distribution.
+            // Built-in playbooks have tasks for every distribution, so the prompt lists only those that may run.
             let built_in = self.playbooks.iter().all(|playbook| playbook.directory.is_none());
             let named = destructive.iter().filter(|task| !built_in || may_run(task));
             about.extend(named.map(|task| format!("  - {}", task.name)));

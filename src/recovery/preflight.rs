@@ -18,7 +18,7 @@ use std::time::Duration;
 const DEADLINE: Duration = Duration::from_secs(60);
 const MOST_AT_ONCE: usize = 100;
 
-/// The decision and the cluster status from which a plan was compiled.
+/// A plan, with the decision and the cluster status that it was compiled from.
 #[derive(Clone, Copy)]
 pub(super) struct Planned<'a> {
     pub(super) plan: &'a Plan,
@@ -27,7 +27,7 @@ pub(super) struct Planned<'a> {
 }
 
 impl Run {
-    /// Checks the prerequisites of every step that may run, and refuses with a list of all that are missing. `changed`
+    /// Checks the prerequisites of every step that may run. If any are missing, refuses and lists them all. `changed`
     /// is true if an earlier round has changed hosts.
     pub(super) async fn preflight(
         &self,
@@ -40,7 +40,7 @@ impl Run {
         };
         let mut all = needs_of(planned.plan);
         all.retain(|host, _| reached(host));
-        // Hosts that will be rebuilt are not surveyed: their current state is irrelevant.
+        // Does not inspect hosts that will be rebuilt, because their current state is irrelevant.
         let is_rebuilt = |host: &str| planned.decision.rebuild.iter().any(|one| one.host == host);
         let mut surveys = Vec::new();
         for need in all.values().flatten().collect::<BTreeSet<_>>() {
@@ -127,7 +127,7 @@ fn needs_of(plan: &Plan) -> BTreeMap<String, BTreeSet<Need>> {
     all
 }
 
-/// Returns one line per missing prerequisite on a host. An unreachable host yields none: the steps report it later.
+/// Returns one line per missing prerequisite on a host. Empty for an unreachable host: a step reports that error later.
 async fn missing(pool: &Pool, host: &str, script: String) -> IndexSet<String> {
     let said = output(pool, host, script).await.map(|it| it.stdout_text()).unwrap_or_default();
     said.lines().map(str::to_owned).collect()

@@ -6,11 +6,11 @@ use crate::playbook::Prompt;
 use crate::redact::Secret;
 use serde_json::Value;
 
-/// The number of attempts that the operator gets to type the same value twice, for a prompt with `confirm`.
+/// The maximum number of attempts at a prompt with `confirm`. An attempt fails if the two entries differ.
 const TRIES: usize = 3;
 
 impl Run {
-    /// Prompts for the playbooks' variables that `-e` does not set. No host has been contacted yet.
+    /// Prompts for each `vars_prompt` variable that `-e` does not set. This happens before any host is contacted.
     pub(super) fn ask(&mut self) -> Result<(), Failure> {
         let mut playbooks = std::mem::take(&mut self.playbooks);
         for playbook in &mut playbooks {
@@ -20,7 +20,7 @@ impl Run {
         Ok(())
     }
 
-    /// Uses every prompt's default without asking, for commands that run nothing.
+    /// Uses every prompt's default without asking. Commands that run no tasks call this.
     pub(crate) fn ask_nothing(&mut self) {
         for playbook in &mut self.playbooks {
             // Cannot fail, because no prompt is shown.
@@ -63,7 +63,7 @@ impl Run {
     }
 }
 
-/// Returns the prompt's default for an empty or missing answer, and fails if there is none.
+/// Returns the prompt's default, which replaces an empty or missing answer. Fails if the prompt has no default.
 fn default(prompt: &Prompt) -> Result<Option<Value>, Failure> {
     if let Some(default) = &prompt.default {
         return Ok(Some(default.clone()));

@@ -15,7 +15,7 @@ use crate::cluster::status::{ClusterStatus, EtcdHost, RunState};
 use crate::cluster::verify;
 use crate::error::{Failure, Kind};
 
-/// The round limit: one to start members, one for members with older data, the recovery itself, and one retry.
+/// The maximum number of rounds: one starts members, one starts members with older data, one recovers, and one retries.
 const MOST_ROUNDS: usize = 4;
 
 /// The round loop's interface to the hosts and the operator.
@@ -30,7 +30,7 @@ pub(super) trait Environment {
         wanted: &WantedCluster,
         holds: impl Fn(&ClusterStatus) -> bool,
     ) -> Result<ClusterStatus, Failure>;
-    /// Waits for an API server that the decision needs, if it may still be starting.
+    /// Waits for an API server that may still be starting, if no decision is possible without one.
     async fn wait_for_api(
         &mut self,
         wanted: &WantedCluster,
@@ -40,7 +40,7 @@ pub(super) trait Environment {
     fn decided(&mut self, status: &ClusterStatus, decided: Result<&Decision, &Refusal>);
     /// Shows the decision. In the first round, also shows the plan.
     async fn show(&mut self, status: &ClusterStatus, decision: &Decision) -> Result<(), Failure>;
-    /// Fails unless the operator or `--yes` confirms. Returns whether the operator was prompted.
+    /// Asks for confirmation unless `--yes` is set, and fails if it is denied. Returns whether a prompt was shown.
     async fn agree(
         &mut self,
         wanted: &WantedCluster,
@@ -121,7 +121,7 @@ impl<'e, E: Environment> Rounds<'e, E> {
         }
         let asked = needs_a_yes(&plan.decision)
             && self.environment.agree(&self.wanted, &self.status, &plan.decision).await?;
-        // `--yes` confirms only the first plan, and the data loss that this plan announces for later rounds.
+        // `--yes` confirms only the first plan, including the data loss that the plan predicts for later rounds.
         if let Some(guard) = self.guard.as_mut().filter(|_| asked || !begun) {
             guard.agree(plan.losses.iter().chain(&plan.may_follow).cloned());
         }
@@ -138,9 +138,9 @@ impl<'e, E: Environment> Rounds<'e, E> {
         self.act(&plan.decision).await
     }
 
-    /// Decides again after taking the lock, because the cluster may have changed in the meantime and only the plan that
-    /// was shown may run. A changed decision is an error, unless nothing is left to do, the plan only started members,
-    /// or `--yes` covers it: then this returns `None`, and the next round handles the change.
+    /// Decides again after taking the lock, because the cluster may have changed and only the displayed plan may run.
+    /// If the decision differs, returns `None` to start a new round when nothing is left to do, the displayed plan only
+    /// starts members, or `--yes` covers the new decision. Any other difference is an error.
     async fn decide_again(
         &mut self,
         shown: &Decision,
@@ -194,7 +194,7 @@ impl<'e, E: Environment> Rounds<'e, E> {
         if decision.action.looks_again() {
             self.status = self.environment.observe(&self.wanted).await?;
             let etcd = &decision.etcd;
-            // A round that only removes settings is not repeated either.
+            // Hosts that only had unsafe settings removed count as started too, so that this round is not repeated.
             let edited = etcd.unsafe_settings.keys().filter(|_| etcd.start.is_empty());
             self.wanted.started.extend(etcd.start.iter().chain(edited).cloned());
             self.wanted.rebuilt.extend(decision.rebuild.iter().map(|one| one.host.clone()));
@@ -204,7 +204,7 @@ impl<'e, E: Environment> Rounds<'e, E> {
         Ok(Some(self.verify(decision)))
     }
 
-    /// Whether a simultaneous restore of all members was rolled back because they did not all start.
+    /// Whether a restore of all members at once was rolled back because some members did not start.
     async fn was_taken_back(&mut self) -> Result<bool, Failure> {
         self.status = self.environment.observe(&self.wanted).await?;
         let mut hosts = self.status.hosts.values().filter_map(|host| host.etcd.as_ref());
@@ -228,12 +228,12 @@ impl<'e, E: Environment> Rounds<'e, E> {
         if !verification.holds || hashes_postponed(&self.status) {
             self.settle(decision).await?;
         }
-        // Starting and finishing this run clears the dead run's lock and mark, so that nothing is left to resume.
+        // Takes and releases the lock to clear the dead run's lock and last-run mark, so nothing is left to resume.
         if !self.environment.has_begun()
             && self.wanted.resumes
             && let Err(failure) = self.environment.begin(&self.status, decision).await
         {
-            // The requested restore belongs to another run, which may still be in progress.
+            // Fails, because another run is performing the requested restore and may not have finished.
             if self.wanted.snapshot.is_some() && self.wanted.backup.is_none() {
                 return Err(failure);
             }
@@ -248,7 +248,7 @@ impl<'e, E: Environment> Rounds<'e, E> {
         Ok(())
     }
 
-    /// Checks the cluster against the planned state and the writes seen earlier. Only this check can report success.
+    /// Verifies that the cluster is in the planned state and has all observed writes. A run succeeds only if so.
     fn verify(&mut self, decision: &Decision) -> u8 {
         let mut verification = verify(decision, &self.status, &self.wanted);
         let missing = |guard: &Guard| guard.missing_writes(&decision.etcd, &self.status);

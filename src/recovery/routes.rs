@@ -19,13 +19,13 @@ pub(super) struct Routes {
     pool: Arc<Pool>,
     targets: Targets,
     redactor: Redactor,
-    /// Caches the latest route to each host with its variables, which are the same for most tasks.
+    /// Caches each host's latest route and connection variables, because most tasks use the same variables.
     known: Mutex<HashMap<String, Found>>,
     /// Maps a route's name in the connection pool to the host's name, if the names differ.
     hosts: Mutex<HashMap<String, String>>,
-    /// Blocks commands on hosts whose lock the run has lost.
+    /// Blocks commands on a host once the run has lost that host's lock.
     fence: Option<Fence>,
-    /// Hosts that were added with invalid connection variables.
+    /// The errors of hosts that a playbook added with invalid connection variables.
     wrong: Mutex<HashMap<String, TransportError>>,
 }
 

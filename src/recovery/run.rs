@@ -48,11 +48,11 @@ pub struct Run {
     pub(super) resumes: bool,
     /// The shared state (`--state`) through which other machines see this run.
     pub(crate) state: Option<SharedState>,
-    /// Whether tasks may be running on the hosts. Once set, Ctrl-C stops the run gracefully instead of at once.
+    /// Whether tasks may be running on the hosts. If true, Ctrl-C stops the run gracefully instead of at once.
     pub(super) begun: Arc<AtomicBool>,
     /// The `-e` variables that no playbook reads.
     pub(crate) unread: Vec<String>,
-    /// For an undo: lines that describe the restored and the lost data, shown above the confirmation prompt.
+    /// The lines shown above an undo's confirmation prompt. They describe which data is restored and which is lost.
     pub(super) remarks: Vec<String>,
 }
 
@@ -130,8 +130,8 @@ impl Run {
     }
 }
 
-/// Builds the playbook variable `cluster`. Every etcd host and control plane gets a complete layout: values that were
-/// not found on the host come from the inventory.
+/// Builds the playbook variable `cluster`. It has a complete layout for every etcd and control plane host. Values that
+/// the probe did not find on the host come from the inventory.
 pub(super) fn cluster(decision: &Decision, session: &Session) -> Value {
     let hosts =
         session.control_plane().into_iter().chain(session.inventory.group_hosts(BROKEN_ETCD));

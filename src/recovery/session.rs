@@ -42,14 +42,14 @@ pub struct Session {
     pub(crate) given: Given,
     /// How each host is reached, resolved on first use.
     pub(crate) routes: OnceLock<HostTargets>,
-    /// The problems that a read-only command has skipped; `None` if this command fails on such problems.
+    /// The input errors that a read-only command has skipped; `None` for commands that fail on such errors.
     pub(crate) not_read: Option<Mutex<Problems>>,
     /// Asks the operator for a secret, such as a key's passphrase.
     pub(crate) ask_secret: fn(&str) -> std::io::Result<Secret>,
     /// Describes where `etcd_snapshot` came from, if it is known to belong to this cluster.
     pub(crate) snapshot_origin: Option<String>,
     pub(crate) patience: super::Patience,
-    /// The actual length of one second when waiting for the cluster to settle. Tests shorten it to run faster.
+    /// The duration that counts as one second while waiting for the cluster to settle. Tests shorten it to run faster.
     pub(crate) second: Duration,
 }
 
@@ -79,12 +79,12 @@ impl Session {
         Ok(())
     }
 
-    /// Whether this is a read-only command, which skips input that it cannot read.
+    /// Whether the current command is read-only. Such commands skip input that they cannot read.
     pub(crate) fn only_looks(&self) -> bool {
         self.not_read.is_some()
     }
 
-    /// Records the problem if this command skips unreadable input; otherwise returns it as an error.
+    /// Records the problem and continues if the command is read-only. Otherwise returns the problem as an error.
     pub(crate) fn go_on_without(&self, problem: Problem) -> Result<(), Problem> {
         let Some(not_read) = &self.not_read else { return Err(problem) };
         not_read.lock().unwrap_or_else(PoisonError::into_inner).add(&problem);

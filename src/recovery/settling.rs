@@ -13,7 +13,7 @@ use crate::transport::Pool;
 /// The decision rules that refuse to act while no API server is ready.
 const NEED_API: [&str; 3] = ["P19", "P20", "P22"];
 
-/// The maximum duration of `kubeadm join` in seconds, unless a playbook allows longer.
+/// The maximum duration of `kubeadm join` in seconds, unless a playbook sets a longer timeout.
 const JOINING: u32 = 600;
 
 impl Run {
@@ -40,7 +40,7 @@ impl Run {
         self.session.observe_until(pool, wanted, MISSED, known).await
     }
 
-    /// Probes the hosts once any `kubeadm join` of another run has exited. Until then, the need for a reset is unknown.
+    /// Waits for another run's `kubeadm join` to exit, then probes. Only then is it clear whether a node needs a reset.
     async fn look_after_joins(
         &self,
         pool: &Pool,

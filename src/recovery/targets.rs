@@ -16,8 +16,8 @@ use std::collections::BTreeSet;
 use std::path::Path;
 
 impl Session {
-    /// Creates the connection pool for all inventory hosts, which connects on first use. Fails only if no host's route
-    /// can be resolved.
+    /// Creates the connection pool for all inventory hosts. The pool connects to each host on first use. Fails only if
+    /// no route to any host can be resolved.
     pub fn pool(&mut self) -> Result<Pool, Failure> {
         let (mut targets, mut without, mut problems) =
             (Vec::new(), Vec::new(), Problems::default());
@@ -107,8 +107,8 @@ impl Session {
 }
 
 impl Run {
-    /// Fails if the variables or route of a play's host cannot be read. If a play's hosts are only known at run time,
-    /// their problems are reported when they are connected to.
+    /// Fails if the variables or route of any host in a play cannot be read. For hosts that are only known at run time,
+    /// such errors are reported on connection instead.
     pub(super) fn need_hosts_of_plays(&self) -> Result<(), Failure> {
         let known = self.known(None)?;
         let plays = self.playbooks.iter().flat_map(|playbook| &playbook.entries);
@@ -129,7 +129,7 @@ pub(super) struct Targets {
     configured: Map<String, Value>,
     /// The hosts in Kubespray's group `bastion`.
     bastions: Vec<String>,
-    /// The error, if the route to the bastion cannot be resolved.
+    /// The error from resolving the route to the bastion, if there was one.
     closed: Option<Problem>,
 }
 

@@ -13,7 +13,7 @@ use crate::inventory::{Inventory, Variable};
 use serde_json::Value;
 use std::path::Path;
 
-/// The inventory groups that mark hosts as broken. Older guides pass them with `-e`, which has no effect.
+/// The inventory groups that mark hosts as broken. Older guides pass them with `-e`, but that has no effect.
 pub(super) const MARKS: [&str; 3] = [BROKEN_ETCD, BROKEN_CONTROL_PLANE[0], BROKEN_CONTROL_PLANE[1]];
 
 impl Session {
@@ -97,7 +97,7 @@ impl Session {
     }
 }
 
-/// Sets a fetched snapshot's time to that of its backup, unless its content has a time. The mtime is the fetch time.
+/// Replaces a downloaded snapshot's mtime with its backup's time. Keeps a time that was read from the snapshot's data.
 fn date(file: &mut SnapshotFile) {
     let taken = backup::manifest_of(file).and_then(|manifest| manifest.taken_at.parse().ok());
     if let Some((time, taken)) = file.time.as_mut().filter(|time| !time.from_content).zip(taken) {
@@ -105,8 +105,8 @@ fn date(file: &mut SnapshotFile) {
     }
 }
 
-/// Names the backup that a snapshot was fetched from, if the backup belongs to this cluster: either the cluster is
-/// being rebuilt from it, or it was taken on a host that the inventory still lists at the same address.
+/// Returns the name of the backup that a snapshot came from, if the backup belongs to this cluster. It does if the
+/// cluster is being rebuilt from it, or if it includes a host that the inventory still lists at the same address.
 fn own_backup(file: &SnapshotFile, wanted: &WantedCluster) -> Option<String> {
     let manifest = backup::manifest_of(file)?;
     let is_known = |saved: &backup::SavedHost| {
@@ -124,7 +124,7 @@ fn own_backup(file: &SnapshotFile, wanted: &WantedCluster) -> Option<String> {
         .then(|| format!("backup {}", manifest.id))
 }
 
-/// Warns about names in `rr_fence_confirmed` that look like mistyped hosts. Other names may be member names or IDs.
+/// Warns about names in `rr_fence_confirmed` that look like mistyped hosts. Member names and IDs are valid there too.
 fn warn_of_unknown(wanted: &WantedCluster) {
     let hosts: Vec<&str> = wanted.hosts.iter().map(|host| host.host.as_str()).collect();
     let of_kubernetes = |name: &String| wanted.nodes.iter().any(|node| node.host == *name);
@@ -138,7 +138,7 @@ fn warn_of_unknown(wanted: &WantedCluster) {
     }
 }
 
-/// Returns an error for each `broken_*` group that was passed with `-e`, with the command that marks the hosts.
+/// Returns an error for each `broken_*` group that was passed with `-e`. The hint shows how to mark hosts as broken.
 pub(super) fn groups_as_variables(inventory: &Inventory) -> Vec<Problem> {
     let given = MARKS.iter().filter_map(|name| Some((name, inventory.extra_vars().get(*name)?)));
     let problem = |(name, variable): (&&str, &Variable)| {

@@ -1,4 +1,4 @@
-//! Builds the shell prelude that locates etcd on a host, however it is deployed. Probes and steps use it.
+//! Builds the shell prelude that locates etcd on a host for every deployment type. Probes and steps share it.
 
 #[cfg(test)]
 mod tests;

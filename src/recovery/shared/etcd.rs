@@ -9,19 +9,19 @@ use tonic::Status;
 use tonic::transport::{Certificate, ClientTlsConfig, Endpoint, Identity};
 
 const DEADLINE: Duration = Duration::from_secs(3);
-/// The number of attempts per member, with [`PAUSE`] between them. Together they outlast a leader election.
+/// The number of attempts per member, with [`PAUSE`] between them. The attempts take longer than a leader election.
 const ROUNDS: usize = 4;
 const PAUSE: Duration = Duration::from_secs(1);
 /// The maximum size of one value in bytes. etcd limits a request to 1.5 MiB.
 pub(super) const PIECE: usize = 96 << 10;
-/// Values per response, chosen to stay below gRPC's 4 MiB limit.
+/// The number of values per response. It keeps a response below gRPC's 4 MiB limit.
 const PAGE: i64 = 32;
 
 /// A connection to the shared state's etcd, with one client per member.
 pub(super) struct Etcd {
     pub address: Address,
     clients: Vec<Client>,
-    /// The index of the member that answered last, which is tried first.
+    /// The index of the member that answered last. The next request goes to this member first.
     answered: AtomicUsize,
 }
 
@@ -95,7 +95,7 @@ impl Etcd {
         self.key(&format!("{}0", directory.trim_end_matches('/')))
     }
 
-    /// Returns the keys in `directory`, relative to it, with their values: sorted, and all from one revision.
+    /// Returns the keys and values in `directory`, sorted and read at one revision. Keys are relative to `directory`.
     pub(super) async fn below(&self, directory: &str) -> Result<Vec<(String, Vec<u8>)>, String> {
         let prefix = self.key(directory);
         let (mut found, mut from, mut revision) = (Vec::new(), prefix.clone().into_bytes(), 0);
@@ -116,7 +116,7 @@ impl Etcd {
     }
 }
 
-/// Reads the TLS files named in the environment. Flags would not work: other machines reuse a run's command line.
+/// Reads the TLS files named by environment variables. Flags would break when another machine resumes the command.
 fn tls() -> Result<ClientTlsConfig, String> {
     let read = |name: &str| {
         let path = std::env::var(name).ok().filter(|path| !path.is_empty());

@@ -12,7 +12,7 @@ use std::path::Path;
 pub(super) async fn run(etcd: &Etcd, root: &Path, run: &str) -> Result<u64, String> {
     let mut files = put_together(etcd.below(&format!("runs/{run}/")).await?);
     let mut journal = files.remove("journal").unwrap_or_default();
-    // Drops an incomplete last record: the writer may have died between two of its pieces.
+    // Drops an incomplete last record: the writer may have died before it uploaded all pieces of the record.
     journal.truncate(journal.iter().rposition(|byte| *byte == b'\n').map_or(0, |last| last + 1));
     let directory = root.join(run);
     keep(&directory, &journal, &files)
@@ -20,7 +20,7 @@ pub(super) async fn run(etcd: &Etcd, root: &Path, run: &str) -> Result<u64, Stri
     Ok(journal.len() as u64)
 }
 
-/// Reassembles files from pieces named `NAME/OFFSET`. A piece replaces everything from its offset on.
+/// Reassembles files from pieces named `NAME/OFFSET`. Each piece replaces the file's content from its offset onwards.
 fn put_together(pieces: Vec<(String, Vec<u8>)>) -> HashMap<String, Vec<u8>> {
     let mut files: HashMap<String, Vec<u8>> = HashMap::new();
     for (key, piece) in pieces {
@@ -35,7 +35,7 @@ fn put_together(pieces: Vec<(String, Vec<u8>)>) -> HashMap<String, Vec<u8>> {
     files
 }
 
-/// Stores the shared journal and its files locally, unless the local journal already contains all of it.
+/// Stores the shared journal and its files locally, unless the local journal already has all shared records.
 fn keep(directory: &Path, journal: &[u8], files: &HashMap<String, Vec<u8>>) -> std::io::Result<()> {
     let path = directory.join(FILE);
     let here = std::fs::read(&path).unwrap_or_default();

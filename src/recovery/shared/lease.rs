@@ -1,5 +1,5 @@
-//! Manages a run's lease. The journal is replicated only while the lease is valid, and no step starts before its record
-//! is replicated, so a run whose lease has expired can do nothing more.
+//! Manages a run's lease. The journal is replicated only while the lease is valid, and a step starts only after its
+//! journal record is replicated. A run whose lease has expired therefore cannot start another step.
 
 use super::address::Address;
 use super::etcd::{Etcd, PIECE};
@@ -33,7 +33,7 @@ pub(crate) struct Lease {
 }
 
 impl SharedState {
-    /// Takes the lease of the holder's run, and downloads that run's shared files to `root`. Refuses if another process
+    /// Takes the lease for `holder.run`, and downloads that run's shared files to `root`. Refuses if another process
     /// holds the lease, unless `take_over` is set.
     pub(in crate::recovery) async fn lease(
         &self,
@@ -71,7 +71,7 @@ impl Lease {
         Ok(Self { etcd, id, run, sent: Mutex::new(Ok(0)), _renewal: renewal })
     }
 
-    /// Registers this lease for the run. If another process already holds the run, returns that holder instead.
+    /// Registers this lease as the run's holder. If another process already holds the run, returns that process.
     async fn claim(&self, holder: &Holder, take_over: bool) -> Result<Option<Holder>, String> {
         let read = self.etcd.ask(|client| client.range(RangeRequest::key(self.key()))).await?;
         let known = read.kvs.first();
@@ -111,7 +111,7 @@ impl Lease {
         self.etcd.ask(|client| client.txn(txn.clone())).await
     }
 
-    /// Applies a write only if this lease still holds the run, and fails otherwise.
+    /// Applies a write only if this lease is still the run's holder, and fails otherwise.
     async fn write(&self, write: RequestOp) -> Result<(), String> {
         let ours = Compare::has_lease(self.key(), self.id);
         if self.commit(ours, vec![write]).await? {
@@ -127,7 +127,7 @@ impl Lease {
         Ok(())
     }
 
-    /// Replicates the files that the journal refers to, then the journal from byte `sent` on. Returns the new offset.
+    /// Uploads the files that the journal refers to, then the journal from offset `sent`. Returns the new offset.
     async fn send_from(&self, directory: &Path, sent: u64) -> Result<u64, String> {
         let records = read(&directory.join(FILE), sent)?;
         if sent == 0 {

@@ -39,7 +39,7 @@ pub(crate) struct SharedState {
     cluster_id: u64,
 }
 
-/// The processes that hold or have held a run in this shared state.
+/// The processes that hold or have held a run's lease in this shared state.
 #[derive(Debug, Default)]
 pub(crate) struct Holders {
     /// Holders whose lease is valid.
@@ -73,7 +73,7 @@ impl SharedState {
     /// Returns the current and former holders of all runs.
     pub(crate) async fn holders(&self) -> Result<Holders, Failure> {
         let mut holders = Holders::default();
-        // `holders/RUN` sorts before `holders/RUN/SINCE`, so a live holder is seen first.
+        // `holders/RUN` sorts before `holders/RUN/SINCE`, so a live holder is read before its history entry.
         for (key, value) in self.etcd.below("holders/").await.map_err(unusable)? {
             let holder = serde_json::from_slice::<Holder>(&value).ok();
             // Validates the run ID, because it is used as a directory name.

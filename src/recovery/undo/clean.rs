@@ -1,6 +1,6 @@
 //! Removes the data and files that runs have kept on hosts.
 //!
-//! Only [`Item`]s are removed, never the lock or the marks in `/var/lib/rrecover` that record the last restore.
+//! Only [`Item`]s are removed. The lock and the records of the last restore in `/var/lib/rrecover` always stay.
 
 use super::super::consent::Question;
 use super::super::operator::Operator;
@@ -20,11 +20,11 @@ use std::sync::Arc;
 
 /// The data and files that runs have kept on a cluster's hosts, and which of them may be removed.
 pub(crate) struct Cleaning {
-    /// Every item, oldest run first, with the reason why it has to stay; `None` if it may be removed.
+    /// Every item, oldest run first. The second value is the reason to keep the item; `None` if it may be removed.
     pub items: Vec<(Item, Option<&'static str>)>,
     /// The errors of hosts whose items could not be listed.
     pub unseen: Vec<String>,
-    /// The refusal that blocks the removal of all items, or of all except temporary copies.
+    /// The reason why nothing, or nothing but temporary copies, may be removed; `None` if nothing blocks the removal.
     pub obstacle: Option<Failure>,
 }
 
@@ -103,7 +103,7 @@ impl Cleaning {
         Err(Failure { causes: problems, ..failure })
     }
 
-    /// Removes the items while the lock is held, and returns the errors for those that could not be removed.
+    /// Removes the items, and returns an error for each host where that failed. The caller holds the lock.
     async fn remove_locked(&self, session: &Session, pool: &Pool) -> Result<Vec<String>, Failure> {
         // Checks the cluster's health again, because the operator may have taken a long time to confirm.
         if self.removable().any(|item| item.kind != ItemKind::Temporary)
@@ -129,12 +129,12 @@ impl Cleaning {
 fn removal(item: &Item) -> String {
     let path = quote(&item.path);
     match item.kind {
-        // Renames the directory to a temporary copy first: a recovery would mistake a half-removed one for data.
+        // Gives the directory a temporary name first. Otherwise a recovery could mistake a half-deleted one for data.
         ItemKind::Aside | ItemKind::Unused => {
             let named = item.path.trim_end_matches(&item.run).trim_end_matches('-');
             let beside = named.trim_end_matches(|letter: char| letter.is_ascii_lowercase());
             let temporary = quote(&format!("{beside}scratch-{}", item.run));
-            // The directory's WAL may be on another disk, in a directory with the same suffix.
+            // The member's WAL may be on another disk, in a directory whose name has the same suffix.
             let ending = quote(&item.path[beside.len()..]);
             format!(
                 "rm -rf {temporary}\n[ ! -e {path} ] || mv {path} {temporary}\n\
@@ -149,7 +149,7 @@ fn removal(item: &Item) -> String {
     }
 }
 
-/// Returns a refusal if the cluster is locked. A dead run's lock counts too: it marks that run as unfinished.
+/// Returns a refusal if the cluster is locked. This includes a dead run's lock, because that run is unfinished.
 async fn locked(
     session: &Session,
     pool: &Arc<Pool>,
@@ -180,7 +180,7 @@ async fn unhealthy(session: &Session, pool: &Pool) -> Result<Option<Failure>, Fa
         let status = session.observe(pool, &wanted).await?;
         let diagnosis = assess(&wanted, &status);
         let down = status.hosts.iter().find(|(_, host)| api_server_is_ready(host) == Some(false));
-        // The interrupted run may be from another machine, whose journals are not available here.
+        // Checks the run marks on the hosts, because the interrupted run's journal may be on another machine.
         let interrupted =
             status.unfinished_run().filter(|mark| mark.state == RunState::Interrupted);
         let reason = match (interrupted, down) {

@@ -19,11 +19,11 @@ use serde_json::{Value, json};
 use std::path::PathBuf;
 use tempfile::NamedTempFile;
 
-/// The file name of the snapshot that an undo fetches, in the directory of the run being undone. A resumed undo reuses
-/// the file, and so recognizes that its restore is already installed.
+/// The file name of the snapshot that an undo downloads. The file is in the directory of the run being undone. A
+/// resumed undo reuses the file, and can therefore detect that the snapshot is already restored.
 const FETCHED: &str = "etcd-before.db";
 
-/// A copy of the data from before the run, on this machine.
+/// A local copy of etcd's data from before the run that is being undone.
 struct Candidate {
     file: SnapshotFile,
     /// A description of where the copy came from, for the operator.
@@ -43,7 +43,7 @@ struct Search<'s> {
     problems: Vec<String>,
 }
 
-/// Prepares the rollback. Returns `None` in check mode if only set-aside data exists, as reading it writes on the host.
+/// Prepares the rollback. Returns `None` in check mode if only set-aside data exists: reading that data needs writes.
 pub(super) async fn prepare(
     undo: &Undo<'_>,
     with: &Preparation<'_>,
@@ -137,14 +137,14 @@ fn must_be_its_cluster(
     Err(failure)
 }
 
-/// Returns the first data directory that the operation set aside on each host, which holds the data from before it.
-/// Skips the directories of other clusters and of corrupt members, whatever their revision.
+/// Returns the first data directory that the operation set aside on each host. It holds the data from before the
+/// operation. Skips the directories of other clusters and of corrupt members, regardless of their revision.
 pub(super) fn asides<'k>(
     operation: &Operation,
     decision: &Decision,
     kept: &'k Kept,
 ) -> Vec<&'k Item> {
-    // Ignores attempts after the one that installed the restore: they set aside data that was already restored.
+    // Ignores attempts after the one that installed the restored data, because they set aside only restored data.
     let mut runs = Vec::new();
     for attempt in operation.attempts() {
         runs.push(&attempt.run.id);
@@ -169,8 +169,8 @@ pub(super) fn asides<'k>(
     members.filter_map(|member| first(member.host.as_ref()?)).collect()
 }
 
-/// Returns how far the highest revision in the journals exceeds `seen`. Clients may have seen that revision, but the
-/// hosts no longer report it if the members are down or their data is lost.
+/// Returns how far the highest revision in the journals exceeds `seen`. Clients may have seen the higher revision, even
+/// though the hosts no longer report it because the members are down or their data is lost.
 fn unseen_revisions(undo: &Undo<'_>, seen: i64) -> u64 {
     let operations = undo.history.after(undo.operation).chain([undo.operation]);
     let highest =
@@ -178,7 +178,7 @@ fn unseen_revisions(undo: &Undo<'_>, seen: i64) -> u64 {
     u64::try_from(highest.unwrap_or(0).saturating_sub(seen)).unwrap_or(0)
 }
 
-/// Returns the local paths that may hold the data: fetched by an earlier undo, or saved by the run itself.
+/// Returns the local paths where the old data may be: an earlier undo's download, and the run's own snapshot.
 fn local_snapshots(main: &Attempt) -> Vec<PathBuf> {
     let survivor = main.decision.as_ref().and_then(|decision| decision.etcd.survivor.as_ref());
     let saved = survivor.map(|host| format!("etcd-snapshot-{host}.db"));
@@ -221,7 +221,7 @@ impl Search<'_> {
         }
     }
 
-    /// Adds a snapshot as a candidate, unless it holds already restored data, which a resumed run may have saved.
+    /// Adds a snapshot as a candidate, unless it was taken after the restore. A resumed run can save such a snapshot.
     fn offer_snapshot(&mut self, candidate: Candidate) {
         if self.main.restored_revision().is_none_or(|restored| candidate.file.revision < restored) {
             self.offer(candidate);
@@ -287,7 +287,7 @@ impl Search<'_> {
 }
 
 impl Candidate {
-    /// Saves a fetched snapshot and returns its path. In check mode, also returns the temporary file to keep alive.
+    /// Saves a downloaded snapshot and returns its path. Check mode saves nothing and also returns the temporary file.
     fn keep(self, main: &Attempt, check: bool) -> Result<(Value, Option<NamedTempFile>), Failure> {
         let path = main.run.directory.join(FETCHED);
         match self.fetched {

@@ -1,4 +1,4 @@
-//! Undoes changes to certificates and configuration by restoring the files that a run kept, one host at a time.
+//! Undoes changes to certificates and configuration. Restores the files that a run saved, one host at a time.
 
 use super::history::{Change, Operation};
 use super::kept::{LISTING, send};
@@ -17,7 +17,7 @@ use serde_json::{Map, json};
 
 const PLAYBOOK: &str = "parts/undo-files.yml";
 
-/// A host with files to restore. The playbook reads it as an item of `rr_undo.hosts`.
+/// A host with files to restore. The playbook reads this struct as an item of `rr_undo.hosts`.
 #[derive(Debug, Serialize)]
 struct Host {
     #[serde(skip)]
@@ -53,7 +53,7 @@ pub(super) async fn prepare(undo: &Undo<'_>, with: &Preparation<'_>) -> Result<P
             host.note_health(&diagnosis, status.hosts.get(&host.name));
         }
     }
-    // Hosts that are down go first: they have nothing to lose, and may be needed before another member can restart.
+    // Handles unhealthy hosts first: restarting them is safe, and may be needed before a healthy member can restart.
     hosts.sort_by_key(|host| (host.etcd != Some(false), host.api_server != Some(false)));
     let mut remarks = vec![format!(
         "undo {label}: these files are restored to their content from before that run"
@@ -90,7 +90,7 @@ fn must_have_same_addresses(undo: &Undo<'_>) -> Result<(), Failure> {
     })
 }
 
-/// Returns the hosts with files to restore, and errors for unreachable hosts. Fails if any host refuses the undo.
+/// Returns the hosts that have files to restore, and an error per unreachable host. Fails if a host's file check fails.
 async fn survey(
     operation: &Operation,
     runs: &[String],

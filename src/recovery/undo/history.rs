@@ -10,10 +10,10 @@ use indexmap::IndexSet;
 use serde_json::Value;
 use std::path::{Path, PathBuf};
 
-/// The prefix that an undo records instead of a playbook name, followed by the ID of the run that it undoes.
+/// An undo records this prefix and the ID of the undone run in its journal, in place of a playbook name.
 pub(super) const UNDO: &str = "undo ";
 
-/// The modules that save a copy of each file that they replace.
+/// The modules that save a copy of each file before they replace it.
 const KEEP_FILES: [&str; 9] = [
     "api_proxy",
     "certificate_renewal",
@@ -26,25 +26,25 @@ const KEEP_FILES: [&str; 9] = [
     "static_pod",
 ];
 
-/// The kind of change that a run made, in increasing order of impact. A run is classified by its highest kind.
+/// The kind of change that a run made, in increasing order of impact. The highest-impact change classifies the run.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Change {
     /// The run replaced and removed nothing.
     Nothing,
     /// The run replaced files, and the hosts keep copies of the originals.
     Files,
-    /// The run changed members, nodes, addresses or a CA, or had a distribution change its own files.
+    /// The run changed members, nodes, addresses or a CA, or used the distribution's own tools to change files.
     Permanent,
     /// The run replaced etcd's data.
     Data,
 }
 
-/// One run, as an attempt at an [`Operation`].
+/// One run within an [`Operation`]: either the original run or a run that continued it.
 #[derive(Debug)]
 pub(super) struct Attempt {
     pub run: Run,
     pub call: Invocation,
-    /// The run's first decision to restore, or else its last decision that changes something.
+    /// The decision of the run's main round, as selected by `main_round`.
     pub decision: Option<Decision>,
     pub change: Change,
     /// The hosts on which the run may have replaced files.
@@ -91,7 +91,7 @@ impl Attempt {
         !self.succeeded() && self.exit_code() != Some(Kind::Unverified.exit_code())
     }
 
-    /// Returns the snapshot that the run was given to restore.
+    /// Returns the snapshot file that the run was asked to restore.
     pub(super) fn snapshot(&self) -> Option<&SnapshotFile> {
         self.decision.as_ref()?.etcd.restore.as_ref()?.snapshot.as_ref()
     }
@@ -122,8 +122,8 @@ impl Attempt {
         inventory(&self.call) == inventory(&other.call)
     }
 
-    /// Whether this run completes `earlier` without having been started by `resume`: the same command was run again, or
-    /// a recovery picked up an unfinished restore.
+    /// Whether this run completes `earlier` although it was not started by `resume`. That is the case if the same
+    /// command was run again, or if a recovery picked up an unfinished restore.
     fn finishes(&self, earlier: &Operation) -> bool {
         let (first, last) = (earlier.main(), earlier.last());
         let digest = |attempt: &Self| attempt.snapshot().map(|file| file.sha256.clone());
@@ -135,15 +135,15 @@ impl Attempt {
     }
 }
 
-/// A decision of a run, and the steps that followed it.
+/// One round of a run: a recovery decision and the steps that were started for it.
 struct Round {
     decision: Decision,
     steps: Vec<Step>,
-    /// Whether the run decided again afterwards.
+    /// Whether another round followed this one.
     followed: bool,
 }
 
-/// Returns the first round that restores data, or else the last round that does more than start members.
+/// Returns the round that restored data first. Without a restore, returns the last round that did more than start etcd.
 fn main_round(run: &Run) -> Option<Round> {
     let mut rounds: Vec<Round> = Vec::new();
     let read = State::read_with(&run.directory, |line| match (&line.record, rounds.last_mut()) {
@@ -183,7 +183,7 @@ impl Round {
             Action::Restore if !self.followed && !self.began_to_destroy(run) => {
                 Some(Change::Nothing)
             }
-            // The etcd for events holds nothing worth a rollback, and its data must never be restored to the main etcd.
+            // Events are not worth a rollback, and a snapshot of their etcd must never be restored to the main etcd.
             Action::Restore if etcd.promised.iter().any(|one| one.name.ends_with("-events")) => {
                 Some(Change::Permanent)
             }
@@ -195,7 +195,7 @@ impl Round {
         }
     }
 
-    /// Whether a destructive task was started. Only the plan of a run's last round is stored.
+    /// Whether the round started a destructive task. Works only for a run's last round: no other plan is stored.
     fn began_to_destroy(&self, run: &Run) -> bool {
         let plan = std::fs::read(run.directory.join("plan.json")).unwrap_or_default();
         let Ok(plan) = serde_json::from_slice(&plan) else { return true };
@@ -229,7 +229,7 @@ impl Operation {
         std::iter::once(&self.first).chain(&self.continued)
     }
 
-    /// Returns the first attempt that made the operation's highest kind of [`Change`].
+    /// Returns the attempt with the highest-impact [`Change`]. If several are equal, returns the earliest.
     pub(super) fn main(&self) -> &Attempt {
         self.attempts().rev().max_by_key(|attempt| attempt.change).unwrap_or(&self.first)
     }
@@ -258,7 +258,7 @@ impl Operation {
 pub(crate) struct History(pub(super) Vec<Operation>);
 
 impl History {
-    /// Groups `runs`, which are ordered newest first, into operations. Skips runs that cannot be read.
+    /// Groups runs into operations. `runs` must be ordered newest first. Skips runs that cannot be read.
     pub(crate) fn of(runs: Vec<Run>) -> Self {
         let mut operations: Vec<Operation> = Vec::new();
         for attempt in runs.into_iter().rev().filter_map(Attempt::read) {
@@ -282,7 +282,7 @@ impl History {
         self.0.iter().find(|operation| operation.has(run))
     }
 
-    /// Returns the later operations that changed the same cluster.
+    /// Returns the operations that changed the same cluster after `earlier`.
     pub(super) fn after<'h>(
         &'h self,
         earlier: &'h Operation,

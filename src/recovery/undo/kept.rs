@@ -21,11 +21,11 @@ pub(crate) enum ItemKind {
     Aside,
     /// Restored data that was never installed as the data directory, or was rolled back.
     Unused,
-    /// A working copy that a killed run left behind.
+    /// A temporary copy that was left behind when a run was killed.
     Temporary,
     /// A snapshot that a run saved or uploaded.
     Snapshot,
-    /// The run's directory, with the files that it replaced.
+    /// The run's directory on the host. It holds the originals of the files that the run replaced.
     Files,
 }
 
@@ -53,7 +53,7 @@ pub(crate) struct Item {
 }
 
 impl Item {
-    /// Parses `KIND KIBIBYTES PATH`. A path that does not name a run is not ours.
+    /// Parses `KIND KIBIBYTES PATH`. Returns `None` for a path without a run ID, because rrecover did not create it.
     fn parse(host: &str, line: &str) -> Option<Self> {
         let (word, rest) = line.split_once(' ')?;
         let (size, path) = rest.split_once(' ')?;
@@ -85,7 +85,7 @@ pub(super) struct Kept {
     pub items: Vec<Item>,
     /// The cluster tokens of all restores that were installed on these hosts.
     pub restored: Vec<String>,
-    /// The holders of the lock, as the hosts store them.
+    /// The content of each host's lock file, which names the lock's holder.
     pub locks: Vec<String>,
     /// The journal checkpoints (final hashes) of finished runs.
     ended: Vec<String>,
@@ -133,7 +133,7 @@ impl Kept {
         }
     }
 
-    /// Whether any host has installed data that `run` restored.
+    /// Whether `run` installed restored data on any host.
     pub(super) fn restored_by(&self, run: &str) -> bool {
         self.restored.iter().any(|token| token.contains(run))
     }

@@ -1,8 +1,8 @@
-//! Undoes a run, and cleans up the data and files that runs keep on hosts to make an undo possible.
+//! Undoes a run. Also cleans up the data and files that runs save on hosts for a later undo.
 //!
 //! An undo is an ordinary run, with a plan, a prompt, a journal and the lock, so it can be resumed and undone in turn.
-//! `data` restores etcd's data with the playbook `restore-cluster-state`, and `files` restores files with
-//! `playbooks/parts/undo-files.yml`. `permanent` explains what cannot be undone.
+//! The module `data` restores etcd's data with the playbook `restore-cluster-state`. The module `files` restores files
+//! with `playbooks/parts/undo-files.yml`. The module `permanent` explains what cannot be undone.
 
 mod clean;
 mod data;
@@ -43,7 +43,7 @@ struct Prepared {
     playbook: Playbook,
     /// Extra variables, which override those from the command line.
     variables: Vec<(&'static str, Value)>,
-    /// What is restored and what is lost, shown above the confirmation prompt.
+    /// Lines that describe what is restored and what is lost. They are shown above the confirmation prompt.
     remarks: Vec<String>,
     /// A temporary file that `variables` refers to. It is removed after the run.
     temporary: Option<tempfile::NamedTempFile>,
@@ -65,7 +65,7 @@ impl Preparation<'_> {
 }
 
 impl History {
-    /// Returns the undo of `run`, or by default of the latest run that replaced or removed something. Fails if there is
+    /// Returns the undo of `run`. The default is the latest run that replaced or removed something. Fails if there is
     /// no such run, or if the run is still in progress or cannot be undone.
     pub(crate) fn undo(&self, run: Option<&str>) -> Result<Undo<'_>, Failure> {
         let changed = |operation: &&Operation| operation.main().change != Change::Nothing;
@@ -109,10 +109,10 @@ impl History {
     }
 }
 
-/// Returns the undo hint that closes a run's output, if the run replaced etcd's data or completed a run that did.
+/// Returns the undo hint for the end of a run's output. `None` unless the run, or one it continued, replaced etcd data.
 pub(super) fn last_line(directory: &Path) -> Option<String> {
     let (root, run) = (directory.parent()?, directory.file_name()?.to_str()?);
-    // Returns early for runs without a decision, which are the majority, to avoid reading every journal.
+    // Most runs make no recovery decision. Returns early for them, to avoid reading every journal.
     let own = journal::Run::read(directory);
     if own.state.ok()?.decision.is_none() && own.invocation?.resumes.is_none() {
         return None;
@@ -127,13 +127,13 @@ impl Undo<'_> {
         self.operation.id()
     }
 
-    /// Returns the command line of the run that is undone, or of the last run that continued it.
+    /// Returns the command line of the run being undone. If other runs continued that run, uses the last of them.
     pub(crate) fn invocation(&self) -> &Invocation {
         &self.operation.last().call
     }
 
     /// Finds the saved data or files, shows the plan, asks for confirmation, and restores them. Returns the exit code.
-    /// Fails if nothing is left to restore, if a safety rule or the operator refuses, or like any other run.
+    /// Fails if nothing is left to restore, if a safety rule or the operator refuses, or if the playbook run fails.
     pub(crate) async fn run(
         &self,
         (mut session, means): (Session, Means),
@@ -168,7 +168,7 @@ impl Undo<'_> {
         run.play_on(pool).await
     }
 
-    /// Returns warnings about earlier undos of the same run, and about later runs whose changes this undo also reverts.
+    /// Returns warnings about earlier undos of the same run, and about later runs whose changes would be lost too.
     fn overtaken(&self, change: Change) -> Vec<String> {
         let own = self.operation.main().undoes().map(|run| {
             format!("run {} is itself an undo: this brings back the result of run {run}", self.id())

@@ -79,7 +79,7 @@ fn permanent(decision: &Decision) -> Vec<Reason> {
     vec![(reason.to_owned(), nearest.to_owned())]
 }
 
-/// Returns a reason for each kind of membership change: members and nodes that left or joined.
+/// Returns one reason for each kind of membership change in the run, such as removed members or joined nodes.
 fn membership(decision: &Decision, kube: &KubeDecision) -> Vec<Reason> {
     let etcd = &decision.etcd;
     let mut reasons = Vec::new();
