@@ -77,9 +77,9 @@ async fn all_that_is_missing_is_refused_together_and_nothing_changes() {
     // A stand-in for a step that fails after etcd was stopped.
     let mv = r#"printf '#!/bin/sh\n[ "$1" != /var/lib/etcd ] && exec /usr/bin/mv "$@"\n' >/usr/local/bin/mv; chmod 755 /usr/local/bin/mv"#;
     lab.exec("node1", mv).await.unwrap();
-    lab.recover(&[])
-        .exits(2)
-        .says("etcd ran on node1 before this run, and is down now: `systemctl enable --now etcd`");
+    lab.recover(&[]).exits(2).says(
+        "etcd ran on node1 before this run, and is down now: run `systemctl enable --now etcd`",
+    );
     lab.exec("node1", "rm /usr/local/bin/mv").await.unwrap();
     lab.recover(&[]).exits(0);
     lab.assert_keys("node3").await;
