@@ -4,7 +4,6 @@
 //! installer needs no changes. Only certificates, never keys, are sent to the hosts that have the CA keys.
 
 #[cfg(test)]
-#[cfg(feature = "test-hosts")]
 pub(crate) mod tests;
 
 use super::host_script::{HostScript, run_directory};

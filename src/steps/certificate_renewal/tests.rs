@@ -34,6 +34,7 @@ pub(crate) fn sh(script: &str, directory: &Path) -> String {
     String::from_utf8(output.stdout).unwrap()
 }
 
+#[cfg(feature = "test-hosts")]
 #[tokio::test]
 async fn a_certificate_is_signed_again_by_its_own_authority() {
     let directory = tempfile::tempdir().unwrap();

@@ -3,7 +3,6 @@
 //! A joining host gets etcd's binaries from a member, so that it runs exactly the same version.
 
 #[cfg(test)]
-#[cfg(feature = "test-hosts")]
 pub(super) mod tests;
 
 use super::host_script::{HostScript, absolute, given};

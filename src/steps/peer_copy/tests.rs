@@ -8,6 +8,7 @@ use std::sync::Arc;
 pub(in crate::steps) const FOREIGN_BINARY: &[u8] =
     b"\x7fELF\x02\x01\x01\0\0\0\0\0\0\0\0\0\x02\0\x2b\0";
 
+#[cfg(feature = "test-hosts")]
 #[tokio::test]
 async fn a_file_comes_over_with_mode_and_owner_and_only_once() {
     let directory = tempfile::tempdir().unwrap();
