@@ -2,6 +2,10 @@
 //! values and types. See the `README.md` there for what a case file holds.
 
 #![expect(clippy::unwrap_used, clippy::panic, reason = "a test fails by panicking")]
+#![cfg_attr(
+    not(feature = "test-hosts"),
+    allow(dead_code, reason = "some helpers serve only checkouts")
+)]
 
 #[cfg(feature = "test-hosts")]
 #[path = "support/checkout.rs"]
