@@ -48,6 +48,9 @@ impl Evidence {
         let operation = match arguments[..] {
             _ if !output.status.success() || arguments.iter().any(is_preview) => return output,
             [name @ "diagnose", ..] | ["play", name @ "check-upgrade", ..] => name.to_owned(),
+            ["resume", ..] => newest_playbook(state),
+            // This playbook only imports the other.
+            ["play", "recover-single-node", ..] if changed() => "recover-control-plane".to_owned(),
             [name @ "undo", ..] | ["play", name, ..] if changed() => name.to_owned(),
             ["backup", name @ ("create" | "rehearse" | "restore-objects"), ..] => {
                 format!("backup {name}")
@@ -59,4 +62,12 @@ impl Evidence {
         }
         output
     }
+}
+
+/// The playbook of the newest run in `state`; empty if there is no run, or it has no playbook.
+fn newest_playbook(state: &Path) -> String {
+    let file = run_directories(state).pop().unwrap_or_default().join("invocation.json");
+    let text = std::fs::read_to_string(file).unwrap_or_default();
+    let invocation: serde_json::Value = serde_json::from_str(&text).unwrap_or_default();
+    invocation["playbooks"][0].as_str().unwrap_or_default().to_owned()
 }
