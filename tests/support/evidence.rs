@@ -49,7 +49,10 @@ impl Evidence {
             _ if !output.status.success() || arguments.iter().any(is_preview) => return output,
             [name @ "diagnose", ..] | ["play", name @ "check-upgrade", ..] => name.to_owned(),
             ["resume", ..] => newest_playbook(state),
-            // This playbook only imports the other.
+            // These playbooks import those that the matrix has rows for.
+            ["play", "deprecate-master" | "deprecate-node", ..] if changed() => {
+                "remove-node".to_owned()
+            }
             ["play", "recover-single-node", ..] if changed() => "recover-control-plane".to_owned(),
             [name @ "undo", ..] | ["play", name, ..] if changed() => name.to_owned(),
             ["backup", name @ ("create" | "rehearse" | "restore-objects"), ..] => {
