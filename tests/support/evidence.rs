@@ -49,7 +49,7 @@ impl Evidence {
             _ if !output.status.success() || arguments.iter().any(is_preview) => return output,
             [name @ "diagnose", ..] | ["play", name @ "check-upgrade", ..] => name.to_owned(),
             ["resume", ..] => newest_playbook(state),
-            // These playbooks import those that the matrix has rows for.
+            // These playbooks run the operations that the matrix has rows for.
             ["play", "deprecate-master" | "deprecate-node", ..] if changed() => {
                 "remove-node".to_owned()
             }
