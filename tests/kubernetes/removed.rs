@@ -43,7 +43,7 @@ async fn nodes_leave_one_after_the_other_until_one_control_plane_is_left() {
     cluster.remove("node9").exits(1).says("`node9`");
     // Two of three members would be left, of which one is down.
     cluster.inflict("node3", Fault::Kill).await.unwrap();
-    cluster.remove("node1").exits(3).says("removing node1 would leave 1 healthy of 2 voters");
+    cluster.remove("node1").exits(3).says("removing node1 would leave 1 of 2 voters healthy");
     cluster.inflict("node3", Fault::Start).await.unwrap();
     cluster.wait_ready(&all).await.unwrap();
 

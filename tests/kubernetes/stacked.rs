@@ -22,7 +22,7 @@ async fn control_planes_and_their_members_come_back_and_leave_together() {
     // A member that is merely stopped is started, and nothing else happens.
     cluster.inflict("node2", Fault::StopEtcd).await.unwrap();
     cluster.rrecover(&["diagnose"]).exits(0).says("node2: etcd is stopped; its data is still in");
-    cluster.remove("node1").exits(3).says("removing node1 would leave 1 healthy of 2 voters");
+    cluster.remove("node1").exits(3).says("removing node1 would leave 1 of 2 voters healthy");
     cluster.recover(&[]).exits(0).says("VERIFIED").says("3 of 3 voters healthy");
     cluster.on("node2", "pgrep -x etcd && ! ls -d /var/lib/etcd.rrecover-*").await;
     cluster.wait_ready(&["node2"]).await.unwrap();

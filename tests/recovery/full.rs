@@ -50,7 +50,7 @@ async fn one_command_has_it_take_writes_again_and_names_what_fills_it(version: E
     fill(&lab, "/registry/events/default/one-$number").await;
     lab.rrecover(&["play", "maintain-etcd"]).exits(0);
     fill(&lab, "/registry/events/default/two-$number").await;
-    lab.rrecover(&["diagnose"]).exits(0).says("most of it is in `/registry/events/default/`");
+    lab.rrecover(&["diagnose"]).exits(0).says("most of the data is in `/registry/events/default/`");
     let count = "get --prefix /registry/events/ --keys-only | grep -c /";
     let events = lab.etcdctl("node1", count).await.unwrap();
     lab.rrecover(&["play", "maintain-etcd"])

@@ -104,7 +104,7 @@ async fn openshift_3_has_its_members_started_and_no_more() {
     let before = lab.listing(&hosts).await;
     lab.groups(&hosts, &["node3"]);
     lab.forget_deployment();
-    lab.recover(&[]).exits(3).says("laid out as `okd3`").says("OSEv3");
+    lab.recover(&[]).exits(3).says("the layout of `okd3`").says("OSEv3");
     assert_eq!(lab.listing(&hosts).await, before);
 }
 

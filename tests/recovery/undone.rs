@@ -68,7 +68,7 @@ async fn a_rollback_is_undone_with_its_last_writes_and_so_is_the_undo() {
     lab.here(&["undo", "--check"]).exits(0).says("restores the data from before that run");
     // The rollback's `--yes` does not count.
     let asked = lab.here(&["undo"]).exits(3).says("needs confirmation");
-    assert!(!asked.stderr.contains("was not checked"), "{}", asked.stderr);
+    assert!(!asked.stderr.contains("has not checked"), "{}", asked.stderr);
     assert_eq!(lab.listing(&ALL).await, before);
 
     lab.here(&["undo", "--yes"]).exits(0).says("VERIFIED");

@@ -1,6 +1,6 @@
 //! Computes the remediations that a diagnosis recommends, ordered from least to most data loss.
 //!
-//! The advice comes from planning a real recovery, so following it does not lead to a refusal.
+//! The advice comes from planning a real recovery, so the recommended commands are not refused.
 
 use super::super::decision::{Action, MemberVerdict, Remedy, WantedCluster};
 use super::super::etcd_view::{EtcdNode, EtcdView, names};
@@ -84,7 +84,7 @@ fn etcd(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuilder> {
     guards::after(Stage::Decided, view, recovery::etcd(view))
 }
 
-/// Returns the remediations for a cluster that needs a recovery. The first is to bring unreachable hosts back online.
+/// Returns the remediations for a cluster that needs a recovery. Bringing unreachable hosts online comes first.
 fn acting(view: &EtcdView<'_>, draft: DecisionBuilder) -> Vec<Remedy> {
     let etcd = draft.etcd.clone();
     if let Err(veto) = Guard::default().check(view.wanted, view.status, &Change::from(&etcd)) {
@@ -117,7 +117,7 @@ fn acting(view: &EtcdView<'_>, draft: DecisionBuilder) -> Vec<Remedy> {
         _ => ("are", "their members are"),
     };
     let alone = etcd.dead.len() == silent.len() && etcd.joining.is_empty();
-    let back = if alone { "that is all it takes" } else { "no replacement is needed then" };
+    let back = if alone { "nothing else is needed" } else { "no replacement is needed then" };
     let replace = |node: &&EtcdNode<'_>| {
         let add = drift::add_in_place_of(view, node)?;
         Some(format!("`rrecover inventory mark-broken {}`, `{add}`", node.label()))

@@ -25,7 +25,7 @@ pub(super) fn decide(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuil
     Ok(draft)
 }
 
-/// Picks the control plane that receives the run's API requests. Refuses if no API server is ready.
+/// Picks the control plane whose API server rrecover sends requests to. Refuses if no API server is ready.
 pub(super) fn coordinator<'a>(kube_view: &KubeView<'a>) -> Result<&'a str, RefusalBuilder> {
     kube_view.ready_apis().next().ok_or_else(|| {
         RefusalBuilder::new("P19", "no API server is ready")

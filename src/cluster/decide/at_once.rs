@@ -1,4 +1,4 @@
-//! Decides whether all members are restored at once, or one is restored and the others join it.
+//! Decides whether all members are restored at once, or one member is restored and the others then join it.
 
 use super::super::decision::{JoiningMember, Restore};
 use super::super::etcd_view::EtcdView;
@@ -20,7 +20,7 @@ pub(super) fn begins_with_it(view: &EtcdView<'_>, restore: &Restore, host: &str)
         && etcd.is_some_and(|etcd| etcd.data.free_bytes >= restore.needs_free_bytes)
 }
 
-/// Returns whether this run has already reverted a restore, or was interrupted during one.
+/// Returns whether this run has already reverted a restore, or was interrupted during a restore.
 pub(super) fn is_second_attempt(view: &EtcdView<'_>) -> bool {
     let run = Some(view.wanted.run_id.as_str());
     let mut hosts = view.status.hosts.values().filter_map(|host| host.etcd.as_ref());

@@ -20,8 +20,8 @@ pub(super) fn replace(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBui
     if begun.is_none() && cluster.trusts_two() {
         let mut draft = DecisionBuilder::new(Action::Nothing);
         draft.warn(
-            "the new CA has signed all certificates, and the old one is still trusted: when no client \
-             needs it any more, run `rrecover play retire-ca`",
+            "the new CA has signed all certificates, and the old CA is still trusted: when no client \
+             needs the old CA, run `rrecover play retire-ca`",
         );
         return Ok(draft);
     }
@@ -31,7 +31,7 @@ pub(super) fn replace(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBui
             "I-19",
             "etcd's CA has expired, too, and only the Kubernetes CA can be replaced",
         )
-        .remedy("reissue etcd's CA with its old key and subject, copy it to every member, then try again"));
+        .remedy("reissue etcd's CA certificate with its old key and subject, copy it to all members, then try again"));
     }
     let host = match begun {
         Some(host) => host,
@@ -65,7 +65,7 @@ pub(super) fn retire(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuil
     let mut draft = DecisionBuilder::new(Action::RetireAuthority);
     draft.confirm.push(
         "reject certificates of the old CA and tokens of the old key: kubeconfigs and tokens that \
-         were handed out before stop working"
+         were issued before the rotation stop working"
             .to_owned(),
     );
     draft.kube = Some(cluster.decision(host));
@@ -95,7 +95,7 @@ struct Cluster<'a> {
 }
 
 impl<'a> Cluster<'a> {
-    /// Collects all nodes. Refuses if a node is unprobed or outside `--limit`, as it would not trust the new CA.
+    /// Collects all nodes. Refuses if a node is unprobed or outside `--limit`, as it would miss the new CA.
     fn seen(view: &EtcdView<'a>) -> Result<Self, RefusalBuilder> {
         let kube_view = KubeView::new(view.wanted, view.status);
         let (mut nodes, mut unseen) = (Vec::new(), Vec::new());

@@ -12,12 +12,12 @@ pub(super) fn undecided(view: &EtcdView<'_>) -> Result<(), RefusalBuilder> {
         return Ok(());
     }
     let reason =
-        format!("{} have different data, and no majority shows which is right", names(&disputed));
+        format!("{} have different data, and no majority agrees on one copy", names(&disputed));
     let silent: Vec<&EtcdNode<'_>> = view.voters().filter(|node| node.view.is_none()).collect();
     let mut ways: Vec<Remedy> = Vec::new();
     if !silent.is_empty() {
         let list = names(&silent);
-        ways.push(format!("bring etcd on {list} back, which may give a majority").into());
+        ways.push(format!("bring etcd on {list} back, so that a majority may agree").into());
     }
     for node in &disputed {
         let way = keep(&disputed, &node.differs_from);
@@ -37,7 +37,7 @@ fn keep(disputed: &[&EtcdNode<'_>], wrong: &[String]) -> Remedy {
     let mark = wrong.iter().map(|host| format!("`rrecover inventory mark-broken {host}`"));
     let commands = unmark.chain(mark).collect::<Vec<_>>().join(", ");
     Remedy::from(format!("to keep the data of {}: {commands}, then `{PLAY}`", names(&right)))
-        .losing(format!("what is only on {}", listed(wrong, "or")))
+        .losing(format!("data that exists only on {}", listed(wrong, "or")))
 }
 
 /// Returns whether to remove diverged members before stopping them, because stopping them first would lose quorum.

@@ -78,11 +78,11 @@ pub(super) struct RefusalBuilder {
     pub(super) way_out: Vec<Remedy>,
     /// The remediation that is listed last. `last_resort::ways_out` produces its text.
     pub(super) last_resort: Option<LastResort>,
-    /// Whether the run is refused only with `--yes`. In an interactive run, the user can confirm at the prompt.
+    /// Whether the run is refused only with `--yes`. In an interactive run, the operator can confirm instead.
     pub(super) only_unattended: bool,
 }
 
-/// A remediation in which the user declares hosts lost. The recovery that follows determines the data loss.
+/// A remediation in which the operator declares hosts lost. The following recovery determines the data loss.
 pub(super) enum LastResort {
     /// The operator confirms that these unreachable hosts are powered off.
     Fence(Box<[String]>),

@@ -43,7 +43,7 @@ fn crashing(view: &EtcdView<'_>) -> Option<Remedy> {
     let node = view.nodes.iter().find(|node| view.crash(node).is_some())?;
     let (host, line) = (node.label(), view.crash(node)?);
     let what =
-        format!("the server on {host} exits whenever it is started; its last log line: {line}");
+        format!("the server on {host} exits at every start; its last log line: {line}");
     Some(Remedy::from(what).by(remedy::log(view, node)))
 }
 
@@ -78,7 +78,7 @@ fn other_members_stored(view: &EtcdView<'_>) -> Option<Remedy> {
         .find(|(_, others)| !others.is_empty())?;
     let what = format!(
         "update etcd to 3.5.26 or a later 3.5 before you update it to 3.6: the database on {} has {}, and 3.6 would \
-         use that member list; 3.5.26 repairs it at its first start",
+         use that member list; 3.5.26 repairs the list at its first start",
         node.label(),
         listed(&others, "and")
     );
@@ -86,7 +86,7 @@ fn other_members_stored(view: &EtcdView<'_>) -> Option<Remedy> {
 }
 
 /// Reports current members that another member's database marks as removed. The cause is the database repair in etcd
-/// 3.5.26 and later: it wrongly marks members as removed if they joined after the last snapshot.
+/// 3.5.26 and later, which wrongly marks members as removed if they joined after the last snapshot.
 fn stored_as_removed(view: &EtcdView<'_>) -> Option<Remedy> {
     let refused = |node: &EtcdNode<'_>| -> Vec<String> {
         let stored = node.etcd().and_then(|etcd| etcd.stored_members.as_deref());
@@ -99,8 +99,8 @@ fn stored_as_removed(view: &EtcdView<'_>) -> Option<Remedy> {
     let (host, refused) = (node.label(), listed(&refused, "and"));
     Some(
         format!(
-            "before you update etcd to 3.6, replace the member on {host}, whose database also lists {refused} among \
-             the removed members, which 3.6 would reject: `rrecover inventory mark-broken {host}`, then \
+            "before you update etcd to 3.6, replace the member on {host}: its database wrongly lists {refused} among \
+             the removed members, which 3.6 would reject; run `rrecover inventory mark-broken {host}`, then \
              `{PLAY} -e trust_declared=true`"
         )
         .into(),
@@ -139,7 +139,7 @@ fn replaced(view: &EtcdView<'_>, hosts: &[&EtcdNode<'_>]) -> Option<Remedy> {
         "etcd has {voters} members without {list}, so take {them} out of the inventory: {commands}"
     );
     if together_they_return(view, hosts) {
-        way += "; reinstall them before they come back, as together they would form the old cluster again";
+        way += "; reinstall those hosts before they come back, as together they would form the old cluster again";
     }
     Some(way.into())
 }
@@ -157,14 +157,14 @@ fn missing(view: &EtcdView<'_>, hosts: &[&EtcdNode<'_>]) -> Option<Remedy> {
     let group = etcd_group(view);
     let spare = view.quorum.healthy.saturating_sub(view.quorum.needed);
     let until = match spare {
-        0 => "; until then, one more failure takes quorum away",
+        0 => "; until then, one more failure loses quorum",
         _ => "",
     };
     let add = add_in_place_of(view, hosts[0]).map(|add| format!(" (`{add}`)")).unwrap_or_default();
     let way = if together_they_return(view, hosts) {
         format!(
-            "bring {list} back online one at a time, each followed by `{PLAY}`: at the same time they would form \
-             the cluster from before the restore again; or put other hosts into `{group}` in place of them{add}{until}"
+            "bring {list} back online one at a time, each followed by `{PLAY}`: together they would form \
+             the old cluster again; or put other hosts into `{group}` in place of them{add}{until}"
         )
     } else {
         format!(
@@ -207,7 +207,7 @@ fn too_few(view: &EtcdView<'_>) -> Option<Remedy> {
     }
     if let Some(own) = view.advice(Topic::ThirdMember) {
         return Some(
-            format!("{}: with two members, one failure takes quorum away", own.what).into(),
+            format!("{}: with two members, one failure loses quorum", own.what).into(),
         );
     }
     let (group, join) = if view.stacked() || view.operated() {
@@ -218,7 +218,7 @@ fn too_few(view: &EtcdView<'_>) -> Option<Remedy> {
     Some(
         format!(
             "add a third host to `{group}`, then `rrecover play {join}`: with two members, one failure \
-             takes quorum away"
+             loses quorum"
         )
         .into(),
     )
@@ -253,7 +253,7 @@ fn rewritten(view: &EtcdView<'_>) -> Option<Remedy> {
 
 fn without_ssh(hosts: &[&EtcdNode<'_>]) -> Option<Remedy> {
     let first = hosts.first()?;
-    let heard = "the other members reach etcd there, but the host can't be probed";
+    let heard = "the other members can reach etcd, but its host can't be probed";
     Some(match first.status.and_then(|status| status.remedy.as_ref()) {
         Some(remedy) => format!("{remedy} ({}: {heard})", first.label()).into(),
         None => format!("restore SSH access to {}: {heard}", names(hosts)).into(),
@@ -274,7 +274,7 @@ pub(super) fn versions(view: &EtcdView<'_>) -> Option<Remedy> {
     let newest = view.members().filter_map(version).max_by_key(|version| numbers(version))?;
     let older = |node: &&EtcdNode<'_>| version(node).is_some_and(|version| version != newest);
     let older: Vec<&EtcdNode<'_>> = view.members().filter(older).collect();
-    let what = format!("update etcd on {} to {newest}, as on the others", names(&older));
+    let what = format!("update etcd on {} to {newest}, the newest in use", names(&older));
     (!older.is_empty()).then(|| what.into())
 }
 

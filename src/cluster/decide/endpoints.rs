@@ -125,7 +125,7 @@ pub(super) fn warn_untold<'a>(
     let hosts: Vec<&str> = hosts.map(String::as_str).collect();
     if !hosts.is_empty() {
         draft.warn(format!(
-            "the API server on {} is not ready, so its configuration stays as it is: fix it, then run this again",
+            "the API server on {} is not ready, so it is not reconfigured: fix the API server, then run again",
             hosts.join(", ")
         ));
     }

@@ -7,7 +7,7 @@ use super::super::quorum_options::QuorumOptions;
 use super::super::status::ClusterStatus;
 use super::{rebuild, seed};
 
-/// Returns the restore that the next round would plan if quorum stays lost, and the name of its source host or file.
+/// Returns the restore that would be planned next if quorum stays lost, and the name of its source host or file.
 /// Returns `None` if etcd has quorum, or if that restore would be refused.
 pub(crate) fn restore_after(
     wanted: &WantedCluster,

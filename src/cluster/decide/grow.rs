@@ -141,7 +141,7 @@ fn joiners<'p, 'a>(
                     .seen([format!("{host}: {why}")])
                     .remedy(format!("fix {host}, then run again"))
                     .remedy(format!(
-                        "or mark it as broken: `rrecover inventory mark-broken {host}`"
+                        "or mark the host as broken: `rrecover inventory mark-broken {host}`"
                     )));
             }
         }
@@ -198,7 +198,7 @@ fn warn_of_growth(base: &Base, draft: &mut DecisionBuilder) {
     ));
     if base.kept.len() == 1 {
         draft.warn(format!(
-            "etcd has no quorum from when {} is added until it has started: with two voters, quorum needs both",
+            "etcd has no quorum after {} is added, until that member has started: with two voters, quorum needs both",
             directly[0]
         ));
     }
@@ -207,7 +207,7 @@ fn warn_of_growth(base: &Base, draft: &mut DecisionBuilder) {
 /// Describes the fault tolerance of a cluster with an even number of members.
 pub(super) fn tolerance(members: usize) -> String {
     match members {
-        2 => "losing either of them takes quorum away".to_owned(),
+        2 => "if either member fails, quorum is lost".to_owned(),
         _ => format!("they tolerate no more failures than {} would", members.saturating_sub(1)),
     }
 }
@@ -226,7 +226,7 @@ fn reached(view: &EtcdView<'_>, members: &[JoiningMember]) -> Vec<String> {
     hosts.filter(|host| answers(host)).collect()
 }
 
-/// Returns the permanently lost hosts. Only these hosts' certificates are deleted.
+/// Returns the permanently lost hosts, whose certificates are to be deleted.
 fn gone(view: &EtcdView<'_>, promised: &[JoiningMember]) -> Vec<String> {
     let wanted = view.wanted.hosts.iter();
     wanted
@@ -316,14 +316,14 @@ fn ready(
     }
     Err(RefusalBuilder::new(
         "I-20",
-        format!("{} has no etcd binary, and there is no host to copy it from", names(&bare)),
+        format!("{} has no etcd binary, and no other host has a binary to copy", names(&bare)),
     )
     .remedy(
         "install etcd and etcdctl of the cluster's version on the joining hosts, then run again",
     ))
 }
 
-/// Refuses to copy binaries to a host with a different CPU architecture. The user must install etcd there first.
+/// Refuses to copy binaries to a host with a different CPU architecture. The operator must install etcd there.
 fn same_architecture(
     view: &EtcdView<'_>,
     joiners: &[&EtcdNode<'_>],
@@ -340,7 +340,7 @@ fn same_architecture(
         if let Some(own) = bare.and_then(architecture).filter(|own| *own != theirs) {
             let host = node.label();
             let reason =
-                format!("{host} is {own}, and cannot run the binaries of {source} ({theirs})");
+                format!("{host} ({own}) cannot run the binaries of {source} ({theirs})");
             let remedy = format!(
                 "install etcd and etcdctl of the cluster's version on {host}, then run again"
             );

@@ -44,7 +44,7 @@ const GUARDS: &[(Check, &[Stage])] = &[
 /// A point in a decision at which guards are checked.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Stage {
-    /// Before any goal is planned.
+    /// Before planning starts, whatever the goal.
     Goal,
     /// Before hosts are rebuilt from a backup.
     Rebuild,
@@ -56,13 +56,13 @@ pub(super) enum Stage {
     Repair,
     /// Before a snapshot is restored over a cluster that has quorum.
     RollBack,
-    /// Before a restore, when quorum is lost and starting members would not bring it back.
+    /// Before a restore, when quorum is lost and starting members would not regain quorum.
     Restore,
     /// Before a restore from the host that `rr_restore_from` names.
     NamedRestore,
     /// After a repair or a restore is planned.
     MembersPlanned,
-    /// After etcd's part of a recovery is planned.
+    /// After the etcd steps of a recovery are planned, and before the Kubernetes steps.
     EtcdRecovered,
     /// After everything is planned, whatever the goal.
     Decided,

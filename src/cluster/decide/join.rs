@@ -64,7 +64,7 @@ fn growth(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuilder> {
     Ok(draft)
 }
 
-/// Adds the Kubernetes part of a recovery to `draft`, assuming that its etcd part succeeds.
+/// Adds the Kubernetes part of a recovery to `draft`, assuming that the recovery of etcd succeeds.
 pub(super) fn control_planes(
     view: &EtcdView<'_>,
     mut draft: DecisionBuilder,
@@ -204,8 +204,8 @@ impl<'p, 'a> Joining<'p, 'a> {
         restored.is_some_and(knows)
     }
 
-    /// Returns whether the node's API server exited while etcd was down. With etcd back, the kubelet's back-off may
-    /// delay its restart by up to five minutes.
+    /// Returns whether the node's API server exited while etcd was down. Once etcd is back, the kubelet's back-off may
+    /// delay the API server's restart by up to five minutes.
     fn waits(&self, node: &WantedNode) -> bool {
         let runs = |kube: &KubeHost| kube.processes.contains_key("kube-apiserver");
         self.view.quorum.present
@@ -256,7 +256,7 @@ impl<'p, 'a> Joining<'p, 'a> {
                 }
                 Some(_) => hosts.push(node),
                 None if ready || limited => {}
-                None => draft.warn_in_plan(format!("{host} can't be checked and does not join")),
+                None => draft.warn_in_plan(format!("{host} can't be probed and does not join")),
             }
         }
         hosts.sort_by_key(|node| !node.control_plane);
@@ -371,7 +371,7 @@ impl<'p, 'a> Joining<'p, 'a> {
         }
         Err(RefusalBuilder::new(
             "I-02",
-            "no control plane could be checked, which doesn't mean that they are lost",
+            "no control plane could be probed, but the control planes may still be running",
         )
         .seen(unseen)
         .remedy("run again; if a host is too busy to answer, reduce its load first"))
@@ -398,7 +398,7 @@ impl<'p, 'a> Joining<'p, 'a> {
         })
     }
 
-    /// Picks a running node of the same architecture to copy binaries from. A control plane copies from another one.
+    /// Picks a running node of the same architecture to copy binaries from. Control planes copy from their peers.
     fn source(&self, joiner: &WantedNode) -> Result<&'a WantedNode, RefusalBuilder> {
         let machine = self.kube(joiner).map_or("", |kube| kube.machine.as_str());
         let fits = |node: &&WantedNode| {
@@ -417,7 +417,7 @@ impl<'p, 'a> Joining<'p, 'a> {
         best.ok_or_else(|| {
             let host = &joiner.host;
             let kind = if joiner.control_plane { "control plane" } else { "node" };
-            let reason = format!("no running {kind} has its architecture `{machine}`");
+            let reason = format!("no running {kind} has the architecture `{machine}`");
             RefusalBuilder::new(
                 "P21",
                 format!("{host} has no host to copy its binaries from: {reason}"),
@@ -437,7 +437,7 @@ impl<'p, 'a> Joining<'p, 'a> {
         for node in self.view.wanted.nodes.iter().filter(gone) {
             if self.kube_view.is_ready(&node.node) {
                 draft.warn(format!(
-                    "{} is marked broken and does not answer over SSH, but its node is ready: it \
+                    "{} is marked broken and does not answer over SSH, but its node is ready: the node \
                      stays; power the host off, or remove it with `rrecover play remove-node`",
                     node.host
                 ));
@@ -462,7 +462,7 @@ impl<'p, 'a> Joining<'p, 'a> {
             stale.partition(|host| limit.is_none_or(|limit| limit.contains(host)));
         if !left.is_empty() {
             draft.warn(format!(
-                "the API proxy on {} is not updated, because `--limit` excludes it: run again \
+                "the API proxy on {} is not updated, because `--limit` excludes the host: run again \
                  without `--limit`",
                 left.join(", ")
             ));

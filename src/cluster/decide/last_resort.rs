@@ -1,4 +1,4 @@
-//! Builds the last-resort remediation, in which the user declares hosts lost. A simulated recovery gives its data loss.
+//! Builds the last-resort remediation, in which the operator declares hosts lost, and estimates its data loss.
 
 use super::super::decision::{Remedy, WantedCluster};
 use super::super::etcd_view::EtcdView;
@@ -39,7 +39,7 @@ fn fence(view: &EtcdView<'_>, hosts: &[String]) -> Remedy {
 fn replace(view: &EtcdView<'_>, hosts: &[String]) -> Option<Remedy> {
     let unseen = QuorumOptions::of(view).unknown(view);
     let draft = what_if(view, |wanted| {
-        // Assume that unreachable hosts are fenced; the real recovery asks the user about them separately.
+        // Assume that unreachable hosts are fenced; the real recovery asks the operator about them separately.
         wanted.fenced.extend(unseen.iter().map(|node| node.label()));
         for host in &mut wanted.hosts {
             host.declared_broken |= hosts.contains(&host.host);
@@ -51,9 +51,9 @@ fn replace(view: &EtcdView<'_>, hosts: &[String]) -> Option<Remedy> {
         let way = format!("only if {list} can't be repaired: {marks}, then `{PLAY}`");
         return Some(Remedy::from(way).losing(restore.expected_loss));
     }
-    let gets = are(hosts.len(), "it then joins again and gets", "they then join again and get");
+    let gets = are(hosts.len(), "the member rejoins and gets", "the members rejoin and get");
     Some(Remedy::from(format!(
-        "only if that doesn't help, replace the member on {list}: {marks}, then `{PLAY}`; {gets} the others' data"
+        "only if that doesn't help, replace the member on {list}: {marks}, then `{PLAY}`; {gets} the cluster's data"
     )))
 }
 

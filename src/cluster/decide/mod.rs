@@ -2,9 +2,9 @@
 //!
 //! A run works in rounds. Each round probes, decides and acts; after [`Action::Start`], the next round probes and
 //! decides again. All state between rounds and runs is read from the hosts, so a run that was killed at any point is
-//! finished by running it again.
+//! finished by repeating the command.
 //!
-//! `guards` is the ordered list of the safety rules. `toward_goal` names the planner of each goal. For a recovery,
+//! `guards` is the ordered list of the safety rules. `toward_goal` calls the planner of each goal. For a recovery,
 //! `quorum_kept` and `quorum_lost` choose among `start`, `repair` and `restore`, and `grow` adds members back. `advice`
 //! computes the next steps that a diagnosis recommends. Imports among these files form no cycle.
 
@@ -78,7 +78,7 @@ pub fn decide(wanted: &WantedCluster, status: &ClusterStatus) -> Result<Decision
     let view = EtcdView::new(wanted, status);
     if let Some(why) = rebuild::superseded(&view) {
         let mut decision = decide(&WantedCluster { snapshot: None, ..wanted.clone() }, status)?;
-        // Tell the user why the snapshot is skipped: in the confirmation prompt if there is one, else in a warning.
+        // Tell the operator why the snapshot is skipped: in the confirmation prompt, if any, or else in a warning.
         let asks = !decision.confirm.is_empty();
         let said = if asks { &mut decision.confirm } else { &mut decision.warnings };
         said.push(why);
@@ -109,7 +109,7 @@ pub fn decide(wanted: &WantedCluster, status: &ClusterStatus) -> Result<Decision
             let mut way_out: Vec<String> =
                 last_resort::ways_out(&view, &refusal).iter().map(ToString::to_string).collect();
             if refusal.only_unattended {
-                way_out.push("or leave out `--yes`, and answer the question".to_owned());
+                way_out.push("or leave out `--yes`, and confirm at the prompt".to_owned());
             }
             let RefusalBuilder { rule, reason, evidence, .. } = refusal;
             Err(Box::new(Refusal { diagnosis, rule: rule.to_owned(), reason, evidence, way_out }))

@@ -42,7 +42,7 @@ pub(super) fn decide(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuil
     let left: Vec<String> = left.map(|(host, _)| host.clone()).collect();
     if !left.is_empty() {
         draft.warn(format!(
-            "{} can't be reached, and will still use the old addresses: run this again once that is fixed",
+            "{} can't be reached, and will still use the old addresses: restore SSH access, then run again",
             left.join(", ")
         ));
     }
@@ -68,7 +68,7 @@ fn possible(
     if unwell.is_empty() || *addresses != outdated(view) {
         return Ok(());
     }
-    let reason = format!("{} must be healthy before others are restarted", names_of(&unwell));
+    let reason = format!("{} must be healthy before other members restart", names_of(&unwell));
     Err(RefusalBuilder::new("I-05", reason)
         .seen(seen(&unwell))
         .remedy("repair etcd first: `rrecover play recover-control-plane`"))
@@ -100,7 +100,7 @@ fn kubernetes(view: &EtcdView<'_>, moved: Moved, members: &[JoiningMember]) -> K
     }
 }
 
-/// Plans to add the old IP addresses back until all hosts have moved. This restores quorum, because members know their
+/// Plans to give the hosts their old IP addresses until all have moved. This restores quorum, as members know their
 /// peers only by the old addresses. Returns `None` if the run already tried this, or if no address has changed.
 fn bring_back(view: &EtcdView<'_>) -> Option<DecisionBuilder> {
     let addresses = addresses(view);
@@ -112,7 +112,7 @@ fn bring_back(view: &EtcdView<'_>) -> Option<DecisionBuilder> {
     {
         return None;
     }
-    draft.warn("the old addresses are gone, so etcd has no quorum: they are added back until all hosts have moved");
+    draft.warn("the old addresses are gone, so etcd has no quorum: adding them back until all hosts have moved");
     let hosts = hosts(view);
     let planes = view.wanted.nodes.iter().filter(|node| node.control_plane);
     draft.kube = Some(KubeDecision {
@@ -180,7 +180,7 @@ fn own_addresses<'a>(view: &EtcdView<'a>, host: &str) -> impl Iterator<Item = St
     ips.unwrap_or_else(|| one().into_iter().collect()).into_iter()
 }
 
-/// Returns the reachable members and nodes, each with its desired address.
+/// Returns the reachable members and nodes, each with its address from the inventory.
 fn hosts(view: &EtcdView<'_>) -> IndexMap<String, String> {
     let reached = view.status.hosts.iter().filter(|(_, host)| host.reach == Reach::Reached);
     let hosts =

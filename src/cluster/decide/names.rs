@@ -1,4 +1,4 @@
-//! Determines the names and URLs of members, and picks the coordinator that sends requests to etcd.
+//! Determines the names and URLs of members, and picks the coordinator, the host that sends requests to etcd.
 
 use super::super::decision::JoiningMember;
 use super::super::etcd_view::{EtcdNode, EtcdView};

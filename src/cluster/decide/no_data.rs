@@ -26,7 +26,7 @@ pub(super) fn backup(view: &EtcdView<'_>) -> Remedy {
     .losing("everything written after that backup")
 }
 
-/// Adds the remediations that restore a snapshot or a backup to `ways`. The one with the newest data comes first.
+/// Adds the remediations that restore a snapshot or a backup to `ways`. The newest data is offered first.
 pub(super) fn advise(view: &EtcdView<'_>, ways: &mut Vec<Remedy>) {
     let copies = view.status.all_copies();
     let newest = copies.iter().find(|copy| copy.kind == "directory" || copy.host.is_none());

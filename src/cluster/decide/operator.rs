@@ -1,4 +1,4 @@
-//! Plans changes to OpenShift 4, where OpenShift's scripts restore one host and Kubernetes Operators do the rest. This
+//! Plans changes to OpenShift 4, where OpenShift's scripts restore one host and Operators restore the others. This
 //! module covers the remaining manual steps: it removes dead members and approves the nodes' CSRs.
 
 use super::super::decision::{Action, InstallerRestore, WantedNode};
@@ -123,7 +123,7 @@ pub(super) fn renew(view: &EtcdView<'_>) -> DecisionBuilder {
     draft
 }
 
-/// Plans to approve the pending CSRs of the inventory's nodes, and the CSRs that follow them. A new node sends its
+/// Plans to approve the pending and upcoming CSRs of the inventory's nodes. A new node sends its
 /// second CSR only after the first is approved.
 pub(super) fn approve(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuilder> {
     let mut draft = requests::decide(view)?;
@@ -161,7 +161,7 @@ pub(super) fn leave_to_operators(draft: &mut DecisionBuilder) {
         let (list, their) =
             (listed(&leaving, "and"), are(leaving.len(), "its kubelet", "their kubelets"));
         draft.warn(format!(
-            "power off {list} afterwards, or delete the machine: {their} would register the node again"
+            "power off {list} afterwards, or delete the machine: otherwise {their} would register the node again"
         ));
     }
 }

@@ -1,4 +1,4 @@
-//! Plans to make another host the first control plane.
+//! Plans to make another host the first control plane, which clients use as their API endpoint.
 
 use super::super::decision::Action;
 use super::super::etcd_view::EtcdView;

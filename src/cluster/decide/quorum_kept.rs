@@ -24,11 +24,11 @@ pub(super) fn decide(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuil
         None => {}
         Some(run) if draft.action == Action::Repair => draft.confirm.push(format!(
             "add the remaining members as the plan shows: run {run} has restored this snapshot already, and \
-             it is not restored again"
+             the restore is not repeated"
         )),
         Some(run) if finishes(view) => draft.warn(format!(
-            "run {run} has restored this snapshot already, and it is not restored again; the playbook \
-             restore-cluster-state would roll the cluster back to it"
+            "run {run} has restored this snapshot already, and the restore is not repeated; the playbook \
+             restore-cluster-state would roll the cluster back to the snapshot"
         )),
         // The earlier restore is complete, so restoring again would be a rollback.
         Some(_) => return roll_back(view),
@@ -48,7 +48,7 @@ fn roll_back(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuilder> {
     restore::restore(view)
 }
 
-/// Returns the ID of the run that restored this cluster from the user's snapshot; `None` if no run did. The evidence
+/// Returns the ID of the run that restored this cluster from the given snapshot; `None` if no run did. The evidence
 /// comes from a healthy member's host: the restore record, the moved-aside data, and the new cluster token. A run
 /// writes that token after the restored member first starts.
 fn continues_restore(view: &EtcdView<'_>) -> Option<String> {

@@ -36,14 +36,14 @@ pub(super) fn superseded(view: &EtcdView<'_>) -> Option<String> {
     let revision = highest(view).filter(|revision| *revision >= snapshot.revision)?;
     (is_of_backup(view, snapshot) && !is_another_cluster(view)).then(|| {
         format!(
-            "the etcd data on the hosts, at revision {revision}, stays: the backup's snapshot, at revision {}, \
+            "the etcd data on the hosts, at revision {revision}, is kept: the backup's snapshot, at revision {}, \
              isn't newer",
             snapshot.revision
         )
     })
 }
 
-/// Returns whether the snapshot will replace the hosts' data because that data is older or of unknown age. etcd is not
+/// Returns whether the hosts' data is older than the snapshot or of unknown age, and so will be replaced. etcd is not
 /// started on such data, because running Kubernetes components would revert to that old state.
 pub(super) fn gives_way(view: &EtcdView<'_>) -> bool {
     let newer = |snapshot: &SnapshotFile| highest(view) >= Some(snapshot.revision);
@@ -63,16 +63,16 @@ fn is_another_cluster(view: &EtcdView<'_>) -> bool {
     saved.is_some() && lives.is_some() && saved != lives
 }
 
-/// Refuses to restore over a cluster with quorum: it may be a different cluster, and must not be discarded.
+/// Refuses to restore over a cluster with quorum: the running cluster may differ from the one in the backup.
 fn lives(view: &EtcdView<'_>) -> Result<(), RefusalBuilder> {
     let Some(snapshot) = view.snapshot.filter(|_| view.quorum.present) else { return Ok(()) };
     if !is_of_backup(view, snapshot) {
         return Err(refuse::rollback(view));
     }
     let reason = if is_another_cluster(view) {
-        "another cluster than the one in the backup runs on these hosts"
+        "the cluster on these hosts is not the cluster in the backup"
     } else {
-        "etcd runs on these hosts, but has less data than the backup: it may be a new, empty cluster"
+        "etcd runs on these hosts, but has less data than the backup: this may be a new, empty cluster"
     };
     let revision = highest(view).unwrap_or_default();
     let members: Vec<&EtcdNode<'_>> = view.members().collect();
@@ -128,7 +128,7 @@ pub(super) fn decide(view: &EtcdView<'_>) -> Result<Option<DecisionBuilder>, Ref
     if view.embedded() && backup.programs.is_empty() && !hosts.iter().all(has_server) {
         return Err(RefusalBuilder::new(
             "P12",
-            "the backup has no binaries, and the new hosts have no server that could run etcd",
+            "the backup has no binaries, and the new hosts have no server with embedded etcd",
         )
         .remedy("fetch a backup that was taken with the tag `programs`")
         .remedy(
@@ -188,7 +188,7 @@ fn has_binaries(view: &EtcdView<'_>, hosts: &[&str]) -> Result<(), RefusalBuilde
     }
     Err(RefusalBuilder::new("P12", "the backup has no binaries, and the new hosts lack them too")
         .seen(missing)
-        .remedy("fetch a backup that was taken with the tag `programs`, then run the same command with it")
+        .remedy("fetch a backup that was taken with the tag `programs`, then run again with that backup")
         .remedy("or install etcd with its tools on the new hosts, and the kubelet on nodes"))
 }
 
@@ -201,7 +201,7 @@ fn in_vain(view: &EtcdView<'_>, backup: &OpenedBackup, host: &str) -> RefusalBui
     );
     RefusalBuilder::new("P12", reason)
         .seen(etcd.and_then(|etcd| seed::tool(etcd).err()))
-        .remedy("fetch a backup that was taken with the tag `programs`, then run the same command with it")
+        .remedy("fetch a backup that was taken with the tag `programs`, then run again with that backup")
         .remedy(format!(
             "or install etcd with its tools on {host} (and the kubelet, if it is a node), then run the \
              same command again"
@@ -309,7 +309,7 @@ fn no_etcd(view: &EtcdView<'_>) -> Result<bool, RefusalBuilder> {
     members_seen(view).map(|()| true)
 }
 
-/// Checks that every host of the group `etcd` was probed, marked broken, or fenced.
+/// Checks that every host of the group `etcd` was probed, marked broken, or listed in `rr_fence_confirmed`.
 fn members_seen(view: &EtcdView<'_>) -> Result<(), RefusalBuilder> {
     let given_up = |host: &WantedHost| {
         !host.in_etcd || host.declared_broken || view.wanted.fenced.contains(&host.host)
@@ -350,7 +350,7 @@ fn first_saved<'a>(
             format!("the backup has files of {has}, and no new host has one of these names");
         RefusalBuilder::new("P12", reason)
             .seen([format!("new hosts: {}", hosts.join(", "))])
-            .remedy("give one of the new hosts the name of an old one in the inventory")
+            .remedy("in the inventory, give a new host the name of an old host")
             .remedy("or give a new host the old node's name with `kube_override_hostname`")
     })
 }

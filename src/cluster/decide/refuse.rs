@@ -46,7 +46,7 @@ pub(super) fn rollback(view: &EtcdView<'_>) -> RefusalBuilder {
     .seen(["quorum was verified by a linearizable read".to_owned()])
     // A single-member cluster with quorum has nothing to repair, so suggest only the rollback.
     .ways((view.quorum.voters > 1).then(|| {
-        "leave out `-e etcd_snapshot`: members are repaired without it, and nothing is lost".into()
+        "leave out `-e etcd_snapshot`: a repair needs no snapshot, and nothing is lost".into()
     }))
     .remedy(
         Remedy::from("only if you intend to roll back")
@@ -139,8 +139,8 @@ pub(super) fn declared_but_healthy(view: &EtcdView<'_>) -> Result<(), RefusalBui
 }
 
 /// Returns whether a recovery has already repaired a member that is still marked broken. This is so if this run started
-/// or joined the member, or if its host has records of an earlier run (ignored with `trust_declared`). The user can
-/// therefore repeat an interrupted run with the same inventory.
+/// or joined the member, or if its host has records of an earlier run (ignored with `trust_declared`). The operator
+/// can therefore repeat an interrupted run with the same inventory.
 pub(super) fn is_replaced(view: &EtcdView<'_>, node: &EtcdNode<'_>) -> bool {
     let listed = |host: &str| view.wanted.started.iter().any(|name| name == host);
     let marked = node.etcd().is_some_and(|etcd| {
@@ -163,7 +163,7 @@ pub(super) fn unhealthy(view: &EtcdView<'_>) -> Result<(), RefusalBuilder> {
     }
     let (list, are) = (names(&unwell), are(unwell.len(), "is", "are"));
     let reason =
-        format!("{list} {are} not healthy, and etcd's members can't change before that is fixed");
+        format!("{list} {are} not healthy, so no etcd member can be added or removed yet");
     Err(RefusalBuilder::new("I-05", reason)
         .seen(seen(&unwell))
         .ways(remedies(view, &unwell))
@@ -191,11 +191,11 @@ pub(super) fn nothing_seen(view: &EtcdView<'_>) -> Result<(), RefusalBuilder> {
     if all.iter().all(|node| node.denied().is_some()) {
         return Err(no_access(&all));
     }
-    Err(RefusalBuilder::new("I-02", "no etcd host can be probed, so nothing is known")
+    Err(RefusalBuilder::new("I-02", "no etcd host can be probed, so the state of etcd is unknown")
         .seen(seen(&all))
         .remedy("bring the etcd hosts back online, or restore SSH access to them, then try again")
         .remedy(
-            Remedy::from("only if all are permanently gone, add new hosts to the inventory, then rebuild from a backup")
+            Remedy::from("only if all hosts are permanently gone, add new hosts to the inventory, then use a backup")
                 .by("rrecover play bootstrap-from-backup -e backup=DIRECTORY")
                 .losing("everything written after that backup"),
         ))
@@ -217,7 +217,7 @@ pub(super) fn led(view: &EtcdView<'_>) -> Result<(), RefusalBuilder> {
     if !follows.is_empty() {
         let follow = are(follows.len(), "follows", "follow");
         let reason =
-            format!("{} {follow} a leader, but a read from etcd doesn't succeed", names(&follows));
+            format!("{} {follow} a leader, but a read from etcd fails", names(&follows));
         return Err(RefusalBuilder::new("I-03", reason)
             .seen(seen(&follows))
             .remedy("wait a minute for the election to end, then try again")
@@ -227,7 +227,7 @@ pub(super) fn led(view: &EtcdView<'_>) -> Result<(), RefusalBuilder> {
     }
     if view.quorum.voters > 0 && options.answering >= view.quorum.needed {
         let runs: Vec<&EtcdNode<'_>> = view.voters().filter(|node| node.view.is_some()).collect();
-        let reason = "enough members run for quorum, but they don't agree on a leader";
+        let reason = "enough members are running for quorum, but they don't agree on a leader";
         return Err(RefusalBuilder::new("I-03", reason)
             .seen(seen(&runs))
             .remedy("restore the network between the etcd hosts (port 2380), then try again")
@@ -245,9 +245,9 @@ pub(super) fn fixable(view: &EtcdView<'_>) -> Result<(), RefusalBuilder> {
         return Ok(());
     }
     let list = names(&options.fixable);
-    let they = are(options.fixable.len(), "it", "they");
+    let they = are(options.fixable.len(), "the member", "the members");
     let reason =
-        format!("the data on {list} is still there, and quorum is back once {they} can join again");
+        format!("the data on {list} still exists, and quorum returns once {they} can rejoin");
     let ways = remedies(view, &options.fixable);
     Err(RefusalBuilder::new("I-03", reason)
         .seen(seen(&options.fixable))
@@ -260,7 +260,7 @@ pub(super) fn unseen_members(view: &EtcdView<'_>) -> Result<(), RefusalBuilder> 
     unseen(view, &QuorumOptions::of(view))
 }
 
-/// Refuses a restore while any etcd host is unreachable, member or not: the member list may be from the losing cluster.
+/// Refuses a restore while any etcd host is unreachable, member or not: the member list may be from a rival cluster.
 pub(super) fn unseen_hosts(view: &EtcdView<'_>) -> Result<(), RefusalBuilder> {
     let down = view.nodes.iter().filter(|node| node.verdict == MemberVerdict::HostDown).collect();
     unseen(view, &QuorumOptions { unseen: down, ..QuorumOptions::of(view) })
@@ -276,7 +276,7 @@ fn unseen(view: &EtcdView<'_>, options: &QuorumOptions<'_, '_>) -> Result<(), Re
     let reason =
         format!("{} {are} unreachable, which doesn't mean {its} data is lost", names(&unknown));
     let back = options.comeback(view).map_or_else(
-        || format!("bring {} back online, to see what data is there", names(&unknown)),
+        || format!("bring {} back online, so that the etcd data can be checked", names(&unknown)),
         |back| back.advice(),
     );
     Err(RefusalBuilder::new("I-02", reason)
@@ -286,7 +286,7 @@ fn unseen(view: &EtcdView<'_>, options: &QuorumOptions<'_, '_>) -> Result<(), Re
 }
 
 /// Refuses to remove an unreachable member with `--yes` alone, because the host may only be rebooting. An interactive
-/// run asks the user; an unattended run must list the host in `rr_fence_confirmed`.
+/// run asks the operator; an unattended run must list the host in `rr_fence_confirmed`.
 pub(super) fn removed_unseen(
     view: &EtcdView<'_>,
     draft: &DecisionBuilder,
@@ -303,7 +303,7 @@ pub(super) fn removed_unseen(
     Err(refusal
         .seen(seen(&unseen))
         .remedy(format!(
-            "bring {list} back online, or wait until a restart is over, then try again"
+            "bring {list} back online, or wait for a reboot to finish, then try again"
         ))
         .remedy(
             Remedy::from(format!(
@@ -313,7 +313,7 @@ pub(super) fn removed_unseen(
         ))
 }
 
-/// Returns the members of `dead` that are unreachable, but neither marked broken nor fenced.
+/// Returns the members of `dead` that are unreachable, but neither marked broken nor in `rr_fence_confirmed`.
 pub(super) fn silent<'p, 'a>(view: &'p EtcdView<'a>, dead: &[DeadMember]) -> Vec<&'p EtcdNode<'a>> {
     let goes = |node: &&EtcdNode<'_>| {
         let id = node.member.as_ref().map(super::super::status::Member::hex_id);
@@ -323,14 +323,14 @@ pub(super) fn silent<'p, 'a>(view: &'p EtcdView<'a>, dead: &[DeadMember]) -> Vec
     unreachable.filter(goes).filter(|node| !node.declared() && !fenced(view, node)).collect()
 }
 
-/// Refuses if etcd runs on a host without SSH access, or a fenced host responds: etcd could keep writing there.
+/// Refuses if etcd runs on a host without SSH access, or a host declared powered off responds: etcd may write there.
 pub(super) fn alive_without_ssh(view: &EtcdView<'_>) -> Result<(), RefusalBuilder> {
     let alive: Vec<&EtcdNode<'_>> =
         view.members().filter(|node| node.view.is_some() && !node.reached()).collect();
     if !alive.is_empty() {
         let list = names(&alive);
         let reason = format!(
-            "etcd runs on {list}, but SSH can't reach it: etcd would keep running alongside the restored cluster"
+            "etcd runs on {list}, but there is no SSH access: etcd would keep running alongside the restored cluster"
         );
         return Err(RefusalBuilder::new("I-16", reason)
             .seen(seen(&alive))
@@ -372,7 +372,7 @@ pub(super) fn another_installer(
             continue;
         }
         let reason = format!(
-            "etcd on {host} is laid out as `{}`, which rrecover can only diagnose",
+            "etcd on {host} has the layout of `{}`, which rrecover can only diagnose",
             other.name
         );
         return Err(RefusalBuilder::new("P07", reason).remedy(other.guide));
@@ -468,7 +468,7 @@ pub(super) fn outside_limit(
     Err(RefusalBuilder::new("limit", format!("`--limit` excludes {list}, which must change too"))
         .seen([format!("`--limit` selects {}", listed(limit, "and"))])
         .remedy(
-            Remedy::from("select all of them, or leave out `--limit`")
+            Remedy::from("select all these hosts, or leave out `--limit`")
                 .by(format!("--limit {}", more.join(","))),
         ))
 }

@@ -92,7 +92,7 @@ impl<'a> Leaving<'_, 'a> {
             let text = format!("{host} can't be probed");
             return Err(RefusalBuilder::new("P20", text)
                 .seen([reason.clone()])
-                .remedy(format!("fix the access to {host}, or try again if it was only slow"))
+                .remedy(format!("fix SSH access to {host}, or retry if the host was slow"))
                 .remedy("or leave the host unchanged: `-e reset_nodes=false`"));
         }
         Ok(())
@@ -148,7 +148,7 @@ impl<'a> Leaving<'_, 'a> {
         let voters = kept.len();
         if !etcd.dead.is_empty() && voters.is_multiple_of(2) {
             // With two members left, removing another would leave only one copy of the data.
-            let way = if voters == 2 { "add one" } else { "add one, or remove one more" };
+            let way = if voters == 2 { "add a member" } else { "add a member, or remove one more" };
             draft.warn(format!("{voters} members are left: {}; {way}", grow::tolerance(voters)));
         }
         Ok(())
@@ -178,7 +178,7 @@ impl<'a> Leaving<'_, 'a> {
             if !keeps_quorum(voters, healthy) {
                 let left = voters - 1;
                 let reason = format!(
-                    "removing {} would leave {healthy} healthy of {left} voters: no quorum",
+                    "removing {} would leave {healthy} of {left} voters healthy: no quorum",
                     node.label()
                 );
                 return Err(RefusalBuilder::new("I-05", reason).seen(seen(dead)).remedy(
@@ -314,23 +314,23 @@ impl<'a> Leaving<'_, 'a> {
             if !self.reached(host) && self.seen(host).is_some() {
                 draft.warn(match node {
                     Some(node) if node.online => format!(
-                        "there is no SSH access to {host}, but its node is ready: it is drained, but Kubernetes stays \
-                         on it; power it off afterwards, and wipe it before it comes back"
+                        "there is no SSH access to {host}, but its node is ready: the node is drained, but Kubernetes \
+                         stays installed; power the host off afterwards, and wipe it before it comes back"
                     ),
                     _ if self.removal.only_etcd => format!(
-                        "{host} is unreachable, and its data stays on it: make sure that it is powered off, \
+                        "{host} is unreachable, and keeps its data: make sure that the host is powered off, \
                          and wipe it before it comes back"
                     ),
                     _ => format!(
-                        "{host} is unreachable: its pods may still run there, and its data stays on it; make \
-                         sure that it is powered off, and wipe it before it comes back"
+                        "{host} is unreachable: its pods may still be running, and its data is not deleted; make \
+                         sure that the host is powered off, and wipe it before it comes back"
                     ),
                 });
             }
         }
     }
 
-    /// Returns whether the playbook must check the installer's own etcd member lists, even though no host is removed.
+    /// Returns whether the playbook must check the distribution's own etcd member lists, though no host is removed.
     fn compares(&self) -> bool {
         self.removal.hosts.is_empty() && self.view.strategy().installs_nodes
     }

@@ -56,7 +56,7 @@ pub(super) fn repair(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuil
         draft.warn(format!("{alarms}: these alarms will be disarmed"));
     }
     if told_operator {
-        draft.warn("an interrupted run left the etcd operator's override for fewer than three members set; this run removes it");
+        draft.warn("an interrupted run left the etcd operator's three-member minimum overridden; this run removes the override");
     }
     if draft.etcd.coordinator.is_none() {
         return Err(RefusalBuilder::new("I-04", "SSH reaches no healthy etcd member")
@@ -96,7 +96,7 @@ fn removable(view: &EtcdView<'_>, dead: &[&EtcdNode<'_>]) -> Result<(), RefusalB
         healthy -= usize::from(node.counted);
         if !keeps_quorum(voters, healthy) {
             let reason = format!(
-                "removing {} would leave {healthy} healthy of {} voters: no quorum",
+                "removing {} would leave {healthy} of {} voters healthy: no quorum",
                 node.label(),
                 voters - 1
             );
@@ -140,7 +140,7 @@ fn confirm_removals(view: &EtcdView<'_>, dead: &[&EtcdNode<'_>], draft: &mut Dec
         let (label, id) = (node.label(), member.hex_id());
         if node.verdict == MemberVerdict::HostDown && !node.declared() {
             let way = format!(
-                "if {label} can come back, answer no and bring it back online, which is all it takes"
+                "if {label} can come back, answer no and bring it back online: nothing else is needed"
             );
             let reasons = node.reasons.join("; ");
             let whole = format!("{way}; answering yes removes its member {id} ({reasons})");
@@ -152,7 +152,7 @@ fn confirm_removals(view: &EtcdView<'_>, dead: &[&EtcdNode<'_>], draft: &mut Dec
             });
         } else if !node.differs_from.is_empty() {
             draft.confirm.push(format!(
-                "remove the member {id} of {label}, which loses any data that only it has: {}",
+                "remove the member {id} of {label}, which loses any data that no other member has: {}",
                 node.reasons.join("; ")
             ));
         } else if !node.declared() {
@@ -167,7 +167,7 @@ fn confirm_removals(view: &EtcdView<'_>, dead: &[&EtcdNode<'_>], draft: &mut Dec
         }
         if !node.reached() {
             draft.warn(format!(
-                "{label} is unreachable, and its old etcd data stays there: once it is back online, run this \
+                "{label} is unreachable, and keeps its old etcd data: once the host is back online, run this \
                  command again, which moves the data aside"
             ));
         }
@@ -181,17 +181,17 @@ fn warn_of_staying(view: &EtcdView<'_>, stays: &[&EtcdNode<'_>], draft: &mut Dec
             let run = node.etcd().and_then(|etcd| etcd.recovered_by.as_deref());
             let by = run.map_or("a recovery".to_owned(), |run| format!("run {run}"));
             draft.warn(format!(
-                "{label} is marked broken, but {by} made it healthy: it stays; {}",
+                "{label} is marked broken, but {by} made it healthy: the member stays; {}",
                 remedy::unmark(view, &[node])
             ));
         } else if !node.in_etcd() {
             draft.warn(format!(
-                "{label} is a healthy member, but not in the group `etcd`: it stays"
+                "{label} is a healthy member, but not in the group `etcd`: the member stays"
             ));
         }
         if !node.reached() {
             draft.warn(format!(
-                "there is no SSH access to {label}, whose etcd is healthy: its configuration stays as it is"
+                "there is no SSH access to {label}, whose etcd is healthy: its configuration is not updated"
             ));
         }
     }
@@ -267,7 +267,7 @@ fn is_unsettled(stays: &[&EtcdNode<'_>]) -> bool {
         && etcds().flat_map(|etcd| &etcd.config).any(|config| config.initial_cluster_state == "new")
 }
 
-/// Returns whether rrecover writes etcd's configuration. False if kubeadm, an embedding server or an Operator does.
+/// Returns whether rrecover writes etcd's configuration. False if kubeadm, an Operator or a server like k3s does.
 fn has_settings(view: &EtcdView<'_>) -> bool {
     let in_server = view.nodes.iter().any(|node| node.is_run(Deployment::Server));
     !(view.stacked() || view.embedded() || view.operated() || in_server)
@@ -289,8 +289,8 @@ pub(super) fn is_converged(view: &EtcdView<'_>, promised: &[JoiningMember]) -> b
         })
 }
 
-/// Returns whether this run finishes an interrupted run. A rollback also requires that the interrupted run made the
-/// newest restore on the hosts, because that restore could instead be from an earlier rollback.
+/// Returns whether this run finishes an interrupted run. For a rollback, the interrupted run must also have made the
+/// newest restore on the hosts; otherwise that restore belongs to an earlier rollback.
 pub(super) fn finishes(view: &EtcdView<'_>) -> bool {
     let restored_by = newest_restore(view.status).map(|run| run.trim_end_matches("-alone"));
     let interrupted = view.wanted.interrupted_run.as_deref();

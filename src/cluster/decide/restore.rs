@@ -1,4 +1,4 @@
-//! Plans a restore after permanent quorum loss. It restores all members at once, or one member that the others join.
+//! Plans a restore after permanent quorum loss. All members are restored at once, or the others join the first.
 
 use super::super::decision::{Action, Restore, ToolSource};
 use super::super::etcd_view::{EtcdNode, EtcdView};
@@ -111,7 +111,7 @@ fn usable_tool(
         .remedy(format!("install {} on {host}, then try again", seed::missing_tools(etcd).0)))
 }
 
-/// Returns a new cluster token. It changes the cluster ID, so that no member of the old cluster can join.
+/// Returns a new cluster token. The token changes the cluster ID, so that no member of the old cluster can join.
 fn token(view: &EtcdView<'_>, etcd: &EtcdHost) -> String {
     let others = view.status.hosts.values().filter_map(|host| host.config());
     let mut tokens = etcd.config.iter().chain(others).map(|config| config.token.as_str());
@@ -122,7 +122,7 @@ fn token(view: &EtcdView<'_>, etcd: &EtcdHost) -> String {
     format!("{base}-rr-{}{alone}", view.wanted.run_id)
 }
 
-/// Returns how much to raise the revision. If it fell below what Kubernetes has seen, watch caches would stay stale.
+/// Returns how much to raise the revision. A revision lower than Kubernetes has seen would leave watch caches stale.
 fn bump(
     view: &EtcdView<'_>,
     node: &EtcdNode<'_>,
@@ -145,7 +145,7 @@ fn bump(
     ));
     if behind > 0 {
         draft.confirm.push(format!(
-            "the revision goes back by {behind}, and etcd {tool} can't raise it: everything that \
+            "the revision goes back by {behind}, and etcd {tool} can't raise the revision: every client that \
              watches the API must be restarted"
         ));
     }

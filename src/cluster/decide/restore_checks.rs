@@ -38,7 +38,7 @@ pub(super) fn usable_snapshot(
         }
         (None, _) => {
             let text =
-                format!("restore `{path}`, although it doesn't say which etcd version it is from");
+                format!("restore `{path}`, although the snapshot's etcd version is unknown");
             draft.confirm.push(text);
             Ok(())
         }
@@ -58,7 +58,7 @@ pub(super) fn room(
             "I-10",
             format!("`{}` on {host} is mounted read-only", data.path),
         )
-        .remedy(format!("see `dmesg` on {host} for why, remount it read-write, then try again")));
+        .remedy(format!("see `dmesg` on {host} for the cause, remount read-write, then retry")));
     }
     let external = snapshot_bytes(view);
     let database = db_bytes(node).max(external);

@@ -8,7 +8,7 @@ use super::draft::DecisionBuilder;
 use super::seed::{Source, source};
 
 /// The manual step after a restore if the inventory has no Kubernetes hosts.
-pub const RESTART_CONTROL_PLANE: &str = "if a Kubernetes uses this etcd, restart kube-apiserver, \
+pub const RESTART_CONTROL_PLANE: &str = "if Kubernetes uses this etcd, restart kube-apiserver, \
     kube-controller-manager and kube-scheduler on its control planes: they still cache data from before the restore";
 
 /// Adds the statements that the operator must confirm before the restore.
@@ -20,7 +20,7 @@ pub(super) fn confirm(
 ) {
     let host = node.label();
     let loss = match expected_loss(view, node) {
-        none if none.is_empty() => "; nothing is lost, as it has every write".to_owned(),
+        none if none.is_empty() => "; nothing is lost, as this member has every write".to_owned(),
         loss => format!(", which loses {loss}"),
     };
     let unchecked = view.snapshot.map_or_else(String::new, |snapshot| {
@@ -33,7 +33,7 @@ pub(super) fn confirm(
         if view.wanted.snapshot_origin.is_some() {
             return older;
         }
-        format!("{older}; it was not checked that `{path}` is a snapshot of this cluster")
+        format!("{older}; rrecover has not checked that `{path}` is a snapshot of this cluster")
     });
     let whole = format!("restore etcd on {host} as a new cluster{loss}{unchecked}");
     draft.abridged.insert(whole.clone(), unchecked.trim_start_matches("; ").to_owned());
@@ -54,7 +54,7 @@ pub(super) fn confirm(
     } else if node.declared() {
         draft
             .confirm
-            .push(format!("use the data of {host}, which is marked broken: no other host has any"));
+            .push(format!("use the data of {host}, which is marked broken: no other data exists"));
     }
     if source(node) == Source::Aside && view.snapshot.is_none() {
         draft.confirm.push(format!(
@@ -66,7 +66,7 @@ pub(super) fn confirm(
     if !fenced.is_empty() {
         let back = match fenced.len() {
             1 => {
-                "back online only afterwards, and run this command again then: it moves the old data aside"
+                "back online only afterwards, and then run this command again to move the old data aside"
             }
             _ => {
                 "back online only afterwards, one at a time, each followed by this command: together they \
@@ -77,7 +77,7 @@ pub(super) fn confirm(
     }
 }
 
-/// Asks the user to confirm that unreachable broken hosts are powered off; otherwise they could form a second cluster.
+/// Has the operator confirm that unreachable broken hosts are powered off, as they could form a second cluster.
 pub(super) fn confirm_unseen(view: &EtcdView<'_>, draft: &mut DecisionBuilder) {
     let unseen: Vec<&EtcdNode<'_>> = view
         .nodes
@@ -108,7 +108,7 @@ pub(super) fn warn_of_caches(view: &EtcdView<'_>, etcd: &EtcdHost, draft: &mut D
     }
 }
 
-/// Returns the highest revision among responding members and stopped survivors.
+/// Returns the highest revision among responding members, and stopped members that still have data.
 pub(super) fn highest(view: &EtcdView<'_>) -> Option<i64> {
     let stopped = survivors(view).into_iter().filter_map(EtcdNode::revision).max();
     view.revision().max(stopped)
@@ -143,7 +143,7 @@ fn has_all(view: &EtcdView<'_>, node: &EtcdNode<'_>) -> bool {
         && others.all(|other| other.0 <= term && other.1 <= index && other.2 <= revision)
 }
 
-/// Reports how far the other survivors' data is ahead of or behind the restore's source.
+/// Reports how far the data on the other hosts is ahead of or behind the restore's source.
 fn compare(
     view: &EtcdView<'_>,
     node: &EtcdNode<'_>,
@@ -158,7 +158,7 @@ fn compare(
                 "{label} is at revision {revision}, {} revisions ahead of {host} at {chosen}{}",
                 revision - chosen,
                 if other.declared() {
-                    format!("; to restore from it, take it out of `{}`", view.broken_group())
+                    format!("; to restore from {label}, take it out of `{}`", view.broken_group())
                 } else {
                     String::new()
                 }
@@ -166,10 +166,10 @@ fn compare(
             (Some(chosen), Some(revision)) if revision < chosen => {
                 let text = format!(
                     "{label} is at revision {revision}, {} revisions behind {host} at {chosen}: \
-                     restoring from it would lose those revisions",
+                     restoring from {label} would lose those revisions",
                     chosen - revision
                 );
-                // The user must confirm a restore from a stopped member while another member is running.
+                // The operator must confirm a restore from a stopped member while another member is running.
                 if other.view.is_some() && node.view.is_none() && view.snapshot.is_none() {
                     draft.confirm.push(format!("etcd answers on {label} and not on {host}, but {text}"));
                 } else {
@@ -177,7 +177,7 @@ fn compare(
                 }
             }
             (_, None) if other.etcd().is_some_and(EtcdHost::has_data) => draft.confirm.push(format!(
-                "the data on {label} can't be compared, as etcd doesn't answer there; it is kept aside"
+                "the data on {label} can't be compared, as its etcd doesn't answer; the data is kept aside"
             )),
             _ => {}
         }

@@ -11,11 +11,11 @@ use super::start::is_outdated;
 use crate::distribution::{Distribution, Manager};
 use std::cmp::Reverse;
 
-/// The state of a candidate seed's data, in order of preference.
+/// The state of the data on a host where etcd could be restored, in order of preference.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Source {
     /// An earlier run was interrupted while it replaced this host's data with restored data. A restored copy on the
-    /// host does not prove this, because a run that stopped before the replacement also leaves one.
+    /// host does not show this state, because a run that stopped before the replacement also leaves such a copy.
     Interrupted,
     /// The member responds, so its data can be compared.
     Answering,
@@ -43,7 +43,7 @@ pub(super) fn source(node: &EtcdNode<'_>) -> Source {
     }
 }
 
-/// Returns the seed, and the other hosts with data in order of preference.
+/// Returns the host to restore etcd on, and the other hosts with data in order of preference.
 pub(super) fn choose<'p, 'a>(
     view: &'p EtcdView<'a>,
 ) -> Result<(&'p EtcdNode<'a>, Vec<&'p EtcdNode<'a>>), RefusalBuilder> {
@@ -208,7 +208,7 @@ pub(super) fn tool(etcd: &EtcdHost) -> Result<(&'static str, Version), String> {
         None => format!("there is no `{name}`"),
     };
     Err(format!(
-        "the server is {server}, {}, {}",
+        "etcd is {server}, {}, {}",
         has("etcdutl", &etcd.tools.etcdutl),
         has("etcdctl", &etcd.tools.etcdctl)
     ))

@@ -14,7 +14,7 @@ pub(super) fn is_used_up(node: &EtcdNode<'_>) -> bool {
 pub(super) fn make_room(view: &EtcdView<'_>) -> Remedy {
     let fullest = view.members().find_map(|node| node.view?.fullest.as_ref());
     let fullest = fullest.map_or_else(String::new, |Directory { path, keys, bytes }| {
-        format!(" (most of it is in `{path}`: {keys} keys, {})", mebibytes(*bytes))
+        format!(" (most of the data is in `{path}`: {keys} keys, {})", mebibytes(*bytes))
     });
     let what = format!("reclaim etcd's unused space; no key is deleted{fullest}");
     Remedy::from(what).by("rrecover play maintain-etcd")

@@ -37,7 +37,7 @@ pub(super) fn back_to_quorum(
     for node in view.nodes.iter().filter(|node| node.declared()) {
         if node.host.is_some_and(|host| draft.etcd.start.iter().any(|name| name == host)) {
             draft.warn(format!(
-                "{} is marked broken, but its etcd is only down, and quorum needs it: it is started",
+                "{} is marked broken, but its etcd is only down, and quorum needs this member: etcd is started",
                 node.label()
             ));
         }
@@ -45,7 +45,7 @@ pub(super) fn back_to_quorum(
     Some(draft)
 }
 
-/// Plans to start the members whose data an earlier run may have replaced. Such a member may be a restored single-voter
+/// Plans to start the members whose data an earlier run may have restored. Such a member may form a single-voter
 /// cluster, which has quorum on its own. Other members stay stopped: etcd never responds when started without quorum,
 /// so starting them would reveal nothing.
 pub(super) fn put_in_place(

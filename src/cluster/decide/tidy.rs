@@ -1,4 +1,4 @@
-//! Plans the cleanup after a restore: stops pods unknown to the API server, and re-registers unknown running nodes.
+//! Plans the cleanup after a restore: stops pods unknown to the API server, and registers missing nodes again.
 
 use super::super::decision::Action;
 use super::super::etcd_view::EtcdView;
@@ -8,7 +8,7 @@ use super::super::status::Unit;
 use super::draft::{DecisionBuilder, RefusalBuilder};
 use super::{approve, endpoints};
 
-/// Plans the cleanup of each host with a running kubelet. Nodes outside the inventory are deleted only if fenced.
+/// Plans to clean up each host with a running kubelet. Deletes a node outside the inventory only if declared off.
 pub(super) fn decide(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuilder> {
     let kube_view = KubeView::new(view.wanted, view.status);
     let coordinator = approve::coordinator(&kube_view)?;
@@ -44,7 +44,7 @@ pub(super) fn decide(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuil
             ));
         }
     }
-    draft.confirm.push("stop running pods that the API server doesn't know".to_owned());
+    draft.confirm.push("stop running pods that are unknown to the API server".to_owned());
     draft.kube = Some(kube);
     Ok(draft)
 }

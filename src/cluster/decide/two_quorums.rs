@@ -1,4 +1,4 @@
-//! Refuses to act when two quorums serve at once, because only the operator can choose between them.
+//! Refuses to act when two groups of etcd members each have quorum: the operator must choose which data to keep.
 
 use super::super::decision::Remedy;
 use super::super::etcd_view::{Cluster, EtcdView};
@@ -12,7 +12,7 @@ pub(super) fn split_brain(view: &EtcdView<'_>) -> Result<(), RefusalBuilder> {
     }
     let refusal = RefusalBuilder::new(
         "I-03",
-        "two etcd clusters have quorum side by side, and only you can say which is right",
+        "two etcd clusters have quorum at the same time, and you must choose which cluster to keep",
     );
     let clusters = view.clusters.iter().filter(|cluster| cluster.count.quorum.present);
     Err(clusters.fold(refusal, |refusal, cluster| {
@@ -30,10 +30,10 @@ pub(super) fn rival_leaders(view: &EtcdView<'_>) -> Result<(), RefusalBuilder> {
     let way = |host: &String| {
         Remedy::from(format!("to keep the data of {host}"))
             .by(format!("{PLAY} -e rr_restore_from={host}"))
-            .losing("writes that only the other side has, if any")
+            .losing("writes that only the other quorum has, if any")
     };
     let reason = format!(
-        "{} each lead a quorum of their own, and only you can say which is right",
+        "{} each lead a quorum of their own, and you must choose whose data to keep",
         listed(&leaders, "and")
     );
     Err(RefusalBuilder::new("I-03", reason).ways(leaders.iter().map(way)))
@@ -50,10 +50,10 @@ fn one_of_two(view: &EtcdView<'_>, cluster: &Cluster<'_>) -> (String, Remedy) {
     let on = listed(&names, "and");
     let revision = cluster.views.values().map(|view| view.revision).max().unwrap_or(0);
     let stop = if all_reached && !view.stacked() {
-        Remedy::from(format!("if {id:x} is the wrong one, stop it, then try again"))
+        Remedy::from(format!("if {id:x} is the wrong cluster, stop it, then try again"))
             .by(format!("rrecover exec -b {} -- systemctl disable --now etcd", names.join(",")))
     } else {
-        format!("if {id:x} is the wrong one, stop and disable etcd on {on}, then try again").into()
+        format!("if {id:x} is the wrong cluster, stop and disable etcd on {on}, then retry").into()
     };
     let seen = format!("cluster {id:x} has quorum, at revision {revision}: {on}");
     (seen, stop.losing("the writes made to that cluster"))

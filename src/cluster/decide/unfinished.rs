@@ -131,8 +131,8 @@ pub(super) fn advise(view: &EtcdView<'_>, ways: &mut Vec<Remedy>) {
         }
         Remedy::from("finish that run").by(format!("rrecover resume {run}"))
     } else if mark.state == RunState::Locked {
-        let what = "wait until that run has finished; only if it is definitely dead, finish it with its own command \
-                    and `--take-over`";
+        let what = "wait until that run has finished; only if its process is definitely dead, repeat its command \
+                    with `--take-over`";
         Remedy::from(what).by(if recovers { format!("{PLAY} --take-over") } else { String::new() })
     } else if !recovers && ways.is_empty() {
         format!("finish that run: `rrecover play {goal}` again, with the same options").into()

@@ -21,7 +21,7 @@ fn forced<'p, 'a>(view: &'p EtcdView<'a>) -> Vec<&'p EtcdNode<'a>> {
 }
 
 /// Adds the removal of unsafe settings to a recovery. If the recovery has nothing to do or is refused,
-/// `force-new-cluster` is removed in a round of its own: any restart of that member would split the cluster.
+/// `force-new-cluster` is still removed, in a separate step: any restart of that member would split the cluster.
 pub(super) fn remove_first(
     view: &EtcdView<'_>,
     way: Result<DecisionBuilder, RefusalBuilder>,

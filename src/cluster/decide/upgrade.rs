@@ -27,7 +27,7 @@ pub(super) fn decide(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuil
     let mut draft = DecisionBuilder::new(Action::Nothing);
     if view.status.backup.is_none() {
         draft.warn(
-            "no backup was checked: `RRECOVER_BACKUP_STORE` and `RRECOVER_BACKUP_CLUSTER` say where the backups are",
+            "no backup was checked: `RRECOVER_BACKUP_STORE` and `RRECOVER_BACKUP_CLUSTER` must be set to find backups",
         );
     }
     draft.warn(
@@ -41,7 +41,7 @@ pub(super) fn decide(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuil
 fn learners(view: &EtcdView<'_>) -> Option<Remedy> {
     let is_learner = |node: &&EtcdNode<'_>| node.member.as_ref().is_some_and(|one| one.learner);
     let learners: Vec<&EtcdNode<'_>> = view.members().filter(is_learner).collect();
-    let what = format!("let {} finish joining: it is a learner", names(&learners));
+    let what = format!("let {} finish joining: learners must be promoted", names(&learners));
     (!learners.is_empty()).then(|| Remedy::from(what).by("rrecover play recover-control-plane"))
 }
 
@@ -73,7 +73,7 @@ fn kubernetes_versions(view: &EtcdView<'_>) -> Vec<String> {
     let ways = [
         (
             &behind,
-            format!("upgrade the API server on {} to {newest}, as on the others", list(&behind)),
+            format!("upgrade the API server on {} to {newest}, the newest in use", list(&behind)),
         ),
         (
             &old,
@@ -93,13 +93,13 @@ fn kubernetes_versions(view: &EtcdView<'_>) -> Vec<String> {
     ways.into_iter().filter(|(names, _)| !names.is_empty()).map(|(_, way)| way).collect()
 }
 
-/// Checks that the upgrade could be rolled back: the newest backup must be rehearsed and at most one day old.
+/// Checks that the upgrade could be rolled back: the newest backup must pass `backup rehearse` and be under a day old.
 fn backup(view: &EtcdView<'_>) -> Option<Remedy> {
     let now = KubeView::new(view.wanted, view.status).now();
     let why = match view.status.backup.as_ref()? {
         Err(reason) => reason.clone(),
         Ok(backup) if now - backup.taken_at > DAY => {
-            format!("the newest one is {} hours old", (now - backup.taken_at) / 3600)
+            format!("the newest backup is {} hours old", (now - backup.taken_at) / 3600)
         }
         Ok(backup) if backup.rehearsed => return None,
         Ok(backup) => {

@@ -6,7 +6,7 @@ use super::super::super::status::Reach;
 use super::super::draft::{DecisionBuilder, RefusalBuilder};
 use super::Ending;
 
-/// The maximum clock offset. A larger one could make a valid certificate look expired, or the reverse.
+/// The maximum clock offset. A larger offset could make a valid certificate look expired, or the reverse.
 const MOST_OFF_MS: i64 = 3_600_000;
 
 impl Ending<'_, '_> {
@@ -16,7 +16,7 @@ impl Ending<'_, '_> {
         for (host, seen) in &self.view.status.hosts {
             let reason = match (&seen.reach, &seen.kube) {
                 (Reach::Unreachable { .. }, _) => {
-                    draft.warn(format!("{host} is unreachable: its certificates stay as they are"));
+                    draft.warn(format!("{host} is unreachable: its certificates are not renewed"));
                     continue;
                 }
                 (Reach::Denied { reason }, _) | (Reach::Reached, Some(Err(reason))) => reason,
@@ -25,7 +25,7 @@ impl Ending<'_, '_> {
             if self.within_limit(host) {
                 return Err(RefusalBuilder::new("I-02", format!("{host} can't be probed"))
                     .seen([reason.clone()])
-                    .remedy(format!("fix the access to {host}, or try again if it was only slow"))
+                    .remedy(format!("fix SSH access to {host}, or retry if the host was slow"))
                     .remedy(format!("or exclude the host: `--limit 'all:!{host}'`")));
             }
         }
@@ -35,7 +35,7 @@ impl Ending<'_, '_> {
         {
             return Ok(());
         }
-        Err(RefusalBuilder::new("I-02", "no control plane can be probed, so nothing is known")
+        Err(RefusalBuilder::new("I-02", "no control plane can be probed, so expiry is unknown")
             .remedy("restore SSH access to a control plane, then try again"))
     }
 
@@ -62,7 +62,7 @@ impl Ending<'_, '_> {
             .remedy("set the clock that is wrong (chrony or systemd-timesyncd), then try again"))
     }
 
-    /// Refuses if a CA certificate is expired or not yet valid, because nothing that it signs would be accepted.
+    /// Refuses if a CA certificate is expired or not yet valid, because certificates signed by that CA are rejected.
     pub(super) fn authorities(&self) -> Result<(), RefusalBuilder> {
         let now = self.kube_view.now();
         let bad = |one: &&Certificate| {
@@ -80,7 +80,7 @@ impl Ending<'_, '_> {
         }
         Err(RefusalBuilder::new("I-19", "a CA certificate is expired or not yet valid, so certificates that it signed are rejected")
             .seen(ended)
-            .remedy("check that the date is right, here and on the hosts")
+            .remedy("check that the date is right, on this machine and on the hosts")
             .remedy("if the date is right, and this is the Kubernetes CA: `rrecover play replace-ca`")
             .remedy(
                 "or reissue the CA certificate with its old key and subject, copy it to every host and \

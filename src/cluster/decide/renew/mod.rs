@@ -83,7 +83,7 @@ impl<'a> Ending<'_, 'a> {
         let all = due(certificates, self.kube_view.now(), self.seconds);
         all.filter(|one| match one.issuer() {
             Issuer::Etcd => self.view.status.hosts.contains_key(one.owner()),
-            // Skip certificates that the user obtained from a CA outside the cluster.
+            // Skip certificates that the operator obtained from a CA outside the cluster.
             Issuer::Installer => self.authorities_of(one).next().is_some(),
             _ => is_node,
         })
@@ -96,7 +96,7 @@ impl<'a> Ending<'_, 'a> {
             let due = self.due(host, certificates);
             let Some(first) = due.iter().min_by_key(|one| one.not_after) else { continue };
             if !self.within_limit(host) {
-                draft.warn(format!("`--limit` excludes {host}: its certificates stay as they are"));
+                draft.warn(format!("`--limit` excludes {host}: its certificates are not renewed"));
                 continue;
             }
             self.of_etcd(host, &due, &mut renew);
@@ -146,7 +146,7 @@ impl<'a> Ending<'_, 'a> {
         for host in refused.filter_map(|node| node.host).filter(|host| self.within_limit(host)) {
             if renew.etcd.insert(host.to_owned(), self.addresses(host)).is_none() {
                 draft.confirm.push(format!(
-                    "issue new etcd certificates on {host}: the other members reject its current ones"
+                    "issue new etcd certificates on {host}: the other members reject its certificates"
                 ));
             }
         }
@@ -240,12 +240,12 @@ impl<'a> Ending<'_, 'a> {
         }
         let list = names(&at_odds);
         Err(RefusalBuilder::new("P18", format!(
-            "{list} refuse each other's certificates, and it is unknown which of them has the cluster's CA"
+            "{list} reject each other's certificates, and rrecover can't tell which host has the cluster's CA"
         ))
         .seen(at_odds.iter().flat_map(|node| node.reasons.clone()))
         .remedy(
             "mark the host with the wrong certificates as broken, `rrecover inventory mark-broken HOST`, then run \
-             this again: it gets new ones from the other host's CA",
+             again: the marked host gets new certificates from the other host's CA",
         ))
     }
 
@@ -268,7 +268,7 @@ impl<'a> Ending<'_, 'a> {
         hosts.filter(|(_, paths)| !paths.is_empty()).collect()
     }
 
-    /// Picks the hosts that sign new certificates where kubeadm does not. Refuses if the hosts' clocks differ.
+    /// Picks the hosts that sign the certificates that kubeadm does not renew. Refuses if the hosts' clocks differ.
     fn signers(&self, renew: &mut Renewal) -> Result<(), RefusalBuilder> {
         let signs = |kube: &KubeHost| {
             let mut authorities =

@@ -271,7 +271,7 @@ fn what_is_due_soon_is_no_all_clear() {
     assert!(other.ends_with("`rrecover play update-etcd -e etcd_programs=DIRECTORY`"), "{other}");
     let refused = next(|etcd| etcd.stored_members = Some(stored(0xe3, true)));
     assert!(
-        refused.contains("replace the member on node2, whose database also lists etcd227"),
+        refused.contains("replace the member on node2: its database wrongly lists etcd227"),
         "{refused}"
     );
     let disk = next(|etcd| etcd.data.size_bytes = 1 << 40);
@@ -283,7 +283,7 @@ fn what_is_due_soon_is_no_all_clear() {
         let fullest = Directory { path: "/registry/events/".to_owned(), keys: 7, bytes: 9 << 20 };
         etcd.own_view.as_mut().unwrap().fullest = Some(fullest);
     });
-    assert!(loose.contains("most of it is in `/registry/events/`: 7 keys, 9.0 MiB"), "{loose}");
+    assert!(loose.contains("the data is in `/registry/events/`: 7 keys, 9.0 MiB"), "{loose}");
     assert!(
         loose.contains("nearly reached its quota") && loose.contains("maintain-etcd"),
         "{loose}"

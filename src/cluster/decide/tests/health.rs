@@ -132,7 +132,7 @@ fn mixed_versions_are_a_next_step() {
     let mut mixed = three().status();
     mixed.hosts["node2"].etcd.as_mut().unwrap().own_view.as_mut().unwrap().version = "3.5.9".into();
     let next = assess(&three().wanted(), &mixed).next;
-    assert_eq!(next, "update etcd on node1 and node3 to 3.5.9, as on the others");
+    assert_eq!(next, "update etcd on node1 and node3 to 3.5.9, the newest in use");
 }
 
 #[test]

@@ -60,7 +60,7 @@ fn the_limit_that_would_do_is_said() {
     assert!(refusal.reason.contains("node3"), "{}", refusal.reason);
     assert_eq!(
         refusal.way_out,
-        ["select all of them, or leave out `--limit`: `--limit node1,node2,node3`"]
+        ["select all these hosts, or leave out `--limit`: `--limit node1,node2,node3`"]
     );
 }
 

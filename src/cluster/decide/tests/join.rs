@@ -116,7 +116,7 @@ fn who_gives_programs_is_of_the_same_kind_where_it_can_and_always_of_the_same_ar
     kube.machine = "aarch64".to_owned();
     let refusal = case.refused();
     assert_eq!(refusal.rule, "P21");
-    assert!(refusal.reason.contains("has its architecture `aarch64`"), "{}", refusal.reason);
+    assert!(refusal.reason.contains("has the architecture `aarch64`"), "{}", refusal.reason);
     // Unless a playbook of the operator's installs it.
     case.wanted.bootstrap = true;
     assert!(case.decided().kube.unwrap().joining[0].from.is_none());
@@ -263,7 +263,7 @@ fn a_control_plane_that_only_ssh_does_not_reach_is_not_forgotten() {
     let case = wanting(Goal::Recover, &three().dead("node3").declared("node3"));
     let decision = case.off("node3").declared("node3").decided();
     assert!(kube(&decision).forget.is_empty());
-    assert!(decision.warnings.iter().any(|text| text.contains("its node is ready: it stays")));
+    assert!(decision.warnings.iter().any(|text| text.contains("is ready: the node stays")));
 }
 
 #[test]

@@ -153,7 +153,7 @@ fn data_that_survives_is_newer_than_the_backups() {
     assert_eq!((decision.action, decision.rebuild.len()), (Action::Restore, 0));
     assert!(decision.etcd.restore.unwrap().snapshot.is_none(), "node1 has more");
     let said = decision.confirm.last().unwrap();
-    assert!(said.contains("at revision 1000, stays: the backup's snapshot"), "{said}");
+    assert!(said.contains("at revision 1000, is kept: the backup's snapshot"), "{said}");
     // One that the operator names is what they want.
     case.wanted.snapshot.as_mut().unwrap().path = "newer.db".to_owned();
     assert!(case.decided().etcd.restore.unwrap().snapshot.is_some());
@@ -179,7 +179,7 @@ fn an_etcd_that_runs_with_less_than_the_backup_is_not_taken_for_what_was_saved()
     let mut other = case(&three().each(&PLANES, |lab, host| lab.at(host, 5, 9000, 9000)));
     assert_eq!(other.decided().action, Action::Nothing);
     other.wanted.backup.as_mut().unwrap().cluster_uid = Some("another".to_owned());
-    assert!(other.refused().reason.contains("another cluster than the one in the backup"));
+    assert!(other.refused().reason.contains("is not the cluster in the backup"));
 }
 
 #[test]
@@ -193,7 +193,7 @@ fn older_data_gives_way_to_the_backup_and_is_never_started() {
 
     let newer = ahead(&lab(1).stopped_at("node1", 5001)).decided();
     assert_eq!((newer.action, newer.etcd.start.len()), (Action::Start, 1));
-    assert!(newer.warnings.iter().any(|text| text.contains("5001, stays")), "{newer:?}");
+    assert!(newer.warnings.iter().any(|text| text.contains("5001, is kept")), "{newer:?}");
 }
 
 #[test]

@@ -147,7 +147,7 @@ fn an_offline_worker_leaves_without_being_waited_for() {
     let decision = case.decided();
     let kube = decision.kube.as_ref().unwrap();
     assert!(!kube.remove[0].online && kube.reset.is_empty());
-    assert!(decision.warnings.iter().any(|text| text.contains("may still run")), "{decision:?}");
+    assert!(decision.warnings.iter().any(|text| text.contains("be running")), "{decision:?}");
     assert!(maybe_off(&case.wanted, &case.status).is_empty());
 }
 
@@ -157,7 +157,7 @@ fn a_worker_that_only_ssh_does_not_reach_is_emptied() {
     let decision = case.decided();
     let kube = decision.kube.as_ref().unwrap();
     assert!(kube.remove[0].online && kube.reset.is_empty());
-    assert!(decision.warnings.iter().any(|text| text.contains("it is drained")), "{decision:?}");
+    assert!(decision.warnings.iter().any(|text| text.contains("node is drained")), "{decision:?}");
     // Or it went off a moment ago.
     assert_eq!(maybe_off(&case.wanted, &case.status), ["worker1"]);
 }
@@ -335,5 +335,5 @@ fn of_two_members_nobody_is_told_to_remove_another() {
     let removal = Removal { hosts: vec!["node3".to_owned()], reset: false, only_etcd: true };
     let decision = super::join::wanting(Goal::Remove(removal), &three()).decided();
     let warning = decision.warnings.iter().find(|text| text.contains("members are left")).unwrap();
-    assert!(warning.ends_with("; add one"), "{warning}");
+    assert!(warning.ends_with("; add a member"), "{warning}");
 }

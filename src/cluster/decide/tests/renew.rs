@@ -127,7 +127,7 @@ fn who_has_another_authority_signs_for_nobody() {
     assert_eq!(same.kube_decided().renew.etcd.len(), 2, "they have one authority");
     let two = trusting(trusting(two, "node1", 1), "node2", 2);
     let refusal = renewing(&two).refused();
-    assert!(refusal.reason.starts_with("node1 and node2 refuse each other"), "{}", refusal.reason);
+    assert!(refusal.reason.starts_with("node1 and node2 reject each other"), "{}", refusal.reason);
     let told = renewing(&two.declared("node1")).kube_decided().renew;
     assert_eq!(told.etcd_ca_host.unwrap(), "node2");
     assert!(told.etcd.contains_key("node1"));

@@ -283,7 +283,7 @@ fn learners_only_where_promotion_is_safe() {
 #[test]
 fn k_12_a_second_voter_without_learners_is_warned_of() {
     let warned =
-        |lab: &Lab| decision(lab).warnings.iter().any(|text| text.contains("until it has started"));
+        |lab: &Lab| decision(lab).warnings.iter().any(|text| text.contains("member has started"));
     assert!(warned(&lab(1).version("3.5.16").fresh("node2")));
     let lost = || one_of_three().version("3.5.16").fresh("node4");
     assert!(!warned(&lost()), "they start together");
@@ -406,7 +406,7 @@ fn data_elsewhere_is_named_with_what_to_set() {
 
 #[test]
 fn that_a_snapshot_is_of_this_cluster_was_not_checked_and_is_said() {
-    let said = |lab: &Lab| decision(lab).confirm[0].contains("it was not checked that `backup.db`");
+    let said = |lab: &Lab| decision(lab).confirm[0].contains("has not checked that `backup.db`");
     assert!(said(&one_of_three().snapshot(400)));
     assert!(!said(&one_of_three()));
 }

@@ -87,7 +87,7 @@ fn there_has_to_be_a_way_back() {
     };
     assert_eq!(with(backup(5, true)).decided().warnings.len(), 1);
     let way = |backup| with(backup).refused().way_out.join("\n");
-    assert!(way(backup(30, true)).contains("`backup create`: the newest one is 30 hours old"));
+    assert!(way(backup(30, true)).contains("`backup create`: the newest backup is 30 hours old"));
     assert!(way(backup(5, false)).contains("backup B1 was never rehearsed"));
     assert!(way(Err("there is none".to_owned())).contains("there is none"));
 }

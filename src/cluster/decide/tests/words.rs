@@ -131,7 +131,7 @@ fn what_to_type_next_is_said() {
         (three(), "nothing: all is well".to_owned()),
         (
             three().dead("node3"),
-            "bring node3 back online: that is all it takes".to_owned(),
+            "bring node3 back online: nothing else is needed".to_owned(),
         ),
         (three().dead("node3").declared("node3"), PLAY.to_owned()),
         (three().stopped("node2").stopped("node3"), PLAY.to_owned()),
@@ -222,7 +222,7 @@ fn a_refusal_names_what_was_seen_and_the_fix() {
     let expired = &[LogSign::CertificateExpired];
     let refused = refusal(&three().hanging("node1", expired).hanging("node2", expired));
     let reason =
-        "the data on node1 and node2 is still there, and quorum is back once they can join again";
+        "the data on node1 and node2 still exists, and quorum returns once the members can rejoin";
     assert_eq!(refused.reason, reason);
 }
 
@@ -236,7 +236,7 @@ fn a_declared_member_that_a_run_made_healthy_is_named_with_the_run() {
 #[test]
 fn a_dead_host_that_is_removed_is_warned_of_coming_back() {
     let warnings = decision(&three().dead("node3").declared("node3")).warnings.join("\n");
-    assert!(warnings.contains("once it is back online, run this command again"), "{warnings}");
+    assert!(warnings.contains("the host is back online, run this command again"), "{warnings}");
 }
 
 #[test]
@@ -259,7 +259,7 @@ fn a_silent_host_that_nobody_named_is_told_with_what_to_type() {
 #[test]
 fn an_undeclared_removal_is_a_question_with_the_evidence() {
     let confirm = decision(&three().dead("node3")).confirm;
-    let rather = "if node3 can come back, answer no and bring it back online, which is all it takes; answering yes removes its member e3";
+    let rather = "if node3 can come back, answer no and bring it back online: nothing else is needed; answering yes removes its member e3";
     assert!(confirm[0].starts_with(rather) && confirm[0].contains("timed out"), "{confirm:?}");
     let wiped = decision(&three().wiped("node3")).confirm;
     assert!(wiped[0].contains("e3 of node3, which the probe found dead"), "{wiped:?}");

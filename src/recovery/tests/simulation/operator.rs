@@ -60,7 +60,7 @@ impl Operator {
         if way.starts_with("leave out `-e etcd_snapshot`") {
             return self.recover(world, String::new(), turn);
         }
-        let by_hand = ["bring ", "restore the network", "only if all are permanently gone"];
+        let by_hand = ["bring ", "restore the network", "only if all hosts are"];
         let by_hand = by_hand.iter().any(|words| way.starts_with(words));
         if by_hand && (turn.impatient || !self.by_hand(world, way)) {
             return false;
