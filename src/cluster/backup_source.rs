@@ -12,7 +12,7 @@ pub enum NoBackupSource {
     #[error("no healthy etcd member answers")]
     Silent,
     /// The responding members belong to different clusters. The value is the number of clusters.
-    #[error("members of {0} different clusters answer")]
+    #[error("the responding members are in {0} different clusters")]
     Clusters(usize),
 }
 

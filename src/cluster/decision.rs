@@ -137,13 +137,13 @@ pub struct Diagnosis {
     pub quorum: Quorum,
     /// One finding for each member, then one for each inventory host that is not a member.
     pub findings: Vec<Finding>,
-    /// The etcd cluster ID in hexadecimal. If the probe finds several clusters, this is the authoritative one.
+    /// The etcd cluster ID in hexadecimal. With several clusters, the ID of the one treated as the real cluster.
     pub cluster_id: Option<String>,
     /// The host of the etcd leader.
     pub leader: Option<String>,
     /// The highest etcd revision that the probe found.
     pub revision: Option<i64>,
-    /// The etcd version of the authoritative cluster's members.
+    /// The oldest etcd version among the responding members of the cluster `cluster_id`.
     pub version: Option<String>,
     /// The recommended next step: the first entry of `ways`.
     pub next: String,
@@ -221,7 +221,7 @@ impl fmt::Display for Remedy {
     }
 }
 
-/// The changes that one round of a run will make to the cluster.
+/// The changes that one round (probe, decide, apply) of a run will make to the cluster.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Decision {
     /// The diagnosis that the decision is based on.
@@ -255,7 +255,7 @@ pub struct Decision {
     /// Manual steps for the operator after the run. Each is also in `warnings`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub afterwards: Vec<String>,
-    /// A lossless fix that the user can try instead of this run. The text also appears in `warnings` or `confirm`.
+    /// A lossless fix that the operator can try instead of this run. The text also appears in `warnings` or `confirm`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub alternative: Option<String>,
     /// Maps lines of `warnings` and `confirm` to shortened versions, so that the plan's summary repeats no fact.
@@ -302,7 +302,7 @@ pub enum Action {
     RetireAuthority,
     /// Approve the nodes' certificate signing requests.
     Approve,
-    /// Reconcile the running pods and nodes with the API server's objects.
+    /// Stop pods that the API server does not know, and reconcile the Node objects with the running hosts.
     Tidy,
 }
 

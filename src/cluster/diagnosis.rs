@@ -49,7 +49,7 @@ fn severity(view: &EtcdView<'_>, verdict: Verdict, ways: &[Remedy]) -> Severity 
     }
 }
 
-/// Describes the first remedy as the next step. With no description, shows just its command, even if that loses data.
+/// Describes the first remedy as the next step. A remedy without a description shows only its command, not its loss.
 fn next(view: &EtcdView<'_>, severity: Severity, ways: &[Remedy]) -> String {
     match ways.first() {
         Some(way) if way.what.is_empty() => way.command.clone(),
@@ -68,7 +68,7 @@ impl Diagnosis {
     /// The next step if every check has passed.
     pub(crate) const ALL_IS_WELL: &str = "nothing: all is well";
     /// The next step if no check has failed, but some could not be made.
-    pub(crate) const PARTLY_CHECKED: &str = "nothing, as far as was checked";
+    pub(crate) const PARTLY_CHECKED: &str = "nothing (some checks did not run)";
 }
 
 /// Describes the checks that were skipped or timed out on responding members.
@@ -179,16 +179,16 @@ fn sentence(view: &EtcdView<'_>, options: &QuorumOptions<'_, '_>, verdict: Verdi
             format!("quorum is lost, as etcd crashes on {}", crashing(view).unwrap_or_default())
         }
         Verdict::QuorumLostRecoverable if options.start_suffices(view) => format!(
-            "quorum is lost, but only because etcd is down on {}: starting it brings quorum back",
+            "quorum is lost, but only because etcd is down on {}: starting etcd brings quorum back",
             names(&options.startable)
         ),
         Verdict::QuorumLostRecoverable => format!(
-            "quorum is lost, but no data is lost: {}; fixing that brings quorum back",
+            "quorum is lost, but no data is lost: {}; a repair brings quorum back",
             troubles(view, &options.fixable)
         ),
         Verdict::QuorumLostSurvivor => lost(view, options),
         Verdict::QuorumLostNoData if !view.status.all_copies().is_empty() => {
-            "quorum is permanently lost, and no member has data; there are only copies".to_owned()
+            "quorum is permanently lost, and no member has data; only copies remain".to_owned()
         }
         Verdict::QuorumLostNoData => {
             "quorum is permanently lost, and there is no data on any host".to_owned()
@@ -209,12 +209,12 @@ fn unconfirmed(view: &EtcdView<'_>) -> String {
     let enough = leaders.len() >= view.quorum.needed;
     leaders.dedup();
     let but = if enough && leaders.len() == 1 {
-        "and they follow one leader, but it has not confirmed quorum: an election has just ended, or disks or the \
+        "and they follow one leader, which has not confirmed quorum: an election has just ended, or disks or the \
          network are slow"
     } else {
-        "but they don't agree on a leader: the network is split, or an election is going on"
+        "but they don't agree on a leader: the network is split, or an election is in progress"
     };
-    format!("enough members run for quorum, {but}")
+    format!("enough members are running for quorum, {but}")
 }
 
 /// Returns the host of a single-member cluster whose etcd crashes on every start.

@@ -144,7 +144,7 @@ impl<'a> EtcdView<'a> {
         self.strategy().manager == Manager::Operator
     }
 
-    /// Returns the last log line of a crashing sole voter. In a larger cluster, a member may just be waiting for peers.
+    /// Returns the last log line if the only voter keeps crashing. With more voters, a member may just await peers.
     pub(super) fn crash(&self, node: &EtcdNode<'a>) -> Option<&'a str> {
         node.etcd().filter(|_| self.quorum.voters == 1)?.crash.as_deref()
     }
@@ -228,7 +228,7 @@ impl<'a> EtcdView<'a> {
         let words: Vec<String> =
             stale.map(|(id, alarm)| format!("{} of {id:x}", alarm.word())).collect();
         (!words.is_empty()).then(|| {
-            format!("etcd takes no writes: alarms of removed members, {}", words.join(", "))
+            format!("etcd takes no writes: removed members have alarms: {}", words.join(", "))
         })
     }
 
@@ -439,7 +439,7 @@ impl<'a> EtcdNode<'a> {
         self.status.filter(|_| self.reached()).and_then(|status| status.etcd.as_ref())
     }
 
-    /// Whether the host was probed and runs etcd with this kind of deployment.
+    /// Whether the host was probed and its etcd is deployed as `by`.
     pub(super) fn is_run(&self, by: Deployment) -> bool {
         self.etcd().is_some_and(|etcd| etcd.deployment == Some(by))
     }

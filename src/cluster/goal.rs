@@ -31,8 +31,8 @@ pub const NAMES: [&str; 21] = [
 
 /// Returns the error for a name that is not in [`NAMES`].
 pub fn unknown(name: &str) -> Problem {
-    Problem::new(format!("there is no decision `{name}`"))
-        .hint(format!("the decisions are {}", NAMES.join(", ")))
+    Problem::new(format!("`decide` has the unknown value `{name}`"))
+        .hint(format!("the valid values are {}", NAMES.join(", ")))
 }
 
 /// The state that a run is meant to reach.
@@ -112,7 +112,7 @@ impl Removal {
     ) -> Result<Self, Problem> {
         if names.is_empty() {
             return Err(Problem::new("no host to remove is given")
-                .hint("add `-e node=NAME`; separate several with commas"));
+                .hint("add `-e node=NAME`; separate several names with commas"));
         }
         let mut hosts: Vec<String> = Vec::new();
         for name in names {

@@ -12,7 +12,7 @@ pub const MAX_LAG: u64 = 1000;
 pub const ELECTION_SECONDS: u64 = 15;
 
 /// How long a leader may take to confirm quorum, in seconds. Members stop following a dead leader after one election
-/// timeout. If they still follow the leader after that, it is alive and the hosts are only slow.
+/// timeout. A leader that still has followers after that timeout is alive, and the hosts are only slow.
 const PROOF_SECONDS: u64 = 60;
 
 /// Returns the quorum size for this many voters: ⌊voters/2⌋+1.
@@ -67,7 +67,7 @@ pub fn count(members: &[Member], views: &BTreeMap<u64, &MemberView>, read: bool)
     }
 }
 
-/// Returns how long after the first probe etcd's state may still change, in seconds; 0 if the state is stable. The
+/// Returns for how many seconds after the first probe the state of etcd may still change; 0 if it is stable. The
 /// state is unstable if a member has just started or has not yet learned of the leader. It is also unstable if quorum
 /// is unconfirmed, but a member follows a leader or enough members answer to elect one. A diagnosis during that time
 /// could mistake a live cluster for a lost one, or the reverse.

@@ -114,7 +114,7 @@ pub(super) struct Comeback {
     missing: usize,
     /// The voters that are already available.
     here: Vec<String>,
-    /// Whether one member has removed an available voter from its member list, and so may have accepted writes alone.
+    /// Whether some member has removed an available voter from its member list, and so may have accepted writes alone.
     divided: bool,
 }
 
@@ -161,7 +161,7 @@ fn not_looked_at(node: &EtcdNode<'_>) -> bool {
     node.member.is_some() && node.view.is_none() && node.reached() && node.etcd().is_none()
 }
 
-/// Whether the user has confirmed that the host is powered off. The user may give a host name, member name or ID.
+/// Whether the operator has confirmed that the host is powered off (fenced), by host name, member name or member ID.
 pub(super) fn fenced(view: &EtcdView<'_>, node: &EtcdNode<'_>) -> bool {
     let names = |text: &String| {
         *text == node.label()
@@ -289,7 +289,7 @@ fn has_readable_database(node: &EtcdNode<'_>) -> bool {
         })
 }
 
-/// Returns the survivors that have data in their data directory, or had it until a restore was interrupted. Data that
+/// Returns the `survivors` whose data directory has data, or had data until a restore was interrupted. Data that
 /// other runs moved aside does not count, because it is only a copy.
 pub(super) fn with_data<'p, 'a>(view: &'p EtcdView<'a>) -> Vec<&'p EtcdNode<'a>> {
     let mut nodes = survivors(view);

@@ -1,6 +1,6 @@
 //! Determines whether the etcd data on different hosts belongs to the same cluster.
 //!
-//! A host's cluster token and restore record can be wrong: an installer may rewrite the token, or a user may swap in an
+//! A host's cluster token and restore record can be wrong: an installer may rewrite the token, or the host may get an
 //! old disk. The member IDs in the data are reliable, so they take precedence whenever they can be read.
 
 use super::status::{ClusterStatus, DataContent, EtcdHost, MemberView, RestoreRecord};

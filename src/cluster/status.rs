@@ -169,11 +169,11 @@ pub struct EtcdHost {
     /// Whether a run holds the lock on this host.
     #[serde(default)]
     pub locked: bool,
-    /// The ID of the run that made this host a member, from a mark on the host. The mark identifies a recovered member
-    /// that is still declared broken. Reinstalling the host removes the mark.
+    /// The ID of the run that made this host a member, from a marker file. The marker identifies a recovered member
+    /// that is still declared broken. Reinstalling the host removes the marker.
     #[serde(default)]
     pub recovered_by: Option<String>,
-    /// Whether a killed run left an override for OpenShift's etcd Operator here. The override is reverted after a time.
+    /// Whether a killed run left a temporary override for OpenShift's etcd Operator on this host.
     #[serde(default)]
     pub told_operator: bool,
     /// Maps old addresses to new ones, as recorded on this host by the run that changed them.
@@ -247,8 +247,8 @@ impl Default for EtcdHost {
 }
 
 impl EtcdHost {
-    /// Returns the newest run that moved the old data aside, but was interrupted before it installed the restored data.
-    /// Both directories then have that run's ID in their names, and the data directory has no data.
+    /// Returns the newest run that was interrupted between moving the old data aside and installing the restored data.
+    /// Both data copies then have that run's ID in their names, and the data directory has no data.
     pub fn cut_off_run(&self) -> Option<&str> {
         if matches!(self.data.content, DataContent::Present { .. }) {
             return None;

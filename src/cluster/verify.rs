@@ -212,7 +212,7 @@ fn removed(decision: &Decision, view: &EtcdView<'_>, findings: &mut Vec<String>)
     }
 }
 
-/// Checks that etcd is stopped and disabled on each retired host that did not rejoin, and that the data directory has
+/// Checks that etcd is stopped and disabled on each host of `retire` that did not rejoin, and that its directory has
 /// no data. Otherwise these hosts would form a second cluster.
 fn retired(decision: &Decision, view: &EtcdView<'_>, findings: &mut Vec<String>) {
     let joined = |host: &String| decision.etcd.promised.iter().any(|one| one.host == *host);
@@ -381,7 +381,7 @@ fn planes_ready(decision: &Decision, view: &EtcdView<'_>, findings: &mut Vec<Str
 fn restored(decision: &Decision, view: &EtcdView<'_>, findings: &mut Vec<String>) {
     let Some(restore) = &decision.etcd.restore else { return };
     if restore.cluster_id_before.is_some() && view.cluster_id() == restore.cluster_id_before {
-        findings.push("the restored cluster has the old cluster's id".to_owned());
+        findings.push("the restored cluster has the old cluster's ID".to_owned());
     }
     // Without a revision bump, a snapshot restores to its own, older revision; the plan warns of that.
     let expected = match &restore.snapshot {
@@ -390,6 +390,6 @@ fn restored(decision: &Decision, view: &EtcdView<'_>, findings: &mut Vec<String>
     };
     let revision = view.revision().unwrap_or(0);
     if revision < expected {
-        findings.push(format!("the revision went back from {expected} to {revision}"));
+        findings.push(format!("the revision decreased from {expected} to {revision}"));
     }
 }

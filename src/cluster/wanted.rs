@@ -1,6 +1,6 @@
 //! Reads the desired state of the cluster from the inventory's groups and variables.
 //!
-//! Old and new group names are equivalent. A broken host may be in `broken_etcd` alone, or in `etcd` too. A host's
+//! Kubespray's old and new group names both work. A host in `broken_etcd` may also be in `etcd`. A host's
 //! position in a group affects only its default member name. With stacked etcd, every control plane has a member.
 
 pub mod events;
@@ -94,15 +94,15 @@ impl Members {
                 distribution::group_missing(inventory)
                     .or_else(|| did_you_mean(&near))
                     .unwrap_or_else(|| {
-                        "check that `-i` is the inventory of the cluster".to_owned()
+                        "check that `-i` names the cluster's inventory".to_owned()
                     }),
             ));
         };
         if let Some(hosts) = distribution::several_clusters(inventory) {
             let group =
                 distribution::distribution(inventory).unwrap_or_default().conventions().etcd_group;
-            let what = format!("the group `{group}` has {hosts} hosts, and each is a cluster");
-            return Err(Problem::new(what).hint("use an inventory with only one of them"));
+            let what = format!("the group `{group}` has {hosts} hosts, each a separate cluster");
+            return Err(Problem::new(what).hint("use an inventory with only one such host"));
         }
         let stacked = match lookup(first, "etcd_deployment_type")? {
             Some(deployment) => deployment == "kubeadm",
@@ -113,7 +113,7 @@ impl Members {
         }
         if hosts.is_empty() && broken.is_empty() {
             return Err(Problem::new("the inventory has no hosts in the group `etcd`").hint(
-                "add etcd's hosts to it, or set `etcd_deployment_type: kubeadm` if kubeadm runs etcd",
+                "add etcd's hosts to the group, or set `etcd_deployment_type: kubeadm` if kubeadm runs etcd",
             ));
         }
         Ok(Self { hosts, broken, stacked })
@@ -271,7 +271,7 @@ pub fn unsupported(
         let message = format!("`etcd_deployment_type` is {}", others.join(", "));
         problems.push(Problem::new(message).hint(
             "only etcd that is deployed with `host`, `docker` or `kubeadm` can be changed; \
-             `rrecover diagnose` works with all of them",
+             `rrecover diagnose` works with any deployment type",
         ));
     }
     Ok(problems)

@@ -40,7 +40,7 @@ async fn each_failure_of_a_cluster_is_named() {
 
     cluster.inflict("node3", Fault::CrashApiserver).await.unwrap();
     // It has no log before its first start.
-    let said = until_said(&cluster, "node3", "its last log line: ");
+    let said = until_said(&cluster, "node3", "last log line: ");
     assert!(said.contains("API server crashes"), "{said}");
     assert!(said.contains("unknown flag"), "{said}");
     assert!(said.contains("2 of 3 API servers ready"), "{said}");
@@ -51,7 +51,7 @@ async fn each_failure_of_a_cluster_is_named() {
 
     cut_off(&cluster, "node4").await;
     let said = until_said(&cluster, "node4", "partitioned");
-    assert!(said.contains("node4: it does not reach "), "{said}");
+    assert!(said.contains("node4: cannot reach "), "{said}");
     cluster.on("node4", "iptables -F OUTPUT").await;
     cluster.wait_ready(&["node4"]).await.unwrap();
 

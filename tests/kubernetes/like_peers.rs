@@ -86,7 +86,7 @@ async fn a_new_control_plane_is_like_its_hardened_peer_and_broken_dns_is_not_ver
     cluster.on("node3", "grep patched /etc/kubernetes/manifests/kube-scheduler.yaml").await;
     cluster.rrecover(&["diagnose"]).exits(0).says("Kubernetes is healthy");
     cluster.on("node3", "systemctl disable k8s-certs-renew.timer").await;
-    cluster.rrecover(&["diagnose"]).says("node3: it lacks k8s-certs-renew.timer, which node1 has");
+    cluster.rrecover(&["diagnose"]).says("node3: lacks k8s-certs-renew.timer, which node1 has");
 
     // DNS breaks while the first control plane is removed.
     let mut run = start_until_step(&cluster, &["remove-node", "-enode=node1"], "drain");

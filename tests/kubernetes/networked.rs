@@ -116,7 +116,7 @@ async fn replace_first_control_plane(dns_node: &str) -> usize {
     cluster
         .on("node3", "kubectl wait node/node1 --for=condition=Ready=Unknown --timeout=180s")
         .await;
-    cluster.rrecover(&["diagnose"]).says("ConfigMap kube-system/kube-proxy still names");
+    cluster.rrecover(&["diagnose"]).says("ConfigMap kube-system/kube-proxy still points");
     assert_eq!(cluster.add().await.unwrap(), "node5");
     planes(&mut cluster, &["node2", "node3", "node5"], &["node1"]);
     cluster.recover(&["-enode_images=all"]).exits(0).says("VERIFIED");

@@ -204,7 +204,7 @@ async fn a_configuration_file_with_other_directories_for_data_log_and_certificat
         sed -i 's,^ExecStart=.*,& --config-file /etc/etcd/etcd.yml,' $unit"#;
     let lab = staged("yaml", NEWEST, &[RENAME_CERTIFICATES, script].concat()).await;
     lab.rrecover(&["diagnose"])
-        .says("`etcd_data_dir: /var/lib/etcd`, but etcd has `/srv/etcd/data`");
+        .says("`etcd_data_dir: /var/lib/etcd`, but rrecover uses `/srv/etcd/data`");
     let check =
         "ls /srv/log/wal/*.wal; test ! -e /srv/etcd/data/member/wal; test ! -e /etc/ssl/etcd";
     story(lab, "/etc/etcd/etcd.yml", check, |_| ()).await;

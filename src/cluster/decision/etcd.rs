@@ -17,11 +17,11 @@ pub struct EtcdDecision {
     pub stacked: bool,
     /// The host that sends requests to etcd: a healthy voter or the restored host, regardless of inventory order.
     pub coordinator: Option<String>,
-    /// The host with the newest data. A restore saves this data first, and restores it unless a snapshot was given.
+    /// The host with the newest data. A restore backs this data up, and uses it as the source unless given a snapshot.
     pub survivor: Option<String>,
     /// The hosts on which the run starts a stopped etcd member.
     pub start: Vec<String>,
-    /// Settings that would split the cluster, by host. They are removed from the configuration first.
+    /// Settings that would split the cluster, by host. The run first removes them from etcd's configuration.
     #[serde(default)]
     pub unsafe_settings: IndexMap<String, Vec<UnsafeSetting>>,
     /// The hosts on which the run stops and disables etcd and moves its data aside. In a repair, these are reachable
@@ -83,7 +83,7 @@ pub struct InstallerRestore {
     pub stop: Vec<String>,
 }
 
-/// The changes that OpenShift 4's etcd Operator makes. It issues certificates, and adds members if no member is dead.
+/// The work left to OpenShift 4's etcd Operator, which issues certificates and adds members while none is dead.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct EtcdOperator {
     /// The hosts that the etcd Operator adds as members.

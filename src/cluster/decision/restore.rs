@@ -23,7 +23,7 @@ pub struct Restore {
     pub source_dir: String,
     /// The new cluster's token, which prevents members of the old cluster from joining.
     pub token: String,
-    /// The snapshot that the user supplied; `None` restores the data that is on `host`.
+    /// The snapshot that the operator supplied; `None` restores the data that is on `host`.
     pub snapshot: Option<SnapshotFile>,
     /// The restore tool: `etcdutl` if it exists, otherwise an `etcdctl` old enough to support restores.
     pub tool: String,

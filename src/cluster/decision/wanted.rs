@@ -17,7 +17,7 @@ pub struct WantedCluster {
     /// The backup given with `-e backup=DIRECTORY`, as unpacked by `rrecover backup fetch`.
     #[serde(default)]
     pub backup: Option<OpenedBackup>,
-    /// `rr_fence_confirmed`: the hosts that the user has confirmed to be powered off.
+    /// `rr_fence_confirmed`: the hosts that the operator has confirmed to be powered off.
     pub fenced: Vec<String>,
     /// `rr_restore_from`: the host whose data the operator has chosen to keep.
     #[serde(default)]
@@ -25,7 +25,7 @@ pub struct WantedCluster {
     /// `etcd_signing_dir`: whether etcd's certificate requests are signed outside the cluster.
     #[serde(default)]
     pub signs_elsewhere: bool,
-    /// `--yes`: whether prompts are skipped. An unreachable host then counts as lost only if the user named it.
+    /// `--yes`: whether prompts are skipped. An unreachable host then counts as lost only if the operator named it.
     #[serde(default)]
     pub unattended: bool,
     /// `etcd_snapshot_without_digest`: whether a copied database file may be restored without confirmation.
@@ -50,7 +50,7 @@ pub struct WantedCluster {
     /// Hosts that this run has already rebuilt from a backup. Rebuilding them again would change nothing.
     #[serde(default)]
     pub rebuilt: Vec<String>,
-    /// Whether this run resumes an interrupted run, whose last steps may still be pending.
+    /// Whether this run resumes an interrupted run, whose final steps may still be pending.
     #[serde(default)]
     pub resumes: bool,
     /// The ID of the interrupted earlier run, if the hosts have a record of it.

@@ -34,22 +34,22 @@ fn trouble(view: &EtcdView<'_>, node: &EtcdNode<'_>) -> &'static str {
         MemberVerdict::EtcdDown => "etcd is down on WHO",
         MemberVerdict::StorageLost => "the etcd data on WHO is lost",
         MemberVerdict::Corrupt if !node.differs_from.is_empty() => {
-            "the etcd data on WHO differs from that of the other members"
+            "the etcd data on WHO differs from the other members' data"
         }
         MemberVerdict::Corrupt => "the etcd data on WHO is corrupt",
         MemberVerdict::NoSpace if node.view.is_some() => {
             "the database on WHO has reached its quota (alarm NOSPACE), so etcd takes no writes"
         }
         MemberVerdict::NoSpace => "the disk of WHO is full",
-        MemberVerdict::CertExpired => "an expired certificate keeps WHO out",
+        MemberVerdict::CertExpired => "an expired certificate disconnects WHO",
         MemberVerdict::CertMismatch => "the other members refuse the certificate of WHO",
-        MemberVerdict::ClockSkew => "a wrong clock keeps WHO out",
+        MemberVerdict::ClockSkew => "the clock of WHO is wrong, and etcd is down",
         MemberVerdict::Unstarted => "WHO ARE an etcd member that never started",
         MemberVerdict::ForeignCluster if view.was_removed(node) => {
-            "old data of a removed member is on WHO"
+            "a removed member's old data is still on WHO"
         }
         MemberVerdict::ForeignCluster => {
-            "the etcd data on WHO is from before a restore, or of another cluster"
+            "the etcd data on WHO predates a restore or belongs to another cluster"
         }
         MemberVerdict::HostDown if member => "WHO ARE unreachable",
         MemberVerdict::HostDown => "WHO ARE unreachable and not in etcd's member list",

@@ -58,7 +58,7 @@ fn is_consistent(group: &[Sampled<'_>]) -> bool {
     !group.is_empty() && group.iter().all(|(_, one)| differing(one, group).is_empty())
 }
 
-/// Returns at least `needed` members with matching data; `None` unless each other member differs from `needed` of them.
+/// Returns a group of `needed` or more matching members, if every other member differs from `needed` in that group.
 fn majority<'a>(all: &[Sampled<'a>], needed: usize) -> Option<Vec<Sampled<'a>>> {
     let (group, others): (Vec<Sampled<'a>>, Vec<Sampled<'a>>) =
         all.iter().partition(|(_, one)| all.len() - differing(one, all).len() >= needed);
@@ -67,7 +67,7 @@ fn majority<'a>(all: &[Sampled<'a>], needed: usize) -> Option<Vec<Sampled<'a>>> 
 }
 
 impl<'a> EtcdView<'a> {
-    /// Returns the members whose data differs from another member's, if the correct data is unknown.
+    /// Returns the members whose data differs from another member's, if it is unknown whose data is correct.
     pub(in crate::cluster) fn disputed(&self) -> Vec<&EtcdNode<'a>> {
         let open = |node: &&EtcdNode<'_>| node.verdict == MemberVerdict::Unknown;
         self.nodes.iter().filter(|node| !node.differs_from.is_empty()).filter(open).collect()

@@ -24,19 +24,19 @@ pub(super) fn judge(view: &EtcdView<'_>, node: &EtcdNode<'_>) -> Judgement {
             if !member.started()
                 && (view.quorum.present || !node.etcd().is_some_and(EtcdHost::has_data)) =>
         {
-            because(MemberVerdict::Unstarted, "it is in etcd's member list, but never started")
+            because(MemberVerdict::Unstarted, "is in etcd's member list, but never started")
         }
         (Some(_), None) => silent(view, node),
         (None, _) => outsider(view, node),
     };
     if verdict == MemberVerdict::Healthy && node.status.is_some_and(|host| view.clock_is_off(host))
     {
-        reasons.push("its clock differs from the other hosts' by more than 2 s".to_owned());
+        reasons.push("the clock differs from other hosts' clocks by more than 2 s".to_owned());
     }
     if let (Some(member), None) = (&node.member, node.view) {
         let raised = view.alarms().into_iter().filter(|(id, _)| *id == member.id);
         reasons.extend(raised.map(|(_, alarm)| {
-            format!("etcd has raised the alarm {} for it, and takes no writes", alarm.word())
+            format!("the member has the alarm {}, so etcd takes no writes", alarm.word())
         }));
     }
     reasons
@@ -64,7 +64,7 @@ fn answering(
     let alarm =
         |alarm| view.authority().is_some_and(|cluster| has_alarm(&cluster.views, member.id, alarm));
     if alarm(Alarm::Corrupt) {
-        return because(MemberVerdict::Corrupt, "etcd has raised the alarm CORRUPT for it");
+        return because(MemberVerdict::Corrupt, "the member has the alarm CORRUPT");
     }
     if member.learner {
         return because(MemberVerdict::Learner, "a learner, which doesn't vote");
@@ -80,7 +80,7 @@ fn answering(
     }
     if !node.counted {
         let text = format!(
-            "answers, but lags behind: it has applied only {} log entries",
+            "answers, but lags behind, with only {} raft log entries applied",
             applied(answer)
         );
         return because(MemberVerdict::Unknown, text);
@@ -97,11 +97,11 @@ fn answering(
     let how = match (node.host, node.denied()) {
         (None, _) => "not in the inventory".to_owned(),
         (_, Some(why)) => format!("SSH access is denied ({why})"),
-        (_, None) => "SSH doesn't reach it".to_owned(),
+        (_, None) => "unreachable over SSH".to_owned(),
     };
     because(
         MemberVerdict::ServingWithoutSsh,
-        format!("{how}, but the other members reach its etcd, which is healthy"),
+        format!("{how}, but the member is healthy and reachable from its peers"),
     )
 }
 
@@ -117,13 +117,13 @@ fn role(answer: &MemberView, leader: u64) -> String {
 }
 
 fn no_space(answer: &MemberView) -> String {
-    let text = "etcd has raised the alarm NOSPACE for it, and takes no writes";
+    let text = "the member has the alarm NOSPACE, so etcd takes no writes";
     if answer.db_size_quota == 0 {
         return text.to_owned();
     }
     let [size, quota, used] =
         [answer.db_size, answer.db_size_quota, answer.db_size_in_use].map(mebibytes);
-    format!("{text}; its database takes up {size} of {quota}, and {used} are in use")
+    format!("{text}; the database takes up {size} of {quota}, and {used} are in use")
 }
 
 /// Classifies a member that does not answer.
@@ -131,7 +131,7 @@ fn silent(view: &EtcdView<'_>, node: &EtcdNode<'_>) -> Judgement {
     let Some(host) = node.status else {
         return because(
             MemberVerdict::HostDown,
-            "not in the inventory, and no other member can reach it",
+            "not in the inventory, and unreachable from the other members",
         );
     };
     if let Some(verdict) = not_reached(host) {
@@ -181,17 +181,17 @@ fn outsider(view: &EtcdView<'_>, node: &EtcdNode<'_>) -> Judgement {
         return because(MemberVerdict::ForeignCluster, text);
     }
     if etcd.has_data() && view.log_signs(node).contains(&LogSign::ClusterIdMismatch) {
-        let text = "its etcd data is from another cluster, or from before a restore";
+        let text = "the etcd data predates a restore or belongs to another cluster";
         return because(MemberVerdict::ForeignCluster, text);
     }
     if view.was_removed(node) {
         return because(
             MemberVerdict::ForeignCluster,
-            "was removed from etcd; its old data is still there",
+            "was removed from etcd, but the host still has the old data",
         );
     }
     let text = match etcd.data.content {
-        DataContent::Present { .. } => "not an etcd member, but there is etcd data on it",
+        DataContent::Present { .. } => "not an etcd member, but the host has etcd data",
         _ => "in the inventory, but not an etcd member yet",
     };
     because(MemberVerdict::NotAMember, text)
@@ -204,7 +204,7 @@ fn not_reached(host: &HostStatus) -> Option<Judgement> {
         Reach::Denied { reason } => Some(because(MemberVerdict::Denied, reason.clone())),
         Reach::Unreachable { reason } => {
             let text =
-                format!("SSH doesn't reach it ({reason}), and no other member can reach its etcd");
+                format!("unreachable over SSH ({reason}), and from the other etcd members too");
             Some(because(MemberVerdict::HostDown, text))
         }
     }
@@ -250,7 +250,7 @@ fn stopped(
     }
     let (verdict, mut reasons) = running_or_not(view, host, etcd);
     if let Some(line) = etcd.crash.as_ref().filter(|_| view.quorum.voters == 1) {
-        reasons = vec![format!("it exits whenever it is started; its last log line: {line}")];
+        reasons = vec![format!("etcd exits at every start; its last log line: {line}")];
     }
     if let Some((MemberVerdict::Corrupt | MemberVerdict::StorageLost, history)) = signs(logged) {
         reasons.extend(history.iter().map(|sign| format!("etcd may fail to start: {sign}")));
@@ -285,7 +285,7 @@ fn running_or_not(view: &EtcdView<'_>, host: &HostStatus, etcd: &EtcdHost) -> Ju
         ),
         Unit::Absent => because(
             MemberVerdict::EtcdDown,
-            format!("there is no etcd service, but its data is still in `{path}`"),
+            format!("there is no etcd service, but the data is still in `{path}`"),
         ),
     }
 }
@@ -295,26 +295,26 @@ fn signs(logged: &[LogSign]) -> Option<Judgement> {
     use LogSign as Sign;
     use MemberVerdict as Verdict;
     [
-        (Sign::Corrupt, Verdict::Corrupt, "its log says that its data is corrupt"),
-        (Sign::RaftLogLost, Verdict::StorageLost, "its log says that its raft log is lost"),
+        (Sign::Corrupt, Verdict::Corrupt, "etcd's log reports corrupt data"),
+        (Sign::RaftLogLost, Verdict::StorageLost, "etcd's log reports a lost raft log"),
         (
             Sign::DiskBroken,
             Verdict::StorageLost,
-            "its log reports a checksum error or an I/O error in its data",
+            "etcd's log reports a checksum error or an I/O error in the data",
         ),
         (
             Sign::PermanentlyRemoved,
             Verdict::ForeignCluster,
-            "its log says that it was removed from the cluster",
+            "etcd's log says that the member was removed from the cluster",
         ),
         (
             Sign::ClusterIdMismatch,
             Verdict::ForeignCluster,
-            "its log reports the ID of another cluster",
+            "etcd's log reports the ID of another cluster",
         ),
-        (Sign::NoSpace, Verdict::NoSpace, "its log says that the disk is full"),
-        (Sign::CertificateExpired, Verdict::CertExpired, "its log reports an expired certificate"),
-        (Sign::CertificateRefused, Verdict::CertMismatch, "its log reports a refused certificate"),
+        (Sign::NoSpace, Verdict::NoSpace, "etcd's log says that the disk is full"),
+        (Sign::CertificateExpired, Verdict::CertExpired, "etcd logged an expired certificate"),
+        (Sign::CertificateRefused, Verdict::CertMismatch, "etcd logged a refused certificate"),
     ]
     .into_iter()
     .find(|(sign, ..)| logged.contains(sign))

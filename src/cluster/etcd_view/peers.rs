@@ -14,7 +14,7 @@ struct Refusal {
     reason: String,
 }
 
-/// Downgrades the verdict of members that could not reconnect to their peers, and notes the unchecked pairs.
+/// Marks members that could not reconnect to their peers as unhealthy, and notes the skipped certificate checks.
 pub(super) fn judge(nodes: &mut [EtcdNode<'_>]) {
     let refusals = refusals(nodes);
     let names: Vec<String> = nodes.iter().map(EtcdNode::label).collect();
@@ -32,7 +32,7 @@ pub(super) fn judge(nodes: &mut [EtcdNode<'_>]) {
         let node = &mut nodes[at];
         if node.healthy() {
             let text =
-                "its open connections still work, but it will be partitioned when it restarts";
+                "existing connections still work, but a restart will partition this etcd member";
             node.reasons = reasons;
             node.reasons.push(text.to_owned());
         } else {
@@ -112,7 +112,7 @@ fn cut_off(refusals: &[Refusal], nodes: &[EtcdNode<'_>]) -> Vec<(usize, bool)> {
     }
 }
 
-/// Returns (peer index, reason) for each skipped certificate check of the member at `at`, if both are healthy.
+/// Returns (peer index, reason) for each skipped certificate check between healthy member `at` and a healthy peer.
 fn untried<'s>(nodes: &'s [EtcdNode<'_>], at: usize) -> impl Iterator<Item = (usize, &'s str)> {
     answers(nodes, at).filter_map(move |(other, answer)| match answer {
         PeerAnswer::NotChecked { reason } if nodes[at].healthy() && nodes[other].healthy() => {
@@ -133,7 +133,7 @@ fn unchecked(nodes: &[EtcdNode<'_>], at: usize) -> Vec<String> {
         }
     }
     let sentence = |(reason, names): (&str, Vec<String>)| {
-        format!("not checked whether it and {} accept each other: {reason}", names.join(", "))
+        format!("certificates between this member and {} not checked: {reason}", names.join(", "))
     };
     reasons.into_iter().map(sentence).collect()
 }
@@ -270,7 +270,7 @@ mod tests {
         let said = diagnosis.findings[1].reasons.last().unwrap();
         assert_eq!(
             said,
-            "not checked whether it and node1, node3 accept each other: sshd forbids tunnels"
+            "certificates between this member and node1, node3 not checked: sshd forbids tunnels"
         );
     }
 

@@ -19,7 +19,7 @@ pub(super) enum Relation {
     Newer,
 }
 
-/// The data that the cluster keeps after a change.
+/// The etcd data that the cluster keeps after a plan is carried out.
 pub(super) struct Remaining<'a> {
     status: &'a ClusterStatus,
     /// The most up-to-date host that holds the kept data; `None` for a snapshot or a moved-aside directory.
@@ -54,7 +54,7 @@ impl<'a> Remaining<'a> {
         Self { status, replica, serving, revision: replica.and_then(Replica::revision) }
     }
 
-    /// Compares `other` with the kept data by cluster and member IDs, restore lineage, term, index and revision.
+    /// Compares `other` with the kept data by cluster and member IDs, restore history, term, index and revision.
     pub(super) fn relation(&self, other: Replica<'_>) -> Relation {
         let Some(own) = self.replica else {
             let newer = self.is_behind(other) && !other.is_superseded(self.status);
@@ -161,7 +161,7 @@ impl<'a> Remaining<'a> {
     }
 }
 
-/// Compares a member's data with the quorum's data, which has all of its writes unless data diverged or was lost.
+/// Compares a member's data with the quorum's. The quorum has the member's writes, unless data diverged or was lost.
 fn beside_quorum(quorum: &MemberView, member: Replica<'_>) -> Relation {
     let samples = quorum.sample.as_ref().zip(member.view().and_then(|view| view.sample.as_ref()));
     if samples.is_some_and(|(own, other)| own.differs(other)) {

@@ -1,8 +1,8 @@
 //! Checks every plan for data loss, independently of the code that made the decision.
 //!
 //! The guard takes only three facts from a decision: which hosts' data is started, restored and discarded. Data that is
-//! known to be newer than the kept data is discarded only if the user named it; the user must confirm any other loss. A
-//! [`Guard`] also remembers the observations and confirmations of earlier rounds.
+//! known to be newer than the kept data is discarded only if the operator named its host or chose the restore source.
+//! Any other loss needs confirmation. A [`Guard`] also remembers the probes and confirmations of earlier rounds.
 
 mod compare;
 mod loss;
@@ -63,7 +63,7 @@ impl Change {
     }
 }
 
-/// A change that may proceed once the operator confirms its losses.
+/// The guard's approval of a plan, which may proceed once the operator confirms the losses.
 #[derive(Debug, Default)]
 pub(crate) struct Allowed {
     pub(crate) losses: Vec<Loss>,
@@ -71,7 +71,7 @@ pub(crate) struct Allowed {
     pub(crate) revision_limits: IndexMap<String, i64>,
 }
 
-/// The guard's rejection of a change, which no confirmation can override.
+/// The guard's rejection of a plan, which no confirmation can override.
 #[derive(Debug)]
 pub(crate) struct Veto {
     pub(crate) reason: String,
@@ -82,7 +82,7 @@ pub(crate) struct Veto {
 /// The observations and confirmed losses of a run so far.
 #[derive(Debug, Default)]
 pub(crate) struct Guard {
-    /// The cluster ID and voter IDs of each quorum that served clients during this run.
+    /// The cluster ID and voter IDs of each cluster that had quorum during this run.
     quorums: BTreeSet<(u64, Vec<u64>)>,
     /// For each host, the highest revision of its data, and whether its member ever served clients.
     revisions: BTreeMap<String, (i64, bool)>,
@@ -90,7 +90,7 @@ pub(crate) struct Guard {
 }
 
 impl Guard {
-    /// Records the serving quorums and each host's highest revision.
+    /// Records the clusters that have quorum, and each host's highest revision.
     pub(crate) fn observe(&mut self, status: &ClusterStatus) {
         for replica in Replica::all(status) {
             if let Some(view) = replica.serving().filter(|view| view.members.is_some()) {
@@ -106,10 +106,10 @@ impl Guard {
         }
     }
 
-    /// Computes the writes that a change may lose. Has no side effects.
+    /// Computes the writes that a plan may lose. Has no side effects.
     ///
     /// # Errors
-    /// Fails if the change discards or starts newer data that the user has not named, or discards an earlier quorum.
+    /// Fails if the plan discards or starts newer data that the operator did not name, or discards an earlier quorum.
     pub(crate) fn check(
         &self,
         wanted: &WantedCluster,
@@ -160,7 +160,7 @@ impl Guard {
         Ok(allowed)
     }
 
-    /// Returns the possible losses if the cluster with the best data is kept and all other data is moved aside.
+    /// Returns the possible losses if the most up-to-date cluster is kept and all other data is moved aside.
     pub(crate) fn outsiders(wanted: &WantedCluster, status: &ClusterStatus) -> Vec<Loss> {
         let remaining = Remaining::of(wanted, status, &Change::default());
         let outside =
@@ -168,7 +168,7 @@ impl Guard {
         outside.map(|one| loss(&remaining, one)).collect()
     }
 
-    /// Checks that every quorum that served earlier in this run still serves, with a majority of its voters.
+    /// Checks that every cluster that had quorum earlier in this run still has it, with a majority of the same voters.
     fn keeps_quorums(&self, status: &ClusterStatus) -> Result<(), Veto> {
         for (cluster, voters) in &self.quorums {
             let goes_on = |replica: Replica<'_>| {
@@ -178,14 +178,14 @@ impl Guard {
             };
             if !Replica::all(status).any(goes_on) {
                 return Err(Veto {
-                    reason: "the plan would discard a quorum that served earlier in this run"
+                    reason: "the plan would discard a cluster that had quorum earlier in this run"
                         .to_owned(),
                     evidence: vec![format!(
                         "cluster {cluster:x} had quorum with {} voters",
                         voters.len()
                     )],
                     ways: vec![
-                        Remedy::from("find out why that quorum is gone").by("rrecover diagnose"),
+                        Remedy::from("find out why quorum was lost").by("rrecover diagnose"),
                     ],
                 });
             }
@@ -246,7 +246,7 @@ fn loss(remaining: &Remaining<'_>, replica: Replica<'_>) -> Loss {
     }
 }
 
-/// Builds the veto for hosts with writes that the kept data lacks. The option that keeps the higher revision is first.
+/// Rejects a plan because hosts have writes that the kept data lacks. The remedy with the higher revision comes first.
 fn newer_data(remaining: &Remaining<'_>, newer: &[Replica<'_>]) -> Veto {
     let hosts: Vec<String> = newer.iter().map(|one| one.host.to_owned()).collect();
     let list = listed(&hosts, "and");

@@ -1,4 +1,4 @@
-//! Determines which component renews a certificate, based on its path, and when renewal is due.
+//! Determines when a certificate is due for renewal and, from its path, which component renews it.
 
 use super::status::{Certificate, KubeHost, ROUNDED};
 use crate::distribution::Distribution;
@@ -104,7 +104,7 @@ impl Certificate {
     }
 }
 
-/// Returns a host's certificates that are due and renewable there. kubeadm certificates count only on API server hosts.
+/// Returns a host's renewable certificates that are due. kubeadm certificates count only on API server hosts.
 pub fn due(all: &[Certificate], now: i64, seconds: i64) -> impl Iterator<Item = &Certificate> {
     let serves = all.iter().any(|one| one.path.ends_with("/apiserver.crt"));
     all.iter().filter(move |one| {

@@ -84,7 +84,7 @@ pub struct Moved {
     pub one_by_one: Vec<String>,
     /// Unreachable hosts, whose files keep the old addresses.
     pub left: Vec<String>,
-    /// Hosts whose old addresses are restored first, because the etcd members cannot reach each other otherwise.
+    /// Hosts that first revert to their old addresses, because the etcd members cannot reach each other otherwise.
     pub stranded: Vec<String>,
 }
 
@@ -120,7 +120,7 @@ pub struct JoiningNode {
 /// Certificates that are renewed.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Renewal {
-    /// Hosts that get new certificates for a systemd-managed etcd, mapped to the addresses to put in them.
+    /// Hosts that get new certificates for a systemd-managed etcd, mapped to the certificates' addresses (SANs).
     pub etcd: IndexMap<String, Vec<String>>,
     /// The host whose etcd CA signs the new etcd certificates.
     pub etcd_ca_host: Option<String>,
@@ -133,7 +133,7 @@ pub struct Renewal {
     /// Paths of certificates issued by openshift-ansible or RKE, by host. They are reissued with the same contents.
     #[serde(default)]
     pub again: IndexMap<String, Vec<String>>,
-    /// The CA certificates that can sign the reissued certificates, by the host that has their keys.
+    /// The CA certificates that can sign the reissued certificates, keyed by the host that has the CA keys.
     #[serde(default)]
     pub authorities: IndexMap<String, Vec<String>>,
 }

@@ -157,7 +157,7 @@ pub struct ApiView {
 pub struct Components {
     /// The components that are not working.
     pub outages: Vec<Outage>,
-    /// Objects that refer to an API server, each with the URL or host that it uses.
+    /// The Kubernetes objects that refer to an API server, as (object, URL or host of the API server).
     pub api_clients: Vec<(String, String)>,
     /// The error, if the components could not be listed. The other fields are then empty.
     #[serde(default, skip_serializing_if = "Option::is_none")]

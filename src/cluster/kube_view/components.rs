@@ -56,7 +56,7 @@ impl<'a> KubeView<'a> {
         let is_named = |named: &str| servers.iter().any(|server| host_of(server) == host_of(named));
         let clients = clients.into_iter().filter(|(_, named)| is_named(named));
         clients
-            .map(|(object, named)| format!("{object} still names the API server {named}"))
+            .map(|(object, named)| format!("{object} still points to the API server {named}"))
             .collect()
     }
 
@@ -85,7 +85,7 @@ impl<'a> KubeView<'a> {
         }
         lacks
             .iter()
-            .map(|(feature, host)| format!("it lacks {feature}, which {host} has"))
+            .map(|(feature, host)| format!("lacks {feature}, which {host} has"))
             .collect()
     }
 }
@@ -154,7 +154,7 @@ mod tests {
         let cluster = cluster.host("c1", |kube| *kube = bare());
         let sentence = judge(&cluster.wanted, &cluster.status).unwrap().sentence;
         assert!(
-            sentence.ends_with("; proxy still names the API server https://10.0.0.1:6443"),
+            sentence.ends_with("; proxy still points to the API server https://10.0.0.1:6443"),
             "{sentence}"
         );
     }
@@ -165,7 +165,7 @@ mod tests {
             .host("c1", |kube| kube.features = vec!["a".into(), "k8s-certs-renew.timer".into()])
             .host("c2", |kube| kube.features = vec!["a".into()]);
         let judged = judge(&cluster.wanted, &cluster.status).unwrap();
-        assert_eq!(judged.findings[1].reasons, ["it lacks k8s-certs-renew.timer, which c1 has"]);
+        assert_eq!(judged.findings[1].reasons, ["lacks k8s-certs-renew.timer, which c1 has"]);
         assert!(judged.next.contains("c2") && !judged.next.contains("c1"), "{}", judged.next);
     }
 }

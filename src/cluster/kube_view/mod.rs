@@ -98,13 +98,13 @@ pub enum NodeVerdict {
     CutOff,
     /// The kubelet is running, but its node is not registered with the API server.
     NotJoined,
-    /// The node is not ready, and none of the earlier variants explains why.
+    /// The node is not ready, and no more specific verdict applies.
     NotReady,
     /// The node is ready and has no known problem.
     Healthy,
     /// The node is in the cluster, but not in the inventory.
     Unlisted,
-    /// The probe returned too little for a verdict.
+    /// The probe returned too little information for a verdict.
     Unknown,
 }
 
@@ -272,7 +272,7 @@ impl<'a> KubeView<'a> {
                     Some(other) if other.strategy().manager != Manager::Operator => {
                         let name = other.name();
                         let reason =
-                            format!("it was installed by `{name}`: only its etcd is probed");
+                            format!("rrecover probes only etcd on hosts installed by `{name}`");
                         (NodeVerdict::Unknown, vec![reason])
                     }
                     _ => self.look(wanted, kube, node),
@@ -293,7 +293,7 @@ impl<'a> KubeView<'a> {
         node: Option<&NodeView>,
     ) -> (NodeVerdict, Vec<String>) {
         if kube.is_fresh() {
-            return (NodeVerdict::Fresh, vec!["it isn't a node of any cluster".to_owned()]);
+            return (NodeVerdict::Fresh, vec!["the host isn't a node of any cluster".to_owned()]);
         }
         let full: Vec<String> = kube.disks.iter().filter_map(full).collect();
         if !full.is_empty() {
@@ -321,13 +321,13 @@ impl<'a> KubeView<'a> {
                 vec!["no API server is available to report the node's state".to_owned()],
             ),
             None => {
-                let reason = format!("its kubelet runs, but the API has no node `{}`", wanted.node);
+                let reason = format!("the kubelet runs, but the API has no node `{}`", wanted.node);
                 (NodeVerdict::NotJoined, vec![reason])
             }
             Some(node) if node.ready == "True" => (NodeVerdict::Healthy, self.remarks(kube, node)),
             Some(_) if cut_off(kube) => {
                 let ways = kube.reaches.iter().filter_map(|(at, way)| {
-                    way.as_ref().err().map(|reason| format!("it does not reach {at}: {reason}"))
+                    way.as_ref().err().map(|reason| format!("cannot reach {at}: {reason}"))
                 });
                 (NodeVerdict::CutOff, ways.collect())
             }
@@ -360,12 +360,12 @@ impl<'a> KubeView<'a> {
     fn remarks(&self, kube: &KubeHost, node: &NodeView) -> Vec<String> {
         let mut remarks = self.lacks(kube);
         if node.unschedulable {
-            remarks.push("it is cordoned".to_owned());
+            remarks.push("the node is cordoned".to_owned());
         }
         for upstream in kube.proxy_upstreams.iter().flatten() {
             let address = upstream.rsplit_once(':').map_or("", |(address, _)| address);
             if !self.addresses.contains(address.trim_matches(['[', ']'])) {
-                remarks.push(format!("its API proxy still forwards to {upstream}"));
+                remarks.push(format!("the API proxy still forwards to {upstream}"));
             }
         }
         let renew = "`rrecover play recover-certificates`";
@@ -421,7 +421,7 @@ fn silent(reason: &str, node: Option<&NodeView>) -> (NodeVerdict, Vec<String>) {
     match node {
         Some(node) if node.ready == "True" => (
             NodeVerdict::ServingWithoutSsh,
-            vec![reason, "its kubelet still reports to the API server".to_owned()],
+            vec![reason, "the kubelet still reports to the API server".to_owned()],
         ),
         Some(node) => (NodeVerdict::HostDown, vec![reason, not_ready(node)]),
         None => (NodeVerdict::HostDown, vec![reason]),
@@ -435,11 +435,11 @@ fn api_server(kube: &KubeHost, lacks_etcd: bool) -> Option<(NodeVerdict, Vec<Str
     match api {
         Ok(api) if api.failing.is_empty() => None,
         Ok(api) => {
-            let reason = format!("its API server is not ready: {} fails", api.failing.join(", "));
+            let reason = format!("the API server is not ready: {} fails", api.failing.join(", "));
             Some((NodeVerdict::ApiServerDown, vec![reason]))
         }
         Err(said) => {
-            let mut reasons = vec![format!("its API server does not answer: {said}")];
+            let mut reasons = vec![format!("the API server does not answer: {said}")];
             let sign = log.and_then(|log| signs::api_server(&log.tail));
             let runs = kube.processes.contains_key("kube-apiserver");
             let restarts = log.map_or(0, |log| log.restarts);
@@ -447,7 +447,7 @@ fn api_server(kube: &KubeHost, lacks_etcd: bool) -> Option<(NodeVerdict, Vec<Str
                 reasons.push(format!("the API server was restarted {restarts} times"));
             }
             if let Some((_, line)) = &sign {
-                reasons.push(format!("its last log line: {line}"));
+                reasons.push(format!("API server's last log line: {line}"));
             }
             // An API server exits when etcd does not answer; that does not count as a crash.
             let of_etcd = lacks_etcd || sign.is_some_and(|(sign, _)| sign == ApiSign::EtcdAway);

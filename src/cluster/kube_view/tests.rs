@@ -237,7 +237,7 @@ fn api_servers_without_an_etcd_do_not_crash_they_wait() {
         NodeVerdict::ApiServerDown,
         "the Kubernetes API is down",
     );
-    assert!(cluster.judged().next.contains("get etcd healthy first"));
+    assert!(cluster.judged().next.contains("repair etcd first"));
 }
 
 #[test]
@@ -302,7 +302,7 @@ fn a_partition_is_a_node_that_runs_and_reaches_no_api_server() {
             *way = Err("timed out".to_owned());
         }
     });
-    expect(&cut, KubeVerdict::Degraded, "w1", NodeVerdict::CutOff, "cuts w1 off");
+    expect(&cut, KubeVerdict::Degraded, "w1", NodeVerdict::CutOff, "w1 cannot reach");
     // One way that is open is no partition.
     let one = whole().not_ready("w1").host("w1", |kube| {
         kube.reaches[0] = Err("timed out".to_owned());
@@ -341,7 +341,7 @@ fn a_proxy_that_sends_to_a_host_that_is_gone_is_remarked() {
         whole().host("w1", |kube| kube.proxy_upstreams = Some(vec!["10.0.0.9:6443".to_owned()]));
     expect(&cluster, KubeVerdict::Ok, "w1", NodeVerdict::Healthy, "healthy");
     let finding = &cluster.judged().findings[3];
-    assert_eq!(finding.reasons, ["its API proxy still forwards to 10.0.0.9:6443"]);
+    assert_eq!(finding.reasons, ["the API proxy still forwards to 10.0.0.9:6443"]);
 }
 
 #[test]

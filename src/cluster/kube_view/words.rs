@@ -27,16 +27,16 @@ const TOLD: &[(NodeVerdict, &str, &str)] = &[
     (
         NodeVerdict::ApiServerCrash,
         "the API server crashes on WHO",
-        "fix the error from its last log line in /etc/kubernetes/manifests/kube-apiserver.yaml on WHO",
+        "edit /etc/kubernetes/manifests/kube-apiserver.yaml on WHO to fix the API server's last logged error",
     ),
     (
         NodeVerdict::ApiServerDown,
         "the API server is not ready on WHO",
-        "get etcd healthy first: the API server on WHO needs it",
+        "repair etcd first: the API server on WHO depends on etcd",
     ),
     (
         NodeVerdict::CutOff,
-        "the network cuts WHO off from the control plane",
+        "WHO cannot reach any API server over the network",
         "restore the network between WHO and the control plane",
     ),
     (
@@ -48,7 +48,7 @@ const TOLD: &[(NodeVerdict, &str, &str)] = &[
     (
         NodeVerdict::Denied,
         "WHO can't be probed",
-        "fix the access to WHO, or try again if it was only slow",
+        "fix the access to WHO, or retry if the probe timed out",
     ),
     (
         NodeVerdict::ServingWithoutSsh,
@@ -130,7 +130,7 @@ pub(super) fn next(
         with(findings, NodeVerdict::Fresh).into_iter().partition(|one| one.control_plane);
     for (hosts, playbook) in [(planes, "recover-control-plane"), (workers, "scale")] {
         if !hosts.is_empty() {
-            steps.push(fill(&format!("have WHO join: `rrecover play {playbook}`"), &hosts));
+            steps.push(fill(&format!("add WHO to Kubernetes: `rrecover play {playbook}`"), &hosts));
         }
     }
     let well = |one: &&KubeFinding| one.declared_broken && one.verdict == NodeVerdict::Healthy;
@@ -146,7 +146,7 @@ pub(super) fn next(
             seen.is_some_and(|kube| !kube_view.lacks(kube).is_empty())
         };
         let differ: Vec<&KubeFinding> = findings.iter().filter(differs).collect();
-        let step = "give WHO what the other control planes have, for example by running the installer again";
+        let step = "configure WHO like the other control planes, for example by running the installer again";
         steps.extend((!differ.is_empty()).then(|| fill(step, &differ)));
         steps.extend(kube_view.renewal(findings));
     }

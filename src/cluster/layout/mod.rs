@@ -1,6 +1,6 @@
 //! Determines how etcd and Kubernetes are set up on one host.
 //!
-//! [`Layout::of`] combines the facts from `probe::layout` with the inventory. If they disagree, the host wins.
+//! [`Layout::of`] combines the facts from `probe::layout` with the inventory. The host's values take precedence.
 
 mod configuration;
 mod facts;
@@ -50,7 +50,7 @@ pub struct Layout {
     pub files: Vec<String>,
     /// The file among `files` that lists the members.
     pub members_file: String,
-    /// The values that `files` set, by variable name. Omits passwords and discovery URLs, which may contain one.
+    /// The values that `files` set, by variable name. Omits passwords and discovery URLs, which may embed a password.
     pub settings: IndexMap<String, Setting>,
     /// One message for each value on which the inventory and the host disagree.
     pub disagreements: Vec<String>,
@@ -138,7 +138,7 @@ impl Layout {
             let declared = variable(name).filter(|it| it.trim_end_matches('/') != found)?;
             let source = source.map(|source| format!(" ({source})")).unwrap_or_default();
             Some(format!(
-                "the inventory has `{name}: {declared}`, but etcd has `{found}`{source}, which is used"
+                "the inventory has `{name}: {declared}`, but rrecover uses `{found}`{source}, like etcd"
             ))
         };
         let found = found.into_iter().filter(|_| self.has_member());

@@ -1,4 +1,4 @@
-//! Defines what a host records about the past: its database's raft position, data copies, and marks of earlier runs.
+//! Defines what a host records about the past: its database's raft position, data copies, and earlier runs.
 
 use super::ClusterStatus;
 use jiff::Timestamp;
@@ -51,7 +51,7 @@ pub struct UnsafeSetting {
     pub source: String,
 }
 
-/// The mark that a run writes on its hosts before the first change, and updates when it finishes.
+/// The record that a run writes on its hosts before changing anything, and updates when the run ends.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RunMark {
     /// The run's ID.
@@ -59,7 +59,7 @@ pub struct RunMark {
     /// The run's goal, such as `remove-node`; empty if it was not recorded.
     #[serde(default)]
     pub goal: String,
-    /// The login name of the user who started the run.
+    /// The login name of the operator who started the run.
     pub owner: String,
     /// The machine on which the run was started.
     pub machine: String,
@@ -90,7 +90,7 @@ pub enum RunState {
 }
 
 impl ClusterStatus {
-    /// Returns the newest run recorded on any host; `None` if that run finished. Hosts that were off have older marks.
+    /// Returns the newest run recorded on any host; `None` if that run finished. A host that was off has an old record.
     pub(crate) fn unfinished_run(&self) -> Option<&RunMark> {
         let marks = self.hosts.values().filter_map(|host| host.etcd.as_ref()?.last_run.as_ref());
         let order = |mark: &&RunMark| {

@@ -56,12 +56,12 @@ impl DataSample {
         {
             let (own, theirs) = (own.revision, theirs.revision);
             return Some(format!(
-                "the same log entries gave it revision {own}, and {name} revision {theirs}"
+                "the same log entries gave this member revision {own}, and {name} revision {theirs}"
             ));
         }
         let (own, theirs) = self.comparable(other).filter(|(own, theirs)| own != theirs)?;
         Some(format!(
-            "at revision {} it has the hash {}, and {name} has {}",
+            "at revision {} this member has the hash {}, and {name} has {}",
             own.revision, own.hash, theirs.hash
         ))
     }

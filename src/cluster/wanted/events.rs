@@ -1,6 +1,6 @@
 //! Supports the events etcd: a second cluster for Kubernetes events, which Kubespray can install on the etcd hosts.
 //!
-//! [`variables`] returns inventory overrides that point the code for the main etcd at the events etcd.
+//! [`variables`] returns inventory overrides, so that the code for the main etcd can manage the events etcd too.
 
 use super::{Lookup, Members, WantedHost, address_of, text_of, truth, url_at, wanted};
 use crate::cluster::goal::{Goal, Removal};

@@ -18,7 +18,7 @@ pub fn goal(name: &str, wanted: &WantedCluster, lookup: &Lookup<'_>) -> Result<G
         "promote-first-control-plane" => match removal(wanted, lookup)?.hosts.as_slice() {
             [host] => Ok(Goal::Promote(host.clone())),
             _ => Err(Problem::new(
-                "`node` has several hosts, but only one can be the first control plane",
+                "`node` lists several hosts, but only one can be the first control plane",
             )),
         },
         "recover-certificates" => {

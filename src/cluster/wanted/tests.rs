@@ -95,5 +95,5 @@ fn hosts_of_microshift_are_no_members_of_one_cluster() {
     let one = "[etcd]\nn1 ip=10.0.0.1\n[microshift]\nn1\n";
     assert_eq!(of(one).unwrap(), ["n1 etcd1 https://10.0.0.1:2380"]);
     let error = of(&format!("{one}n2\n")).unwrap_err().to_string();
-    assert!(error.contains("has 2 hosts, and each is a cluster"), "{error}");
+    assert!(error.contains("has 2 hosts, each a separate cluster"), "{error}");
 }

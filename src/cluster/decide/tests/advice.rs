@@ -181,7 +181,7 @@ fn all_is_well_only_where_one_may_fail() {
     };
     for (name, lab, says) in [
         ("whole", three(), WELL),
-        ("not all checked", three().etcd("node2", untried), "nothing, as far as was checked"),
+        ("not all checked", three().etcd("node2", untried), "nothing (some checks did not run)"),
         ("alone, as it shall be", lab(1), WELL),
         (
             "whole, one host was given up",

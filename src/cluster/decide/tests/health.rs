@@ -139,6 +139,6 @@ fn mixed_versions_are_a_next_step() {
 fn members_that_follow_one_leader_are_not_said_to_disagree() {
     for lab in [three().no_read(), three().at("node1", 5, 9000, 8000)] {
         let sentence = diagnosed(&lab).sentence;
-        assert!(sentence.contains("one leader, but it has not confirmed quorum"), "{sentence}");
+        assert!(sentence.contains("one leader, which has not confirmed quorum"), "{sentence}");
     }
 }

@@ -184,13 +184,13 @@ fn a_retired_member_that_still_runs_is_found() {
 fn a_restored_cluster_is_new_and_does_not_go_back() {
     holds(&lost(), &lost().restored_on("node1"));
     let after = lost().restored_on("node1").at("node1", 2, 20, 999);
-    fails(&lost(), &after, "the revision went back from 1000 to 999");
+    fails(&lost(), &after, "the revision decreased from 1000 to 999");
 }
 
 #[test]
 fn the_old_cluster_s_id_is_found() {
     let after = lost().no_member("node2").no_member("node3");
-    fails(&lost(), &after, "the restored cluster has the old cluster's id");
+    fails(&lost(), &after, "the restored cluster has the old cluster's ID");
 }
 
 #[test]
@@ -198,9 +198,9 @@ fn a_snapshot_without_a_bump_need_not_reach_what_came_later() {
     let before = lost().version("3.4.23").snapshot(400);
     holds(&before, &lost().version("3.4.23").restored_on("node1").at("node1", 2, 20, 401));
     let lower = lost().version("3.4.23").restored_on("node1").at("node1", 2, 20, 399);
-    fails(&before, &lower, "the revision went back from 400 to 399");
+    fails(&before, &lower, "the revision decreased from 400 to 399");
     let bumped = lost().snapshot(400);
-    fails(&bumped, &lost().restored_on("node1").at("node1", 2, 20, 401), "the revision went back");
+    fails(&bumped, &lost().restored_on("node1").at("node1", 2, 20, 401), "the revision decreased");
 }
 
 #[test]

@@ -87,7 +87,7 @@ fn the_sentence_says_it_all() {
         ),
         (
             three().stopped("node2").stopped("node3"),
-            "quorum is lost, but only because etcd is down on node2 and node3: starting it brings \
+            "quorum is lost, but only because etcd is down on node2 and node3: starting etcd brings \
              quorum back",
         ),
         (
@@ -245,7 +245,7 @@ fn an_alarm_is_named_whosever_it_is() {
     let reasons = diagnosis(&dead).findings[2].reasons.join("\n");
     assert!(reasons.contains("NOSPACE"), "{reasons}");
     let gone = diagnosis(&dead.moved("node3").no_member("node3"));
-    assert!(gone.sentence.contains("removed members, NOSPACE of e3"), "{}", gone.sentence);
+    assert!(gone.sentence.contains("have alarms: NOSPACE of e3"), "{}", gone.sentence);
     assert_eq!(gone.next, "rrecover play recover-control-plane");
 }
 

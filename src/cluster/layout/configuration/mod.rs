@@ -17,7 +17,7 @@ use syntax::Span;
 /// The default unit name. Other units are searched for etcd only if the inventory uses this default.
 const USUAL_UNIT: &str = "etcd";
 
-/// The variables that identify a member. Every member sets at least one; new values go next to the first that is set.
+/// The variables that identify a member. Every member sets one or more. New variables go next to the first found.
 const IDENTITY: [&str; 3] =
     ["ETCD_INITIAL_CLUSTER", "ETCD_INITIAL_ADVERTISE_PEER_URLS", "ETCD_ADVERTISE_CLIENT_URLS"];
 
@@ -204,7 +204,7 @@ impl Configuration {
         Some(format!("{file}:{line}"))
     }
 
-    /// Changes a value in the file that sets it, or adds it next to the member's identity if it is unset.
+    /// Changes a variable in the file that sets it. An unset variable is added next to the `IDENTITY` variables.
     ///
     /// # Errors
     /// Fails if etcd would not get the value afterwards. The configuration must then be discarded.
@@ -235,7 +235,7 @@ impl Configuration {
                 anchor.insert_at..anchor.insert_at,
                 self.add(&anchor, key, &value),
             ),
-            (None, None) => return Err(format!("there is no file that could set {key}")),
+            (None, None) => return Err(format!("no configuration file to set {key} in")),
         };
         if let Some(text) = text {
             self.replace(&file, span, &text);
@@ -263,7 +263,7 @@ impl Configuration {
                 .any(|other| other != key && !self.reading.assignments.contains_key(other))
             {
                 return Err(format!(
-                    "{key} shares its line in {} with other settings: remove it by hand",
+                    "{key} shares its line in {} with other settings: remove {key} by hand",
                     one.file
                 ));
             }

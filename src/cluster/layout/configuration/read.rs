@@ -1,7 +1,7 @@
 //! Reads a systemd unit and all the files that configure etcd, applying the precedence rules of systemd and etcd.
 //!
 //! From lowest to highest precedence: `Environment=`, `EnvironmentFile=`, a wrapper script's variables, flags. If etcd
-//! has a configuration file, it ignores all of these.
+//! has a configuration file, etcd ignores all these sources.
 
 use super::command::Place;
 use super::syntax::{self, inside_quotes};

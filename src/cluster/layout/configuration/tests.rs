@@ -240,7 +240,7 @@ fn the_layout_names_both_where_the_inventory_disagrees_and_has_no_password() {
     assert_eq!(
         layout.disagreements,
         [
-            "the inventory has `etcd_data_dir: /srv/etcd`, but etcd has `/data/etcd` (/etc/etcd.env:2), which is used"
+            "the inventory has `etcd_data_dir: /srv/etcd`, but rrecover uses `/data/etcd` (/etc/etcd.env:2), like etcd"
         ]
     );
     assert!(!format!("{layout:?}").contains("hunter2"));

@@ -63,7 +63,7 @@ fn newer_data_that_is_marked_broken_is_given_up_with_its_revisions() {
 fn a_quorum_that_served_in_an_earlier_round_is_not_given_up() {
     let mut world = after(&[Destroy(1), MarkBroken(1)], ALL);
     let (ended, _) = unattended(&mut world, "", Some(During::Fault(1, Wipe(2))));
-    assert!(ended.contains("a quorum that served earlier in this run"), "{ended}");
+    assert!(ended.contains("that had quorum earlier in this run"), "{ended}");
     assert!(is_untouched(&world));
 }
 
