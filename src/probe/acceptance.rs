@@ -23,7 +23,7 @@ const SCRIPT: &str = include_str!("acceptance.sh");
 /// Extra time for starting one process per request, which is slow on a loaded host.
 const FOR_PROCESSES: Duration = Duration::from_secs(2);
 
-const UNKNOWN_AUTHORITY: &str = "it is signed by a CA that the verifying member does not trust";
+const UNKNOWN_AUTHORITY: &str = "the certificate's CA is not trusted by the verifying member";
 
 /// Sends a version request to a peer URL with the given peer credentials. `Err` means that the check was inconclusive.
 pub(super) async fn ask(
@@ -82,7 +82,7 @@ fn judge(text: &str) -> Result<PeerAnswer, PeerError> {
     }
     if text.is_empty() {
         // etcd closes the connection silently if the certificate has the right CA but lacks the client's address.
-        let reason = "its SANs do not include the address that the member connects from".to_owned();
+        let reason = "the certificate's SANs do not include the member's source address".to_owned();
         return Ok(PeerAnswer::Refused { reason, expired: false });
     }
     Err(PeerError::Lost("the response is not from etcd".to_owned()))
@@ -104,18 +104,18 @@ fn shown(fault: &CertificateError) -> Option<PeerAnswer> {
     let reason = match fault {
         Fault::ExpiredContext { not_after, .. } => {
             expired = true;
-            format!("it expired on {}", day(seconds(*not_after)))
+            format!("the certificate expired on {}", day(seconds(*not_after)))
         }
         Fault::NotValidYetContext { not_before, .. } => {
-            format!("it is not valid before {}", day(seconds(*not_before)))
+            format!("the certificate is not valid before {}", day(seconds(*not_before)))
         }
         // `BadSignature` occurs if the CA has the same name but a different key.
         Fault::UnknownIssuer | Fault::BadSignature => UNKNOWN_AUTHORITY.to_owned(),
         // Skips certificates without SANs: old etcd versions then accept the common name, but rustls does not.
         Fault::NotValidForNameContext { expected, presented } if !presented.is_empty() => {
-            format!("it does not name {}", expected.to_str())
+            format!("the certificate is not valid for {}", expected.to_str())
         }
-        Fault::InvalidPurposeContext { .. } => "it is not a server certificate".to_owned(),
+        Fault::InvalidPurposeContext { .. } => "the certificate lacks serverAuth".to_owned(),
         _ => return None,
     };
     Some(PeerAnswer::Distrusted { reason, expired })
@@ -124,7 +124,7 @@ fn shown(fault: &CertificateError) -> Option<PeerAnswer> {
 /// Translates the TLS alert with which the other member rejected our certificate.
 fn told(alert: Alert) -> Option<PeerAnswer> {
     let reason = match alert {
-        Alert::CertificateExpired => "it has expired",
+        Alert::CertificateExpired => "the certificate has expired",
         Alert::UnknownCA => UNKNOWN_AUTHORITY,
         Alert::CertificateRequired => "no certificate was presented",
         // An etcd built with an older Go sends a generic alert, whatever the reason.
@@ -175,11 +175,11 @@ fn said(lines: &[&str]) -> PeerAnswer {
     let distrusted =
         |reason: &str, expired| PeerAnswer::Distrusted { reason: reason.to_owned(), expired };
     if has(&["certificate has expired"]) {
-        distrusted("it has expired", true)
+        distrusted("the certificate has expired", true)
     } else if has(&["issuer certificate", "self-signed", "self signed", "signature failure"]) {
         distrusted(UNKNOWN_AUTHORITY, false)
     } else if has(&["subject name"]) {
-        distrusted("its SANs do not include the member's address", false)
+        distrusted("the certificate's SANs do not include the member's address", false)
     } else {
         let last = lines.iter().rev().find(|line| !line.trim().is_empty());
         PeerAnswer::NotChecked { reason: last.map_or("no answer", |line| line.trim()).to_owned() }

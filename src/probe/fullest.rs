@@ -22,7 +22,7 @@ fn is_nearly_full(view: &MemberView) -> bool {
     near || view.alarms.iter().any(|(_, alarm)| *alarm == Alarm::NoSpace)
 }
 
-/// Returns the largest directory of a nearly full database. Only the leader is scanned: one result is enough.
+/// Returns the largest key prefix in a nearly full database. Scans only the leader: all members hold the same keys.
 pub(super) async fn fullest(
     access: &EtcdAccess,
     urls: &[String],

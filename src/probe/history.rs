@@ -1,4 +1,4 @@
-//! Parses what earlier runs and manual repairs left on a host: restore records, run marks, data copies, unsafe flags.
+//! Parses the traces of earlier repairs on a host: records of restores and runs, data copies, and unsafe etcd flags.
 
 use super::sections::Sections;
 use crate::cluster::goal::NAMES;
@@ -53,7 +53,7 @@ pub(super) fn unsafe_settings(sections: &Sections<'_>) -> Vec<UnsafeSetting> {
     found
 }
 
-/// Returns the most recent run on the host. Reads the lock file, or the last-run mark if there is no lock. Validates
+/// Returns the most recent run on the host. Reads the lock file, or else the file `last-run`. Validates
 /// the run's ID and goal, because they appear in commands that rrecover suggests.
 pub(super) fn last_run(sections: &Sections<'_>) -> Option<RunMark> {
     let read = |name| serde_json::from_str::<RunMark>(&sections.text(name)?).ok();

@@ -1,4 +1,4 @@
-//! Probes etcd on one host: reads its layout, then runs one script that inspects the paths in that layout.
+//! Probes etcd on one host: finds etcd's unit and paths (the layout), then runs one script that inspects them.
 
 use super::certificates::{self, CERTIFICATES};
 use super::credentials::Credentials;
@@ -21,7 +21,7 @@ const SCRIPT: &str = include_str!("host.sh");
 const WITHOUT_ETCD: &str =
     "date '+== begin%n|%s %N'; echo '== user'; echo \"|$(id -u)\"; date '+== end%n|%s %N'";
 
-/// The result of the host script, before any member has been queried.
+/// The result of the probe script `host.sh`, before any member has been queried.
 #[derive(Debug)]
 pub(super) struct Look {
     pub(super) etcd: EtcdHost,
@@ -102,7 +102,7 @@ fn left_places() -> String {
     of(LeftoverKind::Aside) + &of(LeftoverKind::Restored)
 }
 
-/// Parses the host script's output. `our_ms` is this machine's time midway between the first and last output line.
+/// Parses the output of `host.sh`. `our_ms` is this machine's time midway between the first and last output line.
 pub(super) fn read(text: &str, data_dir: &str, our_ms: i64) -> Result<Look, LookError> {
     let sections = Sections::parse(text)?;
     let user = sections.lines("user").first().copied().unwrap_or("unknown");
@@ -162,7 +162,7 @@ pub(super) fn read(text: &str, data_dir: &str, our_ms: i64) -> Result<Look, Look
     })
 }
 
-/// Parses lines of `OLD_ADDRESS NEW_ADDRESS`.
+/// Parses the host address changes that a run recorded, as lines of `OLD_ADDRESS NEW_ADDRESS`.
 fn moved(lines: &[&str]) -> IndexMap<String, String> {
     let pairs = lines.iter().filter_map(|line| line.split_once(' '));
     pairs.map(|(old, new)| (old.to_owned(), new.to_owned())).collect()
@@ -245,7 +245,7 @@ fn revision(sections: &Sections<'_>) -> Option<i64> {
     snapshot_status(&sections.text("database")?).ok().map(|status| status.revision)
 }
 
-/// Returns the run ID from the `joined` mark, whose format is `RUN PEER_URL`.
+/// Returns the ID of the run that joined this member. The marker file `joined` has the format `RUN PEER_URL`.
 fn recovered_by(lines: &[&str]) -> Option<String> {
     lines.first()?.split_whitespace().next().map(str::to_owned)
 }
@@ -273,7 +273,7 @@ fn content(
 ) -> DataContent {
     let damaged = |reason: &str| DataContent::Damaged { reason: reason.to_owned() };
     if let Some(reason) = unreadable {
-        return damaged(&format!("it cannot be read: {reason}"));
+        return damaged(&format!("the data directory cannot be read: {reason}"));
     }
     let has = |line: &str| lines.contains(&line);
     match (has("directory"), has("member"), db.map(str::parse::<u64>), has("wal")) {
@@ -282,7 +282,7 @@ fn content(
         (true, _, Some(Ok(0) | Err(_)), _) => damaged("`member/snap/db` is empty"),
         (true, _, Some(Ok(db_bytes)), true) => DataContent::Present { db_bytes, revision },
         (true, _, Some(_), false) => {
-            damaged(&format!("`{}` holds no log", wal_dir(lines).unwrap_or("member/wal")))
+            damaged(&format!("`{}` has no WAL file", wal_dir(lines).unwrap_or("member/wal")))
         }
         (true, true, None, _) => damaged("`member/snap/db` is missing"),
     }
@@ -322,7 +322,7 @@ fn space(line: &str) -> Option<(u64, u64)> {
     Some((bytes(3)?, bytes(1)?))
 }
 
-/// Parses lines of `KIND SECONDS PATH` and sorts them oldest first. The run ID is the suffix of the path.
+/// Parses the directories that earlier runs left (`KIND SECONDS PATH`), oldest first. Each path ends with a run ID.
 fn leftovers(lines: &[&str]) -> Vec<Leftover> {
     let mut found: Vec<(i64, Leftover)> = lines
         .iter()

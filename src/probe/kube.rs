@@ -176,7 +176,7 @@ fn processes(lines: &[(&str, &str)]) -> IndexMap<String, i64> {
     processes
 }
 
-/// Parses lines that hold `df -Pk` and `df -Pi` output, separated by a tab. Returns each file system once.
+/// Parses lines of `df -Pk` and `df -Pi` output, separated by a tab. Returns each file system once.
 fn disks(lines: &[&str]) -> Vec<Disk> {
     let mut disks: Vec<Disk> = Vec::new();
     for (space, inodes) in lines.iter().filter_map(|line| line.split_once('\t')) {
@@ -224,7 +224,7 @@ fn logs(lines: &[&str]) -> IndexMap<String, PodLog> {
     logs
 }
 
-/// Returns the API proxy's upstream addresses; `None` if the host has no API proxy.
+/// Returns the upstreams of the host's API server load balancer (nginx or HAProxy); `None` if the host has none.
 fn upstreams(lines: &[&str]) -> Option<Vec<String>> {
     let (_, servers) = lines.split_first()?;
     let address = |line: &&str| {

@@ -12,7 +12,7 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use indexmap::IndexSet;
 
-/// The maximum number of reads. Each follows one reference: unit, script, environment file, configuration, process.
+/// The maximum number of round trips to a host. Each fetches the files that the previously fetched files refer to.
 const MOST_ROUND_TRIPS: usize = 6;
 
 /// Reads etcd's configuration on a host. `declared` holds the inventory's unit name and paths. Changes nothing.
@@ -58,7 +58,7 @@ pub(crate) async fn configuration(
     }
 }
 
-/// Returns etcd's layout on a host. Skips the host if the inventory says that etcd is not a systemd service.
+/// Finds etcd's unit and paths on a host. Uses the inventory's values if they say that etcd is not a systemd service.
 ///
 /// # Errors
 /// Fails in the same cases as [`configuration`].

@@ -2,7 +2,7 @@
 //!
 //! On each host, one script collects the local state (`host.sh`). Then all members are queried from that host, through
 //! a tunnel in the SSH connection, or with etcdctl if its sshd forbids tunnels: see [`EtcdAccess`]. Members that appear
-//! only in member lists are queried last. A failed probe is a value in the status, never an error. Each member's peer
+//! only in member lists are queried last. Probe failures are recorded in the status, not returned. Each member's peer
 //! certificate is also presented to the other members: see `acceptance`.
 
 mod acceptance;
@@ -94,9 +94,9 @@ pub struct ProbeLimits {
     /// The fallback timeout for connecting and logging in. It must exceed the connection pool's own timeout, so that
     /// the pool times out first and records which hosts did not answer.
     pub connect: Duration,
-    /// How long a host's probe script may stay silent. This timeout doubles once the script has printed something.
+    /// The no-output timeout of a host's probe script. The timeout doubles after the script's first output.
     pub host: Duration,
-    /// Extra time for a busy host. The probe script may always stay silent for at least `host` plus this value.
+    /// Extra time for a busy host. The probe script's no-output timeout is at least `host` plus this value.
     pub busy_host: Duration,
     /// The timeout for the whole probe script. It applies even if the script still makes progress.
     pub total: Duration,
@@ -120,7 +120,7 @@ impl Default for ProbeLimits {
 }
 
 impl ProbeLimits {
-    /// Returns longer limits, for playbook steps, which can afford to wait for a busy host.
+    /// Returns limits with longer timeouts. Playbook steps use them, because a step can wait for a busy host.
     pub(crate) fn patient() -> Self {
         let usual = Self::default();
         Self { busy_host: usual.total, ..usual }
@@ -168,7 +168,7 @@ pub(crate) async fn observe_telling(
     ClusterStatus { observed_at, hosts, ..ClusterStatus::default() }
 }
 
-/// Returns the hosts to probe again, with their indexes: hosts that have no member. The second probe inspects the data
+/// Returns the hosts without an etcd member, and their indexes, for a second probe. That probe inspects the data
 /// directory path that the peers use, because a new member will use that path, and old data may still be there.
 fn like_their_peers<'a>(
     targets: &[ProbeHost],
@@ -272,7 +272,7 @@ async fn observe_host(
             "etcd runs, but neither the unit `{unit}` nor `{env_file}` configures a member"
         );
         let remedy = Some(format!(
-            "set `etcd_unit` or `etcd_env_file` in the inventory; if it is only the default instance of a package, \
+            "set `etcd_unit` or `etcd_env_file` in the inventory; if this etcd is only a package's default service, \
              stop it: `systemctl disable --now {unit}`"
         ));
         return (HostStatus { remedy, ..HostStatus::unseen(Reach::Denied { reason }) }, None);
@@ -293,7 +293,7 @@ fn unfinished(unanswered: Vec<String>) -> HostStatus {
 }
 
 fn too_slow(unanswered: &[String]) -> String {
-    format!("the host is too slow: its probe timed out at `{}`", unanswered.join("`, `"))
+    format!("the host is too slow: the probe timed out in section `{}`", unanswered.join("`, `"))
 }
 
 /// Runs the etcd and Kubernetes probe scripts in parallel. The last return value is true if the host was slow.
@@ -356,7 +356,7 @@ fn other_peers(etcd: &EtcdHost) -> Vec<String> {
     urls
 }
 
-/// Returns the unchecked peer URLs of the other members. Includes only members that answer client requests.
+/// Returns the peer URLs that still need the peer certificate check. Skips members that answer no client request.
 fn unasked_peers(etcd: &EtcdHost) -> Vec<String> {
     let Ok(own) = &etcd.own_view else { return Vec::new() };
     let answers = |member: &&Member| {

@@ -19,7 +19,7 @@ files() { find -L "$@" -type f 2>/dev/null; }
 docker=${docker:-no}
 pid=$(property kubelet.service MainPID)
 if [ "$docker" = no ] && [ "${pid:-0}" = 0 ]; then
-	echo "the kubelet does not run here" >&2
+	echo "the kubelet is not running on this host" >&2
 	exit 1
 fi
 argument() {

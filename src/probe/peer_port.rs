@@ -133,7 +133,7 @@ fn roots(credentials: &Credentials) -> Result<RootCertStore, String> {
     Ok(roots)
 }
 
-/// Verifies a member's certificate against that member's CA. Returns the error; `None` if valid or not verifiable.
+/// Returns the error from verifying a member's certificate against its CA; `None` if it is valid or cannot be checked.
 pub(super) fn own_fault(credentials: &Credentials) -> Option<rustls::Error> {
     let chain = certificates(&credentials.certificate).ok()?;
     let (own, others) = chain.split_first()?;
@@ -147,7 +147,7 @@ fn clock(credentials: &Credentials) -> HostClock {
     HostClock { offset_ms: credentials.clock_offset_ms }
 }
 
-/// The host's clock. Members check certificate expiry against their own clock, not ours.
+/// The remote host's clock. Members check certificate expiry against their own clock, not this machine's.
 #[derive(Debug)]
 struct HostClock {
     offset_ms: i64,

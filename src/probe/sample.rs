@@ -1,4 +1,4 @@
-//! Samples revisions and hashes of all voters together, so that their data can be compared.
+//! Reads the revisions and hashes of all voting members at the same time, so that their data can be compared.
 
 use super::access::{EtcdAccess, is_denied};
 use super::tunnel;
@@ -11,7 +11,7 @@ use std::time::Duration;
 use tokio::time::{Instant, timeout};
 
 /// The reason reported when a database exceeds the size limit for hashing.
-const TOO_LARGE: &str = "the database is too large to hash it in every probe";
+const TOO_LARGE: &str = "the database is too large to be hashed in every probe";
 
 /// The maximum number of attempts to read all revisions at the same raft index. Ongoing writes can spoil an attempt.
 const REVISION_ROUNDS: usize = 8;
@@ -182,7 +182,7 @@ impl Sampler<'_> {
             Ok(hash) if revision > 0 => self.sample.hashes.push(HashSample { revision, ..hash }),
             Ok(hash) => self.sample.hashes.push(hash),
             Err(reason) if is_denied(&reason) => {
-                self.sample.hash_skipped = Some("etcd gives hashes only to its user `root`".into());
+                self.sample.hash_skipped = Some("only the etcd user `root` may read hashes".into());
             }
             Err(_) => {}
         }

@@ -7,7 +7,7 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use tokio::time::{Instant, sleep_until};
 use zeroize::Zeroizing;
 
-/// Sections whose timeout is ignored. They only add a log message or a revision, and nothing depends on their presence.
+/// The output sections that may time out without failing the probe. They only add a log message or a revision.
 const OPTIONAL: [&str; 3] = ["crash", "database", "log"];
 /// The output limit in bytes. It is larger than the output of any probe.
 const MOST_BYTES: usize = 64 << 20;
@@ -28,7 +28,7 @@ pub(super) fn prelude(limits: &ProbeLimits) -> String {
     format!("command_seconds={seconds}\n{}", include_str!("script.sh"))
 }
 
-/// Returns how long a script may print nothing. The timeout is longer after the first output: the host is only slow.
+/// Returns a script's no-output timeout. It is longer after the first output, which shows that the host is alive.
 fn silence(limits: &ProbeLimits, begun: bool) -> Duration {
     let least = if begun { limits.host * 2 } else { Duration::ZERO };
     least.max(limits.host + limits.busy_host)
@@ -37,7 +37,7 @@ fn silence(limits: &ProbeLimits, begun: bool) -> Duration {
 /// Runs `script` until it exits, stays silent for too long, or exceeds `limits.total`.
 ///
 /// # Errors
-/// The connection failed, the script exited with an error, or the script timed out before it completed `user`.
+/// The connection failed, the script exited with an error, or it timed out before the end of the section `user`.
 pub(super) async fn run(
     connection: &dyn Connection,
     run_as: Option<RunAs>,

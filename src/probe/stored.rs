@@ -14,14 +14,14 @@ use std::collections::HashMap;
 use std::io;
 use std::time::Duration;
 
-/// The bytes fetched per read, and the alignment of each read.
+/// The number of bytes fetched per read. Each read is aligned to `STEP`.
 const PIECE: u64 = 16 * 1024;
 const STEP: u64 = 4096;
 /// The size of the first read, which covers both meta pages at any page size.
 const BEGINNING: u64 = 64 * 1024 + STEP;
 /// The maximum number of reads per query. Reaching the buckets and the last key takes fewer reads.
 const MOST_PIECES: usize = 24;
-/// About how many remote commands it takes to read a database's progress. The member timeout is multiplied by this.
+/// The approximate number of remote commands needed to read a database's [`Progress`]. It scales the read's timeout.
 const COMMANDS_PER_READ: u32 = 8;
 /// A placeholder for an unknown file size. A short read reveals the real size.
 const UNKNOWN_SIZE: u64 = 1 << 62;
@@ -48,7 +48,7 @@ impl Bytes for Pieces {
     }
 }
 
-/// Returns the database's path and size, only for etcd versions whose member list on disk can differ from the live one.
+/// Returns the database's path and size; `None` unless this etcd version can store an outdated member list on disk.
 pub(super) fn database(etcd: &EtcdHost) -> Option<(String, u64)> {
     let version = etcd.tools.etcd.as_deref().and_then(Version::parse)?;
     let DataContent::Present { db_bytes, .. } = etcd.data.content else { return None };
@@ -67,7 +67,7 @@ pub(super) async fn members(
     tokio::time::timeout(deadline, file.read_twice(|database| database.members())).await.ok()?
 }
 
-/// Reads the progress of an unresponsive member from its database file, and the revisions of the host's data copies.
+/// Reads an unresponsive member's [`Progress`] from its database file. Also reads the revision of each data copy.
 pub(super) async fn read_idle_data(
     etcd: &mut EtcdHost,
     access: &EtcdAccess,

@@ -34,7 +34,7 @@ pub(super) struct Begin<'b> {
 pub(super) struct ActiveRun {
     runner: Runner,
     claim: Claim,
-    /// Writes the last-run mark; `None` if the playbooks have no `decide:` goal or the run holds no lock.
+    /// Records the run's state on the hosts; `None` if the playbooks have no `decide:` goal or the run holds no lock.
     marker: Option<Marker>,
     events: Arc<dyn Operator>,
     variables: Arc<Current>,
@@ -188,7 +188,7 @@ impl ActiveRun {
         self.events.send(Event::RunFinished { stats: self.outcome.stats.clone(), exit_code });
     }
 
-    /// Releases the lock. If the journal was closed, stores its final hash on the hosts, so that edits can be detected.
+    /// Releases the lock. Stores a closed journal's final hash on the hosts, to reveal later edits of the journal.
     async fn unlock(&mut self, ended: bool, exit_code: u8) {
         if let Some(marker) = self.marker.as_mut().filter(|_| ended) {
             marker.end(exit_code).await;
@@ -200,7 +200,7 @@ impl ActiveRun {
         }
         if let Some(Checkpoint { run, record, hash }) = end {
             let message = format!(
-                "run {run}: record {record} of its journal, the last, has the hash {hash:.16}"
+                "run {run}: the journal ends at record {record}, which has the hash {hash:.16}"
             );
             self.events.send(Event::Notice { message });
         }

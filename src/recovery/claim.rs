@@ -1,4 +1,4 @@
-//! Acquires the lease, the cluster lock and the journal that a run needs before it changes hosts.
+//! Acquires the cluster lock, the journal and (with `--state`) an etcd lease, before a run changes any host.
 
 use super::journal::{directory, end, journal};
 use super::run::Run;
@@ -128,7 +128,7 @@ fn locked(error: &LockError) -> Failure {
     match error {
         LockError::NoHost(_) => failure.hint("restore SSH access to the hosts, then run again"),
         _ => failure
-            .hint("wait for that run to end, then run again")
-            .hint("use `--take-over` only if that run is definitely dead"),
+            .hint("wait for the other run to end, then run again")
+            .hint("use `--take-over` only if the other run is definitely dead"),
     }
 }

@@ -36,7 +36,7 @@ pub(super) fn same_way(shown: &Decision, now: &Decision) -> bool {
 /// Builds the failure for a run that stops early. `changed` is true if an earlier round may have changed hosts.
 pub(super) fn ended(changed: bool, message: impl Into<String>) -> Failure {
     let (kind, so_far) = if changed {
-        let stays = "the changes made so far remain in place; etcd's old data is still there";
+        let stays = "the changes made so far remain in place; etcd's old data is preserved";
         (Kind::Unverified, stays)
     } else {
         (Kind::Refused, "nothing was changed")
@@ -44,7 +44,7 @@ pub(super) fn ended(changed: bool, message: impl Into<String>) -> Failure {
     Failure::new(kind, message).hint(so_far)
 }
 
-/// Converts a refusal into a failure that also says whether the run has changed anything.
+/// Converts a safety rule's [`Refusal`] into a [`Failure`] that also says whether the run has changed anything.
 pub(super) fn refused(refusal: &Refusal, changed: bool) -> Failure {
     let mut failure = ended(changed, format!("refused ({}): {}", refusal.rule, refusal.reason));
     failure.causes.clone_from(&refusal.evidence);
@@ -80,11 +80,11 @@ impl Question {
 
     /// Explains how to proceed without a terminal. Never suggests a `--yes` that would be refused.
     fn unasked(self) -> Failure {
-        let message = "this needs confirmation, and there is no terminal to ask on";
+        let message = "this operation needs confirmation, and there is no terminal to ask on";
         let mut failure = ended(self.changed, message);
         failure.causes = self.about;
         let Some((reason, ways)) = self.unattended else {
-            return failure.hint("to confirm what the plan shows: `--yes`");
+            return failure.hint("to confirm the operation, add `--yes`");
         };
         failure.causes.push(reason);
         // Adds `--yes` to each suggested option. Without it, the next run would stop at the same prompt.
@@ -93,7 +93,7 @@ impl Question {
             Remedy { command: format!("{yes}{}", way.command), ..way }
         };
         failure.hints.extend(ways.into_iter().map(|way| with_yes(way).to_string()));
-        failure.hint("or run it on a terminal, and answer the question")
+        failure.hint("or run the command in a terminal, and answer the question")
     }
 }
 

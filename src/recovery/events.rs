@@ -65,7 +65,7 @@ fn of_events(mut failure: Failure) -> Failure {
 }
 
 impl Run {
-    /// Returns the run's parts in order. The etcd for events comes first, because an API server becomes ready only if
+    /// Returns one [`Part`] per etcd cluster. The etcd for events comes first, because an API server is ready only if
     /// both etcd clusters are up. The main etcd comes first only when hosts are rebuilt from a backup.
     pub(super) fn parts(&self, goal: &str) -> Result<Vec<Part>, Failure> {
         let limit = self.selection.limit.as_deref();
@@ -123,7 +123,7 @@ impl Run {
         Ok(())
     }
 
-    /// Swaps in the part's own session, if it has one. A second call swaps the run's session back.
+    /// Swaps the run's session with `other`, if `other` is set. A second call restores the original session.
     fn exchange(&mut self, other: &mut Option<Session>) {
         if let Some(other) = other {
             std::mem::swap(&mut self.session, other);

@@ -1,6 +1,6 @@
 //! Detects `-e` variables that have no effect: misspelt names, and inventory groups passed as variables.
 //!
-//! A false warning during an outage is worse than a missed one, so a variable that might be read is not reported.
+//! A false warning during an outage is worse than a missed one, so variables that might be used are not reported.
 
 use super::session::Session;
 use super::wanted::{MARKS, groups_as_variables};
@@ -75,9 +75,9 @@ fn overridden(inventory: &Inventory, playbooks: &[Playbook]) -> Vec<Problem> {
         let longer = variables().into_iter().filter(|one| one.ends_with(&format!("_{name}")));
         let meant = did_you_mean(&longer.map(str::to_owned).collect::<Vec<_>>());
         Problem::new(format!(
-            "`-e {name}=…` would replace a value that the playbook works out itself"
+            "`-e {name}=…` would override a value that the playbook computes itself"
         ))
-        .hint(meant.unwrap_or_else(|| format!("leave `-e {name}=…` out")))
+        .hint(meant.unwrap_or_else(|| format!("remove `-e {name}=…`")))
     };
     given.map(problem).collect()
 }
@@ -92,7 +92,7 @@ struct Unread {
 
 impl Unread {
     fn message(&self) -> String {
-        format!("`-e {}=…` has no effect: nothing reads it", self.name)
+        format!("`-e {}=…` has no effect: the variable is never used", self.name)
     }
 
     fn warn(&self) {
@@ -156,7 +156,7 @@ fn known(ours: &BTreeSet<&str>, inventory: &Inventory) -> BTreeSet<String> {
     known
 }
 
-/// Returns the text of the user's playbooks and of all files that they may read; `None` if those files are unknown.
+/// Returns the text of the operator's playbooks and of the files that they may read; `None` if those files are unknown.
 fn own_texts(session: &Session, playbooks: &[Playbook], typed: &[String]) -> Option<Vec<String>> {
     let extra = session.inventory.extra_vars().values();
     // A variable may hold the path of a YAML file that a built-in playbook imports.

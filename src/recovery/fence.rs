@@ -63,7 +63,7 @@ impl Connection for Fenced {
         }
         Err(TransportError::Local {
             what: format!("`{}`", self.host()),
-            reason: "another run has taken the lock over, so this run stops".to_owned(),
+            reason: "another run has taken over the lock, so this run stops".to_owned(),
         })
     }
 

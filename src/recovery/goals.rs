@@ -1,4 +1,4 @@
-//! Determines the goal that the playbooks name with `decide:`.
+//! Determines a run's goal: the operation, such as `recover-control-plane`, that its playbooks name with `decide:`.
 
 use crate::cluster::goal;
 use crate::error::Problem;
@@ -12,8 +12,8 @@ pub(super) fn goal(playbooks: &[Playbook]) -> Result<Option<String>, Problem> {
             return Err(goal::unknown(name));
         }
         if found.is_some_and(|other| other != name) {
-            let message = format!("`{name}` cannot run with playbooks that have another goal");
-            return Err(Problem::new(message).hint("run them one after another"));
+            let message = format!("`{name}` cannot run together with a playbook for another goal");
+            return Err(Problem::new(message).hint("run each playbook separately"));
         }
         found = Some(name);
     }

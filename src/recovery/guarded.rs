@@ -1,4 +1,4 @@
-//! Makes a recovery decision, runs the data-loss guard on it, and lists what this round and the next may lose.
+//! Makes a recovery decision, checks it for data loss, and lists the data that this round and the next may lose.
 
 use crate::cluster::decide;
 use crate::cluster::decide::restore_after;
@@ -52,7 +52,7 @@ pub(super) fn guarded(
             Some((format!("if there is still no quorum: restore from {source}"), losses))
         });
         let outsiders = Guard::outsiders(wanted, status);
-        let repair = ("with quorum: set aside the data of non-members".to_owned(), outsiders);
+        let repair = ("if quorum returns: set aside the data of non-members".to_owned(), outsiders);
         for (what, losses) in restore.into_iter().chain([repair]).filter(|(_, all)| !all.is_empty())
         {
             let list: Vec<String> = losses.iter().map(ToString::to_string).collect();

@@ -1,4 +1,4 @@
-//! Writes the last-run mark. This file on the hosts records whether the last run finished, and any bastion can read it.
+//! Writes the last-run mark: a file on the hosts that tells rrecover, on any machine, whether the last run finished.
 
 use super::journal::directory;
 use crate::cluster::status::{ClusterStatus, RunMark, RunState};

@@ -1,4 +1,4 @@
-//! Implements the round loop's `Environment` trait for real hosts and the operator's terminal.
+//! Connects the recovery loop in `rounds` to real hosts and the operator's terminal, by implementing `Environment`.
 
 use super::active_run::{ActiveRun, Begin};
 use super::consent::needs_a_yes;
@@ -62,7 +62,7 @@ impl Run {
         }
     }
 
-    /// If the previous run did not finish, tells the operator and makes this run continue it.
+    /// Makes this run continue the previous run if that run did not finish, and tells the operator.
     pub(super) fn succeed_unfinished(
         &mut self,
         status: &ClusterStatus,
@@ -91,7 +91,7 @@ impl Run {
     }
 }
 
-/// The real environment of the round loop: a run and its host connections.
+/// The [`Environment`] that acts on real hosts, through a run and its connections.
 struct Live<'r> {
     run: &'r Run,
     pool: &'r Arc<Pool>,
@@ -219,7 +219,7 @@ impl Environment for Live<'_> {
             findings.extend(decision.afterwards.iter().map(|what| format!("next: {what}")));
         } else {
             findings
-                .push("next: `rrecover diagnose` says what is wrong, and what to do".to_owned());
+                .push("next: `rrecover diagnose` shows the problem and how to fix it".to_owned());
         }
         let event = Event::Verified { holds, findings };
         if let Some(active) = &self.active {

@@ -1,6 +1,6 @@
 //! Runs playbooks in rounds: probe, decide, plan, confirm, act, verify.
 //!
-//! A [`Session`] holds the inventory and the route to each host. A [`Run`] executes playbooks in a session and talks to
+//! A [`Session`] holds the inventory and each host's SSH route. A [`Run`] executes playbooks in a session and talks to
 //! an [`Operator`]. The CLI implements that trait for a terminal, and the tests implement it with scripted answers.
 
 mod active_run;

@@ -44,12 +44,12 @@ pub(crate) struct Patience {
 }
 
 impl Patience {
-    /// With a `timeout`, probes wait that long even for a silent host. Otherwise they wait only while output arrives.
+    /// Creates the policy. With a `timeout`, probes wait that long for any host; without, only while output arrives.
     pub(crate) fn new(timeout: Option<Duration>, say: fn(&str)) -> Self {
         Self { timeout, say, said: Arc::new(Once::new()) }
     }
 
-    /// Returns the probe limits. If `more_time` exceeds 1, a silent host gets `more_time` extra host timeouts.
+    /// Returns the probe limits. A `more_time` above 1 extends the no-output timeout by that multiple of its default.
     fn limits(&self, more_time: u32) -> ProbeLimits {
         let usual = ProbeLimits::default();
         match self.timeout {
@@ -69,7 +69,7 @@ impl Patience {
     /// Tells the operator, only once, that the probe is waiting for a slow host.
     fn waits_for(&self, host: &str, total: Duration) {
         self.said.call_once(|| {
-            let how = if self.timeout.is_some() { "" } else { " while slow hosts make progress," };
+            let how = if self.timeout.is_some() { "" } else { ", while output keeps arriving," };
             (self.say)(&format!(
                 "{host} is slow to answer: waiting{how} for up to {} s (`--probe-timeout`)",
                 total.as_secs()
@@ -90,7 +90,7 @@ fn all_too_busy(status: &ClusterStatus) -> bool {
     !status.hosts.is_empty() && status.hosts.values().all(busy)
 }
 
-/// Whether a slow answer calls for another probe. True if a host's Kubernetes probe failed. Also true if etcd has a
+/// Whether to probe again because of a slow host. True if a host's Kubernetes probe failed. Also true if etcd has a
 /// leader and API servers run, but no API server has both reported ready and listed the cluster components.
 fn too_slow(status: &ClusterStatus) -> bool {
     let kubes = || status.hosts.values().filter_map(HostStatus::kube);
@@ -120,7 +120,7 @@ impl Session {
         self.look(pool, wanted, ProbeLimits { hash_bytes, ..limits }).await
     }
 
-    /// Like [`Self::observe`], but faster: silent hosts get extra time only if no host has answered.
+    /// Like [`Self::observe`], but faster: unresponsive hosts get extra time only if no host has answered.
     pub async fn observe_promptly(
         &self,
         pool: &Pool,
@@ -278,7 +278,7 @@ impl Session {
             .or_else(|error| self.usual(Problem::new(format!("host `{host}`: {error}"))))
     }
 
-    /// Read-only commands record `problem` and get the default value. Other commands get `problem` as an error.
+    /// Records `problem` and returns the default value if the command is read-only. Otherwise fails with `problem`.
     fn usual<T: Default>(&self, problem: Problem) -> Result<T, Problem> {
         self.go_on_without(problem).map(|()| T::default())
     }

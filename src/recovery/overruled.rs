@@ -28,8 +28,8 @@ impl Given {
         let user = self.user.as_ref().and_then(|user| {
             let hosts = others(&|endpoint| endpoint.user != *user)?;
             Some(format!(
-                "`--user {user}` isn't used for {hosts}: the inventory names another user; \
-                 `-e ansible_user={user}` overrides it"
+                "`--user {user}` is ignored for {hosts}: the inventory sets another SSH user; \
+                 `-e ansible_user={user}` overrides the inventory"
             ))
         });
         let key = self.private_key.as_ref().and_then(|key| {
@@ -40,8 +40,8 @@ impl Given {
             })?;
             let key = key.display();
             Some(format!(
-                "`--private-key {key}` isn't used for {hosts}: the inventory names another key; \
-                 `-e ansible_ssh_private_key_file={key}` overrides it"
+                "`--private-key {key}` is ignored for {hosts}: the inventory sets another key; \
+                 `-e ansible_ssh_private_key_file={key}` overrides the inventory"
             ))
         });
         [user, key].into_iter().flatten().collect()

@@ -2,7 +2,7 @@
 //!
 //! A round that starts stopped members is followed by another round. An interrupted run also continues with a new
 //! round, because the hosts hold all state between runs (`docs/decisions/0003-rounds.md`). All interaction with hosts
-//! and the operator goes through [`Environment`], so the simulation runs this same loop.
+//! and the operator goes through [`Environment`], so that tests can run this loop on a simulated cluster.
 
 use super::consent::{ended, needs_a_yes, refused, same_way};
 use super::guarded::{Guarded, guarded};
@@ -15,7 +15,7 @@ use crate::cluster::status::{ClusterStatus, EtcdHost, RunState};
 use crate::cluster::verify;
 use crate::error::{Failure, Kind};
 
-/// The maximum number of rounds: one starts members, one starts members with older data, one recovers, and one retries.
+/// The maximum number of rounds. The worst case is: start members, start members with older data, recover, and retry.
 const MOST_ROUNDS: usize = 4;
 
 /// The round loop's interface to the hosts and the operator.
@@ -79,7 +79,7 @@ pub(super) struct Rounds<'e, E> {
     options: RunOptions,
     wanted: WantedCluster,
     status: ClusterStatus,
-    /// Checks decisions for data loss. `None` only in the simulation, to show what happens without the guard.
+    /// Checks decisions for data loss. `None` only in tests that simulate a recovery without this check.
     pub(super) guard: Option<Guard>,
 }
 
@@ -156,7 +156,7 @@ impl<'e, E: Environment> Rounds<'e, E> {
             Ok(None)
         } else if self.options.yes && (action == shown.action || action == Action::Start) {
             self.environment
-                .notice("the cluster has changed since it was probed, so the run decides again");
+                .notice("the cluster has changed since it was probed, so a new plan is made");
             Ok(None)
         } else {
             Err(ended(changed, "the cluster changed since the plan was shown")
@@ -167,11 +167,11 @@ impl<'e, E: Environment> Rounds<'e, E> {
     /// Fails if the plan would lose more data than the operator confirmed.
     fn must_be_agreed(&self, plan: &Guarded, changed: bool) -> Result<(), Failure> {
         let more = self.guard.iter().flat_map(|guard| guard.not_agreed(&plan.losses));
-        let causes: Vec<String> = more.map(|loss| format!("it loses {loss}")).collect();
+        let causes: Vec<String> = more.map(|loss| format!("the plan loses {loss}")).collect();
         if causes.is_empty() {
             return Ok(());
         }
-        let failure = ended(changed, "refused (I-30): the plan now loses more than was agreed to");
+        let failure = ended(changed, "refused (I-30): the plan now loses more data than confirmed");
         Err(Failure { causes, ..failure }.hint("run the same command again to see the new plan"))
     }
 
@@ -186,7 +186,7 @@ impl<'e, E: Environment> Rounds<'e, E> {
         if self.options.check {
             if decision.action.looks_again() {
                 let message =
-                    "the run would then probe the cluster again, and decide what is left to do";
+                    "the run would then probe the cluster again, and plan the remaining steps";
                 self.environment.notice(message);
             }
             return Ok(Some(0));
@@ -204,7 +204,7 @@ impl<'e, E: Environment> Rounds<'e, E> {
         Ok(Some(self.verify(decision)))
     }
 
-    /// Whether a restore of all members at once was rolled back because some members did not start.
+    /// Whether the simultaneous restore of all members was rolled back because some members did not start.
     async fn was_taken_back(&mut self) -> Result<bool, Failure> {
         self.status = self.environment.observe(&self.wanted).await?;
         let mut hosts = self.status.hosts.values().filter_map(|host| host.etcd.as_ref());
@@ -223,7 +223,7 @@ impl<'e, E: Environment> Rounds<'e, E> {
         if !verification.holds {
             let findings = verification.findings.join("; ");
             self.environment
-                .notice(&format!("{findings}: waiting up to 2 minutes for that to settle"));
+                .notice(&format!("{findings}: waiting up to 2 minutes for the cluster to settle"));
         }
         if !verification.holds || hashes_postponed(&self.status) {
             self.settle(decision).await?;
@@ -248,7 +248,7 @@ impl<'e, E: Environment> Rounds<'e, E> {
         Ok(())
     }
 
-    /// Verifies that the cluster is in the planned state and has all observed writes. A run succeeds only if so.
+    /// Verifies that the cluster is in the planned state and has every write that a probe saw. Returns the exit code.
     fn verify(&mut self, decision: &Decision) -> u8 {
         let mut verification = verify(decision, &self.status, &self.wanted);
         let missing = |guard: &Guard| guard.missing_writes(&decision.etcd, &self.status);

@@ -15,7 +15,7 @@ use std::path::PathBuf;
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::Duration;
 
-/// The timeout for a silent host. A diagnosis must finish within ten seconds even if half of the hosts hang.
+/// The timeout for an unresponsive host. A diagnosis must finish within ten seconds even if half of the hosts hang.
 const SILENT_HOST: Duration = Duration::from_secs(7);
 
 /// Each host with its connection target, or the reason why it has none.

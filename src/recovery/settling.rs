@@ -32,7 +32,7 @@ impl Run {
         }
         self.notice(&format!(
             "{} does not answer over SSH, but Kubernetes still reports its node as ready: waiting up to {} \
-             for Kubernetes to notice whether it is off",
+             for Kubernetes to notice whether the host is down",
             silent.join(", "),
             minutes(MISSED)
         ));
@@ -52,7 +52,7 @@ impl Run {
             return Ok(status);
         }
         self.notice(&format!(
-            "`kubeadm join` of another run is still running on {}: waiting up to {} for it to exit",
+            "another run's `kubeadm join` is still running on {}: waiting up to {} for it to exit",
             hosts.join(", "),
             minutes(JOINING)
         ));

@@ -178,7 +178,7 @@ pub(super) fn agreed(wanted: &WantedCluster) -> Result<(), Failure> {
         Some(file) if !file.has_digest && wanted.unattended && !wanted.without_digest => {
             Err(refused(format!("refused (I-14): {}", file.without_digest()))
                 .hint("restore a file that `etcdctl snapshot save` wrote, if there is one")
-                .hint("if this copy is all there is: `-e etcd_snapshot_without_digest=true`"))
+                .hint("if this file is the only copy: `-e etcd_snapshot_without_digest=true`"))
         }
         _ => Ok(()),
     }

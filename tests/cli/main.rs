@@ -187,7 +187,7 @@ fn a_variable_that_nothing_reads_is_named() {
     // It would restore other data than was meant.
     for (variable, said) in [
         ("etcd_snapshto=x", "`-e etcd_snapshto=…` has no effect"),
-        ("snapshot=x", "`-e snapshot=…` would replace a value that the playbook works out itself"),
+        ("snapshot=x", "`-e snapshot=…` would override a value that the playbook computes"),
     ] {
         let refused = contains(said).and(contains("`etcd_snapshot`?"));
         checked("recover-control-plane", variable).code(1).stderr(refused);

@@ -146,7 +146,7 @@ async fn slow_hosts_are_waited_for_and_what_hangs_is_unknown(version: EtcdVersio
     for host in ALL {
         lab.exec(host, "systemctl stop etcd").await.unwrap();
     }
-    let refused = lab.recover(&["--probe-timeout", "10"]).exits(3).says("timed out at `data`");
+    let refused = lab.recover(&["--probe-timeout", "10"]).exits(3).says("in section `data`");
     assert!(!refused.stderr.contains("no data"), "{}", refused.stderr);
 }
 

@@ -78,7 +78,7 @@ async fn asleep_while_another_run_takes_over_it_does_nothing_more(version: EtcdV
     signal(&asleep, "-CONT");
     let (woken, said) = (asleep.wait().unwrap(), last_words(&lab));
     // On a busy machine it has slept past the deadline of the command that it was waiting for.
-    let reasons = ["taken the lock over", "no exit code after"];
+    let reasons = ["taken over the lock", "no exit code after"];
     assert!(!woken.success() && reasons.iter().any(|reason| said.contains(reason)), "{said}");
     assert_eq!((lab.cluster_id("node1").await, lab.members("node1").await), (id, members));
     lab.assert_cluster(&["node1", "node2", "node3"]).await;

@@ -244,7 +244,7 @@ pub(crate) async fn assert_hosts_match(
     }
     let mut hosts = hosts(lab).await;
     // A run that is killed after its last record leaves its lock, which the next one knows to be stale.
-    let unlocked = last_words(operator).contains("of its journal, the last");
+    let unlocked = last_words(operator).contains("the journal ends at record");
     hosts.retain(|line| unlocked || !line.ends_with("/rrecover/lock"));
     let missing: Vec<_> = expected.difference(&hosts).collect();
     let more: Vec<_> = hosts.difference(&expected).collect();

@@ -1,4 +1,4 @@
-//! Builds the shell prelude that locates etcd on a host for every deployment type. Probes and steps share it.
+//! Builds the shell code that locates etcd on a host, however etcd is deployed. Probes and steps start with this code.
 
 #[cfg(test)]
 mod tests;

@@ -116,7 +116,7 @@ impl Etcd {
     }
 }
 
-/// Reads the TLS files named by environment variables. Flags would break when another machine resumes the command.
+/// Reads the TLS files named by environment variables. Unlike options, these are not replayed by `resume` elsewhere.
 fn tls() -> Result<ClientTlsConfig, String> {
     let read = |name: &str| {
         let path = std::env::var(name).ok().filter(|path| !path.is_empty());

@@ -1,4 +1,4 @@
-//! Downloads a run's files from the shared state to this machine.
+//! Downloads a run's journal and related files from the shared state (the etcd given with `--state`) to this machine.
 
 use super::etcd::Etcd;
 use crate::journal::{FILE, State, new_id};

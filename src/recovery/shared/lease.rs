@@ -1,4 +1,4 @@
-//! Manages a run's lease. The journal is replicated only while the lease is valid, and a step starts only after its
+//! Manages a run's etcd lease. The journal is replicated only while the lease is valid. A step starts only after its
 //! journal record is replicated. A run whose lease has expired therefore cannot start another step.
 
 use super::address::Address;
@@ -47,7 +47,7 @@ impl SharedState {
         {
             let message = format!("run {run} of `{owner}` is still running on `{machine}`");
             return Err(Failure::new(Kind::Refused, message).hint("nothing was changed").hint(
-                format!("wait for it to end; if it is dead, its lease expires within {LEASE} s"),
+                format!("wait for that run to end; a dead run's lease expires within {LEASE} s"),
             ));
         }
         let sent = fetch::run(&self.etcd, root, &holder.run).await.map_err(unusable)?;

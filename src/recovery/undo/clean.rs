@@ -24,7 +24,7 @@ pub(crate) struct Cleaning {
     pub items: Vec<(Item, Option<&'static str>)>,
     /// The errors of hosts whose items could not be listed.
     pub unseen: Vec<String>,
-    /// The reason why nothing, or nothing but temporary copies, may be removed; `None` if nothing blocks the removal.
+    /// The reason why some or all items must be kept; `None` if nothing blocks the removal.
     pub obstacle: Option<Failure>,
 }
 
@@ -46,7 +46,7 @@ impl Cleaning {
         }
         let unseen: Vec<String> = kept.unseen.values().cloned().collect();
         if unseen.len() == hosts.len() {
-            let message = "no etcd or Kubernetes host could be listed";
+            let message = "cannot list the saved data on any etcd or Kubernetes host";
             return Err(Failure { causes: unseen, ..Failure::new(Kind::Unreachable, message) });
         }
         let locked = locked(session, pool, history, &kept).await;
@@ -54,7 +54,7 @@ impl Cleaning {
         let unfinished = history.unfinished();
         let stays = |item: &Item| match () {
             () if locked.is_some() => Some("the cluster is locked"),
-            () if unfinished.contains(&item.run.as_str()) => Some("its run is unfinished"),
+            () if unfinished.contains(&item.run.as_str()) => Some("saved by an unfinished run"),
             () if unhealthy.is_some() && item.kind != ItemKind::Temporary => {
                 Some("the cluster is not healthy")
             }
@@ -67,7 +67,7 @@ impl Cleaning {
         let waiting = items.iter().find(|(item, _)| unfinished.contains(&item.run.as_str()));
         let waiting = waiting.map(|(Item { run, .. }, _)| {
             refused(format!("run {run} is unfinished, and may still need its saved data"))
-                .hint("to finish it: `rrecover resume`")
+                .hint("to finish the run: `rrecover resume`")
         });
         Ok(Self { items, unseen, obstacle: locked.or(waiting).or(unhealthy) })
     }
@@ -161,7 +161,7 @@ async fn locked(
     if let Some(run) = runs.find(holds) {
         return Some(
             refused(format!("run {run} holds the cluster's lock"))
-                .hint("wait until it ends, or finish it with `rrecover resume`"),
+                .hint("wait for the run to end, or finish it with `rrecover resume`"),
         );
     }
     let (hosts, own) = (session.control_plane(), Holder::this_process(&session.run_id));
@@ -193,7 +193,7 @@ async fn unhealthy(session: &Session, pool: &Pool) -> Result<Option<Failure>, Fa
             "the cluster is not healthy, so saved copies may hold data that exists nowhere else"
                 .to_owned(),
         );
-        return Ok(Some(failure.cause(reason).hint("`rrecover diagnose` says what to do first")));
+        return Ok(Some(failure.cause(reason).hint("`rrecover diagnose` shows what to fix first")));
     }
     Ok(None)
 }

@@ -43,7 +43,7 @@ struct Search<'s> {
     problems: Vec<String>,
 }
 
-/// Prepares the rollback. Returns `None` in check mode if only set-aside data exists: reading that data needs writes.
+/// Prepares the rollback. `None` in check mode if only old data directories exist: reading them writes to the hosts.
 pub(super) async fn prepare(
     undo: &Undo<'_>,
     with: &Preparation<'_>,
@@ -64,7 +64,7 @@ pub(super) async fn prepare(
     if !operation.attempts().any(replaced) && asides.len() < enough && kept.unseen.is_empty() {
         return Err(refused(format!("{} stopped before it replaced the data", operation.label()))
             .hint(
-                "to bring back the members that it stopped: `rrecover play recover-control-plane`",
+                "to start the members that the run stopped: `rrecover play recover-control-plane`",
             ));
     }
     let mut search = Search { main, with, best: None, complete: 0, problems: Vec::new() };
@@ -88,8 +88,8 @@ pub(super) async fn prepare(
     ];
     if quorum.present && search.complete < enough && !with.check {
         remarks.push(format!(
-            "warning: writes from the last moments before that run stopped etcd may be missing: {} of the \
-             data directories that it set aside could be read, but {enough} are needed to recover every write",
+            "warning: writes from just before that run stopped etcd may be missing: {} of the \
+             data directories that the run set aside could be read, but {enough} are needed to recover every write",
             search.complete
         ));
     }
@@ -132,7 +132,7 @@ fn must_be_its_cluster(
     let saved = local_snapshots(operation.main()).into_iter().find(|path| path.is_file());
     failure.hints.extend(saved.map(|path| {
         let path = quote(&format!("etcd_snapshot={}", path.display()));
-        format!("if it is the same cluster on new hosts: `rrecover play restore-cluster-state -e {path}`")
+        format!("if the cluster has moved to new hosts: `rrecover play restore-cluster-state -e {path}`")
     }));
     Err(failure)
 }
@@ -169,7 +169,7 @@ pub(super) fn asides<'k>(
     members.filter_map(|member| first(member.host.as_ref()?)).collect()
 }
 
-/// Returns how far the highest revision in the journals exceeds `seen`. Clients may have seen the higher revision, even
+/// Returns how far the highest revision in any journal exceeds `seen`. Clients may have seen the higher revision, even
 /// though the hosts no longer report it because the members are down or their data is lost.
 fn unseen_revisions(undo: &Undo<'_>, seen: i64) -> u64 {
     let operations = undo.history.after(undo.operation).chain([undo.operation]);
@@ -234,7 +234,7 @@ impl Search<'_> {
         for item in asides {
             let verb = if self.with.check { "would read" } else { "reading" };
             self.with
-                .notice(format!("{verb} `{}` on {} for the last writes", item.path, item.host));
+                .notice(format!("{verb} `{}` on {} for the latest writes", item.path, item.host));
             let Some(paths) = session.paths(&item.host).ok().filter(|_| !self.with.check) else {
                 continue;
             };

@@ -42,7 +42,7 @@ pub(super) async fn prepare(undo: &Undo<'_>, with: &Preparation<'_>) -> Result<P
         return Err(failure.hint("nothing was changed; restore SSH access, then run again"));
     }
     if hosts.is_empty() {
-        return Err(refused(format!("no file that {label} saved differs from the current one"))
+        return Err(refused(format!("the files that {label} saved match the current files"))
             .hint("the run was undone already, `rrecover runs clean` removed its files, or it only restarted services"));
     }
     if !with.session.control_plane().is_empty() {
@@ -62,11 +62,11 @@ pub(super) async fn prepare(undo: &Undo<'_>, with: &Preparation<'_>) -> Result<P
         remarks.extend(host.files.iter().map(|file| format!("  {}: {file}", host.name)));
     }
     remarks.push(
-        "files that the run added, and Kubernetes objects that it changed, stay as they are"
+        "the undo neither removes files that the run added nor reverts Kubernetes objects"
             .to_owned(),
     );
     remarks.extend(
-        unseen.iter().map(|reason| format!("warning: {reason}; its files stay as they are")),
+        unseen.iter().map(|reason| format!("warning: {reason}; the undo skips that host")),
     );
     remarks.extend(undo.overtaken(Change::Files));
     let hosts: Map<_, _> = hosts.iter().map(|host| (host.name.clone(), json!(host))).collect();

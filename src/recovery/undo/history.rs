@@ -10,7 +10,7 @@ use indexmap::IndexSet;
 use serde_json::Value;
 use std::path::{Path, PathBuf};
 
-/// An undo records this prefix and the ID of the undone run in its journal, in place of a playbook name.
+/// The prefix of the playbook name that an undo records in its journal. The ID of the undone run follows the prefix.
 pub(super) const UNDO: &str = "undo ";
 
 /// The modules that save a copy of each file before they replace it.
@@ -44,7 +44,7 @@ pub(super) enum Change {
 pub(super) struct Attempt {
     pub run: Run,
     pub call: Invocation,
-    /// The decision of the run's main round, as selected by `main_round`.
+    /// The decision behind the run's most significant change, as selected by `main_round`.
     pub decision: Option<Decision>,
     pub change: Change,
     /// The hosts on which the run may have replaced files.
@@ -143,7 +143,7 @@ struct Round {
     followed: bool,
 }
 
-/// Returns the round that restored data first. Without a restore, returns the last round that did more than start etcd.
+/// Returns the first round that restored data, or else the last round that did more than start etcd.
 fn main_round(run: &Run) -> Option<Round> {
     let mut rounds: Vec<Round> = Vec::new();
     let read = State::read_with(&run.directory, |line| match (&line.record, rounds.last_mut()) {
@@ -195,7 +195,7 @@ impl Round {
         }
     }
 
-    /// Whether the round started a destructive task. Works only for a run's last round: no other plan is stored.
+    /// Whether the round started a destructive task. Valid only for a run's last round, whose plan is stored.
     fn began_to_destroy(&self, run: &Run) -> bool {
         let plan = std::fs::read(run.directory.join("plan.json")).unwrap_or_default();
         let Ok(plan) = serde_json::from_slice(&plan) else { return true };

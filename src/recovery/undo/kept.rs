@@ -10,7 +10,7 @@ use futures_util::future::join_all;
 use indexmap::IndexMap;
 use std::time::Duration;
 
-/// The deadline for listing; `du` may have to read large directories from a busy disk.
+/// The deadline for listing a host's items. `du` may have to read large directories from a busy disk.
 pub(super) const LISTING: Duration = Duration::from_secs(120);
 /// The deadline for copying or removing a database, as in the playbooks.
 pub(super) const COPYING: Duration = Duration::from_secs(1800);

@@ -77,14 +77,14 @@ impl History {
             None => self.0.iter().rfind(changed).ok_or_else(|| {
                 Failure::new(
                     Kind::Usage,
-                    "there is no run to undo: none has replaced data or files",
+                    "there is no run to undo: no run has replaced data or files",
                 )
                 .hint("`rrecover runs` lists every run")
             }),
         }?;
         if operation.last().run.is_running() {
             return Err(refused(format!("{} is still running", operation.label()))
-                .hint("wait until it ends, or stop it with Ctrl-C in its own terminal"));
+                .hint("wait for the run to end, or press Ctrl-C in the run's terminal"));
         }
         let Some(mut failure) = permanent::refusal(operation) else {
             return Ok(Undo { history: self, operation });
@@ -127,7 +127,7 @@ impl Undo<'_> {
         self.operation.id()
     }
 
-    /// Returns the command line of the run being undone. If other runs continued that run, uses the last of them.
+    /// Returns the command line of the run being undone, or of the last run that continued it.
     pub(crate) fn invocation(&self) -> &Invocation {
         &self.operation.last().call
     }
@@ -171,14 +171,14 @@ impl Undo<'_> {
     /// Returns warnings about earlier undos of the same run, and about later runs whose changes would be lost too.
     fn overtaken(&self, change: Change) -> Vec<String> {
         let own = self.operation.main().undoes().map(|run| {
-            format!("run {} is itself an undo: this brings back the result of run {run}", self.id())
+            format!("run {} is itself an undo: this restores the result of run {run}", self.id())
         });
         let later = self.history.after(self.operation).filter(|one| one.main().change == change);
         let later = later.filter_map(|later| match later.main().undoes() {
             // No warning for an unfinished undo of the same run: this run continues it.
             Some(run) if self.operation.has(run) && !later.last().succeeded() => None,
             Some(run) if self.operation.has(run) => Some(format!(
-                "run {} has undone this run already; what changed since then is lost",
+                "run {} has undone this run already; all changes since then will be lost",
                 later.id()
             )),
             _ => Some(format!("{} came later; its changes are lost too", later.label())),

@@ -12,8 +12,7 @@ pub(super) fn refusal(operation: &Operation) -> Option<Failure> {
     let (main, label) = (operation.main(), operation.label());
     let reasons = match (main.change, &main.decision) {
         (Change::Nothing, _) => {
-            let message =
-                format!("{label} replaced no etcd data, and no file that it kept a copy of");
+            let message = format!("{label} replaced no etcd data, and saved no file to restore");
             let steps = format!("`rrecover runs show {}` lists its steps", operation.id());
             return Some(refused(message).hint(steps));
         }
@@ -91,30 +90,30 @@ fn membership(decision: &Decision, kube: &KubeDecision) -> Vec<Reason> {
     };
     let removed = kube.remove.iter().map(|one| one.node.as_str());
     add(
-        "the run deleted from Kubernetes:",
+        "the run deleted these nodes from Kubernetes:",
         removed.chain(kube.forget.iter().map(String::as_str)).collect(),
         "to join a host as a new node, list it in the inventory, then run `rrecover play scale` for a worker or \
          `rrecover play add-control-plane`",
     );
     add(
-        "the run removed from etcd, which never accepts a removed member again:",
+        "the run removed these members, and etcd never readmits a removed member:",
         etcd.dead.iter().map(|one| one.host.as_deref().unwrap_or(&one.name)).collect(),
-        "to join a host as a new member, list it in `etcd`, then run `rrecover play grow-etcd`",
+        "to join a host as a new member, list it in group `etcd` and run `rrecover play grow-etcd`",
     );
     add(
-        "the run added to etcd:",
+        "the run added these members to etcd:",
         etcd.joining.iter().map(|one| one.host.as_str()).collect(),
         "to remove members: `rrecover play remove-etcd -e node=HOSTS`",
     );
     add(
-        "the run joined to Kubernetes:",
+        "the run joined these nodes to Kubernetes:",
         kube.joining.iter().map(|one| one.host.as_str()).collect(),
         "to remove nodes: `rrecover play remove-node -e node=HOSTS`",
     );
     add(
-        "the run set aside data that the cluster did not use, on",
+        "the run set aside unused etcd data on",
         etcd.retire.iter().map(String::as_str).collect(),
-        "to see where that data is: `rrecover runs clean --check`",
+        "to locate the data that was set aside: `rrecover runs clean --check`",
     );
     reasons
 }

@@ -159,7 +159,7 @@ cases! {
     and_one_whose_first_start_left_half_a_directory:
         survivor().restored_on("node1").unstarted("node4").prepared("node4", &[1, 4])
             .etcd("node4", |etcd| {
-                let reason = "`member/wal` holds no log".into();
+                let reason = "`member/wal` has no WAL file".into();
                 etcd.data.content = DataContent::Damaged { reason };
             }) => "QuorumLostRecoverable: start node4";
     an_unstarted_second_voter_that_is_not_ready_is_restored_over:

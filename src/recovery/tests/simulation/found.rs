@@ -79,7 +79,7 @@ fn the_first_plan_names_the_restore_that_may_follow_and_yes_covers_no_more() {
     // The host that is left has less than the one that was named.
     let mut world = after(&[&[Stop(1)], &stopped[..]].concat(), ALL);
     let (ended, shown) = unattended(&mut world, "", Some(During::Fault(2, Wipe(0))));
-    assert!(ended.contains("loses more than was agreed to"), "{shown}");
+    assert!(ended.contains("loses more data than confirmed"), "{shown}");
     assert!(is_untouched(&world));
 }
 
