@@ -60,7 +60,7 @@ stop_scratch_etcd() {
 # For data with authentication on: restarts etcd with TLS, trusting a new certificate of its user `root`.
 restart_scratch_etcd_for_root() {
 	stop_scratch_etcd
-	echo 'authentication is on, and openssl could not create a certificate for the user root' >"$scratch/log"
+	echo 'etcd authentication is enabled, and openssl could not create a certificate for the etcd user root' >"$scratch/log"
 	trust_new_root "$scratch" || scratch_failed || return
 	scratch_url=unixs://client:1
 	spawn_scratch_etcd

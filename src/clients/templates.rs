@@ -26,15 +26,15 @@ pub(crate) const KUBEADM_DISCOVERY: HostFile = HostFile {
     text: include_str!("../../templates/kubeadm-discovery.conf.j2"),
 };
 
-/// The settings of a worker's nginx in front of the API servers.
+/// The configuration of a worker's nginx in front of the API servers.
 pub(crate) const NGINX: HostFile =
     HostFile { name: "nginx.conf.j2", text: include_str!("../../templates/nginx.conf.j2") };
 
-/// The same of haproxy.
+/// The configuration of a worker's HAProxy in front of the API servers.
 pub(crate) const HAPROXY: HostFile =
     HostFile { name: "haproxy.cfg.j2", text: include_str!("../../templates/haproxy.cfg.j2") };
 
-/// The static pod of either.
+/// The static pod manifest for nginx or HAProxy.
 pub(crate) const API_PROXY: HostFile =
     HostFile { name: "api-proxy.yaml.j2", text: include_str!("../../templates/api-proxy.yaml.j2") };
 
@@ -59,7 +59,7 @@ impl HostFile {
             .map_err(|error| ModuleError::Failed(format!("`{}`: {error}", path.display())))
     }
 
-    /// The template beside an exported playbook. Those in `parts` share it with the ones above.
+    /// Finds the template next to an exported playbook. Playbooks in `parts` also use their parent's templates.
     fn exported(&self, search_path: &[PathBuf]) -> Option<PathBuf> {
         let above = |place: &PathBuf| {
             place.parent().filter(|_| place.ends_with("parts")).map(Path::to_owned)

@@ -61,7 +61,7 @@ async fn a_control_plane_whose_member_cannot_join_weakens_nobody() {
     // The address is its own, and nobody reaches it.
     let closed = "INPUT -p tcp --dport 2380 -j REJECT --reject-with tcp-reset";
     cluster.on("node3", &format!("iptables -I {closed}")).await;
-    let refused = cluster.rrecover(&add).exits(2).says("does not reach node3 at https://");
+    let refused = cluster.rrecover(&add).exits(2).says("cannot reach node3 at https://");
     refused.says("Connection refused. No member was added");
     assert_eq!(cluster.members_at("node1").await, 2);
     cluster.on("node3", &format!("iptables -D {closed}")).await;

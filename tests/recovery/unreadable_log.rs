@@ -40,6 +40,6 @@ async fn a_terminal_does_not_make_the_log_unreadable(version: EtcdVersion) {
     lab.stop_etcd("node1").await.unwrap();
     lab.exec("node1", "echo 'Defaults requiretty, use_pty' >/etc/sudoers.d/tty").await.unwrap();
     lab.groups(&["node1", "node2", "node3"], &["node2", "node3"]);
-    lab.recover(&[]).exits(0).says("by etcd on a copy of the member's data");
+    lab.recover(&[]).exits(0).says("temporary etcd on a copy of the member's data");
     lab.assert_keys("node1").await;
 }

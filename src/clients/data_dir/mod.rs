@@ -4,7 +4,7 @@ use super::{RELABEL, SYNC_DISKS};
 use crate::cluster::status::beside_data;
 use crate::modules::Context;
 
-/// The scripts' variables, and the words in the names that they hold.
+/// Each path variable of the scripts, with the label that appears in its directory's name.
 const NAMES: [(&str, &str); 5] = [
     ("aside", "rrecover"),
     ("new", "new"),
@@ -16,7 +16,7 @@ const NAMES: [(&str, &str); 5] = [
 /// Shell functions that find and stop the etcd that uses `$data_dir`.
 pub(crate) const PROCESS: &str = include_str!("process.sh");
 
-/// `place.sh` behind the function that sets its names.
+/// Returns `place.sh`, preceded by its helpers and by `set_names`, which sets its path variables.
 pub(crate) fn script() -> String {
     let names = |mount_point| {
         let line = |(variable, word)| {
@@ -32,7 +32,7 @@ pub(crate) fn script() -> String {
     )
 }
 
-/// Whether an interrupted run has put the restore in place here that this run completes.
+/// Whether an interrupted run, which this run resumes, already installed the restored data on this host.
 pub(crate) fn is_in_place(context: &Context) -> bool {
     let in_place = "inventory_hostname in cluster.etcd.restore.in_place";
     context.templates.condition(in_place).unwrap_or(false)

@@ -49,7 +49,7 @@ case $data_dir in
 /*/*) ;;
 *) refuse "$data_dir cannot be etcd's data directory" "set etcd_data_dir" ;;
 esac
-[ -d "${data_dir%/*}" ] || refuse "${data_dir%/*} is missing" "create it, or mount its disk"
+[ -d "${data_dir%/*}" ] || refuse "${data_dir%/*} is missing" "create that directory, or mount its disk"
 
 # A directory above it may be a link, too, and the kernel names mount points without links.
 real=$(readlink -f "$data_dir") || real=$data_dir
@@ -86,7 +86,7 @@ must_be_stopped() {
 	embeddedinactive | embeddedfailed) stop_orphaned_etcd ;;
 	esac
 	if etcd_uses_data; then
-		refuse "etcd (process $user) runs with $data_dir" "stop it first: systemctl disable --now etcd"
+		refuse "etcd (process $user) is using $data_dir" "stop etcd first: systemctl disable --now etcd"
 	fi
 	if [ -n "$pod" ] && [ -f "$manifest" ]; then
 		refuse "the kubelet runs etcd from $manifest" "move that file to ${manifest%/*/*}"
@@ -98,7 +98,7 @@ must_be_stopped() {
 		;;
 	esac
 	if has_mount_inside "$real"; then
-		refuse "a file system is mounted inside $data_dir" "unmount it, or move the data by hand"
+		refuse "a file system is mounted inside $data_dir" "unmount that file system, or move the data by hand"
 	fi
 }
 
@@ -117,7 +117,7 @@ log_must_be_movable() {
 # move_log_to DIRECTORY
 move_log_to() {
 	has_outer_log || return 0
-	[ ! -e "$1" ] || refuse "$1 already exists" "rename it"
+	[ ! -e "$1" ] || refuse "$1 already exists" "rename $1"
 	mv "$wal_dir" "$1"
 	sync_disks "$1"
 }
@@ -141,7 +141,7 @@ move_data_to() {
 	[ -n "$(old_entries)" ] || return 0
 	if [ "$mounted" = no ]; then
 		if [ -e "$1" ] && ! rmdir "$1" 2>/dev/null; then
-			refuse "$1 is not empty: this run has already saved data there" "rename it"
+			refuse "$1 is not empty: this run has already saved data there" "rename $1"
 		fi
 		mv "$data_dir" "$1"
 	else

@@ -53,7 +53,7 @@ client_for() (
 		if become_root; then
 			exec timeout "$limit" etcdctl --dial-timeout=3s "$@"
 		fi
-		errors="etcd denies access to the certificate $ETCDCTL_CERT, and the CA's key is not on this host: give that certificate's user the role root"
+		errors="etcd denies access to the user of $ETCDCTL_CERT, and the CA's key is not on this host: grant that etcd user the role root"
 		;;
 	esac
 	printf %s "${answer%<end>*}"

@@ -1,4 +1,4 @@
-//! Runs etcdctl on a host, for the modules that query and change etcd.
+//! Runs etcdctl on a host, for the steps that query and change etcd.
 
 mod view;
 
@@ -19,20 +19,20 @@ use serde_json::Value;
 use std::time::Duration;
 use tokio::time::Instant;
 
-/// The client's environment, behind what finds etcd on the host and in front of each command.
+/// Shell code that sets up etcdctl's environment. It runs after etcd is located on the host, before each command.
 const CLIENT: &str = include_str!("client.sh");
 
 /// The function `nobody_listens`.
 pub(crate) const LISTENER: &str = include_str!("listener.sh");
 
-/// etcd refuses a membership change until its peers were connected for this long, and a second. That is how long a
-/// change is tried again for each retry.
+/// etcd refuses a membership change until its peers have been connected for 5 s. This adds a second of margin, and is
+/// how long one retry of a membership change lasts.
 pub(crate) const UNHEALTHY: Duration = Duration::from_secs(6);
 
-/// The longest pause between two looks while something is waited for.
+/// The longest pause between two polls.
 pub(crate) const POLL: Duration = Duration::from_millis(500);
 
-/// Pauses in a wait that has `begun` then. Most are over within a second; a long one must not keep the host busy.
+/// Sleeps between polls, longer as the wait since `begun` grows, so that a long wait does not keep the host busy.
 pub(crate) async fn pause(begun: Instant) {
     tokio::time::sleep((begun.elapsed() / 8).clamp(POLL / 5, POLL)).await;
 }
@@ -41,9 +41,9 @@ pub(crate) async fn pause(begun: Instant) {
 pub(crate) const ENDPOINT: Parameter = Parameter::optional("endpoint");
 /// The directory of the certificates.
 pub(crate) const CERT_DIR: Parameter = Parameter::optional("cert_dir");
-/// etcd's environment file, which says the host's own client URL.
+/// etcd's environment file, which sets the host's own client URL.
 pub(crate) const ENV_FILE: Parameter = Parameter::optional("env_file");
-/// Where the programs are looked for first.
+/// The directory that is searched first for binaries.
 pub(crate) const BIN_DIR: Parameter = Parameter::optional("bin_dir");
 
 /// The kubelet's directory, where kubeadm's own etcd has its manifest.
@@ -51,10 +51,10 @@ pub(crate) const MANIFEST_DIR: Parameter = Parameter::optional("manifest_dir");
 
 /// Where Kubespray puts certificates.
 pub(crate) const DEFAULT_CERT_DIR: &str = "/etc/ssl/etcd/ssl";
-/// The systemd unit; the one that the run is about by default.
+/// The systemd unit; by default, that of the etcd cluster being recovered.
 pub(crate) const UNIT: Parameter = Parameter::optional("unit");
 
-/// Where Kubespray puts programs.
+/// Where Kubespray puts binaries.
 const DEFAULT_BIN_DIR: &str = "/usr/local/bin";
 
 /// Where etcd is on the task's host: by its arguments, else by the host's variables.
@@ -83,7 +83,7 @@ pub(crate) fn paths(context: &Context, args: &Args) -> Result<EtcdPaths, ModuleE
     })
 }
 
-/// The unit of the etcd that the run is about: a host may have two.
+/// The systemd unit of the etcd cluster being recovered: a host may also run a second etcd.
 fn unit(context: &Context) -> String {
     let named = context.templates.expression("etcd_unit | default('etcd')").ok();
     named.as_ref().and_then(Value::as_str).unwrap_or("etcd").to_owned()
@@ -94,7 +94,7 @@ pub(crate) async fn on_host(context: &Context, args: &Args) -> Result<HostScript
     script_of(&layout(context, args).await?, context, args)
 }
 
-/// The same for a layout that is known.
+/// Like `on_host`, for a layout that was already probed.
 pub(crate) fn script_of(
     layout: &Layout,
     context: &Context,
@@ -124,7 +124,7 @@ pub(crate) fn cert_dir(context: &Context, args: &Args) -> Result<String, ModuleE
     path_or(context, args, "cert_dir", "etcd_cert_dir", DEFAULT_CERT_DIR)
 }
 
-/// The directory of the host's programs.
+/// The directory of the host's binaries.
 pub(crate) fn bin_dir(context: &Context, args: &Args) -> Result<String, ModuleError> {
     path_or(context, args, "bin_dir", "bin_dir", DEFAULT_BIN_DIR)
 }
@@ -136,7 +136,7 @@ pub(crate) struct Etcdctl<'a> {
 }
 
 impl<'a> Etcdctl<'a> {
-    /// The client as the task's arguments want it.
+    /// Creates a client from the task's arguments.
     pub(crate) async fn new(context: &'a Context, args: &Args) -> Result<Self, ModuleError> {
         let client = on_host(context, args)
             .await?
@@ -165,17 +165,17 @@ impl<'a> Etcdctl<'a> {
         Ok(Ok(etcd_json::member_list(&output.stdout_text()).map_err(|error| unreadable(&error))?))
     }
 
-    /// The member list, which has to be there.
+    /// Returns the member list, or fails the step.
     pub(crate) async fn must_members(&self) -> Result<MemberList, ModuleError> {
         self.members().await?.map_err(|answer| answer.error("cannot list the members"))
     }
 
-    /// Looks at every member: who is in the list, who answers, who is healthy.
+    /// Reads the member list, and probes the status and health of every member.
     pub(crate) async fn view(&self) -> Result<Result<View, Answer>, ModuleError> {
         self.view_of(|_| true).await
     }
 
-    /// The same of those that are worth asking: a dead one keeps everybody waiting. The others count as silent.
+    /// Like `view`, but probes only the `asked` members, to avoid a dead one's timeout. The rest count as unresponsive.
     pub(crate) async fn view_of(
         &self,
         asked: impl Fn(&Member) -> bool,
@@ -191,8 +191,8 @@ impl<'a> Etcdctl<'a> {
         View::read(list, &output.stdout_text()).map(Ok).map_err(|error| unreadable(&error))
     }
 
-    /// Looks again and again until `good` accepted so many views in a row, with the same leader in the same term, or
-    /// the deadline passes. Each member has answered a linearizable read then, so that no old leader is believed.
+    /// Polls until `good` accepts `polls` views in a row, with the same leader in the same term, or until
+    /// the deadline passes. The health check is a linearizable read, so a stale leader cannot pass it.
     pub(crate) async fn settle(
         &self,
         deadline: Duration,
@@ -229,7 +229,7 @@ impl<'a> Etcdctl<'a> {
     }
 }
 
-/// Two looks at the same reign: a member that has just started may still cause an election.
+/// How many polls must show the same leader and term: a member that has just started may still cause an election.
 pub(crate) const GOOD_POLLS: u64 = 2;
 
 /// Asks every URL for its health and its status at once; a dead one costs its timeout only once. One etcdctl asks all
@@ -254,7 +254,7 @@ fn unreadable(error: &JsonError) -> ModuleError {
     ModuleError::Failed(error.to_string())
 }
 
-/// What etcd says when it does not do what it was asked for.
+/// The reason why an etcd request failed.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Answer {
     /// A change came too early after a member connected.
@@ -313,7 +313,7 @@ impl std::fmt::Display for Answer {
             Self::TooManyLearners => "another learner is in the cluster",
             Self::NotInSync => "the learner has not caught up with the leader",
             Self::NotFound => "there is no member with this id",
-            Self::NoQuorum => "no answer in time: the cluster has no quorum, or cannot be reached",
+            Self::NoQuorum => "no answer in time: etcd has no quorum, or cannot be reached",
             Self::Other(text) => text,
         })
     }

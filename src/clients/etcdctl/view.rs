@@ -5,7 +5,7 @@ use crate::cluster::status::{Alarm, Member, MemberView};
 use crate::formats::etcd_json::{self, JsonError, MemberList};
 use std::collections::BTreeSet;
 
-/// Every member with what it said of itself.
+/// The member list, with the status that each member reported.
 #[derive(Debug, Clone)]
 pub(crate) struct View {
     /// The cluster's id.
@@ -16,7 +16,7 @@ pub(crate) struct View {
     pub(crate) voters: Vec<Voter>,
     /// Every alarm that is raised, by member id. They outlive their members.
     pub(crate) alarms: BTreeSet<(u64, Alarm)>,
-    /// Status by client URL, of whoever answered.
+    /// Status by client URL, of the members that answered.
     answers: Vec<(String, MemberView)>,
 }
 
@@ -46,7 +46,7 @@ impl Voter {
 }
 
 impl View {
-    /// Puts the member list and the answers of the look script together.
+    /// Puts the member list and the output of `look_script` together.
     pub(crate) fn read(list: MemberList, answers: &str) -> Result<Self, JsonError> {
         let mut healthy = Vec::new();
         let mut status = Vec::new();
@@ -81,7 +81,7 @@ impl View {
                     Some(error) if error.contains(Alarm::NoSpace.word()) => {
                         Some(Fault::Full(error.to_owned()))
                     }
-                    error => other(error.unwrap_or("a linearizable read failed")),
+                    error => other(error.unwrap_or("failed a linearizable read")),
                 };
             }
             if view.cluster_id != list.cluster_id || view.member_id != member.id {
@@ -95,7 +95,7 @@ impl View {
                 return other("does not follow the same leader as the others");
             }
             (view.raft_applied_index + MAX_LAG < applied)
-                .then(|| Fault::Other("lags behind".to_owned()))
+                .then(|| Fault::Other("lags behind the other members".to_owned()))
         };
         let voters = list.members.iter().filter(|member| !member.learner);
         let voters =
@@ -124,7 +124,7 @@ impl View {
         if faults.is_empty() { Ok(()) } else { Err(faults.join("; ")) }
     }
 
-    /// The same, also of those whose only fault is that etcd is full.
+    /// `Ok` when every voter is healthy, or would be if etcd weren't full.
     pub(crate) fn all_healthy_or_full(&self) -> Result<(), String> {
         let faults = self.other_faults();
         if faults.is_empty() { Ok(()) } else { Err(faults.join("; ")) }
@@ -161,7 +161,7 @@ impl View {
         ))
     }
 
-    /// What the member of that client URL said of itself.
+    /// The status that the member at this client URL reported.
     pub(crate) fn answer(&self, client_url: &str) -> Option<&MemberView> {
         self.answers.iter().find(|(url, _)| url == client_url).map(|(_, view)| view)
     }
@@ -171,12 +171,12 @@ impl View {
         self.answers.iter().find_map(|(_, view)| view.leader)
     }
 
-    /// Who leads, and since which election.
+    /// The leader's id and the raft term.
     pub(crate) fn reign(&self) -> Option<(u64, u64)> {
         self.answers.iter().find_map(|(_, view)| Some((view.leader?, view.raft_term)))
     }
 
-    /// What the leader said of itself.
+    /// The status that the leader reported.
     pub(crate) fn leader_answer(&self) -> Option<&MemberView> {
         let leader = self.leader()?;
         self.answers.iter().map(|(_, view)| view).find(|view| view.member_id == leader)
@@ -203,7 +203,7 @@ pub(crate) fn has_peer(member: &Member, peer_url: &str) -> bool {
     member.peer_urls.iter().any(|url| same_peer(url, peer_url))
 }
 
-/// Whether two URLs are the same: a slash at the end and the case of names say nothing.
+/// Whether two URLs are the same: a trailing slash and letter case are ignored.
 pub(crate) fn same_peer(one: &str, other: &str) -> bool {
     let plain = |url: &str| url.trim().trim_end_matches('/').to_ascii_lowercase();
     plain(one) == plain(other)

@@ -105,18 +105,18 @@ impl Answer {
             Self::NoEtcd(_) => "run `rrecover diagnose`: etcd has no quorum, or is overloaded",
             Self::Unauthorized(_) => {
                 "the client certificate in the kubeconfig may have expired: `kubeadm certs \
-                 check-expiration` on the host shows its expiry, `kubeadm certs renew admin.conf` renews it"
+                 check-expiration` on the host shows the expiry date, `kubeadm certs renew admin.conf` renews the certificate"
             }
             Self::Forbidden(_) => {
-                "set `kubeconfig` to a cluster administrator's file, or change the rule that denies it"
+                "set `kubeconfig` to a cluster administrator's file, or change the rule that denies the request"
             }
             Self::Expired(_) => {
-                "check the host's clock, then `kubeadm certs check-expiration` on it; `kubeadm certs \
+                "check the host's clock, then run `kubeadm certs check-expiration`; `kubeadm certs \
                  renew apiserver` and a restart of `kube-apiserver` renew the certificate"
             }
             Self::Untrusted(_) => {
                 "the kubeconfig belongs to another cluster, or the API server's certificate is not \
-                 signed by this cluster's CA or not valid for `kubernetes`: compare them with \
+                 signed by this cluster's CA or not valid for `kubernetes`: inspect the certificates with \
                  `openssl x509 -noout -text`"
             }
             Self::NoClient(_) => {

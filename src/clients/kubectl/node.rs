@@ -164,11 +164,11 @@ impl Node {
         match self.silence() {
             Some(silence) if silence.abs() <= HEARTBEAT => Ok(()),
             Some(silence) if silence < 0 => Err(format!(
-                "its last heartbeat is {} s in the future: its clock is wrong",
+                "the node's last heartbeat is {} s in the future: the node's clock is wrong",
                 -silence
             )),
-            Some(silence) => Err(format!("its last heartbeat was {silence} s ago")),
-            None => Err("its kubelet has never sent a heartbeat".to_owned()),
+            Some(silence) => Err(format!("the last heartbeat was {silence} s ago")),
+            None => Err("the kubelet has never sent a heartbeat".to_owned()),
         }
     }
 
@@ -176,8 +176,8 @@ impl Node {
     pub(crate) fn called_ready(&self) -> Result<(), String> {
         match self.condition.as_str() {
             "True" => Ok(()),
-            "" => Err("its kubelet has not reported its status yet".to_owned()),
-            other => Err(format!("its Ready condition is {other}: {}", self.reason)),
+            "" => Err("the kubelet has not reported its status yet".to_owned()),
+            other => Err(format!("the Ready condition is {other}: {}", self.reason)),
         }
     }
 

@@ -1,6 +1,6 @@
 //! `embedded_etcd`: resets embedded etcd to one member (k3s, RKE2), or joins it to a cluster (k3s, RKE2, k0s).
 //!
-//! The server is started once with extra arguments and makes the change itself, so that its own records stay correct.
+//! The server is started once with extra arguments and resets or joins etcd itself, so that its own state stays valid.
 //! Before a reset, a copy of etcd's data is saved next to the data directory.
 
 use super::host_script::{HostScript, absolute, given, path_or};
@@ -71,7 +71,7 @@ impl Module for EmbeddedEtcd {
             .await?;
         Ok(Outcome::changed(match state.as_str() {
             "reset" => "etcd is a new cluster of one member",
-            _ => "the server has joined",
+            _ => "the server has joined the cluster",
         }))
     }
 }

@@ -16,7 +16,7 @@ ask() {
 	case $1 in
 	https:*)
 		find_peer_certificate || {
-			echo "this host has no certificate for etcd's peers" >&2
+			echo "this host has no etcd peer certificate" >&2
 			return 1
 		}
 		export ETCDCTL_CACERT="$client_ca" ETCDCTL_CERT="$client_certificate" ETCDCTL_KEY="$client_key"

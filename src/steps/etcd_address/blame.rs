@@ -1,4 +1,4 @@
-//! Finds the inventory variable that an address came from.
+//! Finds the inventory variable that a member's address came from, so that errors can name the variable to correct.
 
 use crate::cluster::url;
 use crate::steps::Context;

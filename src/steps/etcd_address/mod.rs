@@ -1,8 +1,8 @@
 //! `etcd_address`: verifies that a future member's host and the existing members can reach each other.
 //!
 //! An unreachable voter still counts towards quorum, so a one-member cluster would lose quorum permanently. Therefore,
-//! before a member is added, a temporary etcd listens on its peer address and port with its certificates. The members
-//! query it at the future peer URL, and the host queries their peer URLs. No member or configuration is changed.
+//! before a member is added, a temporary etcd listens on that member's peer address with its certificates. The members
+//! query this listener, and the new host queries their peer URLs. No member or configuration is changed.
 //!
 //! With kubeadm, the host has no etcd until `kubeadm join` adds the member, so openssl listens instead of etcd.
 
@@ -32,7 +32,7 @@ const LISTENER: &str = include_str!("listener.sh");
 const STAND_IN: &str = include_str!("stand_in.sh");
 const CERTIFICATE: &str = include_str!("certificate.sh");
 
-/// The temporary etcd exits after this many seconds. Each query takes at most ten.
+/// The temporary etcd exits after this many seconds. Each query takes at most ten seconds.
 const LISTENS: u64 = 60;
 
 const PARAMETERS: &[Parameter] = &[
@@ -274,7 +274,7 @@ impl<'a> Proof<'a> {
         let output = script.output(&member).await.map_err(|_| Unproved::NotAsked)?;
         match who(&output.stdout_text()) {
             Some(view) if view.member_id == id => Ok(()),
-            Some(_) => Err(Unproved::No("another etcd answers there".to_owned())),
+            Some(_) => Err(Unproved::No("another etcd answers at that URL".to_owned())),
             None => Err(Unproved::No(etcd_log::reason(&output.stderr_text()))),
         }
     }
@@ -283,10 +283,10 @@ impl<'a> Proof<'a> {
         let (host, url) = (self.host(), &self.url);
         ModuleError::Refused {
             reason: format!(
-                "{member} does not reach {host} at {url}: {reason}. No member was added"
+                "{member} cannot reach {host} at {url}: {reason}. No member was added"
             ),
             hint: format!(
-                "correct {}, or open that port between them, then run the same command again",
+                "correct {}, or open the port between the hosts, then run the same command again",
                 self.named_by_url()
             ),
         }
@@ -304,9 +304,9 @@ impl<'a> Proof<'a> {
         let host = self.host();
         Err(ModuleError::Refused {
             reason: format!(
-                "{host} does not reach the member at {url}: {reason}. No member was added"
+                "{host} cannot reach the member at {url}: {reason}. No member was added"
             ),
-            hint: format!("let {host} connect to {url}, then run the same command again"),
+            hint: format!("allow {host} to connect to {url}, then run the same command again"),
         })
     }
 }
@@ -328,7 +328,7 @@ async fn silent(
 ) -> Result<Option<(String, String)>, ModuleError> {
     let script = script.set("urls", &urls.join(" ")).set("word", word);
     let script = script.then(include_str!("peers.sh"));
-    let output = script.run(context, "asking the members", "openssl s_client").await?;
+    let output = script.run(context, "querying the etcd members", "openssl s_client").await?;
     let text = output.stdout_text();
     let mut answers = text.lines().filter_map(|line| line.split_once(' '));
     let silent = answers.find(|(_, answer)| *answer != "answers");

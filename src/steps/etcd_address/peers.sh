@@ -47,7 +47,7 @@ telling() {
 	answer=$(cat)
 	case $answer in
 	*HTTP/1.[01]\ 200*"$word"*) echo answers && return ;;
-	*HTTP/1.[01]\ [1-5]*) echo 'another program answers there' && return ;;
+	*HTTP/1.[01]\ [1-5]*) echo 'another program answers at that URL' && return ;;
 	esac
 	line=$(printf '%s\n' "$answer" | grep -i -m 1 -e refused -e 'no route' -e 'timed out' -e 'verify error' \
 		-e 'alert' -e 'not found' -e unreachable |

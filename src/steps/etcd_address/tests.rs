@@ -85,7 +85,7 @@ async fn an_address_where_nobody_is_reached_is_refused() {
     let bench = Bench::new(newest_etcd());
     let wrong = format!("http://127.0.0.1:{}", free_port());
     let (reason, hint) = bench.refused(&wrong).await;
-    assert!(reason.starts_with(&format!("node1 does not reach node2 at {wrong}: ")), "{reason}");
+    assert!(reason.starts_with(&format!("node1 cannot reach node2 at {wrong}: ")), "{reason}");
     assert!(reason.contains("connection refused. No member was added"), "{reason}");
     assert!(hint.contains("the address of node2 in the inventory"), "{hint}");
     bench.is_over();
@@ -206,7 +206,7 @@ async fn an_address_where_the_stand_in_is_not_reached_is_refused() {
     let stacked = Stacked::new();
     let wrong = with_tls();
     let refused = stacked.prove(&with_tls(), &wrong).await.unwrap_err().to_string();
-    let reason = format!("node1 does not reach elsewhere at {wrong}: ");
+    let reason = format!("node1 cannot reach elsewhere at {wrong}: ");
     assert!(refused.starts_with(&reason), "{refused}");
     assert!(
         refused.to_lowercase().contains("connection refused. no member was added"),
@@ -230,7 +230,7 @@ async fn an_address_where_the_stand_in_is_not_reached_is_refused() {
     let taken = stacked.prove(&wrong, &wrong).await.unwrap_err().to_string();
     other.kill().unwrap();
     other.wait().unwrap();
-    assert!(refused.contains("another program answers there"), "{refused}");
+    assert!(refused.contains("another program answers at that URL"), "{refused}");
     assert!(taken.contains("Address already in use. No member was added"), "{taken}");
     stacked.bench.is_over();
 }

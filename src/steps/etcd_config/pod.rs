@@ -61,7 +61,7 @@ impl Manifest {
         }
         if *in_use && !context.check {
             return Err(ModuleError::Refused {
-                reason: format!("{path} is in use: a change would restart etcd"),
+                reason: format!("{path} is in use: editing the manifest would restart etcd"),
                 hint: "stop etcd first, with `etcd_service`".to_owned(),
             });
         }

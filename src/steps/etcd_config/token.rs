@@ -43,7 +43,7 @@ pub(super) async fn mark(
         _ if token != original => token.to_owned(),
         Some(peer) => {
             let read = script.clone().then(r#"[ ! -e "$mark" ] || cat "$mark""#);
-            read.run(&context.on(peer).await?, "reading the token", "cat").await?.stdout_text()
+            read.run(&context.on(peer).await?, "reading etcd's token", "cat").await?.stdout_text()
         }
         None => return Ok(None),
     };
@@ -51,7 +51,7 @@ pub(super) async fn mark(
         script
             .set("token", token.trim())
             .then(WRITE)
-            .run(context, "recording the token", "mv")
+            .run(context, "recording etcd's token", "mv")
             .await?;
     }
     Ok(Some(original))

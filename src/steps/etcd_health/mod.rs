@@ -175,7 +175,7 @@ async fn no_quorum(
         .output(context)
         .await?;
     if listener.success() && listener.stdout_text().trim() == "none" {
-        return Ok(Outcome::ok("etcd does not run here: no process listens on its client port"));
+        return Ok(Outcome::ok("etcd is not running: no process listens on its client port"));
     }
     let leader = etcdctl.script(LEADERLESS).output(context).await?;
     if leader.stdout_text().trim() == "none" {
@@ -186,7 +186,7 @@ async fn no_quorum(
     if read.success() {
         return Err(ModuleError::Refused {
             reason: "a linearizable read succeeded: the cluster has quorum again (I-03)".to_owned(),
-            hint: "run the command again: it will probe the cluster and decide again".to_owned(),
+            hint: "run the command again to probe the cluster and make a new plan".to_owned(),
         });
     }
     let doubt = match evidence(&read.stderr_text()) {
@@ -196,7 +196,7 @@ async fn no_quorum(
     Err(ModuleError::Refused {
         reason: format!("cannot tell whether there is a quorum: {doubt} (I-03)"),
         hint:
-            "make `etcdctl` work on the host (its certificates, its endpoint), or stop etcd there"
+            "make `etcdctl` work on the host (check the certificates and endpoint), or stop etcd on the host"
                 .to_owned(),
     })
 }

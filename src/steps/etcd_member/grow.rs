@@ -81,7 +81,7 @@ impl Change<'_> {
         let text = match obstacle {
             None => format!("would add {name}"),
             Some(obstacle) => {
-                format!("would add {name} once the steps before it are done (now: {obstacle})")
+                format!("would add {name} after the earlier steps (now: {obstacle})")
             }
         };
         Ok(describe(Outcome::changed(text), &own, &members, name))
@@ -153,7 +153,7 @@ impl Change<'_> {
             if Instant::now() + POLL > end {
                 let waited = begun.elapsed().as_secs();
                 return Err(ModuleError::Failed(format!(
-                    "the learner was not promoted within {waited} s: {reason}; see `journalctl -u etcd` on its host"
+                    "the learner was not promoted within {waited} s: {reason}; see `journalctl -u etcd` on the learner's host"
                 )));
             }
             pause(begun).await;
@@ -269,7 +269,7 @@ fn nothing_pending(view: &View, name: &str, url: &str) -> Result<(), ModuleError
             other.peer_urls.join(","),
             other.hex_id()
         ),
-        hint: "let that member join, or remove it; see `rrecover diagnose`".to_owned(),
+        hint: "wait for that member to join, or remove it; see `rrecover diagnose`".to_owned(),
     })
 }
 

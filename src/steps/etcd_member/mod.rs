@@ -1,4 +1,4 @@
-//! `etcd_member`: makes one change to etcd's membership, checking the cluster before and waiting for it afterwards.
+//! `etcd_member`: makes one change to etcd's membership, with a health check before and after the change.
 //!
 //! The module runs `etcdctl` on the task's host. Members are identified by peer URL or ID, never by position or partial
 //! name. Changes are made one at a time, and all members must be healthy before the next change.

@@ -14,7 +14,7 @@ pub(super) const STILL: Duration = Duration::from_secs(30);
 /// The assumed rate at which a member reads its database, in bytes per second.
 const READ_RATE: u64 = 50_000_000;
 
-/// Exits the script unless etcd is still starting: running, but not yet serving clients.
+/// A shell line that exits unless etcd is still starting, that is, running but not yet serving clients.
 const STARTING: &str = "service_state | grep -q '^ActiveState=activating' || exit 1";
 
 /// Lists snapshot files. A snapshot from the leader is `*.snap.db` until it is applied; `*.snap` is its metadata.

@@ -34,7 +34,7 @@ impl Change<'_> {
         if member.learner {
             return Err(ModuleError::Refused {
                 reason: format!(
-                    "{name} is a learner, and updating it would clear its learner status (I-09)"
+                    "{name} is a learner, and a peer URL update would clear its learner status (I-09)"
                 ),
                 hint: "wait until the learner is a voter, then run again".to_owned(),
             });

@@ -94,7 +94,7 @@ pub(super) fn may_go(view: &View, id: u64) -> Result<Vec<u64>, ModuleError> {
     }
     if goes.fault.is_none() && stay.len() < others {
         return refuse(format!(
-            "cannot remove {}: it is healthy while others are not (I-05): {}",
+            "cannot remove the healthy member {} while other members are unhealthy (I-05): {}",
             label(&goes.member),
             view.faults().join("; ")
         ));
@@ -104,7 +104,7 @@ pub(super) fn may_go(view: &View, id: u64) -> Result<Vec<u64>, ModuleError> {
 
 pub(super) fn is_gone_and_healthy(view: &View, id: u64, stay: &[u64]) -> Result<(), String> {
     if view.members.iter().any(|member| member.id == id) {
-        return Err(format!("member {id:x} is still in the list"));
+        return Err(format!("member {id:x} is still in the member list"));
     }
     view.quorum()?;
     let lost = view

@@ -144,7 +144,7 @@ async fn a_member_that_does_not_make_it_is_taken_back(version: &str) {
     assert!(!stays.changed && stays.values["withdrawn"] == false, "{stays:?}");
     let reason =
         "etcd has no quorum until etcd2 runs, so the member list cannot change. No data is lost.";
-    let way = "run `rrecover play recover-control-plane` to continue without it";
+    let way = "run `rrecover play recover-control-plane` to continue without that member";
     assert!(stays.msg.starts_with(reason) && stays.msg.ends_with(way), "{}", stays.msg);
 
     cluster.run(new, added.values["initial_cluster"].as_str().unwrap(), "existing");

@@ -50,8 +50,8 @@ impl Change<'_> {
     fn no_quorum(&self) -> String {
         let name = self.member_name().unwrap_or_else(|_| "the new member".to_owned());
         format!(
-            "etcd has no quorum until {name} runs, so the member list cannot change. No data is lost. Fix what \
-             keeps it from starting, or run `rrecover play recover-control-plane` to continue without it"
+            "etcd has no quorum until {name} runs, so the member list cannot change. No data is lost. Get that \
+             member to start, or run `rrecover play recover-control-plane` to continue without that member"
         )
     }
 

@@ -14,7 +14,7 @@ pub(super) async fn must_not_be_newer(context: &Context, args: &Args) -> Result<
         Some(progress) if progress.revision > limit => Err(ModuleError::Refused {
             reason: format!(
                 "the data in `{data_dir}` is at revision {}, but the plan was made for revision {limit} (I-30); the data was \
-                 not moved, and etcd is stopped here",
+                 not moved, and etcd is stopped on this host",
                 progress.revision
             ),
             hint: "run the same command again to see a new plan".to_owned(),

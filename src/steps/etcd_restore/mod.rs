@@ -270,7 +270,7 @@ impl Restore {
             .await?
             .set("needs_free", &needs_free.to_string())
             .then(TRIAL)
-            .run(context, "trying the restore", &self.command("(scratch)"))
+            .run(context, "testing the restore", &self.command("(scratch)"))
             .await
             .map_err(untried)?;
         Ok(Outcome::ok("the test restore succeeded on this host"))

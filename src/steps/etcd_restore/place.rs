@@ -28,7 +28,7 @@ impl Planned {
         self.place(self.new)
     }
 
-    /// Returns the path of a working directory next to or inside the data directory. Its name contains `word`.
+    /// Returns the path of a working directory next to or inside the data directory. `word` is part of its name.
     pub(super) fn place(&self, word: &str) -> String {
         match self.mount_point {
             Some(mount_point) => beside_data(&self.data_dir, mount_point, word, RUN),

@@ -122,7 +122,7 @@ look_at_owner() {
 if [ -e "$record" ]; then
 	must_be_from "$record"
 	[ -s "$data_dir/member/snap/db" ] || refuse \
-		"this run restored $data_dir, but its data is gone" "start a new run"
+		"this run restored $data_dir, but the restored data is gone" "start a new run"
 	remove_marker
 	echo "already $data_dir $aside"
 	exit 0

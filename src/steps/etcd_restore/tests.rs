@@ -362,7 +362,7 @@ async fn nothing_is_moved_while_etcd_runs_with_the_data() {
     bench.cluster.wait_for_leader();
     for state in ["restored", "aside"] {
         let reason = refusal(bench.restore(json!({"state": state})).await);
-        assert!(reason.contains("runs with"), "{reason}");
+        assert!(reason.contains("is using"), "{reason}");
     }
     // The trial is made beside the running member: that is what it is for.
     bench.restore(json!({"trial": true})).await.unwrap();

@@ -7,14 +7,14 @@ log_must_be_movable
 if [ -n "$wal_dir" ] && [ -z "$inner_log" ] && [ -d "${wal_dir%/*}/" ]; then
 	free=$(free_bytes "${wal_dir%/*}/")
 	[ "$free" -ge $((2 * 67108864)) ] ||
-		refuse "$free bytes are free next to $wal_dir, and a new write-ahead log needs 128 MiB" "free some space"
+		refuse "$free bytes are free next to $wal_dir, and a new write-ahead log needs 128 MiB" "free space on that disk"
 fi
 bytes=$(stat -L -c %s "$snapshot")
 # Twice the size of the new database and of the WAL that etcd preallocates, for headroom.
 [ "$needs_free" != 0 ] || needs_free=$((2 * bytes + 2 * 67108864))
 free=$(free_bytes "$parent")
 [ "$free" -ge "$needs_free" ] || refuse \
-	"$free bytes are free next to $data_dir, $needs_free are needed" "free some space there"
+	"$free bytes are free next to $data_dir, $needs_free are needed" "free some space on that disk"
 
 rm -rf "$trial"
 trap 'rm -rf "$trial"' EXIT

@@ -4,7 +4,7 @@
 //! static pod, which runs while its manifest is in the static pod manifest directory. With RKE, etcd is a container,
 //! and its restart policy decides whether Docker starts it at boot.
 //!
-//! Settings that would split the cluster are removed before etcd starts. `state: restartable` only removes them.
+//! Settings that would split the cluster are removed before etcd starts. `state: restartable` does nothing else.
 
 #[cfg(test)]
 mod tests;

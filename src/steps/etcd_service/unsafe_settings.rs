@@ -36,7 +36,7 @@ pub(super) async fn remove(
                      would split the cluster",
                     left.name
                 ),
-                hint: "remove that setting by hand (recreate a container without it), then run the same command \
+                hint: "remove that setting by hand (for a container, recreate the container), then run the same command \
                        again"
                     .to_owned(),
             });

@@ -15,7 +15,7 @@ const SECONDS: &str = "1800";
 /// etcd is started on a copy, so the directory is unchanged and nothing is left on the host. The script prints
 /// `complete` on standard error if the whole write-ahead log was read.
 ///
-/// `as_root` runs a script on the host. This function uses it to read the write-ahead log, and returns its errors.
+/// `as_root` runs a script on the host. It is used to read the write-ahead log, and its errors are returned.
 pub(crate) async fn snapshot_of_aside<E, F: Future<Output = Result<Output, E>>>(
     (layout, paths): (&Layout, &EtcdPaths),
     host: &str,

@@ -1,7 +1,7 @@
-//! Reads the tail of a write-ahead log on a host, so that a script can mark all entries in a copy of it as committed.
+//! Reads the tail of a write-ahead log on a host, so that a script can commit all entries in a copy of the log.
 //!
 //! etcd acknowledges a write before its commit index reaches the disk, and `--force-new-cluster` drops entries above that
-//! index. The tail holds Secrets, so it stays in memory; only the new record is sent back.
+//! index. The tail holds Secrets, so it stays in memory; only a new commit record is sent back to the host.
 
 use super::super::host_script::HostScript;
 use crate::formats::wal::{self, Commit, MAX_BYTES, Tail};

@@ -76,7 +76,7 @@ impl Module for EtcdSnapshot {
                 let scratch = format!("{}.scratch-(run)", text("data_dir"));
                 return vec![
                     format!("cp -a {}/member {scratch}/member", text("data_dir")),
-                    format!("etcd --force-new-cluster --data-dir {scratch} (on a socket in it)"),
+                    format!("etcd --force-new-cluster --data-dir {scratch} (on a Unix socket)"),
                     format!("etcdctl snapshot save {file}"),
                     format!("rm -r {scratch}"),
                     status,
@@ -110,7 +110,7 @@ impl<'a> Task<'a> {
     fn new(context: &'a Context, args: &'a Args) -> Result<Self, ModuleError> {
         let directory = run_directory(context, args)?;
         let source = text_or(args, "source", "auto")?;
-        // A user-supplied snapshot gets its own name, so that it does not overwrite the snapshot of this host's member.
+        // The operator's snapshot gets its own name, so that it does not overwrite the snapshot of this host's member.
         let is_given = source == "file" || args.boolean("given", false)?;
         let name = if is_given { "etcd-snapshot-given.db" } else { "etcd-snapshot.db" };
         Ok(Self { context, args, file: format!("{directory}/{name}"), source, directory })
@@ -164,7 +164,7 @@ impl<'a> Task<'a> {
         Ok(Taken { restarted: taken.restarted, ..Taken::read(&saved.stdout_text()) })
     }
 
-    /// Uploads the user-supplied snapshot file to the host, and verifies it.
+    /// Uploads the operator's snapshot file to the host, and verifies it.
     async fn bring(&self) -> Result<Outcome, ModuleError> {
         let local = self.local_source()?;
         let digests = local_digests(&local).await?;
@@ -304,7 +304,7 @@ impl Taken {
             ("live", _) => "would take a snapshot of the live member",
             (_, false) => "would take a snapshot from a copy of the stopped member's data",
             (_, true) => {
-                "would take a snapshot from a copy of the data: etcd runs without answering, so it \
+                "would take a snapshot from a copy of the data: etcd is running but not answering, and \
                  would be stopped for the copy and started again"
             }
         }
@@ -314,21 +314,21 @@ impl Taken {
     fn remarks(&self) -> String {
         let mut text = match (self.how.as_str(), &self.reason) {
             ("live" | "kept", _) => String::new(),
-            (_, None) => ", by etcd on a copy of the member's data".to_owned(),
+            (_, None) => ", using a temporary etcd on a copy of the member's data".to_owned(),
             (_, Some(reason)) => format!(
-                "; it is a plain copy of the database, without the writes that are only in the \
+                "; the snapshot is a plain copy of the database, without the writes that are only in the \
                  write-ahead log: {reason}"
             ),
         };
         if let Some(doubt) = &self.doubt {
             text.push_str(&format!(
-                "; WARNING: the last acknowledged writes may be missing from it: \
+                "; WARNING: the last acknowledged writes may be missing from the snapshot: \
                  {doubt}"
             ));
         }
         if self.restarted {
             text.push_str(
-                "; etcd was running but not answering: it was stopped for the copy and started \
+                "; etcd was running but not answering, so etcd was stopped for the copy and started \
                  again",
             );
         }

@@ -9,16 +9,16 @@ trap 'exit 1' HUP INT TERM
 
 save_from_scratch() {
 	if ! has_etcd; then
-		reason="there is no etcd in $bin_dir"
+		reason="there is no etcd binary in $bin_dir"
 		return 1
 	fi
-	doubt=${log_problem:+"its write-ahead log cannot be read: $log_problem"}
+	doubt=${log_problem:+"the write-ahead log cannot be read: $log_problem"}
 	if [ -n "$commit_record" ]; then
 		if commit_all && save_once && commit_was_read; then return 0; fi
 		# etcd may still start with the unmodified log.
 		stop_for_copy || exit
 		copy_data
-		doubt="etcd does not accept its write-ahead log up to the last entry"
+		doubt="etcd cannot replay the write-ahead log up to the last entry"
 	fi
 	save_once || return 1
 	[ -z "$doubt" ] || printf 'doubt=%s\n' "$doubt"

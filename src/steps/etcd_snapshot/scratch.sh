@@ -31,7 +31,7 @@ unit_uses_data() {
 	if etcd_uses_data; then
 		[ "$(etcd_process)" = "$user" ] || refuse \
 			"etcd (process $user) runs but does not answer: its database cannot be copied" \
-			"stop it on this host, or start it properly, and run again"
+			"stop etcd on this host, or start etcd properly, and run again"
 		return 0
 	fi
 	etcd_is_on || return 1
@@ -67,7 +67,7 @@ needs_space() {
 enough() {
 	free=$(free_bytes "$1")
 	[ "$free" -ge "$2" ] || refuse \
-		"$free bytes are free in $1, $2 are needed to save the member's data" "free some space there"
+		"$free bytes are free in $1, $2 are needed to save the member's data" "free some space on that disk"
 }
 
 copy_data() {

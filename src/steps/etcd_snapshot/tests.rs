@@ -69,7 +69,7 @@ async fn a_stopped_member_is_saved_whole_without_any_certificate() {
         assert_eq!(outcome.values["skip_hash_check"], false, "{outcome:?}");
         assert_eq!(outcome.values["may_lack_writes"], false, "{outcome:?}");
         assert_eq!(outcome.values["reason"], Value::Null, "{outcome:?}");
-        assert!(outcome.msg.ends_with("by etcd on a copy of the member's data"), "{outcome:?}");
+        assert!(outcome.msg.ends_with("etcd on a copy of the member's data"), "{outcome:?}");
         assert_eq!(outcome.values["revision"], 11);
         assert!(cluster.members[0].data_dir.join("member/snap/db").exists());
     }
@@ -144,11 +144,11 @@ async fn a_file_that_cannot_be_trusted_is_refused() {
     let middle = flipped.len() / 2;
     flipped[middle] ^= 1;
     std::fs::write(&given.file, &flipped).unwrap();
-    assert!(refusal(given.bring(&json!({})).await).contains("its own digest"));
+    assert!(refusal(given.bring(&json!({})).await).contains("the stored digest"));
 
     std::fs::write(&given.file, &good[..good.len() / 2 + 7]).unwrap();
     let reason = refusal(given.bring(&json!({})).await);
-    assert!(reason.contains("no digest") || reason.contains("cannot read it"), "{reason}");
+    assert!(reason.contains("no digest") || reason.contains("cannot read the file"), "{reason}");
 
     // Without a digest only when the operator accepts it.
     std::fs::write(&given.file, &good[..good.len() - 32]).unwrap();

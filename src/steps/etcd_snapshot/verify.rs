@@ -40,7 +40,7 @@ impl Verified {
         // `snapshot status` panics on a truncated file and on some flipped bytes. If the digest is
         // wrong too, `digest_holds` reports that instead, which is more precise.
         if whole && status.is_none() && !output.success() {
-            return Err(refused(file, "etcd's own tool cannot read it"));
+            return Err(refused(file, "etcd's `snapshot status` cannot read the file"));
         }
         Ok(Self { file: file.to_owned(), bytes, sha256, digests, status })
     }
@@ -49,21 +49,21 @@ impl Verified {
     pub(super) fn digest_holds(&self, may_lack: bool) -> Result<(), ModuleError> {
         match &self.digests {
             Some((recorded, computed)) if recorded == computed => Ok(()),
-            Some(_) => Err(refused(&self.file, "its content does not match its own digest")),
+            Some(_) => Err(refused(&self.file, "the content does not match the stored digest")),
             None if may_lack => Ok(()),
             None => Err(refused(
                 &self.file,
-                "it carries no digest, so it is truncated or a plain copy of a database",
+                "the file carries no digest, so it is truncated or a plain copy of a database",
             )),
         }
     }
 
-    /// Refuses a snapshot that has no keys. Only user-supplied files are checked, because a snapshot of the cluster
+    /// Refuses a snapshot that has no keys. Only the operator's files are checked, because a snapshot of the cluster
     /// itself may legitimately be empty.
     pub(super) fn holds_keys(&self) -> Result<(), ModuleError> {
         match &self.status {
             Some(status) if status.total_keys == 0 || status.revision <= 0 => {
-                Err(refused(&self.file, "it holds no key"))
+                Err(refused(&self.file, "the snapshot holds no keys"))
             }
             _ => Ok(()),
         }
@@ -138,7 +138,7 @@ mod tests {
                 .and_then(|one| one.digest_holds(false));
             verified.unwrap_err().to_string()
         };
-        assert!(looked("bb").contains("its own digest"), "{}", looked("bb"));
-        assert!(looked("aa").contains("cannot read it"), "{}", looked("aa"));
+        assert!(looked("bb").contains("the stored digest"), "{}", looked("bb"));
+        assert!(looked("aa").contains("cannot read the file"), "{}", looked("aa"));
     }
 }

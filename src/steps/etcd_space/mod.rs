@@ -106,7 +106,7 @@ impl Space<'_> {
         let after = largest(&self.look().await?, |view| view.db_size);
         let raise = if is_near(after, quota) { (quota * 2).min(LARGEST_QUOTA) } else { 0 };
         if raise > 0 && raise <= quota {
-            let text = "the quota is at etcd's recommended maximum: delete what is not needed";
+            let text = "the quota is at etcd's recommended maximum: delete unneeded objects";
             return Err(ModuleError::Failed(told(
                 &format!("{} are in use, and {text}", mebibytes(after)),
                 fills,
@@ -174,7 +174,7 @@ impl Space<'_> {
     async fn drop_old_revisions(&self, view: &View) -> Result<(), ModuleError> {
         match self.long(&format!("compact --physical {}", view.revision()), None).await? {
             Err(Answer::Other(text)) if !text.contains("has been compacted") => {
-                Err(Answer::Other(text).error("cannot drop old revisions"))
+                Err(Answer::Other(text).error("cannot compact old revisions"))
             }
             _ => Ok(()),
         }

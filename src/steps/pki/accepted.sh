@@ -25,6 +25,6 @@ while [ "$tries" -lt 3 ]; do
 	tries=$((tries + 1))
 done
 printf '%s\n' "$answer" >&2
-printf '%s\n' "etcd does not accept a certificate from the CA on $signer, so the current one was not replaced" \
+printf '%s\n' "etcd does not accept a certificate from the CA on $signer, so the current certificate was not replaced" \
 	"restore the CA that etcd was started with to $cert_dir on $signer, then run again" >&2
 exit 3

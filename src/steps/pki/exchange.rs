@@ -36,8 +36,8 @@ impl Exchange {
         tokio::fs::create_dir_all(&self.0).await.map_err(failed)?;
         tokio::fs::write(&csr, request).await.map_err(failed)?;
         Err(ModuleError::Refused {
-            reason: format!("the requests in `{}` have to be signed by etcd's CA", self.0.display()),
-            hint: "sign each NAME.csr with the extensions that it asks for, save the certificate next to it as NAME.crt, \
+            reason: format!("the CSRs in `{}` have to be signed by etcd's CA", self.0.display()),
+            hint: "sign each NAME.csr with its requested extensions, save the certificate as NAME.crt in the same directory, \
                    then run the same command again"
                 .to_owned(),
         })

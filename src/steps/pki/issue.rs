@@ -207,7 +207,7 @@ impl Issue<'_> {
                 .then(self.script(found).text())
                 .set("signer", self.signer.name())
                 .then(include_str!("accepted.sh"))
-                .run_with(context, "trying the certificate", "openssl", bytes(&certificate))
+                .run_with(context, "testing the certificate", "openssl", bytes(&certificate))
                 .await?;
         }
         Ok(certificate)

@@ -66,7 +66,7 @@ impl Module for Pki {
             format!(
                 "openssl x509 -req -CA {cert_dir}/ca.pem -CAkey {cert_dir}/ca-key.pem # on {signer}"
             ),
-            format!("copy {cert_dir}/ca.pem from `{signer}` where it differs"),
+            format!("copy {cert_dir}/ca.pem from `{signer}` if the files differ"),
         ]
     }
 

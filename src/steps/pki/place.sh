@@ -16,7 +16,7 @@ certificate=$directory/pki/$kind-$host.pem.new
 cat >"$certificate"
 printf '%s' "$ca" >"$directory/pki/ca.pem.new"
 openssl verify -partial_chain -CAfile "$directory/pki/ca.pem.new" -untrusted "$certificate" "$certificate" >&2 || {
-	echo "the new certificate of $kind-$host is not valid here: check the clocks, and whether the CA has expired" >&2
+	echo "the new certificate of $kind-$host is not valid on this host: check the clocks and the CA's expiry date" >&2
 	exit 1
 }
 openssl x509 -in "$certificate" -noout -checkend "${check_seconds?}" >/dev/null || {
