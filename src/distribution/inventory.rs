@@ -1,4 +1,4 @@
-//! Adapts a distribution's inventory to the groups and variables that the steps read.
+//! Adapts a distribution's inventory to the groups and variables that rrecover's steps read.
 
 use super::{Conventions, Distribution};
 use crate::cluster::groups::{CONTROL_PLANE, ETCD, WORKERS};
@@ -14,7 +14,7 @@ fn conventions(inventory: &Inventory) -> &'static Conventions {
     distribution(inventory).unwrap_or_default().conventions()
 }
 
-/// The inventory with the group `etcd` and its distribution's variables. What it sets itself stays.
+/// The inventory with the group `etcd` and its distribution's variables added. Variables already set are kept.
 pub fn understood(mut inventory: Inventory) -> Inventory {
     let group = conventions(&inventory).etcd_group;
     if group != ETCD {

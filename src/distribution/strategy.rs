@@ -1,4 +1,4 @@
-//! Describes how a distribution's clusters are changed. Pure: `decide` has one mechanism for each [`Manager`].
+//! Describes how a distribution's clusters are changed. No I/O: `decide` plans differently for each [`Manager`].
 
 use crate::cluster::goal::Goal;
 

@@ -32,7 +32,7 @@ pub(crate) enum Need {
     NodeDirectories,
     /// kubeadm and a writable certificate directory, required only if certificates expire within this many days.
     KubeadmRenewal(u64),
-    /// This host must match the peer node in whatever cannot be copied, and must be able to create the copied files.
+    /// This host must have the peer node's tools, no swap if the peer has none, and permission to create copied files.
     LikeNode {
         peer: String,
         /// Whether only Docker is copied from the peer.
@@ -48,7 +48,7 @@ pub(crate) enum Need {
     },
 }
 
-/// Lists a step's prerequisites, each with its host (`None` is the task's host). Pass empty `args` if they are unknown.
+/// Lists a step's prerequisites, each with its host (`None` is the task's host). Pass empty `args` if none are known.
 pub(crate) fn needs(module: &str, args: &Map<String, Value>) -> Vec<(Option<String>, Need)> {
     use Need::{Binary, CertificateDirectory, Configuration, MovableData, RunDirectory};
     let text = |name: &str| args.get(name).and_then(Value::as_str);

@@ -31,12 +31,12 @@ need_movable_data() {
 	[ -n "$wal_dir" ] || return 0
 	need_writable "${wal_dir%/*}"
 	! awk -v "path=$(readlink -f "$wal_dir")" '$5 == path { found = 1 } END { exit !found }' /proc/self/mountinfo ||
-		echo "$wal_dir (ETCD_WAL_DIR) is a mount point, where etcd cannot create a WAL: use a directory inside it"
+		echo "$wal_dir (ETCD_WAL_DIR) is a mount point, where etcd cannot create a WAL: use a subdirectory"
 }
 
 need_configuration() {
 	case $deployment in host | '') ;; *) return 0 ;; esac
-	[ "$joins" = yes ] || [ -n "$(settings 2>/dev/null)" ] || echo "etcd has no configuration, in its unit or in $env_file"
+	[ "$joins" = yes ] || [ -n "$(settings 2>/dev/null)" ] || echo "etcd has no configuration in its unit or in $env_file"
 	for file in ${configured_by:-$env_file}; do
 		# Skip files that are never changed: a package's unit, and files without the member's identity.
 		case $file in /lib/* | /usr/lib/*) continue ;; esac

@@ -56,7 +56,7 @@ async fn objects_of_all_namespaces_follow_and_their_readers_restart() {
         .must(&["create", "configmap", "storage", "--namespace=default", kubeconfig, monitors], "");
     let done = servers.done("kube_addresses", moved.clone()).await;
     assert!(
-        done.msg.ends_with("still using an old address: ConfigMap default/storage"),
+        done.msg.ends_with("(in application namespaces): ConfigMap default/storage"),
         "{}",
         done.msg
     );

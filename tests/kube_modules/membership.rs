@@ -175,7 +175,7 @@ async fn nothing_is_written_when_one_text_is_strange(servers: &Servers) {
         .unwrap();
     let args = json!({"etcd_endpoints": ["https://10.0.0.8:2379"], "file": file});
     let said = servers.not_configured(args).await;
-    assert!(said.contains("change it by hand") && said.contains("nothing was changed"), "{said}");
+    assert!(said.contains("the value by hand") && said.contains("nothing was changed"), "{said}");
     assert_eq!(servers.get(CONFIG), before);
     let wrong = servers.task("kubeadm_config", servers.wanting(&json!({}))).await;
     assert!(matches!(wrong, Err(ModuleError::Argument { .. })), "{wrong:?}");

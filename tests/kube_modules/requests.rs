@@ -92,7 +92,10 @@ async fn only_what_is_expected_is_approved(servers: &Servers) {
     servers.ask("wide", "system:node:w1", "w1", Some("DNS:w1,IP:10.0.0.1,IP:10.0.0.9"));
     let args = json!({"nodes": ["w1"]});
     let would = servers.checked("kube_csr", args.clone()).await;
-    assert!(would.changed && would.msg.starts_with("would approve: client of w1"), "{would:?}");
+    assert!(
+        would.changed && would.msg.starts_with("would approve: client certificate of w1"),
+        "{would:?}"
+    );
 
     let first = servers.done("kube_csr", args.clone()).await;
     assert!(first.changed, "{first:?}");

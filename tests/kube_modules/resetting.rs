@@ -98,7 +98,7 @@ async fn a_host_that_leaves_keeps_what_cannot_be_made_anew() {
 async fn only_the_right_host_is_reset(node: &Node) {
     let said = node.refused(json!({"node": "w10"})).await;
     assert!(
-        said.contains("its kubelet's certificate is for `system:node:w1`, not `system:node:w10`"),
+        said.contains("the kubelet's certificate is for `system:node:w1`, not `system:node:w10`"),
         "{said}"
     );
     node.sh("echo etcd >/etc/kubernetes/manifests/etcd.yaml").await;

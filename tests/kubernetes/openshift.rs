@@ -178,7 +178,7 @@ async fn nodes_and_members_come_and_go() {
     openshift
         .rrecover(&["play", "approve-csrs", "--yes"], &all, &[])
         .exits(0)
-        .says("client of node4");
+        .says("client certificate of node4");
     openshift.ready(&["node4"]).await;
 
     // One that works leaves with its member.

@@ -87,7 +87,7 @@ async fn a_cluster_comes_back_after_all_its_certificates_ended() {
 
     cluster.ask("late", "node2").await;
     let approve = ["play", "approve-csrs", "--yes"];
-    cluster.rrecover(&approve).exits(0).says("approved: client of node2");
+    cluster.rrecover(&approve).exits(0).says("approved: client certificate of node2");
     let again = cluster.rrecover(&approve).exits(0).says("there is nothing to approve");
     again.says("`stranger` is not one of the expected nodes");
     assert_eq!(cluster.condition("foreign").await, "");

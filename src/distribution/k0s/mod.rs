@@ -50,14 +50,14 @@ fn unsupported(goal: &Goal) -> Option<(&'static str, &'static str)> {
             "restart the controller or worker of a node that is not ready",
         ),
         Goal::ReplaceAuthority | Goal::RetireAuthority => {
-            ("k0s manages its own CAs", "see the k0s documentation on how to replace them")
+            ("k0s manages its own CAs", "see the k0s documentation on replacing CAs")
         }
         Goal::Tidy => (
             "k0s starts its kubelets itself",
-            "restart k0s on each worker, one after the other: it stops the pods that the API server doesn't have",
+            "restart k0s on each worker in turn: the kubelet then stops pods that are unknown to the API server",
         ),
         _ => (
-            "etcd is run by k0s, whose members are added with their controllers",
+            "etcd is run by k0s, which adds an etcd member when a controller joins",
             "add the controller to the inventory, then run `rrecover play recover-control-plane`",
         ),
     })
@@ -69,7 +69,7 @@ fn advice(topic: Topic<'_>) -> Option<Advice> {
         Topic::Removed { hosts, .. } => Advice::new(format!("take {hosts} out of the inventory")),
         Topic::ThirdMember => Advice::new("install a third controller"),
         Topic::NoUndo => Advice::new(
-            "k0s runs etcd itself, and its hosts have no etcd tools to read the old data with",
+            "k0s runs etcd itself, and the controllers have no etcd tools to read the old data",
         ),
         _ => return None,
     })

@@ -15,7 +15,7 @@ make_member() {
 	fi
 }
 
-# It takes an archive as `k0s backup` writes them, and adds to it only what is missing on the host.
+# `k0s restore` takes an archive in the format of `k0s backup`, and adds only the files that the host lacks.
 restore_by_k0s() {
 	work=$1/k0s
 	rm -rf "$1"
@@ -25,7 +25,7 @@ restore_by_k0s() {
 	printf '%s\n' 'apiVersion: k0s.k0sproject.io/v1beta1' 'kind: ClusterConfig' 'spec:' '  storage:' '    type: etcd' \
 		'    etcd:' "      peerAddress: \"$address\"" >"$work/k0s.yaml"
 	ln "$snapshot" "$work/etcd-snapshot.db" 2>/dev/null || cp "$snapshot" "$work/etcd-snapshot.db"
-	# While a controller runs, k0s goes by what that has in /run alone, and refuses. So it doesn't see it.
+	# While a controller runs, `k0s restore` finds its state in /run/k0s and refuses, so hide that directory.
 	tar -C "$work" -cf - k0s.yaml etcd-snapshot.db | gzip -1 |
 		TMPDIR=$work unshare --mount sh -c '[ ! -d /run/k0s ] || mount -t tmpfs none /run/k0s; exec k0s "$@"' k0s \
 			restore --data-dir "$work/data" --config-out "$work/k0s.yaml" - >&2
@@ -38,7 +38,7 @@ go_on_alone() {
 	copy_member
 	commit_all || :
 	lead_alone || {
-		# Whatever it is that etcd does not like: without the mark it may.
+		# etcd may have rejected the change made by commit_all, so retry with an unchanged copy.
 		copy_member
 		lead_alone
 	}
@@ -51,7 +51,7 @@ copy_member() {
 	cp -a --reflink=auto "$snapshot/member" "$scratch/member"
 }
 
-# It says so when it leads and has applied what its log holds.
+# Runs etcd until it logs that it is ready: it is then the leader and has applied its whole Raft log.
 lead_alone() {
 	start_scratch_etcd
 	end=$(($(date +%s) + seconds / 3))

@@ -1,7 +1,7 @@
-//! Supports k3s, whose servers embed etcd and derive its members from their nodes. The inventory is k3s-ansible's.
+//! Supports k3s, whose servers embed etcd and keep one member per server node. The inventory is k3s-ansible's.
 //!
 //! After quorum is lost, k3s resets one server, and the others join it when they start without data. Each server thus
-//! keeps the name and the certificates that k3s has for it.
+//! keeps its member name and its certificates.
 
 use super::conventions::{Server, Shell};
 use super::{Advice, Conventions, Manager, Strategy, Topic};
@@ -42,7 +42,7 @@ pub(super) const CONVENTIONS: Conventions = Conventions {
     ..Conventions::DEFAULT
 };
 
-/// It is RKE2's, too.
+/// RKE2 uses this strategy, too.
 pub(super) const STRATEGY: Strategy = Strategy {
     manager: Manager::Servers,
     installs_nodes: false,
@@ -66,10 +66,10 @@ fn unsupported(goal: &Goal) -> Option<(&'static str, &'static str)> {
         ),
         Goal::Tidy => (
             "the kubelets of k3s and RKE2 are part of their servers and agents",
-            "restart the server or agent on each host in turn: it stops the pods that the API server doesn't have",
+            "restart each server or agent in turn: the kubelet then stops pods that are unknown to the API server",
         ),
         _ => (
-            "etcd is run by k3s or RKE2, whose members are added with their servers",
+            "etcd is run by k3s or RKE2, which adds an etcd member when a server joins",
             "add the server to the inventory, then run `rrecover play recover-control-plane`",
         ),
     })
@@ -79,7 +79,7 @@ fn advice(topic: Topic<'_>) -> Option<Advice> {
     Some(Advice::new(match topic {
         Topic::ThirdMember => "install a third server",
         Topic::NoUndo => {
-            "k3s and RKE2 run etcd themselves, and their hosts have no etcd binary to read the old data with"
+            "k3s and RKE2 run etcd themselves, and the servers have no etcd binary that can read the old data"
         }
         _ => return None,
     }))

@@ -1,6 +1,6 @@
 //! Reads Kubespray's inventory the way Kubespray does.
 //!
-//! Its role `dynamic_groups` creates groups at run time. The sample inventory relies on that: it has
+//! Kubespray's role `dynamic_groups` creates groups at run time. The sample inventory relies on that: it has
 //! `group_vars/k8s_cluster/`, and no group of that name.
 
 use crate::cluster::groups::{CONTROL_PLANE, WORKERS};

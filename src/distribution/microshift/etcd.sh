@@ -15,6 +15,6 @@ if [ "$unit" = microshift ]; then
 			"PEER_KEY_FILE=$tls/etcd-peer/peer.key"
 	}
 	server_etcd_version() { timeout 2 microshift-etcd version 2>/dev/null | sed -n 's/^Base etcd Version: *//p'; }
-	# It exits a moment after its server.
+	# etcd exits shortly after the MicroShift service.
 	server_etcd_unit=microshift-etcd.scope
 fi

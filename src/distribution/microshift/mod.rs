@@ -1,6 +1,6 @@
-//! Supports MicroShift, where each host is a cluster of its own, whose server starts and configures etcd.
+//! Supports MicroShift, where each host is a separate cluster and the MicroShift service starts and configures etcd.
 //!
-//! `localhost` is the only address that its etcd has in every release: up to 4.20 it has no other.
+//! etcd is reached at `localhost`, which works in every release: up to 4.20, etcd has no other address.
 
 use super::conventions::{Server, Shell};
 use super::{Conventions, Strategy, kubespray};

@@ -1,8 +1,8 @@
 //! Supports OKD and OpenShift 3, which openshift-ansible installs.
 //!
-//! systemd runs etcd up to 3.9, and on dedicated etcd hosts. On masters of 3.10 and later it is a static pod with the same
-//! files. The CA is on the first etcd host; openshift-ansible creates a new one if it finds none there, so each member
-//! gets a copy.
+//! systemd runs etcd up to 3.9, and on dedicated etcd hosts. On masters since 3.10, etcd is a static pod with the
+//! same files. openshift-ansible creates a new CA if the first etcd host has none, so each member gets a copy of the
+//! existing CA.
 
 use super::conventions::Shell;
 use super::{Advice, Conventions, Manager, Strategy, Topic};
@@ -78,7 +78,7 @@ fn advice(topic: Topic<'_>) -> Option<Advice> {
         )),
         Topic::InterruptedRestore => Advice::new(
             "an interrupted restore may not have restored the etcd v2 data, where Flannel keeps \
-             its network; if that is missing: `rrecover play restore-etcd-v2 -e backup=DIRECTORY`",
+             its network; if the v2 data is missing: `rrecover play restore-etcd-v2 -e backup=DIRECTORY`",
         ),
         Topic::LostCaKey { certificate } => {
             let playbook = if certificate.contains("etcd") {
@@ -87,7 +87,7 @@ fn advice(topic: Topic<'_>) -> Option<Advice> {
                 "openshift-master/redeploy-openshift-ca.yml"
             };
             Advice {
-                what: "or have openshift-ansible create a new CA and reissue its certificates"
+                what: "or have openshift-ansible create a new CA and reissue the certificates"
                     .to_owned(),
                 command: format!("ansible-playbook -i INVENTORY playbooks/{playbook}"),
             }

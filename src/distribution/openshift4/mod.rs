@@ -1,5 +1,5 @@
-//! Supports OpenShift 4, where an operator runs etcd as static pods and maintains its members. OpenShift's own scripts
-//! take and restore backups.
+//! Supports OpenShift 4, where the etcd operator runs etcd as static pods and manages the members. OpenShift's own
+//! scripts take and restore backups.
 
 use super::conventions::Shell;
 use super::{Advice, Conventions, Manager, Strategy, Topic};
@@ -45,11 +45,11 @@ fn unsupported(goal: &Goal) -> Option<(&'static str, &'static str)> {
         ),
         Goal::ReplaceAuthority | Goal::RetireAuthority => (
             "OpenShift's operators manage their own CAs",
-            "see OpenShift's documentation on how each of them is replaced",
+            "see OpenShift's documentation on replacing each CA",
         ),
         Goal::Move => (
             "OpenShift control planes keep their addresses",
-            "replace them one after the other: `rrecover play remove-node -e node=NAME`, then a new machine",
+            "replace each control plane in turn: `rrecover play remove-node -e node=NAME`, then add a new machine",
         ),
         _ => return None,
     })
@@ -58,11 +58,11 @@ fn unsupported(goal: &Goal) -> Option<(&'static str, &'static str)> {
 fn advice(topic: Topic<'_>) -> Option<Advice> {
     Some(match topic {
         Topic::Restore { host, from_backup } => Advice::new(format!(
-            "run OpenShift's {}-restore.sh on {host}: its etcd operator adds the other members",
+            "run OpenShift's {}-restore.sh on {host}: the etcd operator adds the other members",
             if from_backup { "cluster" } else { "quorum" }
         )),
         Topic::NoUndo => Advice::new(
-            "OpenShift's scripts restored etcd, and they need the static pod resources of the same moment, which were \
+            "OpenShift's scripts restored etcd, and an undo needs the earlier static pod resources, which were \
              not saved",
         ),
         _ => return None,

@@ -1,4 +1,4 @@
-//! Supports RKE 1, which runs everything in Docker containers listed in its state file. `cluster.yml` is the inventory.
+//! Supports RKE 1, which runs all components in Docker containers. RKE's `cluster.yml` is the inventory.
 //!
 //! A container's arguments matter only while etcd has no data, so a restored member keeps its container. New members
 //! are left to RKE, which creates their containers and certificates.
@@ -43,14 +43,14 @@ fn advice(topic: Topic<'_>) -> Option<Advice> {
         // hangs on one that does not answer.
         Topic::Waiting { hosts } => Advice::new(format!(
             "take {hosts} out of `cluster.yml` (for a working control plane, only its `etcd` role), run `rke up`, \
-             then add the replaced hosts back at the end of `nodes`, and run it again"
+             then add the replaced hosts back at the end of `nodes`, and run `rke up` again"
         )),
-        Topic::AddMember => Advice::new("add it with `rke up`, which creates its container"),
+        Topic::AddMember => Advice::new("run `rke up` to add the member and its etcd container"),
         Topic::ThirdMember => {
             Advice::new("give a third host the role `etcd` in `cluster.yml`, then run `rke up`")
         }
         Topic::LostCaKey { .. } => Advice {
-            what: "or have RKE issue new certificates, with the key in its state file".to_owned(),
+            what: "or have RKE issue new certificates with the state file's CA key".to_owned(),
             command: "rke cert rotate --config cluster.yml".to_owned(),
         },
         _ => return None,

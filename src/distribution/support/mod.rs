@@ -1,7 +1,7 @@
-//! The support matrix: what each operation has been tested on, for each distribution.
+//! The support matrix: how thoroughly each operation has been tested on each distribution.
 //!
 //! `make matrix` generates `caveats.tsv` and the table in `docs/distributions/README.md` from the strategies and from the
-//! operations that passed tests have recorded in `tests/results.tsv`.
+//! results of passing tests in `tests/results.tsv`.
 
 #[cfg(test)]
 mod tests;

@@ -73,7 +73,7 @@ impl Created {
 }
 
 /// Returns the port on which the kubelet of the control plane `like` reaches its local API server. Returns `None` if
-/// workers need no proxy: that kubelet uses another host, or uses its own address while no proxy is declared.
+/// workers need no proxy: that kubelet connects to another host, or to its own address while `declared` is false.
 async fn asked_at(context: &Context, args: &Args, like: &str) -> Result<Option<u64>, ModuleError> {
     let paths = kubernetes_paths(context, args)?;
     let host = Host::look(&paths, &context.on(like).await?).await?;
@@ -100,7 +100,7 @@ pub(super) async fn if_wanted(
     };
     let missing = || ModuleError::Argument {
         name: "servers".to_owned(),
-        reason: "is missing: it is required to create a proxy".to_owned(),
+        reason: "is required to create a proxy".to_owned(),
     };
     create(context, args, proxy, servers.ok_or_else(missing)?).await
 }

@@ -1,7 +1,7 @@
-//! `certificate_renewal`: reissues the certificates that an installer created, changing only their validity period.
+//! `certificate_renewal`: reissues the certificates that a distribution issued, changing only the validity period.
 //!
 //! Key, subject, names and usages are kept, so clients that trust the old certificate trust the new one, and the
-//! installer needs no changes. Only certificates, never keys, are sent to the hosts that have the CA keys.
+//! distribution needs no changes. Only certificates, never keys, are sent to the hosts that have the CA keys.
 
 #[cfg(test)]
 pub(crate) mod tests;

@@ -51,7 +51,7 @@ impl Module for ContainerImages {
         if from.is_empty() {
             return vec!["ctr images import".to_owned()];
         }
-        vec![format!("ctr images export, on `{from}`, | ctr images import")]
+        vec![format!("ctr images export (on `{from}`) | ctr images import")]
     }
 
     async fn run(&self, context: &Context, args: &Args) -> Result<Outcome, ModuleError> {
@@ -76,7 +76,7 @@ impl Module for ContainerImages {
         };
         let count = brought.len();
         let mut msg = match (count, context.check) {
-            (0, _) => format!("already has the images it needs from `{from}`"),
+            (0, _) => format!("this host needs no more images from `{from}`"),
             (_, true) => format!("would copy {count} images from `{from}`"),
             (_, false) => format!("copied {count} images from `{from}`"),
         };

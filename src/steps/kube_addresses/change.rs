@@ -5,7 +5,7 @@ use serde_json::Value;
 use sha2::{Digest as _, Sha256};
 use std::collections::{BTreeMap, HashSet};
 
-/// The annotation that marks a changed ConfigMap. It is also set on pod templates that read it, to restart their pods.
+/// The annotation that marks a changed ConfigMap. Pod templates that use the ConfigMap get it too, so pods restart.
 const MARK: &str = "rrecover/moved";
 
 /// The environment variables and ConfigMap keys that give network plugins the API server's host.
@@ -47,7 +47,7 @@ impl Change {
         Self { assigned: count, ..self }
     }
 
-    /// Creates a `Change` for application namespaces. It replaces only API server addresses, because more is unsafe:
+    /// Creates a `Change` for application namespaces. Only API server addresses are safe to replace there:
     /// a storage cluster, for example, also stores its members' addresses elsewhere and must not restart all at once.
     pub(super) fn api_servers_moved(addresses: &BTreeMap<String, String>) -> Self {
         let url = |host: &str| {

@@ -48,7 +48,7 @@ impl Module for KubeAddresses {
     }
 
     fn preview(&self, _: &Args) -> Vec<String> {
-        vec!["kubectl replace each ConfigMap and workload that names an old address".to_owned()]
+        vec!["kubectl replace each ConfigMap and workload that contains an old address".to_owned()]
     }
 
     async fn run(&self, context: &Context, args: &Args) -> Result<Outcome, ModuleError> {
@@ -96,7 +96,7 @@ impl Module for KubeAddresses {
         for (why, names) in [("immutable", &immutable), ("in application namespaces", &left)] {
             if !names.is_empty() {
                 outcome.msg +=
-                    &format!("; {why}, so still using an old address: {}", names.join(", "));
+                    &format!("; objects that keep an old address ({why}): {}", names.join(", "));
             }
         }
         Ok(outcome.with("changes", changed).with("immutable", immutable).with("left", left))

@@ -151,7 +151,7 @@ impl Host<'_> {
             return Ok(Outcome::changed(format!("renewed {all}")));
         }
         Err(ModuleError::Failed(format!(
-            "{} still expires soon after the renewal: check that its CA key is on this host and \
+            "{} still expires soon after the renewal: check that the CA key is on this host and \
              that the clock is correct",
             still.join(", ")
         )))
@@ -210,14 +210,14 @@ fn told(mut found: Vec<Certificate>, seconds: i64) -> Outcome {
         // For certificates that recover-certificates does not renew, say why.
         let by = match one.issuer() {
             _ if note.is_empty() || !one.counts() => "",
-            Issuer::Nobody => ": a CA, which is not renewed",
-            Issuer::Other => ": its issuer has to renew it",
+            Issuer::Nobody => ": CA certificates are not renewed",
+            Issuer::Other => ": must be renewed by its issuer",
             Issuer::Kubeadm | Issuer::Kubelet | Issuer::Etcd | Issuer::Installer => "",
         };
         msg.push_str(&format!("\n{}  {}{note}{by}", day(one.not_after), one.path));
     }
     if !ending.is_empty() {
-        msg.push_str("\nto renew them: `rrecover play recover-certificates`");
+        msg.push_str("\nto renew the certificates: `rrecover play recover-certificates`");
     }
     let value = |one: &Certificate| json!({"path": one.path, "ends": day(one.not_after)});
     let ending: Vec<Value> = ending.into_iter().map(value).collect();

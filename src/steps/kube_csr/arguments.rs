@@ -34,7 +34,7 @@ impl WantedApproval {
             "client" => Ok(Purpose::Client),
             "serving" => Ok(Purpose::Serving),
             other => {
-                Err(wrong("wait_for", format!("can be `client` and `serving`, not `{other}`")))
+                Err(wrong("wait_for", format!("must list `client` or `serving`, not `{other}`")))
             }
         };
         let since = given(args, "since")?.map(|text| time(text.trim())).transpose()?;

@@ -1,7 +1,7 @@
 //! `kube_csr`: approves the certificate requests of expected nodes, and no others.
 //!
-//! It runs on a control-plane host (docs/decisions/0019). The approval carries the resource version of the object that
-//! was checked, so the API server rejects it if another request has taken that name.
+//! The step runs on a control-plane host (docs/decisions/0019). An approval carries the resource version of the checked
+//! request, so the API server rejects the approval if another request has since taken the same name.
 
 mod arguments;
 mod request;
@@ -215,7 +215,7 @@ impl Task<'_> {
         let names: Vec<String> = self
             .approved
             .iter()
-            .map(|one| format!("{} of {}", text(&one["kind"]), text(&one["node"])))
+            .map(|one| format!("{} certificate of {}", text(&one["kind"]), text(&one["node"])))
             .collect();
         let mut msg = match (names.is_empty(), self.check) {
             (true, _) => "there is nothing to approve".to_owned(),
@@ -226,7 +226,7 @@ impl Task<'_> {
             msg.push_str(&format!("; would wait: {}", missing.join(", ")));
         }
         if !look.refused.is_empty() {
-            msg.push_str(&format!("; left alone: {}", left(&look.refused)));
+            msg.push_str(&format!("; not approved: {}", left(&look.refused)));
         }
         Outcome { changed: !self.approved.is_empty(), ..Outcome::ok(msg) }
             .with("approved", self.approved.clone())
@@ -237,7 +237,7 @@ impl Task<'_> {
         let left = if look.refused.is_empty() {
             String::new()
         } else {
-            format!("; left alone: {}", left(&look.refused))
+            format!("; not approved: {}", left(&look.refused))
         };
         let msg = format!(
             "after {} s: {}{left}; a kubelet sends its request when it starts (`journalctl -u kubelet` on its \

@@ -244,5 +244,5 @@ fn own_names(names: &[Name], node: &str, addresses: &[String]) -> Result<(), Str
     if foreign.is_empty() {
         return Ok(());
     }
-    Err(format!("the request names {}, which `{node}` is not known to have", foreign.join(", ")))
+    Err(format!("the request names {}: not a known name or IP of `{node}`", foreign.join(", ")))
 }

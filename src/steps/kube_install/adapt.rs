@@ -56,7 +56,7 @@ fn adapted_part(text: &str, theirs: &Identity, ours: &Identity) -> Result<String
         }
         let Some(own) = ours.addresses.get(index) else {
             return Err(format!(
-                "the configuration names the address {address}, but no `address` is given to replace it"
+                "the configuration contains the address {address}, but no `address` is given to replace it"
             ));
         };
         text = replaced(&text, address, own);

@@ -72,7 +72,7 @@ impl Module for KubeInstall {
         let there = Looked::of(&peer, &paths, &survey).await?;
         let install = Install { context, peer: &peer, from: &from, ours, survey: &survey };
         let changes = install.changes(&here, &there).await?;
-        let mut outcome = Outcome::ok(format!("already has all node software of `{from}`"));
+        let mut outcome = Outcome::ok(format!("the node software already matches `{from}`"));
         if !changes.is_empty() {
             let count = changes.len();
             let would = if context.check { "would copy" } else { "copied" };
@@ -197,9 +197,9 @@ impl Looked {
             let tools = self.tools.join("`, `");
             return refuse(
                 format!(
-                    "`{host}` has no `{tools}`, which kubelet and kubeadm need and `{from}` has"
+                    "`{host}` has no `{tools}`, required by kubelet and kubeadm and installed on `{from}`"
                 ),
-                "install the packages that provide them, then run again; nothing was changed",
+                "install the missing tools, then run again; nothing was changed",
             );
         }
         if self.swap {
@@ -329,7 +329,7 @@ impl Install<'_> {
         }
         Err(ModuleError::Failed(format!(
             "`{}` lacks libraries that the binaries of `{}` are linked with: {}; install the packages \
-             that provide them, then run again",
+             that provide these libraries, then run again",
             self.context.connection.host(),
             self.from,
             missing.join(", ")

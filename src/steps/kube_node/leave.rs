@@ -65,7 +65,7 @@ impl Task<'_> {
         let waits = |pod: &Pod| format!("{} ({})", pod.label(), pod.finalizers.join(", "));
         let waits = stay.iter().map(waits).collect::<Vec<_>>().join(", ");
         let msg = format!(
-            "these pods of node `{}` are still there: {waits}; each finalizer waits for its \
+            "these pods of node `{}` still exist: {waits}; each finalizer waits for its \
              controller: restore that controller, or remove the finalizer from the pod",
             self.name
         );
@@ -92,7 +92,7 @@ impl Task<'_> {
         let silence = node.silence().unwrap_or_default();
         Err(ModuleError::Refused {
             reason: format!(
-                "node `{}` is not off: its kubelet reported it ready {silence} s ago",
+                "node `{}` is not off: the kubelet reported Ready {silence} s ago",
                 self.name
             ),
             hint: "use `state: drained`; or turn the machine off and wait a minute".to_owned(),
@@ -159,7 +159,7 @@ impl Task<'_> {
                 (_, true) => format!("would wait for {count} volumes: {words}"),
                 (_, false) => format!(
                     "volumes are still attached to node `{}` after {} s: {words}; the storage driver's \
-                     controller detaches them: check its pods and `kubectl describe \
+                     controller detaches volumes: check the driver's pods and `kubectl describe \
                      volumeattachment`",
                     self.name,
                     deadline.as_secs()

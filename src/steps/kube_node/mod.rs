@@ -162,7 +162,7 @@ impl<'a> Task<'a> {
         self.node().await?.ok_or_else(|| {
             ModuleError::Failed(format!(
                 "there is no node `{}` in the cluster: `kubectl get nodes` lists the nodes; \
-                 a node's name there may differ from the inventory's (`kube_override_hostname`)",
+                 a node's name may differ from its inventory host name (`kube_override_hostname`)",
                 self.name
             ))
         })
@@ -197,7 +197,7 @@ impl<'a> Task<'a> {
         self.converge(&wanted).await
     }
 
-    /// Brings the node to the desired state. If its taints change before the patch arrives, reads it again.
+    /// Brings the node to the desired state. Retries if the node's taints change before the patch arrives.
     async fn converge(&self, wanted: &WantedNode) -> Result<Outcome, ModuleError> {
         let mut attempt = 1;
         loop {

@@ -68,13 +68,13 @@ impl Identity {
                 Ok(name) if *name == wanted => {}
                 Ok(name) => {
                     return refuse(
-                        format!("its kubelet's certificate is for `{name}`, not `{wanted}`"),
+                        format!("the kubelet's certificate is for `{name}`, not `{wanted}`"),
                         "correct `node`, or run the task on the host of that node".to_owned(),
                     );
                 }
                 Err(reason) => {
                     return refuse(
-                        format!("the certificate of its kubelet cannot be read: {reason}"),
+                        format!("the kubelet's certificate cannot be read: {reason}"),
                         format!(
                             "move {config_dir}/kubelet.conf and /var/lib/kubelet/pki aside if this is the host of `{node}`"
                         ),
@@ -87,7 +87,7 @@ impl Identity {
                 format!(
                     "{config_dir}/kubelet.conf references no certificate that identifies the node"
                 ),
-                format!("move that file aside if this is the host of `{node}`"),
+                format!("move kubelet.conf aside if this is the host of `{node}`"),
             );
         }
         if self.files && !self.kubernetes {
@@ -99,8 +99,8 @@ impl Identity {
         if self.etcd && !claim.stacked_etcd_removed {
             return refuse(
                 "this host runs an etcd member as a static pod".to_owned(),
-                "remove the member from the cluster first, then set `stacked_etcd_removed: true`; its \
-                 data stays where it is"
+                "remove the member from the cluster first, then set `stacked_etcd_removed: true`; etcd's \
+                 data is not removed"
                     .to_owned(),
             );
         }
@@ -153,7 +153,7 @@ mod tests {
         for other in ["node30", "node", "node2"] {
             let said = refusal(&proof, other);
             assert!(
-                said.contains("its kubelet's certificate is for `system:node:node3`"),
+                said.contains("the kubelet's certificate is for `system:node:node3`"),
                 "{said}"
             );
         }

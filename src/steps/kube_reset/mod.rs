@@ -5,8 +5,8 @@
 //! are left to the `etcd_` modules. The kubelet's unit and drop-ins stay: they belong to the installation, and a later
 //! join uses them.
 //!
-//! Each step checks the host before and after. Anything left over is an error, and later steps are not started. Running
-//! the module again continues from there.
+//! The host is checked before and after each step of the reset. If a step leaves anything behind, the reset fails and
+//! later steps are not started. Running the module again continues from the failed step.
 
 mod identity;
 
@@ -58,8 +58,8 @@ impl Module for KubeReset {
 
     fn preview(&self, args: &Args) -> Vec<String> {
         let node = args.text("node").ok().flatten().unwrap_or_default();
-        let reset = "systemctl disable --now kubelet; remove its containers, mounts and network; move \
-                     its configuration aside";
+        let reset = "systemctl disable --now kubelet; remove the node's containers, mounts and network; move \
+                     the configuration aside";
         vec![
             format!("check that the kubelet's certificate is for system:node:{node}"),
             reset.into(),
@@ -71,7 +71,7 @@ impl Module for KubeReset {
         host.prove(args).await?;
         let todo = host.look().await?;
         if todo.is_empty() {
-            return Ok(host.told("is not a node: no Kubernetes state remains", &[], &[]));
+            return Ok(host.told("this host is not a node: no Kubernetes state remains", &[], &[]));
         }
         if context.check {
             return Ok(host.told(format!("would {}", summary(&todo)), &todo, &[]));
@@ -175,14 +175,14 @@ impl<'a> Host<'a> {
         if done.is_empty() {
             msg.push_str("; nothing was changed");
         } else {
-            msg.push_str(&format!("; done before: {}", summary(done)));
+            msg.push_str(&format!("; already done: {}", summary(done)));
         }
         msg.push_str("; later steps were not started: fix the cause, then run again");
         let outcome = self.told(msg, done, left);
         Outcome { failed: true, stderr: stderr.to_owned(), ..outcome }
     }
 
-    /// Builds the result. It counts as changed if `done` is not empty, also in check mode.
+    /// Builds the result, which counts as changed if `done` is not empty, also in check mode.
     fn told(&self, msg: impl Into<String>, done: &[Item], left: &[Item]) -> Outcome {
         let texts = |items: &[Item]| items.iter().map(|it| it.text.clone()).collect::<Vec<_>>();
         Outcome { changed: !done.is_empty(), ..Outcome::default() }

@@ -187,7 +187,7 @@ do_state() {
 		if [ -L "$path" ] || [ -z "$(mounts_below "$path")" ]; then
 			rm -rf --one-file-system -- "$path"
 		else
-			echo "$path was not deleted: there are mounts below it" >&2
+			echo "$path was not deleted: the directory contains mount points" >&2
 		fi
 	done
 }

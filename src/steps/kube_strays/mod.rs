@@ -61,7 +61,7 @@ impl Module for KubeStrays {
     }
 }
 
-/// Compares the pods that run on a host with those that the API server has for its node.
+/// Compares the pods that run on a host with the pods that the API server lists for the host's node.
 struct Look<'a> {
     context: &'a Context,
     kubectl: Kubectl<'a>,
@@ -90,7 +90,7 @@ impl Look<'_> {
         }
         let left = if found.unregistered { found } else { self.settle(PATIENCE).await? };
         if left.is_none() {
-            let text = format!("the kubelet has stopped the stray pods by itself: {words}");
+            let text = format!("the kubelet has stopped the orphaned pods by itself: {words}");
             return Ok(told(Outcome::ok(text), &left));
         }
         let words = left.words(&self.node);

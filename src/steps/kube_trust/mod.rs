@@ -41,7 +41,7 @@ impl Module for KubeTrust {
         let name = match args.required_text("action")?.as_str() {
             "old_keys" => {
                 let patterns = old_token_patterns(&read("sa.pub").await?);
-                let outcome = Outcome::ok(format!("old keys: {}", patterns.len()));
+                let outcome = Outcome::ok(format!("old service account keys: {}", patterns.len()));
                 return Ok(outcome.with("patterns", patterns));
             }
             "cluster_info" => CLUSTER_INFO,
@@ -55,7 +55,7 @@ impl Module for KubeTrust {
         let failed = |answer: Answer| answer.error(&format!("cannot update {name}"));
         let before = match kubectl.get(&path).await? {
             Err(Answer::NotFound(_)) if name == CLUSTER_INFO => {
-                return Ok(Outcome::ok("the cluster has no cluster-info"));
+                return Ok(Outcome::ok("the cluster has no cluster-info ConfigMap"));
             }
             seen => seen.map_err(failed)?.value,
         };

@@ -55,7 +55,7 @@ impl Host {
         })
     }
 
-    /// Returns the server URL that the kubeconfig `conf` must use to connect like `other`, a node of the same role.
+    /// Returns the server URL for the kubeconfig `conf`, following the example of `other`, a node of the same role.
     /// Returns `None` if the kubeconfig needs no change. `address` is this host's address.
     pub(in crate::steps) fn server_like(
         &self,
@@ -83,7 +83,7 @@ impl Host {
         self.values("own").any(|address| address == host_of(self.value("kubelet")))
     }
 
-    /// Returns the URL of this worker's API proxy, if the kubelet does not use it yet and `other` uses its own address.
+    /// Returns the URL of this worker's API proxy, unless already in use, if `other`'s kubelet uses a local API server.
     pub(in crate::steps) fn own_proxy(&self, other: &Self, port: u64) -> Option<String> {
         let server = format!("https://localhost:{port}");
         let wanted = self.is("proxied") && other.asks_own_address();

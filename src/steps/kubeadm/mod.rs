@@ -37,7 +37,7 @@ pub(super) struct Kubeadm;
 /// The join's timeout in seconds, longer than all of kubeadm's own timeouts.
 const DEADLINE: u64 = 600;
 
-/// How long to wait for the kubelet's heartbeat. It may have to pull its proxy's image and retry the connection.
+/// How long to wait for the kubelet's heartbeat. The kubelet may first have to pull the API proxy's image.
 const HEARD: Duration = Duration::from_secs(180);
 
 const PARAMETERS: &[Parameter] = &[
@@ -199,7 +199,7 @@ impl Join {
         joined.map_err(|error| match left {
             None => error,
             Some(why) => ModuleError::Failed(format!(
-                "{error}; its bootstrap token could not be deleted: {why}"
+                "{error}; the bootstrap token could not be deleted: {why}"
             )),
         })
     }
@@ -265,7 +265,7 @@ impl Join {
              kubelet`",
             context.connection.host(),
             reason.unwrap_or("kubeadm gave no reason"),
-            etcd.map(|complaint| format!("; its etcd log says: {complaint}")).unwrap_or_default(),
+            etcd.map(|complaint| format!("; etcd's log says: {complaint}")).unwrap_or_default(),
             self.directory
         )))
     }
@@ -292,7 +292,7 @@ impl Join {
             let started = if context.check { "would start" } else { "started" };
             Outcome::changed(format!("{started} the kubelet of node `{}`", self.node))
         } else {
-            Outcome::ok(format!("is already node `{}`", self.node))
+            Outcome::ok(format!("has already joined as node `{}`", self.node))
         })
     }
 
@@ -313,7 +313,7 @@ impl Join {
         Ok(differs)
     }
 
-    /// Starts the kubelet and waits for a new heartbeat. The node's status is not enough: it stays Ready for forty
+    /// Starts the kubelet and waits for a new heartbeat. The status is not enough: a node stays Ready for forty
     /// seconds after the kubelet is lost.
     async fn start(&self, context: &Context, args: &Args) -> Result<(), ModuleError> {
         let api = context.on(&self.api_host).await?;
@@ -327,7 +327,7 @@ impl Join {
                 let host = context.connection.host();
                 return Err(ModuleError::Failed(format!(
                     "the kubelet on `{host}` started, but sent no heartbeat within {} s: check \
-                     `journalctl -u kubelet` there, and whether its API proxy runs",
+                     `journalctl -u kubelet` on that host, and whether the API proxy runs",
                     HEARD.as_secs()
                 )));
             }

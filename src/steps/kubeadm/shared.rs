@@ -62,7 +62,7 @@ impl Shared {
                 let host = from.connection.host();
                 return Err(ModuleError::Refused {
                     reason: format!("`{host}` has no {path}, which every control plane needs"),
-                    hint: "restore it from another control plane or a backup, then run again"
+                    hint: "restore the file from another control plane or a backup, then run again"
                         .to_owned(),
                 });
             };
@@ -79,7 +79,7 @@ impl Shared {
     }
 }
 
-/// Copies the shared files to a control plane that lost some, or to a host that will become one.
+/// Copies the shared files to a control plane that lacks some of them, or to a future control plane.
 pub(super) async fn supply(context: &Context, args: &Args) -> Result<Outcome, ModuleError> {
     let api = context.on(&args.required_text("api_host")?).await?;
     let paths = kubernetes_paths(context, args)?;

@@ -70,7 +70,7 @@ server=$manifest_dir/kube-apiserver.yaml
 volumes=$(mounts "$server")
 authority=$(on_host "$(arguments "$server" | sed -n 's/^client-ca-file //p' | head -n 1)")
 if [ ! -f "$authority" ]; then
-	echo "the API server's manifest on this host names no existing \`--client-ca-file\`" >&2
+	echo "\`--client-ca-file\` in this host's API server manifest is not set to an existing file" >&2
 	exit 1
 fi
 certs=${authority%/*}

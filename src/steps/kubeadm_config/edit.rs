@@ -12,7 +12,7 @@ pub(super) enum EditError {
     NotYaml(String),
     #[error("`{0}` is missing, or is not in the form that kubeadm writes")]
     Missing(&'static str),
-    #[error("`{0}` is not in the YAML block style that kubeadm writes: change it by hand")]
+    #[error("`{0}` is not in the YAML block style that kubeadm writes: edit the value by hand")]
     Shape(&'static str),
     #[error("`apiEndpoints` would be left without any control plane")]
     LastNode,

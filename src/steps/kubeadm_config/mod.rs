@@ -1,4 +1,4 @@
-//! `kubeadm_config`: updates the cluster's membership in kubeadm's stored configuration.
+//! `kubeadm_config`: updates the etcd endpoints and control planes listed in kubeadm's stored configuration.
 //!
 //! The next `kubeadm` run reads the etcd endpoints from a ConfigMap (or, with Kubespray, from a file on the host), and
 //! a joining node finds the cluster through another ConfigMap. Both go stale when members change. Only the affected
@@ -211,7 +211,7 @@ impl Task<'_> {
         Ok(())
     }
 
-    /// Writes a ConfigMap back. After a conflict, it is read and edited again.
+    /// Writes a ConfigMap back. After a conflict, reads and edits the ConfigMap again.
     async fn write_map(&self, map: Map, mut object: Value) -> Result<Vec<String>, ModuleError> {
         let failed = |answer: &Answer| answer.error(&format!("cannot change {map}"));
         for _ in 0..CONFLICTS {

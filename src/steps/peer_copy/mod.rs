@@ -1,6 +1,6 @@
 //! `peer_copy`: copies a file from another host of the inventory, if it is missing or differs on this host.
 //!
-//! A joining host gets etcd's binaries from a member, so that it runs exactly the same version.
+//! A joining host gets etcd's binaries from an existing member, so that both run exactly the same version.
 
 #[cfg(test)]
 pub(super) mod tests;
@@ -86,7 +86,7 @@ async fn copy(context: &Context, args: &Args, path: &str) -> Result<Outcome, Mod
     };
     let ours_is_missing = matches!(ours, Ok(None));
     if ours?.is_some_and(|ours| ours.digest == theirs.digest) {
-        return Ok(Outcome::ok(format!("{path} is the same on `{from}`")));
+        return Ok(Outcome::ok(format!("{path} already matches the file on `{from}`")));
     }
     let outcome = Outcome::changed(format!("copied {path} from `{from}`"))
         .with("sha256", theirs.digest.clone());
@@ -184,7 +184,7 @@ pub(super) async fn carry(
     let to = (target.connection.as_ref(), target.run_as.clone(), &place);
     let digest = files::relay(from, to, target.deadline).await.map_err(file_error)?;
     if digest != file.digest {
-        return Err(ModuleError::Failed(format!("{path} changed while it was copied")));
+        return Err(ModuleError::Failed(format!("{path} changed during the copy")));
     }
     Ok(())
 }

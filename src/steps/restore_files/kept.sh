@@ -30,7 +30,7 @@ add() {
 	if ! cmp -s "$1" "$2"; then
 		# A renewal copies the CA with all other certificates, but never replaces it.
 		case $1 in "$from"/certificates/*ca.crt)
-			refuse "the CA in $2 was replaced after that run, and did not sign the old certificates" \
+			refuse "the CA in $2 was replaced after that run, and the new CA did not sign the old certificates" \
 				"to issue certificates again: \`rrecover play recover-certificates\`"
 			;;
 		esac

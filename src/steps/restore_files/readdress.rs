@@ -43,7 +43,7 @@ impl Moves {
     /// Runs `unpack`, replaces the addresses in the unpacked files, and returns their directory for `restore.sh`.
     ///
     /// # Errors
-    /// A certificate names an old address, and its CA's key is not among the files. The directory is then removed.
+    /// A certificate contains an old address, and its CA's key is not among the files. The directory is then removed.
     pub(super) async fn apply(
         &self,
         context: &Context,
@@ -122,6 +122,6 @@ fn no_key(context: &Context, path: &str, origin: Origin) -> ModuleError {
     };
     let host = context.connection.host();
     let reason =
-        format!("`{host}`: {path} names an old address, and the key of its CA is not {place}");
+        format!("`{host}`: {path} contains an old address, and the key of its CA is not {place}");
     ModuleError::Refused { reason, hint: hint.to_owned() }
 }

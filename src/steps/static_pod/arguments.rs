@@ -3,7 +3,7 @@
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub(in crate::steps) enum ManifestError {
     #[error(
-        "the manifest has no `- --NAME=VALUE` line, so its arguments are not in kubeadm's format"
+        "the manifest has no `- --NAME=VALUE` line, so the arguments are not in kubeadm's format"
     )]
     NoArguments,
     #[error("the manifest has `--{0}` more than once")]

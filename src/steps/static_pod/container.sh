@@ -35,7 +35,7 @@ started_before() {
 last_log_line() {
 	# shellcheck disable=SC2012 # the kubelet's file names have no spaces or line breaks
 	log=$(ls -t /var/log/pods/*_"$PROCESS"-*/*/*.log 2>/dev/null | head -n 1)
-	[ -z "$log" ] || tail -n 1 "$log" | sed 's/^[^ ]* std[a-z]* [FP] //; s/^/; its last log line: /' | cut -c 1-400
+	[ -z "$log" ] || tail -n 1 "$log" | sed 's/^[^ ]* std[a-z]* [FP] //; s/^/; last log line of the pod: /' | cut -c 1-400
 }
 
 # Succeeds if the process has all of these words among its arguments.

@@ -329,7 +329,7 @@ fn wanted_arguments(args: &Args) -> Result<Vec<(String, Option<String>)>, Module
         let value = match value {
             Value::Null => None,
             Value::String(text) if text.contains(['\n', '\r']) => {
-                return Err(wrong(format!("has `{name}` with a line break in it")));
+                return Err(wrong(format!("has `{name}` with a line break in the value")));
             }
             Value::String(text) => Some(text.clone()),
             Value::Number(number) => Some(number.to_string()),

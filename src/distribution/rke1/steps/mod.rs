@@ -1,7 +1,7 @@
 //! Implements `rke_state`, which renews the certificates in the state file next to RKE's `cluster.yml`.
 //!
-//! `rke up` deploys them to the hosts. The administrator's certificate is otherwise only in a kubeconfig next to that
-//! file. Nothing else in the two files changes, and the originals are kept in the run's directory on this machine.
+//! `rke up` deploys the certificates to the hosts. The admin certificate is also renewed in the kubeconfig next to the
+//! state file. Nothing else in the two files changes. The originals are kept in the run's directory on this machine.
 
 mod nodes;
 #[cfg(test)]
@@ -79,7 +79,7 @@ fn kubeconfig(state: &Path, extension: &str) -> PathBuf {
     state.with_file_name(format!("kube_config_{name}.{extension}"))
 }
 
-/// What ends within so many days of both of its states, none of an authority.
+/// The certificates in the desired and current state that expire within `days` days, except CAs.
 fn due(state: &Value, days: u64) -> Result<Certificates, ModuleError> {
     let mut due = Certificates::new();
     let now = jiff::Timestamp::now().as_second();
@@ -107,13 +107,13 @@ fn due(state: &Value, days: u64) -> Result<Certificates, ModuleError> {
     Ok(due)
 }
 
-/// The text with another certificate: as it stands in JSON, and as it stands in kubeconfigs.
+/// Replaces the certificate `old` with `new`, both as a JSON string and as base64 in kubeconfigs.
 fn exchanged(text: &str, old: &str, new: &str) -> String {
     let json = |pem: &str| Value::from(pem).to_string().trim_matches('"').to_owned();
     text.replace(&json(old), &json(new)).replace(&STANDARD.encode(old), &STANDARD.encode(new))
 }
 
-/// Writes a file anew, whole or not at all, with the mode that it has. What it was is kept in `run_dir`.
+/// Rewrites a file atomically, keeping its mode. The original is saved in `run_dir`.
 fn replace(path: &Path, change: impl Fn(&str) -> String, run_dir: &Path) -> std::io::Result<()> {
     std::fs::copy(path, run_dir.join(path.file_name().unwrap_or_default()))?;
     let mut new = tempfile::NamedTempFile::new_in(path.parent().unwrap_or(Path::new("/")))?;

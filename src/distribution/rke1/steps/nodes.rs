@@ -1,7 +1,7 @@
 //! Implements `rke_nodes`, which removes nodes from the current state in RKE's state file.
 //!
-//! `rke up` recreates the members of hosts that the file lists, and next to a restored etcd they would form an empty
-//! cluster of their own. Hosts that the file does not list join the existing cluster.
+//! `rke up` recreates the etcd members of hosts that the file lists. After a restore, those members would form a
+//! separate, empty cluster. Hosts that the file does not list join the existing cluster.
 
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter, failed, replace};
 use async_trait::async_trait;
@@ -52,7 +52,7 @@ impl Module for RkeNodes {
         if nodes.len() == before {
             return Ok(Outcome::ok("these hosts are not in the state file"));
         }
-        let what = format!("{} out of its current state", forget.join(", "));
+        let what = format!("{} out of the current state in RKE's state file", forget.join(", "));
         if context.check {
             return Ok(Outcome::changed(format!("would take {what}")));
         }

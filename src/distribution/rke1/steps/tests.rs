@@ -62,7 +62,7 @@ async fn hosts_that_rke_has_to_add_anew_are_forgotten() {
     };
     assert_eq!(run().await.values["missing"], json!(true));
     std::fs::write(&file, state(&nodes)).unwrap();
-    assert_eq!(run().await.msg, "took one, 192.0.2.2 out of its current state");
+    assert_eq!(run().await.msg, "took one, 192.0.2.2 out of the current state in RKE's state file");
     assert_eq!(std::fs::read_to_string(&file).unwrap(), state(&nodes[2..]));
     assert!(!run().await.changed);
 }

@@ -36,7 +36,7 @@ pub(super) struct Change {
     pub(super) taints: Option<Value>,
     /// A merge patch for the other fields. It has no resource version, because nodes change all the time.
     pub(super) fields: Option<Value>,
-    /// A summary of the changes to the node, shown to the user.
+    /// A summary of the changes to the node, shown to the operator.
     pub(super) said: String,
     pub(super) diff: String,
 }
