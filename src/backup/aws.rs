@@ -33,7 +33,7 @@ pub(super) fn with_profile(access: &Access) -> Access {
     } else if settings.iter().all(|(name, _)| name != "AWS_ACCESS_KEY_ID") {
         // The credentials of a pod or an instance may serve.
         tracing::warn!(
-            "warning: the profile `{profile}` has no `aws_access_key_id` in `{}`; for SSO or a role, export its \
+            "warning: the profile `{profile}` has no `aws_access_key_id` in `{}`; for SSO or a role, export the \
              credentials first: `aws configure export-credentials --format env`",
             files.join("` or `")
         );

@@ -1,6 +1,6 @@
 //! Generates `docker run` commands for containers that no kubelet manages, such as RKE's or an etcd under Docker.
 //!
-//! A backup keeps the output of `docker inspect` unchanged; the commands are generated from that.
+//! A backup keeps the output of `docker inspect` unchanged; the commands are generated from that output.
 
 use crate::transport::quote;
 use serde::Deserialize;

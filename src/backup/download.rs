@@ -1,4 +1,4 @@
-//! Downloads and decrypts the parts of a backup into files, to restore from.
+//! Downloads the parts of a backup and decrypts them into local files for a restore.
 
 use super::console::{Console, fetch};
 use super::{Backup, Content, Identities, MANIFEST, Manifest, commands};
@@ -60,7 +60,7 @@ async fn open(
     rewrite(&backup.manifest, into)?;
     let value = quote(&format!("backup={}", into.display()));
     let play = "rrecover play bootstrap-from-backup -i INVENTORY -e";
-    said.push(format!("to rebuild a lost control plane from it: {play} {value}"));
+    said.push(format!("to rebuild a lost control plane from this backup: {play} {value}"));
     Ok(said)
 }
 

@@ -34,7 +34,7 @@ pub enum BackupError {
         cluster: String,
     },
     /// There is no such backup, or it was never finished.
-    #[error("there is no backup `{id}`: it has no manifest")]
+    #[error("there is no backup `{id}`: no manifest was found")]
     NoManifest {
         /// The backup.
         id: String,
@@ -74,7 +74,7 @@ pub enum BackupError {
         reason: String,
     },
     /// A part cannot be written here; the backup may be good.
-    #[error("the part `{name}` cannot be written here: {reason}")]
+    #[error("the part `{name}` cannot be written on this machine: {reason}")]
     Unwritten {
         /// The object.
         name: String,

@@ -10,15 +10,15 @@ impl From<BackupError> for Failure {
         let (kind, hint) = match &error {
             BackupError::Store { .. } => (
                 Kind::Usage,
-                "a directory must exist; S3, Google and Azure need their usual variables: `AWS_…`, `GOOGLE_…`, `AZURE_…`",
+                "a local store must be an existing directory; S3, Google and Azure need their environment variables: `AWS_…`, `GOOGLE_…`, `AZURE_…`",
             ),
             BackupError::Away { .. } => (
                 Kind::Unreachable,
-                "an unfinished backup is never used: run the command again once the storage answers",
+                "an unfinished backup is never used: run the command again once the store answers",
             ),
             BackupError::Key { .. } => (
                 Kind::Usage,
-                "`backup init` writes its keys to ~/.config/rrecover/backup/CLUSTER; to use your own for new backups, create them with `age-keygen` and `ssh-keygen`",
+                "`backup init` writes its keys to ~/.config/rrecover/backup/CLUSTER; to use your own keys for new backups, create them with `age-keygen` and `ssh-keygen`",
             ),
             BackupError::WrongKey { .. } => {
                 (Kind::Refused, "`--identity` takes the private key of one of the recipients")
@@ -48,7 +48,7 @@ impl From<TwinError> for Failure {
             TwinError::Host { .. } => Kind::HostFailed,
         };
         Self::new(kind, error.to_string())
-            .hint("nothing was changed; `--on HOST` names another control plane")
+            .hint("nothing was changed; `--on HOST` selects another control plane")
     }
 }
 
@@ -58,7 +58,7 @@ impl From<ReadError> for Failure {
             ReadError::Twin(error) => error.into(),
             ReadError::Transport(error) => Self::new(Kind::Unreachable, error.to_string()),
             ReadError::Answer { .. } => Self::new(Kind::HostFailed, error.to_string())
-                .hint("nothing was changed; `--on HOST` asks another control plane"),
+                .hint("nothing was changed; `--on HOST` selects another control plane"),
         }
     }
 }

@@ -172,7 +172,7 @@ impl Manifest {
             serde_json::from_slice(text).map_err(|error| wrong(error.to_string()))?;
         if value["version"] != VERSION {
             let reason = format!(
-                "its format version is {}, but this rrecover reads version {VERSION}",
+                "the format version is {}, but this rrecover reads version {VERSION}",
                 value["version"]
             );
             return Err(wrong(reason));
@@ -254,7 +254,7 @@ mod tests {
         let newer = Manifest { version: VERSION + 1, ..manifest() }.text().unwrap();
         let error = Manifest::read(&newer, "01J", "prod").unwrap_err().to_string();
         assert!(
-            error.contains("its format version is 2, but this rrecover reads version 1"),
+            error.contains("the format version is 2, but this rrecover reads version 1"),
             "{error}"
         );
         let mut value = serde_json::to_value(manifest()).unwrap();

@@ -2,7 +2,7 @@
 //!
 //! A backup is a directory of a [`Store`] with one object for each part, and a manifest that lists
 //! all parts with their checksums. The manifest is signed and is written last: without it there is
-//! no backup. A part is `zstd` inside `age`, so that it can be opened without this tool:
+//! no backup. A part is compressed with `zstd` and encrypted with `age`, so it can be read without rrecover:
 //! `age -d -i KEY PART | zstd -d`.
 
 mod archive;

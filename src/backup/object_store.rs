@@ -42,9 +42,9 @@ pub(super) fn cause(error: &str) -> Option<&'static str> {
     let causes = [
         (
             "UnknownIssuer",
-            "its certificate is from an unknown CA; for S3, name that CA's file in `AWS_CA_BUNDLE`",
+            "the server's certificate is from an unknown CA; for S3, name that CA's file in `AWS_CA_BUNDLE`",
         ),
-        ("not valid for name", "its TLS certificate is for another host name"),
+        ("not valid for name", "the server's TLS certificate is for another host name"),
         ("NoSuchBucket", "the bucket does not exist"),
         ("InvalidAccessKeyId", "the access key is unknown"),
         ("SignatureDoesNotMatch", "the secret key is wrong"),

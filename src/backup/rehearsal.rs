@@ -67,7 +67,7 @@ impl Rehearsal {
             self.problems.push(format!("the backup lacks `{path}`, which has the encryption keys"));
         }
         for (kind, reason) in &inventory.unread {
-            self.problems.push(format!("its {kind} objects cannot be read: {reason}"));
+            self.problems.push(format!("the backup's {kind} objects cannot be read: {reason}"));
         }
         if !self.objects.contains_key("Namespace") {
             self.problems.push("the backup has no namespaces".to_owned());
@@ -92,7 +92,7 @@ impl Rehearsal {
         let count: usize = self.objects.values().sum();
         let (id, taken) = (self.backup.as_deref().unwrap_or_default(), self.taken_at.as_deref());
         format!(
-            "backup {id}, taken at {}, can restore the cluster: Kubernetes reads all its {count} objects, {:.0} \
+            "backup {id}, taken at {}, can restore the cluster: Kubernetes reads all {count} objects, {:.0} \
              seconds after the restore started",
             taken.unwrap_or_default(),
             self.seconds

@@ -1,4 +1,4 @@
-//! Signs and verifies manifests with SSH keys, because operators already have one, and `ssh-keygen -Y verify` can check
+//! Signs and verifies manifests with SSH keys: operators already have such keys, and `ssh-keygen -Y verify` can check
 //! the signature without this tool.
 
 use super::BackupError;
@@ -52,7 +52,7 @@ impl Trusted {
                 } else {
                     String::new()
                 };
-                Err(wrong(format!("it is not a public key{meant}: {error}")))
+                Err(wrong(format!("the content is not a public key{meant}: {error}")))
             }
         }
     }
@@ -64,7 +64,7 @@ impl Trusted {
         }
         Err(BackupError::Signature {
             id: id.to_owned(),
-            reason: format!("it is signed by {signer}, which is not a trusted key"),
+            reason: format!("the content is signed by {signer}, which is not a trusted key"),
         })
     }
 }
@@ -79,10 +79,10 @@ impl Signer {
         let wrong =
             |reason: &str| BackupError::Signature { id: id.to_owned(), reason: reason.to_owned() };
         let signature =
-            SshSig::from_pem(signature).map_err(|_| wrong("its signature cannot be read"))?;
+            SshSig::from_pem(signature).map_err(|_| wrong("the signature cannot be read"))?;
         let key = PublicKey::from(signature.public_key().clone());
         key.verify(NAMESPACE, manifest, &signature)
-            .map_err(|_| wrong("it was changed after it was signed"))?;
+            .map_err(|_| wrong("the content was changed after it was signed"))?;
         Ok(Self(key))
     }
 }

@@ -1,4 +1,4 @@
-//! Reads and writes the store of backups, which is a local directory or an object storage.
+//! Reads and writes the store of backups, which is a local directory or an object storage bucket.
 
 use super::object_store::Access;
 use super::upload::Upload;

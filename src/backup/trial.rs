@@ -1,4 +1,4 @@
-//! Verifies that a snapshot can be restored, by starting a temporary etcd on it and reading from that.
+//! Verifies that a snapshot can be restored, by starting a temporary etcd on the snapshot and counting the keys.
 
 use super::Host;
 use crate::clients::SCRATCH_ETCD;

@@ -10,7 +10,7 @@ enter_scratch
 # Space for the snapshot, the restored database and its log: a trial must not fill a disk that etcd may use.
 free=$(df -Pk . | awk 'NR == 2 { print $4 }')
 if [ "$free" -lt $((kilobytes * 3)) ]; then
-	echo "$scratch has $free KiB free, the trial needs $((kilobytes * 3))" >&2
+	echo "$scratch has $free KiB free, but the trial restore needs $((kilobytes * 3)) KiB" >&2
 	exit 1
 fi
 cat >snapshot.db
@@ -18,7 +18,7 @@ cat >snapshot.db
 has_etcd || missing=etcd
 command -v etcdctl >/dev/null 2>&1 || missing=etcdctl
 if [ -n "${missing:-}" ]; then
-	echo "there is no $missing here to try the restore with" >&2
+	echo "there is no $missing on this host for the trial restore" >&2
 	# NO_BINARY in trial.rs.
 	exit 69
 fi

@@ -1,13 +1,13 @@
 //! Extracts the cause of a failure from the output of etcd's binaries.
 //!
-//! They log JSON; etcd 3.4 also logs plain lines: `2026-01-31 10:00:00.123456 C | etcdmain: …`. Of several errors, the
+//! Logs are JSON; etcd 3.4 also logs plain lines: `2026-01-31 10:00:00.123456 C | etcdmain: …`. Of several errors, the
 //! last one with the highest severity is used.
 
 use serde_json::Value;
 
 /// The reason in the output of etcd or etcdctl; in plain words when there is none.
 pub(crate) fn reason(text: &str) -> String {
-    complaint(text).unwrap_or_else(|| "it gave no reason".to_owned())
+    complaint(text).unwrap_or_else(|| "no reason was logged".to_owned())
 }
 
 /// The gravest line, without time and place; `None` when nobody complains.
@@ -79,7 +79,7 @@ mod tests {
             \"msg\":\"later\"}\n";
         assert_eq!(reason(new), "member count is unequal");
         assert_eq!(complaint("{\"level\":\"info\",\"msg\":\"all is well\"}\n"), None);
-        assert_eq!(reason(""), "it gave no reason");
+        assert_eq!(reason(""), "no reason was logged");
         assert_eq!(reason("sh: etcd: not found\n"), "sh: etcd: not found");
     }
 }

@@ -103,7 +103,7 @@ fn unmark(inventory: &Inventory, host: &str) -> Result<Vec<Step>, Problem> {
     if others.is_empty() {
         let message = format!("`{host}` is only in groups of broken hosts");
         return Err(Problem::new(message)
-            .hint(format!("`rrecover inventory remove {host}` takes it out of the inventory")));
+            .hint(format!("`rrecover inventory remove {host}` removes the host entirely")));
     }
     let out_of = |group| Step::OutOf { group, host: host.to_owned(), moving: false };
     Ok(marks.into_iter().map(out_of).collect())

@@ -1,6 +1,6 @@
 //! Builds the support bundle: an archive for troubleshooting without access to the cluster.
 //!
-//! It copies no files, takes only known parts of variables and journals, and passes everything through [`Scrubber`].
+//! No files are copied. Only known variables and journal fields are included, and [`Scrubber`] redacts secrets.
 
 use super::scrubber::Scrubber;
 use crate::cluster::status::ClusterStatus;
@@ -25,13 +25,13 @@ const README: &str = concat!(
     ".
 
 diagnosis.txt    what `rrecover diagnose` printed
-diagnosis.json   the same, with all that was observed and each host's etcd configuration
+diagnosis.json   the diagnosis, with all observed state and each host's etcd configuration
 inventory.json   groups, hosts, and the variables that rrecover reads; of other variables, only the names
 hosts/           the last lines of the logs of etcd and the kubelet
 runs/            the latest recoveries of this cluster: decisions, steps and messages
 
-It has no keys, certificates or etcd data. Secrets are replaced by ***. Host names, addresses and paths are not, and a
-log can have a secret that looks like ordinary text: read it before you publish it.
+Keys, certificates and etcd data are left out. Secrets are replaced by ***. Host names, addresses and paths are kept,
+and a log can have a secret that looks like ordinary text: review the bundle before you publish it.
 "
 );
 

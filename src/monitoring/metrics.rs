@@ -24,7 +24,7 @@ const QUOTA: Gauge =
 const API_SERVERS: Gauge =
     ("kubernetes_ready_api_servers", "API servers that answer and are ready.");
 const EXPIRY: Gauge =
-    ("certificate_expiry_seconds", "Time until the certificate expires; negative once it has.");
+    ("certificate_expiry_seconds", "Time until the certificate expires; negative once expired.");
 const DUE: Gauge = ("certificate_renewal_due", "Whether the certificate should be renewed now.");
 const BACKUP: Gauge =
     ("backup_available", "Whether the backup store answers and has a usable backup.");

@@ -1,6 +1,6 @@
 //! Redacts secrets from the support bundle, erring on the side of redacting too much.
 //!
-//! The process knows only the secrets that it uses itself. Logs may contain others, which are matched by pattern.
+//! rrecover knows only the secrets that it uses itself. Logs may contain other secrets, which are matched by pattern.
 
 use crate::journal::{STRUCK_OUT, clean_variables};
 use crate::redact::{Redactor, Secret};

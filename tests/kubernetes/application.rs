@@ -209,7 +209,7 @@ async fn an_aggregated_api_is_named_and_restored(
     backup(&["diff", &at, "--output=json"])
         .exits(0)
         .says(r#""name":"v1.shop.example""#)
-        .says(r#""/apis/shop.example/v1":"another API server serves it""#);
+        .says(r#""/apis/shop.example/v1":"another API server serves this API group""#);
     backup(&["restore-objects", &at, "--namespace=shop", "--check"])
         .exits(0)
         .says("/apis/shop.example/v1 is left out")
@@ -242,8 +242,8 @@ async fn no_restore_deletes_a_disk(cluster: &Rehearsal, restore: impl Fn(&[&str]
     restore(&copy)
         .exits(6)
         .says("PersistentVolumeClaim copy/cache starts empty")
-        .says("PersistentVolumeClaim copy/cache: it is Pending");
-    restore(&copy).exits(6).says("PersistentVolumeClaim copy/cache: it is Pending");
+        .says("PersistentVolumeClaim copy/cache: the claim is Pending");
+    restore(&copy).exits(6).says("PersistentVolumeClaim copy/cache: the claim is Pending");
     let delete = "kubectl -n local-path-storage scale deployment --all --replicas=1 && kubectl delete namespace copy";
     cluster.on("node1", delete).await;
 

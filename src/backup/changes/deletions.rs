@@ -65,11 +65,11 @@ impl Deletions {
                 began - 1
             ),
             ([], _) if self.forgotten => {
-                "the recording has a gap after the last recorded deletion, so a later one may be missing"
+                "the recording has a gap after the last recorded deletion, so a later deletion may be missing"
             }
             ([], _) => "no deletion of the selected objects is recorded",
-            ([_], _) => "deletions are recorded without labels, so `--selector` cannot find one",
-            _ => "several of these objects were deleted, at different times",
+            ([_], _) => "`--selector` cannot match deletions, which are recorded without labels",
+            _ => "several of the selected objects were deleted, at different times",
         };
         Err(reason.to_owned())
     }

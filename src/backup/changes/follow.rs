@@ -1,4 +1,4 @@
-//! Runs the follower, which concurrently records etcd's changes, stores them, and takes a backup when one is due.
+//! Runs `backup follow` (the *follower*), which concurrently records etcd's changes, stores them, and takes backups.
 
 use super::recorder::{ANSWER, Ended, Recorder, answer, head, now};
 use super::segment::Name;
@@ -58,7 +58,7 @@ impl Following {
         let (revision, until) = self.stored;
         let until = if self.has_backup() { until } else { 0 };
         metrics.set(
-            ("follow_connected", "Whether a member is being watched."),
+            ("follow_connected", "Whether an etcd member is being watched."),
             &[],
             u8::from(self.connected),
         );
@@ -123,7 +123,7 @@ impl Follower<'_> {
         }
         let closing = async move { self.close(recorder.as_mut(), &spool).await };
         let late = |_| {
-            Failure::new(Kind::Unreachable, "the last changes could not be stored").hint("the next `rrecover backup follow` records them again, unless etcd has compacted them")
+            Failure::new(Kind::Unreachable, "the last changes could not be stored").hint("the next `rrecover backup follow` records these changes again, unless etcd has compacted them")
         };
         timeout(ANSWER * 3, async { tokio::join!(closing, storing).0 }).await.map_err(late)?
     }
@@ -177,7 +177,7 @@ impl Follower<'_> {
             Box::pin(async move { Ok::<_, String>((&*host.name, connect(host).await?)) })
         });
         let first = timeout(CONNECT, select_ok(attempts)).await;
-        first.map_err(|_| "none has quorum".to_owned())?.map(|(member, _)| member)
+        first.map_err(|_| "no member has quorum".to_owned())?.map(|(member, _)| member)
     }
 
     async fn record(
@@ -188,7 +188,7 @@ impl Follower<'_> {
         let mut said = String::new();
         loop {
             let text = match self.connect().await {
-                Err(reason) => format!("no member can be watched: {reason}"),
+                Err(reason) => format!("cannot watch etcd: {reason}"),
                 Ok((host, client)) => {
                     let ended = self.watch((host, &client), recorder, spool).await?;
                     self.update(|state| state.connected = false);
@@ -204,7 +204,7 @@ impl Follower<'_> {
                                     (state.gaps + 1, None, None);
                             });
                             format!(
-                                "gap: {reason}; nothing between revision {last} and the next backup can be restored"
+                                "gap: {reason}; no change between revision {last} and the next backup can be restored"
                             )
                         }
                     }
@@ -349,7 +349,7 @@ impl Follower<'_> {
                     Failure::new(
                         Kind::Unverified,
                         format!(
-                            "backup {} has no snapshot of the etcd that is watched",
+                            "backup {} has no snapshot of the watched etcd cluster",
                             manifest.id
                         ),
                     )

@@ -1,8 +1,8 @@
 //! Records etcd's changes between backups (`backup follow`), and replays them on a snapshot to reach any point in time.
 //!
 //! A *timeline* is a stretch of one cluster's history without a gap. It is a directory of *segments*, each with the
-//! revisions of a few seconds. Any backup that was taken during a timeline is a base for its later segments. When the
-//! history does not continue, because etcd was restored or has compacted what was not yet recorded, a new timeline
+//! revisions of a few seconds. Segments can be replayed on any earlier backup from the same timeline. When the
+//! history is interrupted, because etcd was restored or has compacted revisions not yet recorded, a new timeline
 //! starts (`docs/decisions/0037-changes.md`).
 
 mod deletions;

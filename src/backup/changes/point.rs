@@ -87,7 +87,7 @@ impl Point {
                 Self::Revision(revision) if (start.first - 1..=end.last).contains(&revision) => {
                     if found.is_some_and(|newer| newer.timeline.cluster_id != timeline.cluster_id) {
                         console.talk(&format!(
-                            "warning: revision {revision} occurred both before and after a restore, and the later one is \
+                            "warning: revision {revision} occurred both before and after a restore, and the later occurrence is \
                              used; `--at TIME` can select either"
                         ));
                     }
@@ -106,7 +106,7 @@ impl Point {
             return Ok(target);
         }
         let what = match self {
-            Self::Latest => "no changes that can be restored are recorded".to_owned(),
+            Self::Latest => "the store has no restorable changes".to_owned(),
             Self::Revision(revision) => format!("revision {revision} is not recorded"),
             Self::Time(time) => format!("the moment {} is not recorded", moment(time)),
         };
@@ -146,7 +146,7 @@ async fn revision_at(
     }
     if time - known > PRECISE {
         console.talk(&format!(
-            "warning: the changes after {} were recorded late, so their times are not known, and they are left out; \
+            "warning: the changes after {} are left out: they were recorded late, so their times are unknown; \
              `--at REVISION` is exact",
             moment(known)
         ));

@@ -1,4 +1,4 @@
-//! Turns watch responses into the revisions of segments, and detects gaps in the timeline.
+//! Collects the revisions from etcd's watch responses into segments, and detects gaps in the recorded history.
 
 use super::segment::{Header, Name, Revision};
 use super::timeline::Timeline;
@@ -158,7 +158,7 @@ impl Recorder {
         }
         if number != self.revision + 1 {
             return Err(Ended::Gap(format!(
-                "etcd's history differs from the recorded one at revision {}",
+                "etcd's history differs from the recorded history at revision {}",
                 self.revision
             )));
         }

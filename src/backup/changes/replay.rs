@@ -78,7 +78,7 @@ impl Replay<'_> {
             && let Some(newer) = newest_files.filter(|newer| newer > id)
         {
             self.console.talk(&format!(
-                    "warning: certificates and keys are those of backup {id}; {newer} is newer, but has fewer \
+                    "warning: certificates and keys come from backup {id}; backup {newer} is newer, but has fewer \
                      parts. To use the newer backup, give its ID"
                 ));
         }
@@ -92,7 +92,7 @@ impl Replay<'_> {
             replayed?;
         }
         let which = self.base.map_or("no backup is".to_owned(), |id| format!("backup {id} is not"));
-        Err(Failure::new(Kind::Refused, format!("{which} from before revision {} with the changes since then recorded", target.revision))
+        Err(Failure::new(Kind::Refused, format!("{which} a usable base for revision {}: a base must be older, and all changes since the base must be recorded", target.revision))
             .hint("nothing was changed; `rrecover backup list` shows which moments can be restored")
             .hint("changes can be restored only after a backup that was taken while `rrecover backup follow` ran; that command takes backups automatically"))
     }
@@ -143,7 +143,7 @@ impl Replay<'_> {
             (moment(replayed?), inspect(&snapshot).await.map_err(|reason| failed(&reason))?);
         if saved.revision != target.revision {
             return Err(failed(&format!(
-                "the result is at revision {}, not {}",
+                "the replayed snapshot is at revision {}, not {}",
                 saved.revision, target.revision
             )));
         }

@@ -1,4 +1,4 @@
-//! Runs a temporary etcd on this machine, on a copy of a snapshot. Only the current user can reach it.
+//! Runs a temporary etcd on this machine, on a copy of a snapshot. Only the operator's account can connect.
 
 use crate::backup::{Backup, Content, Identities};
 use crate::clients::SCRATCH_ETCD;

@@ -1,6 +1,6 @@
 //! Writes and reads segments: consecutive revisions of etcd, encrypted and signed.
 //!
-//! The object is a header of one line in JSON, the header's SSH signature, and the revisions as length-delimited
+//! A stored segment is a one-line JSON header, the header's SSH signature, and the revisions as length-delimited
 //! Protocol Buffers messages, compressed and encrypted like a backup's parts.
 
 use crate::backup::seal::{Seal, open};
@@ -141,7 +141,7 @@ impl Segment {
         let header: serde_json::Value = serde_json::from_slice(text).unwrap_or_default();
         if header["version"] != VERSION {
             return Err(format!(
-                "has format {}, and this version reads {VERSION}",
+                "has format version {}, but this rrecover reads version {VERSION}",
                 header["version"]
             ));
         }

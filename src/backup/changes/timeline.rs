@@ -1,4 +1,4 @@
-//! Lists, reads and prunes the timelines of a store, and finds the backups that they can be replayed on.
+//! Lists, reads and prunes timelines (recorded etcd history without gaps), and finds the backups to replay them on.
 
 use super::point::moment;
 use super::segment::{Name, Segment};

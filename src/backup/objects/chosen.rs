@@ -239,10 +239,10 @@ fn is_over(kind: &str, item: &Value) -> Option<&'static str> {
     if kind.starts_with("VolumeSnapshot.")
         && item["spec"]["source"]["persistentVolumeClaimName"].is_string()
     {
-        return Some("restoring it would take a new snapshot of the volume as it is now");
+        return Some("restoring the object would take a new snapshot of the volume's current data");
     }
     let over = kind == "Pod" && ["Failed", "Succeeded"].contains(&text(item, "/status/phase"));
-    over.then_some("it has finished, and would run again if restored")
+    over.then_some("the pod has finished, and would run again if restored")
 }
 
 /// Takes out what belonged to the object's former life, and what a new one is given by the cluster. The plan

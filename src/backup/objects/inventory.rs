@@ -1,5 +1,5 @@
 //! Lists the objects of an API server. Only metadata is requested: it arrives much faster than whole objects, and
-//! identifies the last write to each.
+//! identifies the last write to each object.
 
 use super::content::OF_EVERY_NAMESPACE;
 use super::read::{Take, json};

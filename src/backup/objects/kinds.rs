@@ -87,7 +87,7 @@ impl Take for Groups {
             if !item["spec"]["service"].is_null() {
                 self.refused(
                     &format!("/apis/{group}/{version}"),
-                    "another API server serves it".to_owned(),
+                    "another API server serves this API group".to_owned(),
                 );
             }
             // Built-in groups have `onstart` there.

@@ -1,6 +1,6 @@
-//! Gives restored objects their owner references, with the owners' new UIDs, and their status, once they exist.
+//! Restores the owner references and status of objects after the objects exist. References get the owners' new UIDs.
 //!
-//! Both are computed from the cluster's current state, so the next restore finishes one that was interrupted.
+//! Both are computed from the cluster's current state, so running an interrupted restore again completes it.
 
 use super::chosen::owners;
 use super::plan::{Originals, custom_status, has_finished};
@@ -125,7 +125,7 @@ impl OwnersAndStatus {
             // After a conflict, its operator has written a status of its own.
             if let Some(words) = written.err().filter(|words| is_job || !words.contains("Conflict"))
             {
-                let held = if is_job { ", and stays suspended" } else { "" };
+                let held = if is_job { ", and the Job stays suspended" } else { "" };
                 problems.push(format!(
                     "the status of {} was not restored{held}: {}",
                     object.label(),

@@ -23,7 +23,7 @@ pub(super) fn unready(object: &Object, living: &Originals) -> Option<String> {
     }
     let Some(now) = living.get(object) else {
         // A pod that has finished is not listed.
-        return (object.kind != "Pod").then(|| "it is gone".to_owned());
+        return (object.kind != "Pod").then(|| "the object no longer exists".to_owned());
     };
     let status = &now["status"];
     let count = |wanted: &Value, ready: &str| {
@@ -57,12 +57,12 @@ pub(super) fn unready(object: &Object, living: &Originals) -> Option<String> {
                 && now["metadata"]["annotations"]["volume.kubernetes.io/selected-node"].is_null()
                 && class.is_some_and(|class| class["volumeBindingMode"] == "WaitForFirstConsumer");
             (status["phase"] != "Bound" && !waits_for_pod)
-                .then(|| format!("it is {}", text(status, "/phase")))
+                .then(|| format!("the claim is {}", text(status, "/phase")))
         }
         "Pod" => {
             let mut conditions = status["conditions"].as_array().into_iter().flatten();
             let ready = conditions.any(|one| one["type"] == "Ready" && one["status"] == "True");
-            (!ready).then(|| format!("it is {} and not ready", text(status, "/phase")))
+            (!ready).then(|| format!("the pod is {} and not ready", text(status, "/phase")))
         }
         _ => None,
     }

@@ -255,7 +255,7 @@ impl Return {
         if let Some((object, _)) = there.left_out.iter().chain(&now.left_out).find(is_in_the_way) {
             let message = format!("{} is still being deleted", object.label());
             return Err(Failure::new(Kind::Refused, message)
-                .hint("nothing was changed; wait until it is gone, and run the command again"));
+                .hint("nothing was changed; run the command again once the object is gone"));
         }
         self.ground.objects.retain(|object, _| !there.objects.contains_key(object));
         let mut kept = keep_replicas(&mut self.chosen, &now);
@@ -263,7 +263,7 @@ impl Return {
         // `OwnersAndStatus` decides whether they stay suspended.
         for job in now.objects.keys().filter(|object| object.kind == "Job") {
             if self.chosen.objects.remove(job).is_some() {
-                kept.push(format!("{} differs, and is not replaced", job.label()));
+                kept.push(format!("{} has changed, and is not replaced", job.label()));
             }
         }
         let is_copy = request.rename_namespace.is_some();
@@ -346,7 +346,7 @@ fn left_out(chosen: &Chosen) -> Vec<String> {
     });
     let generated = (chosen.generated > 0).then(|| {
         format!(
-            "left out: {} that Kubernetes creates again, and events and leases",
+            "left out: {} that Kubernetes recreates itself, and all events and leases",
             objects(chosen.generated)
         )
     });

@@ -1,6 +1,6 @@
 //! Decides which PersistentVolume each restored claim is bound to. It does no I/O.
 //!
-//! Kubernetes releases a volume whose `claimRef` has the UID of a claim that is gone, and with the policy `Delete` its
+//! Kubernetes releases a volume whose `claimRef` has the UID of a deleted claim. With the reclaim policy `Delete`, the
 //! disk is then deleted. A `claimRef` without a UID reserves the volume for the claim of that name, and for no other.
 
 use super::plan::Originals;
@@ -88,7 +88,7 @@ pub(super) fn bind(
                     None
                 }
                 _ => Some(format!(
-                    "volume {name} is gone, and so is its disk unless the policy was changed; if the disk exists, first \
+                    "volume {name} is gone, and so is its disk unless the reclaim policy was changed; if the disk exists, first \
                      restore the volume with `--kind {VOLUME} --name {name}`"
                 )),
             },
@@ -116,7 +116,7 @@ fn unused(claim: &Object, then: &Value, saved: &Chosen, living: &Originals) -> O
     (text(now, "/spec/volumeName") != old && has_disk).then(|| {
         format!(
             "{} was created again, and does not have its old data, which is on volume {old}; to recover that data, \
-             stop its pods, delete the claim and its current data, and run this command again",
+             stop the claim's pods, delete the claim and its current data, and run this command again",
             claim.label()
         )
     })
@@ -146,7 +146,7 @@ pub(super) fn keep_replicas(chosen: &mut Chosen, living: &Chosen) -> Vec<String>
                 value["spec"]["ordinals"] = json!({"start": has.start});
             }
             notes.push(format!(
-                "{} keeps its replicas: scaling it down would delete claims",
+                "{} keeps its replicas: scaling down would delete PersistentVolumeClaims",
                 object.label()
             ));
         }
@@ -206,7 +206,7 @@ impl Volumes {
         }
         if holder["uid"].is_string() && is_deleted_with_its_claim(volume) {
             return Err(format!(
-                "volume {name} is released, and its policy deletes its disk; set the policy to Retain to use it"
+                "volume {name} is released, and its reclaim policy deletes the disk; set Retain to keep the volume"
             ));
         }
         self.reserved.push(reserved_for(volume, &claim.namespace, &claim.name));

@@ -202,5 +202,5 @@ impl ControlPlane {
 
 fn without_etcd(id: &str) -> Failure {
     Failure::new(Kind::Refused, format!("the backup {id} has no etcd snapshot"))
-        .hint("`rrecover backup list` shows which backups have one")
+        .hint("`rrecover backup list` shows which backups have a snapshot")
 }

@@ -18,9 +18,9 @@ refuse() {
 }
 
 for program in unshare nsenter ip mount timeout kubectl etcdctl; do
-	command -v "$program" >/dev/null 2>&1 || refuse "there is no $program here"
+	command -v "$program" >/dev/null 2>&1 || refuse "there is no $program on this host"
 done
-has_etcd || refuse "there is no etcd here"
+has_etcd || refuse "there is no etcd on this host"
 
 # The API server's options as its manifest has them, one a line.
 written() { sed -n "s/^ *- *[\"']\{0,1\}\(--[^\"']*\).*/\1/p" "$manifest_dir"/kube-apiserver.y*ml 2>/dev/null; }
@@ -68,7 +68,7 @@ server_program() {
 	done
 }
 program=$(server_program)
-[ -n "$program" ] || refuse "there is no kube-apiserver here"
+[ -n "$program" ] || refuse "there is no kube-apiserver on this host"
 
 # What decides where objects are in etcd, and which kinds there are.
 same=$(options | grep -E '^--(etcd-prefix|feature-gates|runtime-config|service-cluster-ip-range|service-node-port-range)=' || :)

@@ -1,7 +1,7 @@
 //! Runs a sandbox on a snapshot: etcd and an API server of the cluster's own version.
 //!
-//! The sandbox runs on a control plane, which has the binaries, in its own namespaces: with only a private loopback
-//! network, no controllers, and its files in memory. The client sends a heartbeat every second. If the heartbeats stop
+//! The sandbox runs in its own Linux namespaces on a control plane, which has the binaries. It has only a loopback
+//! network, no controllers, and its files in memory. rrecover sends a heartbeat every second. If the heartbeats stop
 //! or any process is killed, the sandbox exits, and the kernel frees all its resources.
 
 mod control_plane;

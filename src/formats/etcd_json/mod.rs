@@ -76,7 +76,7 @@ fn answer<T: DeserializeOwned>(what: &'static str, text: &str) -> Result<T, Json
     let value = document(what, text)?;
     // Without this a list would be taken as the object's fields in their order.
     if !value.is_object() {
-        let reason = "it is not an object".to_owned();
+        let reason = "expected a JSON object".to_owned();
         return Err(JsonError::Unexpected { what, reason, text: text.to_owned() });
     }
     typed(what, text, value)

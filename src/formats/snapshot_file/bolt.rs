@@ -48,17 +48,17 @@ impl Bytes for File {
 /// Why the bytes are no database of etcd's.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum BoltError {
-    #[error("it does not start like an etcd database")]
+    #[error("the file does not start like an etcd database")]
     NoMeta,
-    #[error("page {page} {problem}")]
+    #[error("database page {page} {problem}")]
     Page { page: u64, problem: &'static str },
-    #[error("it has no bucket `{0}`")]
+    #[error("the database has no bucket `{0}`")]
     NoBucket(&'static str),
-    #[error("its bucket `key` has a key that is not a revision")]
+    #[error("the database's bucket `key` has a key that is not a revision")]
     NotARevision,
-    #[error("its bucket `members` has a value that is not a member")]
+    #[error("the database's bucket `members` has a value that is not a member")]
     NotAMember,
-    #[error("it cannot be read: {0}")]
+    #[error("the file cannot be read: {0}")]
     Read(String),
 }
 

@@ -30,7 +30,7 @@ pub(super) fn recognize(path: &Path, file: &File) -> io::Result<Option<(String, 
     let packed = |what: &str, command: &str| {
         let path = crate::transport::quote(&path.display().to_string());
         let command = command.replace("{}", &path);
-        (format!("it is {what}"), format!("unpack it, and use the extracted file: `{command}`"))
+        (format!("the file is {what}"), format!("unpack the file, and use the result: `{command}`"))
     };
     if let Some((_, what, command)) = PACKED.iter().find(|(begin, ..)| head.starts_with(begin)) {
         return Ok(Some(packed(what, command)));
@@ -42,7 +42,7 @@ pub(super) fn recognize(path: &Path, file: &File) -> io::Result<Option<(String, 
         let way_out =
             "download the snapshot again, and check that the download ends without an error";
         (
-            format!("it is a text that begins with `{shown}`, such as a saved error page"),
+            format!("the file is text that begins with `{shown}`, such as a saved error page"),
             way_out.to_owned(),
         )
     }))
@@ -89,7 +89,7 @@ mod tests {
             ("s", &[&[0; 257][..], b"ustar\0"].concat(), "a tar archive", "`tar -xf s`"),
         ] {
             let (message, way_out) = said(name, bytes);
-            assert_eq!(message, format!("`{name}` is not an etcd snapshot: it is {what}"));
+            assert_eq!(message, format!("`{name}` is not an etcd snapshot: the file is {what}"));
             assert!(way_out.ends_with(command), "{way_out}");
         }
     }

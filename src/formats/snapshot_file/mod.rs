@@ -36,7 +36,7 @@ pub enum SnapshotError {
         path: String,
     },
     /// It begins like a snapshot and ends too early.
-    #[error("`{path}` is only the first part of a snapshot: it ends after {bytes} bytes{}", needs(*.needed))]
+    #[error("`{path}` is only the first part of a snapshot: the file ends after {bytes} bytes{}", needs(*.needed))]
     Truncated {
         /// The path.
         path: String,
@@ -47,7 +47,7 @@ pub enum SnapshotError {
     },
     /// Its bytes are not those that were written.
     #[error(
-        "the snapshot `{path}` is damaged: its digest is {expected}, but its content has {found}"
+        "the snapshot `{path}` is damaged: the stored digest is {expected}, but the content hashes to {found}"
     )]
     Digest {
         /// The path.
@@ -78,7 +78,7 @@ pub enum SnapshotError {
 }
 
 fn needs(needed: Option<u64>) -> String {
-    needed.map(|bytes| format!(", and its database has {bytes}")).unwrap_or_default()
+    needed.map(|bytes| format!(", but the database needs {bytes}")).unwrap_or_default()
 }
 
 impl SnapshotError {
@@ -87,10 +87,10 @@ impl SnapshotError {
         match self {
             Self::Missing { .. } => "check the path: the file must be on this machine".to_owned(),
             Self::Truncated { .. } => {
-                "copy or upload the whole file again; this one cannot be restored".to_owned()
+                "copy or upload the whole file again; this copy cannot be restored".to_owned()
             }
             Self::Digest { .. } => {
-                "copy the file again from where it was saved, or use another one".to_owned()
+                "copy the file again from where it was saved, or use another snapshot".to_owned()
             }
             Self::NotASnapshot { way_out: Some(way_out), .. } => way_out.clone(),
             Self::NotASnapshot { .. } => {
@@ -98,7 +98,7 @@ impl SnapshotError {
                  `rrecover backup fetch --help`"
                     .to_owned()
             }
-            Self::Unreadable { .. } => "check its permissions".to_owned(),
+            Self::Unreadable { .. } => "check the file's permissions".to_owned(),
         }
     }
 }
@@ -120,11 +120,11 @@ pub fn inspect(path: &Path) -> Result<SnapshotFile, SnapshotError> {
     let not_a_snapshot =
         |reason: String| SnapshotError::NotASnapshot { path: name.clone(), reason, way_out: None };
     if !metadata.is_file() {
-        return Err(not_a_snapshot("it is not a regular file".to_owned()));
+        return Err(not_a_snapshot("the path is not a regular file".to_owned()));
     }
     let bytes = metadata.len();
     if bytes == 0 {
-        return Err(not_a_snapshot("it is empty".to_owned()));
+        return Err(not_a_snapshot("the file is empty".to_owned()));
     }
     if let Some((what, way_out)) = look_alike::recognize(path, &file).map_err(unreadable)? {
         let (path, way_out) = (name, Some(way_out));
@@ -149,7 +149,7 @@ pub fn inspect(path: &Path) -> Result<SnapshotFile, SnapshotError> {
     }
     let content = database.content().map_err(|error| not_a_snapshot(error.to_string()))?;
     if !has_digest {
-        let torn = |error| format!("it is a damaged copy of etcd's database: {error}");
+        let torn = |error| format!("the file is a damaged copy of etcd's database: {error}");
         database.check().map_err(|error| not_a_snapshot(torn(error)))?;
     }
     let renewed = database.last_renewal().ok().flatten();

@@ -19,7 +19,7 @@ fn a_missing_file_is_said_to_be_missing() {
 #[test]
 fn an_empty_file_a_directory_and_a_text_are_no_snapshots() {
     let (directory, path) = written(b"");
-    assert!(inspect(&path).unwrap_err().to_string().ends_with("it is empty"));
+    assert!(inspect(&path).unwrap_err().to_string().ends_with("the file is empty"));
     let error = inspect(directory.path()).unwrap_err();
     assert!(matches!(error, SnapshotError::NotASnapshot { .. }), "{error}");
     let (_directory, path) = written(b"hello");

@@ -51,7 +51,7 @@ impl Archive {
         let snapshot = archive.by_index(index)?;
         let size = snapshot.size();
         if size > LARGEST << 30 {
-            return Err(io::Error::other(format!("its snapshot is larger than {LARGEST} GiB")));
+            return Err(io::Error::other(format!("the snapshot is larger than {LARGEST} GiB")));
         }
         DirBuilder::new().mode(0o700).create(directory)?;
         let write = || {

@@ -2,8 +2,8 @@
 //!
 //! Only the tail of the last segment is read. Frames have no marker, so the reader tries each aligned offset until the
 //! CRCs of consecutive records agree. That is not enough: a power loss can leave a gap in the last write, etcd stops at
-//! the gap, and the records behind it do not count. But etcd writes entries, then the state, and syncs before it writes
-//! more. So the sequence "entry, state, any record" shows that there is no gap before it, and a tail has to contain it.
+//! the gap, and the records after it do not count. But etcd writes entries, then the state, and syncs before it writes
+//! more. So no gap can precede the sequence "entry, state, any record", and the tail must contain that sequence.
 
 mod record;
 #[cfg(test)]

@@ -1,6 +1,6 @@
 //! Encodes and decodes one record of a write-ahead log, as etcd's package `wal` does.
 //!
-//! A frame is eight bytes of length, whose highest byte holds the padding, and a protobuf message that is padded to a
+//! A frame is an 8-byte length field, whose highest byte gives the padding size, and a protobuf message padded to a
 //! multiple of eight bytes. Each record has the CRC-32C of all data in the log so far.
 
 use prost::Message;

@@ -1,4 +1,4 @@
-//! Reads how far a database has advanced, from only a few pages regardless of its size.
+//! Reads a database's revision and last applied Raft index, from only a few pages regardless of the database's size.
 
 use super::{BoltError, DEEPEST, Database, ELEMENT, IS_BRANCH, Node, PAGE_HEADER, revision_of};
 use crate::cluster::status::Progress;

@@ -1,6 +1,6 @@
 //! Determines from a database's content when it was last written to.
 //!
-//! etcd stores no timestamps, but Kubernetes renews a Lease every few seconds, so one is among the newest keys.
+//! etcd stores no timestamps, but Kubernetes renews a Lease every few seconds, so a Lease is among the newest keys.
 
 use super::{BoltError, Database, ELEMENT, Entry, IS_BRANCH, PAGE_HEADER};
 use prost::Message;
