@@ -1,5 +1,5 @@
 //! Exports the error that every command returns, [`Failure`], and its [`Kind`], which is the exit code.
 //!
-//! They are defined in `crates/ssh/src/error.rs`: that is the lowest crate, and all three crates report errors.
+//! Both are defined in the lowest crate, in `crates/ssh/src/error.rs`, because all three crates report errors.
 
 pub use rrecover_ssh::error::*;

@@ -1,6 +1,6 @@
 //! `rrecover` brings a broken Kubernetes control plane back over SSH.
 //!
-//! A run observes, decides, plans, acts and verifies; `docs/architecture.md` has the picture. The SSH transport is in
+//! A run observes, decides, plans, acts and verifies; `docs/architecture.md` has a diagram. The SSH transport is in
 //! `rrecover_ssh` and the playbook engine in `rrecover_playbook`; this crate re-exports their modules.
 //!
 //! ```text

@@ -1,4 +1,4 @@
-//! Defines the sizes and periods that several layers share, so that all of them print and mean the same.
+//! Defines the sizes and periods that several layers share, so that every layer uses the same values and format.
 
 /// The default number of days before its expiry at which a certificate is due for renewal.
 pub(crate) const RENEW_BEFORE_DAYS: u32 = 30;

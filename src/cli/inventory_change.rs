@@ -190,9 +190,9 @@ fn stays(after: &Inventory, host: &str) -> Option<String> {
     let out: String = own.iter().flat_map(|group| [" --group ", group]).collect();
     (!own.is_empty()).then(|| {
         format!(
-            "{host} also stays in {}, so the next recovery rebuilds it if it is broken; if it is healthy, the \
+            "{host} also stays in {}, so the next recovery rebuilds the host if it is broken; if it is healthy, the \
              recovery leaves it alone and says so\n\
-             to replace it with another host instead:\n  \
+             to replace {host} with another host instead:\n  \
              rrecover inventory remove {host}{out}\n  \
              rrecover inventory add NEWHOST{out}",
             quoted(&own)
@@ -211,7 +211,7 @@ fn more_members(before: &Inventory, after: &Inventory, host: &str) -> Option<Str
     let out: String =
         after.named_in(first, "etcd").iter().flat_map(|group| [" --group ", group]).collect();
     Some(format!(
-        "etcd will have {} members: {} is marked as broken, but still in `etcd`, so it joins again if it is reachable\n\
+        "etcd will have {} members: {} is marked as broken, but still in `etcd`, so that host rejoins if reachable\n\
          to replace {first} with {host}:\n  rrecover inventory remove {first}{out}",
         members.len(),
         first

@@ -224,7 +224,7 @@ impl UpArgs {
             | Flavour::K0s
                 if self.in_docker =>
             {
-                let reason = "that distribution runs etcd itself; leave `--in-docker` out";
+                let reason = "the chosen distribution runs etcd itself; leave `--in-docker` out";
                 return Err(LabError::Invalid { reason: reason.to_owned() });
             }
             Flavour::Okd3 => Layout::Openshift3,

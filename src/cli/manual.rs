@@ -1,7 +1,7 @@
 //! Generates a manual page for each command and each built-in playbook.
 //!
-//! Options come from the parser. Examples, exit codes, environment and files come from the tables of the reference
-//! page, so that they are written once.
+//! Options come from the argument parser. Examples, exit codes, environment variables and files come from the tables
+//! in `docs/reference/commands.md`, so that each is documented only once.
 
 use super::playbook_help;
 use crate::error::{Failure, Kind, did_you_mean, near_matches};

@@ -1,4 +1,4 @@
-//! `rrecover completions` and `rrecover man`: generates scripts and pages from the parser's definition.
+//! `rrecover completions` and `rrecover man`: generates completion scripts and manual pages from the argument parser.
 
 use super::completion;
 use super::manual::{self, Page};

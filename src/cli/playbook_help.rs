@@ -1,4 +1,4 @@
-//! Renders `rrecover play NAME --help`; its tests generate the reference page from the same descriptions.
+//! Renders `rrecover play NAME --help`. The tests of this module generate the reference page from the same text.
 
 use super::{Cli, typed};
 use crate::playbook::reference::{Reference, Variable};

@@ -43,7 +43,7 @@ impl PlaybooksArgs {
     pub(super) fn hint(&self) -> Option<String> {
         let Some(Action::Show { name }) = &self.action else { return None };
         let name = Reference::of(name)?.name;
-        Some(format!("hint: `rrecover man {name}` explains its variables"))
+        Some(format!("hint: `rrecover man {name}` explains the playbook's variables"))
     }
 
     /// Does what was asked; the result goes to `out`.
@@ -55,7 +55,7 @@ impl PlaybooksArgs {
                 let written = export(directory).map_err(|error| {
                     Failure::new(Kind::Usage, format!("cannot export to `{}`", directory.display()))
                         .cause(error)
-                        .hint("choose a directory without these files")
+                        .hint("choose a directory that has no exported playbooks yet")
                 })?;
                 let lines: Vec<String> =
                     written.iter().map(|path| path.display().to_string()).collect();

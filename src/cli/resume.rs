@@ -1,6 +1,6 @@
 //! `rrecover resume`: runs the command of an interrupted run again.
 //!
-//! Each round starts with a new probe, and each step checks before it changes anything, so resuming is the same as
+//! A run always probes the cluster first, and each step checks before it changes anything, so resuming is the same as
 //! starting again (`docs/decisions/0003-rounds.md`).
 
 use super::runs::Standing;
@@ -97,13 +97,13 @@ fn invocation(args: &ResumeArgs, runs: &Runs) -> Result<Invocation, Failure> {
                 .hint("wait until the run finishes, or stop it with Ctrl-C in its own terminal");
             failure.hints.extend(run.leased_by.map(|machine| {
                 format!(
-                    "if `{machine}` is dead, try again in {LEASE} s, when its lease has expired"
+                    "if `{machine}` is down, try again in {LEASE} s, when the run's lease expires"
                 )
             }));
             return Err(failure);
         }
         standing => {
-            let message = format!("run {} was not interrupted, but {standing}", run.id);
+            let message = format!("run {} was not interrupted; its state is: {standing}", run.id);
             return Err(Failure::new(Kind::Usage, message).hint(
                 "repeat the original command to start over; `rrecover runs` lists all runs",
             ));
@@ -143,7 +143,7 @@ fn again(call: &Invocation, screen: &Screen) -> Failure {
         return Failure::new(
             Kind::Usage,
             format!(
-                "run {} was given secrets on its command line, and they are not kept",
+                "run {} was given secrets on its command line, and secrets are not stored",
                 call.run
             ),
         )

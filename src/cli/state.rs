@@ -1,4 +1,4 @@
-//! Defines `--state`, and lists the local and shared runs.
+//! Defines `--state`, and lists the runs of this machine and those that other machines share through `--state`.
 
 use crate::error::{Failure, Kind};
 use crate::exec::lock::Holder;

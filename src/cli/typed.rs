@@ -1,7 +1,7 @@
 //! Adds the operator's options to the commands that messages suggest, so that each can be pasted.
 //!
-//! Messages contain bare commands in backticks, such as `rrecover play recover-control-plane`, and hints contain
-//! options for the same command, such as `-e rr_fence_confirmed=node1`. Both are expanded to complete commands.
+//! Messages contain short commands in backticks, such as `rrecover play recover-control-plane`, and hints contain
+//! options for the running command, such as `-e rr_fence_confirmed=node1`. Both are expanded to complete commands.
 
 mod line;
 

@@ -1,6 +1,6 @@
 //! `rrecover undo`: restores what a run replaced.
 //!
-//! Like `resume`, it starts again in the run's directory with the run's inventory and connection options. So its own
+//! Like `resume`, `undo` starts again in the run's directory, with the run's inventory and options. So the undo's
 //! journal has a complete command line, which can be resumed and undone.
 
 use super::configuration::Configuration;
@@ -80,7 +80,7 @@ fn start_again(args: &UndoArgs, undo: &Undo<'_>) -> Result<std::convert::Infalli
     })?;
     if let Some(secret) = arguments.iter().find(|word| word.contains(STRUCK_OUT)) {
         let message =
-            format!("run {id} was given secrets on its command line, and they are not kept");
+            format!("run {id} was given secrets on its command line, and secrets are not stored");
         return Err(Failure::new(Kind::Usage, message)
             .hint(format!("add the secrets again in place of `{STRUCK_OUT}`: `-e {secret}`")));
     }

@@ -84,7 +84,7 @@ pub enum LabError {
         reason: String,
     },
     /// The lab has no such host.
-    #[error("the lab has no host `{host}`; it has {known}")]
+    #[error("the lab has no host `{host}`; hosts: {known}")]
     UnknownHost {
         /// The host that was asked for.
         host: String,

@@ -121,7 +121,7 @@ impl Lab {
             }
         };
         LabError::invalid(format!(
-            "etcd is a part of {server} with this flavour: stop it with \
+            "in this lab, etcd is a part of {server}: stop etcd with \
              `rrecover lab exec {host} -- 'systemctl stop {server}'`, and delete its data with `rm -r {data}`"
         ))
     }

@@ -309,6 +309,6 @@ mod tests {
     fn a_group_with_a_host_that_is_not_there_is_refused() {
         let groups = Groups { etcd: vec!["node9".to_owned()], ..Groups::default() };
         let error = groups.check(&state().hosts).unwrap_err();
-        assert_eq!(error.to_string(), "the lab has no host `node9`; it has bastion, node1, node2");
+        assert_eq!(error.to_string(), "the lab has no host `node9`; hosts: bastion, node1, node2");
     }
 }

@@ -11,8 +11,8 @@
 //! on the SSH access that rrecover itself needs. Docker is driven through its CLI;
 //! `docs/decisions/0010-lab-drives-the-docker-command.md` says why.
 //!
-//! Everything carries the label `rrecover.lab=NAME`. Builds (the host image, etcd's binaries, Kubernetes)
-//! are cached in `$RRECOVER_CACHE`, else `~/.cache/rrecover`. A directory of the same name in
+//! Every Docker object has the label `rrecover.lab=NAME`. Builds (the host image, etcd's binaries, Kubernetes)
+//! are cached in `$RRECOVER_CACHE`, else `~/.cache/rrecover`. A build of the same name in
 //! `$RRECOVER_LAB_PROGRAMS` takes precedence over the cache.
 
 mod boot;

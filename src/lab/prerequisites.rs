@@ -1,4 +1,4 @@
-//! Checks the lab's prerequisites on this machine. As root, it installs and starts missing ones; otherwise it fails.
+//! Checks the lab's prerequisites on this machine. Missing ones are installed or started, which needs root.
 
 use super::process::{Process, search_path};
 use super::{LabError, cache};

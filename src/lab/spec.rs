@@ -284,7 +284,7 @@ impl Spec {
         }
         self.check_installer()?;
         if self.layout.is_foreign() && self.events {
-            let reason = "only Kubespray has an etcd for events; leave `--events` out";
+            let reason = "only Kubespray has a separate etcd for events; leave `--events` out";
             return Err(LabError::invalid(reason));
         }
         if self.layout == Layout::Microshift && self.etcd != 1 {

@@ -24,7 +24,7 @@ pub(super) async fn etcd(release: &str, place: &Path) -> Result<(), LabError> {
         let build = Process::new("nice").args(["sh", "-s", release]).arg(&out).input(BUILD_ETCD);
         build.directory(work.path()).deadline(BUILD).output().await.map_err(|go| {
             LabError::invalid(format!(
-                "etcd {release} is not available: {archive}; building it failed: {go}; \
+                "etcd {release} is not available: {archive}; building from source failed: {go}; \
                  put its binaries into `$RRECOVER_LAB_PROGRAMS/etcd-{release}`, or use `--etcd-version 3.5`"
             ))
         })?;

@@ -140,7 +140,7 @@ fn action(decision: &Decision) -> String {
     if decision.action == Action::Repair && !off.is_empty() {
         let list = off.join(", ");
         return format!(
-            "quorum is intact: only if {list} can't come back online, remove lost members{replacements}"
+            "quorum is intact: remove lost members{replacements}, but only if {list} can't come back online"
         );
     }
     let (at_once, restore) = (decision.is_at_once(), decision.etcd.restore.as_ref());
@@ -151,7 +151,7 @@ fn action(decision: &Decision) -> String {
         }
         Action::Start => "start stopped members, then probe again",
         Action::Rebuild => {
-            "no host is left to recover from: rebuild one from the backup, then probe again"
+            "no host is left to recover from: rebuild a host from the backup, then probe again"
         }
         Action::Repair => match (decision.etcd.dead.is_empty(), decision.etcd.joining.is_empty()) {
             (false, false) => "quorum is intact: remove lost members and add replacements",
@@ -178,16 +178,16 @@ fn action(decision: &Decision) -> String {
         Action::Restore => "quorum is lost: restore one member, then add the others",
         Action::Remove => "remove nodes or members permanently",
         Action::Follow => {
-            "membership stays the same: update etcd and API server endpoints on their clients"
+            "membership stays the same: update the etcd and API server endpoints that clients use"
         }
-        Action::Join => "etcd stays as it is: bring Kubernetes in line with the inventory",
+        Action::Join => "etcd is not changed: bring Kubernetes in line with the inventory",
         Action::Renew => "renew certificates that have expired, expire soon or are refused",
         Action::ReplaceAuthority => {
-            "create a new CA, trust it alongside the old one, then reissue all certificates with it"
+            "create a new CA, trust both CAs, then reissue all certificates with the new CA"
         }
         Action::RetireAuthority => "stop trusting the old CA",
         Action::Approve => "approve certificate requests from nodes in the inventory",
-        Action::Tidy => "reconcile what runs on the nodes with the state in etcd",
+        Action::Tidy => "reconcile the workloads on the nodes with the state in etcd",
     };
     text.to_owned()
 }
@@ -287,7 +287,7 @@ fn steps(decision: &Decision) -> Vec<String> {
     steps.extend(etcd.joining.iter().map(|member| becomes_member(decision, member)));
     steps.extend(decision.kube.iter().flat_map(joins));
     let reset = decision.kube.iter().flat_map(|kube| &kube.reset);
-    steps.extend(reset.map(|host| format!("reset {host}: remove Kubernetes from it")));
+    steps.extend(reset.map(|host| format!("reset {host}: remove Kubernetes from the host")));
     let stop = decision.kube.iter().flat_map(|kube| &kube.stop);
     let title = distribution.conventions().title;
     steps.extend(stop.map(|host| format!("stop and disable {title}'s services on {host}")));
@@ -331,7 +331,7 @@ fn joins(kube: &KubeDecision) -> Vec<String> {
     }
     let listed = kube.forget.iter();
     // While the API is down, nobody knows which nodes there are.
-    let why = if kube.cluster_uid.is_some() { "" } else { ", if there is one" };
+    let why = if kube.cluster_uid.is_some() { "" } else { ", if it exists" };
     steps.extend(
         listed.map(|node| format!("delete node {node}{why}: its host is gone or has no kubelet")),
     );

@@ -198,7 +198,7 @@ fn data(etcd: &EtcdHost) -> String {
 fn clock(offset_ms: i64) -> String {
     let way = if offset_ms < 0 { "behind" } else { "ahead of" };
     let offset = offset_ms.unsigned_abs();
-    format!("its clock is {}.{:03} s {way} this machine's", offset / 1000, offset % 1000)
+    format!("the host's clock is {}.{:03} s {way} this machine's", offset / 1000, offset % 1000)
 }
 
 /// A member's state in words.

@@ -194,7 +194,7 @@ pub(super) fn message(result: &HostResult) -> String {
     match &*result.msg {
         // A check that may fail says so by its exit code alone.
         NOT_ZERO if result.status == Status::Ok => String::new(),
-        hidden if hidden.starts_with(HIDDEN) => "not shown: it may contain secrets".to_owned(),
+        hidden if hidden.starts_with(HIDDEN) => "output hidden: may contain secrets".to_owned(),
         message => harmless(message),
     }
 }

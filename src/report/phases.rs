@@ -1,4 +1,4 @@
-//! Groups the plays of a built-in playbook into phases.
+//! Groups the plays of a built-in playbook into phases: numbered stages of the output, such as `3/6 Restore etcd`.
 
 use crate::plan::{Plan, PlannedPlay, PlannedTask, Settled};
 use serde_json::Value;

@@ -275,7 +275,7 @@ fn a_decision_says_what_was_seen_what_will_be_done_and_what_needs_a_yes() {
     let mut maybe = made.clone();
     maybe.diagnosis.findings = vec![off];
     let text = decision(&maybe, Style::Plain);
-    assert!(text.contains("intact: only if etcd3 can't come back online, remove"), "{text}");
+    assert!(text.contains("but only if etcd3 can't come back online"), "{text}");
     // Where no member could be asked, there is nothing to count.
     let unseen = Decision {
         diagnosis: Diagnosis { quorum: Quorum::default(), ..made.diagnosis.clone() },

@@ -213,7 +213,7 @@ async fn a_deleted_namespace_comes_back_and_nothing_else_changes() {
     let site = Site::new("returned", true).await;
     let cluster = &site.cluster;
     site.take("etcd,control-plane");
-    site.backup(&["diff"]).exits(0).says("A restore would change none of them.");
+    site.backup(&["diff"]).exits(0).says("A restore would change no objects.");
 
     cluster.on("node1", "kubectl delete namespace shop; kubectl create namespace later").await;
     cluster

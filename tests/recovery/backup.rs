@@ -45,7 +45,7 @@ async fn a_backup_is_taken_proved_and_gone_back_to_and_gives_no_secret_away() {
     let (signer, identity) = (file("ours.ssh.pub"), file("ours"));
     let verify =
         ["backup", "verify", "--signer", &signer, "--identity", &identity, "--on", "node1"];
-    lab.rrecover(&[&verify[..], &options].concat()).exits(0).says("etcd starts on it");
+    lab.rrecover(&[&verify[..], &options].concat()).exits(0).says("etcd starts on the");
     assert_eq!(lab.listing(&["node1"]).await, before, "nothing was written on the host");
 
     // Somebody deletes what cannot be made anew: back to the backup, exactly.

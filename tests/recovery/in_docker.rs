@@ -21,7 +21,7 @@ async fn members_in_containers_are_backed_up_lost_and_replaced(version: EtcdVers
     let identity = file("ours");
     let verify =
         ["backup", "verify", "--signer", &signer, "--identity", &identity, "--on", "node1"];
-    lab.rrecover(&[&verify[..], &place].concat()).exits(0).says("etcd starts on it");
+    lab.rrecover(&[&verify[..], &place].concat()).exits(0).says("etcd starts on the");
 
     lab.replace("node2").await.unwrap();
     lab.recover(&[]).exits(0);

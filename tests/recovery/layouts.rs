@@ -123,7 +123,7 @@ fn back_up_and_verify(lab: &Rehearsal, source: &str) {
     let verify =
         ["backup", "verify", "--signer", &signer, "--identity", &identity, "--on", "node3"];
     let place = ["--store", store.path().to_str().unwrap(), "--cluster", "lab"];
-    lab.rrecover(&[&verify[..], &place].concat()).exits(0).says("etcd starts on it");
+    lab.rrecover(&[&verify[..], &place].concat()).exits(0).says("etcd starts on the");
     let list = "tar -tf \"$(find \"$0\" -name '*node3*files.tar')\"";
     let listed = Command::new("sh").args(["-c", list]).arg(opened).output().unwrap();
     assert!(String::from_utf8_lossy(&listed.stdout).contains(&source[1..]), "{listed:?}");

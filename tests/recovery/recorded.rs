@@ -320,7 +320,7 @@ async fn a_total_loss_costs_at_most_ten_seconds() {
     let mut verify = site.lab.command(&["backup", "verify", "--identity", &key]);
     Ran::of(verify.env("RRECOVER_INVENTORY", site.lab.inventory_path()))
         .exits(0)
-        .says("etcd starts on it");
+        .says("etcd starts on the");
     let (writer, follower) = (Writer::new(&site.lab).await, site.follow(&[]));
     writer.during(site.stored(1)).await;
     writer.during(sleep(Duration::from_secs(5))).await;

@@ -105,7 +105,7 @@ async fn backups_are_created_listed_verified_fetched_and_pruned() {
     }
     lab.here(&init).exits(0);
     lab.here(&["backup", "create"]).exits(0);
-    lab.here(&["backup", "verify", "--identity", &key]).exits(0).says("etcd starts on it");
+    lab.here(&["backup", "verify", "--identity", &key]).exits(0).says("etcd starts on the");
 
     let ids = || {
         let listed = lab.here(&["backup", "list"]).exits(0).stdout;

@@ -130,7 +130,7 @@ fn summary(manifest: &Manifest, store: &Store) -> String {
     let (id, parts, size) = (&manifest.id, manifest.parts.len(), mebibytes(stored));
     let lacks = match manifest.missing.len() {
         0 => String::new(),
-        count => format!("; it is incomplete: {count} parts are missing"),
+        count => format!("; the backup is incomplete: {count} parts are missing"),
     };
     format!("backup {id} of {}: {parts} parts, {size} in the store{lacks}", store.cluster())
 }

@@ -58,12 +58,12 @@ pub(super) async fn run(args: DiffArgs, screen: &Screen) -> Result<String, Failu
     }
     Ok(match args.output {
         OutputForm::Human => {
-            let other = if args.against == "live" { "now" } else { "in the other" };
+            let other = if args.against == "live" { "now" } else { "in the other snapshot" };
             let head = format!("{} objects in the snapshot, {} {other}", snapshot.len(), now.len());
             let head = match snapshot.generated + now.generated {
                 0 => head,
                 _ => format!(
-                    "{head}\nnot compared: {} and {} that Kubernetes creates itself, and all events and leases; `--all` \
+                    "{head}\nnot compared: {} and {} Kubernetes-generated objects, and all events and leases; `--all` \
                      includes them",
                     snapshot.generated, now.generated
                 ),
@@ -83,7 +83,7 @@ fn in_words(difference: &Difference) -> String {
     let Difference { brings_back, loses, changes, .. } = difference;
     let parts = [("BRINGS BACK", brings_back), ("LOSES", loses), ("CHANGES BACK", changes)];
     if parts.iter().all(|(_, objects)| objects.is_empty()) {
-        return "A restore would change none of them.".to_owned();
+        return "A restore would change no objects.".to_owned();
     }
     let mut counts: BTreeMap<&str, [usize; 3]> = BTreeMap::new();
     for (column, (_, objects)) in parts.iter().enumerate() {

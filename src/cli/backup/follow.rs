@@ -102,7 +102,7 @@ pub(super) async fn run(args: FollowArgs, screen: &Screen) -> Result<String, Fai
     pool.close().await;
     ended?;
     if !follower.state.get().has_backup() {
-        screen.talk("warning: the latest changes cannot be restored unless a backup was completed while they were recorded; see `rrecover backup list`");
+        screen.talk("warning: the latest changes cannot be restored unless a backup was completed during the recording; see `rrecover backup list`");
     }
     Ok("stopped; every change that was received is in the store".to_owned())
 }

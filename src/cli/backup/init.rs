@@ -39,7 +39,7 @@ pub(super) async fn run(args: &InitArgs) -> Result<String, Failure> {
     let inventories = inventories(&args.inventory);
     let found = inventories.iter().find_map(|one| Some((one, Settings::cluster_of(one)?)));
     let (inventory, name) = found.ok_or_else(|| {
-        refused("no inventory found; the backup configuration is written next to it")
+        refused("no inventory found; the backup configuration is stored next to the inventory")
             .hint("add `-i INVENTORY`, a file or a directory")
     })?;
     let (settings, cluster) =
@@ -80,13 +80,13 @@ pub(super) async fn run(args: &InitArgs) -> Result<String, Failure> {
     let unit = units(&keys, &cluster, &whole(inventory)?)?;
     let (inventory, key) = (quote(inventory), quote(&identity.display().to_string()));
     Ok(format!(
-        "The store `{place}` works. The cluster is `{cluster}` there.\n\n\
-         {}\n  decrypts the backups: without it they are lost. Copy it to a safe place outside of the cluster.\n  Backups are taken without it, so you can then delete it here.\n\
-         {sign_with}\n  signs them, and stays on this machine.\n\
-         {}\n  contains the backup configuration and the public keys. Keep it with the inventory.\n\n\
+        "The store `{place}` works. The cluster's name in the store is `{cluster}`.\n\n\
+         {}\n  decrypts the backups: no restore works without this key. Copy it to a safe place off the cluster.\n  Taking backups does not need the key, so you can then delete this copy.\n\
+         {sign_with}\n  signs the backups, and stays on this machine.\n\
+         {}\n  contains the backup configuration and the public keys. Keep this file with the inventory.\n\n\
          Take the first backup, and test it:\n  rrecover backup create -i {inventory}\n  rrecover backup verify -i {inventory} --identity {key}\n\
-         To take one every six hours, and keep the newest 8, 14 daily and 8 weekly ones:\n{}  sudo systemctl link {unit}.service && sudo systemctl enable --now {unit}.timer\n\
-         To lose at most ten seconds, also keep this running:\n  rrecover backup follow -i {inventory}",
+         To back up every six hours, and keep the 8 newest, 14 daily and 8 weekly backups:\n{}  sudo systemctl link {unit}.service && sudo systemctl enable --now {unit}.timer\n\
+         To lose at most ten seconds of changes, also keep this running:\n  rrecover backup follow -i {inventory}",
         identity.display(),
         settings.display(),
         credentials_advice(&place, &keys),
@@ -99,7 +99,7 @@ fn credentials_advice(place: &str, keys: &Path) -> String {
         return String::new();
     }
     let file = keys.join(VARIABLES);
-    format!("  First put the store's variables into {}, with mode 0600.\n", file.display())
+    format!("  First put the store's credentials into {}, with mode 0600.\n", file.display())
 }
 
 /// Refuses a name that cannot be a directory's, keys that exist, and paths that would break the inventory.
@@ -114,7 +114,7 @@ fn check_paths(
             .hint("add `--cluster NAME`, without a slash or a leading dot"));
     }
     if let Some(path) = [identity, signing].into_iter().find(|path| path.exists()) {
-        return Err(refused(&format!("`{}` exists and is not overwritten: backups may need it", path.display()))
+        return Err(refused(&format!("`{}` exists and is not overwritten: backups may need this key", path.display()))
             .hint("choose another cluster name with `--cluster NAME`, or another key file with `--identity FILE`"));
     }
     if args.identity.is_some() {
@@ -136,7 +136,7 @@ fn must_be_outside(path: &Path, inventories: &[String]) -> Result<(), Failure> {
         "`{}` would be read as part of the inventory `{inventory}`",
         path.display()
     ))
-    .hint("choose a path outside of that directory"))
+    .hint("choose a path outside of the inventory's directory"))
 }
 
 /// Tests that the store accepts a write, and returns its location for the configuration file.

@@ -133,7 +133,7 @@ fn row(listed: &Listed<'_>) -> Vec<String> {
         Err(BackupError::NoManifest { .. }) => (
             "-".to_owned(),
             "-".to_owned(),
-            "not usable: it is still being taken, or was interrupted".to_owned(),
+            "not usable: still being taken, or interrupted".to_owned(),
         ),
         Err(error) => ("-".to_owned(), "-".to_owned(), format!("not usable: {error}")),
     };
@@ -159,10 +159,10 @@ pub(super) async fn prune(args: &PruneArgs, screen: &Screen) -> Result<String, F
     let (store, trusted) = (located.open(screen)?, located.trusted(&args.signer)?);
     let (pruned, segments) = prune_by(&store, Retention { last, daily, weekly }, &trusted).await?;
     for (id, reason) in &pruned.left {
-        screen.talk(&format!("backup {id} is kept, but not counted: {reason}"));
+        screen.talk(&format!("backup {id} is kept, but not counted for retention: {reason}"));
     }
     let changes = (segments > 0)
-        .then(|| format!("deleted {segments} segments of changes that no remaining backup needs"));
+        .then(|| format!("deleted {segments} change-log segments that no remaining backup needs"));
     let removed: Vec<String> =
         pruned.removed.iter().map(|id| format!("deleted backup {id}")).chain(changes).collect();
     Ok(if removed.is_empty() {

@@ -49,7 +49,7 @@ pub(super) async fn run(args: &LogArgs, screen: &Screen) -> Result<String, Failu
             Kind::Refused,
             format!("no changes of `{}` are recorded", unlocked.store.cluster()),
         )
-        .hint("`rrecover backup follow` records them"));
+        .hint("`rrecover backup follow` records changes"));
     }
     let (namespace, kind, name) = (args.namespace.clone(), args.kind.clone(), args.name.clone());
     let selection = Selection { namespace, kind, name, selector: None };

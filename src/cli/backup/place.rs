@@ -40,6 +40,6 @@ impl PlaceArgs {
                 Err(error) => failure = Failure::new(Kind::Unreachable, error.to_string()),
             }
         }
-        Err(failure.hint("`--on HOST` takes a control plane of the inventory"))
+        Err(failure.hint("`--on HOST` must name a control-plane host in the inventory"))
     }
 }

@@ -58,7 +58,7 @@ impl StoredArgs {
         let (reads, stored) = (runs(&OF_BACKUP) || runs(&OF_SNAPSHOT), given.is_none_or(is_stored));
         if self.at.is_some() && !(reads && stored) {
             return Err(Failure::new(Kind::Usage, "`--at` works only in a recovery from the backup store")
-                .hint("use `--at` with `restore-cluster-state` or `bootstrap-from-backup`, and without a directory in `backup`"));
+                .hint("use `--at` with `restore-cluster-state` or `bootstrap-from-backup`, and do not set `backup` to a directory"));
         }
         if !reads || given.is_none() && self.at.is_none() {
             return unzip(opening, changes, target).await;

@@ -113,7 +113,7 @@ impl StoredArgs {
                     Ok(found) if found.total_keys > 0 => {
                         return Ok(Source::Snapshot(path.to_owned()));
                     }
-                    Ok(_) => "it contains no etcd keys".to_owned(),
+                    Ok(_) => "the file contains no etcd keys".to_owned(),
                     Err(reason) => reason,
                 };
                 let message = format!("`{}` is not a snapshot: {message}", path.display());

@@ -64,7 +64,7 @@ pub(super) fn must_exist(given: &[String]) -> Result<(), Failure> {
 /// The failure of a command that lacks a setting.
 pub(super) fn lacks(what: &str, options: &str) -> Failure {
     Failure::new(Kind::Usage, format!("{what} is not set"))
-        .hint("set backups up once with `rrecover backup init STORE`, and give the same `-i` here")
+        .hint("set backups up once with `rrecover backup init STORE`, and pass the same `-i` here")
         .hint(format!("or add {options}"))
 }
 

@@ -62,7 +62,7 @@ pub(super) async fn run(args: VerifyArgs, screen: &Screen) -> Result<ExitCode, F
     })?;
     let said = restored.map_or_else(String::new, |(revision, keys)| {
         let noun = if keys == 1 { "key" } else { "keys" };
-        format!("; etcd starts on it at revision {revision} with {keys} {noun}")
+        format!("; etcd starts on the snapshot at revision {revision} with {keys} {noun}")
     });
     screen.result(&format!("backup {id}: {every} can be decrypted and is intact{said}"));
     complete([&backup.manifest])
@@ -88,5 +88,5 @@ async fn place(args: &VerifyArgs) -> Result<(Host, EtcdPaths), Failure> {
             Err(error) => failure = Failure::new(Kind::Unreachable, error.to_string()),
         }
     }
-    Err(failure.hint("`--on` takes any host that has etcd's binaries"))
+    Err(failure.hint("`--on` accepts any host that has etcd's binaries"))
 }

@@ -1,7 +1,7 @@
 //! Completes command lines in bash, zsh and fish.
 //!
-//! The scripts only pass the command line to the binary, which knows what static scripts cannot: hosts, runs, and the
-//! variables of the playbook that was typed. If it prints no candidate, the shell completes file names.
+//! The completion scripts only pass the command line to rrecover, which can also suggest hosts, runs, and the
+//! variables of the playbook that was typed. If rrecover prints no candidate, the shell completes file names.
 
 mod values;
 

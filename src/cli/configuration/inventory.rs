@@ -1,4 +1,4 @@
-//! Resolves the default inventory, the files that it ignores, and its vault passwords.
+//! Resolves the default inventory, the files to ignore in inventory directories, and the vault passwords.
 
 use super::Configuration;
 use crate::cli::secret::ask_secret;

@@ -1,6 +1,6 @@
 //! Reads the operator's `ansible.cfg` and `ANSIBLE_*` environment variables.
 //!
-//! As in Ansible, they apply where the command line sets nothing. An unsupported setting that would
+//! As in Ansible, both apply where the command line sets nothing. An unsupported setting that would
 //! change behaviour is refused; see `docs/reference/configuration.md`.
 
 mod connection;

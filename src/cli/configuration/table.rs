@@ -87,7 +87,7 @@ pub(super) const SETTINGS: &[Setting] = &[
         &[("defaults", "hash_behaviour")],
         &["ANSIBLE_HASH_BEHAVIOUR"],
         &["", "replace"],
-        "dictionaries are replaced; use the filter `combine` where they must be merged",
+        "dictionaries are replaced; use the filter `combine` to merge dictionaries",
     ),
     refused(
         &[("defaults", "precedence")],
@@ -129,13 +129,13 @@ pub(super) const SETTINGS: &[Setting] = &[
         &[("defaults", "inject_facts_as_vars")],
         &["ANSIBLE_INJECT_FACT_VARS"],
         YES,
-        "facts are also variables `ansible_…`, as is the default in Ansible",
+        "facts are always set as `ansible_…` variables too, as is the default in Ansible",
     ),
     refused(
         &[("defaults", "force_valid_group_names")],
         &["ANSIBLE_TRANSFORM_INVALID_GROUP_CHARS"],
         &["", "never", "ignore"],
-        "group names are kept as they are written",
+        "group names are never transformed",
     ),
     refused(
         &[("inventory", "enable_plugins")],
@@ -166,13 +166,13 @@ pub(super) const SETTINGS: &[Setting] = &[
         &[("defaults", "error_on_undefined_vars")],
         &["ANSIBLE_ERROR_ON_UNDEFINED_VARS"],
         YES,
-        "an undefined variable is always an error; write `| default(…)` where it may be missing",
+        "an undefined variable is always an error; write `| default(…)` for optional variables",
     ),
     refused(
         &[("defaults", "allow_broken_conditionals")],
         &["ANSIBLE_ALLOW_BROKEN_CONDITIONALS"],
         NO,
-        "a condition must give true or false; use a comparison, or add `| bool`",
+        "a condition must evaluate to true or false; use a comparison, or add `| bool`",
     ),
     refused(
         &[("defaults", "allow_embedded_templates")],
@@ -278,7 +278,7 @@ pub(super) const SETTINGS: &[Setting] = &[
         &[("privilege_escalation", "become_exe"), ("sudo_become_plugin", "executable")],
         &["ANSIBLE_BECOME_EXE", "ANSIBLE_SUDO_EXE"],
         &["", "sudo"],
-        "`sudo`, `su` or `doas` is found in the PATH of the login user",
+        "`sudo`, `su` or `doas` is found in the PATH of the SSH user",
     ),
     refused(
         &[("privilege_escalation", "become_flags"), ("sudo_become_plugin", "flags")],
@@ -308,7 +308,7 @@ pub(super) const SETTINGS: &[Setting] = &[
         &[("ssh_connection", "ssh_executable")],
         &["ANSIBLE_SSH_EXECUTABLE"],
         &["", "ssh", "/usr/bin/ssh"],
-        "the `ssh` binary is not used; put its options into `~/.ssh/config` or `ssh_args`",
+        "the `ssh` binary is not used; put SSH options into `~/.ssh/config` or `ssh_args`",
     ),
     refused(
         &[("ssh_connection", "pkcs11_provider")],

@@ -72,7 +72,7 @@ async fn clean(
         return Err(obstacle);
     }
     if !args.yes {
-        let loss = "Afterwards, `rrecover undo` has only the snapshots on this machine, and no replaced files.";
+        let loss = "Afterwards, `rrecover undo` can restore only this machine's snapshots, and no replaced files.";
         Cleaning::confirm(&screen, vec![format!("Remove {what}?"), loss.to_owned()]).await?;
     }
     cleaning.remove(session, pool).await?;

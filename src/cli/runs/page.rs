@@ -82,21 +82,21 @@ fn card(tone: &str, headline: &str, detail: &str) -> Value {
 }
 
 fn outage_card(outage: Option<&Outage>) -> Value {
-    const UNTIL: &str = "The outage ends when etcd was first seen serving. The run may have printed another figure, \
-        counted from the start of its process until the end of that phase, or until the API served.";
+    const UNTIL: &str = "The outage ends when etcd was first seen serving. The run's own output may differ: it is \
+        counted from the start of the command until etcd's recovery phase ended, or until the Kubernetes API served.";
     match outage {
         None => card(
             "good",
-            "None in etcd",
+            "No etcd outage",
             "etcd had quorum, and the run did not stop it for a restore.",
         ),
         Some(Outage { end: None, .. }) => {
-            card("bad", "Not over", "The run did not see etcd serve again.")
+            card("bad", "Not resolved", "The run did not see etcd serve again.")
         }
         Some(Outage { start: None, end: Some(end) }) => card(
             "notable",
             &format!("Over after {}", duration(*end)),
-            &format!("Counted from the start of the run; etcd was down before that. {UNTIL}"),
+            &format!("Counted from the start of the run; etcd was already down. {UNTIL}"),
         ),
         Some(Outage { start: Some(start), end: Some(end) }) => card(
             "notable",

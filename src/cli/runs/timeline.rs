@@ -86,8 +86,8 @@ fn told(lines: &[Line], names: &TaskNames) -> String {
     let all = since(*ended);
     let rest = (all - etcd - copying - hosts).max(0.0);
     format!(
-        "{}\n{}\n{all:.1}s in all: {etcd:.1}s for etcd, {copying:.1}s for copies, {hosts:.1}s for other work on \
-         hosts, {rest:.1}s between tasks (probing, deciding, the journal)",
+        "{}\n{}\n{all:.1}s in all: {etcd:.1}s for etcd, {copying:.1}s for transfers, {hosts:.1}s for other work on \
+         hosts, {rest:.1}s between tasks (probing, deciding, writing the journal)",
         table(&rows),
         bars(&Progress::of(lines))
     )

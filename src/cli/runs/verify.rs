@@ -61,7 +61,7 @@ pub(super) async fn run(args: &VerifyArgs, runs: &Runs) -> Result<String, Failur
     let Some(last) = known.iter().map(|(_, known)| known.record).max() else {
         let message = format!("{whole}, but no host has a hash to compare with{silent}");
         return Err(Failure::new(Kind::Unverified, message).hint(
-            "only runs that lock hosts store their last hash on the hosts; plain playbooks don't",
+            "a run stores its last hash on the hosts only if it locks hosts; plain playbooks don't",
         ));
     };
     let mut hosts: Vec<&str> = known.iter().map(|(host, _)| host.as_str()).collect();

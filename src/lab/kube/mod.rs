@@ -9,7 +9,7 @@
 //! Kubernetes is built from source once ([`mod@programs`]), packed into archives and images
 //! ([`artefacts`]), installed at boot ([`mod@install`]) and bootstrapped
 //! by kubeadm ([`cluster`]), with [`addons`] on request.
-//! The host image contains none of it, so a new host is really empty.
+//! The host image contains no part of Kubernetes, so a new host starts empty.
 
 mod addons;
 mod artefacts;

@@ -1,4 +1,4 @@
-//! Builds and caches Kubernetes' binaries: the old release from Debian's source package, and the current one from its
+//! Builds and caches Kubernetes' binaries: 1.20 from Debian's source package, and the current release from its
 //! Go modules.
 
 use super::super::process::Process;

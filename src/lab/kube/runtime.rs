@@ -1,5 +1,5 @@
 //! Builds and starts the container runtime of a lab's nodes. containerd comes with the Kubernetes binaries; any other
-//! runtime is built once and replaces it.
+//! runtime is built once and replaces containerd.
 
 use super::super::host::{container, unpack};
 use super::super::process::Process;

@@ -1,7 +1,7 @@
 //! Builds a cluster with Kubespray itself, from a checkout and its sample inventory.
 //!
-//! The lab gives it empty hosts, [variables](inventory), and a mirror of files and images on this machine, which is
-//! served only while a playbook runs. The finished hosts are kept as a [`snapshot`].
+//! The lab gives Kubespray empty hosts, [variables](inventory), and a local mirror of files and images. The mirror is
+//! served only while a playbook runs. The installed hosts are cached as a [`snapshot`].
 
 pub(super) mod inventory;
 mod snapshot;
