@@ -33,11 +33,11 @@ fn a_vaulted_value_needs_its_password_only_when_it_is_read() {
     // Whoever only looks goes on without it; nobody answers there.
     run(&diagnose).code(4).stderr(
         contains("not checked: ")
-            .and(contains("group_vars/all.yml:1:23: this is encrypted"))
+            .and(contains("group_vars/all.yml:1:23: the content is encrypted"))
             .and(contains("--vault-password-file")),
     );
     let recover = ["plan", "recover-control-plane", "-i", "hosts.ini"];
-    run(&recover).code(1).stderr(contains("this is encrypted"));
+    run(&recover).code(1).stderr(contains("content is encrypted"));
     run(&[&recover[..], &["--vault-id", "dev@wrong"]].concat())
         .code(1)
         .stderr(contains("no vault password decrypts this; tried: `dev`"));
@@ -70,7 +70,7 @@ fn a_vaulted_value_of_a_play_is_opened_when_it_is_read() {
         ),
     );
     let play = ["play", "site.yml", "-i", "localhost,", "-e", "ansible_connection=local", "--yes"];
-    rrecover(&home, &play).assert().failure().stderr(contains("site.yml:4:27: this is encrypted"));
+    rrecover(&home, &play).assert().failure().stderr(contains("site.yml:4:27: the content is"));
     rrecover(&home, &[&play[..], &["--vault-password-file", "pw"]].concat())
         .assert()
         .success()

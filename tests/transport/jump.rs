@@ -59,7 +59,7 @@ async fn a_host_that_is_off_behind_a_bastion_is_unreachable_and_so_is_one_behind
     let dead = vec![host.endpoint("root")];
     let pool = Pool::new(vec![through("h", &bastion, dead)]);
     let error = pool.connect("h").await.unwrap_err();
-    assert!(error.to_string().contains("its jump host"), "{error}");
+    assert!(error.to_string().contains("the jump host"), "{error}");
 }
 
 #[tokio::test]

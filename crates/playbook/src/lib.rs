@@ -7,7 +7,7 @@
 //! ```
 //!
 //! The caller supplies all extensions to Ansible: modules and built-in playbooks in a [`playbook::Catalog`], the
-//! decision as the variable `cluster` of a [`plan::PlanInput`], and inventory edits as [`inventory::ToSteps`].
+//! recovery decision (the variable `cluster`) in a [`plan::PlanInput`], and inventory edits as [`inventory::ToSteps`].
 #![cfg_attr(
     all(test, not(feature = "test-hosts")),
     allow(dead_code, unused_imports, reason = "some helpers serve only the tests on hosts")

@@ -1,4 +1,4 @@
-//! Defines the connection interface, which separates the commands for a host from how the host is reached.
+//! Defines the connection interface, so that callers run commands on a host without knowing how it is reached.
 
 use super::TransportError;
 use crate::redact::Secret;
@@ -106,7 +106,7 @@ impl Command {
             // The dot keeps the line ends before it.
             self.script = format!(
                 "whole_stdin=$(cat; echo .)\n\
-                 [ $(printf %s \"$whole_stdin\" | wc -c) -eq {} ] || {{ echo 'its input was truncated' >&2; exit 1; }}\n\
+                 [ $(printf %s \"$whole_stdin\" | wc -c) -eq {} ] || {{ echo 'the input was truncated' >&2; exit 1; }}\n\
                  printf %s \"${{whole_stdin%.}}\" 2>/dev/null | (unset whole_stdin\n{}\n)",
                 text.len() + 1,
                 self.script

@@ -1,7 +1,7 @@
 //! Defines the errors that the operator sees, each with its location, message and hints.
 //!
-//! Each module has its own typed errors. They reach the user as one [`Failure`], whose [`Kind`]
-//! is the exit code.
+//! Each module has its own typed errors. They reach the operator as one [`Failure`], whose [`Kind`]
+//! determines the exit code.
 
 mod near;
 

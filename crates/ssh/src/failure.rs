@@ -51,7 +51,7 @@ pub enum TransportError {
         reason: String,
     },
     /// The host's sshd forbids TCP forwarding.
-    #[error("`{host}` does not forward to {target}: {reason}")]
+    #[error("`{host}` refuses TCP forwarding to {target}: {reason}")]
     ForwardingRefused {
         /// The inventory's name.
         host: String,

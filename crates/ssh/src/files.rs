@@ -49,7 +49,7 @@ pub enum FileError {
         reason: String,
     },
     /// What arrived is not what was sent.
-    #[error("`{path}` arrived with digest {found}, not {expected}")]
+    #[error("`{path}` arrived with checksum {found}, not {expected}")]
     Digest {
         /// The path it arrived at.
         path: String,
@@ -96,7 +96,7 @@ const WRITE: &str = r#"
 umask 077
 say() { echo "$1" >&2; exit 1; }
 [ -d "$dir" ] || say "the directory $dir does not exist"
-[ ! -d "$target" ] || say "it is a directory"
+[ ! -d "$target" ] || say "the path is a directory"
 trap 'rm -f -- "$tmp"' EXIT
 trap 'exit 129' HUP; trap 'exit 130' INT; trap 'exit 141' PIPE; trap 'exit 143' TERM
 cat > "$tmp" || exit 1
@@ -226,7 +226,7 @@ pub async fn download(
     let quoted = quote(path);
     // The digest is the last line of standard error, since the content is standard output.
     let script = format!(
-        "{SHA256}[ -f {quoted} ] || {{ echo 'it is missing or not a file' >&2; exit 1; }}\n\
+        "{SHA256}[ -f {quoted} ] || {{ echo 'the path is missing or not a file' >&2; exit 1; }}\n\
          cat < {quoted} || exit 1\nsha256 < {quoted} >&2"
     );
     let sink = Sink::File(temporary.to_path_buf());
@@ -243,7 +243,7 @@ pub async fn download(
     }
     let said = output.stderr_text();
     let digest = said.lines().last().and_then(|line| line.split_whitespace().next());
-    let expected = digest.ok_or_else(|| failed("the host returned no digest".into()))?.to_owned();
+    let expected = digest.ok_or_else(|| failed("the host returned no checksum".into()))?.to_owned();
     let found = digest_of(&Input::File(temporary.to_path_buf())).await?;
     if found != expected {
         return Err(FileError::Digest { path: into.display().to_string(), expected, found });

@@ -284,7 +284,7 @@ fn behind(name: &str, endpoint: &Endpoint, error: TransportError) -> TransportEr
         TransportError::Unreachable { host, reason, .. } => TransportError::Unreachable {
             host: name.to_owned(),
             address: endpoint.place(),
-            reason: format!("its jump host {host} does not answer: {reason}"),
+            reason: format!("the jump host {host} does not answer: {reason}"),
         },
         TransportError::Auth { host, user, reason } => {
             TransportError::Auth { host: format!("jump host {host}"), user, reason }

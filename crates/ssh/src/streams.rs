@@ -108,7 +108,7 @@ impl Collected {
         }
         Err(TransportError::Local {
             what: "output of a command".into(),
-            reason: format!("it exceeds {} MiB; the command was stopped", CAPTURED_MOST >> 20),
+            reason: format!("size exceeds {} MiB; the command was stopped", CAPTURED_MOST >> 20),
         })
     }
 

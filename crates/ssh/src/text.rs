@@ -46,7 +46,7 @@ impl Undecodable {
     /// The mistake in `file`, at its place.
     pub fn problem(&self, file: &str) -> Problem {
         let at = Location::new(file, self.line, self.column);
-        Problem::at(at, format!("this is not {} text", self.encoding))
+        Problem::at(at, format!("the file is not {} text", self.encoding))
             .hint("save the file as UTF-8")
     }
 }

@@ -120,7 +120,7 @@ impl<'a> Attempt<'a> {
         let tried = tokio::select! {
             result = module => Tried::of(result),
             () = self.task.services.cancel.reached(Level::Drop) => {
-                Tried::Unknown("the task was aborted while it was running: it may or may not have finished".to_owned())
+                Tried::Unknown("the task was aborted while running and may or may not have finished".to_owned())
             }
         };
         let (mut end, wanted) = match tried {

@@ -58,7 +58,7 @@ impl Batch<'_> {
         let Some(include) = &planned.task.include else { return Left::default() };
         self.announce(planned, &[], None);
         if nesting.depth >= MAX_DEPTH {
-            let why = format!("includes are nested more than {MAX_DEPTH} deep");
+            let why = format!("includes are nested more than {MAX_DEPTH} levels deep");
             self.tell_failures(planned, &hosts, &why, nesting);
             return Left { through: Vec::new(), fallen: hosts };
         }

@@ -1,6 +1,6 @@
 //! Wraps connections so that no command is sent before the journal has recorded its step.
 //!
-//! They connect when the first command is sent, so a task that sends nothing (`debug`, `set_fact`) also works for a
+//! A wrapper connects at its first command, so a task that sends nothing (`debug`, `set_fact`) also works for a
 //! host that is down.
 
 use super::services::Hosts;

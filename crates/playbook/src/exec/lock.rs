@@ -284,7 +284,7 @@ impl Lock {
         }
         let of = format!("run {} of `{}` since {}", holder.run, holder.owner, holder.since);
         if holder.machine == self.holder.machine && has_ended(holder.pid, &holder.since) {
-            return Ok(Some(format!("`{host}`: the lock of {of} was stale: its process is gone")));
+            return Ok(Some(format!("`{host}`: the lock of {of} was stale: that run has exited")));
         }
         if take_over.expired.contains(&holder) {
             return Ok(Some(format!(
@@ -341,7 +341,7 @@ fn script(run: &str, expected: Option<&str>) -> String {
         "umask 077\nmkdir -p {directory} || exit\nmine={PATH}.{run}.$$\n\
          trap 'rm -f \"$mine\" \"$mine.old\"' EXIT\ncat > \"$mine\" || exit\n\
          sync \"$mine\" 2>/dev/null || sync\n\
-         if [ -d {PATH} ]; then echo 'it is a directory'; exit {HELD}; fi\n"
+         if [ -d {PATH} ]; then echo 'the path is a directory'; exit {HELD}; fi\n"
     );
     if let Some(expected) = expected {
         script.push_str(&format!(

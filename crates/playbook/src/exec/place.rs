@@ -1,4 +1,4 @@
-//! Determines the host that a task runs on (its own or a delegate) and the route to it.
+//! Determines the host that a task runs on (the inventory host or its `delegate_to`) and how to connect to it.
 
 use super::host_task::HostTask;
 use super::services::TaskRoute;

@@ -18,7 +18,7 @@ const CENSORED: &str = "the output has been hidden due to the fact that 'no_log:
                         specified for this result";
 
 /// As in Ansible a task needs to know its host even where it is left out.
-const BEFORE_WHEN: &str = "`delegate_to` is evaluated before `when`: give its variable a default, for example \
+const BEFORE_WHEN: &str = "`delegate_to` is evaluated before `when`: give the delegate variable a default, such as \
                            `{{ NAME | default(omit) }}`";
 
 impl HostTask<'_> {

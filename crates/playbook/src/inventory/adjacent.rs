@@ -99,7 +99,7 @@ impl Place {
                 let problem = Problem::new(message);
                 files
                     .problems
-                    .push(problem.hint("make it a directory with a file for each group or host"));
+                    .push(problem.hint("create a directory with a file for each group or host"));
             }
             return HashMap::new();
         }

@@ -70,7 +70,7 @@ impl Files {
             let problem =
                 Problem::new(format!("too many nested directories in `{}`", path.display()));
             self.problems
-                .push(problem.hint("look for a symbolic link that points to a directory above it"));
+                .push(problem.hint("look for a symbolic link that points to a parent directory"));
             return Vec::new();
         }
         let listing = std::fs::read_dir(path).and_then(Iterator::collect::<Result<Vec<_>, _>>);

@@ -224,7 +224,7 @@ pub(super) fn visible(name: &str) -> Result<(), (String, String)> {
         "character {column} of the name `{shown}` is invisible ({})",
         text::code(character)
     );
-    Err((message, "delete the name and type it again".to_owned()))
+    Err((message, "delete and retype the name".to_owned()))
 }
 
 fn variable(name: &str, text: &str, at: Location) -> Result<Variable, Problem> {

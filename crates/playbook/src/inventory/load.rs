@@ -159,7 +159,7 @@ impl Inventory {
             let path = path.display();
             format!(
                 "`{path}` was skipped: in a directory, files whose names end in `{end}` are not read as \
-                 inventories; rename it, or name it with `-i {path}`"
+                 inventories; rename the file, or pass it with `-i {path}`"
             )
         });
         skipped.collect()
@@ -405,7 +405,7 @@ fn missing(source: &str) -> Problem {
     match did_you_mean(&near) {
         Some(hint) => problem.hint(hint),
         None if source.contains('/') => {
-            problem.hint(format!("`ls {}` shows what is there", directory.display()))
+            problem.hint(format!("`ls {}` lists the existing files", directory.display()))
         }
         None => problem.hint(format!(
             "check the path; if `{source}` is a host, put a comma after it: `-i {source},`"

@@ -85,7 +85,7 @@ fn circles_of_groups_are_refused_where_they_close() {
 fn encrypted_and_undecodable_files_are_refused() {
     assert!(
         problems("hosts", "$ANSIBLE_VAULT;1.1;AES256\n313233\n")[0]
-            .starts_with("1:1 this is encrypted")
+            .starts_with("1:1 the content is encrypted")
     );
     assert!(problems("hosts.toml", "[a]\n")[0].contains("TOML"));
     let directory = tempfile::tempdir().unwrap();
@@ -141,7 +141,7 @@ fn a_mistyped_path_is_no_host() {
         problem.hint.unwrap().replace(&directory.path().display().to_string(), "")
     };
     assert_eq!(hint("inventory/mycluster"), "did you mean `/inventory/my-cluster`?");
-    assert_eq!(hint("inventory/other"), "`ls /inventory` shows what is there");
+    assert_eq!(hint("inventory/other"), "`ls /inventory` lists the existing files");
     assert_eq!(hint("inventroy/my-cluster"), "there is no directory `/inventroy`");
 }
 

@@ -143,7 +143,7 @@ impl Reader<'_> {
 
     /// A mapping of variables.
     fn mapping<'n>(&mut self, node: &'n Node, what: &str) -> Option<&'n [(Node, Node)]> {
-        let hint = "write `name: value` lines below it";
+        let hint = "write indented `name: value` lines";
         self.note(node.mapping(what).map_err(|problem| problem.hint(hint)))
     }
 

@@ -1,5 +1,5 @@
-//! Records a journal's position, to be stored elsewhere. This detects a rewritten or truncated journal, which
-//! is consistent in itself but no longer has that record.
+//! Defines checkpoints: the number and hash of a journal record, stored outside the journal. A rewritten or truncated
+//! journal can have a valid hash chain, but is detected because it lacks the checkpoint's record.
 
 use super::error::JournalError;
 use super::{FILE, chain};

@@ -42,7 +42,7 @@ pub enum JournalError {
     #[error("there are no runs yet")]
     NoRuns,
     /// The ids of several runs begin so.
-    #[error("more than one run begins with `{0}`: `rrecover runs` lists them")]
+    #[error("more than one run ID starts with `{0}`: `rrecover runs` lists them")]
     Runs(String),
 }
 

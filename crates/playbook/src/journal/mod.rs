@@ -1,8 +1,8 @@
-//! Records on disk what a run is about to do before each step, and the result after it.
+//! Records each step of a run on disk: the intent before the step, and the result afterwards.
 //!
 //! This is an intent log for crash recovery, not a debug log: `step_started` is on disk before a command is sent, and
 //! its result before the next step. Records are chained by hashes, so that a changed or lost record is detected. Only a
-//! torn last line, which a crash can leave, is tolerated.
+//! half-written last line, which a crash can leave, is tolerated.
 //!
 //! ```text
 //! $XDG_STATE_HOME/rrecover/runs/<ULID>/   0700

@@ -7,7 +7,7 @@ use super::{Args, ModuleError, Parameter};
 use crate::transport::quote;
 use serde_json::{Map, Value, json};
 
-const SELINUX: &str = "set the label with `command: chcon …`, or leave it to the host's policy";
+const SELINUX: &str = "set the label with `command: chcon …`, or rely on the SELinux policy";
 
 /// What every module that writes files takes of Ansible's common file arguments.
 pub(super) const ATTRIBUTES: &[Parameter] = &[

@@ -123,7 +123,7 @@ impl Criteria {
             return Err(wrong("limit", "cannot be 0"));
         }
         if matches!(args.0.get("mode"), Some(Value::Number(_))) {
-            return Err(wrong("mode", "must be text; write it in quotes"));
+            return Err(wrong("mode", "must be text; put the value in quotes"));
         }
         let nothing = Base { mode: 0, directory: false, umask: 0 };
         let program = digest_program(args)?;

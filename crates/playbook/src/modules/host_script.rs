@@ -1,4 +1,4 @@
-//! Runs a shell script file on a host: prepends its input variables, and reports an error if the script refuses.
+//! Runs a shell script file on a host: prepends its input variables, and turns its refusal exit code into an error.
 
 use super::{Args, Context, ModuleError};
 use crate::transport::{Input, Output, Sink, quote};

@@ -1,7 +1,7 @@
 //! Makes HTTP requests with the host's `curl`.
 //!
 //! Anything that may be secret (headers, passwords, bodies) is sent over standard input into files in a directory that
-//! only the user can access. It never appears in an argument list.
+//! only the remote user can access. It never appears in an argument list.
 
 use super::args::{whole_number, wrong};
 use super::{Args, Context, ModuleError, Parameter};
@@ -253,7 +253,7 @@ impl Request {
 fn no_curl(context: &Context) -> ModuleError {
     ModuleError::Refused {
         reason: format!("`curl` is not installed on `{}`", context.connection.host()),
-        hint: "install it first, for example with `package: name=curl`".to_owned(),
+        hint: "install `curl` first, for example with `package: name=curl`".to_owned(),
     }
 }
 

@@ -271,7 +271,7 @@ impl WantedMount {
             ["mounted", "roots"].iter().any(|record| seen.lines(record).any(|it| it == source));
         if mounted && !same {
             return Err(ModuleError::Failed(format!(
-                "`{}` is mounted from a source other than `{source}`; unmount it first with `state: \
+                "`{}` is mounted from a source other than `{source}`; unmount the path first with `state: \
                  unmounted`",
                 self.place
             )));

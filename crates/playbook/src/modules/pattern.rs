@@ -167,7 +167,7 @@ pub(super) fn expanded(
                 return Err(failed(&format!("a bad escape `\\{letter}`")));
             }
             Some(other) => out.extend(['\\', other]),
-            None => return Err(failed("a backslash at its end")),
+            None => return Err(failed("a trailing backslash")),
         }
     }
     Ok(out)

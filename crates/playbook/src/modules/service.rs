@@ -277,7 +277,7 @@ impl WantedService {
             );
             return Ok(Outcome::changed(msg).with("name", self.name.clone()));
         }
-        let hint = if nothing_to_do { "; `missing_ok: true` accepts that" } else { "" };
+        let hint = if nothing_to_do { "; `missing_ok: true` ignores a missing unit" } else { "" };
         Err(ModuleError::Failed(format!("there is no unit `{}`{hint}", self.name)))
     }
 

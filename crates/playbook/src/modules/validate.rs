@@ -1,4 +1,4 @@
-//! Runs the `validate` command on a temporary file before that is renamed into place.
+//! Runs the `validate` command on a temporary file before the file is renamed into place.
 
 use super::args::wrong;
 use super::command::{expand, split};

@@ -184,7 +184,7 @@ impl Compiler<'_> {
         if wanted && !there {
             let place = play.gather_facts.as_ref().map_or(&play.location, |facts| &facts.location);
             self.problems.push(
-                Problem::at(place.clone(), "facts are not gathered yet")
+                Problem::at(place.clone(), "fact gathering is not available")
                     .hint("write `gather_facts: false`"),
             );
         }

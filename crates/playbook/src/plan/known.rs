@@ -1,4 +1,4 @@
-//! Builds variable scopes from the data that is known in advance: the inventory, the decision and the run.
+//! Builds variable scopes from data known before execution: the inventory, the recovery decision and run metadata.
 
 use super::layers::Layers;
 use crate::inventory::{Inventory, LOCALHOST, Variable};

@@ -1,4 +1,4 @@
-//! Compiles a playbook, an inventory and a decision into ordered steps.
+//! Compiles a playbook, an inventory and a recovery decision into ordered steps.
 //!
 //! Everything that can be rendered in advance is rendered strictly, and all errors are reported at once. Values that
 //! depend on a future result are marked and never guessed: the planner sees such variables as

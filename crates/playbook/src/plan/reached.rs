@@ -1,4 +1,4 @@
-//! Gives templates the connection variables of the host that a task runs on, and `ansible_delegated_vars`.
+//! Exposes `ansible_delegated_vars` and the connection variables of a task's target host to templates.
 
 use crate::template::Scope;
 use serde_json::Value;

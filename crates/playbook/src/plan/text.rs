@@ -117,7 +117,7 @@ fn alike(hosts: &[PlannedHost], secret: bool) -> Vec<(Vec<String>, Vec<&str>)> {
 fn host_lines(host: &PlannedHost, secret: bool) -> Vec<String> {
     let mut lines = Vec::new();
     if matches!(host.condition, Settled::Runtime(_)) {
-        lines.push("only if an earlier step shows that it is needed".to_owned());
+        lines.push("runs only if needed, depending on an earlier step".to_owned());
     }
     if let Some(delegate) = &host.delegate {
         lines.push(format!("runs on {delegate}"));
@@ -148,7 +148,7 @@ fn arguments(host: &PlannedHost, secret: bool) -> Vec<String> {
         return items.iter().map(|item| format!("for {}", short(item))).collect();
     }
     match &host.args {
-        None if secret => vec!["not shown: it holds secrets".to_owned()],
+        None if secret => vec!["arguments not shown: they contain secrets".to_owned()],
         None => vec!["arguments depend on the result of an earlier step".to_owned()],
         Some(args) if args.is_empty() => Vec::new(),
         Some(args) => {

@@ -1,4 +1,4 @@
-//! Loads a role with its dependencies, and combines it with the context in which it is used.
+//! Loads a role with its dependencies, and applies the variables and keywords given where the role is used.
 
 use super::around::Around;
 use super::fields::{boolean, data, is_name, string};
@@ -214,7 +214,7 @@ impl Loader {
         {
             self.problems.push(
                 Problem::new(format!("`{}/meta/argument_specs` is not supported", role.display()))
-                    .hint("check the role's variables with `assert` and remove the file"),
+                    .hint("remove that file, and check the role's variables with `assert`"),
             );
         }
         meta

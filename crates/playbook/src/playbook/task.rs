@@ -93,7 +93,7 @@ impl Loader {
             if !INCLUDE.contains(word) && short_name(word) != name && !loops(word) {
                 let problem = format!("`{word}` cannot be used with `{name}`");
                 self.problems.push(Problem::at(key.location.clone(), problem).hint(format!(
-                    "to apply it to the included tasks, put it under `{name}: apply:`"
+                    "to apply the keyword to the included tasks, put it under `{name}: apply:`"
                 )));
             }
         }
@@ -343,7 +343,7 @@ impl<'a> Reader<'a> {
         if !task.listen.is_empty() && !self.around.handler {
             problems.push(
                 Problem::at(task.location.clone(), "only handlers can have `listen`")
-                    .hint("move the task to `handlers`, or notify it by its name"),
+                    .hint("move the task to `handlers`, or remove `listen`"),
             );
         }
         if let Some(background) = &task.background

@@ -150,7 +150,7 @@ impl Plugin {
         };
         let most = self.by_place();
         if positional > most && !self.parameters.contains(&"*") {
-            return Err(wrong(format!("it takes at most {most} arguments")));
+            return Err(wrong(format!("the call takes at most {most} arguments")));
         }
         let any = self.parameters.contains(&"**");
         if let Some(name) = named.iter().find(|name| !any && self.names().all(|n| n != **name)) {

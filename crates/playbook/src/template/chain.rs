@@ -38,7 +38,7 @@ impl Chain {
         if names.len() > MAX_DEPTH {
             return Err(TemplateError::Operation {
                 template: name.to_owned(),
-                message: format!("variables refer to each other more than {MAX_DEPTH} deep"),
+                message: format!("variables refer to each other more than {MAX_DEPTH} levels deep"),
                 chain: names,
             });
         }

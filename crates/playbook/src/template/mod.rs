@@ -2,7 +2,7 @@
 //!
 //! [`Scope`] holds the variables of one host at one point in a run. Variables are lazy and recursive: a value that
 //! contains a template is rendered when it is read, in the scope that reads it. Data (command results, loop items, the
-//! decision) is never rendered, whatever it contains, because a host's output must not be executed here.
+//! recovery decision) is never rendered, because a host's output must not be executed on this machine.
 //!
 //! A string that is one `{{ expression }}` keeps the expression's type; everything else is text,
 //! with booleans and lists spelled as Python spells them. Undefined variables are errors unless

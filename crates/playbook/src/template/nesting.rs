@@ -49,7 +49,7 @@ pub(super) fn check(value: &Value) -> Result<(), Error> {
 
 fn shallow(depth: usize) -> Result<(), Error> {
     if depth > DEEPEST {
-        return Err(refuse(format!("values are nested more than {DEEPEST} deep")));
+        return Err(refuse(format!("values are nested more than {DEEPEST} levels deep")));
     }
     Ok(())
 }

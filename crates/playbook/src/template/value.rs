@@ -57,7 +57,7 @@ pub(super) fn present(value: &Value) -> Result<&Value, Error> {
     match why_missing(value) {
         Some(error) => Err(carry(error.clone())),
         None if value.is_undefined() => {
-            Err(refuse("the condition of an `if` without `else` is false"))
+            Err(refuse("an inline `if` has a false condition and no `else`"))
         }
         None => Ok(value),
     }

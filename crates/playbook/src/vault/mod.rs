@@ -154,7 +154,7 @@ impl fmt::Debug for Vault {
 /// Why an encrypted text stays closed.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 enum VaultError {
-    #[error("this is encrypted with Ansible Vault, and there is no vault password")]
+    #[error("the content is encrypted with Ansible Vault, and there is no vault password")]
     NoPassword { id: String },
     #[error("no vault password decrypts this; tried: {}", listed(.tried))]
     WrongPassword { id: String, tried: Vec<String> },
@@ -174,7 +174,7 @@ impl VaultError {
             }
             Self::NoPassword { id } | Self::WrongPassword { id, .. } => {
                 format!(
-                    "the vault id is `{id}`: give that password with `--vault-id {id}@FILE` or \
+                    "the vault id is `{id}`: give that id's password with `--vault-id {id}@FILE` or \
                      `--vault-id {id}@prompt`"
                 )
             }

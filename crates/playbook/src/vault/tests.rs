@@ -85,7 +85,7 @@ fn the_id_is_a_nickname_unless_only_it_may_match() {
     assert_eq!(
         open(&strict, PROD).unwrap_err(),
         "all.yml:2:6: no vault password decrypts this; tried: none\n  hint: the vault id is `prod`: give \
-         that password with `--vault-id prod@FILE` or `--vault-id prod@prompt`"
+         that id's password with `--vault-id prod@FILE` or `--vault-id prod@prompt`"
     );
 }
 
@@ -98,7 +98,7 @@ fn what_does_not_open_says_where_it_stands_and_what_was_tried() {
     );
     assert_eq!(
         open(&Vault::default(), DEFAULT).unwrap_err(),
-        "all.yml:2:6: this is encrypted with Ansible Vault, and there is no vault password\n  hint: \
+        "all.yml:2:6: the content is encrypted with Ansible Vault, and there is no vault password\n  hint: \
          add `--ask-vault-pass` or `--vault-password-file FILE`"
     );
 }

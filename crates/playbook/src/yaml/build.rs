@@ -103,7 +103,7 @@ impl<'a> Builder<'a> {
 
     fn alias(&mut self, id: usize, location: Location) -> Result<Node, Problem> {
         let Some(node) = self.anchors.get(&id) else {
-            return Err(Problem::at(location, "an alias refers to the value that it is part of"));
+            return Err(Problem::at(location, "an alias refers to a value that contains the alias"));
         };
         self.aliased += count(node);
         if self.aliased > MAX_ALIASED_NODES {

@@ -1,4 +1,4 @@
-//! Suggests similar names for one that the operator may have mistyped.
+//! Suggests similar names for a name that the operator may have mistyped.
 
 use strsim::osa_distance;
 

@@ -21,7 +21,7 @@ impl KnownHost {
         let Some(signed_by) = signed_by else { return self.check(&key) };
         let invalid = |what: String| Distrust {
             reason: format!(
-                "its certificate `{}`, signed by the CA at {}, {what}",
+                "the host certificate `{}`, signed by the CA at {}, {what}",
                 certificate.key_id(),
                 signed_by.place()
             ),
@@ -56,7 +56,7 @@ impl KnownHost {
 fn host_key(data: &KeyData) -> Result<HostKey, Distrust> {
     let key = PublicKey::from(data.clone());
     let blob = key.to_bytes().map_err(|error| Distrust {
-        reason: format!("its certificate cannot be read: {error}"),
+        reason: format!("cannot read the host certificate: {error}"),
         hint: "check the server's `HostCertificate`".into(),
     })?;
     let kind = match data.algorithm() {

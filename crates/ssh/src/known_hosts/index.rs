@@ -1,4 +1,4 @@
-//! Indexes a `known_hosts` file by host, so that each of ten thousand hosts need not scan the lines of all others.
+//! Indexes a `known_hosts` file by host, so that a lookup stays fast with ten thousand hosts.
 
 use std::collections::HashMap;
 use std::ops::Range;

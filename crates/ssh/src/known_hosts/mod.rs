@@ -133,7 +133,7 @@ impl KnownHost {
             Some(authority) => Err(Distrust {
                 reason: format!(
                     "the host is known only through the certificate authority at {}, but presented no \
-                     certificate from it, only the {} key {}",
+                     certificate from that CA, only the {} key {}",
                     authority.place(),
                     key.kind,
                     key.fingerprint()
@@ -151,7 +151,7 @@ impl KnownHost {
         let (kind, fingerprint) = (&key.kind, key.fingerprint());
         Err(Distrust {
             reason: format!("the {kind} key {fingerprint} is revoked at {}", entry.place()),
-            hint: "find out why it was revoked; the host needs a new key".into(),
+            hint: "find out why the key was revoked; the host needs a new key".into(),
         })
     }
 
@@ -165,7 +165,7 @@ impl KnownHost {
         let (kind, known) = (&entry.key.kind, entry.key.fingerprint());
         Distrust {
             reason: format!(
-                "its key changed: it presented {offered}, but the known key is {kind} {known} at {}",
+                "the key changed: the host presented {offered}, but the known key is {kind} {known} at {}",
                 entry.place()
             ),
             hint: format!(
@@ -207,7 +207,7 @@ impl KnownHost {
     fn accept(&self, key: &HostKey) -> Result<(), Distrust> {
         let Some(path) = self.trust.files.first() else { return Err(self.unknown(key)) };
         let failed = |error: std::io::Error| Distrust {
-            reason: format!("its key cannot be written to `{}`: {error}", path.display()),
+            reason: format!("the key cannot be written to `{}`: {error}", path.display()),
             hint: "use a writable `known_hosts` file".into(),
         };
         if path == Path::new("/dev/null") {

@@ -2,8 +2,8 @@
 //!
 //! Every script first prints a random marker on both output streams. Output before it (from a shell's rc file, or
 //! `sudo`'s prompt, lecture and warnings) is removed. If the marker is missing, the script never ran, and that output
-//! explains why. When a password is configured, standard input is held back until the marker, so that only the method
-//! that asked for the password ever reads it.
+//! explains why. When a password is configured, standard input is held back until the marker, so that only the `become`
+//! method that prompted can read the password.
 
 mod method;
 mod refusal;
@@ -113,7 +113,7 @@ pub(super) fn prepare(
     let script = shell.line(&talk.command_line(script, terminal), &talk.shell_mark());
     if script.len() > LONGEST || script.contains('\0') {
         let reason = "the script is too long for one command, or contains a NUL byte";
-        return Err(local("script", format!("{reason}; send it over standard input")));
+        return Err(local("script", format!("{reason}; send the script over standard input")));
     }
     Ok(Prepared { script, talk })
 }

@@ -71,7 +71,7 @@ impl Talk {
             }
             RunAsMethod::Su if !password => format!("a password is required: use -K{said}"),
             RunAsMethod::Doas if password && !self.terminal => {
-                format!("doas reads the password from a terminal, and there is none{said}")
+                format!("doas needs a terminal to read the password, but has none{said}")
             }
             RunAsMethod::Doas if self.answered > 0 => format!("wrong password{said}"),
             RunAsMethod::Doas if words.contains("uthenti") || words.contains("password") => {

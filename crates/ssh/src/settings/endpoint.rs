@@ -111,7 +111,7 @@ fn methods(options: &Options) -> Result<Option<Vec<Method>>, Problem> {
     let find = |name: &&str| every.iter().find(|(known, ..)| known == name);
     let found: Vec<_> = names.iter().filter_map(find).filter(|(.., option)| on(option)).collect();
     if found.is_empty() {
-        let message = "no login method is left: only `publickey`, `keyboard-interactive` and \
+        let message = "no supported login method is enabled: only `publickey`, `keyboard-interactive` and \
                        `password` are supported";
         return Err(options.problem("preferredauthentications", message));
     }

@@ -87,7 +87,7 @@ impl client::Handler for Client {
                 if !allows(self.authorities.as_ref(), signed_with.as_str()) {
                     return Err(HandshakeError::HostKey(Distrust {
                         reason: format!(
-                            "its certificate is signed with `{signed_with}`, which is not trusted"
+                            "the host certificate is signed with `{signed_with}`, which is not trusted"
                         ),
                         hint: "have the certificate reissued, or set `CASignatureAlgorithms`"
                             .into(),

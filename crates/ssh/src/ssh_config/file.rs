@@ -39,7 +39,7 @@ impl Directive {
         let Some(keyword) = keywords::find(name) else {
             let near = did_you_mean(&near_matches(name, keywords::names()));
             let hint = near.unwrap_or_else(|| {
-                "if another program needs this option, add `IgnoreUnknown` above it".into()
+                "if another program needs this option, add `IgnoreUnknown` above this line".into()
             });
             return Err(problem(format!("`{name}` is not an ssh option")).hint(hint));
         };
@@ -112,7 +112,7 @@ impl Reader<'_> {
         };
         let mut lines = Vec::new();
         if (self.origin.guarded || depth > 0) && others_can_write(path) {
-            let message = format!("`{name}` is writable by others, so ssh refuses to use it");
+            let message = format!("`{name}` is writable by others, so ssh refuses to use the file");
             let hint = format!("run `chmod go-w {name}`; the owner must be you or root");
             lines.push(Line::Wrong(Problem::new(message).hint(hint)));
         }

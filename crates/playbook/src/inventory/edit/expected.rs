@@ -1,4 +1,4 @@
-//! Computes the inventory that an edit should produce, and compares the result with it.
+//! Computes the inventory that an edit should produce, and compares the edited inventory with it.
 
 use super::{Step, typed};
 use crate::error::Problem;

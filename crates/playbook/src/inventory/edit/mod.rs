@@ -1,4 +1,4 @@
-//! Edits the operator's inventory files, preserving every byte outside the change.
+//! Edits the operator's inventory files, preserving every byte outside the edited entries.
 //!
 //! The edited text is parsed again. If the result is not exactly the intended inventory, nothing is written.
 
@@ -71,7 +71,7 @@ impl Inventory {
             scripts.map(|file| format!("`{}`", file.path.display())).collect();
         let names = scripts.join(", ");
         (!scripts.is_empty()).then(|| {
-            format!("hosts come from the script {names}; change them in the script's data source")
+            format!("hosts come from the script {names}; edit the script's data source instead")
         })
     }
 }
@@ -116,7 +116,7 @@ impl Editor<'_> {
                 }
             }
         }
-        Err(self.nowhere(&format!("no file that can be edited defines the group `{group}`")))
+        Err(self.nowhere(&format!("the group `{group}` is not defined in any editable file")))
     }
 
     fn take_out(&mut self, group: &str, host: &str, moving: bool) -> Result<(), Problem> {

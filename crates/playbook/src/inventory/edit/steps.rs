@@ -82,7 +82,7 @@ impl Inventory {
         };
         let Some((name, _)) = variables.iter().find(differs) else { return Ok(()) };
         Err(Problem::new(format!("`{host}` is already in the inventory, but `{name}` is unset or different"))
-            .hint("change its variables in the inventory file, or leave out `--set` to only add it to groups"))
+            .hint("change the host's variables in the file, or leave out `--set` to only add the host to groups"))
     }
 
     /// Takes a host out of every group.
@@ -106,7 +106,7 @@ impl Inventory {
             }
             if !through.contains(group) {
                 let through = through.join("`, `");
-                let message = format!("`{host}` is in `{group}` because it is in `{through}`");
+                let message = format!("`{host}` is in `{group}` through the group `{through}`");
                 return Err(Problem::new(message).hint(format!("remove the host from `{through}`")));
             }
         }

@@ -99,7 +99,7 @@ fn braces(key: &Node) -> Problem {
         key.location.clone(),
         "this entry is written in braces or quotes, which this command cannot edit",
     )
-    .hint("edit it by hand, or write one line for each name")
+    .hint("edit the entry by hand, or write one line for each name")
 }
 
 fn spaces(count: usize) -> String {

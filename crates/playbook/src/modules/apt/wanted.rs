@@ -161,7 +161,7 @@ fn deb(args: &Args) -> Result<Option<String>, ModuleError> {
     match args.text("deb")? {
         None => Ok(None),
         Some(url) if url.contains("://") => {
-            Err(wrong("deb", "must be a file on the host; fetch it with `get_url` first"))
+            Err(wrong("deb", "must be a file on the host; fetch the package with `get_url` first"))
         }
         Some(path) => paths::check("deb", &path).map(Some),
     }

@@ -140,6 +140,6 @@ fn expect_checksum(args: &Args, source: &Source) -> Result<(), ModuleError> {
         return Ok(());
     }
     Err(ModuleError::Failed(format!(
-        "the file does not match the expected checksum {expected}; it has {found}"
+        "the file does not match the expected checksum {expected}; found {found}"
     )))
 }

@@ -1,4 +1,4 @@
-//! Exposes facts as variables: under `ansible_facts` without a prefix, and each at the top level.
+//! Exposes facts as variables: under `ansible_facts` without a prefix, and also as top-level variables.
 
 use serde_json::{Map, Value};
 

@@ -140,7 +140,7 @@ async fn nothing_is_done_with_input_that_is_cut_off() {
         *bench.shell.dies_after.lock().unwrap() = Some(bytes);
         assert!(bench.run("shell", shell.clone()).await.unwrap().failed);
         let error = bench.run("sysctl", sysctl.clone()).await.unwrap_err().to_string();
-        assert!(error.contains("its input was truncated"), "{error}");
+        assert!(error.contains("the input was truncated"), "{error}");
         assert_eq!(std::fs::read_to_string(&file).unwrap(), old);
     }
     *bench.shell.dies_after.lock().unwrap() = None;

@@ -102,7 +102,7 @@ impl Job {
     async fn read(context: &Context, args: &Args) -> Result<Self, ModuleError> {
         let written = args.required_text("src")?;
         if written.contains("://") {
-            return Err(wrong("src", "cannot be a URL; fetch it with `get_url` first"));
+            return Err(wrong("src", "cannot be a URL; download the archive with `get_url` first"));
         }
         let (src, local) = if args.boolean("remote_src", false)? {
             (paths::check("src", &paths::expanded(context, &written).await?)?, None)
@@ -212,7 +212,7 @@ impl Job {
     ) -> Result<Option<Outcome>, ModuleError> {
         let missing = |program: &str| ModuleError::Refused {
             reason: format!("there is no `{program}` on `{}`", context.connection.host()),
-            hint: format!("install it first, for example with `package: name={program}`"),
+            hint: format!("install `{program}` first, for example with `package: name={program}`"),
         };
         let msg = match output.rc {
             0 => return Ok(None),

@@ -158,7 +158,7 @@ fn field(
     let text = args.text(name)?;
     match &text {
         Some(value) if value.chars().any(|c| c.is_control() || !usable(c)) => {
-            Err(wrong(name, "contains a character that is invalid in an account"))
+            Err(wrong(name, "contains a character that is invalid in a passwd entry"))
         }
         _ => Ok(text),
     }

@@ -176,7 +176,7 @@ impl<'t> Evaluator<'t> {
     fn deeper<T>(&mut self, run: impl FnOnce(&mut Self) -> Result<T, Error>) -> Result<T, Error> {
         if self.depth >= MAX_DEPTH {
             return Err(refuse(format!(
-                "macros and loops call each other more than {MAX_DEPTH} deep"
+                "macros and loops call each other more than {MAX_DEPTH} levels deep"
             )));
         }
         self.depth += 1;

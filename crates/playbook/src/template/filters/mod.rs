@@ -65,7 +65,7 @@ static FILTERS: LazyLock<BTreeMap<&'static str, &'static Plugin>> = LazyLock::ne
 const REFUSED: &[(&str, &str)] = &[
     ("password_hash", "hash the password once with `mkpasswd` and keep the hash in the vault"),
     ("vault", "encrypt the value with `ansible-vault encrypt_string`"),
-    ("unvault", "tag the value with `!vault`; it is then decrypted when it is read"),
+    ("unvault", "tag the value with `!vault`, which decrypts the value on use"),
     ("pprint", "use `to_nice_json` or `to_nice_yaml`"),
     ("x509_certificate_info", "read the certificate on the host with `openssl x509 -noout -text`"),
     ("xmlattr", "write the attributes explicitly"),

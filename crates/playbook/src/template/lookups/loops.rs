@@ -93,7 +93,7 @@ pub(super) fn subelements(asked: &Asked<'_>) -> Result<Vec<Value>, Error> {
         [elements, path, flags] => (elements, path, Some(flags)),
         _ => return Err(refuse("`subelements` takes a list, a key and optional flags")),
     };
-    let Some(path) = path.as_str() else { return Err(refuse("the key must be text")) };
+    let Some(path) = path.as_str() else { return Err(refuse("`subelements` needs a text key")) };
     let skip_missing = match flags.and_then(|flags| entry(flags, &Value::from("skip_missing"))) {
         Some(flag) if flag.as_str().is_some() => filters::to_bool(&flag),
         Some(flag) => truth(&flag)?,
