@@ -93,9 +93,7 @@ impl Members {
             return Err(Problem::new("the inventory has no hosts in the group `etcd`").hint(
                 distribution::group_missing(inventory)
                     .or_else(|| did_you_mean(&near))
-                    .unwrap_or_else(|| {
-                        "check that `-i` names the cluster's inventory".to_owned()
-                    }),
+                    .unwrap_or_else(|| "check that `-i` names the cluster's inventory".to_owned()),
             ));
         };
         if let Some(hosts) = distribution::several_clusters(inventory) {

@@ -42,8 +42,7 @@ pub(super) fn of(view: &EtcdView<'_>) -> Vec<Remedy> {
 fn crashing(view: &EtcdView<'_>) -> Option<Remedy> {
     let node = view.nodes.iter().find(|node| view.crash(node).is_some())?;
     let (host, line) = (node.label(), view.crash(node)?);
-    let what =
-        format!("the server on {host} exits at every start; its last log line: {line}");
+    let what = format!("the server on {host} exits at every start; its last log line: {line}");
     Some(Remedy::from(what).by(remedy::log(view, node)))
 }
 
@@ -206,9 +205,7 @@ fn too_few(view: &EtcdView<'_>) -> Option<Remedy> {
         return None;
     }
     if let Some(own) = view.advice(Topic::ThirdMember) {
-        return Some(
-            format!("{}: with two members, one failure loses quorum", own.what).into(),
-        );
+        return Some(format!("{}: with two members, one failure loses quorum", own.what).into());
     }
     let (group, join) = if view.stacked() || view.operated() {
         ("kube_control_plane", "add-control-plane")

@@ -339,8 +339,7 @@ fn same_architecture(
         let bare = node.etcd().filter(|it| it.tools.etcd.is_none() || it.tools.etcdctl.is_none());
         if let Some(own) = bare.and_then(architecture).filter(|own| *own != theirs) {
             let host = node.label();
-            let reason =
-                format!("{host} ({own}) cannot run the binaries of {source} ({theirs})");
+            let reason = format!("{host} ({own}) cannot run the binaries of {source} ({theirs})");
             let remedy = format!(
                 "install etcd and etcdctl of the cluster's version on {host}, then run again"
             );

@@ -162,8 +162,7 @@ pub(super) fn unhealthy(view: &EtcdView<'_>) -> Result<(), RefusalBuilder> {
         return Ok(());
     }
     let (list, are) = (names(&unwell), are(unwell.len(), "is", "are"));
-    let reason =
-        format!("{list} {are} not healthy, so no etcd member can be added or removed yet");
+    let reason = format!("{list} {are} not healthy, so no etcd member can be added or removed yet");
     Err(RefusalBuilder::new("I-05", reason)
         .seen(seen(&unwell))
         .ways(remedies(view, &unwell))
@@ -216,8 +215,7 @@ pub(super) fn led(view: &EtcdView<'_>) -> Result<(), RefusalBuilder> {
         view.members().filter(|node| node.view.is_some_and(|view| view.leader.is_some())).collect();
     if !follows.is_empty() {
         let follow = are(follows.len(), "follows", "follow");
-        let reason =
-            format!("{} {follow} a leader, but a read from etcd fails", names(&follows));
+        let reason = format!("{} {follow} a leader, but a read from etcd fails", names(&follows));
         return Err(RefusalBuilder::new("I-03", reason)
             .seen(seen(&follows))
             .remedy("wait a minute for the election to end, then try again")
@@ -302,9 +300,7 @@ pub(super) fn removed_unseen(
     let refusal = RefusalBuilder { only_unattended: true, ..RefusalBuilder::new("I-02", reason) };
     Err(refusal
         .seen(seen(&unseen))
-        .remedy(format!(
-            "bring {list} back online, or wait for a reboot to finish, then try again"
-        ))
+        .remedy(format!("bring {list} back online, or wait for a reboot to finish, then try again"))
         .remedy(
             Remedy::from(format!(
                 "only if {list} {are} permanently gone, or certain to stay powered off"

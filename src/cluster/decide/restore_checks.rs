@@ -37,8 +37,7 @@ pub(super) fn usable_snapshot(
                 .remedy(format!("install etcd {held} first, or use a snapshot from etcd {server}")))
         }
         (None, _) => {
-            let text =
-                format!("restore `{path}`, although the snapshot's etcd version is unknown");
+            let text = format!("restore `{path}`, although the snapshot's etcd version is unknown");
             draft.confirm.push(text);
             Ok(())
         }

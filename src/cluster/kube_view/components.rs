@@ -83,10 +83,7 @@ impl<'a> KubeView<'a> {
                 }
             }
         }
-        lacks
-            .iter()
-            .map(|(feature, host)| format!("lacks {feature}, which {host} has"))
-            .collect()
+        lacks.iter().map(|(feature, host)| format!("lacks {feature}, which {host} has")).collect()
     }
 }
 

@@ -132,7 +132,9 @@ fn must_be_its_cluster(
     let saved = local_snapshots(operation.main()).into_iter().find(|path| path.is_file());
     failure.hints.extend(saved.map(|path| {
         let path = quote(&format!("etcd_snapshot={}", path.display()));
-        format!("if the cluster has moved to new hosts: `rrecover play restore-cluster-state -e {path}`")
+        format!(
+            "if the cluster has moved to new hosts: `rrecover play restore-cluster-state -e {path}`"
+        )
     }));
     Err(failure)
 }

@@ -65,9 +65,8 @@ pub(super) async fn prepare(undo: &Undo<'_>, with: &Preparation<'_>) -> Result<P
         "the undo neither removes files that the run added nor reverts Kubernetes objects"
             .to_owned(),
     );
-    remarks.extend(
-        unseen.iter().map(|reason| format!("warning: {reason}; the undo skips that host")),
-    );
+    remarks
+        .extend(unseen.iter().map(|reason| format!("warning: {reason}; the undo skips that host")));
     remarks.extend(undo.overtaken(Change::Files));
     let hosts: Map<_, _> = hosts.iter().map(|host| (host.name.clone(), json!(host))).collect();
     let variables = vec![("rr_undo", json!({ "runs": runs, "hosts": hosts }))];

@@ -282,9 +282,7 @@ impl<'a> Proof<'a> {
     fn unreached(&self, member: &str, reason: &str) -> ModuleError {
         let (host, url) = (self.host(), &self.url);
         ModuleError::Refused {
-            reason: format!(
-                "{member} cannot reach {host} at {url}: {reason}. No member was added"
-            ),
+            reason: format!("{member} cannot reach {host} at {url}: {reason}. No member was added"),
             hint: format!(
                 "correct {}, or open the port between the hosts, then run the same command again",
                 self.named_by_url()

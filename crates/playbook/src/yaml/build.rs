@@ -103,7 +103,10 @@ impl<'a> Builder<'a> {
 
     fn alias(&mut self, id: usize, location: Location) -> Result<Node, Problem> {
         let Some(node) = self.anchors.get(&id) else {
-            return Err(Problem::at(location, "an alias refers to a value that contains the alias"));
+            return Err(Problem::at(
+                location,
+                "an alias refers to a value that contains the alias",
+            ));
         };
         self.aliased += count(node);
         if self.aliased > MAX_ALIASED_NODES {

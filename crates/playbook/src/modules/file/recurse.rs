@@ -78,8 +78,7 @@ fn modes(
             continue;
         }
         if mode.of(Base { mode: then, directory, umask }) != Some(then) {
-            let msg =
-                "cannot be set recursively: applying the mode twice gives a different result";
+            let msg = "cannot be set recursively: applying the mode twice gives a different result";
             return Err(super::super::args::wrong("mode", msg));
         }
         let kind = if directory { "-type d" } else { "! -type d ! -type l" };
