@@ -336,7 +336,8 @@ async fn ask_from(access: &EtcdAccess, look: host::Look, target: &ProbeHost) -> 
     asked
 }
 
-/// Adds the space quota, because etcd before 3.6 omits it. For a nearly full database, adds the largest key prefix.
+/// Records the space quota, because etcd before 3.6 does not report it. If the database is nearly full, also records
+/// the key prefix that uses the most space.
 async fn size_up(etcd: &mut EtcdHost, quota: i64, access: &EtcdAccess, target: &ProbeHost) {
     let urls = own_urls(target, etcd.config.as_ref());
     if let Ok(view) = &mut etcd.own_view {

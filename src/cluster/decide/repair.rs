@@ -289,8 +289,8 @@ pub(super) fn is_converged(view: &EtcdView<'_>, promised: &[JoiningMember]) -> b
         })
 }
 
-/// Returns whether this run finishes an interrupted run. For a rollback, the interrupted run must also have made the
-/// newest restore on the hosts; otherwise that restore belongs to an earlier rollback.
+/// Returns whether this run resumes an interrupted run. A rollback counts as resumed only if the interrupted run
+/// performed the most recent restore on the hosts. Otherwise, that restore is from an earlier rollback.
 pub(super) fn finishes(view: &EtcdView<'_>) -> bool {
     let restored_by = newest_restore(view.status).map(|run| run.trim_end_matches("-alone"));
     let interrupted = view.wanted.interrupted_run.as_deref();

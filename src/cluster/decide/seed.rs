@@ -214,7 +214,7 @@ pub(super) fn tool(etcd: &EtcdHost) -> Result<(&'static str, Version), String> {
     ))
 }
 
-/// Returns the names and version of the missing restore tools for a message, and their pronoun ("it" or "them").
+/// Describes the missing restore tools and their version. Also returns the matching pronoun: "it" or "them".
 pub(super) fn missing_tools(etcd: &EtcdHost) -> (String, &'static str) {
     let version = etcd.tools.etcd.as_deref().unwrap_or("of the server's version");
     match etcd.tools.etcdctl {

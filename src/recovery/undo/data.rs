@@ -43,7 +43,8 @@ struct Search<'s> {
     problems: Vec<String>,
 }
 
-/// Prepares the rollback. `None` in check mode if only old data directories exist: reading them writes to the hosts.
+/// Prepares the rollback. In check mode, returns `None` if the only sources are old data directories, because these
+/// cannot be read without modifying the hosts.
 pub(super) async fn prepare(
     undo: &Undo<'_>,
     with: &Preparation<'_>,
