@@ -212,7 +212,7 @@ mod tests {
     fn what_each_side_says_of_a_certificate_is_told_apart() {
         let day = |day: u64| UnixTime::since_unix_epoch(Duration::from_secs(86_400 * day));
         let expired = CertificateError::ExpiredContext { time: day(3), not_after: day(1) };
-        let reason = "it expired on 1970-01-02".to_owned();
+        let reason = "the certificate expired on 1970-01-02".to_owned();
         assert_eq!(shown(&expired), Some(PeerAnswer::Distrusted { reason, expired: true }));
         for fault in [CertificateError::UnknownIssuer, CertificateError::BadSignature] {
             let reason = UNKNOWN_AUTHORITY.to_owned();

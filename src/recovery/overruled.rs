@@ -72,7 +72,7 @@ mod tests {
         let own = json!({"ansible_user": "core", "ansible_ssh_private_key_file": "/other"});
         let told = given.overruled(&[target(&own, &given)]);
         assert_eq!(told.len(), 2, "{told:?}");
-        assert!(told[0].starts_with("`--user admin` isn't used for node1: "), "{told:?}");
+        assert!(told[0].starts_with("`--user admin` is ignored for node1: "), "{told:?}");
         // What each sentence says to type does what it says.
         let typed = json!({"ansible_user": "admin", "ansible_ssh_private_key_file": "/key"});
         assert_eq!(given.overruled(&[target(&typed, &given)]), Vec::<String>::new());

@@ -151,7 +151,7 @@ impl Operator {
         match ended.result {
             Err(failure)
                 if failure.message.starts_with("refused")
-                    && !failure.message.contains("agreed") =>
+                    && !failure.message.contains("than confirmed") =>
             {
                 self.refused = Some((options, failure.hints));
             }
