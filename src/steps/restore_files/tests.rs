@@ -185,7 +185,7 @@ async fn without_openssl_certificates_do_not_keep_the_old_address_silently() {
     ));
     let mut context = context("here", scratch.path());
     context.environment.push(("PATH".to_owned(), format!("{top}/bin")));
-    let args = json!({"src": archive(&pki), "addresses": {"10.0.0.1": "10.9.9.9"}});
+    let args = json!({"src": archive(&pki), "remote_dir": scratch.path().join("kept"), "addresses": {"10.0.0.1": "10.9.9.9"}});
     let error = task(&context, "restore_files", args).await.unwrap_err().to_string();
     assert!(error.contains("there is no openssl"), "{error}");
 }
@@ -217,7 +217,7 @@ async fn without_the_key_of_its_authority_a_certificate_is_not_given_another_add
         pki.display()
     ));
     let context = context("here", scratch.path());
-    let args = json!({"src": archive(&pki), "addresses": {"10.0.0.1": "10.9.9.9"}});
+    let args = json!({"src": archive(&pki), "remote_dir": scratch.path().join("kept"), "addresses": {"10.0.0.1": "10.9.9.9"}});
     let error = task(&context, "restore_files", args).await.unwrap_err().to_string();
     assert!(error.contains("the key of its CA is not in the backup"), "{error}");
 }
