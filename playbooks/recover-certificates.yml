@@ -94,7 +94,7 @@
 
 # 4. A kubelet that was shut out may ask for more. Nodes of the inventory get it, nobody else.
 - name: Approve certificate requests
-  hosts: "{{ [cluster.kube.coordinator] if cluster.kube.renew.hosts else [] }}"
+  hosts: "{{ [cluster.kube.coordinator] if cluster.kube.renew.hosts and cluster.kube.coordinator else [] }}"
   gather_facts: false
   become: true
   tasks:

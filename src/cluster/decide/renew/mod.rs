@@ -162,7 +162,9 @@ impl<'a> Ending<'_, 'a> {
                 .iter()
                 .any(|one| one.issuer() == Issuer::Kubeadm);
             let outdated = kube.outdated(self.kube_view.now()).next().is_some();
-            let refused = of_etcd && self.kube_view.ready_apis().all(|ready| ready != *host);
+            // A kubelet with an expired certificate exits, so its API server has to be started and waited for.
+            let refused = (of_etcd || renew.hosts.contains_key(*host))
+                && self.kube_view.ready_apis().all(|ready| ready != *host);
             kube.manifests.contains_key("kube-apiserver")
                 && self.within_limit(host)
                 && (renewed || outdated || refused)

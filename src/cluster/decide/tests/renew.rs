@@ -90,6 +90,15 @@ fn hosts(kube: &KubeDecision) -> Vec<&str> {
 }
 
 #[test]
+fn a_control_plane_that_is_down_for_its_kubelet_certificate_alone_is_restarted() {
+    let kube = healthy().end("node1", "kubelet-client-current.pem").no_api().kube_decided();
+    assert_eq!(
+        (kube.restart, kube.coordinator),
+        (vec!["node1".to_owned()], Some("node1".to_owned()))
+    );
+}
+
+#[test]
 fn nothing_is_touched_while_nothing_ends() {
     let decision = healthy().decided();
     assert_eq!(decision.action, Action::Nothing);
