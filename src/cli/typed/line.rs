@@ -111,6 +111,9 @@ impl Line {
         let variables = self.variables().into_iter().filter(|_| !edits);
         let variables = variables.filter(|one| same || !OF_ONE_PLAYBOOK.contains(&name(one)));
         let variables = variables.filter(|one| !OF_THIS_MOMENT.contains(&name(one)));
+        // `exec` needs only the variables that may say how to reach a host.
+        let of_recovery = |name: &str| name.starts_with("rr_") || name.starts_with("etcd_");
+        let variables = variables.filter(|one| bare.path != ["exec"] || !of_recovery(name(one)));
         whole.add_variables(variables.collect(), &takes);
         Some(whole)
     }

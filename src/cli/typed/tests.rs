@@ -83,6 +83,14 @@ fn a_variable_that_nothing_reads_is_not_handed_on() {
 }
 
 #[test]
+fn exec_does_not_inherit_the_variables_of_a_recovery() {
+    let typed =
+        typed("rrecover play recover-control-plane -i h -e rr_restore_from=a -e ansible_user=b");
+    let hint = typed.text("next: rrecover exec a -- true", false);
+    assert!(hint.contains("ansible_user=b") && !hint.contains("rr_restore_from"), "{hint}");
+}
+
+#[test]
 fn nothing_is_completed_twice_and_a_command_may_end_its_line() {
     let typed = typed("rrecover diagnose -i a -i b -e @vars.yml -e x=1");
     let once = typed.text("next: rrecover play recover-control-plane -e x=2", false);
