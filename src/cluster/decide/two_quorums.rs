@@ -14,7 +14,8 @@ pub(super) fn split_brain(view: &EtcdView<'_>) -> Result<(), RefusalBuilder> {
         "I-03",
         "two etcd clusters have quorum at the same time, and you must choose which cluster to keep",
     );
-    let clusters = view.clusters.iter().filter(|cluster| cluster.count.quorum.present);
+    // The first advice is to stop the cluster that is least likely to be the right one.
+    let clusters = view.clusters.iter().rev().filter(|cluster| cluster.count.quorum.present);
     Err(clusters.fold(refusal, |refusal, cluster| {
         let (seen, stop) = one_of_two(view, cluster);
         refusal.seen([seen]).remedy(stop)
