@@ -97,6 +97,8 @@ start_etcd() {
 		}
 		move_manifest "$found" "$manifest"
 	fi
+	# A kubelet that is disabled would not start etcd after the next reboot.
+	systemctl enable --quiet "$kubelet_unit" >&2 || :
 	# Restart the kubelet to clear its restart back-off of up to five minutes. Running pods are not affected.
 	[ -n "$(pod_process)" ] || systemctl --no-block restart "$kubelet_unit" >&2
 }
