@@ -37,6 +37,7 @@ nav:
   - docs/tutorial.md
   - In an outage:
       - docs/guides/diagnose.md
+      - docs/guides/connection-refused.md
       - docs/guides/quorum-lost.md
       - docs/guides/control-plane-dead.md
       - docs/guides/certificates-expired.md

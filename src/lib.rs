@@ -29,6 +29,7 @@ pub mod playbook;
 mod probe;
 pub mod recovery;
 pub mod report;
+mod scrubber;
 mod steps;
 #[cfg(test)]
 mod testing;

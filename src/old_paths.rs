@@ -61,6 +61,7 @@ pub(crate) mod cluster {
 pub(crate) mod kube {
     #[doc(hidden)]
     pub mod judge {
+        pub use crate::cluster::chain::{judge, maybe_off};
         pub use crate::cluster::kube_view::*;
     }
     #[doc(hidden)]

@@ -35,10 +35,10 @@ const RECOVERY: &Table = &[
     ("inventory", &["cluster", "error"]),
     ("lab", &["error", "redact", "template", "transport"]),
     ("modules", &["steps"]),
-    ("monitoring", &["cluster", "inventory", "journal", "playbook", "redact"]),
+    ("monitoring", &["cluster", "inventory", "journal", "playbook", "redact", "scrubber"]),
     (OLD_PATHS, &["*"]),
     ("playbook", &["modules", "template", "yaml"]),
-    ("probe", &["cluster", "etcd_api", "formats", "redact", "transport"]),
+    ("probe", &["cluster", "etcd_api", "formats", "redact", "scrubber", "transport", "yaml"]),
     (
         "recovery",
         &[
@@ -63,6 +63,7 @@ const RECOVERY: &Table = &[
         ],
     ),
     ("report", &["cluster", "error", "event", "plan", "redact", "transport"]),
+    ("scrubber", &["journal", "redact"]),
     (
         "steps",
         &[

@@ -15,9 +15,9 @@ enter_scratch() {
 	cd "$scratch" || exit
 }
 
-# Prints the end of the log as the error, and fails.
+# Prints the log's fatal error, or else its end, and fails.
 scratch_failed() {
-	tail -n 3 "$scratch/log" >&2
+	grep -a -m 1 -E '"level":"(panic|fatal)"|^(panic|fatal error): ' "$scratch/log" >&2 || tail -n 3 "$scratch/log" >&2
 	return 1
 }
 

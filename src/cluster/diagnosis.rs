@@ -3,9 +3,9 @@
 mod troubles;
 
 use self::troubles::troubles;
+use super::chain::{judge, obstacles};
 use super::decision::{Diagnosis, Finding, MemberVerdict, Remedy, Severity, Verdict};
 use super::etcd_view::{EtcdNode, EtcdView, names, not_checked};
-use super::kube_view::judge;
 use super::quorum_options::{QuorumOptions, has_no_data, with_data};
 use super::words::are;
 
@@ -164,6 +164,7 @@ fn sentence(view: &EtcdView<'_>, options: &QuorumOptions<'_, '_>, verdict: Verdi
     let full = (!full.is_empty()).then(|| format!("the disk of {} is full", names(&full)));
     let why = [Some(troubles(view, &unwell)), view.stale_alarms(), full.clone()];
     let why: Vec<String> = why.into_iter().flatten().filter(|text| !text.is_empty()).collect();
+    let obstacles = obstacles(view, &unwell).summaries;
     match verdict {
         Verdict::Ok if full.is_some() => format!("etcd has quorum, but {}", why.join("; ")),
         Verdict::Ok => {
@@ -175,8 +176,8 @@ fn sentence(view: &EtcdView<'_>, options: &QuorumOptions<'_, '_>, verdict: Verdi
         Verdict::DegradedQuorumKept => {
             format!("etcd has quorum, but is degraded: {}", why.join("; "))
         }
-        Verdict::QuorumLostRecoverable if crashing(view).is_some() => {
-            format!("quorum is lost, as etcd crashes on {}", crashing(view).unwrap_or_default())
+        Verdict::QuorumLostRecoverable if !obstacles.is_empty() => {
+            format!("quorum is lost, as {}", obstacles.join("; "))
         }
         Verdict::QuorumLostRecoverable if options.start_suffices(view) => format!(
             "quorum is lost, but only because etcd is down on {}: starting etcd brings quorum back",
@@ -215,11 +216,6 @@ fn unconfirmed(view: &EtcdView<'_>) -> String {
         "but they don't agree on a leader: the network is split, or an election is in progress"
     };
     format!("enough members are running for quorum, {but}")
-}
-
-/// Returns the host of a single-member cluster whose etcd crashes on every start.
-fn crashing(view: &EtcdView<'_>) -> Option<String> {
-    view.nodes.iter().find(|node| view.crash(node).is_some()).map(EtcdNode::label)
 }
 
 /// Describes a loss of quorum that neither starting nor repairing members would fix.

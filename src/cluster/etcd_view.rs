@@ -5,6 +5,7 @@ mod configured;
 mod divergence;
 mod judge;
 mod peers;
+mod trouble;
 mod words;
 
 pub(super) use self::clusters::{Cluster, rank};
@@ -144,9 +145,16 @@ impl<'a> EtcdView<'a> {
         self.strategy().manager == Manager::Operator
     }
 
-    /// Returns the last log line if the only voter keeps crashing. With more voters, a member may just await peers.
-    pub(super) fn crash(&self, node: &EtcdNode<'a>) -> Option<&'a str> {
-        node.etcd().filter(|_| self.quorum.voters == 1)?.crash.as_deref()
+    /// Returns the error with which a member exits at every start. A server that runs etcd may crash although its
+    /// member answers; in a larger cluster, it may just be waiting for peers.
+    pub(super) fn crash(&self, node: &EtcdNode<'_>) -> Option<&'a str> {
+        let etcd = self.status.hosts.get(node.host?)?.etcd.as_ref().filter(|_| node.reached())?;
+        let counts = if node.is_run(Deployment::Server) {
+            self.quorum.voters == 1
+        } else {
+            node.view.is_none()
+        };
+        etcd.crash.as_deref().filter(|_| counts)
     }
 
     /// Returns the errors in a host's etcd log. Without quorum, ignores cluster ID mismatches and removals if the

@@ -5,6 +5,7 @@
 
 pub mod assess;
 pub mod backup_source;
+pub(crate) mod chain;
 pub mod decide;
 pub mod decision;
 mod diagnosis;

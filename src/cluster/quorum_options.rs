@@ -193,7 +193,8 @@ pub(super) fn can_start(view: &EtcdView<'_>, node: &EtcdNode<'_>) -> bool {
     let complete =
         etcd.has_data() || node.member.as_ref().is_some_and(|it| is_prepared(view, node, it));
     // systemd keeps restarting a crashing unit until it reaches its start limit.
-    let crashes = etcd.unit == Unit::Activating && view.crash(node).is_some();
+    let retried = etcd.unit == Unit::Activating && etcd.manifest.is_none();
+    let crashes = retried && view.quorum.voters == 1 && view.crash(node).is_some();
     down && !tried && !crashes && complete && !etcd.data.read_only
 }
 
@@ -285,7 +286,9 @@ pub(super) fn survivors<'p, 'a>(view: &'p EtcdView<'a>) -> Vec<&'p EtcdNode<'a>>
 fn has_readable_database(node: &EtcdNode<'_>) -> bool {
     node.verdict == MemberVerdict::StorageLost
         && node.etcd().is_some_and(|etcd| {
-            etcd.log_signs.contains(&LogSign::DiskBroken) && etcd.data_revision().is_some()
+            etcd.log_signs.contains(&LogSign::DiskBroken)
+                && etcd.data_revision().is_some()
+                && !etcd.database_damaged
         })
 }
 

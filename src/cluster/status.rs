@@ -135,9 +135,13 @@ pub struct EtcdHost {
     /// How long the etcd process has been running, in seconds; `None` if it is not running.
     #[serde(default)]
     pub running_for: Option<u64>,
-    /// The last log line, if the service is in a crash loop.
+    /// The error with which etcd exited, if it should run but does not.
     #[serde(default)]
     pub crash: Option<String>,
+    /// Whether etcd or its tools fail on the pages of the database file. Such data cannot be started or restored.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub database_damaged: bool,
     /// etcd's effective configuration on this host.
     pub config: Option<EtcdConfig>,
     /// The data directory.
@@ -218,6 +222,7 @@ impl Default for EtcdHost {
             enabled: false,
             running_for: None,
             crash: None,
+            database_damaged: false,
             config: None,
             data: DataDir::default(),
             tools: Tools::default(),

@@ -68,6 +68,7 @@ fn components(decision: &Decision, view: &EtcdView<'_>, findings: &mut Vec<Strin
     };
     let kube_view = KubeView::new(view.wanted, view.status);
     findings.extend(kube_view.new_outages());
+    findings.extend(kube_view.unusable(view));
     if decision.action != Action::Nothing {
         findings.extend(kube_view.unchecked_components());
         let stays = |address: &&String| kube.api_servers.iter().any(|one| one.address == **address);

@@ -2,6 +2,6 @@
 
 pub(crate) mod env_file;
 pub(crate) mod etcd_json;
-pub(crate) mod etcd_log;
+pub(crate) mod log;
 pub(crate) mod snapshot_file;
 pub(crate) mod wal;

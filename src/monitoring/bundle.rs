@@ -2,12 +2,12 @@
 //!
 //! No files are copied. Only known variables and journal fields are included, and [`Scrubber`] redacts secrets.
 
-use super::scrubber::Scrubber;
 use crate::cluster::status::ClusterStatus;
 use crate::inventory::Inventory;
 use crate::journal::{Line, Record, Run, STRUCK_OUT, State};
 use crate::playbook::reference;
 use crate::redact::Redactor;
+use crate::scrubber::Scrubber;
 use flate2::{Compression, write::GzEncoder};
 use serde_json::{Map, Value, json};
 use std::collections::BTreeSet;

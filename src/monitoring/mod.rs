@@ -3,7 +3,6 @@
 mod bundle;
 mod exposition;
 mod metrics;
-mod scrubber;
 
 pub(crate) use bundle::Bundle;
 pub(crate) use exposition::Exposition;

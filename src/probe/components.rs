@@ -23,7 +23,7 @@ pub(super) fn read(lines: &[&str], nodes: Option<&[NodeView]>) -> Option<Compone
     lines.contains(&"listed").then_some(())?;
     let Some(nodes) = nodes else { return Some(unchecked("the nodes were not listed")) };
     let rows: Vec<Vec<&str>> = lines.iter().map(|line| line.split('\t').collect()).collect();
-    let mut found = Components::default();
+    let mut found = Components { bare: !lines.contains(&"installed"), ..Components::default() };
     for (at, row) in rows.iter().enumerate() {
         match row[..] {
             ["short", kind, namespace, name, wanted, ready] => {

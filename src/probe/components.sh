@@ -6,6 +6,7 @@
 #   apiservice NAME SINCE MESSAGE                 an APIService that is not available
 #   lease      NAME RENEWED SECONDS NOW           the leader lease of the scheduler or controller manager
 #   server     OBJECT HOST                        an API server that an object names
+#   installed                                     kube-system has a Deployment or kubeadm's configuration
 #   unchecked  REASON                             the only line, if kubectl fails
 
 unchecked() { printf 'unchecked\t%s\n' "$(printf '%s\n' "${1:-no answer in time}" | tail -n 1 | cut -c 1-200)"; }
@@ -28,6 +29,7 @@ pods'"$t$named$t"'{{or .status.desiredNumberScheduled 0}}'"$t"'{{or .status.numb
 apiservice'"$t"'{{$name}}'"$t"'{{.lastTransitionTime}}'"$t"'{{.message}}'"$n"'{{end}}{{end}}{{end}}{{end}}') ||
 		{ unchecked "$everywhere" && return; }
 	system=$(ask get deployments,leases,configmaps --namespace kube-system -o go-template='{{range .items}}
+{{- if or (eq .kind "Deployment") (eq .metadata.name "kubeadm-config")}}installed'"$n"'{{end}}
 {{- if eq .kind "Deployment"}}'"$servers"'{{if .metadata.labels}}{{if eq (or (index .metadata.labels "k8s-app") "") "kube-dns" -}}
 pods'"$t$named$t"'{{or .spec.replicas 1}}'"$t"'{{or .status.readyReplicas 0}}'"$t$selector$n"'{{end}}{{end}}
 {{- else if eq .kind "Lease"}}{{if eq .metadata.name "kube-scheduler" "kube-controller-manager" -}}
@@ -38,6 +40,7 @@ lease'"$t"'{{.metadata.name}}'"$t"'{{.spec.renewTime}}'"$t"'{{.spec.leaseDuratio
 		case $word in
 		server | apiservice | lease) printf '%s\t%s\t%s\t%s\t%s\n' "$word" "$kind" "$namespace" "$name" "$wanted" ;;
 		*' server: '*) printf 'server\tConfigMap kube-system/kube-proxy\t%s\n' "${word##* }" ;;
+		installed) echo installed ;;
 		pods)
 			[ "$ready" -lt "$wanted" ] || continue
 			printf 'short\t%s\t%s\t%s\t%s\t%s\n' "$kind" "$namespace" "$name" "$wanted" "$ready"

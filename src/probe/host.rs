@@ -2,13 +2,15 @@
 
 use super::certificates::{self, CERTIFICATES};
 use super::credentials::Credentials;
+use super::exits::{self, ETCD_EXIT, EXITS};
 use super::layout::configuration;
 use super::sections::{FrameError, Sections};
 use super::{CANDIDATES, ProbeHost, ProbeLimits, history, log, script};
 use crate::cluster::layout::Layout;
 use crate::cluster::paths::Deployment;
 use crate::cluster::status::{
-    DataContent, DataDir, EtcdConfig, EtcdHost, Leftover, LeftoverKind, Tools, Unit, beside_data,
+    DataContent, DataDir, EtcdConfig, EtcdHost, Leftover, LeftoverKind, LogSign, Tools, Unit,
+    beside_data,
 };
 use crate::formats::env_file::EnvFile;
 use crate::formats::etcd_json::snapshot_status;
@@ -84,6 +86,8 @@ pub(super) async fn look(
         &left_places(),
         CERTIFICATES,
         CANDIDATES,
+        EXITS,
+        ETCD_EXIT,
         SCRIPT,
     ];
     let answer = script::run(connection, run_as, script.concat(), limits).await?;
@@ -111,6 +115,12 @@ pub(super) fn read(text: &str, data_dir: &str, our_ms: i64) -> Result<Look, Look
     }
     let (unit, enabled) = unit(sections.lines("unit"));
     let settings = sections.text("config").map(|text| EnvFile::parse(&text));
+    let (crash, database_damaged, log_signs) = failure(&sections);
+    let data = data(sections.lines("data"), revision(&sections), data_dir);
+    let mut copies = history::copies(sections.lines("copies"));
+    if matches!(data.content, DataContent::Present { .. }) && !database_damaged {
+        copies.clear();
+    }
     let etcd = EtcdHost {
         deployment: deployment(sections.lines("deployment")),
         manifest: sections.lines("manifest").first().map(ToString::to_string),
@@ -122,13 +132,14 @@ pub(super) fn read(text: &str, data_dir: &str, our_ms: i64) -> Result<Look, Look
         unit,
         enabled,
         running_for: running_for(sections.lines("unit")),
-        crash: sections.lines("crash").first().map(ToString::to_string),
+        crash,
+        database_damaged,
         config: settings.as_ref().map(|settings| config(settings, &sections)),
-        data: data(sections.lines("data"), revision(&sections), data_dir),
+        data,
         tools: tools(sections.lines("tools")),
         has_ca_key: sections.get("ca_key").is_some(),
         own_view: Err("not asked".to_owned()),
-        log_signs: log::signs(sections.lines("log")),
+        log_signs,
         leftovers: leftovers(sections.lines("leftovers")),
         restored: history::restored(sections.lines("restored")),
         undone_by: sections.lines("undone").first().map(|run| (*run).to_owned()),
@@ -137,7 +148,7 @@ pub(super) fn read(text: &str, data_dir: &str, our_ms: i64) -> Result<Look, Look
         told_operator: sections.get("told").is_some(),
         moved: moved(sections.lines("moved")),
         certificates: certificates::read(sections.lines("certificates")).0,
-        copies: history::copies(sections.lines("copies")),
+        copies,
         unsafe_settings: history::unsafe_settings(&sections),
         last_run: history::last_run(&sections),
         ..EtcdHost::default()
@@ -160,6 +171,19 @@ pub(super) fn read(text: &str, data_dir: &str, our_ms: i64) -> Result<Look, Look
         unanswered: Vec::new(),
         data_seen: sections.get("data").is_some(),
     })
+}
+
+/// Returns the error with which etcd exited, whether its database is damaged, and the known failures in its log.
+fn failure(sections: &Sections<'_>) -> (Option<String>, bool, Vec<LogSign>) {
+    let (crash, log) = (exits::crash(sections.lines("crash")), sections.lines("log"));
+    let is_panic =
+        crash.as_ref().is_some_and(|it| it.starts_with("panic: ") || it.contains(": fault"));
+    let damaged = sections.get("damaged").is_some() || (is_panic && log::panics_in_database(log));
+    let mut signs = log::signs(log);
+    if damaged && crash.is_some() && !signs.contains(&LogSign::DiskBroken) {
+        signs.push(LogSign::DiskBroken);
+    }
+    (crash, damaged, signs)
 }
 
 /// Parses the host address changes that a run recorded, as lines of `OLD_ADDRESS NEW_ADDRESS`.

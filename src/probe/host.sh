@@ -1,12 +1,12 @@
 # shellcheck shell=sh
 # Probes etcd on this host and writes nothing, not even a temporary file. Runs after script.sh, on_host.sh,
-# certificates.sh and candidates.sh. `data` is set, and left_rrecover and left_new print where runs may have left data.
+# certificates.sh, candidates.sh, exits.sh and etcd_exit.sh.
+# `data` is set, and left_rrecover and left_new print where runs may have left data.
 #
 # Prints sections: a line "== NAME", then lines that begin with "|". The last section is "end":
 # without it the output is incomplete.
 : inputs "${bin_dir-} ${client_ca-} ${client_certificate-} ${client_key-} ${configured-} ${data-} ${deployment-}"
 : inputs "${env_file-} ${etcd_bin_dir-} ${image-} ${instance-} ${manifest-} ${pod-} ${profile-} ${programs-}"
-: inputs "${unit-}"
 
 LC_ALL=C
 export LC_ALL
@@ -54,14 +54,8 @@ pid=$(printf '%s\n' "$state" | sed -n 's/^MainPID=//p')
 # shellcheck disable=SC2046 # fields
 [ "${pid:-0}" -gt 0 ] && age $(sed 's/.*) //' "/proc/$pid/stat" 2>/dev/null)
 
-# The last log line of a service that systemd keeps restarting and that still does not run.
-ends=$(printf '%s\n' "$state" | grep -x -e ActiveState=activating -e ActiveState=failed)
-case $deployment:${ends:+$(systemctl show "$unit" -p NRestarts 2>/dev/null)} in
-host:*=[1-9]* | server:*=[1-9]*)
-	section crash
-	timeout 2 journalctl "_SYSTEMD_UNIT=$unit.service" -n 1 --no-pager -o cat 2>/dev/null | cut -c 1-300 | lines
-	;;
-esac
+section crash
+etcd_exit "$state"
 
 case $deployment in
 kubeadm | container | process | server) has_settings=yes ;;
@@ -143,7 +137,11 @@ if [ -s "$db" ] && ! grep -qs ":$(stat -c %i "$db") " /proc/locks; then
 	else
 		tool=etcdctl
 	fi
-	timeout 3 "$tool" snapshot status "$db" -w json 2>/dev/null | lines
+	if checked=$(timeout 3 "$tool" snapshot status "$db" -w json 2>&1); then
+		printf '%s\n' "$checked" | grep '^{"hash"' | lines
+	elif printf '%s\n' "$checked" | grep -qaE '^(panic|fatal error: fault)|integrity check failed|invalid database|checksum error'; then
+		section damaged
+	fi
 fi
 
 # A host may have a second etcd.
@@ -201,11 +199,12 @@ left_new | while IFS= read -r kept; do
 	[ -e "$kept/.complete" ] && stat -c '|restored %Y %n' "$kept"
 done
 
-if [ ! -s "$db" ]; then
+# A database that exists may be unusable too, so copies are listed unless etcd is running.
+if [ ! -s "$db" ] || [ "${pid:-0}" -eq 0 ]; then
 	section copies
 	{
 		left_rrecover | sed 's|$|/member/snap/db|'
-		printf '%s\n' /var/lib/rrecover/*/etcd-snapshot*.db
+		printf '%s\n' /var/lib/rrecover/*/etcd-snapshot*.db /etc/kubernetes/tmp/kubeadm-backup-etcd*/*/member/snap/db
 	} | while IFS= read -r kept; do
 		[ -s "$kept" ] && stat -c '|%Y %n' "$kept"
 	done

@@ -2,6 +2,8 @@
 
 use super::certificates::{self, CERTIFICATES};
 use super::components::{self, COMPONENTS};
+use super::exits::EXITS;
+use super::node::{self, NODE};
 use super::sections::{FrameError, Sections};
 use super::{ProbeLimits, script, too_slow};
 use crate::cluster::kube::paths::KubePaths;
@@ -52,7 +54,7 @@ pub(super) async fn look(
     ];
     let words = parameters.map(|text| quote(text)).join(" ");
     let text = format!(
-        "set -- {words}\n{}{}{CERTIFICATES}{COMPONENTS}{SCRIPT}",
+        "set -- {words}\n{}{}{CERTIFICATES}{COMPONENTS}{EXITS}{NODE}{SCRIPT}",
         script::prelude(limits),
         shell::kubernetes()
     );
@@ -65,11 +67,36 @@ pub(super) async fn look(
     if !answer.unanswered.is_empty() {
         return Err(too_slow(&answer.unanswered));
     }
-    let host = read(&answer.text).map_err(|error| error.to_string())?;
+    let mut host = read(&answer.text).map_err(|error| error.to_string())?;
     if let Ok(sections) = Sections::parse(&answer.text) {
         versions().insert(connection.host().to_owned(), sections.lines("versions").concat());
     }
-    Ok(KubeHost { reaches, ..host })
+    host.reaches = reaches;
+    host.facts.unreachable = unreachable(connection, &host, limits.host / 4).await;
+    Ok(host)
+}
+
+/// Returns the servers in the kubelet's and the administrator's kubeconfig that this host cannot connect to, by URL.
+async fn unreachable(
+    connection: &dyn Connection,
+    host: &KubeHost,
+    deadline: Duration,
+) -> IndexMap<String, String> {
+    let is_used = |path: &str| path.ends_with("/kubelet.conf") || path.ends_with("/admin.conf");
+    let urls = host.kubeconfigs.iter().filter(|(path, _)| is_used(path));
+    let servers: IndexMap<&String, String> = urls.map(|(_, url)| (url, address(url))).collect();
+    let untried = servers.values().filter(|address| !host.reaches.contains_key(*address));
+    let more = reaches(connection, &untried.cloned().collect::<Vec<_>>(), deadline).await;
+    let error = |address: &String| host.reaches.get(address).or(more.get(address))?.clone().err();
+    servers.into_iter().filter_map(|(url, address)| Some((url.clone(), error(&address)?))).collect()
+}
+
+/// Returns the `host:port` of an HTTPS URL.
+fn address(url: &str) -> String {
+    let authority = url.trim_matches(['"', '\'']).trim_start_matches("https://");
+    let authority = authority.split('/').next().unwrap_or_default();
+    let has_port = authority.rsplit_once(':').is_some_and(|(_, port)| port.parse::<u16>().is_ok());
+    if has_port { authority.to_owned() } else { format!("{authority}:443") }
 }
 
 /// Tests a TCP connection from this host to each address. The result is empty if sshd forbids forwarding.
@@ -105,7 +132,9 @@ pub(super) fn read(text: &str) -> Result<KubeHost, FrameError> {
     let (certificates, kubeconfigs) = certificates::read(sections.lines("certificates"));
     let node = certificates.iter().find_map(|one| one.common_name.strip_prefix("system:node:"));
     let tools = pairs("tools");
+    let processes = processes(&pairs("processes"));
     Ok(KubeHost {
+        facts: Box::new(node::read(&sections, &processes)),
         node: node.map(str::to_owned),
         rebuilding: !sections.lines("rebuilding").is_empty(),
         joining: !sections.lines("joining").is_empty(),
@@ -124,7 +153,7 @@ pub(super) fn read(text: &str) -> Result<KubeHost, FrameError> {
                 (name.to_owned(), Manifest { etcd_servers, etcd_overrides })
             })
             .collect(),
-        processes: processes(&pairs("processes")),
+        processes,
         logs: logs(sections.lines("logs")),
         certificates,
         api: sections.get("api").map(|lines| api(lines, &sections)),

@@ -4,7 +4,7 @@
 # SECONDS is the timeout of each API request; VERSIONS is the section `versions` of an earlier probe.
 #
 # Runs after script.sh, and prints sections as host.sh does. Prints certificates, but never their keys.
-: outputs "${certs-} ${etcd_certs-} ${kubelet-}"
+: outputs "${certs-} ${etcd_certs-} ${kubelet-} ${settled-}"
 
 config=$1 manifests=$2 certs=$3 port=$5 etcd_certs=$6 data=$7 patience=$8 known=${9-} kubelet=/var/lib/kubelet
 PATH=$4:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin:$PATH:/opt/bin
@@ -32,8 +32,15 @@ for one in rebuilding joining; do
 done
 
 section units
+has_kubelet='' runtime=''
 for one in kubelet containerd crio docker; do
-	printf '|%s %s\n' "$one" "$(unit "$one")"
+	state=$(unit "$one")
+	printf '|%s %s\n' "$one" "$state"
+	case $one:${state:-absent} in
+	*:absent) ;;
+	kubelet:*) has_kubelet=yes ;;
+	*) runtime=${runtime:-$one} ;;
+	esac
 done
 for one in $other_kubelet_units; do
 	state=$(unit "$one")
@@ -86,13 +93,17 @@ age() {
 }
 section processes
 read -r uptime _ </proc/uptime
-now=$(date +%s)
+now=$(date +%s) settled=' '
 for process in /proc/[0-9]*; do
 	read -r name 2>/dev/null <"$process/comm" || continue
 	# The kernel truncates process names to 15 characters.
 	case $name in
 	kubelet | kubeadm | kube-apiserver | kube-controller | kube-scheduler | "${api_server_process:-etcd}" | etcd | nginx | haproxy)
-		age=$(age "$process") && printf '|%s %s\n' "$name" $((now - age))
+		# Calico's `kube-controllers` is truncated to the same name as the controller manager.
+		[ "$name" != kube-controller ] || ! grep -qas kube-controllers "$process/cmdline" || continue
+		age=$(age "$process") || continue
+		printf '|%s %s\n' "$name" $((now - age))
+		[ "$age" -lt 120 ] || settled="$settled$name "
 		;;
 	esac
 done
@@ -129,6 +140,8 @@ for pod in kube-apiserver kube-controller-manager kube-scheduler etcd nginx-prox
 	printf '|%s %s\n' "$pod" "${number%.log}"
 	tail -n 15 "$last" 2>/dev/null | cut -c 1-400 | sed 's/^/|-/'
 done
+
+[ -z "$has_kubelet" ] || node_facts "$runtime"
 
 section certificates
 certificates
@@ -177,16 +190,45 @@ if [ -n "$found" ] && [ -n "$kubeconfig" ] && command -v kubectl >/dev/null 2>&1
 '{{range $key, $value := .metadata.labels}}{{$key}} {{end}}'$tab\
 '{{range .status.addresses}}{{if eq .type "InternalIP"}}{{.address}} {{end}}{{end}}'$tab'{{.status.nodeInfo.kubeletVersion}}{{"\n"}}{{end}}'
 	csr_template='{{range .items}}{{if not .status.conditions}}pending{{"\n"}}{{end}}{{end}}'
+	# refused ERROR: prints kubectl's error. Then tries kubeadm's second kubeconfig, which does not depend on RBAC objects.
+	refused() {
+		case $1 in '' | *refused* | *imeout* | *deadline*) return ;; esac
+		section admin_error
+		printf '%s\n' "$1" | tail -n 1 | lines
+		[ -f "$config/super-admin.conf" ] && [ "$kubeconfig" != "$config/super-admin.conf" ] || return
+		section super_admin
+		other=$(ask --kubeconfig "$config/super-admin.conf" get configmap kubeadm-config --namespace kube-system -o name)
+		printf '%s\n' "$?" "$other" | lines
+	}
+	# shellcheck disable=SC2016 # the template's own variables
+	webhook_template='{{range .items}}{{$it := .}}{{range .webhooks}}{{if eq .failurePolicy "Fail"}}{{.name}}'$tab\
+'{{$it.kind}}/{{$it.metadata.name}}{{"\n"}}{{end}}{{end}}{{end}}'
+	# admit RESOURCE OBJECT: sends a write through authorization and admission. `dryRun` keeps it from being stored.
+	admit() {
+		echo '{"apiVersion":"v1","metadata":{"generateName":"rrecover-probe-"},'"$2}" |
+			ask create --raw "/api/v1/namespaces/default/$1?dryRun=All" -f -
+	}
+	# Many webhooks see only pods, and many policies deny this one, so of a pod only a failed webhook call counts.
+	dry_run() {
+		section write
+		if written=$(admit configmaps '"kind":"ConfigMap"'); then
+			written=$(admit pods '"kind":"Pod","spec":{"containers":[{"name":"probe","image":"probe"}]}')
+			case $written in *'failed calling webhook'*) ;; *) echo '|0' && return ;; esac
+		fi
+		printf '%s\n' 1 "$written" | lines
+		section webhooks
+		ask get validatingwebhookconfigurations,mutatingwebhookconfigurations -o go-template="$webhook_template" | lines
+	}
 	section api
 	# Excludes `etcd-readiness`: it repeats the `etcd` check, and without quorum each takes two seconds.
-	ready=$(ask get --raw "/$health?verbose&exclude=etcd-readiness")
+	ready=$(ask get --raw "/$health?verbose&exclude=etcd-readiness" </dev/null)
 	printf '%s\n' "$?" "$ready" | lines
 	# Skips further requests if the API server did not answer or has no etcd: each of them would hang.
 	case $ready in
 	*'[-]etcd'*) ;;
 	*'[+]'*)
 		section uid
-		uid=$(ask get namespace kube-system -o 'jsonpath={.metadata.uid}') && printf '|%s\n' "$uid"
+		if uid=$(ask get namespace kube-system -o 'jsonpath={.metadata.uid}'); then printf '|%s\n' "$uid"; else refused "$uid"; fi
 		section nodes
 		nodes=$(ask get nodes -o go-template="$node_template") &&
 			{ echo '|listed'; printf '%s\n' "$nodes" | lines; }
@@ -194,11 +236,14 @@ if [ -n "$found" ] && [ -n "$kubeconfig" ] && command -v kubectl >/dev/null 2>&1
 		csrs=$(ask get csr -o go-template="$csr_template") &&
 			{ echo '|listed'; printf '%s\n' "$csrs" | lines; }
 		section components
-		[ -n "$old_client" ] || components | lines
+		[ -n "$old_client" ] || { components | lines && dry_run; }
 		;;
+	*) refused "$ready" ;;
 	esac
 elif [ -n "$found" ]; then
 	section api
 	printf '|1\n|no admin.conf or no kubectl is here to ask it with\n'
+	section admin_error
+	if [ -z "$kubeconfig" ]; then echo '|the host has no admin.conf'; else echo '|the host has no kubectl'; fi
 fi
 section end

@@ -50,3 +50,12 @@ pub(super) fn signs(lines: &[&str]) -> Vec<LogSign> {
     }
     signs
 }
+
+/// Whether the last panic in the log was raised by bbolt, the library that reads the database file. bbolt has many
+/// messages for damaged pages, so the top of the stack trace is the reliable sign.
+pub(super) fn panics_in_database(lines: &[&str]) -> bool {
+    const TOP_OF_STACK: usize = 16;
+    let is_panic = |line: &&str| line.contains("panic: ") || line.contains("fatal error: ");
+    let Some(at) = lines.iter().rposition(is_panic) else { return false };
+    lines[at..].iter().take(TOP_OF_STACK).any(|line| line.contains("/bbolt"))
+}

@@ -3,7 +3,7 @@
 use super::journal::directory;
 use super::session::Session;
 use crate::backup::{Backup, Settings};
-use crate::cluster::status::{ClusterStatus, DataContent, DataCopy};
+use crate::cluster::status::{ClusterStatus, DataCopy};
 use crate::formats::snapshot_file::revision_of;
 use crate::journal::{Run, list};
 use jiff::Timestamp;
@@ -19,9 +19,8 @@ impl Session {
         let mut hosts = status.hosts.values().flat_map(|host| &host.etcd).peekable();
         let probed = hosts.peek().is_some();
         if !probed
-            || hosts.any(|etcd| {
-                etcd.own_view.is_ok() || matches!(etcd.data.content, DataContent::Present { .. })
-            })
+            || hosts
+                .any(|etcd| etcd.own_view.is_ok() || (etcd.has_data() && !etcd.database_damaged))
         {
             return Vec::new();
         }

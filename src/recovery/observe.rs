@@ -9,7 +9,7 @@ use crate::cluster::kube::paths::KubePaths;
 use crate::cluster::kube::status::KubeHost;
 use crate::cluster::paths::EtcdPaths;
 use crate::cluster::quorum::unsettled_for;
-use crate::cluster::status::{ClusterStatus, HostStatus};
+use crate::cluster::status::{ClusterStatus, EtcdHost, HostStatus};
 use crate::error::{Failure, Problem};
 use crate::probe::{ProbeHost, ProbeLimits, observe_telling};
 use crate::transport::Pool;
@@ -101,7 +101,10 @@ fn too_slow(status: &ClusterStatus) -> bool {
     let runs = |kube: &KubeHost| kube.processes.contains_key("kube-apiserver");
     let members =
         status.hosts.values().filter_map(|host| host.etcd.as_ref()?.own_view.as_ref().ok());
-    let leaderless = members.map(|view| view.leader).max() == Some(None);
+    let stopped = |etcd: &EtcdHost| etcd.running_for.is_none() && etcd.own_view.is_err();
+    let all_stopped =
+        status.hosts.values().flat_map(|host| &host.etcd).map(stopped).min() == Some(true);
+    let leaderless = all_stopped || members.map(|view| view.leader).max() == Some(None);
     status.hosts.values().any(|host| matches!(host.kube, Some(Err(_))))
         || (!leaderless && kubes().any(runs) && !kubes().any(ready))
 }

@@ -2,10 +2,11 @@
 
 use super::observe::MISSED;
 use super::run::Run;
+use crate::cluster::chain::maybe_off;
 use crate::cluster::decide;
 use crate::cluster::decision::WantedCluster;
 use crate::cluster::kube::status::KubeHost;
-use crate::cluster::kube_view::{LONGEST_PAUSE, apis_to_come, maybe_off};
+use crate::cluster::kube_view::{LONGEST_PAUSE, apis_to_come};
 use crate::cluster::status::ClusterStatus;
 use crate::error::Failure;
 use crate::transport::Pool;

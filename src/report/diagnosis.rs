@@ -9,6 +9,24 @@ use std::collections::BTreeSet;
 
 /// The diagnosis as text, with a newline at its end.
 pub fn diagnosis(diagnosis: &Diagnosis, status: &ClusterStatus, style: Style) -> String {
+    let (table, remarks) = members(diagnosis, status);
+    let mut text = unfinished(diagnosis, style);
+    text.push_str(&format!("{table}\n{remarks}\n"));
+    text.push_str(&quorum(diagnosis, style));
+    text.push_str(&format!("verdict: {}\n", style.bold(&harmless(&diagnosis.sentence))));
+    text.push_str(&super::decision::copies(diagnosis));
+    text.push_str(&next(diagnosis));
+    text
+}
+
+/// The paragraph about a run that has not finished; empty if there is none.
+pub(super) fn unfinished(diagnosis: &Diagnosis, style: Style) -> String {
+    let runs = diagnosis.unfinished_run.iter();
+    runs.map(|run| style.bold(&harmless(&run.to_string())) + "\n\n").collect()
+}
+
+/// The table of etcd hosts and members, and the lines with the findings about each.
+pub(super) fn members(diagnosis: &Diagnosis, status: &ClusterStatus) -> (String, String) {
     let mut rows = vec![header()];
     let mut shown: Vec<&Finding> = Vec::new();
     let mut remarks = String::new();
@@ -31,16 +49,7 @@ pub fn diagnosis(diagnosis: &Diagnosis, status: &ClusterStatus, style: Style) ->
         rows.push(row(&place, None, Some(finding)));
         remarks.push_str(&reasons(&place, Some(finding)));
     }
-    let unfinished = diagnosis.unfinished_run.iter();
-    let mut text: String =
-        unfinished.map(|run| style.bold(&harmless(&run.to_string())) + "\n\n").collect();
-    text.push_str(&table(&telling(only_mixed_versions(rows))));
-    text.push_str(&format!("\n{remarks}\n"));
-    text.push_str(&quorum(diagnosis, style));
-    text.push_str(&format!("verdict: {}\n", style.bold(&harmless(&diagnosis.sentence))));
-    text.push_str(&super::decision::copies(diagnosis));
-    text.push_str(&next(diagnosis));
-    text
+    (table(&telling(only_mixed_versions(rows))), remarks)
 }
 
 /// The smallest clock offset that is reported, in milliseconds.
@@ -60,7 +69,7 @@ fn reasons(who: &str, finding: Option<&Finding>) -> String {
 }
 
 /// The numbers are in the verdict of a cluster that is healthy.
-fn quorum(diagnosis: &Diagnosis, style: Style) -> String {
+pub(super) fn quorum(diagnosis: &Diagnosis, style: Style) -> String {
     let quorum = &diagnosis.quorum;
     if quorum.voters == 0 || diagnosis.severity == Severity::Unknown {
         return "quorum: unknown\n".to_owned();

@@ -1,6 +1,7 @@
 //! Combines the diagnoses of etcd, the etcd for events and Kubernetes into one report with one conclusion.
 
 use super::style::Style;
+use crate::cluster::chain::Conclusion;
 use crate::cluster::decision::{Diagnosis, Severity};
 use crate::cluster::kube_view::KubeDiagnosis;
 use crate::cluster::status::ClusterStatus;
@@ -11,8 +12,8 @@ pub(crate) struct Findings<'a> {
     pub(crate) etcd: (&'a Diagnosis, &'a ClusterStatus),
     /// The second etcd, with its heading.
     pub(crate) events: Option<(&'a str, &'a Diagnosis, &'a ClusterStatus)>,
-    /// Kubernetes, if the inventory has it.
-    pub(crate) kubernetes: Option<&'a KubeDiagnosis>,
+    /// Kubernetes, if the inventory has it, with the conclusion for it and the main etcd.
+    pub(crate) kubernetes: Option<(&'a KubeDiagnosis, &'a Conclusion)>,
     /// Whether the inventory could be read, and all of its hosts probed.
     pub(crate) complete: bool,
 }
@@ -24,7 +25,7 @@ impl Findings<'_> {
 
     /// The severity of the worst part.
     pub(crate) fn severity(&self) -> Severity {
-        let kubernetes = self.kubernetes.map(|it| it.severity);
+        let kubernetes = self.kubernetes.map(|(it, _)| it.severity);
         self.etcds().map(|it| it.severity).chain(kubernetes).max().unwrap_or_default()
     }
 
@@ -34,10 +35,14 @@ impl Findings<'_> {
             super::diagnosis(&Diagnosis { next: String::new(), ..diagnosis.clone() }, status, style)
         };
         let (diagnosis, status) = self.etcd;
-        let mut parts = vec![etcd(diagnosis, status)];
-        parts.extend(self.events.map(|(name, it, seen)| format!("{name}:\n{}", etcd(it, seen))));
-        parts.extend(self.kubernetes.map(|it| super::kubernetes(it, status, style)));
-        let text = parts.join("\n");
+        let events = self.events.map(|(name, it, seen)| format!("{name}:\n{}", etcd(it, seen)));
+        let parts = match self.kubernetes {
+            Some(kubernetes) => {
+                [events, Some(super::conclusion::text(self.etcd, kubernetes, style))]
+            }
+            None => [Some(etcd(diagnosis, status)), events],
+        };
+        let text = parts.into_iter().flatten().collect::<Vec<_>>().join("\n");
         if self.severity() != Severity::Ok {
             return text;
         }
@@ -78,7 +83,9 @@ mod tests {
             api_servers: Vec::new(),
             next: String::new(),
         };
-        let (events, kubernetes) = (Some(("events", etcd, &status)), Some(&kubernetes));
+        let conclusion = Conclusion::default();
+        let (events, kubernetes) =
+            (Some(("events", etcd, &status)), Some((&kubernetes, &conclusion)));
         Findings { etcd: (etcd, &status), events, kubernetes, complete: true }.text(Style::Plain)
     }
 

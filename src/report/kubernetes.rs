@@ -10,16 +10,7 @@ use crate::cluster::status::{ClusterStatus, HostStatus};
 
 /// The diagnosis of Kubernetes as text, with a newline at its end.
 pub fn kubernetes(diagnosis: &KubeDiagnosis, status: &ClusterStatus, style: Style) -> String {
-    let mut rows = vec![
-        ["HOST", "NODE", "KUBELET", VERSION, "RUNTIME", "API", "CERTS UNTIL", "STATE", "MARKED"]
-            .map(str::to_owned)
-            .to_vec(),
-    ];
-    for finding in &diagnosis.findings {
-        let seen = finding.host.as_ref().and_then(|host| status.hosts.get(host));
-        rows.push(row(finding, seen, diagnosis, kubelet_version(status, &finding.node)));
-    }
-    let mut text = table(&telling(only_mixed_versions(rows)));
+    let mut text = nodes(diagnosis, status, |_| true);
     text.push('\n');
     for finding in &diagnosis.findings {
         let who = finding.host.as_deref().unwrap_or(&finding.node);
@@ -34,6 +25,24 @@ pub fn kubernetes(diagnosis: &KubeDiagnosis, status: &ClusterStatus, style: Styl
         text.push_str(&format!("next: {steps}\n"));
     }
     text
+}
+
+/// The table of the nodes for which `shown` is true.
+pub(super) fn nodes(
+    diagnosis: &KubeDiagnosis,
+    status: &ClusterStatus,
+    shown: impl Fn(&KubeFinding) -> bool,
+) -> String {
+    let mut rows = vec![
+        ["HOST", "NODE", "KUBELET", VERSION, "RUNTIME", "API", "CERTS UNTIL", "STATE", "MARKED"]
+            .map(str::to_owned)
+            .to_vec(),
+    ];
+    for finding in diagnosis.findings.iter().filter(|finding| shown(finding)) {
+        let seen = finding.host.as_ref().and_then(|host| status.hosts.get(host));
+        rows.push(row(finding, seen, diagnosis, kubelet_version(status, &finding.node)));
+    }
+    table(&telling(only_mixed_versions(rows)))
 }
 
 /// The version of a node's kubelet, as an API server reports it.

@@ -3,6 +3,7 @@
 //! Results go to stdout, and messages to stderr. All reporters receive the same events, one at a time;
 //! only [`Terminal`] writes.
 
+mod conclusion;
 mod decision;
 mod diagnosis;
 mod findings;

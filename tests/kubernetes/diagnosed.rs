@@ -14,7 +14,9 @@ fn until_said(cluster: &Rehearsal, host: &str, words: &str) -> String {
     let start = Instant::now();
     loop {
         let ran = cluster.rrecover(&["diagnose"]).exits(0);
-        let named = |line: &str| line.starts_with(host) && line.contains(words);
+        let named = |line: &str| {
+            line.trim_start_matches("cause: ").starts_with(host) && line.contains(words)
+        };
         if ran.said.lines().any(named) {
             return ran.said;
         }
@@ -40,7 +42,7 @@ async fn each_failure_of_a_cluster_is_named() {
 
     cluster.inflict("node3", Fault::CrashApiserver).await.unwrap();
     // It has no log before its first start.
-    let said = until_said(&cluster, "node3", "last log line: ");
+    let said = until_said(&cluster, "node3", "kube-apiserver exited: ");
     assert!(said.contains("API server crashes"), "{said}");
     assert!(said.contains("unknown flag"), "{said}");
     assert!(said.contains("2 of 3 API servers ready"), "{said}");

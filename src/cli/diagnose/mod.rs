@@ -8,8 +8,9 @@ use super::screen::Screen;
 use super::session::{Opening, Session};
 use super::typed;
 use crate::cluster::assess::assess;
+use crate::cluster::chain::{Conclusion, conclude, judge};
 use crate::cluster::decision::Diagnosis;
-use crate::cluster::kube_view::{KubeDiagnosis, judge};
+use crate::cluster::kube_view::KubeDiagnosis;
 use crate::cluster::status::ClusterStatus;
 use crate::distribution::{Distribution, Topic};
 use crate::error::{Failure, Kind};
@@ -51,6 +52,7 @@ struct Diagnosed {
     /// The same for the separate etcd for events.
     events: Option<(Diagnosis, ClusterStatus)>,
     kubernetes: Option<KubeDiagnosis>,
+    conclusion: Conclusion,
     /// What could not be read or probed, a sentence each.
     not_checked: Vec<String>,
 }
@@ -99,9 +101,14 @@ async fn diagnose(target: &TargetOptions) -> Result<(Session, Pool, Diagnosed), 
     let (status, events) = try_join(of_main, of_events(&session, &pool)).await?;
     let diagnosis = assess(&wanted, &status);
     let kubernetes = judge(&wanted, &status);
+    let conclusion = conclude(&wanted, &status, &diagnosis);
     let mut not_checked = session.not_read();
     not_checked.extend(not_probed(&status).filter(|_| kubernetes.is_none()));
-    Ok((session, pool, Diagnosed { diagnosis, status, events, kubernetes, not_checked }))
+    Ok((
+        session,
+        pool,
+        Diagnosed { diagnosis, status, events, kubernetes, conclusion, not_checked },
+    ))
 }
 
 impl Diagnosed {
@@ -109,7 +116,7 @@ impl Diagnosed {
         Findings {
             etcd: (&self.diagnosis, &self.status),
             events: self.events.as_ref().map(|(diagnosis, status)| (EVENTS, diagnosis, status)),
-            kubernetes: self.kubernetes.as_ref(),
+            kubernetes: self.kubernetes.as_ref().map(|diagnosis| (diagnosis, &self.conclusion)),
             complete: self.not_checked.is_empty(),
         }
     }
@@ -129,6 +136,7 @@ impl Diagnosed {
             "status": self.status,
             "diagnosis": self.diagnosis,
             "kubernetes": self.kubernetes,
+            "causes": self.conclusion.causes,
             "not_checked": self.not_checked,
         });
         if let Some((diagnosis, status)) = &self.events {

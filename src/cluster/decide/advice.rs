@@ -2,6 +2,7 @@
 //!
 //! The advice comes from planning a real recovery, so the recommended commands are not refused.
 
+use super::super::chain::obstacles;
 use super::super::decision::{Action, MemberVerdict, Remedy, WantedCluster};
 use super::super::etcd_view::{EtcdNode, EtcdView, names};
 use super::super::goal::Goal;
@@ -102,10 +103,11 @@ fn acting(view: &EtcdView<'_>, draft: DecisionBuilder) -> Vec<Remedy> {
         }
         return restoring(view, restore.expected_loss);
     }
-    if let Some(node) = view.nodes.iter().find(|node| view.crash(node).is_some()) {
-        let what =
-            format!("fix the error in the last log line on {}, then start etcd", node.label());
-        return vec![Remedy::from(what).by(PLAY)];
+    let starts = |node: &&EtcdNode<'_>| etcd.start.contains(&node.label());
+    let mut ways = obstacles(view, &view.nodes.iter().filter(starts).collect::<Vec<_>>()).remedies;
+    if !ways.is_empty() {
+        ways.push(Remedy::from("then, if etcd does not start by itself").by(PLAY));
+        return ways;
     }
     let silent = refuse::silent(view, &etcd.dead);
     if silent.is_empty() {

@@ -1,5 +1,6 @@
 //! Finds problems that a recovery would not fix, in a cluster that has quorum.
 
+use super::super::chain::log_command;
 use super::super::decision::Remedy;
 use super::super::etcd_view::{EtcdNode, EtcdView, names, option};
 use super::super::status::{Member, StoredMember};
@@ -42,8 +43,8 @@ pub(super) fn of(view: &EtcdView<'_>) -> Vec<Remedy> {
 fn crashing(view: &EtcdView<'_>) -> Option<Remedy> {
     let node = view.nodes.iter().find(|node| view.crash(node).is_some())?;
     let (host, line) = (node.label(), view.crash(node)?);
-    let what = format!("the server on {host} exits at every start; its last log line: {line}");
-    Some(Remedy::from(what).by(remedy::log(view, node)))
+    let what = format!("the server on {host} exits at every start: {line}");
+    Some(Remedy::from(what).by(log_command(view, node)))
 }
 
 /// Reports a stale member list in an etcd database (removed members, voters as learners). etcd 3.6 would use that list.

@@ -14,6 +14,19 @@ pub(super) fn snapshot(view: &EtcdView<'_>) -> Remedy {
     way.losing("everything written after that snapshot")
 }
 
+/// Returns the remediation that restores the newest copy that `kubeadm upgrade` left on a host, if there is one.
+fn of_kubeadm(view: &EtcdView<'_>) -> Option<Remedy> {
+    let is_usable =
+        |copy: &&DataCopy| copy.path.contains("/kubeadm-backup-etcd") && copy.revision.is_some();
+    let copy = view.status.all_copies().into_iter().find(is_usable)?;
+    let (path, host) = (&copy.path, copy.host.as_ref()?);
+    let what = format!(
+        "copy kubeadm's {path}/member/snap/db from {host} to FILE on this machine, then restore it"
+    );
+    let way = Remedy::from(what).by("-e etcd_snapshot=FILE -e etcd_snapshot_without_digest=true");
+    Some(way.losing("everything written since kubeadm made that copy"))
+}
+
 /// Returns the remediation that rebuilds the cluster from a backup, which works on empty hosts.
 pub(super) fn backup(view: &EtcdView<'_>) -> Remedy {
     let newest = view.status.all_copies().into_iter().find(|copy| copy.kind == "backup");
@@ -39,6 +52,9 @@ pub(super) fn advise(view: &EtcdView<'_>, ways: &mut Vec<Remedy>) {
             ways.insert(if first { restores.unwrap_or(0) } else { ways.len() }, way);
         }
     };
+    if let Some(way) = of_kubeadm(view) {
+        add(way, newest == "directory");
+    }
     if is_here {
         add(snapshot(view), newest == "snapshot" && restores.is_some());
     }

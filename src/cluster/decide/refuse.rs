@@ -1,5 +1,6 @@
 //! Implements the safety rules that stop a run before it changes anything. `guards` defines their order.
 
+use super::super::chain::obstacles;
 use super::super::decision::{Action, DeadMember, MemberVerdict, Remedy};
 use super::super::etcd_view::{EtcdNode, EtcdView, names, option, seen};
 use super::super::goal::Goal;
@@ -249,6 +250,7 @@ pub(super) fn fixable(view: &EtcdView<'_>) -> Result<(), RefusalBuilder> {
     let ways = remedies(view, &options.fixable);
     Err(RefusalBuilder::new("I-03", reason)
         .seen(seen(&options.fixable))
+        .seen(obstacles(view, &options.fixable).evidence)
         .ways(ways)
         .or_else(last_resort(&options.fixable)))
 }

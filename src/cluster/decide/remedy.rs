@@ -1,5 +1,6 @@
 //! Suggests fixes for members that are unhealthy, but neither dead nor marked broken.
 
+use super::super::chain::{log_command, obstacles};
 use super::super::decision::{MemberVerdict, Remedy};
 use super::super::etcd_view::{EtcdNode, EtcdView, names};
 use super::super::paths::Deployment;
@@ -11,10 +12,12 @@ use super::space;
 pub(super) fn remedies(view: &EtcdView<'_>, unwell: &[&EtcdNode<'_>]) -> Vec<Remedy> {
     let full = unwell.iter().any(|node| space::is_used_up(node));
     let mut ways: Vec<Remedy> = full.then(|| space::make_room(view)).into_iter().collect();
-    let others = unwell.iter().filter(|node| !space::is_used_up(node));
-    ways.extend(others.map(|node| remedy(view, node)));
+    ways.extend(obstacles(view, unwell).remedies);
+    let others = unwell.iter().filter(|node| obstacles(view, &[node]).remedies.is_empty());
+    let others: Vec<_> = others.filter(|node| !space::is_used_up(node)).collect();
+    ways.extend(others.iter().map(|node| remedy(view, node)));
     // A member that waits for quorum can't tell whether the others are powered off or partitioned.
-    if !view.quorum.present && unwell.iter().any(|node| node.verdict == MemberVerdict::Unknown) {
+    if !view.quorum.present && others.iter().any(|node| node.verdict == MemberVerdict::Unknown) {
         ways.push("restore the network between the etcd hosts (port 2380), if they can't reach each other".into());
     }
     ways.dedup();
@@ -58,23 +61,8 @@ fn remedy(view: &EtcdView<'_>, node: &EtcdNode<'_>) -> Remedy {
             format!("set the clock of {host} (chrony or systemd-timesyncd), then try again").into()
         }
         _ => Remedy::from(format!("find the error in etcd's log on {host}, and fix it"))
-            .by(log(view, node)),
+            .by(log_command(view, node)),
     }
-}
-
-/// Returns the command that shows the last lines of the member's log.
-pub(super) fn log(view: &EtcdView<'_>, node: &EtcdNode<'_>) -> String {
-    let server = view.distribution.conventions().server.as_ref().map(|server| server.unit);
-    let found =
-        node.etcd().and_then(|etcd| etcd.layout.as_ref()).map(|layout| layout.unit.as_str());
-    let log = match node.etcd().and_then(|etcd| etcd.deployment) {
-        Some(Deployment::Kubeadm) => {
-            "tail -n 50 /var/log/pods/kube-system_etcd-*/etcd/*.log".to_owned()
-        }
-        Some(Deployment::Container) => "docker logs --tail 50 etcd".to_owned(),
-        _ => format!("journalctl -u {} -n 50 --no-pager", server.or(found).unwrap_or("etcd")),
-    };
-    format!("rrecover exec -b {} -- {log}", node.label())
 }
 
 /// Advises removing the broken mark from healthy hosts; otherwise the next run would treat them as broken.

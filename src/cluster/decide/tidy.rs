@@ -3,7 +3,7 @@
 use super::super::decision::Action;
 use super::super::etcd_view::EtcdView;
 use super::super::kube::decision::KubeDecision;
-use super::super::kube_view::{KubeView, NodeVerdict, judge};
+use super::super::kube_view::KubeView;
 use super::super::status::Unit;
 use super::draft::{DecisionBuilder, RefusalBuilder};
 use super::{approve, endpoints};
@@ -27,9 +27,7 @@ pub(super) fn decide(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuil
             draft.warn(format!("{} is not probed: {}", node.host, reasons.join("; ")));
         }
     }
-    let findings = judge(view.wanted, view.status).map(|judged| judged.findings);
-    let unlisted = findings.into_iter().flatten();
-    for finding in unlisted.filter(|finding| finding.verdict == NodeVerdict::Unlisted) {
+    for finding in kube_view.unlisted() {
         let node = finding.node;
         if kube_view.is_ready(&node) {
             continue;

@@ -1,9 +1,10 @@
 //! Checks for problems that would block an upgrade of etcd or Kubernetes.
 
+use super::super::chain::judge;
 use super::super::decision::{Action, Remedy};
 use super::super::etcd_view::{EtcdNode, EtcdView, names};
 use super::super::kube::status::NodeView;
-use super::super::kube_view::{KubeView, judge};
+use super::super::kube_view::KubeView;
 use super::super::version::Version;
 use super::super::words::listed;
 use super::draft::{DecisionBuilder, RefusalBuilder};

@@ -80,7 +80,13 @@ fn joined_later(wanted: &WantedCluster, status: &ClusterStatus, known: &[Member]
             && etcd.is_some_and(|etcd| !etcd.has_traces() && etcd.leftovers.is_empty())
     };
     let is_known = |host: &WantedHost| {
-        known.iter().any(|member| member.peer_urls.iter().any(|url| same_url(url, &host.peer_url)))
+        // A host whose address has changed still has its member's URL in its own configuration.
+        let config = status.hosts.get(&host.host).and_then(HostStatus::config);
+        let mut urls =
+            config.into_iter().flat_map(|config| &config.peer_urls).chain([&host.peer_url]);
+        urls.any(|own| {
+            known.iter().flat_map(|member| &member.peer_urls).any(|url| same_url(url, own))
+        })
     };
     let later = wanted.hosts.iter().filter(|host| !host.peer_url.is_empty());
     later

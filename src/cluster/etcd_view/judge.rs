@@ -146,7 +146,14 @@ fn silent(view: &EtcdView<'_>, node: &EtcdNode<'_>) -> Judgement {
         let text = format!("runs a member of another cluster, {:x}", own.cluster_id);
         return because(MemberVerdict::ForeignCluster, text);
     }
-    stopped(view, host, etcd, &view.log_signs(node))
+    let (verdict, mut reasons) = stopped(view, host, etcd, &view.log_signs(node));
+    let Some(error) = view.crash(node) else { return (verdict, reasons) };
+    let crash = format!("etcd exits at every start: {error}");
+    if matches!(verdict, MemberVerdict::Unknown | MemberVerdict::EtcdDown) {
+        return because(MemberVerdict::EtcdDown, crash);
+    }
+    reasons.push(crash);
+    (verdict, reasons)
 }
 
 impl EtcdView<'_> {
@@ -249,9 +256,6 @@ fn stopped(
         return judgement;
     }
     let (verdict, mut reasons) = running_or_not(view, host, etcd);
-    if let Some(line) = etcd.crash.as_ref().filter(|_| view.quorum.voters == 1) {
-        reasons = vec![format!("etcd exits at every start; its last log line: {line}")];
-    }
     if let Some((MemberVerdict::Corrupt | MemberVerdict::StorageLost, history)) = signs(logged) {
         reasons.extend(history.iter().map(|sign| format!("etcd may fail to start: {sign}")));
     }
@@ -261,6 +265,10 @@ fn stopped(
 fn running_or_not(view: &EtcdView<'_>, host: &HostStatus, etcd: &EtcdHost) -> Judgement {
     let path = &etcd.data.path;
     match etcd.unit {
+        Unit::Activating if etcd.manifest.is_some() && etcd.running_for.is_none() => because(
+            MemberVerdict::Unknown,
+            format!("the kubelet has not started etcd; its data is still in `{path}`"),
+        ),
         Unit::Active | Unit::Activating => {
             if view.clock_is_off(host) {
                 let text = "etcd doesn't answer, and the clock is off by more than 2 s";
@@ -268,7 +276,7 @@ fn running_or_not(view: &EtcdView<'_>, host: &HostStatus, etcd: &EtcdHost) -> Ju
             }
             let why = etcd.own_view.as_ref().err().map_or("", String::as_str);
             // A member that starts without quorum does not answer clients until quorum returns.
-            let hint = if view.quorum.present {
+            let hint = if view.quorum.present || view.quorum.voters == 1 {
                 ""
             } else {
                 ", as is normal after a start without quorum"

@@ -4,6 +4,7 @@
 
 pub mod certificates;
 pub mod decision;
+pub(crate) mod facts;
 pub mod paths;
 pub mod status;
 

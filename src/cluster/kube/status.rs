@@ -1,6 +1,7 @@
 //! Defines the raw Kubernetes probe results of one host. `kube_view` draws the conclusions.
 
 use super::super::unit::Unit;
+use super::facts::NodeFacts;
 use indexmap::IndexMap;
 use serde::{Deserialize, Serialize};
 
@@ -56,6 +57,10 @@ pub struct KubeHost {
     /// Features that should be the same on all control planes: `k8s-certs-renew.timer` and the API server's flag names.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub features: Vec<String>,
+    /// The facts that explain why the kubelet or a static pod fails.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "NodeFacts::is_empty")]
+    pub facts: Box<NodeFacts>,
 }
 
 /// The tolerance for comparing a process start time with a file time, in seconds. Both times are rounded.
@@ -162,6 +167,9 @@ pub struct Components {
     /// The error, if the components could not be listed. The other fields are then empty.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) unchecked: Option<String>,
+    /// Whether `kube-system` has neither a Deployment nor the ConfigMap `kubeadm-config`.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) bare: bool,
 }
 
 /// A component that does not work.

@@ -1,17 +1,15 @@
 //! Reports outages of the components that workloads need, and differences between control planes.
 
-use super::{KubeView, NodeVerdict};
-use crate::cluster::decision::{Baseline, WantedNode};
+use super::KubeView;
+use crate::cluster::decision::Baseline;
 use crate::cluster::kube::status::{Components, KubeHost, Outage};
 use crate::cluster::status::HostStatus;
 use crate::cluster::url::host_of;
 use ulid::Ulid;
 
-/// The maximum number of outages that a message lists by name.
-const MOST_NAMED: usize = 3;
-
 impl<'a> KubeView<'a> {
-    fn components(&self) -> Option<&'a Components> {
+    /// Returns the components as an API server lists them, preferring a complete listing.
+    pub(in crate::cluster) fn components(&self) -> Option<&'a Components> {
         let answers = self.apis.iter().filter_map(|(_, api)| api.components.as_ref());
         answers.min_by_key(|components| components.unchecked.is_some())
     }
@@ -23,7 +21,7 @@ impl<'a> KubeView<'a> {
     }
 
     /// Returns the component outages that an API server reports.
-    pub(super) fn outages(&self) -> &'a [Outage] {
+    pub(in crate::cluster) fn outages(&self) -> &'a [Outage] {
         self.components().map_or(&[], |components| &components.outages)
     }
 
@@ -60,17 +58,6 @@ impl<'a> KubeView<'a> {
             .collect()
     }
 
-    /// Describes each object that refers to the API server of a host that is down or no longer a node.
-    pub(super) fn clients_of_lost(&self) -> Vec<String> {
-        let is_lost = |node: &&WantedNode| {
-            matches!(self.judged(node).0, NodeVerdict::HostDown | NodeVerdict::Fresh)
-        };
-        let control_planes = self.wanted.nodes.iter().filter(|node| node.api_server.is_some());
-        self.clients_of(
-            &control_planes.filter(is_lost).flat_map(|node| &node.api_server).collect::<Vec<_>>(),
-        )
-    }
-
     /// Describes each feature that this control plane lacks, naming another control plane that has it.
     pub(super) fn lacks(&self, own: &KubeHost) -> Vec<String> {
         let mut lacks: Vec<(&String, &String)> = Vec::new();
@@ -87,21 +74,12 @@ impl<'a> KubeView<'a> {
     }
 }
 
-/// Summarizes the first few outages; empty if there are none.
-pub(super) fn in_short(outages: &[Outage]) -> String {
-    let named = outages.iter().take(MOST_NAMED).map(|it| format!("{} {}", it.name, it.reason));
-    let more = outages.len().checked_sub(MOST_NAMED).filter(|more| *more > 0);
-    named
-        .chain(more.map(|more| format!("{more} more components do not work")))
-        .collect::<Vec<_>>()
-        .join("; ")
-}
-
 #[cfg(test)]
 mod tests {
     use super::super::tests::{bare, whole};
-    use super::super::{KubeVerdict, judge};
     use super::*;
+    use crate::cluster::chain::judge;
+    use crate::cluster::kube_view::KubeVerdict;
 
     #[test]
     fn a_run_is_held_responsible_for_new_outages_only() {

@@ -1,21 +1,13 @@
-//! Evaluates the health of Kubernetes on each host and as a whole.
+//! Combines the probes of all hosts into one view of Kubernetes, and defines the diagnosis that `chain` derives from it.
 
 mod components;
-mod signs;
 #[cfg(test)]
 pub(super) mod tests;
-mod words;
+mod upkeep;
 
-use self::signs::ApiSign;
-use self::words::{fill, next, sentence};
 use super::decision::{Baseline, Severity, WantedCluster, WantedNode};
-use super::goal::Goal;
-use super::kube::certificates::{Issuer, day, due};
-use super::kube::status::{ApiView, Certificate, Disk, KubeHost, NodeView};
-use super::paths::Deployment;
-use super::status::{ClusterStatus, HostStatus, Reach, Unit};
-use crate::distribution::{Distribution, Manager};
-use crate::units::{RENEW_BEFORE_SECONDS, mebibytes};
+use super::kube::status::{ApiView, NodeView};
+use super::status::{ClusterStatus, HostStatus, Unit};
 use serde::{Deserialize, Serialize};
 use std::collections::{HashMap, HashSet};
 
@@ -45,7 +37,7 @@ pub struct KubeDiagnosis {
 pub enum KubeVerdict {
     /// Every API server answers and every node is ready.
     Ok,
-    /// The API answers, but a node or component is unhealthy.
+    /// The API answers, but something is broken or was not checked. The severity says whether the cluster works.
     Degraded,
     /// No API server answers.
     ApiDown,
@@ -108,52 +100,9 @@ pub enum NodeVerdict {
     Unknown,
 }
 
-/// The free space, in bytes, below which a file system counts as full. The kubelet evicts pods much earlier.
-const FULL_BYTES: u64 = 64 << 20;
-
-/// Diagnoses Kubernetes; `None` if the inventory has no nodes. Pure: the time of the probe serves as the current time.
-pub fn judge(wanted: &WantedCluster, status: &ClusterStatus) -> Option<KubeDiagnosis> {
-    if wanted.nodes.is_empty() {
-        return None;
-    }
-    let kube_view = KubeView::new(wanted, status);
-    let mut findings: Vec<KubeFinding> =
-        wanted.nodes.iter().map(|node| kube_view.finding(node)).collect();
-    findings.extend(kube_view.unlisted());
-    let verdict = kube_view.verdict(&findings);
-    let next = next(&kube_view, verdict, &findings);
-    Some(KubeDiagnosis {
-        verdict,
-        severity: match verdict {
-            KubeVerdict::Ok if next.is_empty() => Severity::Ok,
-            KubeVerdict::Ok | KubeVerdict::Degraded => Severity::Warning,
-            KubeVerdict::ApiDown => Severity::Critical,
-            KubeVerdict::Unknown => Severity::Unknown,
-        },
-        sentence: sentence(&kube_view, verdict, &findings),
-        next,
-        findings,
-        cluster_uid: kube_view.cluster_uid(),
-        api_servers: kube_view.ready_apis().map(str::to_owned).collect(),
-    })
-}
-
 /// Returns the outages that already exist when a run starts.
 pub(crate) fn baseline(wanted: &WantedCluster, status: &ClusterStatus) -> Baseline {
     KubeView::new(wanted, status).baseline()
-}
-
-/// Returns the hosts that are unreachable over SSH but still have a ready node, among those being removed or marked
-/// broken. Such a host was either powered off moments ago, or is unreachable only from this machine.
-pub fn maybe_off(wanted: &WantedCluster, status: &ClusterStatus) -> Vec<String> {
-    let kube_view = KubeView::new(wanted, status);
-    let leaves = |host: &String| match &wanted.goal {
-        Goal::Remove(removal) | Goal::Replace(removal) => removal.hosts.contains(host),
-        _ => false,
-    };
-    let nodes = wanted.nodes.iter().filter(|node| node.declared_broken || leaves(&node.host));
-    let silent = nodes.filter(|node| kube_view.judged(node).0 == NodeVerdict::ServingWithoutSsh);
-    silent.map(|node| node.host.clone()).collect()
 }
 
 /// The kubelet's longest back-off before it restarts an API server, in seconds. API servers exit while etcd is down.
@@ -178,8 +127,8 @@ pub fn apis_to_come(wanted: &WantedCluster, status: &ClusterStatus) -> Vec<Strin
 
 /// The combined results of all Kubernetes probes.
 pub(super) struct KubeView<'a> {
-    wanted: &'a WantedCluster,
-    status: &'a ClusterStatus,
+    pub(super) wanted: &'a WantedCluster,
+    pub(super) status: &'a ClusterStatus,
     /// The responding API servers, each with the name of its host.
     apis: Vec<(&'a str, &'a ApiView)>,
     /// The nodes, from the first API server that could list them.
@@ -246,142 +195,8 @@ impl<'a> KubeView<'a> {
         self.apis.iter().find_map(|(_, api)| api.cluster_uid.clone())
     }
 
-    fn finding(&self, wanted: &WantedNode) -> KubeFinding {
-        let name = self.name(wanted);
-        let (verdict, reasons) = self.judged(wanted);
-        let node = self.node(&name);
-        KubeFinding {
-            host: Some(wanted.host.clone()),
-            node: name,
-            control_plane: wanted.control_plane || node.is_some_and(|one| one.control_plane),
-            verdict,
-            declared_broken: wanted.declared_broken,
-            reasons,
-        }
-    }
-
-    /// Returns the verdict on an inventory host, with the reasons.
-    pub(super) fn judged(&self, wanted: &WantedNode) -> (NodeVerdict, Vec<String>) {
-        let seen = self.status.hosts.get(&wanted.host);
-        let node = self.node(&self.name(wanted));
-        match seen.map(|seen| (&seen.reach, &seen.kube)) {
-            Some((Reach::Unreachable { reason }, _)) => silent(reason, node),
-            Some((Reach::Denied { reason }, _)) => (NodeVerdict::Denied, vec![reason.clone()]),
-            Some((Reach::Reached, Some(Ok(kube)))) => {
-                match seen.and_then(|seen| Distribution::recognized(seen.etcd.as_ref()?)) {
-                    Some(other) if other.strategy().manager != Manager::Operator => {
-                        let name = other.name();
-                        let reason =
-                            format!("rrecover probes only etcd on hosts installed by `{name}`");
-                        (NodeVerdict::Unknown, vec![reason])
-                    }
-                    _ => self.look(wanted, kube, node),
-                }
-            }
-            Some((Reach::Reached, Some(Err(reason)))) => {
-                (NodeVerdict::Unknown, vec![reason.clone()])
-            }
-            None | Some((Reach::Reached, None)) => (NodeVerdict::Unknown, Vec::new()),
-        }
-    }
-
-    /// Classifies a host that was probed. `node` is its Node object, if an API server lists one.
-    fn look(
-        &self,
-        wanted: &WantedNode,
-        kube: &KubeHost,
-        node: Option<&NodeView>,
-    ) -> (NodeVerdict, Vec<String>) {
-        if kube.is_fresh() {
-            return (NodeVerdict::Fresh, vec!["the host isn't a node of any cluster".to_owned()]);
-        }
-        let full: Vec<String> = kube.disks.iter().filter_map(full).collect();
-        if !full.is_empty() {
-            return (NodeVerdict::DiskFull, full);
-        }
-        let ended = |one: &&Certificate| one.issuer() != Issuer::Other && one.not_after < self.now;
-        let expired: Vec<String> = kube.certificates.iter().filter(ended).map(expired).collect();
-        if !expired.is_empty() {
-            return (NodeVerdict::CertExpired, expired);
-        }
-        if let Some((name, unit)) = kube.runtime.as_ref().filter(|(_, unit)| *unit != Unit::Active)
-        {
-            return (NodeVerdict::RuntimeDown, vec![format!("`{name}` is {}", unit.word())]);
-        }
-        if kube.kubelet != Unit::Active {
-            let word = kube.kubelet.word();
-            return (NodeVerdict::KubeletDown, vec![format!("the kubelet's service is {word}")]);
-        }
-        if let Some(found) = api_server(kube, self.lacks_its_etcd(&wanted.host)) {
-            return found;
-        }
-        match node {
-            None if self.nodes.is_none() => (
-                NodeVerdict::Unknown,
-                vec!["no API server is available to report the node's state".to_owned()],
-            ),
-            None => {
-                let reason = format!("the kubelet runs, but the API has no node `{}`", wanted.node);
-                (NodeVerdict::NotJoined, vec![reason])
-            }
-            Some(node) if node.ready == "True" => (NodeVerdict::Healthy, self.remarks(kube, node)),
-            Some(_) if cut_off(kube) => {
-                let ways = kube.reaches.iter().filter_map(|(at, way)| {
-                    way.as_ref().err().map(|reason| format!("cannot reach {at}: {reason}"))
-                });
-                (NodeVerdict::CutOff, ways.collect())
-            }
-            Some(node) => (NodeVerdict::NotReady, vec![not_ready(node)]),
-        }
-    }
-
-    /// Whether the host has a stacked etcd member without quorum. The host's API server uses only that member.
-    fn lacks_its_etcd(&self, host: &str) -> bool {
-        let etcd = self.status.hosts.get(host).and_then(|seen| seen.etcd.as_ref());
-        etcd.filter(|etcd| etcd.deployment == Some(Deployment::Kubeadm))
-            .is_some_and(|etcd| !etcd.own_view.as_ref().is_ok_and(|own| own.leader.is_some()))
-    }
-
-    /// Returns advice for certificates that expire soon, or were renewed but are not in use yet.
-    fn renewal(&self, findings: &[KubeFinding]) -> Option<String> {
-        let is_due = |one: &&KubeFinding| {
-            let host = one.host.as_ref().and_then(|host| self.status.hosts.get(host));
-            host.and_then(HostStatus::kube).is_some_and(|kube| {
-                due(&kube.certificates, self.now, RENEW_BEFORE_SECONDS).next().is_some()
-                    || kube.outdated(self.now).next().is_some()
-            })
-        };
-        let due: Vec<&KubeFinding> = findings.iter().filter(is_due).collect();
-        let step = "renew the certificates on WHO: `rrecover play recover-certificates`";
-        (!due.is_empty()).then(|| fill(step, &due))
-    }
-
-    /// Returns the warnings for a node that is ready.
-    fn remarks(&self, kube: &KubeHost, node: &NodeView) -> Vec<String> {
-        let mut remarks = self.lacks(kube);
-        if node.unschedulable {
-            remarks.push("the node is cordoned".to_owned());
-        }
-        for upstream in kube.proxy_upstreams.iter().flatten() {
-            let address = upstream.rsplit_once(':').map_or("", |(address, _)| address);
-            if !self.addresses.contains(address.trim_matches(['[', ']'])) {
-                remarks.push(format!("the API proxy still forwards to {upstream}"));
-            }
-        }
-        let renew = "`rrecover play recover-certificates`";
-        let ending =
-            due(&kube.certificates, self.now, RENEW_BEFORE_SECONDS).min_by_key(|one| one.not_after);
-        if let Some(one) = ending {
-            remarks.push(format!("{} expires on {}: {renew}", one.path, day(one.not_after)));
-        }
-        for process in kube.outdated(self.now) {
-            remarks.push(format!("`{process}` still runs with its old certificate: {renew}"));
-        }
-        remarks
-    }
-
     /// Returns a finding for each node that is in the cluster but not in the inventory.
-    fn unlisted(&self) -> impl Iterator<Item = KubeFinding> {
+    pub(super) fn unlisted(&self) -> impl Iterator<Item = KubeFinding> {
         let hosts = self.status.hosts.values().filter_map(HostStatus::kube);
         let own = hosts.filter_map(|kube| kube.node.as_ref());
         let listed: HashSet<&String> =
@@ -401,85 +216,4 @@ impl<'a> KubeView<'a> {
             },
         )
     }
-
-    fn verdict(&self, findings: &[KubeFinding]) -> KubeVerdict {
-        if self.ready_apis().next().is_none() {
-            let control_plane = self.wanted.nodes.iter().filter(|node| node.control_plane);
-            let seen = control_plane.filter_map(|node| self.status.hosts.get(&node.host));
-            let mut seen = seen.filter_map(HostStatus::kube);
-            return if seen.next().is_some() { KubeVerdict::ApiDown } else { KubeVerdict::Unknown };
-        }
-        let well = |one: &KubeFinding| one.verdict == NodeVerdict::Healthy && !one.declared_broken;
-        let is_well = findings.iter().all(well) && self.outages().is_empty();
-        if is_well { KubeVerdict::Ok } else { KubeVerdict::Degraded }
-    }
-}
-
-/// Classifies a host that is unreachable over SSH.
-fn silent(reason: &str, node: Option<&NodeView>) -> (NodeVerdict, Vec<String>) {
-    let reason = reason.to_owned();
-    match node {
-        Some(node) if node.ready == "True" => (
-            NodeVerdict::ServingWithoutSsh,
-            vec![reason, "the kubelet still reports to the API server".to_owned()],
-        ),
-        Some(node) => (NodeVerdict::HostDown, vec![reason, not_ready(node)]),
-        None => (NodeVerdict::HostDown, vec![reason]),
-    }
-}
-
-/// Diagnoses the host's own API server; `None` if it is healthy or the host has none.
-fn api_server(kube: &KubeHost, lacks_etcd: bool) -> Option<(NodeVerdict, Vec<String>)> {
-    let api = kube.api.as_ref()?;
-    let log = kube.logs.get("kube-apiserver");
-    match api {
-        Ok(api) if api.failing.is_empty() => None,
-        Ok(api) => {
-            let reason = format!("the API server is not ready: {} fails", api.failing.join(", "));
-            Some((NodeVerdict::ApiServerDown, vec![reason]))
-        }
-        Err(said) => {
-            let mut reasons = vec![format!("the API server does not answer: {said}")];
-            let sign = log.and_then(|log| signs::api_server(&log.tail));
-            let runs = kube.processes.contains_key("kube-apiserver");
-            let restarts = log.map_or(0, |log| log.restarts);
-            if restarts > 0 {
-                reasons.push(format!("the API server was restarted {restarts} times"));
-            }
-            if let Some((_, line)) = &sign {
-                reasons.push(format!("API server's last log line: {line}"));
-            }
-            // An API server exits when etcd does not answer; that does not count as a crash.
-            let of_etcd = lacks_etcd || sign.is_some_and(|(sign, _)| sign == ApiSign::EtcdAway);
-            let crashed = !of_etcd && (restarts > 0 || !runs);
-            let verdict =
-                if crashed { NodeVerdict::ApiServerCrash } else { NodeVerdict::ApiServerDown };
-            Some((verdict, reasons))
-        }
-    }
-}
-
-fn not_ready(node: &NodeView) -> String {
-    match node.message.as_str() {
-        "" => format!("node `{}` is not ready", node.name),
-        message => format!("node `{}` is not ready: {message}", node.name),
-    }
-}
-
-/// Whether the host reaches no API server at all. False if unknown, as when SSH forwarding is disabled.
-fn cut_off(kube: &KubeHost) -> bool {
-    !kube.reaches.is_empty() && kube.reaches.values().all(Result::is_err)
-}
-
-fn full(disk: &Disk) -> Option<String> {
-    if disk.free_bytes < FULL_BYTES.min(disk.size_bytes / 50) {
-        let free = mebibytes(disk.free_bytes);
-        return Some(format!("the file system at {} has {free} left", disk.mount));
-    }
-    let used = disk.inodes_used_percent.filter(|used| *used >= 99)?;
-    Some(format!("the file system at {} has {used} % of its inodes in use", disk.mount))
-}
-
-fn expired(certificate: &Certificate) -> String {
-    format!("the certificate in {} expired on {}", certificate.path, day(certificate.not_after))
 }

@@ -1,7 +1,9 @@
 //! Tests the verdict for each kind of Kubernetes failure.
 
-use super::{KubeDiagnosis, KubeVerdict, NodeVerdict, judge};
+use super::{KubeDiagnosis, KubeVerdict, NodeVerdict};
+use crate::cluster::chain::judge;
 use crate::cluster::decision::{WantedCluster, WantedNode};
+use crate::cluster::kube::facts::Exit;
 use crate::cluster::kube::status::{
     ApiView, Certificate, Disk, KubeHost, Manifest, NodeView, PodLog,
 };
@@ -13,12 +15,12 @@ const PLANES: [&str; 3] = ["c1", "c2", "c3"];
 const WORKERS: [&str; 2] = ["w1", "w2"];
 
 /// Three control planes and two workers, all well.
-pub(super) struct Cluster {
-    pub(super) wanted: WantedCluster,
-    pub(super) status: ClusterStatus,
+pub(in crate::cluster) struct Cluster {
+    pub(in crate::cluster) wanted: WantedCluster,
+    pub(in crate::cluster) status: ClusterStatus,
 }
 
-pub(super) fn whole() -> Cluster {
+pub(in crate::cluster) fn whole() -> Cluster {
     let mut wanted = WantedCluster::default();
     let mut status = ClusterStatus { observed_at: NOW.to_owned(), ..ClusterStatus::default() };
     for (number, host) in (1..).zip(PLANES.iter().chain(&WORKERS)) {
@@ -89,6 +91,7 @@ pub(in crate::cluster) fn kube(name: &str, control_plane: bool) -> KubeHost {
         api_server_version: String::new(),
         runtime_clients: vec!["ctr".to_owned()],
         features: Vec::new(),
+        facts: Box::default(),
     }
 }
 
@@ -127,7 +130,11 @@ pub(in crate::cluster) fn whole_api(names: &[&str]) -> ApiView {
 }
 
 impl Cluster {
-    pub(super) fn host(mut self, name: &str, change: impl FnOnce(&mut KubeHost)) -> Self {
+    pub(in crate::cluster) fn host(
+        mut self,
+        name: &str,
+        change: impl FnOnce(&mut KubeHost),
+    ) -> Self {
         change(self.status.hosts[name].kube.as_mut().unwrap().as_mut().unwrap());
         self
     }
@@ -212,8 +219,8 @@ fn an_api_server_that_crashes_is_named_with_its_last_words() {
     let cluster = whole().host("c2", |kube| {
         kube.api = Some(Err("connection refused".to_owned()));
         kube.processes.clear();
-        let tail = vec!["T stderr F Error: unknown flag: --nonsense".to_owned()];
-        kube.logs.insert("kube-apiserver".to_owned(), PodLog { restarts: 4, tail });
+        let exit = Exit { status: None, error: Some("unknown flag: --nonsense".to_owned()) };
+        kube.facts.exits.insert("kube-apiserver".to_owned(), exit);
     });
     expect(&cluster, KubeVerdict::Degraded, "c2", NodeVerdict::ApiServerCrash, "crashes");
     let finding = &cluster.judged().findings[1];

@@ -19,7 +19,7 @@ use crate::clients::etcdctl::{self, Etcdctl, has_peer, label};
 use crate::cluster::status::{Member, MemberView};
 use crate::cluster::url;
 use crate::formats::etcd_json;
-use crate::formats::etcd_log;
+use crate::formats::log;
 use async_trait::async_trait;
 use futures_util::future::join_all;
 use own::Own;
@@ -209,7 +209,7 @@ impl<'a> Proof<'a> {
             }
         }
         let host = self.host();
-        let reason = etcd_log::reason(&output.stderr_text());
+        let reason = log::reason(&output.stderr_text());
         Err(ModuleError::Refused {
             reason: format!(
                 "etcd cannot listen at {listen} on {host}: {reason}. No member was added"
@@ -275,7 +275,7 @@ impl<'a> Proof<'a> {
         match who(&output.stdout_text()) {
             Some(view) if view.member_id == id => Ok(()),
             Some(_) => Err(Unproved::No("another etcd answers at that URL".to_owned())),
-            None => Err(Unproved::No(etcd_log::reason(&output.stderr_text()))),
+            None => Err(Unproved::No(log::reason(&output.stderr_text()))),
         }
     }
 

@@ -1,7 +1,7 @@
 //! Tracks the progress of a joining member on its host, and explains why it has stalled.
 
 use crate::clients::etcdctl::{self, pause};
-use crate::formats::etcd_log;
+use crate::formats::log;
 use crate::steps::host_script::HostScript;
 use crate::steps::{Args, Context, ModuleError};
 use crate::transport::Output;
@@ -128,5 +128,5 @@ pub(in crate::steps) async fn complaint_of_pod(context: &Context, args: &Args) -
 
 fn complaint_in(output: &str) -> Option<String> {
     let log: Vec<&str> = output.lines().filter_map(|line| line.strip_prefix("log ")).collect();
-    etcd_log::complaint(&log.join("\n"))
+    log::complaint(&log.join("\n"))
 }

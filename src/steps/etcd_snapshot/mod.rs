@@ -24,6 +24,7 @@ use super::{Args, Context, Module, ModuleError, Outcome, Parameter};
 use crate::clients::data_dir::{self, is_in_place};
 use crate::clients::etcdctl::{self, Etcdctl, LISTENER};
 use crate::clients::file_error;
+use crate::formats::log;
 use crate::transport::files::{self, Place, SHA256};
 use crate::transport::{Input, Output, quote};
 use async_trait::async_trait;
@@ -160,7 +161,7 @@ impl<'a> Task<'a> {
         let commit =
             commit_script(&format!("{copy}/member/wal"), |script| context.sh(script)).await?;
         let save = script.set("restart", if taken.restarted { "yes" } else { "no" }).then(&commit);
-        let saved = save.then(SAVE).run(context, what, &command).await?;
+        let saved = save.then(SAVE).run(context, what, &command).await.map_err(decoded)?;
         Ok(Taken { restarted: taken.restarted, ..Taken::read(&saved.stdout_text()) })
     }
 
@@ -334,4 +335,15 @@ impl Taken {
         }
         text
     }
+}
+
+/// Decodes the lines of etcd's JSON log in the error of a script.
+fn decoded(mut error: ModuleError) -> ModuleError {
+    if let ModuleError::Command { stderr, .. } = &mut error {
+        let decode = |line: &str| {
+            if line.starts_with('{') { log::message(line) } else { Some(line.to_owned()) }
+        };
+        *stderr = stderr.lines().filter_map(decode).collect::<Vec<_>>().join("\n");
+    }
+    error
 }

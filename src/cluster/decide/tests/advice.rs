@@ -10,7 +10,9 @@ use crate::cluster::decision::{Action, Diagnosis, Remedy, Verdict};
 use crate::cluster::goal::{Goal, Removal};
 use crate::cluster::kube::status::Certificate;
 use crate::cluster::paths::Deployment;
-use crate::cluster::status::{Alarm, Directory, EtcdHost, PeerAnswer, StoredMember, Tools};
+use crate::cluster::status::{
+    Alarm, DataCopy, Directory, EtcdHost, LogSign, PeerAnswer, StoredMember, Tools,
+};
 
 const PLAY: &str = "rrecover play recover-control-plane";
 
@@ -315,4 +317,43 @@ fn a_removed_member_is_taken_out_of_the_file_that_its_installer_reads() {
         let said = assess(&wanted, &lab.status()).next;
         assert!(said.contains(next), "{said}");
     }
+}
+
+#[test]
+fn members_that_crash_are_quoted_and_not_promised_to_start() {
+    let crashing = |lab: Lab, name: &str| {
+        lab.failed(name, &[])
+            .etcd(name, |etcd| etcd.crash = Some("open /db: permission denied".into()))
+    };
+    let found = diagnosis(&three().each(&["node2", "node3"], crashing));
+    assert_eq!(found.sentence, "quorum is lost, as etcd crashes on node2 and node3");
+    assert_eq!(
+        found.findings[1].reasons,
+        ["etcd exits at every start: open /db: permission denied"]
+    );
+    assert!(found.ways[0].what.contains("owner and mode"), "{:?}", found.ways);
+}
+
+#[test]
+fn a_damaged_database_is_never_offered_although_it_is_the_newest() {
+    let damaged = |lab: Lab, name: &str| {
+        lab.stopped_at(name, 900)
+            .failed(name, &[LogSign::DiskBroken])
+            .etcd(name, |etcd| etcd.database_damaged = true)
+    };
+    let some = diagnosis(&three().stopped_at("node1", 5).each(&["node2", "node3"], damaged));
+    let commands: Vec<&str> = some.ways.iter().map(|way| way.command.as_str()).collect();
+    assert_eq!(commands, [format!("{PLAY} -e rr_restore_from=node1")]);
+    let path = "/etc/kubernetes/tmp/kubeadm-backup-etcd-1/etcd";
+    let copy = DataCopy {
+        kind: "directory".into(),
+        host: Some("node1".into()),
+        path: path.into(),
+        at: 1,
+        revision: Some(4),
+    };
+    let all = three().each(&["node1", "node2", "node3"], damaged);
+    let all = diagnosis(&all.etcd("node1", |etcd| etcd.copies = vec![copy]));
+    assert_eq!(all.verdict, Verdict::QuorumLostNoData);
+    assert!(all.ways[0].what.contains(path), "{:?}", all.ways);
 }

@@ -1,11 +1,12 @@
 //! Tests removing nodes, with three control planes with etcd (node1 to node3) and two workers (worker1, worker2).
 
 use super::lab::{Lab, five, lab, three};
+use crate::cluster::chain::maybe_off;
 use crate::cluster::decide;
 use crate::cluster::decision::{Action, Decision, Refusal, WantedCluster, WantedNode};
 use crate::cluster::goal::{Goal, Removal};
+use crate::cluster::kube_view::apis_to_come;
 use crate::cluster::kube_view::tests::{kube, whole_api};
-use crate::cluster::kube_view::{apis_to_come, maybe_off};
 use crate::cluster::status::{ClusterStatus, HostStatus, Reach};
 use crate::cluster::verify;
 

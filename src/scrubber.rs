@@ -1,4 +1,4 @@
-//! Redacts secrets from the support bundle, erring on the side of redacting too much.
+//! Redacts secrets from the support bundle and from quoted logs, erring on the side of redacting too much.
 //!
 //! rrecover knows only the secrets that it uses itself. Logs may contain other secrets, which are matched by pattern.
 
@@ -6,17 +6,23 @@ use crate::journal::{STRUCK_OUT, clean_variables};
 use crate::redact::{Redactor, Secret};
 use regex::{Captures, Regex};
 use serde_json::{Map, Value};
+use std::sync::LazyLock;
 
 /// Shorter values of secret variables, such as `true` or `etcd`, would be found everywhere.
 const SHORTEST: usize = 6;
 
 /// A name that suggests a secret.
 const NAME: &str = r"(?i:[\w.-]*(?:pass|secret|token|credential|auth|key|discovery)[\w.-]*)";
+/// The same for quoted errors. These often name key files and authentication, and would be useless without the next word.
+const NAME_IN_QUOTES: &str =
+    r"(?i-u:[\w.-]*(?:pass|secret|token|credential|(?:api|access)[_-]?key)[\w.-]*)";
+/// The maximum length of a quoted error, in characters.
+const LONGEST_QUOTE: usize = 400;
 /// A value, with its quotes if it has any.
 const VALUE: &str = r#"\\".*?\\"|"(?:[^"\\]|\\.)*"|'[^']*'|[^\s"']+"#;
 
 /// Redacts text and JSON.
-pub(super) struct Scrubber {
+pub(crate) struct Scrubber {
     /// The secrets of this process, and those learned here. They are separate so that the screen is not affected.
     known: [Redactor; 2],
     /// Each has the group `secret`.
@@ -25,12 +31,17 @@ pub(super) struct Scrubber {
 
 impl Scrubber {
     /// Starts with the secrets that `redactor` knows.
-    pub(super) fn new(redactor: Redactor) -> Result<Self, regex::Error> {
+    pub(crate) fn new(redactor: Redactor) -> Result<Self, regex::Error> {
+        Self::for_names(redactor, NAME)
+    }
+
+    /// `name` is the pattern of the names whose values are redacted.
+    fn for_names(redactor: Redactor, name: &str) -> Result<Self, regex::Error> {
         let forms = [
             r"(?i)\b(?:bearer|basic) +(?<secret>[\w.+/=-]{8,})".to_owned(),
             r"://(?<secret>[^/\s]+)@".to_owned(),
-            format!(r#"{NAME}\\?["']?[ \t]*[=:][ \t]*(?<secret>{VALUE})"#),
-            format!(r"--{NAME} +(?<secret>{VALUE})"),
+            format!(r#"{name}\\?["']?[ \t]*[=:][ \t]*(?<secret>{VALUE})"#),
+            format!(r"--{name} +(?<secret>{VALUE})"),
             // etcd logs its environment when it starts, in one of these forms.
             format!(r#"variable-value":(?<secret>{VALUE})"#),
             r#"variable\W+ETCD_\w+=(?<secret>(?:[^"\\\n]|\\.)+)"#.to_owned(),
@@ -44,7 +55,7 @@ impl Scrubber {
     }
 
     /// Learns the texts in `value` that are secrets by `name`, or by a key on the way to them.
-    pub(super) fn learn(&self, name: &str, value: &Value) {
+    pub(crate) fn learn(&self, name: &str, value: &Value) {
         match value {
             Value::String(text)
                 if is_secret(name) && text.len() >= SHORTEST && may_be_secret(text) =>
@@ -62,7 +73,7 @@ impl Scrubber {
     }
 
     /// `text` without secrets.
-    pub(super) fn text(&self, text: &str) -> String {
+    pub(crate) fn text(&self, text: &str) -> String {
         let redact = |found: &Captures<'_>| match (found.get(0), found.name("secret")) {
             (Some(whole), Some(secret))
                 if may_be_secret(secret.as_str().trim_matches(['"', '\\', ','])) =>
@@ -78,7 +89,7 @@ impl Scrubber {
     }
 
     /// `value` without secrets; `name` is its key.
-    pub(super) fn json(&self, name: &str, value: Value) -> Value {
+    pub(crate) fn json(&self, name: &str, value: Value) -> Value {
         match value {
             Value::String(text) if is_secret(name) && may_be_secret(&text) => STRUCK_OUT.into(),
             Value::String(text) => self.text(&text).into(),
@@ -109,6 +120,28 @@ fn may_be_secret(text: &str) -> bool {
     !matches!(text, "" | "true" | "false") && !text.strip_prefix('/').is_some_and(is_path)
 }
 
+/// Redacts an error from a host's log, and shortens it to a few lines.
+pub(crate) fn redact_quote(text: &str) -> String {
+    static SCRUBBER: LazyLock<Option<Scrubber>> =
+        LazyLock::new(|| Scrubber::for_names(Redactor::default(), NAME_IN_QUOTES).ok());
+    let text = SCRUBBER.as_ref().map_or_else(|| STRUCK_OUT.to_owned(), |it| it.text(text));
+    let letters: Vec<char> = text.chars().collect();
+    if letters.len() <= LONGEST_QUOTE {
+        return text;
+    }
+    // Go wraps errors from the outside in: the start names the operation, and the end the cause.
+    let (start, end) =
+        (&letters[..LONGEST_QUOTE / 2], &letters[letters.len() - LONGEST_QUOTE / 2..]);
+    format!("{} … {}", String::from_iter(start), String::from_iter(end))
+}
+
+/// Redacts the value of a command-line flag.
+pub(crate) fn redact_flag(name: &str, value: &str) -> String {
+    let is_named = ["pass", "secret", "token", "credential"].iter().any(|word| name.contains(word));
+    let is_secret = (is_named || value.contains('@')) && may_be_secret(value);
+    if is_secret { STRUCK_OUT } else { value }.to_owned()
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -136,6 +169,16 @@ mod tests {
         ] {
             assert!(!scrubber.text(line).contains("hunter2"), "{}", scrubber.text(line));
         }
+    }
+
+    #[test]
+    fn quotes_and_flags_keep_paths_and_lose_secrets() {
+        let error = "open /etc/kubernetes/pki/sa.key: no such file or directory";
+        assert_eq!(redact_quote(error), error);
+        assert_eq!(redact_quote("bad token=hunter2"), "bad token=***");
+        assert_eq!(redact_flag("token-auth-file", "/etc/tokens.csv"), "/etc/tokens.csv");
+        assert_eq!(redact_flag("oidc-client-secret", "hunter2"), "***");
+        assert_eq!(redact_flag("etcd-servers", "https://root:hunter2@etcd"), "***");
     }
 
     #[test]

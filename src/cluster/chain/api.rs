@@ -1,0 +1,219 @@
+//! Checks the links that need a running API server: its objects, endpoints, admission, leases, nodes and add-ons.
+
+use super::super::decision::Remedy;
+use super::super::etcd_view::EtcdView;
+use super::super::kube::facts::{DryRun, NodeFacts};
+use super::super::kube::status::{KubeHost, NodeView, Outage};
+use super::super::kube_view::{KubeView, NodeVerdict};
+use super::super::url::host_of;
+use super::super::words::{listed, shell_word};
+use super::finding::{Fault, Pod, State, on_hosts};
+use super::{Node, known_errors};
+
+/// The maximum number of outages that a summary lists by name.
+const MOST_NAMED: usize = 3;
+
+/// Returns the hosts whose API server is ready.
+fn serving<'a>(cluster: &'a KubeView<'_>) -> impl Iterator<Item = &'a KubeHost> {
+    cluster.ready_apis().filter_map(|host| cluster.status.hosts.get(host)?.kube())
+}
+
+/// An API server on an empty etcd is ready too, and running kubelets even register with it again.
+pub(super) fn objects(cluster: &KubeView<'_>, _: &EtcdView<'_>) -> Option<State> {
+    serving(cluster).next()?;
+    let is_bare = cluster.components().is_some_and(|components| components.bare);
+    let lacks = |kube: &KubeHost| {
+        kube.facts.lacks_kubeadm_config || (is_bare && kube.tools.contains_key("kubeadm"))
+    };
+    let is_listed = |wanted| cluster.node(&cluster.name(wanted)).is_some();
+    let seen = if serving(cluster).any(lacks) {
+        "kubeadm's objects in `kube-system` do not exist"
+    } else if !cluster.lists_nodes() {
+        return Some(State::NotChecked("no API server listed the nodes".to_owned()));
+    } else if cluster.wanted.nodes.iter().any(is_listed) {
+        return None;
+    } else if cluster.components().is_some() && !is_bare {
+        // Only the Node objects were deleted: the link of each node reports that.
+        return None;
+    } else {
+        "the API has none of the inventory's nodes"
+    };
+    let remedy = Remedy::from(
+        "start etcd on its original data directory; only if that data is gone, restore a snapshot",
+    )
+    .by("rrecover play restore-cluster-state -e etcd_snapshot=FILE")
+    .losing("everything written after that snapshot");
+    let fault = Fault::new("the API serves an empty cluster", remedy).seen([seen.to_owned()]);
+    Some(Fault { fatal: true, ..fault }.into())
+}
+
+pub(super) fn admin_kubeconfig(node: &Node<'_>) -> Option<State> {
+    let (kube, facts) = (node.kube, &node.kube.facts);
+    let api = kube
+        .api
+        .as_ref()
+        .filter(|_| kube.tools.contains_key("kubeadm") || facts.admin_error.is_some())?;
+    let is_admin = |path: &String| path.ends_with("/admin.conf");
+    let damaged = facts.damaged.iter().find(|(path, _)| is_admin(path));
+    let fault = match (damaged, &facts.admin_error) {
+        (Some((path, damage)), _) => {
+            Some(known_errors::damaged_file("admin.conf on WHO is damaged", path, damage))
+        }
+        (None, Some(error)) => {
+            let remedy = if error.contains("(Forbidden)") {
+                "use super-admin.conf to restore the ClusterRoleBinding `kubeadm:cluster-admins`"
+            } else {
+                "make sure that WHO has kubectl and a valid admin.conf"
+            };
+            Some(
+                Fault::new("kubectl fails on WHO", remedy)
+                    .seen([format!("kubectl fails: {error}")]),
+            )
+        }
+        (None, None) => None,
+    };
+    if let Some(fault) = fault {
+        return Some(
+            Fault { verdict: api.is_err().then_some(NodeVerdict::ApiServerDown), ..fault }.into(),
+        );
+    }
+    let (path, url) = kube.kubeconfigs.iter().find(|(path, _)| is_admin(path))?;
+    let fault = unreachable(node, path, url)?;
+    // Some load balancers do not serve their own backends, so the endpoint is down only if no host reaches it.
+    let hosts = || node.host.cluster.status.hosts.values().filter_map(|host| host.kube());
+    let reaches = |other: &KubeHost| {
+        let mut used = other.kubeconfigs.iter().filter(|(path, server)| {
+            is_admin(path) || (*server == url && path.ends_with("/kubelet.conf"))
+        });
+        used.any(|(_, server)| !other.facts.unreachable.contains_key(server))
+    };
+    Some(Fault { fatal: !hosts().any(reaches), ..fault }.into())
+}
+
+pub(super) fn endpoint(node: &Node<'_>) -> Option<State> {
+    let kube = node.kube;
+    let reaches_none = !kube.reaches.is_empty() && kube.reaches.values().all(Result::is_err);
+    if reaches_none && node.object.is_some_and(|object| object.ready != "True") {
+        let errors = kube.reaches.iter().filter_map(|(at, way)| Some((at, way.as_ref().err()?)));
+        let fault = Fault::new(
+            "WHO cannot reach any API server over the network",
+            "restore the network between WHO and the control plane",
+        );
+        let seen = errors.map(|(at, error)| format!("cannot reach {at}: {error}"));
+        return Some(fault.seen(seen).verdict(NodeVerdict::CutOff).into());
+    }
+    let (path, url) = kube.kubeconfigs.iter().find(|(path, _)| path.ends_with("/kubelet.conf"))?;
+    unreachable(node, path, url).map(State::from)
+}
+
+/// Returns the fault of a kubeconfig whose server the node cannot reach, although some API server is ready.
+fn unreachable(node: &Node<'_>, path: &str, url: &str) -> Option<Fault> {
+    let cluster = node.host.cluster;
+    let error =
+        node.kube.facts.unreachable.get(url).filter(|_| serving(cluster).next().is_some())?;
+    let target = cluster.wanted.nodes.iter().find(|it| it.address.as_deref() == Some(host_of(url)));
+    let remedy = format!("check the load balancer, DNS record and firewall for {url}");
+    let fault = Fault::new(format!("WHO cannot reach the API at {url}"), remedy)
+        .seen([format!("the server in {path} is unreachable: {error}")]);
+    Some(Fault { via: target.map(|it| it.host.clone()), ..fault })
+}
+
+/// A policy that denies the probe's ConfigMap is no fault: the leases then show whether writes succeed.
+pub(super) fn admission(cluster: &KubeView<'_>, _: &EtcdView<'_>) -> Option<State> {
+    let mut writes =
+        serving(cluster).filter_map(|kube| Some((kube.facts.write.as_ref()?, &*kube.facts)));
+    let rank = |(write, _): &(&DryRun, &NodeFacts)| match write {
+        DryRun::Admitted => 0,
+        DryRun::Denied(_) => 1,
+        DryRun::Failed(_) => 2,
+        DryRun::Unanswered => 3,
+    };
+    let (write, facts) = writes.by_ref().min_by_key(rank)?;
+    let error = match write {
+        DryRun::Admitted => return None,
+        DryRun::Denied(error) => stale_leases(cluster).next().and(Some(error))?,
+        DryRun::Failed(error) => error,
+        DryRun::Unanswered => {
+            let hooks: Vec<String> = facts.webhooks.keys().cloned().collect();
+            let hooks = (!hooks.is_empty())
+                .then(|| format!("; it may wait for the webhook {}", listed(&hooks, "or")));
+            return Some(State::NotChecked(format!(
+                "a dry-run write timed out{}",
+                hooks.unwrap_or_default()
+            )));
+        }
+    };
+    let fault = match facts.webhooks.iter().find(|(hook, _)| error.contains(&format!("\"{hook}\"")))
+    {
+        Some((hook, object)) => Fault::new(
+            format!("the webhook {hook} rejects writes"),
+            Remedy::from("repair the webhook's server; or save its configuration, and delete it")
+                .by(format!("kubectl delete {}", shell_word(object))),
+        ),
+        None => {
+            Fault::new("the API server rejects writes", "fix the error with which the write failed")
+        }
+    };
+    Some(Fault { fatal: true, ..fault.seen([format!("a dry-run write failed: {error}")]) }.into())
+}
+
+fn is_lease(outage: &Outage) -> bool {
+    [Pod::ControllerManager, Pod::Scheduler].iter().any(|pod| outage.name == pod.name())
+}
+
+fn stale_leases<'a>(cluster: &KubeView<'a>) -> impl Iterator<Item = &'a Outage> {
+    cluster.outages().iter().filter(|outage| is_lease(outage))
+}
+
+pub(super) fn leases(cluster: &KubeView<'_>, _: &EtcdView<'_>) -> Option<State> {
+    Some(Fault { fatal: true, ..outages(stale_leases(cluster).collect())? }.into())
+}
+
+pub(super) fn node(node: &Node<'_>) -> Option<State> {
+    let fault = match node.object {
+        None if !node.host.cluster.lists_nodes() => {
+            return Some(State::NotChecked(
+                "no API server is available to report the node's state".to_owned(),
+            ));
+        }
+        None => Fault::new(
+            "WHO ARE running a kubelet, but not registered as a node",
+            on_hosts("restart the kubelet, which registers the node", "systemctl restart kubelet"),
+        )
+        .seen([format!("the kubelet runs, but the API has no node `{}`", node.host.wanted?.node)])
+        .verdict(NodeVerdict::NotJoined),
+        Some(object) if object.ready == "True" => return None,
+        Some(object) => {
+            Fault::new("WHO ARE not ready", "see why with `kubectl describe node NODES`")
+                .seen([not_ready(object)])
+                .verdict(NodeVerdict::NotReady)
+        }
+    };
+    let mut errors = node.kube.facts.kubelet_errors.iter();
+    let error = errors
+        .rfind(|error| !error.starts_with("Error syncing pod") || error.contains("kube-system/"));
+    Some(fault.seen(error.map(|error| format!("the kubelet's last error: {error}"))).into())
+}
+
+pub(super) fn not_ready(node: &NodeView) -> String {
+    match node.message.as_str() {
+        "" => format!("node `{}` is not ready", node.name),
+        message => format!("node `{}` is not ready: {message}", node.name),
+    }
+}
+
+pub(super) fn addons(cluster: &KubeView<'_>, _: &EtcdView<'_>) -> Option<State> {
+    if let Some(why) = cluster.unchecked_components() {
+        return Some(State::NotChecked(why));
+    }
+    outages(cluster.outages().iter().filter(|outage| !is_lease(outage)).collect()).map(State::from)
+}
+
+fn outages(outages: Vec<&Outage>) -> Option<Fault> {
+    let more = outages.len().checked_sub(MOST_NAMED).filter(|more| *more > 0);
+    let named = outages.into_iter().take(MOST_NAMED).map(|it| format!("{} {}", it.name, it.reason));
+    let named: Vec<String> =
+        named.chain(more.map(|more| format!("{more} more components do not work"))).collect();
+    let remedy = "see why with `kubectl get pods --all-namespaces -o wide`";
+    (!named.is_empty()).then(|| Fault::new(named.join("; "), remedy).seen(named))
+}

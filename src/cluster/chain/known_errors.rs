@@ -1,0 +1,56 @@
+//! Adds a remedy to the errors that rrecover knows. An unknown error is shown too, with the command for the whole log.
+
+use super::super::decision::Remedy;
+use super::finding::{Fault, on_hosts};
+
+/// What an error says about the links before the process that logged it.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Origin {
+    /// The error would occur even if all earlier links held.
+    Own,
+    /// A broken earlier link may explain the error.
+    Any,
+}
+
+/// Lower-case parts of error messages, the most specific first, each with the advice and an optional command.
+#[rustfmt::skip]
+const KNOWN: &[(&[&str], Origin, &str, &str)] = &[
+    (&["with swap on"], Origin::Own,
+        "remove the swap entry from /etc/fstab on WHO, and turn swap off", "rrecover exec -b HOSTS -- swapoff -a"),
+    (&["cannot assign requested address"], Origin::Any,
+        "give WHO the old IP address back; or put the new address in the inventory, and move the cluster to it",
+        "rrecover play change-addresses"),
+    (&["address already in use"], Origin::Own,
+        "find the process that uses the port on WHO, and stop it", "rrecover exec -b HOSTS -- ss -ltnp"),
+    (&["unknown flag", "flag provided but not defined", "invalid argument \"", "invalid value \""], Origin::Own,
+        "correct or remove that flag on WHO", ""),
+    (&["permission denied"], Origin::Any, "correct the owner and mode of that path on WHO", ""),
+    (&["no space left"], Origin::Any, "free up disk space on WHO", ""),
+    (&["read-only file system"], Origin::Any,
+        "check the disk of WHO for errors, then remount it read-write", "rrecover exec -b HOSTS -- dmesg --level err"),
+    (&["certificate has expired"], Origin::Any, "renew the certificates", "rrecover play recover-certificates"),
+    (&["errimagepull", "imagepullbackoff", "errimageneverpull", "failed to pull"], Origin::Own,
+        "correct the name of that image, or make the image available on WHO", ""),
+    (&["(out of memory)"], Origin::Own, "free up memory on WHO, or raise the memory limit of the process", ""),
+    (&["dial unix"], Origin::Any, "check that the container runtime on WHO listens on that socket", ""),
+    (&["no such file"], Origin::Any, "restore that file on WHO from a backup, or correct its path", ""),
+];
+
+/// Returns the fault of a process that fails with `error`. `log` is the command that shows its log on the host.
+pub(super) fn fault(summary: &str, error: &str, log: &str) -> Fault {
+    let error = error.to_lowercase();
+    let known = KNOWN.iter().find(|(parts, ..)| parts.iter().any(|part| error.contains(part)));
+    let remedy = match known {
+        Some((_, _, what, command)) => Remedy::from(*what).by(*command),
+        None => on_hosts("fix that error on WHO; this shows the log", log),
+    };
+    let independent = known.is_some_and(|(_, origin, ..)| *origin == Origin::Own);
+    Fault { independent, ..Fault::new(summary, remedy) }
+}
+
+/// Returns the fault of a process that needs the file at `path`, which has `damage`, such as `is missing`.
+pub(super) fn damaged_file(summary: &str, path: &str, damage: &str) -> Fault {
+    let remedy = format!("restore {path} on WHO from a backup");
+    let fault = Fault::new(summary, remedy).seen([format!("{path} {damage}")]);
+    Fault { independent: true, file: Some(path.to_owned()), ..fault }
+}

@@ -1,0 +1,225 @@
+//! Finds the causes of a failure by checking, in order, everything that a working Kubernetes API depends on.
+//!
+//! [`CHAIN`] is that list. Each link holds, is broken, or was not checked. A broken link is a cause, unless a link that
+//! it depends on is broken too: then it is a consequence. `summary` turns the result into a verdict and advice.
+
+mod api;
+mod changes;
+mod etcd;
+mod finding;
+mod host;
+mod known_errors;
+mod pods;
+mod services;
+mod summary;
+mod templates;
+#[cfg(test)]
+mod tests;
+
+pub(super) use self::etcd::{log_command, obstacles};
+pub(crate) use self::finding::Link;
+pub(crate) use self::summary::{Cause, Conclusion, conclude};
+pub use self::summary::{judge, maybe_off};
+
+use self::finding::{Fault, Pod, State};
+use super::decision::WantedNode;
+use super::etcd_view::{EtcdNode, EtcdView};
+use super::kube::status::{KubeHost, NodeView};
+use super::kube_view::{KubeView, NodeVerdict};
+use super::status::HostStatus;
+use crate::distribution::{Distribution, Manager};
+use indexmap::IndexMap;
+
+/// Checks one link; `None` means that it holds.
+enum Check {
+    /// For every host.
+    Host(fn(&Host<'_>) -> Option<State>),
+    /// For every Kubernetes node that was probed.
+    Node(fn(&Node<'_>) -> Option<State>),
+    /// Once for the cluster.
+    Cluster(fn(&KubeView<'_>, &EtcdView<'_>) -> Option<State>),
+}
+
+use Link::{
+    Access, Addons, Address, AdminKubeconfig, Admission, ApiServer, Certificates, Clock,
+    Controller, Disks, Endpoint, EtcdPod, EtcdUnit, Hostname, Kubelet, Leases, Manifest, Objects,
+    Quorum, Runtime,
+};
+
+/// The links in the order of their dependencies: each with its check, and the earlier links that it needs.
+#[rustfmt::skip]
+const CHAIN: &[(Link, Check, &[Link])] = &[
+    (Access, Check::Host(host::access), &[]),
+    (Address, Check::Node(host::address), &[]),
+    (Hostname, Check::Node(host::hostname), &[]),
+    (Clock, Check::Node(host::clock), &[]),
+    (Disks, Check::Node(host::disks), &[]),
+    (Certificates, Check::Node(host::certificates), &[]),
+    (Runtime, Check::Node(services::runtime), &[Disks]),
+    (Kubelet, Check::Node(services::kubelet), &[Clock, Disks, Certificates, Runtime]),
+    (Manifest(Pod::Etcd), Check::Node(|node| pods::manifest(node, Pod::Etcd)), &[]),
+    (Manifest(Pod::ApiServer), Check::Node(|node| pods::manifest(node, Pod::ApiServer)), &[]),
+    (Manifest(Pod::ControllerManager), Check::Node(|node| pods::manifest(node, Pod::ControllerManager)), &[]),
+    (Manifest(Pod::Scheduler), Check::Node(|node| pods::manifest(node, Pod::Scheduler)), &[]),
+    (EtcdUnit, Check::Host(etcd::unit), &[Access]),
+    (EtcdPod, Check::Host(etcd::pod), &[Access, Address, Clock, Disks, Certificates, Runtime, Kubelet, Manifest(Pod::Etcd)]),
+    (Quorum, Check::Cluster(etcd::quorum), &[EtcdUnit, EtcdPod]),
+    (ApiServer, Check::Node(pods::api_server), &[Clock, Disks, Certificates, Runtime, Kubelet, Manifest(Pod::ApiServer), EtcdPod, Quorum]),
+    (Objects, Check::Cluster(api::objects), &[Manifest(Pod::Etcd)]),
+    (AdminKubeconfig, Check::Node(api::admin_kubeconfig), &[Access, Clock, Certificates, Manifest(Pod::ApiServer), ApiServer, Objects]),
+    (Endpoint, Check::Node(api::endpoint), &[Access, Address, Runtime, Kubelet, Manifest(Pod::ApiServer), ApiServer]),
+    (Admission, Check::Cluster(api::admission), &[Quorum, Objects]),
+    (Controller(Pod::ControllerManager), Check::Node(|node| pods::controller(node, Pod::ControllerManager)), &[Clock, Disks, Certificates, Runtime, Kubelet, Manifest(Pod::ControllerManager), Manifest(Pod::ApiServer), ApiServer, Objects, Admission]),
+    (Controller(Pod::Scheduler), Check::Node(|node| pods::controller(node, Pod::Scheduler)), &[Clock, Disks, Certificates, Runtime, Kubelet, Manifest(Pod::Scheduler), Manifest(Pod::ApiServer), ApiServer, Objects, Admission]),
+    (Leases, Check::Cluster(api::leases), &[Quorum, Objects, Admission, Controller(Pod::ControllerManager), Controller(Pod::Scheduler)]),
+    (Link::Node, Check::Node(api::node), &[Address, Hostname, Clock, Disks, Certificates, Runtime, Kubelet, ApiServer, Objects, Endpoint, Admission]),
+    (Addons, Check::Cluster(api::addons), &[Quorum, Objects, Admission, Leases]),
+];
+
+/// A host of the inventory, or an etcd member that has none.
+struct Host<'a> {
+    name: String,
+    cluster: &'a KubeView<'a>,
+    status: Option<&'a HostStatus>,
+    /// The host's entry among the Kubernetes nodes of the inventory.
+    wanted: Option<&'a WantedNode>,
+    /// The host's etcd member, with the view of the cluster that it belongs to.
+    etcd: Option<(&'a EtcdView<'a>, &'a EtcdNode<'a>)>,
+}
+
+/// A host that is a Kubernetes node, and was probed.
+struct Node<'a> {
+    host: &'a Host<'a>,
+    kube: &'a KubeHost,
+    /// The Node object, if an API server lists one.
+    object: Option<&'a NodeView>,
+}
+
+impl<'a> Host<'a> {
+    fn new(cluster: &'a KubeView<'a>, name: String) -> Self {
+        Self { status: cluster.status.hosts.get(&name), name, cluster, wanted: None, etcd: None }
+    }
+
+    fn object(&self) -> Option<&'a NodeView> {
+        self.cluster.node(&self.cluster.name(self.wanted?))
+    }
+
+    /// Returns the distribution that installed the host, if rrecover checks only etcd there.
+    fn other_distribution(&self) -> Option<Distribution> {
+        let found = Distribution::recognized(self.status?.etcd.as_ref()?)?;
+        (found.strategy().manager != Manager::Operator).then_some(found)
+    }
+
+    fn check(&self, check: &Check) -> Option<State> {
+        match check {
+            Check::Host(check) => check(self),
+            Check::Node(check) => {
+                let kube = self.wanted.and(self.status)?.kube()?;
+                let is_checked = !kube.is_fresh() && self.other_distribution().is_none();
+                is_checked.then(|| check(&Node { host: self, kube, object: self.object() }))?
+            }
+            Check::Cluster(_) => None,
+        }
+    }
+}
+
+/// A broken link.
+struct Broken {
+    /// `None` for a link of the whole cluster.
+    host: Option<String>,
+    link: Link,
+    fault: Fault,
+    /// The index of the broken link that is the root cause of this one; `None` if this one is a cause.
+    cause: Option<usize>,
+}
+
+/// The links that do not hold, in the order of [`CHAIN`].
+#[derive(Default)]
+struct Chain {
+    broken: Vec<Broken>,
+    /// The indexes in `broken` for each host.
+    of_host: IndexMap<Option<String>, Vec<usize>>,
+    /// The links that were not checked, each with its host and the reason.
+    unchecked: Vec<(Option<String>, Link, String)>,
+}
+
+impl Chain {
+    /// Checks every link of every host and of the cluster.
+    fn of(cluster: &KubeView<'_>, etcd: &EtcdView<'_>) -> Self {
+        let mut hosts: IndexMap<String, Host<'_>> = IndexMap::new();
+        let new = |name: &String| Host::new(cluster, name.clone());
+        for node in &etcd.nodes {
+            hosts.entry(node.label()).or_insert_with_key(new).etcd = Some((etcd, node));
+        }
+        for node in &cluster.wanted.nodes {
+            hosts.entry(node.host.clone()).or_insert_with_key(new).wanted = Some(node);
+        }
+        let mut chain = Self::default();
+        for (link, check, needs) in CHAIN {
+            if let Check::Cluster(check) = check {
+                chain.add(None, *link, needs, check(cluster, etcd));
+            }
+            for host in hosts.values() {
+                chain.add(Some(&host.name), *link, needs, host.check(check));
+            }
+        }
+        chain
+    }
+
+    /// Checks only the links of one host.
+    fn of_one(host: &Host<'_>) -> Self {
+        let mut chain = Self::default();
+        for (link, check, needs) in CHAIN {
+            chain.add(Some(&host.name), *link, needs, host.check(check));
+        }
+        chain
+    }
+
+    fn add(&mut self, host: Option<&String>, link: Link, needs: &[Link], state: Option<State>) {
+        let fault = match state {
+            None => return,
+            Some(State::NotChecked(why)) => return self.unchecked.push((host.cloned(), link, why)),
+            Some(State::Broken(fault)) => *fault,
+        };
+        let host = host.cloned();
+        let explains = |at: &usize| {
+            let earlier = &self.broken[*at];
+            let same_file = fault.file.is_some() && earlier.fault.file == fault.file;
+            same_file || (!fault.independent && needs.contains(&earlier.link))
+        };
+        let earlier = if host.is_some() {
+            let near = [&host, &None, &fault.via];
+            near.into_iter()
+                .filter_map(|host| self.of_host.get(host))
+                .flatten()
+                .copied()
+                .find(explains)
+        } else {
+            (0..self.broken.len()).find(explains)
+        };
+        let cause = earlier.map(|at| self.broken[at].cause.unwrap_or(at));
+        self.of_host.entry(host.clone()).or_default().push(self.broken.len());
+        self.broken.push(Broken { host, link, fault, cause });
+    }
+
+    fn is_broken(&self, link: Link) -> bool {
+        self.broken.iter().any(|broken| broken.link == link)
+    }
+}
+
+impl KubeView<'_> {
+    /// Returns the verdict on an inventory host, with the reasons. Its first broken link decides.
+    pub(super) fn judged(&self, wanted: &WantedNode) -> (NodeVerdict, Vec<String>) {
+        let host = Host { wanted: Some(wanted), ..Host::new(self, wanted.host.clone()) };
+        let chain = Chain::of_one(&host);
+        let mut faults = chain.broken.into_iter().map(|broken| broken.fault);
+        if let Some((verdict, fault)) = faults.find_map(|fault| Some((fault.verdict?, fault))) {
+            return (verdict, fault.evidence);
+        }
+        let is_essential = |link: Link| matches!(link, Access | Link::Node);
+        match chain.unchecked.into_iter().find(|(_, link, _)| is_essential(*link)) {
+            Some((.., why)) => (NodeVerdict::Unknown, vec![why]),
+            None => (NodeVerdict::Healthy, self.remarks(wanted)),
+        }
+    }
+}

@@ -1,0 +1,238 @@
+//! Checks the static pods of the control plane: their manifests, the files that these name, and their containers.
+
+use super::super::decision::Remedy;
+use super::super::kube::facts::{NodeFacts, PodManifest};
+use super::super::kube_view::NodeVerdict;
+use super::super::paths::Deployment;
+use super::super::status::Unit;
+use super::super::words::PLAY;
+use super::finding::{Fault, Pod, State};
+use super::{Node, changes, known_errors};
+
+/// Parts of the API server's log that show it waiting for etcd.
+const NO_ETCD: [&str; 3] = ["context deadline exceeded", "connection refused", "etcdserver:"];
+
+/// Parts of kubelet errors that name a static pod, but are about its mirror pod or events in the API.
+const ABOUT_API: [&str; 4] = ["/api/v1/", "mirror pod", " event", "status for pod"];
+
+/// Lower-case parts of the errors with which a controller exits because the API was unavailable.
+const OF_API_OUTAGE: [&str; 4] = ["leader", "connection refused", "forbidden", "deadline exceeded"];
+
+/// For how many seconds after its start a controller has not yet shown that it survives becoming the leader.
+const UNPROVEN: i64 = 45;
+
+pub(super) fn manifest(node: &Node<'_>, pod: Pod) -> Option<State> {
+    let (facts, name) = (&node.kube.facts, pod.name());
+    let directory = facts.static_pod_path.as_ref().filter(|_| is_expected(node, pod))?;
+    let fault = match facts.manifests_of(name).collect::<Vec<_>>()[..] {
+        [] => absent(node, pod, directory)?,
+        [only] => unusable(node, pod, only)?,
+        [first, second, ..] => Fault::new(
+            format!("two manifests on WHO define {name}"),
+            format!("move the copy out of {directory} on WHO: the kubelet reads every file there"),
+        )
+        .seen([format!("{} and {} both define the pod {name}", first.path, second.path)]),
+    };
+    Some(Fault { independent: true, changes: changes::of_pod(node, pod), ..fault }.into())
+}
+
+/// Whether kubeadm has set up this pod on the host.
+fn is_expected(node: &Node<'_>, pod: Pod) -> bool {
+    let kube = node.kube;
+    let was_set_up = kube.certificates.iter().any(|one| one.path.ends_with("/apiserver.crt"))
+        || kube.manifests.contains_key(Pod::ApiServer.name());
+    let is_member =
+        node.host.etcd.is_some_and(|(_, it)| it.member.is_some() && it.is_run(Deployment::Kubeadm));
+    kube.tools.contains_key("kubeadm")
+        && node.host.wanted.is_some_and(|wanted| wanted.control_plane)
+        && if pod == Pod::Etcd { is_member } else { was_set_up }
+}
+
+fn runs(node: &Node<'_>, pod: Pod) -> bool {
+    started(node, pod).is_some()
+}
+
+/// Returns when the pod's process started, in seconds since 1970. The kernel truncates process names to 15 characters.
+fn started(node: &Node<'_>, pod: Pod) -> Option<i64> {
+    node.kube.processes.get(pod.name().trim_end_matches("-manager")).copied()
+}
+
+/// Explains why no manifest defines a pod. A pod that runs anyway is not reported: the kubelet has found a manifest.
+fn absent(node: &Node<'_>, pod: Pod, directory: &str) -> Option<Fault> {
+    let (facts, name) = (&node.kube.facts, pod.name());
+    if runs(node, pod) && node.kube.kubelet == Unit::Active {
+        return None;
+    }
+    let summary = format!("the kubelet on WHO has no manifest for {name}");
+    let etcd = node.host.status?.etcd.as_ref();
+    let elsewhere = match pod {
+        Pod::Etcd => etcd.is_some_and(|etcd| etcd.enabled),
+        _ => node.kube.manifests.contains_key(name),
+    };
+    let path = format!("{}/{name}.yaml", directory.trim_end_matches('/'));
+    let error = facts.manifests.iter().find(|it| it.path == path).and_then(|it| it.error.as_ref());
+    let mut fault =
+        known_errors::damaged_file(&summary, &path, error.map_or("is missing", |it| it));
+    if error.is_none() && (elsewhere || directory.is_empty()) {
+        let is = if directory.is_empty() { "not set" } else { directory };
+        let remedy = "correct `staticPodPath` in the kubelet's configuration on WHO, then restart the kubelet";
+        fault = Fault::new("the kubelet on WHO does not read the manifests", remedy)
+            .seen([format!("the kubelet's `staticPodPath` is {is}")]);
+        fault.file = Some(directory.to_owned());
+    } else if error.is_none()
+        && pod == Pod::Etcd
+        && etcd.is_some_and(|it| it.unit == Unit::Inactive)
+    {
+        // A run or an operator has moved the manifest aside, to a place where the recovery finds it.
+        fault.remedy = Remedy::default().by(PLAY);
+        fault.repaired_by_start = true;
+    } else if let Some(saved) = facts.saved_manifests.iter().find(|it| it.name == name) {
+        fault.remedy.what += &format!("; kubeadm saved {} before its last upgrade", saved.path);
+    }
+    Some(fault)
+}
+
+/// Finds a path in the manifest that is not on a volume, or a file that is damaged.
+fn unusable(node: &Node<'_>, pod: Pod, manifest: &PodManifest) -> Option<Fault> {
+    let (name, facts) = (pod.name(), &node.kube.facts);
+    let unmounted = |summary: String, flag: &str, path: &str| {
+        let remedy = format!(
+            "mount {path} from the host in {} on WHO, or correct `--{flag}`",
+            manifest.path
+        );
+        Fault::new(summary, remedy)
+            .seen([format!("`--{flag}={path}` is on no hostPath volume of {}", manifest.path)])
+    };
+    if let Some(data) =
+        manifest.flags.get("data-dir").filter(|data| manifest.on_host(data).is_none())
+    {
+        let summary =
+            "etcd on WHO keeps its data inside its container, and starts empty".to_owned();
+        return Some(unmounted(summary, "data-dir", data));
+    }
+    manifest.inputs().find_map(|(flag, path)| match manifest.on_host(path) {
+        Some(file) => {
+            let summary = format!("{name} on WHO needs a damaged file");
+            Some(known_errors::damaged_file(&summary, &file, facts.damaged.get(&file)?))
+        }
+        // The image itself may contain the file, so only the container's error is evidence.
+        None if facts.exits.get(name)?.error.as_ref()?.contains(path) => {
+            Some(unmounted(format!("{name} on WHO cannot see a file that it needs"), flag, path))
+        }
+        None => None,
+    })
+}
+
+/// Returns the fault of a pod that does not work. It quotes the container's last exit, or the kubelet's reason for not
+/// starting the container.
+pub(super) fn failure(node: &Node<'_>, pod: Pod, summary: &str) -> Fault {
+    let (facts, name) = (&node.kube.facts, pod.name());
+    let exit = facts.exits.get(name).map(|exit| format!("{name} exited: {exit}"));
+    let (quote, log) = match (not_started(facts, name).filter(|_| !runs(node, pod)), exit) {
+        (None, Some(exit)) => (Some(exit), log(pod)),
+        (error, _) => {
+            let error = error.map(|error| format!("the kubelet cannot start {name}: {error}"));
+            (error, if runs(node, pod) { log(pod) } else { super::services::log("kubelet") })
+        }
+    };
+    let mut fault = known_errors::fault(summary, quote.as_deref().unwrap_or_default(), &log);
+    if let Some(manifest) =
+        facts.manifests_of(name).next().filter(|_| fault.remedy.command.is_empty())
+    {
+        fault.remedy.what += &format!("; the manifest is {}", manifest.path);
+    }
+    // Without a kubelet the container is not started again, so its last exit may be long past.
+    fault.independent &= node.kube.kubelet == Unit::Active;
+    if quote.is_none() {
+        fault.remedy.what = format!("find out why {name} does not work on WHO");
+    }
+    Fault { changes: changes::of_pod(node, pod), ..fault.seen(quote) }
+}
+
+/// Returns the kubelet's latest error about a pod, unless the kubelet only waits before the next restart.
+fn not_started<'a>(facts: &'a NodeFacts, name: &str) -> Option<&'a String> {
+    let names = [format!("kube-system/{name}-"), format!("/{name}.yaml")];
+    let is_about = |error: &&String| {
+        names.iter().any(|name| error.contains(name))
+            && !ABOUT_API.iter().any(|it| error.contains(it))
+    };
+    facts.kubelet_errors.iter().rfind(is_about).filter(|error| !error.contains("CrashLoopBackOff"))
+}
+
+pub(super) fn log(pod: Pod) -> String {
+    format!("tail -n 50 /var/log/pods/kube-system_{0}-*/{0}/*.log", pod.name())
+}
+
+pub(super) fn api_server(node: &Node<'_>) -> Option<State> {
+    let kube = node.kube;
+    let (verdict, seen) = match kube.api.as_ref()? {
+        Ok(api) if api.failing.is_empty() => return None,
+        Ok(api) => (
+            NodeVerdict::ApiServerDown,
+            format!("the API server is not ready: {} fails", api.failing.join(", ")),
+        ),
+        Err(_) if kube.facts.admin_error.is_some() && runs(node, Pod::ApiServer) => {
+            return Some(State::NotChecked("the API server could not be queried".to_owned()));
+        }
+        Err(error) => {
+            let verdict = if crashes(node) {
+                NodeVerdict::ApiServerCrash
+            } else {
+                NodeVerdict::ApiServerDown
+            };
+            (verdict, format!("the API server does not answer: {error}"))
+        }
+    };
+    let summary = match verdict {
+        NodeVerdict::ApiServerCrash => "the API server crashes on WHO",
+        _ => "the API server is not ready on WHO",
+    };
+    let mut fault = failure(node, Pod::ApiServer, summary).verdict(verdict);
+    if waits_for_etcd(node) && !fault.independent {
+        fault.remedy = "repair etcd first; if etcd is healthy, check that WHO can reach it at `--etcd-servers`".into();
+    }
+    if fault.evidence.is_empty() || runs(node, Pod::ApiServer) {
+        fault.evidence.insert(0, seen);
+    }
+    Some(fault.into())
+}
+
+/// Whether an API server that does not answer has crashed. One that exits because etcd does not answer has not.
+fn crashes(node: &Node<'_>) -> bool {
+    let restarted = node.kube.logs.get(Pod::ApiServer.name()).is_some_and(|log| log.restarts > 0);
+    !waits_for_etcd(node) && (restarted || !runs(node, Pod::ApiServer))
+}
+
+/// Whether the host's stacked member has no leader, or the end of the API server's log shows that etcd does not answer.
+fn waits_for_etcd(node: &Node<'_>) -> bool {
+    let etcd = node.host.status.and_then(|status| status.etcd.as_ref());
+    let stacked = etcd.filter(|etcd| etcd.deployment == Some(Deployment::Kubeadm));
+    let leaderless =
+        stacked.is_some_and(|etcd| !etcd.own_view.as_ref().is_ok_and(|own| own.leader.is_some()));
+    let log = node.kube.logs.get(Pod::ApiServer.name());
+    let logged =
+        |text: &&str| log.is_some_and(|log| log.tail.iter().any(|line| line.contains(text)));
+    leaderless || (NO_ETCD.iter().any(logged) && !logged(&"x509:"))
+}
+
+/// A controller reads some of its files only after it has become the leader, so one that has just started may still be
+/// in a crash loop. Otherwise a running controller is not checked further here: its lease shows whether it works.
+pub(super) fn controller(node: &Node<'_>, pod: Pod) -> Option<State> {
+    let (kube, name) = (node.kube, pod.name());
+    let is_known = kube.facts.static_pod_path.is_some() && is_expected(node, pod);
+    let has_damage =
+        kube.facts.manifests_of(name).any(|manifest| unusable(node, pod, manifest).is_some());
+    let own_error = kube.facts.exits.get(name).and_then(|exit| exit.error.as_ref());
+    let keeps_crashing = kube.logs.get(name).is_some_and(|log| log.restarts > 2)
+        && own_error.is_some_and(|error| {
+            !OF_API_OUTAGE.iter().any(|text| error.to_lowercase().contains(text))
+        });
+    let is_down = started(node, pod)
+        .is_none_or(|at| kube.facts.now - at < UNPROVEN && (has_damage || keeps_crashing));
+    (is_known && is_down).then_some(())?;
+    let mut fault = failure(node, pod, &format!("{name} is down on WHO"));
+    if fault.evidence.is_empty() {
+        fault.evidence.push(format!("{name} does not stay running"));
+    }
+    Some(fault.into())
+}

@@ -1,0 +1,190 @@
+//! Tests the chain on the probe results that `tools/sweep.py` recorded, and on faults that the sweep does not stage.
+
+use super::{Conclusion, Link, conclude, judge};
+use crate::cluster::assess;
+use crate::cluster::decision::{Severity, WantedCluster, WantedHost, WantedNode};
+use crate::cluster::kube::facts::{DryRun, Exit, NodeFacts, PodManifest};
+use crate::cluster::kube::status::{Components, KubeHost};
+use crate::cluster::kube_view::tests::{Cluster, whole};
+use crate::cluster::status::{ClusterStatus, Unit};
+use serde::Deserialize;
+use std::io::Read as _;
+
+#[derive(Deserialize)]
+struct Recording {
+    fault: String,
+    culprit: String,
+    /// Whether the client outside the lab succeeded.
+    works: bool,
+    /// Whether the host's files were the same after `diagnose`.
+    unchanged: bool,
+    address: String,
+    status: ClusterStatus,
+}
+
+fn recordings() -> Vec<(Recording, Cluster)> {
+    let file = std::fs::File::open("tests/faults/kubeadm-1.jsonl.gz").unwrap();
+    let mut text = String::new();
+    flate2::read::GzDecoder::new(file).read_to_string(&mut text).unwrap();
+    let recorded = |line: &str| {
+        let recording: Recording = serde_json::from_str(line).unwrap();
+        let address = &recording.address;
+        let node = |host: &str| WantedNode {
+            host: host.into(),
+            node: host.into(),
+            ..WantedNode::default()
+        };
+        let plane =
+            WantedNode { control_plane: true, address: Some(address.clone()), ..node("node1") };
+        let member = WantedHost {
+            host: "node1".into(),
+            in_etcd: true,
+            member_name: "node1".into(),
+            peer_url: format!("https://{address}:2380"),
+            client_url: format!("https://{address}:2379"),
+            ..WantedHost::default()
+        };
+        let nodes = vec![plane, WantedNode { worker: true, ..node("node2") }];
+        let wanted = WantedCluster { hosts: vec![member], nodes, ..WantedCluster::default() };
+        let status = recording.status.clone();
+        (recording, Cluster { wanted, status })
+    };
+    text.lines().map(recorded).collect()
+}
+
+fn concluded(Cluster { wanted, status }: &Cluster) -> (Conclusion, Severity) {
+    let etcd = assess(wanted, status);
+    (conclude(wanted, status, &etcd), judge(wanted, status).unwrap().severity)
+}
+
+#[test]
+fn the_sweep_never_calls_a_broken_cluster_working_or_a_working_one_critical() {
+    let recordings = recordings();
+    assert!(
+        recordings.iter().any(|(it, _)| it.works) && recordings.iter().any(|(it, _)| !it.works)
+    );
+    for (Recording { fault, works, unchanged, .. }, cluster) in &recordings {
+        let (Conclusion { sentence, .. }, severity) = concluded(cluster);
+        let says_it_works = sentence.starts_with("Kubernetes works")
+            || sentence.starts_with("Kubernetes is healthy");
+        assert!(
+            if *works { severity != Severity::Critical } else { !says_it_works },
+            "{fault}: {sentence}"
+        );
+        assert!(unchanged, "{fault}: diagnose changed a file");
+    }
+}
+
+#[test]
+fn the_sweep_names_what_is_at_fault() {
+    let broken: Vec<_> =
+        recordings().into_iter().filter(|(recording, _)| !recording.works).collect();
+    let missed = broken.iter().filter_map(|(Recording { fault, culprit, .. }, cluster)| {
+        let causes = concluded(cluster).0.causes;
+        let said =
+            causes.iter().flat_map(|it| it.evidence.iter().chain(&it.changes).chain([&it.summary]));
+        let said: Vec<&String> = said.collect();
+        (!said.iter().any(|text| text.contains(culprit))).then(|| format!("{fault}: {said:?}"))
+    });
+    let missed: Vec<String> = missed.collect();
+    assert!(missed.len() * 20 <= broken.len(), "more than 5 % of {}: {missed:#?}", broken.len());
+}
+
+fn links(conclusion: &Conclusion) -> Vec<Link> {
+    conclusion.causes.iter().map(|cause| cause.link).collect()
+}
+
+fn on_planes(change: impl Fn(&mut KubeHost)) -> Cluster {
+    ["c1", "c2", "c3"].iter().fold(whole(), |cluster, host| cluster.host(host, &change))
+}
+
+#[test]
+fn a_dead_webhook_is_critical_and_its_configuration_is_named() {
+    let (conclusion, severity) = concluded(&on_planes(|kube| {
+        kube.facts.write =
+            Some(DryRun::Failed("failed calling webhook \"a.example\": refused".into()));
+        kube.facts.webhooks =
+            [("a.example".into(), "validatingwebhookconfiguration/a".into())].into();
+    }));
+    assert_eq!((links(&conclusion), severity), (vec![Link::Admission], Severity::Critical));
+    assert_eq!(
+        conclusion.causes[0].remedy.command,
+        "kubectl delete validatingwebhookconfiguration/a"
+    );
+}
+
+#[test]
+fn a_policy_that_denies_the_probe_is_no_fault() {
+    let cluster =
+        on_planes(|kube| kube.facts.write = Some(DryRun::Denied("a label is required".into())));
+    assert_eq!(concluded(&cluster).1, Severity::Ok);
+}
+
+#[test]
+fn a_question_without_an_answer_is_no_evidence_of_health() {
+    let unanswered: [fn(&mut KubeHost); 3] = [
+        |kube| kube.facts.write = Some(DryRun::Unanswered),
+        |kube| kube.api.as_mut().unwrap().as_mut().unwrap().nodes = None,
+        |kube| {
+            let components =
+                Components { unchecked: Some("timed out".into()), ..Components::default() };
+            kube.api.as_mut().unwrap().as_mut().unwrap().components = Some(components);
+        },
+    ];
+    for change in unanswered {
+        let (conclusion, severity) = concluded(&on_planes(change));
+        assert_eq!(severity, Severity::Unknown);
+        assert!(conclusion.sentence.starts_with("cannot confirm"), "{conclusion:?}");
+        assert_eq!(conclusion.unchecked.len(), 1);
+    }
+}
+
+#[test]
+fn an_api_without_the_nodes_of_the_inventory_is_an_empty_cluster() {
+    let cluster =
+        on_planes(|kube| kube.api.as_mut().unwrap().as_mut().unwrap().nodes = Some(Vec::new()));
+    let (conclusion, severity) = concluded(&cluster);
+    assert_eq!((links(&conclusion), severity), (vec![Link::Objects], Severity::Critical));
+}
+
+#[test]
+fn an_unknown_error_is_quoted_and_an_independent_cause_is_shown_too() {
+    let exits = |error: &'static str| {
+        move |kube: &mut KubeHost| {
+            kube.kubelet = Unit::Activating;
+            kube.runtime = Some(("containerd".into(), Unit::Inactive));
+            kube.facts.kubelet.exit = Some(Exit { status: None, error: Some(error.into()) });
+        }
+    };
+    let (explained, _) = concluded(&whole().host("w1", exits("no runtime")));
+    assert_eq!(links(&explained), [Link::Runtime]);
+    assert_eq!(explained.consequences, ["the kubelet is down on w1"]);
+    let (both, _) = concluded(&whole().host("w1", exits("running with swap on is not supported")));
+    assert_eq!(links(&both), [Link::Runtime, Link::Kubelet]);
+    let (unknown, _) =
+        concluded(&whole().host("w1", exits("a new error")).host("w1", |kube| kube.runtime = None));
+    assert_eq!(unknown.causes[0].evidence, ["kubelet exits at every start: a new error"]);
+    assert!(unknown.causes[0].remedy.command.contains("w1 -- journalctl -u kubelet"));
+}
+
+#[test]
+fn a_manifest_is_compared_with_a_peer_apart_from_names_and_addresses() {
+    let with = |address: &'static str, mode: &'static str| {
+        move |kube: &mut KubeHost| {
+            let flags =
+                [("etcd-servers", format!("https://{address}:2379")), ("mode", mode.to_owned())];
+            let flags = flags.map(|(flag, value)| (flag.to_owned(), value)).into();
+            let manifests = vec![PodManifest {
+                name: "kube-apiserver".into(),
+                flags,
+                ..PodManifest::default()
+            }];
+            *kube.facts =
+                NodeFacts { addresses: vec![address.into()], manifests, ..NodeFacts::default() };
+        }
+    };
+    let cluster = whole().host("c1", with("10.0.0.1", "RBAC")).host("c2", with("10.0.0.2", "RBCA"));
+    let (conclusion, _) =
+        concluded(&cluster.host("c2", |kube| kube.api = Some(Err("refused".into()))));
+    assert_eq!(conclusion.causes[0].changes, ["`--mode` is `RBCA`, but c1 has `RBAC`"]);
+}

@@ -1,0 +1,149 @@
+//! Defines what the probe reads about the things that a node's kubelet and static pods depend on.
+//!
+//! Text from logs and manifests is already redacted.
+
+use indexmap::IndexMap;
+use serde::{Deserialize, Serialize};
+use std::fmt;
+
+/// The facts of one node. All are empty if the host has no kubelet unit.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct NodeFacts {
+    pub(crate) hostname: String,
+    /// The time by the host's clock, in seconds since 1970.
+    pub(crate) now: i64,
+    /// The seconds since the host booted.
+    pub(crate) uptime: Option<i64>,
+    /// The IP addresses of the host's interfaces; empty if they could not be listed.
+    pub(crate) addresses: Vec<String>,
+    /// The directories of the kubelet and the runtime that are on a read-only file system.
+    pub(crate) read_only: Vec<String>,
+    /// The latest upgrades of related packages: the time in seconds since 1970, and the package with its versions.
+    pub(crate) upgrades: Vec<(i64, String)>,
+    pub(crate) runtime: Service,
+    /// The error of a CRI request to the running runtime; `None` if it answered, or the host has no `crictl`.
+    pub(crate) cri_error: Option<String>,
+    pub(crate) kubelet: Service,
+    /// The distinct errors that the kubelet logged in the last three minutes, oldest first.
+    pub(crate) kubelet_errors: Vec<String>,
+    /// The kubelet's `staticPodPath`: empty if it is not set, `None` if the configuration could not be read.
+    pub(crate) static_pod_path: Option<String>,
+    /// Every file that the kubelet reads in `static_pod_path`.
+    pub(crate) manifests: Vec<PodManifest>,
+    /// The manifests that kubeadm saved before its last upgrade.
+    pub(crate) saved_manifests: Vec<PodManifest>,
+    /// The last exit of each control plane container that is not running, or has just restarted, by pod.
+    pub(crate) exits: IndexMap<String, Exit>,
+    /// What is wrong with a file that a service or manifest names, by path: `is missing`, `is empty`.
+    pub(crate) damaged: IndexMap<String, String>,
+    /// When each file that a service or manifest names was last changed, in seconds since 1970 by the host's clock.
+    pub(crate) changed: IndexMap<String, i64>,
+    /// The connection error for each server in `kubelet.conf` and `admin.conf` that this host cannot reach, by URL.
+    pub(crate) unreachable: IndexMap<String, String>,
+    /// kubectl's error, if the administrator's kubeconfig is unusable or the API server rejects it.
+    pub(crate) admin_error: Option<String>,
+    /// Whether the API server told `super-admin.conf` that the ConfigMap `kubeadm-config` does not exist.
+    pub(crate) lacks_kubeadm_config: bool,
+    /// The result of a dry-run write to this host's API server; `None` if none was sent.
+    pub(crate) write: Option<DryRun>,
+    /// The webhooks that fail closed, each with its configuration as `KIND/NAME`. Listed only if the write failed.
+    pub(crate) webhooks: IndexMap<String, String>,
+}
+
+impl NodeFacts {
+    pub(crate) fn is_empty(&self) -> bool {
+        *self == Self::default()
+    }
+
+    /// Returns the manifests that define the pod `name`.
+    pub(crate) fn manifests_of<'a>(
+        &'a self,
+        name: &'a str,
+    ) -> impl Iterator<Item = &'a PodManifest> {
+        self.manifests.iter().filter(move |manifest| manifest.name == name)
+    }
+}
+
+/// The systemd unit of the kubelet or the container runtime.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub(crate) struct Service {
+    /// systemd's `UnitFileState`, such as `enabled` or `masked`.
+    pub(crate) enabled: String,
+    /// How often systemd has restarted the unit since it was last started by hand.
+    pub(crate) restarts: u32,
+    pub(crate) exit: Option<Exit>,
+    /// The files without which the service cannot work.
+    pub(crate) needs: Vec<String>,
+    /// The unit files and the optional configuration files.
+    pub(crate) reads: Vec<String>,
+}
+
+/// How and why a process last exited.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Exit {
+    /// `exit code 1`, `signal KILL` or `out of memory`; `None` if the status is not recorded.
+    pub(crate) status: Option<String>,
+    /// The message of the fatal error or panic, or else of the last error.
+    pub(crate) error: Option<String>,
+}
+
+/// `listen tcp :6443: address already in use (exit code 1)`
+impl fmt::Display for Exit {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(self.error.as_deref().unwrap_or("no error was logged"))?;
+        self.status.iter().try_for_each(|status| write!(f, " ({status})"))
+    }
+}
+
+/// A static pod manifest. Only the first container is described.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub(crate) struct PodManifest {
+    pub(crate) path: String,
+    /// The pod's name; empty if the file does not define a pod.
+    pub(crate) name: String,
+    /// Why the file does not define a pod.
+    pub(crate) error: Option<String>,
+    pub(crate) image: String,
+    /// The flags by name, without dashes. Listed only for the pods of the control plane.
+    pub(crate) flags: IndexMap<String, String>,
+    /// The host path of each mount point in the container; `None` for a volume that is not a `hostPath`.
+    pub(crate) mounts: IndexMap<String, Option<String>>,
+}
+
+impl PodManifest {
+    /// Translates a path in the container to the host; `None` if the path is not on a `hostPath` volume.
+    pub(crate) fn on_host(&self, path: &str) -> Option<String> {
+        let below = self.mounts.iter().filter_map(|(mount, source)| {
+            let rest = path.strip_prefix(mount.trim_end_matches('/'))?;
+            (rest.is_empty() || rest.starts_with('/')).then_some((rest, source))
+        });
+        let (rest, source) = below.min_by_key(|(rest, _)| rest.len())?;
+        Some(format!("{}{rest}", source.as_ref()?.trim_end_matches('/')))
+    }
+
+    /// Returns each flag that names a file for the process to read, with the path in the container.
+    pub(crate) fn inputs(&self) -> impl Iterator<Item = (&str, &str)> {
+        let is_input = |flag: &str| {
+            ["file", "key", "certificate", "config"].iter().any(|end| flag.ends_with(end))
+                && flag != "log-file"
+        };
+        let flags = self.flags.iter().map(|(flag, value)| (flag.as_str(), value.as_str()));
+        flags.filter(move |(flag, value)| is_input(flag) && value.starts_with('/'))
+    }
+}
+
+/// The API server's response to a write that is validated and admitted, but not stored.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum DryRun {
+    Admitted,
+    /// A policy or quota denied this object. Admission itself works.
+    Denied(String),
+    /// The API server could not process the write, for example because it cannot call a webhook.
+    Failed(String),
+    /// The request timed out.
+    Unanswered,
+}

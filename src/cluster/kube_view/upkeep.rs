@@ -1,0 +1,59 @@
+//! Finds what needs attention on nodes that work: certificates, API proxies, and differences between control planes.
+
+use super::KubeView;
+use crate::cluster::decision::WantedNode;
+use crate::cluster::kube::certificates::{day, due};
+use crate::cluster::kube::status::KubeHost;
+use crate::units::RENEW_BEFORE_SECONDS;
+
+impl KubeView<'_> {
+    fn kube(&self, wanted: &WantedNode) -> Option<&KubeHost> {
+        self.status.hosts.get(&wanted.host)?.kube()
+    }
+
+    /// Returns the advice for a healthy cluster, each with the hosts that `WHO` stands for.
+    pub(in crate::cluster) fn upkeep(&self) -> Vec<(&'static str, Vec<String>)> {
+        let hosts = |test: &dyn Fn(&KubeHost) -> bool| -> Vec<String> {
+            let nodes = self.wanted.nodes.iter().filter(|node| self.kube(node).is_some_and(test));
+            nodes.map(|node| node.host.clone()).collect()
+        };
+        let differ = hosts(&|kube| !self.lacks(kube).is_empty());
+        let are_due = hosts(&|kube| {
+            due(&kube.certificates, self.now, RENEW_BEFORE_SECONDS).next().is_some()
+                || kube.outdated(self.now).next().is_some()
+        });
+        let steps = [
+            (
+                "configure WHO like the other control planes, for example by running the installer again",
+                differ,
+            ),
+            ("renew the certificates on WHO: `rrecover play recover-certificates`", are_due),
+        ];
+        steps.into_iter().filter(|(_, hosts)| !hosts.is_empty()).collect()
+    }
+
+    /// Returns the warnings for a node that is ready.
+    pub(in crate::cluster) fn remarks(&self, wanted: &WantedNode) -> Vec<String> {
+        let Some(kube) = self.kube(wanted) else { return Vec::new() };
+        let mut remarks = self.lacks(kube);
+        if self.node(&self.name(wanted)).is_some_and(|node| node.unschedulable) {
+            remarks.push("the node is cordoned".to_owned());
+        }
+        for upstream in kube.proxy_upstreams.iter().flatten() {
+            let address = upstream.rsplit_once(':').map_or("", |(address, _)| address);
+            if !self.addresses.contains(address.trim_matches(['[', ']'])) {
+                remarks.push(format!("the API proxy still forwards to {upstream}"));
+            }
+        }
+        let renew = "`rrecover play recover-certificates`";
+        let ending =
+            due(&kube.certificates, self.now, RENEW_BEFORE_SECONDS).min_by_key(|one| one.not_after);
+        if let Some(one) = ending {
+            remarks.push(format!("{} expires on {}: {renew}", one.path, day(one.not_after)));
+        }
+        for process in kube.outdated(self.now) {
+            remarks.push(format!("`{process}` still runs with its old certificate: {renew}"));
+        }
+        remarks
+    }
+}

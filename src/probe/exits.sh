@@ -1,0 +1,32 @@
+# shellcheck shell=sh
+# Prints the logs that show why a unit or container exited, and writes nothing. Log lines are prefixed with `|-`.
+: inputs "${command_seconds-}"
+
+# Drops the runtime's prefix, stack traces and usage texts: they can be so long that they would displace the error.
+log_lines() {
+	sed 's/^[^ ]* std[a-z]* [FP] //; s/,"stacktrace":".*/}/' |
+		grep -avE '^(goroutine |created by |  |$|[[:space:]].*\.(go|s):[0-9]+|[^ ]*\(.*\)$)' |
+		tail -n 60 | cut -c 1-1000 | sed 's/^/|-/'
+	echo
+}
+
+# unit_log UNIT: prints the unit's restart count, and its log with systemd's messages about it.
+unit_log() {
+	command timeout "${command_seconds:-5}" systemctl show "$1" -p NRestarts 2>/dev/null | sed 's/^NRestarts=/|attempt /'
+	command timeout "${command_seconds:-5}" journalctl -u "$1" -n 2000 --no-pager -o cat 2>/dev/null | log_lines
+}
+
+# container_log FILE: prints a container's log with its age in seconds, and the exit status if the runtime has one.
+container_log() {
+	written=$(stat -L -c %Y -- "$1" 2>/dev/null) || return 0
+	printf '|attempt %s\n|age %s\n' "$1" $(($(date +%s) - written))
+	directory=${1%/*}
+	for link in /var/log/containers/*_"${directory##*/}"-*.log; do
+		[ "$(readlink "$link")" = "$1" ] || continue
+		id=${link##*-}
+		status=/var/lib/containerd/io.containerd.grpc.v1.cri/containers/${id%.log}/status
+		printf '|status %s\n' "$(head -n 1 "$status" 2>/dev/null || command timeout "${command_seconds:-5}" crictl inspect -o go-template \
+			--template '{"ExitCode":{{.status.exitCode}},"Reason":"{{.status.reason}}"}' "${id%.log}" 2>/dev/null | head -n 1)"
+	done
+	tail -n 2000 -- "$1" 2>/dev/null | log_lines
+}

@@ -1,0 +1,198 @@
+//! Parses the output of `node.sh`, and the API checks of `kube.sh` that explain a failure.
+
+use super::exits::{self, value, values};
+use super::sections::Sections;
+use crate::cluster::kube::facts::{DryRun, Exit, NodeFacts, PodManifest, Service};
+use crate::formats::log;
+use crate::scrubber::{redact_flag, redact_quote};
+use indexmap::IndexMap;
+use serde_json::Value;
+
+pub(super) const NODE: &str = include_str!("node.sh");
+
+/// How long the exit of a restarted container stays relevant, in seconds. It exceeds the kubelet's longest back-off.
+const RECENT: i64 = 360;
+
+/// The damage that `inspect_files` reports, the most specific first.
+const DAMAGE: [(&str, &str); 4] = [
+    ("missing", "is missing"),
+    ("empty", "is empty"),
+    ("not_pem", "is not a complete PEM file"),
+    ("not_kubeconfig", "is not a kubeconfig"),
+];
+
+/// Parses the facts of a node. `processes` has the names of the running control plane processes.
+pub(super) fn read(sections: &Sections<'_>, processes: &IndexMap<String, i64>) -> NodeFacts {
+    let (host, files) = (sections.lines("host"), sections.lines("files"));
+    let mut damaged = IndexMap::new();
+    for (word, damage) in DAMAGE {
+        for path in values(files, word) {
+            damaged.entry(path.to_owned()).or_insert_with(|| damage.to_owned());
+        }
+    }
+    let changed = values(files, "changed").filter_map(|line| {
+        let (seconds, path) = line.split_once(' ')?;
+        Some((path.to_owned(), seconds.parse().ok()?))
+    });
+    let errors = sections.lines("kubelet_errors").iter().filter_map(|line| log::message(line));
+    let webhooks = sections.lines("webhooks").iter().filter_map(|line| line.split_once('\t'));
+    NodeFacts {
+        hostname: value(host, "name").unwrap_or_default().to_lowercase(),
+        now: value(host, "now").and_then(|now| now.parse().ok()).unwrap_or_default(),
+        uptime: value(host, "up").and_then(|seconds| seconds.parse().ok()),
+        addresses: all(host, "address"),
+        read_only: all(host, "read_only"),
+        upgrades: values(host, "package").filter_map(upgrade).collect(),
+        runtime: service(sections.lines("runtime")),
+        cri_error: value(sections.lines("runtime"), "cri").and_then(quoted),
+        kubelet: service(sections.lines("kubelet")),
+        kubelet_errors: errors.map(|error| redact_quote(&error)).collect(),
+        static_pod_path: value(sections.lines("kubelet"), "static_pods").map(str::to_owned),
+        manifests: manifests(sections, "manifest "),
+        saved_manifests: manifests(sections, "copy "),
+        exits: container_exits(sections, processes),
+        damaged,
+        changed: changed.collect(),
+        unreachable: IndexMap::new(),
+        admin_error: admin_error(sections),
+        lacks_kubeadm_config: sections.lines("super_admin").concat().contains("(NotFound)"),
+        write: sections.get("write").map(dry_run),
+        webhooks: webhooks.map(|(hook, of)| (hook.to_owned(), of.to_lowercase())).collect(),
+    }
+}
+
+fn all(lines: &[&str], name: &str) -> Vec<String> {
+    let mut all: Vec<String> = values(lines, name).map(str::to_owned).collect();
+    all.dedup();
+    all
+}
+
+fn quoted(line: &str) -> Option<String> {
+    log::message(line).map(|message| redact_quote(&message))
+}
+
+fn service(lines: &[&str]) -> Service {
+    Service {
+        enabled: value(lines, "enabled").unwrap_or_default().to_owned(),
+        restarts: value(lines, "attempt").and_then(|count| count.parse().ok()).unwrap_or(0),
+        exit: exits::of_unit(lines),
+        needs: all(lines, "needs"),
+        reads: all(lines, "reads"),
+    }
+}
+
+/// Parses a line of the log of dpkg (`DATE TIME upgrade NAME OLD NEW`) or dnf (`DATETIME LEVEL Upgrade: PACKAGE`).
+/// Only the date is used, because dpkg logs no time zone.
+fn upgrade(line: &str) -> Option<(i64, String)> {
+    let day: jiff::Timestamp = format!("{}T00:00:00Z", line.get(..10)?).parse().ok()?;
+    let words: Vec<&str> = line.split_whitespace().skip(3).collect();
+    let package = match words[..] {
+        [name, old, new] => format!("{} from {old} to {new}", name.split(':').next()?),
+        _ => words.join(" "),
+    };
+    Some((day.as_second(), package))
+}
+
+/// Returns each pod's last exit. If the container is running, that exit is in the log before the newest.
+fn container_exits(
+    sections: &Sections<'_>,
+    processes: &IndexMap<String, i64>,
+) -> IndexMap<String, Exit> {
+    let mut logs: IndexMap<&str, Vec<&[&str]>> = IndexMap::new();
+    for (name, lines) in sections.all() {
+        if let Some(pod) = name.strip_prefix("container ") {
+            logs.entry(pod).or_default().push(lines);
+        }
+    }
+    let last = |(pod, logs): (&str, Vec<&[&str]>)| {
+        let runs = processes.contains_key(pod.trim_end_matches("-manager"));
+        let lines = logs.get(usize::from(runs))?;
+        let age: i64 = value(lines, "age")?.parse().ok()?;
+        Some((pod.to_owned(), exits::of_container(lines).filter(|_| !runs || age < RECENT)?))
+    };
+    logs.into_iter().filter_map(last).collect()
+}
+
+fn manifests(sections: &Sections<'_>, prefix: &str) -> Vec<PodManifest> {
+    let files =
+        sections.all().filter_map(|(name, lines)| Some((name.strip_prefix(prefix)?, lines)));
+    files.map(|(path, lines)| manifest(path, &lines.join("\n"))).collect()
+}
+
+fn manifest(path: &str, text: &str) -> PodManifest {
+    let invalid =
+        |error| PodManifest { path: path.to_owned(), error: Some(error), ..PodManifest::default() };
+    let pod = match crate::yaml::parse(path, text) {
+        Ok(documents) => documents.first().map(crate::yaml::Node::value).unwrap_or_default(),
+        Err(problem) => {
+            // The parser's message may quote the manifest, so only the line is reported.
+            let line = problem.location.map(|at| format!(" at line {}", at.line));
+            return invalid(format!("is not valid YAML{}", line.unwrap_or_default()));
+        }
+    };
+    let container = &pod["spec"]["containers"][0];
+    let (Some("Pod"), Some(name), Some(image)) =
+        (pod["kind"].as_str(), pod["metadata"]["name"].as_str(), container["image"].as_str())
+    else {
+        let empty = text.trim().is_empty();
+        return invalid(if empty { "is empty" } else { "does not define a pod" }.to_owned());
+    };
+    let source = |mount: &Value| {
+        let volume = items(&pod["spec"]["volumes"]).find(|one| one["name"] == mount["name"])?;
+        let below = mount["subPath"].as_str().map(|path| format!("/{path}")).unwrap_or_default();
+        Some(format!("{}{below}", volume["hostPath"]["path"].as_str()?))
+    };
+    let mounts = items(&container["volumeMounts"])
+        .filter_map(|mount| Some((mount["mountPath"].as_str()?.to_owned(), source(mount))));
+    let is_ours = ["etcd", "kube-apiserver", "kube-controller-manager", "kube-scheduler"];
+    let words = items(&container["command"]).chain(items(&container["args"]));
+    let flags = words.filter(|_| is_ours.contains(&name)).filter_map(|word| {
+        let flag = word.as_str()?.strip_prefix("--")?;
+        let (flag, value) = flag.split_once(['=', ' ']).unwrap_or((flag, ""));
+        Some((flag.to_owned(), redact_flag(flag, value)))
+    });
+    PodManifest {
+        path: path.to_owned(),
+        name: name.to_owned(),
+        error: None,
+        image: image.to_owned(),
+        flags: flags.collect(),
+        mounts: mounts.collect(),
+    }
+}
+
+fn items(list: &Value) -> impl Iterator<Item = &Value> {
+    list.as_array().into_iter().flatten()
+}
+
+/// Returns kubectl's error if it is about the kubeconfig, or if the API server answered another kubeconfig.
+fn admin_error(sections: &Sections<'_>) -> Option<String> {
+    const OF_CLIENT: [&str; 6] = [
+        "(Forbidden)",
+        "logged in",
+        "error loading config",
+        "Username",
+        "invalid configuration",
+        "the host has no ",
+    ];
+    let error = sections.lines("admin_error").concat();
+    let other_works = sections.lines("super_admin").first() == Some(&"0");
+    (other_works || OF_CLIENT.iter().any(|text| error.contains(text))).then(|| redact_quote(&error))
+}
+
+/// Parses kubectl's exit code and output.
+fn dry_run(lines: &[&str]) -> DryRun {
+    let error = lines.get(1..).unwrap_or_default().join(" ");
+    let has = |texts: &[&str]| texts.iter().any(|text| error.contains(text));
+    let text = || {
+        let call = error.find("failed calling webhook").unwrap_or(0);
+        redact_quote(error[call..].trim())
+    };
+    match lines.first() {
+        Some(&"0") => DryRun::Admitted,
+        _ if has(&["failed calling webhook"]) => DryRun::Failed(text()),
+        _ if has(&["denied", "(Forbidden)", "is invalid", "dry run"]) => DryRun::Denied(text()),
+        _ if error.contains("from server") && !has(&["(Timeout)"]) => DryRun::Failed(text()),
+        _ => DryRun::Unanswered,
+    }
+}
