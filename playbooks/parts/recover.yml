@@ -53,6 +53,7 @@
       etcd_health:
         state: quorum
         deadline: 60
+        fail_on_exit: true
       ignore_errors: true
       when: etcd_deployment_type | default('') not in ['embedded', 'server']
 

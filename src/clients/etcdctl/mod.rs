@@ -1,10 +1,12 @@
 //! Runs etcdctl on a host, for the steps that query and change etcd.
 
+mod exit_watch;
 mod view;
 
 #[cfg(test)]
 pub(crate) mod testing;
 
+pub(crate) use exit_watch::ExitWatch;
 pub(crate) use view::{View, has_peer, label};
 
 use crate::cluster::layout::Layout;
@@ -199,6 +201,17 @@ impl<'a> Etcdctl<'a> {
         polls: u64,
         good: impl Fn(&View) -> Result<(), String> + Send,
     ) -> Result<View, ModuleError> {
+        self.settle_watching(deadline, polls, good, None).await
+    }
+
+    /// Like [`Self::settle`], but fails as soon as `watch` sees this host's etcd exit.
+    pub(crate) async fn settle_watching(
+        &self,
+        deadline: Duration,
+        polls: u64,
+        good: impl Fn(&View) -> Result<(), String> + Send,
+        mut watch: Option<ExitWatch>,
+    ) -> Result<View, ModuleError> {
         let begun = Instant::now();
         let (mut accepted, mut reign) = (0, None);
         loop {
@@ -218,6 +231,9 @@ impl<'a> Etcdctl<'a> {
             };
             if let Some(reason) = reason {
                 accepted = 0;
+                if let Some(watch) = &mut watch {
+                    watch.check(self).await?;
+                }
                 if begun.elapsed() + POLL > deadline {
                     return Err(ModuleError::Failed(format!(
                         "still not ready after {deadline:?}: {reason}"

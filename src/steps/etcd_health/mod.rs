@@ -7,7 +7,7 @@ mod tests;
 use super::args::whole_number;
 use super::host_script::given;
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter};
-use crate::clients::etcdctl::{self, Etcdctl, GOOD_POLLS, LISTENER, View, has_peer};
+use crate::clients::etcdctl::{self, Etcdctl, ExitWatch, GOOD_POLLS, LISTENER, View, has_peer};
 use async_trait::async_trait;
 use std::time::Duration;
 
@@ -30,6 +30,7 @@ const PARAMETERS: &[Parameter] = &[
     Parameter::optional("min_revision"),
     Parameter::optional("write_probe"),
     Parameter::optional("allow_full"),
+    Parameter::optional("fail_on_exit"),
     Parameter::optional("polls"),
     Parameter::optional("deadline"),
     etcdctl::ENDPOINT,
@@ -81,7 +82,10 @@ impl Module for EtcdHealth {
         }
         let deadline = Duration::from_secs(whole_number(args, "deadline")?.unwrap_or(DEADLINE));
         let polls = whole_number(args, "polls")?.unwrap_or(GOOD_POLLS).max(1);
-        let view = etcdctl.settle(deadline, polls, |view| wanted.holds(view, whole)).await?;
+        let watch = args.boolean("fail_on_exit", false)?.then(ExitWatch::new);
+        let view = etcdctl
+            .settle_watching(deadline, polls, |view| wanted.holds(view, whole), watch)
+            .await?;
         let mut outcome = Outcome::ok(format!(
             "{} of {} voters healthy at revision {}",
             view.voters.len() - view.faults().len(),
