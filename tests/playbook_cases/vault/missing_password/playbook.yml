@@ -1,4 +1,4 @@
-# refused: sealed.yml:1:1: this is encrypted with Ansible Vault, and there is no vault password
+# refused: sealed.yml:1:1: the content is encrypted with Ansible Vault, and there is no vault password
 - hosts: nodes
   gather_facts: false
   vars_files:
