@@ -357,3 +357,9 @@ fn a_damaged_database_is_never_offered_although_it_is_the_newest() {
     assert_eq!(all.verdict, Verdict::QuorumLostNoData);
     assert!(all.ways[0].what.contains(path), "{:?}", all.ways);
 }
+
+#[test]
+fn of_two_clusters_the_replaced_one_is_the_first_to_stop() {
+    let found = diagnosis(&three().restored_on("node1").straggler("node2").straggler("node3"));
+    assert!(found.ways[0].command.contains("node2,node3"), "{:?}", found.ways);
+}
