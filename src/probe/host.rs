@@ -117,10 +117,7 @@ pub(super) fn read(text: &str, data_dir: &str, our_ms: i64) -> Result<Look, Look
     let settings = sections.text("config").map(|text| EnvFile::parse(&text));
     let (crash, database_damaged, log_signs) = failure(&sections);
     let data = data(sections.lines("data"), revision(&sections), data_dir);
-    let mut copies = history::copies(sections.lines("copies"));
-    if matches!(data.content, DataContent::Present { .. }) && !database_damaged {
-        copies.clear();
-    }
+    let is_usable = matches!(data.content, DataContent::Present { .. }) && !database_damaged;
     let etcd = EtcdHost {
         deployment: deployment(sections.lines("deployment")),
         manifest: sections.lines("manifest").first().map(ToString::to_string),
@@ -148,7 +145,7 @@ pub(super) fn read(text: &str, data_dir: &str, our_ms: i64) -> Result<Look, Look
         told_operator: sections.get("told").is_some(),
         moved: moved(sections.lines("moved")),
         certificates: certificates::read(sections.lines("certificates")).0,
-        copies,
+        copies: if is_usable { Vec::new() } else { history::copies(sections.lines("copies")) },
         unsafe_settings: history::unsafe_settings(&sections),
         last_run: history::last_run(&sections),
         ..EtcdHost::default()

@@ -15,9 +15,6 @@ const NO_ETCD: [&str; 3] = ["context deadline exceeded", "connection refused", "
 /// Parts of kubelet errors that name a static pod, but are about its mirror pod or events in the API.
 const ABOUT_API: [&str; 4] = ["/api/v1/", "mirror pod", " event", "status for pod"];
 
-/// Lower-case parts of the errors with which a controller exits because the API was unavailable.
-const OF_API_OUTAGE: [&str; 4] = ["leader", "connection refused", "forbidden", "deadline exceeded"];
-
 /// For how many seconds after its start a controller has not yet shown that it survives becoming the leader.
 const UNPROVEN: i64 = 45;
 
@@ -215,20 +212,14 @@ fn waits_for_etcd(node: &Node<'_>) -> bool {
     leaderless || (NO_ETCD.iter().any(logged) && !logged(&"x509:"))
 }
 
-/// A controller reads some of its files only after it has become the leader, so one that has just started may still be
-/// in a crash loop. Otherwise a running controller is not checked further here: its lease shows whether it works.
+/// A controller reads some of its files only after it has become the leader, so one that has just started with a damaged
+/// file is about to exit. Otherwise a running controller is not checked further here: its lease shows whether it works.
 pub(super) fn controller(node: &Node<'_>, pod: Pod) -> Option<State> {
-    let (kube, name) = (node.kube, pod.name());
-    let is_known = kube.facts.static_pod_path.is_some() && is_expected(node, pod);
+    let (facts, name) = (&node.kube.facts, pod.name());
+    let is_known = facts.static_pod_path.is_some() && is_expected(node, pod);
     let has_damage =
-        kube.facts.manifests_of(name).any(|manifest| unusable(node, pod, manifest).is_some());
-    let own_error = kube.facts.exits.get(name).and_then(|exit| exit.error.as_ref());
-    let keeps_crashing = kube.logs.get(name).is_some_and(|log| log.restarts > 2)
-        && own_error.is_some_and(|error| {
-            !OF_API_OUTAGE.iter().any(|text| error.to_lowercase().contains(text))
-        });
-    let is_down = started(node, pod)
-        .is_none_or(|at| kube.facts.now - at < UNPROVEN && (has_damage || keeps_crashing));
+        facts.manifests_of(name).any(|manifest| unusable(node, pod, manifest).is_some());
+    let is_down = started(node, pod).is_none_or(|at| facts.now - at < UNPROVEN && has_damage);
     (is_known && is_down).then_some(())?;
     let mut fault = failure(node, pod, &format!("{name} is down on WHO"));
     if fault.evidence.is_empty() {
