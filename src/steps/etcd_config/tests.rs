@@ -14,6 +14,7 @@ ETCD_INITIAL_CLUSTER_STATE=existing
 ETCD_LISTEN_CLIENT_URLS=https://10.0.0.1:2379,https://127.0.0.1:2379
 ETCD_INITIAL_CLUSTER_TOKEN=k8s_etcd
 ETCD_LISTEN_PEER_URLS=https://10.0.0.1:2380
+ETCD_LISTEN_CLIENT_HTTP_URLS=https://10.0.0.1:2382
 ETCD_LISTEN_METRICS_URLS=http://0.0.0.0:2381
 ETCD_NAME=etcd1
 ETCD_INITIAL_CLUSTER=etcd1=https://10.0.0.1:2380
@@ -40,6 +41,7 @@ fn a_joining_host_takes_its_peers_settings_and_makes_them_its_own() {
     adapt(&mut file, &identity).unwrap();
     let expected = PEER
         .replace("10.0.0.1:2379", "10.0.0.2:2379")
+        .replace("10.0.0.1:2382", "10.0.0.2:2382")
         .replace("LISTEN_PEER_URLS=https://10.0.0.1", "LISTEN_PEER_URLS=https://10.0.0.2")
         .replace("ADVERTISE_PEER_URLS=https://10.0.0.1", "ADVERTISE_PEER_URLS=https://10.0.0.2")
         .replace("ETCD_NAME=etcd1", "ETCD_NAME=etcd2")

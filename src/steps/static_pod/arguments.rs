@@ -22,6 +22,12 @@ pub(in crate::steps) fn set(
             .collect();
         match (places.as_slice(), value) {
             ([], None) => {}
+            // etcd exits if a setting is both a variable and a flag.
+            ([], Some(value)) if variable(&lines, name).is_some() => {
+                let place = variable(&lines, name).unwrap_or_default();
+                let (before, _) = lines[place].split_once("value:").unwrap_or_default();
+                lines[place] = format!("{before}value: {}\n", serde_json::json!(value));
+            }
             ([place], None) => drop(lines.remove(*place)),
             ([place], Some(value)) => lines[*place] = line(&lines[*place], name, value),
             ([], Some(value)) => {
@@ -34,6 +40,13 @@ pub(in crate::steps) fn set(
         }
     }
     Ok(lines.concat())
+}
+
+/// Returns the line with the value of the variable that sets this flag of etcd, in the container's `env`.
+fn variable(lines: &[String], flag: &str) -> Option<usize> {
+    let name = format!("- name: ETCD_{}", flag.to_uppercase().replace('-', "_"));
+    let place = lines.iter().position(|line| line.trim().replace(['"', '\''], "") == name)? + 1;
+    lines.get(place)?.trim_start().starts_with("value:").then_some(place)
 }
 
 #[cfg(test)]
@@ -72,6 +85,17 @@ mod tests {
     const MANIFEST: &str = "spec:\n  containers:\n  - command:\n    - kube-apiserver\n    \
         - --etcd-servers=https://10.0.0.1:2379,https://10.0.0.2:2379\n    - \"--v=2\"\n    \
         image: x # a comment\n";
+
+    #[test]
+    fn a_setting_in_the_environment_is_changed_there() {
+        let with = |value| {
+            format!(
+                "{MANIFEST}    env:\n    - name: ETCD_QUOTA_BACKEND_BYTES\n      value: \"{value}\"\n"
+            )
+        };
+        let quota = [("quota-backend-bytes".to_owned(), Some("8".to_owned()))];
+        assert_eq!(set(&with(4), &quota).unwrap(), with(8));
+    }
 
     fn one(name: &str, value: Option<&str>) -> Vec<(String, Option<String>)> {
         vec![(name.to_owned(), value.map(str::to_owned))]

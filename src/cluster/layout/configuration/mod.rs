@@ -220,23 +220,30 @@ impl Configuration {
             let assignment = self.reading.assignments.get(key);
             assignment.filter(|it| !PACKAGED.iter().any(|place| it.file.starts_with(place)))
         };
-        let anchor = IDENTITY.iter().find_map(|key| editable(key)).cloned();
+        let mut anchor = IDENTITY.iter().find_map(|key| editable(key)).cloned();
+        // etcd exits if a setting is both a variable and a flag, so a packaged variable is overridden by a variable.
+        if anchor.as_ref().is_some_and(|it| it.syntax == Syntax::Flag)
+            && self.reading.assignments.contains_key(key)
+        {
+            anchor = self.reading.last_environment_file.clone().and_then(|file| self.end_of(file));
+        }
         let current = editable(key).or(self
             .reading
             .assignments
             .get(key)
             .filter(|it| anchor.is_none() || it.syntax == Syntax::Flag));
-        let (file, span, text) = match (current, anchor.or_else(|| self.end_of_last_file())) {
-            (Some(current), _) => {
-                (current.file.clone(), current.span.clone(), self.spell(current, &value))
-            }
-            (None, Some(anchor)) => (
-                anchor.file.clone(),
-                anchor.insert_at..anchor.insert_at,
-                self.add(&anchor, key, &value),
-            ),
-            (None, None) => return Err(format!("no configuration file to set {key} in")),
-        };
+        let (file, span, text) =
+            match (current, anchor.or_else(|| self.end_of(self.env_file.clone()?))) {
+                (Some(current), _) => {
+                    (current.file.clone(), current.span.clone(), self.spell(current, &value))
+                }
+                (None, Some(anchor)) => (
+                    anchor.file.clone(),
+                    anchor.insert_at..anchor.insert_at,
+                    self.add(&anchor, key, &value),
+                ),
+                (None, None) => return Err(format!("no configuration file to set {key} in")),
+            };
         if let Some(text) = text {
             self.replace(&file, span, &text);
         }
@@ -288,9 +295,8 @@ impl Configuration {
         self.read_again();
     }
 
-    /// Returns the end of the environment file, where values are added if no file sets the member's identity.
-    fn end_of_last_file(&self) -> Option<Assignment> {
-        let file = self.env_file.clone()?;
+    /// Returns the end of an environment file, where variables can be added.
+    fn end_of(&self, file: String) -> Option<Assignment> {
         let end = self.facts.files.get(&file)?.text.len();
         let (syntax, span) = (Syntax::EnvironmentFile, end..end);
         Some(Assignment { value: None, file, syntax, whole: span.clone(), span, insert_at: end })

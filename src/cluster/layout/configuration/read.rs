@@ -19,6 +19,8 @@ pub(super) struct Reading {
     pub(super) assignments: IndexMap<String, Assignment>,
     /// The configuration files that were read.
     pub(super) files: IndexSet<String>,
+    /// The environment file that overrides all others.
+    pub(super) last_environment_file: Option<String>,
     /// The files that are referenced, but that the probe has not fetched.
     pub(super) missing: IndexSet<String>,
     /// The name or path of the etcd binary in the start command.
@@ -122,6 +124,7 @@ impl<'a> Reader<'a> {
         }
         for path in paths {
             let Some(text) = self.open(&path) else { continue };
+            self.found.last_environment_file = Some(path.clone());
             for pair in syntax::environment(text) {
                 let joined = text[pair.value.clone()].replace("\\\r\n", "").replace("\\\n", "");
                 let assignment = Assignment {

@@ -117,6 +117,9 @@ fn debians_unit_stays_as_it_was_packaged() {
         [packaged, ("/etc/default/etcd", "DAEMON_ARGS=\"--initial-cluster a=https://x:1\"\n")];
     let expected = "DAEMON_ARGS=\"--initial-cluster-token=new --initial-cluster NEW\"\n";
     assert_edited(&files, "/etc/default/etcd", expected);
+    let mut configuration = of(&files);
+    configuration.set("ETCD_NAME", "other").unwrap();
+    assert_eq!(text(&configuration, files[1].0), format!("{}ETCD_NAME=other\n", files[1].1));
 
     let mut configuration = of(&[packaged, ("/etc/default/etcd", "ETCD_INITIAL_CLUSTER=a=b\n")]);
     configuration.set("ETCD_NAME", "other").unwrap();
