@@ -5,6 +5,7 @@
 # A host that is also in `etcd` becomes an etcd member first. If a control plane is broken, use
 # `recover-control-plane` instead.
 - decide: add-control-plane
+- import_playbook: parts/signing-requests.yml
 - import_playbook: parts/grow-etcd.yml
 - import_playbook: parts/settle-etcd.yml
 - import_playbook: parts/api-servers.yml

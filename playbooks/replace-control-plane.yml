@@ -5,6 +5,7 @@
 # Add the new hosts to `kube_control_plane` (and `etcd`) first, and keep the old ones there. If an old one is already
 # dead, use `recover-control-plane` instead.
 - decide: replace-control-plane
+- import_playbook: parts/signing-requests.yml
 - import_playbook: parts/grow-etcd.yml
 - import_playbook: parts/kubeadm.yml
 - import_playbook: parts/join.yml

@@ -103,6 +103,7 @@
       kubeadm:
         state: supplied
         api_host: "{{ coordinator.name }}"
+        signing_dir: "{{ kube_signing_dir | default(omit) }}"
       when: adds_member
 
     # An unreachable member still counts towards quorum, so this is checked before it is added.
@@ -142,6 +143,7 @@
             api_server: "{{ coordinator.address }}"
             like: "{{ me.from or omit }}"
             proxy_port: "{{ omit if me.control_plane else proxy_port }}"
+            signing_dir: "{{ kube_signing_dir | default(omit) }}"
           timeout: 900
 
       # A member that doesn't come up only weakens the cluster. Without it the host is reset, and joins anew.

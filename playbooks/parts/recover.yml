@@ -21,6 +21,7 @@
 # point, to <data directory>/rrecover-<run>. Both are on the same disk.
 
 - import_playbook: host-repairs.yml
+- import_playbook: signing-requests.yml
 
 # With `force-new-cluster`, a member removes all others at its next start. A static pod restarts when its manifest changes.
 - name: Remove unsafe settings

@@ -29,6 +29,15 @@ pub fn host(url: &str) -> Option<String> {
     (!host.is_empty()).then_some(host)
 }
 
+/// Puts an IPv6 address in brackets, as in a URL.
+pub(crate) fn bracketed(address: &str) -> String {
+    if address.matches(':').count() > 1 && !address.starts_with('[') {
+        format!("[{address}]")
+    } else {
+        address.to_owned()
+    }
+}
+
 fn normal(url: &str) -> String {
     let (scheme, host, port) = parts(url);
     format!("{scheme}://{host}#{port}")

@@ -13,6 +13,7 @@ pub use self::purpose::goal;
 use super::decision::{REPAIR, WantedCluster, WantedHost, WantedNode};
 use super::groups::{BROKEN_CONTROL_PLANE, BROKEN_ETCD, CONTROL_PLANE, ETCD, WORKERS};
 use super::paths::Deployment;
+use super::url::bracketed;
 use super::words::shell_word;
 use crate::distribution::inventory as distribution;
 use crate::error::{Problem, did_you_mean, near_matches};
@@ -354,14 +355,6 @@ fn address_of(
 
 pub(super) fn url_at(address: &str, port: u16) -> String {
     format!("https://{}:{port}", bracketed(address))
-}
-
-fn bracketed(address: &str) -> String {
-    if address.parse::<std::net::Ipv6Addr>().is_ok() {
-        format!("[{address}]")
-    } else {
-        address.to_owned()
-    }
 }
 
 fn text_of(value: &Value) -> Option<String> {

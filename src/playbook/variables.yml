@@ -171,6 +171,11 @@
     [add-control-plane, bootstrap-from-backup, recover-control-plane, recover-single-node, replace-control-plane,
      restore-cluster-state, scale]
   variables:
+    - name: kube_signing_dir
+      value: DIRECTORY
+      about: >-
+        In kubeadm's external CA mode: write the signing requests of new control planes to this directory on this
+        machine, and read the signed certificates from it in the next run.
     - name: node_bootstrap
       value: FILE
       about: Install new nodes with this playbook of yours, instead of copying from an existing node.

@@ -39,7 +39,11 @@ pub(crate) enum Need {
         docker: bool,
     },
     /// The files that all control planes share must exist on this peer, because they are copied from it.
-    SharedFiles(String),
+    SharedFiles {
+        peer: String,
+        /// Whether certificates are signed outside the cluster, so that CAs need no key.
+        external: bool,
+    },
     /// Reports a peer's unpackaged files that this host will not get. This only causes a [`NOTE`], not a refusal.
     Uncopied {
         peer: String,
@@ -87,7 +91,8 @@ pub(crate) fn needs(module: &str, args: &Map<String, Value>) -> Vec<(Option<Stri
         })),
         "kubeadm" if text("state") == Some("joined") => {
             let peer = text("api_host").filter(|_| is("control_plane"));
-            let shared = peer.map(|peer| Need::SharedFiles(peer.to_owned()));
+            let external = text("signing_dir").is_some_and(|directory| !directory.is_empty());
+            let shared = peer.map(|peer| Need::SharedFiles { peer: peer.to_owned(), external });
             shared.into_iter().chain([Need::NodeDirectories, RunDirectory]).collect()
         }
         "pki" if text("action") != Some("forget") => vec![Binary("openssl"), CertificateDirectory],
@@ -119,8 +124,14 @@ impl Need {
                 let docker = if *docker { "yes" } else { "no" };
                 Some((peer, format!("proxy=no docker={docker}\n{NODE_PARTS}")))
             }
-            Self::SharedFiles(peer) => {
-                Some((peer, format!("control_plane=yes\n(\n{SHARED_FILES}) | missing_files")))
+            Self::SharedFiles { peer, external } => {
+                let external = if *external { "yes" } else { "" };
+                Some((
+                    peer,
+                    format!(
+                        "control_plane=yes external={external}\n(\n{SHARED_FILES}) | missing_files"
+                    ),
+                ))
             }
             Self::Uncopied { peer, worker } => {
                 let proxy = if *worker { "yes" } else { "no" };
@@ -150,7 +161,7 @@ impl Need {
             Self::LikeNode { peer, .. } => {
                 format!("need_like_node {} {}", quote(peer), quote(survey))
             }
-            Self::SharedFiles(peer) => {
+            Self::SharedFiles { peer, .. } => {
                 format!("need_shared_files {} {}", quote(peer), quote(survey))
             }
             Self::Uncopied { peer, .. } => {

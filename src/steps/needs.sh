@@ -90,6 +90,7 @@ need_shared_files() {
 	printf '%s\n' "$2" | while IFS= read -r path; do
 		[ -z "$path" ] || echo "a control plane needs $path, which is missing on $1"
 	done
+	case $2 in *ca.key*) echo "if the CA is external, add \`-e kube_signing_dir=DIRECTORY\` to get signing requests" ;; esac
 }
 
 # note_uncopied PEER SURVEY: SURVEY is the output of node_parts.sh and node_extras.sh on PEER.

@@ -1,6 +1,7 @@
 //! Adapts a peer's etcd configuration to another host.
 
 use crate::cluster::layout::Configuration;
+use crate::cluster::url::bracketed;
 
 /// The name and addresses of the member that receives a copy of a peer's configuration.
 pub(super) struct Identity {
@@ -103,13 +104,6 @@ pub(in crate::steps) fn split(url: &str) -> Result<(&str, &str, &str), String> {
     };
     let end = end.filter(|end| *end > 0).ok_or_else(|| format!("`{url}` has no host"))?;
     Ok((scheme, &rest[..end], &rest[end..]))
-}
-
-fn bracketed(address: &str) -> String {
-    if address.contains(':') && !address.starts_with('[') {
-        return format!("[{address}]");
-    }
-    address.to_owned()
 }
 
 /// Returns whether this etcd or etcdctl variable holds the path of the host's own certificate or key.

@@ -6,6 +6,7 @@
 
 mod by_hand;
 mod configuration;
+mod external_ca;
 pub(super) mod host;
 mod shared;
 pub(super) mod stored;
@@ -19,7 +20,6 @@ use super::host_script::{HostScript, run_directory};
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter};
 use crate::clients::RELABEL;
 use crate::clients::etcdctl;
-use crate::clients::kube_paths::kubernetes_paths;
 use crate::clients::kubectl::{self, Kubectl, POLL, Seen, node_name};
 use crate::clients::templates::{KUBEADM_DISCOVERY, KUBEADM_JOIN};
 use crate::cluster::url::host_of;
@@ -27,6 +27,7 @@ use crate::cluster::version::Version;
 use crate::transport::{Input, quote};
 use async_trait::async_trait;
 use configuration::{Joiner, discovery};
+use external_ca::Signed;
 use host::Host;
 use jiff::Timestamp;
 use serde_json::{Map, Value};
@@ -44,7 +45,7 @@ const DEADLINE: u64 = 600;
 const HEARD: Duration = Duration::from_secs(180);
 
 const PARAMETERS: &[Parameter] = &[
-    Parameter::required("state").one_of(&["joined", "supplied"]),
+    Parameter::required("state").one_of(&["joined", "signed", "supplied"]),
     Parameter::required("api_host"),
     Parameter::optional("node"),
     Parameter::optional("api_server"),
@@ -53,6 +54,7 @@ const PARAMETERS: &[Parameter] = &[
     Parameter::optional("address"),
     Parameter::optional("like"),
     Parameter::optional("proxy_port"),
+    Parameter::optional("signing_dir"),
     Parameter::optional("deadline"),
     Parameter::optional("kube_config_dir"),
     Parameter::optional("manifest_dir"),
@@ -73,7 +75,7 @@ impl Module for Kubeadm {
     }
 
     fn preview(&self, args: &Args) -> Vec<String> {
-        if args.text("state").ok().flatten().as_deref() == Some("supplied") {
+        if args.text("state").ok().flatten().is_some_and(|state| state != "joined") {
             return Vec::new();
         }
         vec!["kubeadm join --config … --skip-phases=preflight".to_owned()]
@@ -84,6 +86,9 @@ impl Module for Kubeadm {
             return shared::supply(context, args).await;
         }
         let join = Join::read(context, args)?;
+        if args.required_text("state")? == "signed" {
+            return external_ca::request(&join, context, args).await;
+        }
         let host = Host::look(&join.script, context).await?;
         if host.is("node") && (host.is("control-plane") || !join.control_plane) {
             return join.settle(context, args, false).await;
@@ -158,7 +163,7 @@ impl Join {
             like: args.text("like")?,
             proxy_port: whole_number(args, "proxy_port")?,
             limit: whole_number(args, "deadline")?.unwrap_or(DEADLINE),
-            script: kubernetes_paths(context, args)?,
+            script: shared::paths(context, args)?,
             directory: format!("{}/join", run_directory(context, args)?),
         })
     }
@@ -174,6 +179,7 @@ impl Join {
     ) -> Result<String, ModuleError> {
         let version = host.kubeadm(context)?;
         let shared = Shared::of(api, &self.script, self.control_plane).await?;
+        let signed = Signed::of(self, (api, args), &shared.cert_dir).await?;
         // Copy the CAs first: kubeadm would generate a missing one, and the host would belong to a different cluster.
         shared.bring(api, context, Whole::Same).await?;
         shared.bring_for_pods((api, host_of(&self.api_server)), (context, &self.address)).await?;
@@ -185,6 +191,9 @@ impl Join {
         let kubectl = Kubectl::new(api, args)?;
         let now = self.now(&kubectl).await?;
         self.resolve(&kubectl, context).await?;
+        if let Some(signed) = &signed {
+            signed.bring((api, context), &self.script, &cert_dir).await?;
+        }
         let token = Token::create(&kubectl, &now, &context.run_id).await?;
         let joiner = Joiner {
             node: self.node.clone(),
@@ -204,6 +213,9 @@ impl Join {
         };
         // A failure to delete the token does not fail the join, because the token expires within an hour.
         let left = token.delete(&kubectl).await.err();
+        if let Some(signed) = signed.filter(|_| joined.is_ok()) {
+            signed.delete(api).await?;
+        }
         joined.map(|()| carried).map_err(|error| match left {
             None => error,
             Some(why) => ModuleError::Failed(format!(

@@ -1,7 +1,7 @@
 //! Copies the files that control planes share and kubeadm does not create: CAs, keys, etcd's certificates, and files
 //! that the administrator configured.
 
-use super::super::host_script::HostScript;
+use super::super::host_script::{HostScript, given};
 use super::super::peer_copy::{carry, directories, look, read, write};
 use super::host::Host;
 use crate::clients::kube_paths::kubernetes_paths;
@@ -111,6 +111,12 @@ impl Shared {
     }
 }
 
+/// Returns a script prefix that sets the variables for the host's directories, and `external` if CAs may have no key.
+pub(super) fn paths(context: &Context, args: &Args) -> Result<HostScript, ModuleError> {
+    let external = if given(args, "signing_dir")?.is_some() { "yes" } else { "" };
+    Ok(kubernetes_paths(context, args)?.set("external", external))
+}
+
 /// Adapts a peer's keepalived configuration: the hosts change places in unicast settings, and the new one is a backup.
 fn for_keepalived(text: &str, theirs: &str, ours: &str) -> String {
     let words = text.split_inclusive(char::is_whitespace).map(|word| match word.trim_end() {
@@ -126,7 +132,7 @@ fn for_keepalived(text: &str, theirs: &str, ours: &str) -> String {
 /// Copies the shared files to a control plane that lacks some of them, or to a future control plane.
 pub(super) async fn supply(context: &Context, args: &Args) -> Result<Outcome, ModuleError> {
     let api = context.on(&args.required_text("api_host")?).await?;
-    let paths = kubernetes_paths(context, args)?;
+    let paths = paths(context, args)?;
     // On a host that is not a node, existing files belong to another cluster.
     let is_node = Host::look(&paths, context).await?.is("node");
     let whole = if is_node { Whole::Any } else { Whole::Same };

@@ -1,8 +1,8 @@
 # shellcheck shell=sh
 # Lists the files that a joining host needs from this control plane and that kubeadm does not create. Prints
 # `certs DIRECTORY`, then `patches DIRECTORY` if there are patches, then the paths of the files, then `pod PATH`
-# for each file below /etc that another static pod mounts, such as keepalived.
-: inputs "${config_dir-} ${control_plane-} ${manifest_dir-}"
+# for each file below /etc that another static pod mounts, such as keepalived. With `external`, CAs need no key.
+: inputs "${config_dir-} ${control_plane-} ${external-} ${manifest_dir-}"
 
 LC_ALL=C
 export LC_ALL
@@ -94,6 +94,7 @@ elif [ -f "$certs/etcd/ca.key" ] && grep -Eq -e '--etcd-servers=https://(127\.0\
 fi
 {
 	for one in ca.crt ca.key sa.pub sa.key front-proxy-ca.crt front-proxy-ca.key ${stacked:+etcd/ca.crt etcd/ca.key}; do
+		case $one in *ca.key) [ -z "${external-}" ] || [ -f "$certs/$one" ] || continue ;; esac
 		echo "$certs/$one"
 	done
 	for one in kube-apiserver kube-controller-manager kube-scheduler; do

@@ -5,21 +5,28 @@ use std::io::ErrorKind;
 use std::path::PathBuf;
 
 /// The exchange directory: requests are written as `NAME.csr`, and certificates are read from `NAME.crt`.
-pub(super) struct Exchange(PathBuf);
+pub(in crate::steps) struct Exchange(PathBuf, &'static str);
 
 impl Exchange {
-    pub(super) fn new(directory: String) -> Self {
-        Self(directory.into())
+    /// `signer` names the CA in messages.
+    pub(in crate::steps) fn new(directory: String, signer: &'static str) -> Self {
+        Self(directory.into(), signer)
     }
 
     /// Returns the signed certificate `NAME.crt` from the exchange directory, as PEM.
     ///
     /// # Errors
-    /// The certificate does not exist yet; the request is then written to the directory.
-    pub(super) async fn signed(&self, name: &str, request: &str) -> Result<String, ModuleError> {
+    /// The certificate does not exist yet. The request is written to the directory in any case.
+    pub(in crate::steps) async fn signed(
+        &self,
+        name: &str,
+        request: &str,
+    ) -> Result<String, ModuleError> {
         let [csr, crt] = ["csr", "crt"].map(|end| self.0.join(format!("{name}.{end}")));
         let failed =
             |error| ModuleError::Failed(format!("cannot use `{}`: {error}", self.0.display()));
+        tokio::fs::create_dir_all(&self.0).await.map_err(failed)?;
+        tokio::fs::write(&csr, request).await.map_err(failed)?;
         match tokio::fs::read(&crt).await {
             Ok(bytes) => {
                 let text = crate::text::decode(bytes)
@@ -33,10 +40,8 @@ impl Exchange {
             Err(error) if error.kind() == ErrorKind::NotFound => {}
             Err(error) => return Err(failed(error)),
         }
-        tokio::fs::create_dir_all(&self.0).await.map_err(failed)?;
-        tokio::fs::write(&csr, request).await.map_err(failed)?;
         Err(ModuleError::Refused {
-            reason: format!("the CSRs in `{}` have to be signed by etcd's CA", self.0.display()),
+            reason: format!("the CSRs in `{}` have to be signed by {}", self.0.display(), self.1),
             hint: "sign each NAME.csr with its requested extensions, save the certificate as NAME.crt in the same directory, \
                    then run the same command again"
                 .to_owned(),

@@ -29,7 +29,9 @@ pub(super) async fn issue(context: &Context, args: &Args) -> Result<Outcome, Mod
     let (own, signer) =
         tokio::try_join!(Host::read(context, args, &kinds), Host::read(&signer, args, &kinds))?;
     let directory = run_directory(context, args)?;
-    let exchange = given(args, "signing_dir")?.filter(|_| ca_host.is_none()).map(Exchange::new);
+    let exchange = given(args, "signing_dir")?
+        .filter(|_| ca_host.is_none())
+        .map(|directory| Exchange::new(directory, "etcd's CA"));
     let issue = Issue { args, own, signer, directory, addresses, exchange };
     let found = try_join_all(issue.own.files.iter().map(|files| issue.inspect(files))).await?;
     let due: Vec<&Found<'_>> = found.iter().filter(|found| !found.is_valid).collect();

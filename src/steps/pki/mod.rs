@@ -13,6 +13,8 @@ mod names;
 #[cfg(test)]
 mod tests;
 
+pub(super) use exchange::Exchange;
+
 use super::host_script::{HostScript, path_or, run_directory, text_or};
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter};
 use crate::clients::etcdctl::{BIN_DIR, CERT_DIR, DEFAULT_CERT_DIR, ENV_FILE, cert_dir};
