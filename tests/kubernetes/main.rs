@@ -25,8 +25,10 @@ mod witness;
 
 mod application;
 mod authority;
+mod balanced;
 mod bootstrapped;
 mod diagnosed;
+mod external_ca;
 mod faults;
 mod followed;
 mod killed;
