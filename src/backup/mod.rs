@@ -61,7 +61,7 @@ pub(crate) use prune::{Retention, prune_by};
 pub(crate) use rehearsal::Rehearsal;
 pub(crate) use sandbox::{ControlPlane, Source};
 pub use sandbox::{Material, Twin, TwinError};
-pub(crate) use saved_files::saved_files;
+pub(crate) use saved_files::RepairSource;
 pub(crate) use settings::Settings;
 pub use signature::{Signer, Trusted, sign};
 pub use store::Store;

@@ -1,6 +1,6 @@
-//! Decrypts only the hosts' files of a backup, and lists them for a diagnosis or a repair.
+//! Decrypts the hosts' files of a backup, and lists them for a diagnosis or a repair.
 
-use super::{Backup, Content, Identities};
+use super::{Backup, Content, Identities, Part, Store, Temporary, Trusted};
 use crate::cluster::kube::saved::{HostArchive, SavedFiles};
 use crate::error::{Failure, Kind};
 use crate::probe::manifest;
@@ -11,31 +11,57 @@ use tokio::io::AsyncWriteExt as _;
 /// How much of a manifest is read, in bytes.
 const LARGEST_MANIFEST: u64 = 64 << 10;
 
-/// Decrypts each host's archive of files into the existing directory `into`, readable only by this user.
-///
-/// # Errors
-/// The store or the key fails, or an archive cannot be written or read.
-pub(crate) async fn saved_files(
-    backup: &Backup<'_>,
-    identities: &Identities,
-    into: &Path,
-) -> Result<SavedFiles, Failure> {
-    let taken_at = backup.manifest.taken_at.parse().map_or(0, jiff::Timestamp::as_second);
-    let mut saved = SavedFiles { taken_at, ..SavedFiles::default() };
-    for part in backup.manifest.parts.iter().filter(|part| part.content == Content::Files) {
-        let path = into.join(part.opened());
+/// The backup that repairs take files from. What is decrypted is deleted when this is dropped.
+pub(crate) struct RepairSource {
+    pub(crate) store: Store,
+    pub(crate) identities: Identities,
+    /// The backup's ID.
+    pub(crate) id: String,
+    pub(crate) trusted: Trusted,
+    pub(crate) directory: Temporary,
+}
+
+impl RepairSource {
+    /// Decrypts each host's archive of files, and `with_programs` also the binaries and images.
+    ///
+    /// # Errors
+    /// The store or the key fails, or an archive cannot be written or read.
+    pub(crate) async fn files(&self, with_programs: bool) -> Result<SavedFiles, Failure> {
+        let backup = Backup::trusted(&self.store, &self.id, &self.trusted).await?;
+        let taken_at = backup.manifest.taken_at.parse().map_or(0, jiff::Timestamp::as_second);
+        let mut saved = SavedFiles { taken_at, ..SavedFiles::default() };
+        for part in &backup.manifest.parts {
+            match part.content {
+                Content::Files => {
+                    let host = backup.manifest.hosts.iter().find(|host| host.host == part.host);
+                    let address = host.and_then(|host| host.address.clone());
+                    let archive = HostArchive { address, ..self.decrypt(&backup, part).await? };
+                    saved.hosts.insert(part.host.clone(), archive);
+                }
+                Content::Programs if with_programs => {
+                    saved.programs.push(self.decrypt(&backup, part).await?)
+                }
+                Content::Images if with_programs => {
+                    saved.images = Some(self.decrypt(&backup, part).await?.path)
+                }
+                _ => {}
+            }
+        }
+        Ok(saved)
+    }
+
+    async fn decrypt(&self, backup: &Backup<'_>, part: &Part) -> Result<HostArchive, Failure> {
+        let path = self.directory.path().join(part.opened());
         let unusable = |error: io::Error| {
             Failure::new(Kind::Usage, format!("cannot unpack `{}`: {error}", path.display()))
         };
-        let mut file = super::download::create(&path).await.map_err(unusable)?;
-        backup.fetch(part, identities, &mut file).await?;
-        file.flush().await.map_err(unusable)?;
-        let host = backup.manifest.hosts.iter().find(|host| host.host == part.host);
-        let address = host.and_then(|host| host.address.clone());
-        let archive = HostArchive { address, ..list(&path).map_err(unusable)? };
-        saved.hosts.insert(part.host.clone(), archive);
+        if !path.exists() {
+            let mut file = super::download::create(&path).await.map_err(unusable)?;
+            backup.fetch(part, &self.identities, &mut file).await?;
+            file.flush().await.map_err(unusable)?;
+        }
+        list(&path).map_err(unusable)
     }
-    Ok(saved)
 }
 
 fn list(path: &Path) -> io::Result<HostArchive> {

@@ -86,7 +86,7 @@ pub async fn run(mut args: PlayArgs) -> Result<ExitCode, Failure> {
     let fetch = args.backup.fetch_for((&args.selection, !args.check), &opening, target, &screen);
     let fetched = Box::pin(fetch).await?;
     let mut run = Run::load_with(opening, target, &args.selection, options, Arc::clone(&screen))?;
-    run.session.saved_files = fetched.saved_files();
+    run.session.repair_source = fetched.repair_source();
     run.state = args.shared.open().await?;
     let ended = run.play().await;
     fetched.keep_if_unfinished(

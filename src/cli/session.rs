@@ -117,7 +117,7 @@ impl Session {
             not_read: only_looks.then(|| Mutex::new(not_read)),
             ask_secret: super::screen::ask_secret,
             snapshot_origin: None,
-            saved_files: None,
+            repair_source: None,
             patience: Patience::new(options.probe_timeout.map(Duration::from_secs), |text| {
                 Screen::new(OutputForm::Human, 0).talk(text);
             }),

@@ -50,7 +50,7 @@ impl Session {
             not_read: self.only_looks().then(|| Mutex::new(Problems::default())),
             ask_secret: self.ask_secret,
             snapshot_origin: None,
-            saved_files: None,
+            repair_source: None,
             patience: self.patience.clone(),
             second: self.second,
         }))

@@ -1,8 +1,8 @@
 //! Holds the context of a run: the inventory, its variables, and the routes to the hosts.
 
 use super::overruled::Given;
+use crate::backup::RepairSource;
 use crate::cluster::groups::{CONTROL_PLANE, ETCD};
-use crate::cluster::kube::saved::SavedFiles;
 use crate::distribution::kubespray::groups as kubespray;
 use crate::error::{Problem, Problems};
 use crate::inventory::Inventory;
@@ -49,8 +49,8 @@ pub struct Session {
     pub(crate) ask_secret: fn(&str) -> std::io::Result<Secret>,
     /// Describes where `etcd_snapshot` came from, if it is known to belong to this cluster.
     pub(crate) snapshot_origin: Option<String>,
-    /// The hosts' files in the newest backup, if `--identity` was given.
-    pub(crate) saved_files: Option<SavedFiles>,
+    /// The backup that repairs may use, if `--identity` was given.
+    pub(crate) repair_source: Option<Arc<RepairSource>>,
     pub(crate) patience: super::Patience,
     /// The duration that counts as one second while waiting for the cluster to settle. Tests shorten it to run faster.
     pub(crate) second: Duration,

@@ -29,6 +29,9 @@ impl Run {
         self.operator.busy("Probing the hosts");
         let status = self.look_after_joins(pool, wanted).await?;
         wanted.adopt_schemes(&status);
+        if let Some(source) = &self.session.repair_source {
+            wanted.saved_files = Some(source.files(status.lacks_programs()).await?);
+        }
         let mut plays = self.playbooks.iter().flat_map(Playbook::plays);
         wanted.without_repairs =
             !plays.any(|it| it.hosts.value.to_string().contains("cluster.repairs"));

@@ -45,7 +45,6 @@ impl Session {
         Problems(left.filter_map(|problem| self.go_on_without(problem).err()).collect()).or(())?;
         let mut wanted = wanted::wanted(inventory, &lookup, &self.run_id)?;
         wanted.goal = wanted::goal(goal, &wanted, &lookup)?;
-        wanted.saved_files.clone_from(&self.saved_files);
         if let Some(pattern) = limit {
             wanted.limit = Some(self.inventory.select(pattern)?);
         }

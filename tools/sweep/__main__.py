@@ -70,6 +70,9 @@ class Sweep:
         self.options, self.lock = options, threading.Lock()
         self.file = RECORDINGS / (options.shape + ("-repairs.tsv" if options.repair else ".jsonl.gz"))
         self.results = self.read()
+        # A fault that a single host survives needs no repair on one of several.
+        alone = gzip.decompress((RECORDINGS / f"{options.shape[:-1]}1.jsonl.gz").read_bytes()) if options.repair else b""
+        self.harmless = {it["fault"] for it in map(json.loads, alone.splitlines()) if it["intact"]}
         self.queue: Iterator[Fault] | None = None
         self.end = time.monotonic() + options.minutes * 60
 
@@ -93,7 +96,8 @@ class Sweep:
         """Whether the options select a fault."""
         words = self.options.words
         is_named = any(word in fault.name for word in words) if words else fault.name not in self.results
-        return is_named and self.options.held_out in (None, fault.is_held_out())
+        is_harmless = self.options.repair and fault.name in self.harmless
+        return is_named and not is_harmless and self.options.held_out in (None, fault.is_held_out())
 
     def work(self, directory: Path) -> None:
         """Stages faults from the shared queue in a lab of its own."""

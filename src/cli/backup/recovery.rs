@@ -2,11 +2,10 @@
 //! `--at`), or a zipped snapshot.
 
 use super::source::StoredArgs;
-use crate::backup::{Temporary, opened, recorded};
+use crate::backup::{RepairSource, Temporary, opened, recorded};
 use crate::cli::options::{Selection, TargetOptions};
 use crate::cli::screen::Screen;
 use crate::cli::session::Opening;
-use crate::cluster::kube::saved::SavedFiles;
 use crate::error::{Failure, Kind};
 use crate::formats::snapshot_file::zipped::Archive;
 use crate::playbook::plain_name;
@@ -15,6 +14,7 @@ use serde_json::json;
 use sha2::{Digest as _, Sha256};
 use std::fs::File;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 /// The playbooks that read a whole backup, and those that read its snapshot.
 const OF_BACKUP: [&str; 3] = ["bootstrap-from-backup", "restore-etcd-v2", "restore-files"];
@@ -24,7 +24,6 @@ const OF_SNAPSHOT: [&str; 3] =
 const REPAIRING: [&str; 2] = ["recover-control-plane", "recover-single-node"];
 
 /// A backup that was decrypted or unzipped for a run, and is deleted after it.
-#[derive(Debug)]
 #[expect(dead_code, reason = "the directory and the lock are only held")]
 pub(in crate::cli) enum Fetched {
     /// The run has none.
@@ -32,7 +31,7 @@ pub(in crate::cli) enum Fetched {
     /// For a run that changes nothing.
     Temporary(Temporary),
     /// Only the hosts' files, for repairs.
-    Files(Temporary, SavedFiles),
+    Files(Arc<RepairSource>),
     /// In the state directory, where a resumed run finds it. The file holds the directory's lock.
     Resumable(Option<PathBuf>, File),
 }
@@ -71,9 +70,8 @@ impl StoredArgs {
             && self.keys.identity.is_some()
             && opening.extra("etcd_snapshot").is_none()
         {
-            let (directory, files) =
-                self.keys.saved_files(&target.sources.inventory, screen).await?;
-            return Ok(Fetched::Files(directory, files));
+            let source = self.keys.repair_source(&target.sources.inventory, screen).await?;
+            return Ok(Fetched::Files(Arc::new(source)));
         }
         if !reads || names_none {
             return unzip(opening, changes, target).await;
@@ -198,9 +196,9 @@ impl Fetched {
         Ok((Self::Resumable(Some(into.clone()), lock()?), into))
     }
 
-    /// Returns the files that repairs may use.
-    pub(in crate::cli) fn saved_files(&self) -> Option<SavedFiles> {
-        if let Self::Files(_, files) = self { Some(files.clone()) } else { None }
+    /// Returns the backup that repairs may use.
+    pub(in crate::cli) fn repair_source(&self) -> Option<Arc<RepairSource>> {
+        if let Self::Files(source) = self { Some(Arc::clone(source)) } else { None }
     }
 
     /// Keeps the files of a run that has stopped half-way, for `resume`.

@@ -2,11 +2,10 @@
 
 use super::store::{HEADING, SignerArgs, StoreArgs, backup, named};
 use crate::backup::{
-    Identities, Log, Point, Replay, Source, Store, Temporary, Trusted, download, inspect, opened,
-    saved_files,
+    Identities, Log, Point, RepairSource, Replay, Source, Store, Temporary, Trusted, download,
+    inspect, opened,
 };
 use crate::cli::screen::Screen;
-use crate::cluster::kube::saved::SavedFiles;
 use crate::error::{Failure, Kind};
 use clap::Args;
 use std::path::{Path, PathBuf};
@@ -47,17 +46,15 @@ impl KeyArgs {
         Self { identity: Some(identity.to_owned()), ..Self::default() }
     }
 
-    /// Decrypts the hosts' files of the newest backup. They are deleted when the directory is dropped.
-    pub(in crate::cli) async fn saved_files(
+    /// Finds the newest backup for repairs.
+    pub(in crate::cli) async fn repair_source(
         &self,
         inventory: &[String],
         screen: &Screen,
-    ) -> Result<(Temporary, SavedFiles), Failure> {
+    ) -> Result<RepairSource, Failure> {
         let Unlocked { store, trusted, identities } = self.unlock(inventory, screen)?;
-        let (newest, directory) =
-            (backup(&store, &trusted, None, screen).await?, Temporary::new()?);
-        let files = saved_files(&newest, &identities, directory.path()).await?;
-        Ok((directory, files))
+        let id = backup(&store, &trusted, None, screen).await?.manifest.id;
+        Ok(RepairSource { store, identities, id, trusted, directory: Temporary::new()? })
     }
 
     /// Reads the keys. Nothing is contacted.

@@ -106,16 +106,20 @@ async fn diagnose(
     session.warn_of_unread_variables();
     typed::leave_out(session.unread_variables());
     let mut wanted = session.wanted("recover-control-plane", None)?;
-    if let Some(identity) = &args.identity {
-        match KeyArgs::of(identity).saved_files(&session.sources, screen).await {
-            Ok((_, files)) => wanted.saved_files = Some(files),
-            Err(failure) => session.go_on_without(Problem::new(failure.message))?,
-        }
-    }
     let pool = session.pool()?;
     let of_main = session.observe_promptly(&pool, &wanted);
     let (status, events) = try_join(of_main, of_events(&session, &pool)).await?;
     wanted.adopt_schemes(&status);
+    if let Some(identity) = &args.identity {
+        let files = async {
+            let source = KeyArgs::of(identity).repair_source(&session.sources, screen).await?;
+            source.files(status.lacks_programs()).await
+        };
+        match files.await {
+            Ok(files) => wanted.saved_files = Some(files),
+            Err(failure) => session.go_on_without(Problem::new(failure.message))?,
+        }
+    }
     let diagnosis = assess(&wanted, &status);
     let kubernetes = judge(&wanted, &status);
     let conclusion = conclude(&wanted, &status, &diagnosis);

@@ -66,9 +66,17 @@ impl<'a> Host<'a> {
             .then_some(archive)
     }
 
+    /// Returns the archive of the newest backup that has this file of the host, or this binary.
+    pub(super) fn archive_with(&self, path: &str) -> Option<&'a HostArchive> {
+        let programs = self.cluster.wanted.saved_files.iter().flat_map(|saved| &saved.programs);
+        let mut archives =
+            self.archive().into_iter().chain(programs.filter(|_| path.contains("bin/")));
+        archives.find(|archive| archive.files.iter().any(|file| file == path))
+    }
+
     /// Whether a peer or the backup has this file.
     pub(super) fn has_copy(&self, path: &str) -> bool {
-        self.archive().is_some_and(|archive| archive.files.iter().any(|file| file == path))
+        self.archive_with(path).is_some()
             || self.peers().any(|peer| peer.kube.facts.has_intact(path))
     }
 }

@@ -72,6 +72,10 @@ pub(crate) enum Fix {
         image: String,
         from: String,
     },
+    /// Imports the container images of a backup. `archive` is a tar file on this machine.
+    SavedImages {
+        archive: String,
+    },
     /// Sets `failurePolicy: Ignore` for a webhook. `object` is its configuration, as `KIND/NAME`.
     IgnoreWebhook {
         object: String,

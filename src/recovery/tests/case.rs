@@ -155,7 +155,7 @@ impl Case {
             not_read: None,
             ask_secret: |_| Ok(Secret::new("")),
             snapshot_origin: None,
-            saved_files: None,
+            repair_source: None,
             patience: crate::recovery::Patience::new(None, |_| ()),
             second: Duration::from_millis(20),
         }

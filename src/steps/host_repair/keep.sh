@@ -9,10 +9,26 @@ PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin:$PATH
 
 exists() { [ -e "$1" ] || [ -L "$1" ]; }
 
+is_added() { grep -qsxF -e "$1" "$directory/added"; }
+
+# in_new_directory PATH: moves a file aside that is in place of one of the directories of PATH, and lists that directory
+# in `added`. Succeeds if this run has listed one of them.
+in_new_directory() (
+	while set -- "${1%/*}" && [ -n "$1" ]; do
+		if [ -f "$1" ]; then
+			(umask 077 && mkdir -p "$directory/replaced${1%/*}") || exit
+			printf '%s\n' "$1" >>"$directory/added"
+			mv -- "$1" "$directory/replaced$1" || exit
+		fi
+		! is_added "$1" || exit 0
+	done
+	exit 1
+)
+
 # keep PATH...: saves each file before its first change in this run. One that does not exist is listed in `added`.
 keep() {
 	for path; do
-		if exists "$directory/replaced$path" || grep -qsxF -e "$path" "$directory/added"; then
+		if in_new_directory "$path" || exists "$directory/replaced$path" || is_added "$path"; then
 			continue
 		elif exists "$path"; then
 			(umask 077 && mkdir -p "$directory/replaced${path%/*}")

@@ -53,6 +53,9 @@ impl Module for HostRepair {
                     .delegate("container_images", json!({"from": from, "images": [image]}))
                     .await;
             }
+            Fix::SavedImages { archive } => {
+                return task.delegate("container_images", json!({"archive": archive})).await;
+            }
             _ if context.check => {
                 return Ok(Outcome::changed(format!("would run: {}", command(&fix))));
             }
@@ -104,6 +107,7 @@ fn command(fix: &Fix) -> String {
             format!("kubeadm init phase {}", how.phase)
         }
         Fix::Image { from, .. } => format!("ctr images export (on `{from}`) | ctr images import"),
+        Fix::SavedImages { .. } => "ctr images import".to_owned(),
         Fix::IgnoreWebhook { object, .. } => format!("kubectl patch {object}"),
     }
 }

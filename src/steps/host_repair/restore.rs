@@ -3,11 +3,11 @@
 use super::super::kubeadm::stored::{Stored, for_init};
 use super::super::peer_copy::{Seen, carry, directories, look, read, write};
 use super::super::static_pod::set_arguments;
-use super::super::{Context, ModuleError, Outcome};
+use super::super::{Context, ModuleError, Outcome, diff};
 use super::Task;
 use crate::clients::kube_paths::kubernetes_paths;
 use crate::cluster::decision::{Regeneration, Source};
-use crate::cluster::kube::adapt::{adapted, is_authority};
+use crate::cluster::kube::adapt::{adapted, is_authority, is_pem};
 use crate::transport::Input;
 use indexmap::IndexMap;
 use serde_json::json;
@@ -17,8 +17,9 @@ pub(super) async fn restore(
     path: &str,
     source: &Source,
 ) -> Result<Outcome, ModuleError> {
+    let diff = if task.context.diff { diff(task, path, source).await? } else { String::new() };
     if task.context.check {
-        return Ok(Outcome::changed(format!("would restore {path}")));
+        return Ok(Outcome { diff, ..Outcome::changed(format!("would restore {path}")) });
     }
     match source {
         Source::Host { host, path: from, replace, with_key } => {
@@ -34,7 +35,35 @@ pub(super) async fn restore(
         Source::Archive(archive) => extract(task, archive, path).await?,
         Source::Kubeadm(how) => regenerate(task, path, how).await?,
     }
-    Ok(Outcome::changed(format!("restored {path}")))
+    Ok(Outcome { diff, ..Outcome::changed(format!("restored {path}")) })
+}
+
+/// Returns how the copy differs from the file. Empty for keys, kubeconfigs and binaries, and for what kubeadm creates.
+async fn diff(task: Task<'_>, path: &str, source: &Source) -> Result<String, ModuleError> {
+    if is_pem(path) || path.contains("bin/") {
+        return Ok(String::new());
+    }
+    let after = match source {
+        Source::Host { host, path, replace, .. } => {
+            adapted(&read(&task.context.on(host).await?, path).await?, replace)
+        }
+        Source::Archive(archive) => text_in(archive, path).unwrap_or_default(),
+        Source::Kubeadm(_) => String::new(),
+    };
+    // The file may be missing, or may not be text any more.
+    let before = read(task.context, path).await.unwrap_or_default();
+    let has_secret = |text: &String| {
+        ["-data:", "token:", "secret:", "password"].iter().any(|it| text.contains(it))
+    };
+    let is_shown = !after.is_empty() && ![&before, &after].into_iter().any(has_secret);
+    Ok(if is_shown { diff::lines(path, &before, &after) } else { String::new() })
+}
+
+fn text_in(archive: &str, path: &str) -> Option<String> {
+    let mut archive = tar::Archive::new(std::fs::File::open(archive).ok()?);
+    let mut entries = archive.entries_with_seek().ok()?.flatten();
+    let entry = entries.find(|entry| *entry.path_bytes() == path.as_bytes()[1..])?;
+    std::io::read_to_string(entry).ok()
 }
 
 /// Returns the other file of a certificate and its key.
@@ -60,6 +89,7 @@ async fn copy(
     let file = look(source, from).await?.ok_or_else(|| {
         ModuleError::Failed(format!("`{}` has no {from}", source.connection.host()))
     })?;
+    task.keep(path).await?;
     directories(source, context, &[path]).await?;
     if !replace.is_empty() {
         let mut text = adapted(&read(source, from).await?, replace);
@@ -69,9 +99,8 @@ async fn copy(
             text = set_arguments(&text, &joins)
                 .map_err(|error| ModuleError::Failed(error.to_string()))?;
         }
-        return install(task, path, text, &file).await;
+        return write(context, path, text, &file).await;
     }
-    task.keep(path).await?;
     carry((source, from), context, path, &file).await
 }
 

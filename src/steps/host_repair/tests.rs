@@ -56,6 +56,34 @@ async fn a_lost_file_is_adapted_from_a_copy_and_removed_by_the_undo() {
     assert!(!path.exists());
 }
 
+#[tokio::test]
+async fn a_file_in_place_of_a_directory_is_moved_aside_and_back() {
+    let scratch = tempfile::tempdir().unwrap();
+    let [copy, directory, path] =
+        ["copy", "pki", "pki/etcd/ca.crt"].map(|it| scratch.path().join(it));
+    fs::write(&copy, "CA").and_then(|()| fs::write(&directory, "garbage")).unwrap();
+    let source = json!({"host": {"host": "here", "path": copy, "replace": {}, "with_key": false}});
+    let fix = json!({"kind": "restore", "path": path, "source": source});
+    repair_and_undo(scratch.path(), fix, || assert_eq!(fs::read_to_string(&path).unwrap(), "CA"))
+        .await;
+    assert_eq!(fs::read_to_string(&directory).unwrap(), "garbage");
+}
+
+#[tokio::test]
+async fn the_diff_of_a_restored_file_is_shown_unless_it_has_a_secret() {
+    let scratch = tempfile::tempdir().unwrap();
+    let (copy, path) = (scratch.path().join("copy"), scratch.path().join("config"));
+    let source = json!({"host": {"host": "here", "path": copy, "replace": {}, "with_key": false}});
+    let args = json!({"fix": {"kind": "restore", "path": path, "source": source}});
+    let mut context = context("here", scratch.path());
+    (context.check, context.diff) = (true, true);
+    for (text, is_shown) in [("port: 10250", true), ("client-key-data: a2V5", false)] {
+        fs::write(&copy, format!("{text}\n")).unwrap();
+        let diff = task(&context, "host_repair", args.clone()).await.unwrap().diff;
+        assert_eq!(diff.contains(&format!("+{text}")), is_shown, "{diff}");
+    }
+}
+
 #[test]
 fn a_flag_is_removed_with_its_value_and_nothing_else() {
     for (before, after) in [

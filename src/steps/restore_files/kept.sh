@@ -65,7 +65,7 @@ for run in $runs; do
 	from=${directory%/*}/$run
 	[ ! -e "$from/added" ] || while IFS= read -r path; do
 		[ -e "$path" ] || [ -L "$path" ] || continue
-		[ ! -e "$stage$path" ] || continue
+		[ ! -e "$stage$path" ] || [ -d "$path" ] || continue
 		echo "file $path"
 		[ "$check" = yes ] || { mkdir -p "$directory/replaced${path%/*}" && mv -- "$path" "$directory/replaced$path"; }
 	done <"$from/added"

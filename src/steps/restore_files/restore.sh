@@ -32,10 +32,11 @@ same() {
 	fi
 }
 
-# make_directory PATH: creates a missing directory with the mode and owner from the archive
+# make_directory PATH: creates a missing directory with the mode and owner from the archive. A file there is saved.
 make_directory() {
 	[ -n "$1" ] && [ ! -d "$1" ] || return 0
 	make_directory "${1%/*}"
+	[ ! -f "$1" ] || { (umask 077 && mkdir -p "$directory/replaced${1%/*}") && mv "$1" "$directory/replaced$1"; }
 	mkdir "$1"
 	chmod "$(stat -c %a ".$1")" "$1"
 	chown "$(stat -c %u:%g ".$1")" "$1"

@@ -147,7 +147,7 @@ fn from_member(host: &Host<'_>, path: &str) -> Option<Way> {
 }
 
 fn from_backup(host: &Host<'_>, path: &str) -> Option<Way> {
-    let archive = host.archive().filter(|archive| archive.files.iter().any(|file| file == path))?;
+    let archive = host.archive_with(path)?;
     if let Some(pod) = pod_of(path) {
         archive.manifests.iter().find(|it| {
             it.path == path && it.error.is_none() && fits(host, pod, it, &archive.manifests)

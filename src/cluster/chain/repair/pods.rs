@@ -6,7 +6,7 @@ use super::super::pods::{not_started, runs};
 use super::super::{Node, changes};
 use super::{files, new};
 use crate::cluster::decision::{Fix, HostRepair, Source};
-use crate::cluster::kube::facts::{PodManifest, REDACTED};
+use crate::cluster::kube::facts::{NodeFacts, PodManifest, REDACTED};
 use crate::cluster::status::Unit;
 use indexmap::IndexSet;
 
@@ -94,17 +94,23 @@ fn rolled_back(node: &Node<'_>, pod: Pod, own: &PodManifest) -> Option<HostRepai
 }
 
 fn image(node: &Node<'_>, pod: Pod, own: &PodManifest) -> Option<HostRepair> {
-    not_started(&node.kube.facts, pod.name()).filter(|error| error.contains("Image"))?;
+    lacks_image(&node.kube.facts, pod.name()).then_some(())?;
     let peer = node.host.peers().find(|peer| {
         let has_image = peer.kube.facts.manifests_of(pod.name()).any(|it| it.image == own.image);
         has_image && peer.kube.machine == node.kube.machine && peer.runs(pod)
-    })?;
-    let (image, from) = (own.image.clone(), peer.wanted.host.clone());
-    Some(new(
-        &node.host.name,
-        format!("copy the image {image} from {from}"),
-        Fix::Image { image, from },
-    ))
+    });
+    let (host, image) = (&node.host.name, own.image.clone());
+    let Some(from) = peer.map(|peer| peer.wanted.host.clone()) else {
+        let archive = node.host.cluster.wanted.saved_files.as_ref()?.images.clone()?;
+        let what = format!("import the images of the newest backup, to get {image}");
+        return Some(new(host, what, Fix::SavedImages { archive }));
+    };
+    Some(new(host, format!("copy the image {image} from {from}"), Fix::Image { image, from }))
+}
+
+/// Whether the kubelet cannot get the image of a static pod.
+pub(in crate::cluster) fn lacks_image(facts: &NodeFacts, pod: &str) -> bool {
+    not_started(facts, pod).is_some_and(|error| error.contains("Image"))
 }
 
 /// Reverts the flags that make the process exit: to the values of a copy that worked, or else by removing the flag.
