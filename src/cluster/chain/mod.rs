@@ -25,7 +25,7 @@ pub(super) use self::etcd::{log_command, obstacles};
 pub(crate) use self::finding::Link;
 pub(crate) use self::progress::is_settling;
 pub(super) use self::progress::{repairs, unrepaired};
-pub(super) use self::repair::{confirming, lacks_image};
+pub(super) use self::repair::confirming;
 pub(crate) use self::summary::{Cause, Conclusion, conclude};
 pub use self::summary::{judge, maybe_off};
 

@@ -1,8 +1,6 @@
 //! Describes the hosts' files in the newest backup, which a diagnosis compares with and a repair restores from.
 
 use super::facts::PodManifest;
-use crate::cluster::chain::lacks_image;
-use crate::cluster::status::{ClusterStatus, HostStatus};
 use indexmap::IndexMap;
 use serde::{Deserialize, Serialize};
 
@@ -30,17 +28,4 @@ pub(crate) struct HostArchive {
     pub(crate) files: Vec<String>,
     /// The static pod manifests among `files`.
     pub(crate) manifests: Vec<PodManifest>,
-}
-
-impl ClusterStatus {
-    /// Whether a host has lost a binary, or cannot get the image of a static pod.
-    pub(crate) fn lacks_programs(&self) -> bool {
-        let of_etcd = self.hosts.values().filter_map(|host| Some(&*host.etcd.as_ref()?.facts));
-        let mut facts =
-            self.hosts.values().filter_map(HostStatus::kube).map(|it| &*it.facts).chain(of_etcd);
-        facts.any(|it| {
-            it.damaged.keys().any(|path| path.contains("bin/"))
-                || it.manifests.iter().any(|pod| lacks_image(it, &pod.name))
-        })
-    }
 }

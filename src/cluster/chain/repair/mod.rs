@@ -9,8 +9,6 @@ mod pods;
 mod tests;
 mod units;
 
-pub(in crate::cluster) use pods::lacks_image;
-
 use super::super::decision::{Fix, HostRepair, MemberVerdict, REPAIR, Remedy};
 use super::super::kube::facts::DryRun;
 use super::super::kube_view::KubeView;

@@ -8,6 +8,7 @@ use super::{files, new};
 use crate::cluster::decision::{Fix, HostRepair, Source};
 use crate::cluster::kube::facts::{NodeFacts, PodManifest, REDACTED};
 use crate::cluster::status::Unit;
+use crate::cluster::status::{ClusterStatus, HostStatus};
 use indexmap::IndexSet;
 
 /// The flags that choose etcd's data. Only a restore changes them, under the guard.
@@ -109,7 +110,7 @@ fn image(node: &Node<'_>, pod: Pod, own: &PodManifest) -> Option<HostRepair> {
 }
 
 /// Whether the kubelet cannot get the image of a static pod.
-pub(in crate::cluster) fn lacks_image(facts: &NodeFacts, pod: &str) -> bool {
+fn lacks_image(facts: &NodeFacts, pod: &str) -> bool {
     not_started(facts, pod).is_some_and(|error| error.contains("Image"))
 }
 
@@ -142,4 +143,17 @@ fn reverted(node: &Node<'_>, pod: Pod, own: &PodManifest) -> Option<HostRepair> 
         consent,
         ..new(&node.host.name, what, Fix::SetFlags { path: own.path.clone(), flags })
     })
+}
+
+impl ClusterStatus {
+    /// Whether a host has lost a binary, or cannot get the image of a static pod.
+    pub(crate) fn lacks_programs(&self) -> bool {
+        let of_etcd = self.hosts.values().filter_map(|host| Some(&*host.etcd.as_ref()?.facts));
+        let mut facts =
+            self.hosts.values().filter_map(HostStatus::kube).map(|it| &*it.facts).chain(of_etcd);
+        facts.any(|it| {
+            it.damaged.keys().any(|path| path.contains("bin/"))
+                || it.manifests.iter().any(|pod| lacks_image(it, &pod.name))
+        })
+    }
 }
