@@ -2,11 +2,11 @@
 
 use super::session::Session;
 use crate::backup;
-use crate::cluster::decision::{OpenedBackup, SnapshotFile, WantedCluster, WantedHost};
+use crate::cluster::decision::{OpenedBackup, SnapshotFile, WantedCluster};
 use crate::cluster::goal::Goal;
 use crate::cluster::groups::{BROKEN_CONTROL_PLANE, BROKEN_ETCD};
 use crate::cluster::status::ClusterStatus;
-use crate::cluster::{assess, url, wanted};
+use crate::cluster::{assess, wanted};
 use crate::distribution;
 use crate::error::{Failure, Kind, Problem, Problems, did_you_mean, near_matches};
 use crate::formats::snapshot_file;
@@ -16,6 +16,9 @@ use std::path::Path;
 
 /// The inventory groups that mark hosts as broken. Older guides pass them with `-e`, but that has no effect.
 pub(super) const MARKS: [&str; 3] = [BROKEN_ETCD, BROKEN_CONTROL_PLANE[0], BROKEN_CONTROL_PLANE[1]];
+
+/// The variable with which the operator asks for the backup of another cluster.
+pub(super) const OTHER_CLUSTER: &str = "rr_other_cluster";
 
 impl Session {
     /// Builds the desired state for a playbook's goal, and inspects the files given as `etcd_snapshot` and `backup`.
@@ -51,7 +54,8 @@ impl Session {
         let Some(first) = wanted.hosts.first().map(|host| host.host.clone()) else {
             return Ok(wanted);
         };
-        wanted.signs_elsewhere = self.lookup(&first, "etcd_signing_dir")?.is_some();
+        wanted.signs_elsewhere = self.lookup(&first, "etcd_signing_dir")?.is_some()
+            || self.lookup(&first, "kube_signing_dir")?.is_some();
         if wanted.goal == Goal::Bootstrap {
             wanted.backup = Some(self.backup(&first)?);
         }
@@ -66,8 +70,7 @@ impl Session {
             match snapshot(Path::new(&path), digest.as_ref()) {
                 Ok(mut file) => {
                     date(&mut file);
-                    wanted.snapshot_origin =
-                        self.snapshot_origin.clone().or_else(|| own_backup(&file, &wanted));
+                    wanted.snapshot_origin.clone_from(&self.snapshot_origin);
                     wanted.snapshot = Some(file);
                 }
                 Err(failure) if self.only_looks() => {
@@ -83,7 +86,7 @@ impl Session {
     fn backup(&self, host: &str) -> Result<OpenedBackup, Failure> {
         let Some(Value::String(directory)) = self.lookup(host, "backup")? else {
             return Err(Problem::new("no backup is given")
-                .hint("add `-e backup=latest --identity FILE`, or `-e backup=DIRECTORY` after `rrecover backup fetch`")
+                .hint("for the newest moment, add `--at latest --identity FILE`; for a backup, `-e backup=ID --identity FILE`, or `-e backup=DIRECTORY` after `rrecover backup fetch`")
                 .into());
         };
         Ok(backup::opened(Path::new(&directory))?)
@@ -103,25 +106,6 @@ fn date(file: &mut SnapshotFile) {
     if let Some((time, taken)) = file.time.as_mut().filter(|time| !time.from_content).zip(taken) {
         time.at = jiff::Timestamp::as_second(taken);
     }
-}
-
-/// Returns the name of the backup that a snapshot came from, if the backup belongs to this cluster. It does if the
-/// cluster is being rebuilt from it, or if it includes a host that the inventory still lists at the same address.
-fn own_backup(file: &SnapshotFile, wanted: &WantedCluster) -> Option<String> {
-    let manifest = backup::manifest_of(file)?;
-    let is_known = |saved: &backup::SavedHost| {
-        let same = |host: &&WantedHost| host.host == saved.host;
-        let node = wanted
-            .nodes
-            .iter()
-            .find(|node| node.host == saved.host)
-            .and_then(|node| node.address.clone());
-        let address = node.or_else(|| url::host(&wanted.hosts.iter().find(same)?.client_url));
-        address.is_some() && address == saved.address
-    };
-    let is_rebuilt_from = wanted.backup.as_ref().is_some_and(|backup| backup.id == manifest.id);
-    (is_rebuilt_from || manifest.hosts.iter().any(is_known))
-        .then(|| format!("backup {}", manifest.id))
 }
 
 /// Warns about names in `rr_fence_confirmed` that look like mistyped hosts. Member names and IDs are valid there too.

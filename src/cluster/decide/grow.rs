@@ -296,9 +296,13 @@ fn ready(
     };
     let has_no_tls = !draft.etcd.joining.is_empty() && draft.etcd.joining.iter().all(is_plain);
     let needs_no_key =
-        is_external && (view.wanted.signs_elsewhere || has_no_tls || joiners.iter().all(has_own));
+        view.wanted.signs_elsewhere || (is_external && (has_no_tls || joiners.iter().all(has_own)));
     if draft.etcd.ca_host.is_none() && !needs_no_key {
-        let key = if is_external { "ca-key.pem" } else { "etcd/ca.key" };
+        let (key, option) = if is_external {
+            ("ca-key.pem", "-e etcd_signing_dir=DIRECTORY")
+        } else {
+            ("etcd/ca.key", "-e kube_signing_dir=DIRECTORY")
+        };
         let elsewhere = Remedy::from(
             "or write certificate requests, and sign them on the machine with the CA key",
         );
@@ -308,7 +312,7 @@ fn ready(
         );
         return Err(RefusalBuilder::new("I-19", reason)
             .remedy("restore the CA key on an etcd host, from a backup or from a powered-off host")
-            .ways(is_external.then(|| elsewhere.by("-e etcd_signing_dir=DIRECTORY")))
+            .ways([elsewhere.by(option)])
             .remedy("a new CA is never created while members trust the old one"));
     }
     let bare: Vec<&EtcdNode<'_>> = joiners
