@@ -8,6 +8,8 @@
   gather_facts: false
   become: true
   any_errors_fatal: true
+  vars:
+    rr_about: etcd.readdress
   tasks:
     # Refused where nobody listens: the member would be cut off.
     - name: Update the peer URL, then wait until the member is healthy

@@ -11,6 +11,8 @@
   hosts: "{{ [cluster.kube.coordinator] if cluster.kube.forget else [] }}"
   gather_facts: false
   become: true
+  vars:
+    rr_about: kube.forget
   tasks:
     - name: Delete the node
       kube_node:

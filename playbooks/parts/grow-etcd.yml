@@ -156,7 +156,7 @@
             mount_point: "{{ place.mount_point | default(omit) }}"
           when: not started
           destructive: true
-          undo: reverse the mv above
+          undo: none; the old data is kept, but must not be moved back
 
         - name: Give its data directory to the etcd user
           file:
@@ -220,7 +220,7 @@
           timeout: 1800
           when: inventory_hostname != restore.host
           destructive: true
-          undo: stop etcd, reverse the two mv above, last one first
+          undo: rrecover undo
 
         - name: Note that it can start
           set_fact:

@@ -8,6 +8,7 @@
   become: true
   any_errors_fatal: true
   vars:
+    rr_about: kube.forget
     rr_phase: Join the nodes
   tasks:
     - name: Delete the node

@@ -23,6 +23,7 @@
   become: true
   any_errors_fatal: true
   vars:
+    rr_about: kube.remove
     ungraceful: "{{ allow_ungraceful_removal | default(false) | bool }}"
     leaving: "{{ cluster.kube.remove | selectattr('registered') | list }}"
   tasks:
@@ -91,7 +92,7 @@
         data_dir: "{{ place.data_dir | default(cluster.layout[inventory_hostname].data_dir) }}"
         mount_point: "{{ place.mount_point | default(omit) }}"
       destructive: true
-      undo: reverse the mv above
+      undo: none; the old data is kept, but must not be moved back
 
 # 5. The members that stay know each other, and not those that left. Their settings come last: they tell a run that
 #    is resumed whether this is done.
@@ -142,6 +143,8 @@
   gather_facts: false
   become: true
   any_errors_fatal: true
+  vars:
+    rr_about: kube.remove
   tasks:
     - name: Delete the node
       kube_node:

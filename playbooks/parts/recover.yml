@@ -188,6 +188,7 @@
   become: true
   any_errors_fatal: true
   vars:
+    rr_about: etcd.dead
     rr_phase: Stop etcd
   tasks:
     - name: Remove the member while it still runs
@@ -241,7 +242,7 @@
         mount_point: "{{ place.mount_point | default(omit) }}"
       when: inventory_hostname in cluster.etcd.retire
       destructive: true
-      undo: reverse the mv above, then start etcd
+      undo: none; the old data is kept, but must not be moved back
 
 - import_playbook: rke1/retire.yml
 - import_playbook: microshift/certificates.yml
@@ -275,7 +276,7 @@
         tool: "{{ restore.tool }}"
       timeout: 1800
       destructive: true
-      undo: stop etcd, reverse the two mv above, last one first, then start etcd
+      undo: rrecover undo
 
     - name: Configure it as a single-member cluster
       etcd_config:

@@ -7,6 +7,8 @@
   gather_facts: false
   become: true
   any_errors_fatal: true
+  vars:
+    rr_about: etcd.dead
   tasks:
     - name: Remove the member and wait until the others are healthy
       etcd_member:

@@ -1,18 +1,23 @@
 //! Groups the plays of a built-in playbook into phases: numbered stages of the output, such as `3/6 Restore etcd`.
 
+use crate::cluster::decision::Decision;
 use crate::plan::{Plan, PlannedPlay, PlannedTask, Settled};
-use serde_json::Value;
+use serde_json::{Value, json};
 
 /// The variable of a play that names its phase. Without it, the play's name does.
 const PHASE: &str = "rr_phase";
 /// The variable of a play that names what serves again once the play's first batch is done.
 const BRINGS_BACK: &str = "rr_brings_back";
 
+/// The variable of a play that runs on one host but is about others: the list in `cluster` that has them, such as
+/// `etcd.dead`.
+const ABOUT: &str = "rr_about";
+
 /// Consecutive plays with one purpose.
 #[derive(Debug)]
 pub(super) struct Phase {
     pub(super) name: String,
-    /// The hosts of each of its plays, as far as they are known beforehand.
+    /// The hosts that its plays are about, as far as they are known beforehand.
     pub(super) hosts: Vec<String>,
     pub(super) plays: Vec<Play>,
 }
@@ -28,7 +33,7 @@ pub(super) struct Play {
 }
 
 /// The phases of a plan in order, without the plays that have nothing to do.
-pub(super) fn of(plan: &Plan) -> Vec<Phase> {
+pub(super) fn of(plan: &Plan, decision: &Decision) -> Vec<Phase> {
     let mut phases: Vec<Phase> = Vec::new();
     for play in plan.plays.iter().filter(|play| has_work(play)) {
         let variable = |name| play.play.vars.get(name).and_then(Value::as_str).map(str::to_owned);
@@ -37,7 +42,8 @@ pub(super) fn of(plan: &Plan) -> Vec<Phase> {
             phases.push(Phase { name, hosts: Vec::new(), plays: Vec::new() });
         }
         let Some(phase) = phases.last_mut() else { continue };
-        phase.hosts.extend(play.hosts().map(str::to_owned));
+        let own = || play.hosts().map(str::to_owned).collect();
+        phase.hosts.extend(variable(ABOUT).map_or_else(own, |list| hosts_in(decision, &list)));
         let messages = play.tasks().into_iter().filter(|task| task.module == "debug");
         phase.plays.push(Play {
             name: play.name.clone(),
@@ -46,6 +52,17 @@ pub(super) fn of(plan: &Plan) -> Vec<Phase> {
         });
     }
     phases
+}
+
+/// Returns the hosts in a list of the decision. A member without a host has its name or ID.
+fn hosts_in(decision: &Decision, list: &str) -> Vec<String> {
+    let cluster = json!({"etcd": decision.etcd, "kube": decision.kube});
+    let items = cluster.pointer(&format!("/{}", list.replace('.', "/"))).and_then(Value::as_array);
+    let name = |item: &Value| {
+        let names = [item, &item["host"], &item["name"], &item["id"]];
+        names.into_iter().filter_map(Value::as_str).find(|name| !name.is_empty()).map(str::to_owned)
+    };
+    items.into_iter().flatten().filter_map(name).collect()
 }
 
 fn has_work(play: &PlannedPlay) -> bool {

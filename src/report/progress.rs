@@ -61,7 +61,7 @@ impl Progress {
     /// Begins a round, with what it is going to do.
     pub(crate) fn round(&mut self, decision: &Decision, plan: &Plan) {
         self.end_batch();
-        (self.phases, self.at, self.failed) = (phases::of(plan), None, false);
+        (self.phases, self.at, self.failed) = (phases::of(plan, decision), None, false);
         self.decision = Some(decision.clone());
         let found = !decision.diagnosis.quorum.present;
         if found || decision.action == Action::Restore {

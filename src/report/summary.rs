@@ -12,6 +12,8 @@ use crate::plan::Plan;
 
 /// How many lines it may take on a terminal. Two more are left for commands, which get the operator's options.
 const MOST_LINES: usize = 27;
+/// How many lines a terminal of 24 shows above the question.
+const SMALL_SCREEN: usize = 20;
 /// Above this many rows, hosts that fare alike share one.
 const MOST_ROWS: usize = 5;
 /// How many hosts of a list are named.
@@ -22,18 +24,16 @@ const MOST_NAMES: usize = 3;
 /// On a terminal with this many `columns`, the last warnings are only counted if the screen is full. What may be lost
 /// and what has to be confirmed is never left out.
 pub fn summary(decision: &Decision, plan: &Plan, style: Style, columns: Option<usize>) -> String {
-    let mut text = seen(&decision.diagnosis, style);
-    let phases = phases::of(plan);
+    let seen = seen(&decision.diagnosis, style);
+    let phases = phases::of(plan, decision);
     let phase = |(index, phase): (usize, &phases::Phase)| {
         vec![phases::title(&phases, index), some(&phase.hosts)]
     };
     let phases: Vec<Vec<String>> = phases.iter().enumerate().map(phase).collect();
-    for part in [hosts(members::rows(decision)), table(&phases)] {
-        if !part.is_empty() {
-            text += &format!("\n{}", harmless(&part));
-        }
-    }
-    text += &format!("\n{}{}", quorum(decision, style), cost(decision, style));
+    let paragraph =
+        |part: String| if part.is_empty() { part } else { format!("\n{}", harmless(&part)) };
+    let (hosts, phases) = (paragraph(hosts(members::rows(decision))), paragraph(table(&phases)));
+    let mut text = format!("{phases}\n{}{}", quorum(decision, style), cost(decision, style));
     let labelled = |label: String, lines: &[String]| -> Vec<String> {
         let left = lines.iter().map(|line| decision.abridged.get(line).unwrap_or(line));
         let left = left.filter(|line| !line.is_empty());
@@ -50,7 +50,16 @@ pub fn summary(decision: &Decision, plan: &Plan, style: Style, columns: Option<u
             1 => "1 more warning: `-v` shows it\n".to_owned(),
             more => format!("{more} more warnings: `-v` shows them\n"),
         };
-        format!("{text}{}{more}{alternative}", warnings[..shown].concat())
+        let rest = format!("{text}{}{more}", warnings[..shown].concat());
+        // The table of hosts must not scroll off a small screen.
+        let below = columns.map_or(0, |columns| {
+            wrapped(&format!("{hosts}{rest}{alternative}"), columns).lines().count()
+        });
+        if below > SMALL_SCREEN {
+            format!("{seen}{rest}{hosts}{alternative}")
+        } else {
+            format!("{seen}{hosts}{rest}{alternative}")
+        }
     };
     let fits = |text: &String| {
         columns.is_none_or(|columns| wrapped(text, columns).lines().count() <= MOST_LINES)

@@ -2,6 +2,8 @@
 
 /// Two blanks more than the line itself, for what goes on below it.
 const DEEPER: usize = 2;
+/// The commands that messages ask the operator to paste.
+const COMMANDS: [&str; 2] = ["rrecover", "ssh-keygen"];
 
 /// The text with no line longer than `width`, as far as its words allow.
 pub(crate) fn wrapped(text: &str, width: usize) -> String {
@@ -61,7 +63,7 @@ fn command(word: &str) -> Option<&str> {
         Some(_) => return None,
         None => word,
     };
-    bare.starts_with("rrecover").then_some(bare)
+    COMMANDS.iter().any(|name| bare.starts_with(name)).then_some(bare)
 }
 
 /// A command on as many lines as it needs, which a shell reads as one.
@@ -127,7 +129,7 @@ fn words(line: &str) -> Vec<String> {
             // Without marks it goes on to the end of the line.
             command = !(marked && word.contains('`'));
         } else {
-            marked = word.ends_with("`rrecover");
+            marked = word.rsplit_once('`').is_some_and(|(_, name)| COMMANDS.contains(&name));
             command = marked || (after && word == "rrecover");
         }
     }

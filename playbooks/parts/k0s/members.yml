@@ -49,6 +49,8 @@
   any_errors_fatal: true
   environment:
     PATH: /usr/local/bin:/usr/bin:/bin
+  vars:
+    rr_about: etcd.dead
   tasks:
     - name: Create a directory for it
       file:
@@ -94,7 +96,7 @@
         state: aside
         data_dir: "{{ etcd_data_dir }}"
       destructive: true
-      undo: reverse the mv above, then start the controller
+      undo: none; the old data is kept, but must not be moved back
 
 - name: Make one controller a new cluster
   hosts: "{{ [cluster.etcd.embedded.reset] if cluster.distribution == 'k0s' and cluster.etcd.embedded and cluster.etcd.embedded.reset else [] }}"
@@ -130,7 +132,7 @@
             token: embedded-rr-{{ run_id }}
           timeout: 1800
           destructive: true
-          undo: stop the controller, reverse the two mv above, last one first, then start it
+          undo: rrecover undo
       # Whatever went wrong, it goes on with the data that it has. Without any, it would begin an empty cluster.
       always:
         - name: Start the controller

@@ -71,7 +71,7 @@
         state: aside
         data_dir: "{{ etcd_data_dir | default(omit) }}"
       destructive: true
-      undo: reverse the mv above, then start the server
+      undo: none; the old data is kept, but must not be moved back
 
 - name: Make one server a new cluster
   hosts: "{{ [cluster.etcd.embedded.reset] if cluster.distribution in ['k3s', 'rke2'] and cluster.etcd.embedded and cluster.etcd.embedded.reset else [] }}"
@@ -108,6 +108,7 @@
   become: true
   any_errors_fatal: true
   vars:
+    rr_about: etcd.dead
     rr_phase: Remove etcd members
     kubectl: >-
       {{ 'k3s kubectl' if etcd_unit | default('k3s') == 'k3s'

@@ -5,6 +5,7 @@
   become: true
   any_errors_fatal: true
   vars:
+    rr_about: etcd.dead
     rr_phase: Remove etcd members
   tasks:
     - name: Delete their Secrets

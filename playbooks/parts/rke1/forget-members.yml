@@ -6,6 +6,7 @@
        if cluster.distribution == 'rke1' and cluster.etcd.action in ['repair', 'restore'] else [] }}
   gather_facts: false
   vars:
+    rr_about: etcd.dead
     rr_phase: Stop etcd
     forget: "{{ groups.etcd | difference(cluster.etcd.promised | map(attribute='host') | list) }}"
   tasks:
