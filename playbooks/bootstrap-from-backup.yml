@@ -1,5 +1,6 @@
 # Rebuilds a cluster from a backup after every control plane is lost: etcd, certificates and configuration.
 #
+#   rrecover play bootstrap-from-backup -i inventory/mycluster --at latest --identity backup.key
 #   rrecover play bootstrap-from-backup -i inventory/mycluster -e backup=latest --identity backup.key
 #
 # One of the new hosts must have the name of an old one and takes its place: etcd is restored on it from the backup's

@@ -1,4 +1,7 @@
-//! Defines the sizes and periods that several layers share, so that every layer uses the same values and format.
+//! Defines the sizes, periods and times that several layers share, so that every layer uses the same values and format.
+
+use jiff::Timestamp;
+use jiff::tz::TimeZone;
 
 /// The default number of days before its expiry at which a certificate is due for renewal.
 pub(crate) const RENEW_BEFORE_DAYS: u32 = 30;
@@ -15,4 +18,19 @@ pub(crate) fn mebibytes(bytes: impl TryInto<u64>) -> String {
         return format!("{} KiB", bytes.div_ceil(1024));
     }
     format!("{:.1} MiB", bytes as f64 / 1_048_576.0)
+}
+
+/// Formats seconds since 1970 in the operator's time zone: `2026-03-01 15:05:00 CET`.
+pub(crate) fn local_time(seconds: i64) -> String {
+    let time = Timestamp::from_second(seconds).unwrap_or_default();
+    time.to_zoned(TimeZone::system()).strftime("%Y-%m-%d %H:%M:%S %Z").to_string()
+}
+
+/// Formats milliseconds since 1970 in the operator's time zone, as one word: `2026-03-01T15:05:00.000+01:00`.
+pub(crate) fn exact_time(milliseconds: i64) -> String {
+    let time = Timestamp::from_millisecond(milliseconds).unwrap_or_default();
+    time.to_zoned(TimeZone::system())
+        .strftime("%Y-%m-%dT%H:%M:%S%.3f%:z")
+        .to_string()
+        .replace("+00:00", "Z")
 }

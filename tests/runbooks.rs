@@ -30,7 +30,7 @@ const KUBESPRAY: &[Procedure] = &[
     ),
     (
         "recover when all control planes are lost",
-        "play bootstrap-from-backup -e backup=DIRECTORY",
+        "play bootstrap-from-backup --at latest --identity FILE",
         "bootstrapped::a_cluster_comes_back_from_its_backup_alone",
     ),
     (
@@ -99,7 +99,7 @@ const OPENSHIFT4: &[Procedure] = &[
     ("correct DNS records and load balancers", "", "they are outside of the cluster's hosts"),
     (
         "recover when all control planes are lost",
-        "play bootstrap-from-backup -e backup=DIRECTORY",
+        "play bootstrap-from-backup --at latest --identity FILE",
         "openshift4::all_machines_are_lost_with_stand_in_scripts",
     ),
     ("recover from expired certificates", "play recover-certificates", MACHINES),
@@ -120,7 +120,11 @@ const RKE1: &[Procedure] = &[
         "backup create",
         "containers::containers_are_started_anew_as_they_were",
     ),
-    ("rebuild a host from a backup", "play bootstrap-from-backup -e backup=DIRECTORY", CONTAINERS),
+    (
+        "rebuild a host from a backup",
+        "play bootstrap-from-backup --at latest --identity FILE",
+        CONTAINERS,
+    ),
     (
         "recover from a lost quorum, with a new cluster of one member",
         "play recover-control-plane",
@@ -179,7 +183,7 @@ const OPENSHIFT3: &[Procedure] = &[
     ),
     (
         "recover when all masters are lost",
-        "play bootstrap-from-backup -e backup=DIRECTORY",
+        "play bootstrap-from-backup --at latest --identity FILE",
         "openshift3::all_masters_are_lost_and_come_back_from_a_backup",
     ),
     (
@@ -230,7 +234,7 @@ const K3S: &[Procedure] = &[
     ),
     (
         "recover when all servers are lost",
-        "play bootstrap-from-backup -e backup=DIRECTORY",
+        "play bootstrap-from-backup --at latest --identity FILE",
         "k3s::all_servers_of_k3s_are_lost",
     ),
 ];
@@ -289,7 +293,7 @@ const K0S: &[Procedure] = &[
     ),
     (
         "recover when all controllers are lost",
-        "play bootstrap-from-backup -e backup=DIRECTORY",
+        "play bootstrap-from-backup --at latest --identity FILE",
         "k0s::controllers_of_k0s_come_back",
     ),
 ];

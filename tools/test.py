@@ -107,7 +107,7 @@ def build(targets: list[str]) -> dict[str, str]:
 def jobs_of(binary: str, path: str) -> Iterator[Job]:
     """The jobs that run all tests of a binary."""
     # Set for the tests alone: cargo would recompile everything that depends on it in each checkout.
-    command = ["env", f"CARGO_MANIFEST_DIR={Path.cwd()}", path]
+    command = ["env", f"CARGO_MANIFEST_DIR={Path.cwd()}", "TZ=UTC", path]
     listing = subprocess.check_output([*command, "--list"], text=True, timeout=600)
     listed = re.findall(r"^(.+): test$", listing, re.MULTILINE)
     if binary in LABS:

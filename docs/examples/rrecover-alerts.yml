@@ -60,6 +60,19 @@ groups:
         annotations:
           summary: The backup store does not answer, or has no usable backup.
 
+      - alert: FollowerStopped
+        expr: rrecover_recorded_changes_age_seconds > 60 or time() - rrecover_follow_restorable_timestamp_seconds > 120
+        for: 4m
+        labels: {severity: warning}
+        annotations:
+          summary: The latest changes cannot be restored. Check `rrecover backup follow`.
+
+      - alert: RecordedChangesHaveGap
+        expr: rrecover_recorded_changes_gaps > 0
+        labels: {severity: warning}
+        annotations:
+          summary: Some moments of the last 24 hours cannot be restored. Run `rrecover backup list`.
+
       - alert: DiagnosisStale
         expr: time() - rrecover_diagnosis_timestamp_seconds > 15 * 60 or absent_over_time(rrecover_diagnosis_timestamp_seconds[15m])
         labels: {severity: warning}

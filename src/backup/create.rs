@@ -4,11 +4,10 @@ use super::console::{Console, Transfer};
 use super::{
     Archive, BackupError, Content, EtcdSource, Host, Manifest, Missing, Part, SavedHost, VERSION,
 };
-use crate::cluster::backup_source::backup_source;
+use crate::cluster::backup_source::{NoBackupSource, backup_source};
 use crate::cluster::decision::WantedCluster;
-use crate::cluster::kube::status::KubeHost;
 use crate::cluster::paths::Deployment;
-use crate::cluster::status::{ClusterStatus, HostStatus, Unit};
+use crate::cluster::status::{ClusterStatus, HostStatus, Reach, Unit};
 use crate::cluster::url;
 use crate::distribution::Distribution;
 use crate::error::{Failure, Kind};
@@ -87,15 +86,13 @@ impl BackupCreator<'_> {
     }
 
     fn begun(&self, wanted: &WantedCluster) -> Manifest {
-        let mut kubes = self.status.hosts.values().filter_map(HostStatus::kube);
-        let uid = |kube: &KubeHost| kube.api.as_ref()?.as_ref().ok()?.cluster_uid.clone();
         Manifest {
             version: VERSION,
             id: self.archive.id.to_owned(),
             cluster: self.archive.store.cluster().to_owned(),
             taken_at: self.status.observed_at.clone(),
             tool: env!("CARGO_PKG_VERSION").to_owned(),
-            cluster_uid: kubes.find_map(uid),
+            cluster_uid: self.status.cluster_uid(),
             hosts: self.hosts.iter().map(|host| saved_host(&host.name, wanted)).collect(),
             etcd: None,
             parts: Vec::new(),
@@ -103,12 +100,34 @@ impl BackupCreator<'_> {
         }
     }
 
-    /// Saves the member that can best spare it.
-    async fn etcd(&self) -> Result<(EtcdSource, Part), Failure> {
-        let (name, view) = backup_source(self.status).map_err(|error| {
+    /// Tells a failure of SSH from one of etcd.
+    fn no_source(&self, error: &NoBackupSource) -> Failure {
+        let seen = self
+            .hosts
+            .iter()
+            .filter(|host| host.etcd)
+            .filter_map(|host| self.status.hosts.get_key_value(&host.name));
+        let unreached = seen.clone().filter_map(|(name, host)| match &host.reach {
+            Reach::Unreachable { reason } | Reach::Denied { reason } => {
+                Some(format!("{name}: {reason}"))
+            }
+            Reach::Reached => None,
+        });
+        let causes: Vec<String> = unreached.collect();
+        let mut failure = if causes.len() == seen.clone().count() && !causes.is_empty() {
+            Failure::new(Kind::Refused, "etcd cannot be saved: no etcd host can be reached over SSH")
+                .hint("no backup was taken; check the SSH keys, known hosts and configuration of the user who runs this command")
+        } else {
             Failure::new(Kind::Refused, format!("etcd cannot be saved: {error}"))
                 .hint("`rrecover diagnose` shows what is wrong with etcd; `--tags control-plane` saves only files")
-        })?;
+        };
+        failure.hints.extend(seen.filter_map(|(_, host)| host.remedy.clone()).take(1));
+        Failure { causes, ..failure }
+    }
+
+    /// Saves the member that can best spare it.
+    async fn etcd(&self) -> Result<(EtcdSource, Part), Failure> {
+        let (name, view) = backup_source(self.status).map_err(|error| self.no_source(&error))?;
         let failed = |reason: String| BackupError::Source {
             host: name.to_owned(),
             what: Content::EtcdSnapshot.words(),

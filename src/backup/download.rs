@@ -1,9 +1,12 @@
 //! Downloads the parts of a backup and decrypts them into local files for a restore.
 
 use super::console::{Console, fetch};
-use super::{Backup, Content, Identities, MANIFEST, Manifest, commands};
+use super::{
+    Backup, Content, Identities, MANIFEST, Manifest, Store, Trusted, commands, manifest_in,
+};
 use crate::error::{Failure, Kind};
 use crate::transport::quote;
+use crate::units::local_time;
 use std::fs::DirBuilder;
 use std::os::unix::fs::DirBuilderExt as _;
 use std::path::Path;
@@ -33,13 +36,49 @@ pub(crate) async fn download(
     }
 }
 
+/// Adds what a fetched backup lacks to rebuild hosts, each kind of part from the newest backup that has it.
+pub(crate) async fn complete(
+    store: &Store,
+    (trusted, identities): (&Trusted, &Identities),
+    into: &Path,
+    console: &dyn Console,
+) -> Result<(), Failure> {
+    let mut manifest = manifest_in(into)?;
+    let mut lacking =
+        vec![Content::EtcdSnapshot, Content::Files, Content::Programs, Content::Images];
+    for id in store.backups().await?.iter().rev() {
+        lacking.retain(|content| manifest.parts.iter().all(|part| part.content != *content));
+        // Hosts can pull images, so they are not searched for.
+        if lacking.iter().all(|content| *content == Content::Images) {
+            break;
+        }
+        let whole = Backup::trusted(store, id, trusted).await.ok().filter(|it| it.whole().is_ok());
+        let Some(mut older) = whole else { continue };
+        older.manifest.parts.retain(|part| lacking.contains(&part.content));
+        if older.manifest.parts.is_empty() {
+            continue;
+        }
+        let taken_at = local_time(older.manifest.taken());
+        console.talk(&format!(
+            "warning: backup {} lacks these parts, which come from backup {id} of {taken_at}:",
+            manifest.id
+        ));
+        open(&older, identities, into, console).await?;
+        if manifest.etcd.is_none() && older.manifest.etcd.is_some() {
+            (manifest.etcd, manifest.taken_at) = (older.manifest.etcd, older.manifest.taken_at);
+        }
+        manifest.parts.extend(older.manifest.parts);
+    }
+    rewrite(&manifest, into)
+}
+
 async fn open(
     backup: &Backup<'_>,
     identities: &Identities,
     into: &Path,
     console: &dyn Console,
 ) -> Result<Vec<String>, Failure> {
-    let Manifest { id, taken_at, .. } = &backup.manifest;
+    let (id, taken_at) = (&backup.manifest.id, local_time(backup.manifest.taken()));
     let mut said = vec![format!("backup {id}, taken at {taken_at}")];
     for part in &backup.manifest.parts {
         let path = into.join(part.opened());

@@ -8,10 +8,7 @@ impl From<BackupError> for Failure {
     /// Says what to type next. Nothing is changed on any host by then.
     fn from(error: BackupError) -> Self {
         let (kind, hint) = match &error {
-            BackupError::Store { .. } => (
-                Kind::Usage,
-                "a local store must be an existing directory; S3, Google and Azure need their environment variables: `AWS_…`, `GOOGLE_…`, `AZURE_…`",
-            ),
+            BackupError::Store { place, reason } => (Kind::Usage, of_store(place, reason)),
             BackupError::Away { .. } => (
                 Kind::Unreachable,
                 "an unfinished backup is never used: run the command again once the store answers",
@@ -37,6 +34,18 @@ impl From<BackupError> for Failure {
             _ => (Kind::Refused, "nothing was changed; `rrecover backup list` shows every backup"),
         };
         Self::new(kind, error.to_string()).hint(hint)
+    }
+}
+
+fn of_store(place: &str, reason: &str) -> &'static str {
+    if is_out_of_space(reason) {
+        "free up space in the store; `rrecover backup prune --help` shows how to delete old backups"
+    } else if place.contains("://") {
+        "check the URL, and the storage's environment variables: `AWS_…`, `GOOGLE_…` or `AZURE_…`"
+    } else if reason == super::store::NO_DIRECTORY {
+        "mount or create the directory; if the store is somewhere else, add `--store PLACE`"
+    } else {
+        "check that the directory is mounted read-write, and that this user has access to it"
     }
 }
 

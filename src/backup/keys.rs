@@ -1,6 +1,6 @@
 //! Reads and generates the keys of backups: public `age` keys encrypt, and private ones decrypt.
 
-use super::BackupError;
+use super::{BackupError, KeyFile};
 use crate::redact::Secret;
 use age::secrecy::ExposeSecret as _;
 use age::{Identity, IdentityFile, Recipient};
@@ -86,9 +86,14 @@ pub struct Identities(Vec<Box<dyn Identity + Send + Sync>>);
 impl Identities {
     /// Reads a file that `age-keygen -o` wrote.
     pub fn read(path: &Path) -> Result<Self, BackupError> {
+        KeyFile::read(path)?.identities()
+    }
+
+    /// Reads the text of the file `path`.
+    pub(super) fn parse(text: &str, path: &Path) -> Result<Self, BackupError> {
         let wrong = |reason: String| BackupError::Key { key: path.display().to_string(), reason };
-        let file = IdentityFile::from_file(path.display().to_string())
-            .map_err(|error| wrong(error.to_string()))?;
+        let file =
+            IdentityFile::from_buffer(text.as_bytes()).map_err(|error| wrong(error.to_string()))?;
         let identities = file.into_identities().map_err(|error| wrong(error.to_string()))?;
         if identities.is_empty() {
             return Err(wrong("the file contains no `AGE-SECRET-KEY-…`".to_owned()));

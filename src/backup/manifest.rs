@@ -190,6 +190,11 @@ impl Manifest {
         }
     }
 
+    /// When it was taken, in seconds since 1970.
+    pub(crate) fn taken(&self) -> i64 {
+        self.taken_at.parse().map_or(0, jiff::Timestamp::as_second)
+    }
+
     /// Why parts that were asked for are not in the backup; `None` if it is complete.
     pub(crate) fn gaps(&self) -> Option<String> {
         let reasons: Vec<&str> = self.missing.iter().map(|one| one.reason.as_str()).collect();

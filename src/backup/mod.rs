@@ -15,6 +15,7 @@ mod download;
 mod error;
 mod failure;
 mod host;
+mod key_file;
 mod keys;
 mod manifest;
 mod object_store;
@@ -29,6 +30,7 @@ pub(crate) mod settings;
 mod signature;
 mod store;
 mod stored;
+mod survey;
 mod temporary;
 mod trial;
 mod upload;
@@ -36,13 +38,14 @@ mod verify;
 
 pub use self::object_store::Access;
 pub use archive::Archive;
-pub(crate) use changes::{Entry, Follower, Log, Point, Replay, moment, recorded};
+pub(crate) use changes::{Burst, Entry, Follower, Log, Point, Replay, Shown, recorded, time, utc};
 pub(crate) use console::{Console, newest};
 pub use containers::commands;
 pub(crate) use create::{BackupCreator, Tag};
-pub(crate) use download::download;
+pub(crate) use download::{complete, download};
 pub use error::BackupError;
 pub use host::Host;
+pub(crate) use key_file::KeyFile;
 pub(crate) use keys::NewKeys;
 pub use keys::{Identities, Recipients};
 pub use manifest::{
@@ -57,7 +60,7 @@ pub use objects::{
 pub use opened::opened;
 pub(crate) use opened::{manifest_in, manifest_of};
 pub use prune::{Listed, Pruned, list, prune};
-pub(crate) use prune::{Retention, prune_by};
+pub(crate) use prune::{Retention, merge, prune_by};
 pub(crate) use rehearsal::Rehearsal;
 pub(crate) use sandbox::{ControlPlane, Source};
 pub use sandbox::{Material, Twin, TwinError};
@@ -66,7 +69,8 @@ pub(crate) use settings::Settings;
 pub use signature::{Signer, Trusted, sign};
 pub use store::Store;
 pub use stored::Backup;
-pub(crate) use temporary::Temporary;
+pub(crate) use survey::Survey;
+pub(crate) use temporary::{Remover, Temporary};
 pub(crate) use verify::{Verification, check_parts, inspect};
 
 #[cfg(test)]

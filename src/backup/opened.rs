@@ -51,7 +51,11 @@ pub fn opened(directory: &Path) -> Result<OpenedBackup, BackupError> {
 pub(crate) fn manifest_in(directory: &Path) -> Result<Manifest, BackupError> {
     let id = directory.display().to_string();
     let text = std::fs::read(directory.join(MANIFEST));
-    Manifest::parse(&text.map_err(|_| BackupError::NoManifest { id: id.clone() })?, &id)
+    let text = text.map_err(|error| match error.kind() {
+        io::ErrorKind::NotFound => BackupError::NoManifest { id: id.clone() },
+        _ => BackupError::Manifest { id: id.clone(), reason: error.to_string() },
+    })?;
+    Manifest::parse(&text, &id)
 }
 
 /// The manifest beside a snapshot file, if that file is the one that `backup fetch` has verified and written.

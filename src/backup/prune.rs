@@ -2,8 +2,12 @@
 
 use super::changes::Timeline;
 use super::{Backup, BackupError, Content, Manifest, Part, Store, Trusted};
+use futures_util::{StreamExt as _, stream};
 use jiff::Timestamp;
 use std::collections::{BTreeMap, BTreeSet};
+
+/// How many manifests are read at once.
+const AT_ONCE: usize = 8;
 
 /// What is known of a backup without reading its parts.
 #[derive(Debug)]
@@ -16,9 +20,10 @@ pub struct Listed<'a> {
 
 /// Every backup of a store, the oldest first.
 pub async fn list(store: &Store) -> Result<Vec<Listed<'_>>, BackupError> {
-    let mut listed = Vec::new();
-    for id in store.backups().await? {
-        let backup = Backup::read(store, &id).await;
+    let read = |id: String| async move { (Backup::read(store, &id).await, id) };
+    let (mut all, mut listed) =
+        (stream::iter(store.backups().await?).map(read).buffered(AT_ONCE), Vec::new());
+    while let Some((backup, id)) = all.next().await {
         if matches!(backup, Err(BackupError::NoManifest { .. })) && store.is_removed(&id).await? {
             continue;
         }
@@ -42,7 +47,7 @@ pub struct Pruned {
 /// plane's. What is damaged or was cut off does not count, so the last good one always stays. Nothing is removed
 /// while one cannot be read: it may be good.
 pub async fn prune(store: &Store, keep: usize, trusted: &Trusted) -> Result<Pruned, BackupError> {
-    Ok(prune_by(store, Retention { last: keep, daily: 0, weekly: 0 }, trusted).await?.0)
+    Ok(prune_by(store, Retention { last: keep, daily: 0, weekly: 0 }, trusted, false).await?.0)
 }
 
 /// How many backups are kept: the newest, and one of each of the last days and weeks (UTC) that have any.
@@ -73,11 +78,12 @@ impl Retention {
 }
 
 /// The same with backups kept by age. Also deletes the recorded changes that no backup is left for, and returns how many
-/// segments those were.
+/// objects those were. A `check` deletes nothing.
 pub(crate) async fn prune_by(
     store: &Store,
     retention: Retention,
     trusted: &Trusted,
+    check: bool,
 ) -> Result<(Pruned, usize), BackupError> {
     let keep = retention.last;
     let (mut ids, mut backups, mut left) = (Vec::new(), Vec::new(), Vec::new());
@@ -104,7 +110,7 @@ pub(crate) async fn prune_by(
     let by_age = retention.by_age(&dated.collect::<Vec<_>>());
     let old = superseded(&states, keep).into_iter().filter(|id| !by_age.contains(id));
     let removed: Vec<String> = old.map(str::to_owned).collect();
-    for id in &removed {
+    for id in removed.iter().filter(|_| !check) {
         store.remove(id).await?;
     }
     let kept: Vec<&Manifest> =
@@ -112,9 +118,18 @@ pub(crate) async fn prune_by(
     let (timelines, mut segments) = (Timeline::all(store).await?, 0);
     // A backup that is not counted may need any of them.
     for timeline in timelines.iter().filter(|_| left.is_empty()) {
-        segments += timeline.prune(store, &kept, timelines.last() == Some(timeline)).await?;
+        segments += timeline.prune(store, &kept, timelines.last() == Some(timeline), check).await?;
     }
     Ok((Pruned { removed, left }, segments))
+}
+
+/// Merges the older segments of all timelines, and returns their number.
+pub(crate) async fn merge(store: &Store) -> Result<usize, BackupError> {
+    let mut merged = 0;
+    for timeline in Timeline::all(store).await?.into_iter().rev() {
+        merged += timeline.merge(store, Timestamp::now().as_millisecond()).await?;
+    }
+    Ok(merged)
 }
 
 /// What each of these backups holds: kinds of parts, and files by their host. A host that the newest `keep` no

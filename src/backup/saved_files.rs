@@ -28,8 +28,7 @@ impl RepairSource {
     /// The store or the key fails, or an archive cannot be written or read.
     pub(crate) async fn files(&self, with_programs: bool) -> Result<SavedFiles, Failure> {
         let backup = Backup::trusted(&self.store, &self.id, &self.trusted).await?;
-        let taken_at = backup.manifest.taken_at.parse().map_or(0, jiff::Timestamp::as_second);
-        let mut saved = SavedFiles { taken_at, ..SavedFiles::default() };
+        let mut saved = SavedFiles { taken_at: backup.manifest.taken(), ..SavedFiles::default() };
         for part in &backup.manifest.parts {
             match part.content {
                 Content::Files => {

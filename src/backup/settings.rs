@@ -1,7 +1,9 @@
 //! Reads the backup configuration that `backup init` writes next to a cluster's inventory. It holds no secret.
 
-use super::{BackupError, Store};
+use super::{BackupError, KeyFile, Store};
 use crate::formats::env_file::EnvFile;
+use indexmap::IndexSet;
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 /// Ansible ignores files with this extension in an inventory's directory.
@@ -16,13 +18,26 @@ pub(crate) const RECIPIENTS: &str = "RRECOVER_BACKUP_RECIPIENTS";
 pub(crate) const SIGNERS: &str = "RRECOVER_BACKUP_SIGNERS";
 /// The path of the private key that signs.
 pub(crate) const SIGN_WITH: &str = "RRECOVER_BACKUP_SIGN_WITH";
+/// Where the key file was when `init` last saw it.
+pub(crate) const KEY_FILE: &str = "RRECOVER_BACKUP_KEY_FILE";
+/// What `diagnose` warns of, separated by commas.
+pub(crate) const WARNINGS: &str = "RRECOVER_BACKUP_WARNINGS";
+/// The name that `init` gives the key file by default.
+pub(crate) const KEY_NAME: &str = "backup.key";
+/// Names of directories and files that say nothing about their cluster.
+const GENERIC: [&str; 3] = ["hosts", "inventories", "inventory"];
 
-/// The settings of one cluster.
-#[derive(Debug, Default)]
+/// The settings of one cluster. Options win over the environment, that over the file, and that over the key file.
+#[derive(Debug, Clone, Default)]
 pub(crate) struct Settings {
     /// Where they are, or would be written.
     pub(crate) path: PathBuf,
-    file: EnvFile,
+    pub(crate) file: EnvFile,
+    /// The cluster's name if none is set.
+    pub(crate) default_name: String,
+    /// From options and the environment.
+    given: BTreeMap<String, String>,
+    of_key: EnvFile,
 }
 
 impl Settings {
@@ -31,35 +46,97 @@ impl Settings {
     /// # Errors
     /// If the file exists and cannot be read.
     pub(crate) fn of(inventories: &[String]) -> Result<Self, BackupError> {
-        let paths: Vec<PathBuf> =
-            inventories.iter().filter_map(|one| Some(place(one)?.0)).collect();
-        let Some(path) = paths.iter().find(|path| path.exists()) else {
-            return Ok(Self {
-                path: paths.first().cloned().unwrap_or_default(),
-                ..Self::default()
-            });
-        };
-        let text = std::fs::read_to_string(path).map_err(|error| BackupError::Store {
-            place: path.display().to_string(),
-            reason: error.to_string(),
-        })?;
-        Ok(Self { path: path.clone(), file: EnvFile::parse(text.trim_start_matches('\u{feff}')) })
+        let places: Vec<(PathBuf, String)> =
+            inventories.iter().filter_map(|one| place(one)).collect();
+        let (path, default_name) = places
+            .iter()
+            .find(|(path, _)| path.exists())
+            .or(places.first())
+            .cloned()
+            .unwrap_or_default();
+        let unreadable =
+            |reason: String| BackupError::Store { place: path.display().to_string(), reason };
+        let bytes = if path.exists() { std::fs::read(&path) } else { Ok(Vec::new()) };
+        let text =
+            crate::transport::text::decode(bytes.map_err(|error| unreadable(error.to_string()))?);
+        let file = EnvFile::parse(&text.map_err(|error| unreadable(error.to_string()))?);
+        let names = [STORE, CLUSTER, RECIPIENTS, SIGNERS, SIGN_WITH, WARNINGS].into_iter();
+        let settings = Self { path, file, default_name, ..Self::default() };
+        Ok(names.fold(settings, |settings, name| {
+            settings.with(name, std::env::var(name).ok().as_deref())
+        }))
     }
 
-    /// The name that the cluster of an inventory gets by default: that of its directory, or of a file with a name of its own.
-    pub(crate) fn cluster_of(inventory: &str) -> Option<String> {
-        place(inventory).map(|(_, name)| name)
+    /// With the value of an option, if it was given.
+    #[must_use]
+    pub(crate) fn with(mut self, name: &str, value: Option<&str>) -> Self {
+        self.given.extend(
+            value.filter(|it| !it.is_empty()).map(|value| (name.to_owned(), value.to_owned())),
+        );
+        self
+    }
+
+    /// With the settings and the path of a key file.
+    #[must_use]
+    pub(crate) fn with_key(self, key: &KeyFile) -> Self {
+        Self { of_key: key.settings(), ..self }.with(KEY_FILE, key.path.to_str())
     }
 
     /// A setting; `None` if it is not set or empty.
     pub(crate) fn get(&self, name: &str) -> Option<String> {
-        let given = |value: &String| !value.is_empty();
-        std::env::var(name).ok().filter(given).or_else(|| self.file.get(name).filter(given))
+        let values = [self.given.get(name).cloned(), self.file.get(name), self.of_key.get(name)];
+        values.into_iter().flatten().find(|value| !value.is_empty())
+    }
+
+    /// The cluster's name for people; empty for an inventory that is a list of hosts.
+    pub(crate) fn name(&self) -> String {
+        self.get(CLUSTER).unwrap_or_else(|| self.default_name.clone())
+    }
+
+    /// The name of the inventory's own cluster, and that of the backups if an option or a key file names others.
+    pub(crate) fn label(&self) -> String {
+        let (own, name) =
+            (self.file.get(CLUSTER).unwrap_or_else(|| self.default_name.clone()), self.name());
+        if own == name || own.is_empty() {
+            own
+        } else {
+            format!("{own} (with the backups of {name})")
+        }
+    }
+
+    /// The public keys whose signatures count, including those of the key file if that is this cluster's.
+    pub(crate) fn signers(&self) -> Vec<String> {
+        let of_key =
+            self.of_key.get(SIGNERS).filter(|_| self.of_key.get(CLUSTER) == self.get(CLUSTER));
+        let all = [self.get(SIGNERS), of_key].into_iter().flatten().collect::<Vec<_>>().join(",");
+        let keys: IndexSet<&str> =
+            all.split(',').map(str::trim).filter(|key| !key.is_empty()).collect();
+        keys.into_iter().map(str::to_owned).collect()
+    }
+
+    /// The key file that was given, or else one in a usual place that is not known to be another cluster's.
+    pub(crate) fn key_file(&self) -> Option<PathBuf> {
+        let own = [
+            self.file.get(KEY_FILE).map(PathBuf::from),
+            keys_directory().map(|all| all.join(self.name()).join(KEY_NAME)),
+        ];
+        let here = Some(PathBuf::from(KEY_NAME)).filter(|path| path.is_file()).filter(|path| {
+            let named = KeyFile::read(path).ok().and_then(|key| key.cluster());
+            named.zip(self.get(CLUSTER)).is_none_or(|(theirs, ours)| theirs == ours)
+        });
+        let found = own.into_iter().flatten().find(|path| path.is_file()).or(here);
+        self.given.get(KEY_FILE).map(PathBuf::from).or(found)
     }
 
     /// The store that they name, if it can be opened.
     pub(crate) fn store(&self) -> Option<Result<Store, BackupError>> {
-        Some(Store::open(&self.get(STORE)?, &self.get(CLUSTER)?))
+        let place = self.get(STORE)?;
+        Some(match self.get(CLUSTER) {
+            Some(cluster) => Store::open(&place, &cluster),
+            None => {
+                Err(BackupError::Store { place, reason: "it needs `--cluster NAME`".to_owned() })
+            }
+        })
     }
 }
 
@@ -67,18 +144,30 @@ impl Settings {
 /// same cluster; `prod.ini` and `test.ini` in one directory are not. `None` for a list of hosts.
 fn place(inventory: &str) -> Option<(PathBuf, String)> {
     let path = std::path::absolute(inventory).ok().filter(|path| path.exists())?;
-    let name =
-        |path: &Path| Some(path.canonicalize().ok()?.file_name()?.to_string_lossy().into_owned());
+    let name = |directory: &Path| {
+        let directory = directory.canonicalize().unwrap_or_default();
+        let mut names = directory.iter().rev().map(|name| name.to_string_lossy().into_owned());
+        let own = names.find(|name| Store::accepts_name(name) && !GENERIC.contains(&&**name));
+        own.unwrap_or_else(|| "cluster".to_owned())
+    };
     if path.is_dir() {
-        return Some((path.join(FILE), name(&path)?));
+        return Some((path.join(FILE), name(&path)));
     }
     let (directory, stem) = (path.parent()?, path.file_stem()?.to_string_lossy());
     Some(match &*stem {
-        "hosts" | "inventory" => {
-            (directory.join(FILE), name(directory).unwrap_or_else(|| stem.to_string()))
-        }
+        "hosts" | "inventory" => (directory.join(FILE), name(directory)),
         _ => (directory.join(format!("{stem}.{FILE}")), stem.into_owned()),
     })
+}
+
+/// Where the keys of all clusters are. Not beside the inventory, which is often in Git.
+pub(crate) fn keys_directory() -> Option<PathBuf> {
+    let set = |name| std::env::var_os(name).map(PathBuf::from).filter(|path| path.is_absolute());
+    Some(
+        set("XDG_CONFIG_HOME")
+            .or_else(|| Some(set("HOME")?.join(".config")))?
+            .join("rrecover/backup"),
+    )
 }
 
 #[cfg(test)]
@@ -98,5 +187,7 @@ mod tests {
         assert_eq!(hosts, (directory.join(FILE), "berlin".to_owned()));
         assert_eq!(test, (directory.join("test.rrecover-backup.cfg"), "test".to_owned()));
         assert_eq!(place("a,b"), None);
+        std::fs::create_dir(directory.join("inventory")).unwrap();
+        assert_eq!(place(directory.join("inventory").to_str().unwrap()).unwrap().1, "berlin");
     }
 }

@@ -36,6 +36,16 @@ impl Trusted {
         Self(vec![key.public_key().clone()])
     }
 
+    /// The keys as in `id_ed25519.pub`, without their comments.
+    pub(crate) fn public_keys(&self) -> Vec<String> {
+        self.0.iter().map(|key| Signer(key.key_data().clone().into()).public_key()).collect()
+    }
+
+    /// Whether the signatures of this key count.
+    pub(crate) fn has(&self, key: &PrivateKey) -> bool {
+        self.check("", &Signer(key.public_key().clone())).is_ok()
+    }
+
     /// Reads public keys from the text of the file `path`.
     pub(crate) fn parse(text: &str, path: &Path) -> Result<Self, BackupError> {
         let wrong = |reason: String| BackupError::Key { key: path.display().to_string(), reason };
@@ -84,6 +94,13 @@ impl Signer {
         key.verify(NAMESPACE, manifest, &signature)
             .map_err(|_| wrong("the content was changed after it was signed"))?;
         Ok(Self(key))
+    }
+}
+
+impl Signer {
+    /// The key as a line of `id_ed25519.pub`.
+    pub(crate) fn public_key(&self) -> String {
+        self.0.to_openssh().unwrap_or_default()
     }
 }
 

@@ -10,6 +10,7 @@ use object_store::local::LocalFileSystem;
 use object_store::path::Path;
 use object_store::prefix::PrefixStore;
 use object_store::{ObjectStore, ObjectStoreExt as _, PutPayload, RetryConfig, WriteMultipart};
+use sha2::{Digest as _, Sha256};
 use std::collections::BTreeMap;
 use std::error::Error;
 use std::io::ErrorKind;
@@ -27,6 +28,10 @@ const MANIFEST_MOST: u64 = 16 << 20;
 
 /// The directory beside the backups that has the changes between them.
 const CHANGES: &str = "changes";
+/// The extension of an object that endorses a signing key.
+const ENDORSEMENT: &str = "signer";
+/// The reason why a local store cannot be opened.
+pub(super) const NO_DIRECTORY: &str = "there is no such directory";
 
 /// The backups of one cluster.
 #[derive(Clone)]
@@ -71,7 +76,7 @@ impl Store {
             (objects, access.open(place, access.patient())?.0, path, None)
         } else {
             if !std::path::Path::new(place).is_dir() {
-                return Err(unusable("there is no such directory; create it first".to_owned()));
+                return Err(unusable(NO_DIRECTORY.to_owned()));
             }
             let directory = LocalFileSystem::new_with_prefix(place);
             let directory = directory.map_err(|error| unusable(error.to_string()))?;
@@ -123,6 +128,33 @@ impl Store {
     /// Where the changes between backups are.
     pub(super) fn changes(&self) -> impl ObjectStore + use<> {
         PrefixStore::new(Arc::clone(&self.objects), CHANGES)
+    }
+
+    /// The unverified endorsements of signing keys. They are next to the backups, where earlier releases ignore them.
+    pub(super) async fn endorsements(&self) -> Result<Vec<String>, BackupError> {
+        let read = async {
+            let (list, mut all) = (self.objects.list_with_delimiter(None).await?, Vec::new());
+            for object in list
+                .objects
+                .iter()
+                .filter(|it| it.location.extension() == Some(ENDORSEMENT) && it.size < 16 << 10)
+            {
+                all.push(
+                    String::from_utf8_lossy(
+                        &self.objects.get(&object.location).await?.bytes().await?,
+                    )
+                    .into_owned(),
+                );
+            }
+            Ok(all)
+        };
+        read.await.map_err(|error| self.failed(&error))
+    }
+
+    pub(super) async fn add_endorsement(&self, text: String) -> Result<(), BackupError> {
+        let path =
+            Path::from(format!("{}.{ENDORSEMENT}", hex::encode(&Sha256::digest(&text)[..8])));
+        self.objects.put(&path, text.into()).await.map(drop).map_err(|error| self.failed(&error))
     }
 
     /// Writes, reads and deletes a small object.

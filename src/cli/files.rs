@@ -26,7 +26,13 @@ pub(super) fn replace(path: &Path, contents: &[u8], mode: u32) -> Result<(), Fai
         file.persist(&path).map(drop).map_err(|error| error.error)
     };
     write().map_err(|error| {
-        Failure::new(Kind::Usage, format!("cannot write `{}`: {}", path.display(), error.kind()))
+        let is_lost = error.kind() == std::io::ErrorKind::NotFound;
+        let reason = if is_lost {
+            "its directory does not exist".to_owned()
+        } else {
+            error.kind().to_string()
+        };
+        Failure::new(Kind::Usage, format!("cannot write `{}`: {reason}", path.display()))
             .hint("name a file in a directory that exists and that you can write to")
     })
 }

@@ -105,6 +105,7 @@ pub fn main_with_version(version: &'static str) -> ExitCode {
         screen.result(&completion::complete(Cli::command(), &line));
         return ExitCode::SUCCESS;
     }
+    find_home();
     let matches = Cli::command().version(version).try_get_matches();
     let cli = match matches.and_then(|matches| Cli::from_arg_matches(&matches)) {
         Ok(cli) => cli,
@@ -123,6 +124,19 @@ pub fn main_with_version(version: &'static str) -> ExitCode {
     match runtime.block_on(run(cli.command, &screen)) {
         Ok(code) => code,
         Err(failure) => screen.fail(&failure),
+    }
+}
+
+/// Starts again with `HOME` from the password database if it is not set, as under systemd without `User=`. SSH's files,
+/// the store's credentials, journals and keys are all found through it, also by the commands that this one starts.
+fn find_home() {
+    let is_set = std::env::var_os("HOME").is_some_and(|home| !home.is_empty());
+    let home = std::env::home_dir().filter(|home| !is_set && home.is_absolute());
+    let arguments: Result<Vec<String>, _> =
+        std::env::args_os().skip(1).map(std::ffi::OsString::into_string).collect();
+    if let (Some(home), Ok(arguments)) = (home.as_ref().and_then(|home| home.to_str()), arguments) {
+        // If that fails, whatever needs the directory says so.
+        let _ = resume::replace_process(&arguments, ".", Some(("HOME", home)));
     }
 }
 

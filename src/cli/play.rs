@@ -2,9 +2,11 @@
 
 use super::backup::StoredArgs;
 use super::options::{OutputForm, Selection, TargetOptions};
+use super::resume::pin_time;
 use super::screen::Screen;
 use super::session::Opening;
 use super::state::StateOption;
+use crate::backup::Point;
 use crate::error::Failure;
 use crate::recovery::{Run, RunOptions};
 use clap::Args;
@@ -82,16 +84,22 @@ pub async fn run(mut args: PlayArgs) -> Result<ExitCode, Failure> {
         screen.result(&text);
         return Ok(ExitCode::SUCCESS);
     }
+    pin_time("at", args.backup.at.and_then(Point::as_time))?;
     let (opening, target) = (Opening::of(&args.target)?, &mut args.target);
     let fetch = args.backup.fetch_for((&args.selection, !args.check), &opening, target, &screen);
     let fetched = Box::pin(fetch).await?;
     let mut run = Run::load_with(opening, target, &args.selection, options, Arc::clone(&screen))?;
     run.session.repair_source = fetched.repair_source();
+    run.session.use_backups(args.backup.keys.settings(&run.session.sources));
+    run.decrypted = fetched.remover();
     run.state = args.shared.open().await?;
     let ended = run.play().await;
     fetched.keep_if_unfinished(
         ended.as_ref().map_or_else(|failure| failure.kind.exit_code(), |code| *code),
         &screen,
     );
+    if matches!(ended, Ok(0)) && !args.check && run.session.lacks_signing_key() {
+        screen.talk_to_people("to resume backups on this machine: `rrecover backup follow`");
+    }
     ended.map(ExitCode::from)
 }

@@ -13,7 +13,8 @@ use crate::journal::{Invocation, Run, STRUCK_OUT};
 use crate::recovery::journal::RESUMES;
 use crate::recovery::shared::LEASE;
 use crate::transport::quote;
-use clap::Args;
+use crate::units::exact_time;
+use clap::{Args, CommandFactory as _};
 use std::os::unix::process::CommandExt;
 use std::path::Path;
 use std::process::Command;
@@ -48,7 +49,8 @@ fn resume(args: &ResumeArgs, runs: Result<Runs, Failure>, screen: &Screen) -> Fa
         Ok(call) => call,
         Err(failure) => return failure,
     };
-    if call.arguments.get(1).is_some_and(|command| command == "play" || command == "undo") {
+    if call.arguments.get(1).is_some_and(|command| ["play", "undo", "backup"].contains(&&**command))
+    {
         if args.yes && !call.arguments.iter().any(|word| word == "--yes") {
             call.arguments.push("--yes".to_owned());
         }
@@ -150,19 +152,39 @@ fn again(call: &Invocation, screen: &Screen) -> Failure {
         .hint(format!("type the secrets again in place of `{STRUCK_OUT}`: `{command}`"));
     }
     screen.send(Event::Notice { message: format!("resuming run {}: {command}", call.run) });
-    let error = replace_process(arguments, &call.directory, (RESUMES, &call.run));
+    let error = replace_process(arguments, &call.directory, Some((RESUMES, &call.run)));
     Failure::new(Kind::Usage, format!("cannot start `{command}`")).cause(error)
 }
 
-/// Replaces this process by rrecover with these arguments and one more environment variable. Returns only on failure.
+/// Starts this command again with an exact `time` (milliseconds since 1970), if the option has one such as `10 minutes
+/// ago`. `resume` and the commands in hints repeat the command line later, and must get the same moment.
+pub(super) fn pin_time(option: &str, time: Option<i64>) -> Result<(), Failure> {
+    let words: Vec<String> = std::env::args().collect();
+    let typed = super::typed::values(&super::Cli::command(), &words, option).concat();
+    let Some(time) =
+        time.filter(|_| !typed.is_empty() && typed.parse::<jiff::Timestamp>().is_err())
+    else {
+        return Ok(());
+    };
+    let (option, time) = (format!("--{option}"), exact_time(time));
+    let pinned = |pair: &[String]| match &*pair[1] {
+        _ if pair[0] == option => time.clone(),
+        word if word.starts_with(&format!("{option}=")) => format!("{option}={time}"),
+        word => word.to_owned(),
+    };
+    let error = replace_process(&words.windows(2).map(pinned).collect::<Vec<_>>(), ".", None);
+    Err(Failure::new(Kind::Usage, "cannot start again with the exact time").cause(error))
+}
+
+/// Replaces this process by rrecover with these arguments and perhaps one more environment variable. Returns only on failure.
 pub(super) fn replace_process(
     arguments: &[String],
     directory: &str,
-    (name, value): (&str, &str),
+    variable: Option<(&str, &str)>,
 ) -> std::io::Error {
     match std::env::current_exe() {
         Ok(program) => {
-            Command::new(program).args(arguments).env(name, value).current_dir(directory).exec()
+            Command::new(program).args(arguments).envs(variable).current_dir(directory).exec()
         }
         Err(error) => error,
     }

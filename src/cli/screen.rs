@@ -261,6 +261,12 @@ impl Operator for Screen {
         self.talk_to_people(text);
     }
 
+    fn detail(&self, message: String) {
+        if !self.brief.load(Ordering::Relaxed) {
+            self.send(Event::Notice { message });
+        }
+    }
+
     async fn watch(&self) {
         loop {
             tokio::time::sleep(Duration::from_secs(1)).await;

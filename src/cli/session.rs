@@ -96,6 +96,8 @@ impl Session {
         for secret in [&defaults.password, &defaults.run_as_password].into_iter().flatten() {
             redactor.add(secret);
         }
+        // The commands that need the backup configuration say why it cannot be read.
+        let backups = crate::backup::Settings::of(&sources.inventory).unwrap_or_default();
         let run_id = crate::journal::new_id();
         let inventory = Arc::new(inventory);
         Ok(Self {
@@ -117,6 +119,9 @@ impl Session {
             not_read: only_looks.then(|| Mutex::new(not_read)),
             ask_secret: super::screen::ask_secret,
             snapshot_origin: None,
+            cluster: backups.name(),
+            backups,
+            survey: tokio::sync::OnceCell::new(),
             repair_source: None,
             patience: Patience::new(options.probe_timeout.map(Duration::from_secs), |text| {
                 Screen::new(OutputForm::Human, 0).talk(text);

@@ -104,6 +104,6 @@ fn start_again(args: &UndoArgs, undo: &Undo<'_>) -> Result<std::convert::Infalli
             arguments.extend(["-i".to_owned(), file.clone()]);
         }
     }
-    let error = replace_process(&arguments, ".", (UNDOES, id));
+    let error = replace_process(&arguments, ".", Some((UNDOES, id)));
     Err(Failure::new(Kind::Usage, format!("cannot start the undo of run {id}")).cause(error))
 }

@@ -12,6 +12,8 @@ mod member;
 mod sample;
 
 pub use super::unit::Unit;
+#[doc(hidden)]
+pub use history::StoredMoment;
 pub use history::{DataCopy, DataTime, Progress, RunMark, RunState, UnsafeSetting};
 use indexmap::IndexMap;
 pub use member::{Alarm, Directory, Member, MemberView, PeerAnswer, PeerList};
@@ -31,9 +33,27 @@ pub struct ClusterStatus {
     /// Copies of etcd's data on this machine and in the backup store. The probe lists them only if no host has data.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub copies: Vec<DataCopy>,
+    /// The newest data in the backup store. It is looked up only if etcd has no quorum.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub stored: Option<StoredMoment>,
+    /// The path of the key file that decrypts it, if this machine has one.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub key_file: Option<String>,
+    /// Why the backup store could not be read.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub store_error: Option<String>,
 }
 
 impl ClusterStatus {
+    /// The UID of the namespace `kube-system`, if an API server has reported it.
+    pub(crate) fn cluster_uid(&self) -> Option<String> {
+        let mut kubes = self.hosts.values().filter_map(HostStatus::kube);
+        kubes.find_map(|kube| kube.api.as_ref()?.as_ref().ok()?.cluster_uid.clone())
+    }
+
     /// The layouts of the etcd hosts and control planes that were probed.
     pub(crate) fn layouts(&self) -> IndexMap<String, Layout> {
         let of = |(name, host): (&String, &HostStatus)| {

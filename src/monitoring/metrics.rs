@@ -30,6 +30,9 @@ const BACKUP: Gauge =
     ("backup_available", "Whether the backup store answers and has a usable backup.");
 const BACKUP_AGE: Gauge =
     ("newest_backup_age_seconds", "Time since the newest usable backup was taken.");
+const CHANGES_AGE: Gauge =
+    ("recorded_changes_age_seconds", "Time since the follower last stored changes.");
+const GAPS: Gauge = ("recorded_changes_gaps", "Gaps in the recorded changes of the last 24 hours.");
 
 /// The samples of one diagnosis. Its `Display` is Prometheus' text format.
 #[derive(Debug)]
@@ -115,6 +118,12 @@ impl Metrics {
         }
     }
 
+    /// Adds the recorded changes, which end at `until` (seconds since 1970).
+    pub(crate) fn changes(&mut self, until: i64, gaps: usize) {
+        self.samples.set(CHANGES_AGE, &[], self.now.saturating_sub(until));
+        self.samples.set(GAPS, &[], gaps);
+    }
+
     /// Adds the newest backup of a store; `None` if it has none or does not answer.
     pub(crate) fn backup(&mut self, newest: Option<&SeenBackup>) {
         self.samples.set(BACKUP, &[], u8::from(newest.is_some()));
@@ -144,7 +153,9 @@ mod tests {
         let read = |path| std::fs::read_to_string(path).unwrap();
         let metrics = names(r#"Gauge =\s+\(\s*"(\w+)""#, include_str!("metrics.rs"));
         assert_eq!(names(r"\| `rrecover_(\w+)", &read("docs/guides/monitoring.md")), metrics);
-        let used = names(r"\brrecover_(\w+)", &read("docs/examples/rrecover-alerts.yml"));
+        let mut used = names(r"\brrecover_(\w+)", &read("docs/examples/rrecover-alerts.yml"));
+        let follower = names(r#""(follow_\w+)""#, &read("src/backup/changes/follow.rs"));
+        used.retain(|name| !follower.contains(name));
         assert!(used.len() > 5 && used.is_subset(&metrics), "{used:?}");
     }
 }

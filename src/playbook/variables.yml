@@ -54,7 +54,7 @@
     - name: backup
       value: ID|latest|DIRECTORY
       required: true
-      about: A backup in the store, which needs `--identity`, or the directory that `rrecover backup fetch --into` wrote.
+      about: A backup in the store, which needs `--identity`, or the directory that `rrecover backup fetch --into` wrote. `--at` takes its place.
 
 - title: Snapshot from a backup
   playbooks: [recover-control-plane, recover-single-node, restore-cluster-state]
@@ -62,6 +62,14 @@
     - name: backup
       value: ID|latest|DIRECTORY
       about: Use this backup's snapshot instead of `etcd_snapshot`. A backup in the store needs `--identity`; `--at` selects a point in time.
+
+- title: Another cluster's backup
+  playbooks:
+    [bootstrap-from-backup, recover-control-plane, recover-single-node, restore-cluster-state, restore-etcd-v2, restore-files]
+  variables:
+    - name: rr_other_cluster
+      value: NAME
+      about: Accept a backup of the cluster with this name, although no host has one of its CAs.
 
 - title: Files to restore
   playbooks: [restore-files]

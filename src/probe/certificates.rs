@@ -1,9 +1,11 @@
 //! Parses the certificates found on a host, for the probe and for the `kube_certificates` step.
 
 use super::sections::{FrameError, Sections};
+use crate::cluster::kube::adapt::is_authority;
 use crate::cluster::kube::status::Certificate;
 use base64::Engine as _;
 use indexmap::IndexMap;
+use sha2::{Digest as _, Sha256};
 use x509_cert::Certificate as X509;
 use x509_cert::der::DecodePem as _;
 use x509_cert::name::Name;
@@ -56,7 +58,7 @@ pub(super) fn read(lines: &[&str]) -> (Vec<Certificate>, Vec<(String, String)>) 
     (found, servers)
 }
 
-fn certificate(path: &str, pem: &str) -> Option<Certificate> {
+pub(crate) fn certificate(path: &str, pem: &str) -> Option<Certificate> {
     // Parses only the first certificate. In a bundle, the CA certificate may follow it.
     let end = pem.find("-----END CERTIFICATE-----")? + "-----END CERTIFICATE-----".len();
     let one = X509::from_pem(pem.get(..end)?).ok()?;
@@ -64,6 +66,7 @@ fn certificate(path: &str, pem: &str) -> Option<Certificate> {
     let seconds = |time: &x509_cert::time::Time| {
         i64::try_from(time.to_unix_duration().as_secs()).unwrap_or(i64::MAX)
     };
+    let key = body.subject_public_key_info().subject_public_key.as_bytes();
     let validity = body.validity();
     let common_name = |name: &Name| {
         let found = name.common_name().ok().flatten();
@@ -77,5 +80,8 @@ fn certificate(path: &str, pem: &str) -> Option<Certificate> {
         not_after: seconds(&validity.not_after),
         written: 0,
         has_key: false,
+        authority: key
+            .filter(|_| is_authority(path))
+            .map(|key| hex::encode(&Sha256::digest(key)[..16])),
     })
 }

@@ -38,6 +38,7 @@ mod kube_tests;
 mod tests;
 
 pub use access::EtcdAccess;
+pub(crate) use certificates::certificate;
 pub use certificates::{CERTIFICATES, read_certificates};
 pub(crate) use copied::read_copy;
 pub(crate) use discover::discover;

@@ -58,6 +58,7 @@ impl ActiveRun {
         let redactor = Arc::new(run.session.redactor.clone());
         let check = run.options.check;
         let claim = Claim::take(run, pool, &lock_hosts).await?;
+        run.decrypted.iter().for_each(|remover| remover.keep());
         let Claim { journal, lock, .. } = &claim;
         let run_dir =
             journal.as_ref().map_or_else(PathBuf::new, |journal| journal.directory().to_owned());
@@ -127,6 +128,15 @@ impl ActiveRun {
 
     pub(super) fn outcome(&self) -> RunOutcome {
         self.outcome.clone()
+    }
+
+    /// Writes lines to the journal only.
+    pub(super) async fn record(&self, lines: &[String]) -> Result<(), Failure> {
+        let Some(journal) = &self.claim.journal else { return Ok(()) };
+        for line in lines {
+            journal.append(Record::Notice { message: line.clone() }).map_err(unwritable)?;
+        }
+        journal.sync().await.map_err(unwritable)
     }
 
     /// Records a verification result in the journal.
@@ -199,10 +209,9 @@ impl ActiveRun {
             self.events.send(Event::Notice { message: left });
         }
         if let Some(Checkpoint { run, record, hash }) = end {
-            let message = format!(
+            self.events.detail(format!(
                 "run {run}: the journal ends at record {record}, which has the hash {hash:.16}"
-            );
-            self.events.send(Event::Notice { message });
+            ));
         }
     }
 }

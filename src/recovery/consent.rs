@@ -99,9 +99,12 @@ impl Question {
 
 impl Run {
     /// Asks for confirmation unless `--yes` or `--check` is set. Returns whether the operator was prompted.
-    pub(super) async fn confirm(&self, question: Question) -> Result<bool, Failure> {
+    pub(super) async fn confirm(&self, mut question: Question) -> Result<bool, Failure> {
         if self.options.yes || self.options.check {
             return Ok(false);
+        }
+        if let Some(first) = question.about.first_mut() {
+            *first = self.session.about_cluster(first);
         }
         let answer = self.operator.ask_yes(&question.about).await;
         question.answered(answer)?;

@@ -2,7 +2,10 @@
 
 use super::journal::directory;
 use super::session::Session;
-use crate::backup::{Backup, Settings};
+use crate::backup::settings::{KEY_FILE, SIGN_WITH, STORE};
+use crate::backup::{KeyFile, Settings, Survey};
+use crate::cluster::decision::WantedCluster;
+use crate::cluster::goal::Goal;
 use crate::cluster::status::{ClusterStatus, DataCopy};
 use crate::formats::snapshot_file::revision_of;
 use crate::journal::{Run, list};
@@ -10,29 +13,68 @@ use jiff::Timestamp;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-/// The timeout for looking up the newest backup in the backup store.
+/// The timeout for the backup store. Its own retries take minutes.
 const STORE_DEADLINE: Duration = Duration::from_secs(10);
 
 impl Session {
-    /// Returns this cluster's saved snapshots and newest backup. Empty if no host was probed or any host has etcd data.
-    pub(super) async fn copies(&self, status: &ClusterStatus) -> Vec<DataCopy> {
-        let mut hosts = status.hosts.values().flat_map(|host| &host.etcd).peekable();
-        let probed = hosts.peek().is_some();
-        if !probed
-            || hosts
-                .any(|etcd| etcd.own_view.is_ok() || (etcd.has_data() && !etcd.database_damaged))
-        {
-            return Vec::new();
+    /// Sets the backup configuration, which also names the cluster.
+    pub(crate) fn use_backups(&mut self, settings: Settings) {
+        (self.cluster, self.backups) = (settings.label(), settings);
+    }
+
+    /// Whether a key file was given, on a machine that cannot take this cluster's backups.
+    pub(crate) fn lacks_signing_key(&self) -> bool {
+        let exists = |name| self.backups.get(name).is_some_and(|path| Path::new(&path).exists());
+        self.backups.get(STORE).is_some() && exists(KEY_FILE) && !exists(SIGN_WITH)
+    }
+
+    /// The state of the backup store, or why it cannot be read; `None` if none is configured. It is read once.
+    pub(crate) async fn survey(&self) -> Option<&Result<Survey, String>> {
+        self.survey.get_or_init(|| survey(&self.backups)).await.as_ref()
+    }
+
+    /// Adds what is outside the hosts, as far as it matters: the store if there is no quorum, and all copies if no host has
+    /// data.
+    pub(super) async fn add_copies(&self, wanted: &WantedCluster, status: &mut ClusterStatus) {
+        if wanted.goal == Goal::CheckUpgrade {
+            let none = || format!("there is no complete backup of `{}`", self.backups.name());
+            status.backup =
+                self.survey().await.cloned().map(|survey| survey?.backup.ok_or_else(none));
         }
+        let hosts = || status.hosts.values().flat_map(|host| &host.etcd);
+        if hosts().any(|etcd| etcd.own_view.as_ref().is_ok_and(|view| view.linearizable_read)) {
+            return;
+        }
+        let has_data = hosts()
+            .any(|etcd| etcd.own_view.is_ok() || (etcd.has_data() && !etcd.database_damaged));
+        let (key, mut found) = (
+            self.backups.key_file().filter(|_| self.backups.path != Path::new("")),
+            self.survey().await.cloned(),
+        );
+        // On a new machine, only the key file knows the store.
+        if let Some(key) = key
+            .as_ref()
+            .filter(|_| found.is_none() && !has_data)
+            .and_then(|path| KeyFile::read(path).ok())
+        {
+            found = survey(&self.backups.clone().with_key(&key)).await;
+        }
+        status.store_error = found.clone().and_then(Result::err);
+        let survey = found.and_then(Result::ok).unwrap_or_default();
+        (status.stored, status.key_file) =
+            (survey.newest, key.map(|path| path.display().to_string()));
+        if !has_data && status.hosts.values().any(|host| host.etcd.is_some()) {
+            status.copies = self.snapshots(status).into_iter().chain(in_store(survey)).collect();
+        }
+    }
+
+    /// Returns the snapshots that runs on this cluster have saved on this machine.
+    fn snapshots(&self, status: &ClusterStatus) -> Vec<DataCopy> {
         let runs = directory().ok().and_then(|root| list(&root).ok()).unwrap_or_default();
         let files = runs.iter().filter(|run| self.has_inventory_of(run)).flat_map(|run| {
             status.hosts.keys().map(|host| run.directory.join(format!("etcd-snapshot-{host}.db")))
         });
-        let mut copies: Vec<DataCopy> = files.filter_map(|file| snapshot(&file)).collect();
-        copies.extend(
-            tokio::time::timeout(STORE_DEADLINE, newest_backup(&self.sources)).await.ok().flatten(),
-        );
-        copies
+        files.filter_map(|file| snapshot(&file)).collect()
     }
 
     /// Whether a past run used one of this session's inventories. Host names alone do not identify a cluster.
@@ -57,14 +99,29 @@ fn snapshot(file: &Path) -> Option<DataCopy> {
     })
 }
 
-async fn newest_backup(inventories: &[String]) -> Option<DataCopy> {
-    let store = Settings::of(inventories).ok()?.store()?.ok()?;
-    let manifest = Backup::newest(&store, None, |_, _| ()).await.ok()?.manifest;
-    Some(DataCopy {
-        kind: "backup".to_owned(),
+async fn survey(settings: &Settings) -> Option<Result<Survey, String>> {
+    let store = settings.store()?;
+    let survey = async { Survey::of(&store?, settings.signers()).await };
+    let survey = tokio::time::timeout(STORE_DEADLINE, survey).await;
+    let late = |_| format!("the backup store did not answer in {} s", STORE_DEADLINE.as_secs());
+    Some(survey.map_err(late).and_then(|survey| survey.map_err(|error| error.to_string())))
+}
+
+/// Returns the recorded changes, and the newest backup.
+fn in_store(survey: Survey) -> impl Iterator<Item = DataCopy> {
+    let copy = |kind: &str, path, at, revision| DataCopy {
+        kind: kind.to_owned(),
         host: None,
-        at: manifest.taken_at.parse().map_or(0, Timestamp::as_second),
-        revision: manifest.etcd.map(|etcd| etcd.revision),
-        path: manifest.id,
-    })
+        path,
+        at,
+        revision,
+    };
+    let changes = survey.newest.filter(|moment| moment.first_change.is_some());
+    let changes =
+        changes.map(|moment| copy("changes", String::new(), moment.at, Some(moment.revision)));
+    changes.into_iter().chain(
+        survey
+            .backup
+            .map(|backup| copy("backup", backup.id, backup.taken_at, survey.backup_revision)),
+    )
 }

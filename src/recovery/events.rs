@@ -50,6 +50,10 @@ impl Session {
             not_read: self.only_looks().then(|| Mutex::new(Problems::default())),
             ask_secret: self.ask_secret,
             snapshot_origin: None,
+            cluster: self.cluster.clone(),
+            // Its backups are those of the main etcd.
+            backups: crate::backup::Settings::default(),
+            survey: tokio::sync::OnceCell::new(),
             repair_source: None,
             patience: self.patience.clone(),
             second: self.second,

@@ -2,7 +2,7 @@
 
 use crate::cluster::decide;
 use crate::cluster::decide::restore_after;
-use crate::cluster::decision::{Decision, Refusal, WantedCluster};
+use crate::cluster::decision::{Action, Decision, Refusal, WantedCluster};
 use crate::cluster::guard::{Change, Guard, Loss};
 use crate::cluster::status::ClusterStatus;
 
@@ -49,7 +49,12 @@ pub(super) fn guarded(
     if decision.action.looks_again() {
         let restore = restore_after(wanted, status).and_then(|(change, source)| {
             let losses = guard.check(wanted, status, &change).ok()?.losses;
-            Some((format!("if there is still no quorum: restore from {source}"), losses))
+            let condition = if decision.action == Action::Rebuild {
+                ""
+            } else {
+                "if there is still no quorum: "
+            };
+            Some((format!("{condition}restore from {source}"), losses))
         });
         let outsiders = Guard::outsiders(wanted, status);
         let repair = ("if quorum returns: set aside the data of non-members".to_owned(), outsiders);

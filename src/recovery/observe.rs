@@ -1,7 +1,6 @@
 //! Probes every host that should run etcd or Kubernetes, and repeats the probe until the cluster settles.
 
 use super::last_run::note_resumable;
-use super::newest_backup::newest_backup;
 use super::session::Session;
 use crate::cluster::decision::WantedCluster;
 use crate::cluster::goal::Goal;
@@ -149,7 +148,7 @@ impl Session {
         };
         loop {
             let begun = Instant::now();
-            let status = observe_telling(pool, &hosts, &limits, &waits_for).await;
+            let mut status = observe_telling(pool, &hosts, &limits, &waits_for).await;
             // Probes again only if enough time is left, because a probe that times out returns less data.
             let in_time = start.elapsed() + begun.elapsed() < total;
             if in_time && limits.busy_host.is_zero() && all_too_busy(&status) {
@@ -164,13 +163,7 @@ impl Session {
             let again = !patience.is_zero() && !enough;
             let slow = too_slow(&status);
             if !in_time || (!again && (looks > 1 || !slow)) {
-                let asks = wanted.goal == Goal::CheckUpgrade;
-                let backup = if asks { newest_backup(&self.sources).await } else { None };
-                let mut status = ClusterStatus {
-                    backup,
-                    copies: Box::pin(self.copies(&status)).await,
-                    ..status
-                };
+                Box::pin(self.add_copies(wanted, &mut status)).await;
                 note_resumable(&mut status);
                 self.compare_layouts(&mut status);
                 return Ok(status);

@@ -49,6 +49,12 @@ pub trait Operator: EventSink {
     /// Shows the last line of a run's output. Machine-readable output omits it, so that `run_finished` stays last.
     fn last_line(&self, _text: &str) {}
 
+    /// Sends a notice that matters only for an audit.
+    #[doc(hidden)]
+    fn detail(&self, message: String) {
+        self.send(crate::event::Event::Notice { message });
+    }
+
     /// Periodically reports slow tasks until the run ends.
     async fn watch(&self) {}
 }

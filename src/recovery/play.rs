@@ -84,6 +84,7 @@ impl Run {
     async fn run_plain(&mut self, pool: &Arc<Pool>) -> Result<u8, Failure> {
         self.need_hosts_of_plays()?;
         let plan = self.compile(None)?;
+        self.check_origin_of_files(pool).await?;
         let destructive = plan
             .plays
             .iter()

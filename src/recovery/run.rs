@@ -7,6 +7,7 @@ use super::operator::Operator;
 use super::selection::Selection;
 use super::session::Session;
 use super::shared::SharedState;
+use crate::backup::Remover;
 use crate::cluster::decision::Decision;
 use crate::cluster::groups::BROKEN_ETCD;
 use crate::error::Failure;
@@ -54,6 +55,8 @@ pub struct Run {
     pub(crate) unread: Vec<String>,
     /// The lines shown above an undo's confirmation prompt. They describe which data is restored and which is lost.
     pub(super) remarks: Vec<String>,
+    /// Deletes the decrypted backup if the process dies. Once the run has begun, `resume` needs those files.
+    pub(crate) decrypted: Option<Arc<Remover>>,
 }
 
 impl Run {
@@ -74,21 +77,36 @@ impl Run {
         if playbooks.iter().all(|playbook| playbook.directory.is_none()) {
             operator.built_in(options);
         }
-        let (journals, begun) = (None, Arc::default());
         Ok(Self {
-            session,
             playbooks,
             goal,
+            unread,
+            ..Self::without_playbooks(session, selection, options, operator)
+        })
+    }
+
+    /// Creates a run that only has the lock and a journal. `selection` names it.
+    pub(crate) fn without_playbooks(
+        session: Session,
+        selection: Selection,
+        options: RunOptions,
+        operator: Arc<dyn Operator>,
+    ) -> Self {
+        Self {
+            session,
+            playbooks: Vec::new(),
+            goal: None,
             selection,
             options,
             operator,
-            journals,
+            journals: None,
             resumes: std::env::var_os(RESUMES).is_some(),
             state: None,
-            begun,
-            unread,
+            begun: Arc::default(),
+            unread: Vec::new(),
             remarks: Vec::new(),
-        })
+            decrypted: None,
+        }
     }
 
     /// Compiles the playbooks into a plan, using the recovery decision if there is one.

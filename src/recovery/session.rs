@@ -1,7 +1,7 @@
 //! Holds the context of a run: the inventory, its variables, and the routes to the hosts.
 
 use super::overruled::Given;
-use crate::backup::RepairSource;
+use crate::backup::{RepairSource, Settings, Survey};
 use crate::cluster::groups::{CONTROL_PLANE, ETCD};
 use crate::distribution::kubespray::groups as kubespray;
 use crate::error::{Problem, Problems};
@@ -15,6 +15,7 @@ use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::Duration;
+use tokio::sync::OnceCell;
 
 /// The timeout for an unresponsive host. A diagnosis must finish within ten seconds even if half of the hosts hang.
 const SILENT_HOST: Duration = Duration::from_secs(7);
@@ -49,6 +50,12 @@ pub struct Session {
     pub(crate) ask_secret: fn(&str) -> std::io::Result<Secret>,
     /// Describes where `etcd_snapshot` came from, if it is known to belong to this cluster.
     pub(crate) snapshot_origin: Option<String>,
+    /// The cluster's name in questions; empty if the inventory is a list of hosts.
+    pub(crate) cluster: String,
+    /// The backup configuration.
+    pub(crate) backups: Settings,
+    /// The state of its store, once that has been read.
+    pub(crate) survey: OnceCell<Option<Result<Survey, String>>>,
     /// The backup that repairs may use, if `--identity` was given.
     pub(crate) repair_source: Option<Arc<RepairSource>>,
     pub(crate) patience: super::Patience,
@@ -80,6 +87,17 @@ impl Session {
             );
         }
         Ok(())
+    }
+
+    /// Starts a question with the cluster's name, so that nobody answers it for the wrong cluster.
+    pub(crate) fn about_cluster(&self, question: &str) -> String {
+        let name =
+            if self.cluster.is_empty() { self.sources.join(" ") } else { self.cluster.clone() };
+        if name.is_empty() {
+            question.to_owned()
+        } else {
+            format!("Cluster {}: {question}", name.escape_debug())
+        }
     }
 
     /// Whether the current command is read-only. Such commands skip input that they cannot read.

@@ -47,7 +47,8 @@ pub(super) fn quorum(decision: &Decision, style: Style) -> String {
 pub(super) fn cost(decision: &Decision, style: Style) -> String {
     let mut text = String::new();
     list(&mut text, &style.bold("data loss:"), &losses(decision));
-    list(&mut text, &style.bold("may follow:"), &decision.may_follow);
+    let follows = if decision.action == Action::Rebuild { "then:" } else { "may follow:" };
+    list(&mut text, &style.bold(follows), &decision.may_follow);
     if let Some(interrupted) = interrupted(decision) {
         text.push_str(&format!("{} {interrupted}\n", style.bold("outage:")));
     }

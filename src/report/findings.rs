@@ -4,7 +4,7 @@ use super::conclusion::further_causes;
 use super::diagnosis::with_causes;
 use super::style::Style;
 use crate::cluster::chain::{Cause, Conclusion};
-use crate::cluster::decision::{Diagnosis, Severity};
+use crate::cluster::decision::{Diagnosis, Remedy, Severity};
 use crate::cluster::kube_view::KubeDiagnosis;
 use crate::cluster::status::ClusterStatus;
 
@@ -18,6 +18,8 @@ pub(crate) struct Findings<'a> {
     pub(crate) kubernetes: Option<&'a KubeDiagnosis>,
     /// The conclusion for Kubernetes and the main etcd.
     pub(crate) conclusion: &'a Conclusion,
+    /// What is wrong with the backups.
+    pub(crate) backups: &'a [Remedy],
     /// Whether the inventory could be read, and all of its hosts probed.
     pub(crate) complete: bool,
 }
@@ -29,6 +31,14 @@ impl Findings<'_> {
 
     /// The severity of the worst part.
     pub(crate) fn severity(&self) -> Severity {
+        self.of_cluster().max(if self.backups.is_empty() {
+            Severity::Ok
+        } else {
+            Severity::Warning
+        })
+    }
+
+    fn of_cluster(&self) -> Severity {
         let kubernetes = self.kubernetes.map(|it| it.severity);
         self.etcds().map(|it| it.severity).chain(kubernetes).max().unwrap_or_default()
     }
@@ -50,8 +60,17 @@ impl Findings<'_> {
             None => [Some(etcd(diagnosis, status, &self.conclusion.causes)), events],
         };
         let text = parts.into_iter().flatten().collect::<Vec<_>>().join("\n");
-        if self.severity() != Severity::Ok {
-            return text;
+        let warnings = self
+            .backups
+            .iter()
+            .map(|it| format!("warning: {}\n", it.what))
+            .collect::<Vec<_>>()
+            .concat();
+        if self.of_cluster() != Severity::Ok {
+            return warnings + &text;
+        }
+        if let Some(first) = self.backups.first() {
+            return format!("{text}{warnings}next: {}\n", first.command);
         }
         if !self.complete || self.etcds().any(|it| !it.unchecked.is_empty()) {
             return format!("{text}next: {}\n", Diagnosis::PARTLY_CHECKED);
@@ -92,8 +111,15 @@ mod tests {
         };
         let conclusion = &Conclusion::default();
         let (events, kubernetes) = (Some(("events", etcd, &status)), Some(&kubernetes));
-        Findings { etcd: (etcd, &status), events, kubernetes, conclusion, complete: true }
-            .text(Style::Plain)
+        Findings {
+            etcd: (etcd, &status),
+            events,
+            kubernetes,
+            conclusion,
+            backups: &[],
+            complete: true,
+        }
+        .text(Style::Plain)
     }
 
     #[test]

@@ -81,6 +81,9 @@ fn in_etcd(decision: &Decision, finding: &Finding, host: &String) -> Option<Stri
         Some((_, Some(source))) if source == host => "restored from its own data",
         Some((_, Some(source))) => return Some(format!("restored from {source}")),
         None if decision.rebuild.iter().any(|one| one.host == *host) => REBUILT,
+        None if decision.action == Action::Rebuild && finding.host.is_some() => {
+            "new member, after the restore"
+        }
         None if etcd.start.contains(host) => "started",
         None if joins || (promised && (removed || restore.is_some() || finding.id.is_none())) => {
             "new member"

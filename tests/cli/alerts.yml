@@ -117,3 +117,14 @@ tests:
         eval_time: 20m
         exp_samples:
           - {labels: '{alertname="DiagnosisStale"}', value: 1}
+  - name: the follower is dead, and has left a gap before
+    input_series:
+      - {series: 'rrecover_diagnosis_timestamp_seconds', values: 0+60x60}
+      - {series: 'rrecover_recorded_changes_age_seconds', values: 3+60x60}
+      - {series: 'rrecover_recorded_changes_gaps', values: 1x60}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 10m
+        exp_samples:
+          - {labels: '{alertname="FollowerStopped"}', value: 1}
+          - {labels: '{alertname="RecordedChangesHaveGap"}', value: 1}

@@ -4,13 +4,25 @@ use super::{home, rrecover};
 use predicates::str::contains;
 
 #[test]
-fn a_hidden_directory_needs_a_cluster_name_and_nothing_is_written_without_it() {
+fn nothing_is_written_for_an_invalid_name_or_over_another_clusters_key() {
     let home = home();
     let init = ["backup", "init", "store", "-i", "hosts.ini"];
-    rrecover(&home, &init).assert().code(1).stderr(contains("add `--cluster NAME`"));
+    rrecover(&home, &init)
+        .arg("--cluster=.hidden")
+        .assert()
+        .code(1)
+        .stderr(contains("add `--cluster NAME`"));
     assert_eq!(home.path().read_dir().expect("the home").count(), 1);
     rrecover(&home, &init).arg("--cluster=prod").assert().success();
-    assert!(home.path().join(".config/rrecover/backup/prod/backup.key").exists());
+    let key = home.path().join(".config/rrecover/backup/prod/backup.key");
+    let before = std::fs::read(&key).expect("the key file");
+    std::fs::write(home.path().join("staging.ini"), "").expect("an inventory");
+    for name in [&[][..], &["--cluster=staging"]] {
+        let mut second =
+            rrecover(&home, &["backup", "init", "store", "-i", "staging.ini", "--identity"]);
+        second.arg(&key).args(name).assert().code(1).stderr(contains("is the key file of `prod`"));
+    }
+    assert_eq!(std::fs::read(&key).expect("the key file"), before);
 }
 
 #[test]

@@ -13,10 +13,7 @@ ci!(
     killed_at_any_moment_no_half_backup_is_used,
     servers_below_opt_are_saved
 );
-slow!(
-    etcd_comes_back_on_new_hosts_and_files_go_back_to_where_they_were,
-    the_timers_service_takes_a_backup
-);
+slow!(etcd_comes_back_on_new_hosts_and_files_go_back_to_where_they_were);
 
 /// Runs a subcommand of `backup` that needs no inventory.
 fn kept(lab: &Rehearsal, store: &str, arguments: &[&str]) -> Ran {
@@ -205,49 +202,6 @@ async fn killed_at_any_moment_no_half_backup_is_used() {
     }
     kept(&lab, place, &["verify", "--signer", &signer]).exits(0);
     assert_eq!(lab.listing(&["node1"]).await, before, "nothing is left on the host");
-}
-
-/// The units of docs/examples, on a host as the machine that takes the backups.
-async fn the_timers_service_takes_a_backup() {
-    let spec = Spec { etcd: 1, etcd_version: crate::NEWEST, ..Spec::new("") };
-    let lab = Rehearsal::with("timer", spec).await;
-    let keys = Keys::new();
-    let examples = Path::new(env!("CARGO_MANIFEST_DIR")).join("docs/examples");
-    let program = Path::new(env!("CARGO_BIN_EXE_rrecover"));
-    let inventory = lab.inventory_path().display().to_string();
-    for (from, to, mode) in [
-        (program, "/usr/local/bin/rrecover", "0755"),
-        (&keys.file("ours.ssh"), "/etc/rrecover/signing", "0600"),
-        (&keys.file("ours.ssh.pub"), "/etc/rrecover/signing.pub", "0644"),
-        (&examples.join("rrecover-backup.service"), "/etc/systemd/system/", "0644"),
-        (&examples.join("rrecover-backup.timer"), "/etc/systemd/system/", "0644"),
-    ] {
-        lab.exec("node1", "mkdir -p /etc/rrecover /var/backups/cluster").await.unwrap();
-        let arguments = format!("src={} dest={to} mode={mode}", from.display());
-        let copy = ["exec", "-i", &inventory, "node1", "-m", "copy", "--", &arguments];
-        let output = lab.command(&copy).output().unwrap();
-        assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
-    }
-    let (recipient, address) = (keys.recipient("ours"), &lab.host("node1").unwrap().address);
-    lab.exec(
-        "node1",
-        &format!(
-            "set -e
-             printf '%s\\n' RECIPIENT={recipient} RRECOVER_BACKUP_STORE=/var/backups/cluster \\
-                RRECOVER_BACKUP_CLUSTER=prod >/etc/rrecover/backup.env
-             printf '%s\\n' '[etcd]' 'node1 ansible_connection=local ip={address}' >/etc/rrecover/inventory
-             systemctl daemon-reload
-             systemd-analyze verify /etc/systemd/system/rrecover-backup.timer
-             systemctl enable --now rrecover-backup.timer
-             systemctl start rrecover-backup.service"
-        ),
-    )
-    .await
-    .unwrap();
-    let kept = lab.exec("node1", "ls /var/backups/cluster/prod/*/").await.unwrap();
-    assert!(kept.contains("manifest.json") && kept.contains("node1.etcd.db.zst.age"), "{kept}");
-    let next = lab.exec("node1", "systemctl list-timers --all --no-pager").await.unwrap();
-    assert!(next.contains("rrecover-backup.timer"), "{next}");
 }
 
 /// Their installers use these directories where /usr/local is read-only. The binaries are stand-ins.

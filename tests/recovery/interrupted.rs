@@ -118,5 +118,9 @@ async fn without_data_every_known_copy_is_listed() {
         };
         assert!(copies.iter().any(is_it), "no {kind} {place}: {said}");
     }
-    assert!(said.contains("next: fetch backup 0") && !said.contains("there is data on"), "{said}");
+    assert!(
+        said.contains("`rrecover play bootstrap-from-backup -e backup=latest")
+            && !said.contains("there is data on"),
+        "{said}"
+    );
 }

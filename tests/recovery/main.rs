@@ -78,12 +78,15 @@ mod second_etcd;
 mod selinux;
 mod servers;
 mod shared;
+mod site;
 mod snapshot;
 mod stopped;
+mod timers;
 mod tutorial;
 mod undone;
 mod unreadable_log;
 mod updated;
+mod worst_day;
 
 use rrecover::lab::EtcdVersion;
 

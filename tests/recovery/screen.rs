@@ -58,7 +58,7 @@ async fn a_lost_quorum_takes_one_screen_before_the_question_and_ends_with_the_re
     for size in [(80, 24), (120, 40)] {
         lab.lose(&ALL[1..]).await;
         let window = Window::open(&lab, size);
-        let before = window.lines_above("Restore etcd from node1?").await;
+        let before = window.lines_above("Cluster ").await;
         assert!(before.len() <= 30, "{}", before.join("\n"));
         window.lines_above("Type `yes`").await;
         assert!(window.tmux().args(["send-keys", "yes", "Enter"]).status().unwrap().success());

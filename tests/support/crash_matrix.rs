@@ -6,7 +6,7 @@
 //!
 //! With `RRECOVER_KILL_SEED`, only every fourth record is a kill point, and the seed selects which.
 
-use crate::cut_off::{Operator, hosts_of_step, kill_when, last_words, run_directories};
+use crate::cut_off::{EXITED, Operator, hosts_of_step, kill_when, last_words, run_directories};
 use rrecover::lab::Lab;
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{Read as _, Seek as _, SeekFrom};
@@ -244,7 +244,7 @@ pub(crate) async fn assert_hosts_match(
     }
     let mut hosts = hosts(lab).await;
     // A run that is killed after its last record leaves its lock, which the next one knows to be stale.
-    let unlocked = last_words(operator).contains("the journal ends at record");
+    let unlocked = last_words(operator).ends_with(EXITED);
     hosts.retain(|line| unlocked || !line.ends_with("/rrecover/lock"));
     let missing: Vec<_> = expected.difference(&hosts).collect();
     let more: Vec<_> = hosts.difference(&expected).collect();

@@ -17,6 +17,9 @@ pub(crate) trait Operator {
     fn inventory(&self) -> PathBuf;
 }
 
+/// Ends the log of a run that exited before it could be killed.
+pub(crate) const EXITED: &str = "(exited)\n";
+
 /// The binary with arguments, for an operator who has nothing but this home: its journals are in `state` there.
 pub(crate) fn rrecover(home: &Path, arguments: &[&str]) -> Command {
     let mut command = Command::new(env!("CARGO_BIN_EXE_rrecover"));
@@ -95,6 +98,7 @@ fn start_until(
     while !reached() {
         if let Some(status) = child.try_wait().unwrap() {
             assert!(status.success(), "before {point}: {status}\n{}", last_words(lab));
+            std::fs::write(log(lab), last_words(lab) + EXITED).unwrap();
             return None;
         }
         assert!(start.elapsed() < Duration::from_secs(600), "{point} is never reached");

@@ -7,68 +7,132 @@ use std::collections::HashMap;
 /// What controllers delete in the normal life of a namespace.
 const ROUTINE: [&str; 6] =
     ["controllerrevisions", "endpoints", "endpointslices", "jobs", "pods", "replicasets"];
+/// Deletions that begin at most so many milliseconds apart count as one.
+pub(super) const BURST: i64 = 2000;
+/// How far the search goes on before a deletion, in milliseconds. It covers grace periods and clock skew.
+const MARGIN: i64 = 600_000;
 
-/// The last deletion of each object since the last gap, by resource, namespace and name: the revision at which it began,
-/// and that at which it ended.
-#[derive(Default)]
-pub(super) struct Deletions {
-    objects: HashMap<(String, String, String), (i64, Option<i64>)>,
-    /// Whether a deletion was recorded before a gap.
-    forgotten: bool,
+/// Whether controllers delete such objects all the time.
+pub(super) fn is_routine(entry: &Entry) -> bool {
+    ROUTINE.contains(&entry.resource.as_str())
 }
 
-impl Deletions {
-    /// Takes the next change of the log; `None` is a gap.
-    pub(super) fn note(&mut self, entry: Option<Entry>) {
-        let Some(Entry { revision, what, resource, namespace, name, .. }) = entry else {
-            self.forgotten |= self.objects.drain().next().is_some();
-            return;
+/// The last deletion of one object.
+struct Deletion {
+    /// Its earliest change that was seen.
+    began: Entry,
+    /// The revision at which the object was gone.
+    ended: Option<i64>,
+    /// Whether a change from before this deletion was seen.
+    is_whole: bool,
+}
+
+/// A search that gets the changes of the selected objects and of their namespace, the newest first.
+pub(super) struct Search<'a> {
+    selection: &'a Selection,
+    since: Option<i64>,
+    objects: HashMap<String, Deletion>,
+    /// When the last deletion of selected objects began, as far as is known.
+    found: Option<i64>,
+    /// Whether the search has ended at a gap.
+    pub(super) gap: bool,
+}
+
+impl<'a> Search<'a> {
+    pub(super) fn new(selection: &'a Selection, since: Option<i64>) -> Self {
+        Self { selection, since, objects: HashMap::new(), found: None, gap: false }
+    }
+
+    fn namespace(&self) -> String {
+        format!("namespaces {}", self.selection.namespace.as_deref().unwrap_or_default())
+    }
+
+    /// Whether changes from this time can still matter.
+    pub(super) fn needs(&self, time: i64) -> bool {
+        let Some(found) = self.found.filter(|_| self.since.is_none()) else {
+            return time >= self.since.unwrap_or(0);
         };
-        if matches!(what, "terminating" | "deleted") {
-            let deletion =
-                self.objects.entry((resource, namespace, name)).or_insert((revision, None));
-            let began = if deletion.1.is_some() { revision } else { deletion.0 };
-            *deletion = (began, (what == "deleted").then_some(revision));
+        // A namespace can be terminating for days, without a change.
+        let open = self.objects.get(&self.namespace()).filter(|it| !it.is_whole);
+        let requested = open.map_or(found, |it| it.began.requested.unwrap_or(0));
+        time >= found.min(requested) - MARGIN
+    }
+
+    /// Takes the change before those that it has.
+    pub(super) fn note(&mut self, entry: Entry) {
+        if self.since.is_some_and(|since| entry.at < since) {
+            return;
+        }
+        let (object, at) = (entry.object(), entry.requested.unwrap_or(entry.at).min(entry.at));
+        let counts = if self.selection.kind.is_some() {
+            object != self.namespace()
+        } else {
+            !is_routine(&entry)
+        };
+        let continues = match self.objects.get_mut(&object) {
+            Some(known) if entry.what == "terminating" && !known.is_whole => {
+                known.began = entry;
+                true
+            }
+            Some(known) => {
+                known.is_whole = true;
+                false
+            }
+            None if entry.deletes() => {
+                let (ended, time) = ((entry.what == "deleted").then_some(entry.revision), entry.at);
+                self.objects.insert(object, Deletion { began: entry, ended, is_whole: false });
+                self.found.is_none_or(|found| time >= found - BURST)
+            }
+            None => false,
+        };
+        if counts && continues {
+            self.found = Some(self.found.map_or(at, |found| found.min(at)));
         }
     }
 
-    /// The revision at which the selection's deletion began, or why that is not known.
-    pub(super) fn last(mut self, selection: &Selection) -> Result<i64, String> {
-        let namespace = selection.namespace.clone().unwrap_or_default();
-        let whole = self.objects.remove(&("namespaces".to_owned(), String::new(), namespace));
-        if selection.kind.is_none() && whole.is_some() {
-            self.objects.retain(|(resource, ..), _| !ROUTINE.contains(&resource.as_str()));
+    /// The change with which the selection's deletion began, or why that is not known.
+    pub(super) fn last(mut self) -> Result<Entry, String> {
+        let selection = self.selection;
+        if selection.kind.is_none() && self.found.is_some() {
+            self.objects.retain(|_, deletion| !is_routine(&deletion.began));
         }
+        let whole = self.objects.remove(&self.namespace());
         // An object that is named may also have been deleted before its namespace.
-        let is_separate = |at: &i64| {
-            whole.is_none_or(|(began, ended)| {
-                ended.is_some_and(|ended| *at > ended || *at < began && selection.name.is_some())
+        let is_separate = |entry: &Entry| {
+            whole.as_ref().is_none_or(|Deletion { began, ended, .. }| {
+                ended.is_some_and(|ended| {
+                    entry.revision > ended
+                        || entry.revision < began.revision && selection.name.is_some()
+                })
             })
         };
-        let separate: Vec<i64> =
-            self.objects.values().map(|(began, _)| *began).filter(is_separate).collect();
-        let reason = match (&separate[..], whole) {
-            (&[began], _)
-                if selection.selector.is_none()
+        let mut separate: Vec<Entry> =
+            self.objects.into_values().map(|it| it.began).filter(is_separate).collect();
+        separate.sort_by_key(|entry| entry.revision);
+        let is_one = separate.windows(2).all(|pair| pair[1].at - pair[0].at <= BURST);
+        let reason = match (separate.into_iter().next(), whole) {
+            (Some(first), whole)
+                if is_one
+                    && selection.selector.is_none()
                     && (whole.is_none() || selection.kind.is_some()) =>
             {
-                return Ok(began);
+                return Ok(first);
             }
             // A namespace is deleted last, when it is empty.
-            (_, Some((began, ended))) if ended == Some(began) => {
+            (_, Some(whole)) if whole.began.what == "deleted" => {
                 "the start of the namespace's deletion is not recorded, or is encrypted"
             }
-            ([], Some((began, _))) => return Ok(began),
-            (_, Some((began, _))) => &format!(
+            (None, Some(whole)) => return Ok(whole.began),
+            (_, Some(whole)) => &format!(
                 "objects were deleted after the namespace was created again; for the moment before the \
                  namespace was deleted, replace `--before-deletion` with `--at {}`",
-                began - 1
+                whole.began.revision - 1
             ),
-            ([], _) if self.forgotten => {
-                "the recording has a gap after the last recorded deletion, so a later deletion may be missing"
+            (None, _) if self.gap => {
+                "the recording has a gap, and no deletion of the selected objects is recorded after it"
             }
-            ([], _) => "no deletion of the selected objects is recorded",
-            ([_], _) => "`--selector` cannot match deletions, which are recorded without labels",
+            (None, _) => "no deletion of the selected objects is recorded",
+            _ if is_one => "`--selector` cannot match deletions, which are recorded without labels",
             _ => "several of the selected objects were deleted, at different times",
         };
         Err(reason.to_owned())
@@ -80,19 +144,28 @@ mod tests {
     use super::*;
 
     /// `history` has a word for each revision: `gap`, what happened to the namespace, or `-RESOURCE` for a deletion in it.
+    /// Revisions are a second apart, and `later` is a day.
     fn assert_chosen(history: &'static str, selection: &Selection, expected: Result<i64, &str>) {
-        let mut deletions = Deletions::default();
-        for (revision, word) in (0..).zip(history.split(' ')) {
+        let selection = Selection { namespace: Some("shop".into()), ..selection.clone() };
+        let (mut search, mut at) = (Search::new(&selection, None), 1 << 40);
+        for (revision, word) in (0..).zip(history.split(' ')).collect::<Vec<_>>().into_iter().rev()
+        {
+            at -= if word == "later" { 86_400_000 } else { 1000 };
+            search.gap = word == "gap";
+            if search.gap || !search.needs(at) {
+                break;
+            }
             let (what, key) =
                 word.strip_prefix('-').map_or((word, ["namespaces", "", "shop"]), |resource| {
                     ("deleted", [resource, "shop", "a"])
                 });
-            let [resource, namespace, name] = key.map(str::to_owned);
-            let entry = Entry { at: 0, revision, what, resource, namespace, name };
-            deletions.note((word != "gap").then_some(entry));
+            let ([resource, namespace, name], requested) =
+                (key.map(str::to_owned), (word == "terminating").then_some(at));
+            if word != "later" {
+                search.note(Entry { at, revision, requested, what, resource, namespace, name });
+            }
         }
-        let found =
-            deletions.last(&Selection { namespace: Some("shop".into()), ..selection.clone() });
+        let found = search.last().map(|began| began.revision);
         match expected {
             Ok(began) => assert_eq!(found, Ok(began), "{history}"),
             Err(words) => assert!(found.unwrap_err().contains(words), "{history}"),
@@ -107,6 +180,9 @@ mod tests {
             ("terminating deleted created gap", Err("the recording has a gap")),
             ("terminating gap deleted", Err("the start")),
             ("created gap", Err("no deletion")),
+            ("created terminating later later deleted created later -pods", Ok(1)),
+            ("-secrets later -services -pods -configmaps", Ok(2)),
+            ("-secrets -pods -pods -pods -configmaps", Err("at different times")),
         ] {
             assert_chosen(history, &Selection::default(), expected);
         }

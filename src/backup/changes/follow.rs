@@ -1,9 +1,11 @@
 //! Runs `backup follow` (the *follower*), which concurrently records etcd's changes, stores them, and takes backups.
 
+use super::merged::PERIOD;
+use super::reader::Reader;
 use super::recorder::{ANSWER, Ended, Recorder, answer, head, now};
 use super::segment::Name;
 use super::timeline::{Timeline, taken};
-use crate::backup::{Console, Manifest, Recipients, Store, Trusted};
+use crate::backup::{Console, Manifest, Recipients, Store, Trusted, merge};
 use crate::error::{Failure, Kind};
 use crate::etcd_api::Client;
 use crate::monitoring::Exposition;
@@ -29,6 +31,8 @@ const TICK: Duration = Duration::from_secs(1);
 /// How long connecting to a member may take, and writing a segment.
 const CONNECT: Duration = Duration::from_secs(30);
 const WRITE: Duration = Duration::from_secs(60);
+/// While this follower writes so many segments, another one writes at least one.
+const COMPARED: usize = 3;
 /// The pause after a backup that has failed.
 const RETRY: Duration = Duration::from_secs(15);
 
@@ -118,6 +122,7 @@ impl Follower<'_> {
         tokio::select! {
             failed = self.record(&mut recorder, &spool) => return failed.map(|never| match never {}),
             never = self.take_backups(back_up) => match never {},
+            never = self.merge_segments() => match never {},
             () = &mut storing => return Ok(()),
             () = stop => {}
         }
@@ -141,8 +146,8 @@ impl Follower<'_> {
     /// Where the newest timeline of the store ends.
     async fn resume(&self) -> Result<Option<Recorder>, Failure> {
         let Some(timeline) = Timeline::all(self.store).await?.pop() else { return Ok(None) };
-        let Some((_, last)) = timeline.ends(self.store).await? else { return Ok(None) };
-        match timeline.read(self.store, last, &Trusted::of(self.key)).await {
+        let Some(last) = timeline.end(self.store).await? else { return Ok(None) };
+        match Reader::new(timeline, self.store, &Trusted::of(self.key)).segment(last).await {
             Ok(segment) => {
                 let header = segment.header;
                 self.update(|state| state.stored = (last.last, header.complete_until));
@@ -155,7 +160,13 @@ impl Follower<'_> {
                 )))
             }
             Err(failure) if failure.kind == Kind::Refused => {
-                self.console.talk(&format!("{}; starting a new timeline", failure.message));
+                let is_other_key = failure.message.contains("not a trusted key");
+                let why = if is_other_key {
+                    "the last changes were signed with another key"
+                } else {
+                    &failure.message
+                };
+                self.console.talk(&format!("{why}; starting a new timeline"));
                 Ok(None)
             }
             Err(failure) => Err(failure),
@@ -177,7 +188,9 @@ impl Follower<'_> {
             Box::pin(async move { Ok::<_, String>((&*host.name, connect(host).await?)) })
         });
         let first = timeout(CONNECT, select_ok(attempts)).await;
-        first.map_err(|_| "no member has quorum".to_owned())?.map(|(member, _)| member)
+        first
+            .map_err(|_| format!("no member answered within {} s", CONNECT.as_secs()))?
+            .map(|(member, _)| member)
     }
 
     async fn record(
@@ -293,6 +306,7 @@ impl Follower<'_> {
 
     /// Stores segments in their order, so that the store never has a hole.
     async fn store_segments(&self, mut spooled: Receiver<Spooled>) {
+        let mut own = Vec::new();
         while let Some(Spooled { timeline, name, complete_until, mut file }) = spooled.recv().await
         {
             let mut write = async || {
@@ -313,6 +327,34 @@ impl Follower<'_> {
                 self.console.talk("the store accepts changes again");
             }
             self.update(|state| state.stored = (name.last, complete_until));
+            if own.len() < COMPARED {
+                own.push(name);
+                self.warn_of_other_follower(timeline, &own).await;
+            }
+        }
+    }
+
+    /// Looks for segments that this follower has not written, once it has written enough of its `own`.
+    async fn warn_of_other_follower(&self, timeline: Timeline, own: &[Name]) {
+        let listed = async {
+            tokio::try_join!(timeline.single_segments(self.store), Timeline::by_end(self.store))
+        };
+        if own.len() == COMPARED
+            && let Ok(Ok((all, ends))) = timeout(ANSWER, listed).await
+            && (all.iter().chain(ends.iter().map(|(_, end)| end)))
+                .any(|name| name.closed > own[0].closed && !own.contains(name))
+        {
+            self.console.talk("warning: another follower is recording this cluster; one is enough");
+        }
+    }
+
+    /// Merges the older segments of all timelines, now and after each period.
+    async fn merge_segments(&self) -> Infallible {
+        loop {
+            if let Err(error) = merge(self.store).await {
+                self.console.talk(&format!("warning: older segments were not merged, but `backup prune` merges them too: {error}"));
+            }
+            sleep(Duration::from_millis(PERIOD.unsigned_abs())).await;
         }
     }
 
@@ -364,7 +406,7 @@ impl Follower<'_> {
                 Err(failure) => {
                     self.console.talk(&format!(
                         "no backup was taken; trying again in {RETRY:?}: {}",
-                        failure.message
+                        [&[failure.message][..], &failure.causes].concat().join("; ")
                     ));
                     sleep(RETRY).await;
                 }

@@ -1,21 +1,21 @@
 //! Derives the history of Kubernetes objects from the recorded changes of their etcd keys.
 
-use super::deletions::Deletions;
-use super::point::Point;
+use super::deletions::Search;
+use super::reader::Reader;
+use super::segment::{Name, Revision};
 use super::timeline::Timeline;
 use crate::backup::{Identities, Selection, Store, Trusted};
 use crate::error::{Failure, Kind};
 use crate::etcd_api::Event;
-use futures_util::{StreamExt as _, stream};
+use futures_util::TryStreamExt as _;
 use prost::Message;
+use std::pin::pin;
 
 /// What Kubernetes writes all the time; shown only if it is asked for.
 const NOISE: [&str; 3] = ["events", "leases", "masterleases"];
 /// Resources whose keys have another name.
 const RENAMED: [(&str, &str); 3] =
     [("specs", "services"), ("minions", "nodes"), ("controllers", "replicationcontrollers")];
-/// How many segments are read ahead.
-const AHEAD: usize = 4;
 
 /// One change of one object.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -23,6 +23,8 @@ pub(crate) struct Entry {
     /// When it was recorded, in milliseconds since 1970.
     pub(crate) at: i64,
     pub(crate) revision: i64,
+    /// The `deletionTimestamp` of a terminating object, by the API server's clock.
+    pub(crate) requested: Option<i64>,
     /// `created`, `changed`, `terminating` or `deleted`.
     pub(crate) what: &'static str,
     /// `deployments`, or `widgets.example.com`.
@@ -30,6 +32,19 @@ pub(crate) struct Entry {
     /// Empty if it is in none.
     pub(crate) namespace: String,
     pub(crate) name: String,
+}
+
+impl Entry {
+    /// `configmaps shop/settings`, which identifies the object.
+    pub(crate) fn object(&self) -> String {
+        let slash = if self.namespace.is_empty() { "" } else { "/" };
+        format!("{} {}{slash}{}", self.resource, self.namespace, self.name)
+    }
+
+    /// Whether this change starts, continues or completes a deletion.
+    pub(super) fn deletes(&self) -> bool {
+        matches!(self.what, "terminating" | "deleted")
+    }
 }
 
 /// The recorded changes of a store.
@@ -41,61 +56,97 @@ pub(crate) struct Log<'a> {
 
 impl Log<'_> {
     /// Shows each change of the selected objects and of their namespace since `since` (milliseconds since 1970), in order.
-    /// `None` stands for a gap, in which anything may have happened. Labels are not looked at.
+    /// `None` stands for a gap, in which anything may have happened. Labels are not looked at. Returns the number of
+    /// changes to keys that are not Kubernetes objects.
     pub(crate) async fn read(
         &self,
         selection: &Selection,
         since: i64,
         mut each: impl FnMut(Option<Entry>),
-    ) -> Result<(), Failure> {
-        let mut any = false;
+    ) -> Result<usize, Failure> {
+        let (mut any, mut others) = (false, 0);
         for timeline in Timeline::all(self.store).await? {
-            let names = timeline
-                .segments(self.store, |name| name.closed >= since && name.first <= name.last)
-                .await?;
-            let read = |name| timeline.read(self.store, name, self.trusted);
-            let (mut segments, mut reached) = (stream::iter(names).map(read).buffered(AHEAD), 0);
-            while let Some(segment) = segments.next().await {
-                for revision in segment?.revisions(self.identities).await? {
-                    if revision.number <= reached {
+            let is_needed = |name: Name| name.closed >= since && name.has_revisions();
+            let mut objects = timeline.newest(self.store, |name| name.closed >= since).await?;
+            objects.retain(|object| is_needed(object.name));
+            let reader = Reader::new(timeline, self.store, self.trusted);
+            let (mut segments, mut reached) = (pin!(reader.forwards(objects)), 0);
+            while let Some(segment) = segments.try_next().await? {
+                if !is_needed(segment.0) {
+                    continue;
+                }
+                for revision in reader.verify(&segment)?.revisions(self.identities).await? {
+                    if revision.number <= reached || revision.at < since {
                         continue;
                     }
                     if std::mem::replace(&mut any, true) && revision.number != reached + 1 {
                         each(None);
                     }
                     reached = revision.number;
-                    let entries = revision
-                        .events
-                        .iter()
-                        .filter_map(|event| entry(event, revision.at, selection));
-                    entries.filter(|entry| entry.at >= since).map(Some).for_each(&mut each);
+                    others += revision.events.iter().filter(|event| is_other(event)).count();
+                    entries(&revision, selection).map(Some).for_each(&mut each);
                 }
             }
         }
-        Ok(())
+        Ok(others)
     }
 
-    /// The revision before the last deletion of the selected object began, or that of its namespace. `since` is as
-    /// for [`Self::read`].
+    /// Finds where the last deletion of the selected objects, or of their namespace, began. It reads backwards from now:
+    /// to `since` (milliseconds since 1970) if that is given, and otherwise until it has the whole deletion.
     ///
     /// # Errors
-    /// If none was recorded, if several objects were deleted one by one, or if a gap may hide a later deletion.
-    pub(crate) async fn before_deletion(
+    /// If none was recorded, if several objects were deleted at different times, or if a gap may hide a later deletion.
+    pub(crate) async fn last_deletion(
         &self,
         selection: &Selection,
-        since: i64,
-    ) -> Result<Point, Failure> {
-        let mut deletions = Deletions::default();
-        self.read(selection, since, |entry| deletions.note(entry)).await?;
-        deletions.last(selection).map(|began| Point::Revision(began - 1)).map_err(|message| {
+        since: Option<i64>,
+    ) -> Result<Entry, Failure> {
+        let mut search = Search::new(selection, since);
+        'timelines: for (timeline, _) in Timeline::by_end(self.store).await?.into_iter().rev() {
+            let reader = Reader::new(timeline, self.store, self.trusted);
+            let (mut segments, mut reached) = (pin!(reader.backwards().await?), None);
+            while let Some(segment) = segments.try_next().await? {
+                if !search.needs(segment.0.closed) {
+                    break 'timelines;
+                }
+                for revision in
+                    reader.verify(&segment)?.revisions(self.identities).await?.iter().rev()
+                {
+                    if reached.is_some_and(|reached| revision.number >= reached) {
+                        continue;
+                    }
+                    if reached.is_some_and(|reached| revision.number + 1 < reached) {
+                        search.gap = true;
+                        break 'timelines;
+                    }
+                    reached = Some(revision.number);
+                    entries(revision, selection).for_each(|entry| search.note(entry));
+                }
+            }
+            if reached.is_some() {
+                search.gap = search.needs(timeline.began())
+                    && Timeline::all(self.store).await?.first() != Some(&timeline);
+                break;
+            }
+        }
+        search.last().map_err(|message| {
             Failure::new(Kind::Refused, message)
                 .hint("nothing was changed; `rrecover backup log` shows what happened, and `--at REVISION` selects the moment to restore")
         })
     }
 }
 
-/// The change of a key, if it is that of a selected object or of its namespace.
-fn entry(event: &Event, at: i64, selection: &Selection) -> Option<Entry> {
+fn entries(revision: &Revision, selection: &Selection) -> impl Iterator<Item = Entry> {
+    revision.events.iter().filter_map(|event| entry(event, revision.at, selection))
+}
+
+/// Whether the key is no object's. The API server's own keys do not count.
+fn is_other(event: &Event) -> bool {
+    object_of(event).is_none() && !event.kv.key.starts_with(b"compact_rev_key")
+}
+
+/// The group (with a leading dot), resource, namespace and name that a key stands for.
+fn object_of(event: &Event) -> Option<(String, &str, &str, &str)> {
     let key = std::str::from_utf8(&event.kv.key).ok()?;
     // The first part is the API server's prefix.
     let (group, parts) = match key.split('/').skip(2).collect::<Vec<_>>()[..] {
@@ -112,19 +163,27 @@ fn entry(event: &Event, at: i64, selection: &Selection) -> Option<Entry> {
         .iter()
         .find(|(old, _)| *old == resource && group.is_empty())
         .map_or(resource, |(_, new)| new);
+    Some((group, resource, namespace, name))
+}
+
+/// The change of a key, if it is that of a selected object or of its namespace.
+fn entry(event: &Event, at: i64, selection: &Selection) -> Option<Entry> {
+    let (group, resource, namespace, name) = object_of(event)?;
     let is =
         |wanted: &Option<String>, found: &str| wanted.as_ref().is_none_or(|wanted| wanted == found);
     let of_kind =
         selection.kind.as_ref().map_or(!NOISE.contains(&resource), |kind| is_kind(resource, kind));
     let is_namespace = resource == "namespaces" && selection.namespace.as_deref() == Some(name);
     (is_namespace || of_kind && is(&selection.namespace, namespace) && is(&selection.name, name))
-        .then(|| Entry {
+        .then(|| deletion_time(&event.kv.value))
+        .map(|requested| Entry {
             at,
+            requested,
             revision: event.kv.mod_revision,
             what: match event.kv.version {
                 _ if event.deleted => "deleted",
                 1 => "created",
-                _ if is_terminating(&event.kv.value) => "terminating",
+                _ if requested.is_some() => "terminating",
                 _ => "changed",
             },
             resource: format!("{resource}{group}"),
@@ -158,20 +217,35 @@ struct Object {
 
 #[derive(Message)]
 struct Metadata {
-    #[prost(bytes, optional, tag = "9")]
-    deletion_timestamp: Option<Vec<u8>>,
+    #[prost(message, optional, tag = "9")]
+    deletion_timestamp: Option<Time>,
 }
 
-/// Whether somebody has asked for the object's deletion. An encrypted value does not say.
-fn is_terminating(value: &[u8]) -> bool {
-    match value.strip_prefix(b"k8s\0") {
-        Some(binary) => Envelope::decode(binary)
-            .ok()
-            .and_then(|it| it.object?.metadata?.deletion_timestamp)
-            .is_some(),
-        None => serde_json::from_slice::<serde_json::Value>(value)
-            .is_ok_and(|object| object["metadata"]["deletionTimestamp"].is_string()),
+#[derive(Message)]
+struct Time {
+    #[prost(int64, tag = "1")]
+    seconds: i64,
+}
+
+/// When the object's deletion was requested, in milliseconds since 1970. An encrypted value does not say.
+fn deletion_time(value: &[u8]) -> Option<i64> {
+    if let Some(binary) = value.strip_prefix(b"k8s\0") {
+        return Some(
+            Envelope::decode(binary)
+                .ok()?
+                .object?
+                .metadata?
+                .deletion_timestamp?
+                .seconds
+                .saturating_mul(1000),
+        );
     }
+    let object = serde_json::from_slice::<serde_json::Value>(value).ok()?;
+    object["metadata"]["deletionTimestamp"]
+        .as_str()?
+        .parse()
+        .ok()
+        .map(jiff::Timestamp::as_millisecond)
 }
 
 #[cfg(test)]

@@ -8,16 +8,24 @@
 mod deletions;
 mod follow;
 mod log;
+mod mass_deletion;
+mod merged;
+mod period;
 mod point;
+mod reader;
 mod recorder;
 mod replay;
 mod scratch;
 mod segment;
+#[cfg(test)]
+mod tests;
 mod timeline;
+mod typed_time;
 
 pub(crate) use follow::Follower;
 pub(crate) use log::{Entry, Log};
-pub(crate) use point::{Point, moment};
+pub(crate) use mass_deletion::{Burst, Shown};
+pub(crate) use period::{Period, recorded};
+pub(crate) use point::{Point, time, utc};
 pub(crate) use replay::Replay;
 pub(super) use timeline::Timeline;
-pub(crate) use timeline::recorded;

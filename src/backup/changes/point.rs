@@ -1,11 +1,16 @@
 //! Parses the point in time that `--at` names, and finds its revision.
 
+use super::period::recorded;
+use super::reader::Reader;
 use super::segment::Name;
-use super::timeline::{Timeline, recorded, taken};
+use super::timeline::{Timeline, taken};
+use super::typed_time::{self, EXAMPLES};
 use crate::backup::{Backup, Console, Identities, Store, Trusted};
 use crate::error::{Failure, Kind};
-use jiff::tz::TimeZone;
-use jiff::{Timestamp, civil};
+use crate::units::exact_time;
+use futures_util::TryStreamExt as _;
+use jiff::{Timestamp, Zoned};
+use std::pin::pin;
 use std::str::FromStr;
 
 /// A time is known well enough to within so many milliseconds.
@@ -27,25 +32,27 @@ impl FromStr for Point {
 
     fn from_str(text: &str) -> Result<Self, String> {
         let text = text.trim();
-        // As times are printed.
-        let utc = text.strip_suffix(" UTC").map(|time| format!("{time}Z"));
-        let local = || text.parse::<civil::DateTime>().ok()?.to_zoned(TimeZone::system()).ok();
         if text == "latest" {
             Ok(Self::Latest)
         } else if let Ok(revision @ 1..) = text.parse() {
             Ok(Self::Revision(revision))
-        } else if let Some(time) =
-            utc.as_deref().unwrap_or(text).parse().ok().or_else(|| Some(local()?.timestamp()))
-        {
-            Ok(Self::Time(Timestamp::as_millisecond(time)))
         } else {
-            Err("write `latest`, a revision, or a time such as `2026-03-01T14:05:00Z` or `2026-03-01 15:05` (local time)".to_owned())
+            time(text)
+                .map(Self::Time)
+                .map_err(|_| format!("write `latest`, a revision, or a time such as {EXAMPLES}"))
         }
     }
 }
 
-/// Milliseconds since 1970 as `--at` reads them.
-pub(crate) fn moment(milliseconds: i64) -> String {
+/// Parses a time, as milliseconds since 1970. The error has examples.
+pub(crate) fn time(text: &str) -> Result<i64, String> {
+    let time =
+        typed_time::parse(text, &Zoned::now()).filter(|_| text.trim().parse::<i64>().is_err());
+    time.map(Timestamp::as_millisecond).ok_or_else(|| format!("write a time such as {EXAMPLES}"))
+}
+
+/// Formats milliseconds since 1970 in UTC, for programs.
+pub(crate) fn utc(milliseconds: i64) -> String {
     let time = Timestamp::from_millisecond(milliseconds).unwrap_or_default();
     time.strftime("%Y-%m-%dT%H:%M:%S%.3fZ").to_string()
 }
@@ -60,6 +67,11 @@ pub(super) struct Target {
 }
 
 impl Point {
+    /// Its time in milliseconds since 1970, if it is given as one.
+    pub(crate) fn as_time(self) -> Option<i64> {
+        if let Self::Time(time) = self { Some(time) } else { None }
+    }
+
     /// Finds the revision.
     ///
     /// # Errors
@@ -71,20 +83,23 @@ impl Point {
         console: &dyn Console,
     ) -> Result<Target, Failure> {
         let mut found: Option<Target> = None;
-        for timeline in Timeline::all(store).await?.into_iter().rev() {
-            let Some((start, end)) = timeline.ends(store).await? else { continue };
+        for (timeline, end) in Timeline::by_end(store).await?.into_iter().rev() {
             let target = |revision| Target { timeline, revision, end };
             match self {
                 Self::Latest
                     if timeline.bases(store, trusted, (end.closed, 1)).await?.is_empty() =>
                 {
-                    let until = moment(end.closed);
+                    must_be_trusted(Reader::new(timeline, store, trusted), end).await?;
+                    let until = exact_time(end.closed);
                     console.talk(&format!("warning: the changes up to {until} are left out: no backup was completed in that period"));
                 }
                 Self::Latest => {
                     return must_be_newest(store, trusted, end).await.map(|()| target(end.last));
                 }
-                Self::Revision(revision) if (start.first - 1..=end.last).contains(&revision) => {
+                Self::Revision(revision)
+                    if revision <= end.last
+                        && revision + 1 >= timeline.first_revision(store).await? =>
+                {
                     if found.is_some_and(|newer| newer.timeline.cluster_id != timeline.cluster_id) {
                         console.talk(&format!(
                             "warning: revision {revision} occurred both before and after a restore, and the later occurrence is \
@@ -95,9 +110,7 @@ impl Point {
                 }
                 Self::Time(time) if (timeline.began()..=end.closed).contains(&time) => {
                     let keys = (trusted, identities);
-                    return revision_at(time, store, keys, (timeline, start, end), console)
-                        .await
-                        .map(target);
+                    return revision_at(time, store, keys, timeline, console).await.map(target);
                 }
                 _ => {}
             }
@@ -108,10 +121,10 @@ impl Point {
         let what = match self {
             Self::Latest => "the store has no restorable changes".to_owned(),
             Self::Revision(revision) => format!("revision {revision} is not recorded"),
-            Self::Time(time) => format!("the moment {} is not recorded", moment(time)),
+            Self::Time(time) => format!("the moment {} is not recorded", exact_time(time)),
         };
         let mut failure = Failure::new(Kind::Refused, what);
-        failure.causes = recorded(store).await?;
+        failure.causes = recorded(store).await?.iter().map(ToString::to_string).collect();
         let hint = if failure.causes.is_empty() {
             "nothing was changed; leave out `--at` for the newest backup; `rrecover backup follow` records changes"
         } else {
@@ -121,37 +134,60 @@ impl Point {
     }
 }
 
-/// The last revision before a time, in a timeline with its first and its last segment.
+/// The last revision before a time, in a timeline that has that time.
 async fn revision_at(
     time: i64,
     store: &Store,
     (trusted, identities): (&Trusted, &Identities),
-    (timeline, start, end): (Timeline, Name, Name),
+    timeline: Timeline,
     console: &dyn Console,
 ) -> Result<i64, Failure> {
-    let mut next = end;
-    timeline
-        .each(store, |name| next = if name.closed >= time { next.min(name) } else { next })
-        .await?;
-    let segment = timeline.read(store, next, trusted).await?;
+    let reader = Reader::new(timeline, store, trusted);
+    let (mut objects, mut oldest, mut before) =
+        (pin!(timeline.backwards(store).await?), None, None);
+    while before.is_none()
+        && let Some(object) = objects.try_next().await?
+    {
+        *(if object.name.closed >= time { &mut oldest } else { &mut before }) = Some(object);
+    }
+    let mut segments = Vec::new();
+    if let Some(object) = oldest {
+        segments = reader.read(object).await?;
+    }
+    let (earlier, later): (Vec<_>, Vec<_>) =
+        segments.into_iter().partition(|(name, _)| name.closed < time);
+    let Some(found @ (next, _)) = later.first() else {
+        return Err(Failure::new(
+            Kind::Refused,
+            format!("the segment with the moment {} is missing", exact_time(time)),
+        ));
+    };
+    let segment = reader.verify(found)?;
     let later = segment.revisions(identities).await?.into_iter().find(|one| one.at > time);
     let (revision, known) =
         later.map_or((next.last, segment.header.complete_until), |one| (one.number - 1, one.after));
-    // The segment with the revision before may be missing or pruned.
-    if revision < next.first
-        && timeline.segments(store, |name| name.last == revision).await?.is_empty()
-        && next != start
-    {
-        return Err(timeline.refused(next, "follows a segment that is missing"));
+    let reached =
+        earlier.iter().map(|(name, _)| name.last).chain(before.map(|it| it.name.last)).max();
+    if revision < next.first && reached.is_some_and(|reached| reached < revision) {
+        return Err(timeline.refused((*next).into(), "follows a segment that is missing"));
     }
     if time - known > PRECISE {
         console.talk(&format!(
             "warning: the changes after {} are left out: they were recorded late, so their times are unknown; \
              `--at REVISION` is exact",
-            moment(known)
+            exact_time(known)
         ));
     }
     Ok(revision)
+}
+
+/// Refuses to pass over changes that another key has signed: they may be the newest data, from another machine.
+async fn must_be_trusted(reader: Reader<'_>, end: Name) -> Result<(), Failure> {
+    reader.segment(end).await.map(drop).map_err(|failure| {
+        let message = format!("the changes up to {} cannot be used: {}", exact_time(end.closed), failure.message);
+        let hint = "if that key is yours, run `rrecover backup init` with `--identity FILE` on its machine, or add `--signer FILE` here";
+        Failure { message, ..failure }.hint(hint)
+    })
 }
 
 /// Refuses a last segment that is older than a backup of etcd, as when the follower had stopped and a timer had not.
@@ -161,10 +197,10 @@ async fn must_be_newest(store: &Store, trusted: &Trusted, end: Name) -> Result<(
         if Backup::trusted(store, id, trusted).await.is_ok_and(|it| it.manifest.etcd.is_some()) {
             let message = format!(
                 "backup {id} is newer than the recorded changes, which end at {}",
-                moment(end.closed)
+                exact_time(end.closed)
             );
             return Err(Failure::new(Kind::Refused, message).hint(format!(
-                "nothing was changed; leave out `--at` for that backup, or use `--at {}`",
+                "nothing was changed; for that backup, leave out `--at` (a playbook then needs -e backup=latest); for the changes, use `--at {}`",
                 end.last
             )));
         }
@@ -182,7 +218,7 @@ mod tests {
             "1970-01-01T00:01:00Z",
             "1970-01-01 00:01:00 UTC",
             "1970-01-01T01:01+01:00",
-            &moment(60_000),
+            &exact_time(60_000),
         ] {
             assert_eq!(text.parse(), Ok(Point::Time(60_000)), "{text}");
         }

@@ -1,24 +1,26 @@
 //! Fetches a backup as of any recorded point in time: a real etcd replays the changes on the preceding backup.
 
-use super::point::{Point, Target, moment};
+use super::point::{Point, Target, utc};
+use super::reader::Reader;
 use super::scratch::{Scratch, provide_etcd};
-use super::segment::{Name, Revision};
+use super::segment::Revision;
+use super::timeline::Object;
 use crate::backup::download::{download, rewrite};
 use crate::backup::{Backup, Console, Content, Identities, Store, Trusted, inspect};
 use crate::error::{Failure, Kind};
 use crate::etcd_api::{Client, RangeRequest, RequestOp};
-use futures_util::{StreamExt as _, stream};
+use crate::units::exact_time;
+use futures_util::StreamExt as _;
 use std::cmp::Reverse;
 use std::collections::{BTreeSet, HashSet};
 use std::path::Path;
+use std::pin::pin;
 use std::time::Duration;
 use tokio::io::AsyncWriteExt as _;
 use tokio::time::{Instant, timeout};
 
 /// How long etcd may take for one request.
 const REQUEST: Duration = Duration::from_secs(300);
-/// How many segments are read ahead.
-const AHEAD: usize = 4;
 /// After so many revisions the older ones are compacted, so that the database stays as large as the cluster's was.
 const HISTORY: i64 = 5000;
 /// The least time to live, in seconds, that `scratch.sh` lets a lease have.
@@ -118,13 +120,9 @@ impl Replay<'_> {
                 (from == target.revision).then(|| format!("the snapshot is at revision {from}"))
             );
         }
-        let names = target
-            .timeline
-            .segments(self.store, |name| {
-                name.last > from && name.first <= target.revision.min(name.last)
-            })
-            .await?;
-        must_be_complete(target, from, &names)?;
+        let mut objects = target.timeline.newest(self.store, |name| name.last > from).await?;
+        objects.retain(|object| object.name.first <= target.revision.min(object.name.last));
+        must_be_complete(target, from, &objects)?;
         let directory = snapshot.with_file_name(".replay");
         std::fs::create_dir(&directory).map_err(io)?;
         provide_etcd(&directory, &etcd.version, all, self.identities).await.map_err(|reason| {
@@ -134,13 +132,12 @@ impl Replay<'_> {
         let scratch =
             Scratch::start(&directory, &snapshot).await.map_err(|reason| failed(&reason))?;
         let replayed = async {
-            let at = self.apply(&scratch.client, target, names).await?;
+            let at = self.apply(&scratch.client, target, objects).await?;
             save(&scratch.client, &snapshot).await.map(|()| at)
         };
         let replayed = replayed.await;
         scratch.stop().await;
-        let (at, saved) =
-            (moment(replayed?), inspect(&snapshot).await.map_err(|reason| failed(&reason))?);
+        let (at, saved) = (replayed?, inspect(&snapshot).await.map_err(|reason| failed(&reason))?);
         if saved.revision != target.revision {
             return Err(failed(&format!(
                 "the replayed snapshot is at revision {}, not {}",
@@ -148,11 +145,12 @@ impl Replay<'_> {
             )));
         }
         (part.bytes, part.sha256, etcd.revision) = (saved.bytes, saved.sha256, saved.revision);
-        manifest.taken_at.clone_from(&at);
+        manifest.taken_at = utc(at);
         rewrite(&manifest, into)?;
         Ok(Some(format!(
-            "the snapshot is at revision {}, which was written at {at}",
-            saved.revision
+            "the snapshot is at revision {}, which was written at {}",
+            saved.revision,
+            exact_time(at)
         )))
     }
 
@@ -161,10 +159,10 @@ impl Replay<'_> {
         &self,
         client: &Client,
         target: Target,
-        names: Vec<Name>,
+        objects: Vec<Object>,
     ) -> Result<i64, Failure> {
-        let read = |name| target.timeline.read(self.store, name, self.trusted);
-        let mut segments = stream::iter(names).map(read).buffered(AHEAD);
+        let reader = Reader::new(target.timeline, self.store, self.trusted);
+        let mut segments = pin!(reader.forwards(objects));
         let mut etcd = Etcd::new(client).await?;
         let mut at = 0;
         loop {
@@ -175,33 +173,52 @@ impl Replay<'_> {
                     continue;
                 }
             };
-            let Some(segment) = segment else { return Ok(at) };
-            for revision in segment?.revisions(self.identities).await? {
+            let Some(segment @ (name, _)) = &segment.transpose()? else { return Ok(at) };
+            if name.last <= etcd.revision || name.first > target.revision {
+                continue;
+            }
+            must_follow(target, etcd.revision, (*name).into())?;
+            for revision in reader.verify(segment)?.revisions(self.identities).await? {
                 if revision.number > etcd.revision && revision.number <= target.revision {
+                    self.warn_of_deletion(&revision, target);
                     at = revision.at;
                     etcd.write(revision).await?;
                 }
             }
         }
     }
+
+    /// `backup log` shows the revision of a deletion, but the deleted keys are only in the one before.
+    fn warn_of_deletion(&self, revision: &Revision, target: Target) {
+        let deleted = revision.events.iter().filter(|event| event.deleted).count();
+        if matches!(self.at, Point::Revision(_))
+            && revision.number == target.revision
+            && deleted > 1
+        {
+            let (number, before) = (revision.number, revision.number - 1);
+            self.console.talk(&format!("warning: revision {number} deletes {deleted} keys; the state before is `--at {before}`"));
+        }
+    }
+}
+
+/// Refuses an object that starts later than just after the revision `reached`.
+fn must_follow(target: Target, reached: i64, next: Object) -> Result<(), Failure> {
+    let (first, last) = (reached + 1, next.name.first - 1);
+    if last < first {
+        return Ok(());
+    }
+    Err(target.timeline.refused(
+        next,
+        &format!("follows a missing segment, which has revisions {first} to {last}"),
+    ))
 }
 
 /// Refuses segments that leave out a revision between `from` and the target.
-fn must_be_complete(target: Target, from: i64, names: &[Name]) -> Result<(), Failure> {
-    let missing = |from: i64, next: Name| {
-        let reason = format!(
-            "follows a missing segment, which has revisions {} to {}",
-            from + 1,
-            next.first - 1
-        );
-        Err(target.timeline.refused(next, &reason))
-    };
+fn must_be_complete(target: Target, from: i64, objects: &[Object]) -> Result<(), Failure> {
     let mut reached = from;
-    for name in names {
-        if name.first > reached + 1 {
-            return missing(reached, *name);
-        }
-        reached = name.last;
+    for object in objects {
+        must_follow(target, reached, *object)?;
+        reached = reached.max(object.name.last);
     }
     if reached >= target.revision {
         return Ok(());

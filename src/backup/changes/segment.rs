@@ -52,10 +52,18 @@ pub(super) struct Name {
 impl Name {
     /// `None` for an object that is no segment.
     pub(super) fn parse(text: &str) -> Option<Self> {
-        let mut numbers = text.strip_suffix(".segment")?.split('-').map(|one| one.parse().ok());
-        let name =
-            Self { first: numbers.next()??, last: numbers.next()??, closed: numbers.next()?? };
-        (name.to_string() == text).then_some(name)
+        Self::at_start_of(text).filter(|name| name.to_string() == text)
+    }
+
+    /// Reads the three numbers at the start of an object's name.
+    pub(super) fn at_start_of(text: &str) -> Option<Self> {
+        let mut numbers = text.split(['-', '.']).map(|one| one.parse().ok());
+        Some(Self { first: numbers.next()??, last: numbers.next()??, closed: numbers.next()?? })
+    }
+
+    /// Whether it has any revision.
+    pub(super) fn has_revisions(self) -> bool {
+        self.first <= self.last
     }
 }
 

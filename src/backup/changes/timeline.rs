@@ -1,14 +1,23 @@
-//! Lists, reads and prunes timelines (recorded etcd history without gaps), and finds the backups to replay them on.
+//! Lists, writes and prunes timelines (recorded etcd history without gaps), and finds the backups to replay them on.
+//!
+//! New segments are objects in `changes/TIMELINE`. Merged ones are in `changes/merged/TIMELINE/DAY`, so that a reader
+//! lists only the days that it needs.
 
-use super::point::moment;
-use super::segment::{Name, Segment};
+use super::segment::Name;
 use crate::backup::{Backup, BackupError, Manifest, Store, Trusted};
-use crate::error::{Failure, Kind};
-use futures_util::{StreamExt as _, TryStreamExt as _, stream};
+use bytes::Bytes;
+use futures_util::{Stream, StreamExt as _, TryStreamExt as _, stream};
 use object_store::path::Path;
 use object_store::{ObjectStore as _, ObjectStoreExt as _, PutPayload};
 use std::fmt;
+use std::num::NonZeroU64;
 use ulid::Ulid;
+
+/// In milliseconds.
+const DAY: i64 = 86_400_000;
+/// How many timelines are looked at at once.
+pub(super) const AT_ONCE: usize = 8;
+const MERGED: &str = "merged";
 
 /// A stretch of one etcd cluster's history without a gap.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -24,51 +33,56 @@ impl fmt::Display for Timeline {
     }
 }
 
-/// A sentence for each timeline of a store: which moments it can restore. Signatures are not checked.
-pub(crate) async fn recorded(store: &Store) -> Result<Vec<String>, BackupError> {
-    let (mut lines, ids) = (Vec::new(), store.backups().await?);
-    for timeline in Timeline::all(store).await? {
-        let Some((_, end)) = timeline.ends(store).await? else { continue };
-        let (until, mut from) = (format!("{} (revision {})", moment(end.closed), end.last), None);
-        for id in ids
-            .iter()
-            .filter(|id| taken(id).is_some_and(|at| (timeline.began()..=end.closed).contains(&at)))
-        {
-            let backup =
-                Backup::read(store, id).await.ok().filter(|it| timeline.may_have(&it.manifest));
-            from =
-                backup.and_then(|backup| backup.manifest.taken_at.parse::<jiff::Timestamp>().ok());
-            if from.is_some() {
-                break;
-            }
-        }
-        lines.push(
-            match from.map(jiff::Timestamp::as_millisecond).filter(|from| *from < end.closed) {
-                Some(from) => format!("changes: from {} to {until}", moment(from + 1)),
-                None => format!(
-                    "changes: from {} to {until}; not restorable, as no backup was completed in that period",
-                    moment(timeline.began())
-                ),
-            },
-        );
+/// An object of a timeline: one segment, or several that were merged.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Object {
+    /// Spans all of its segments.
+    pub name: Name,
+    /// The digest of a merged object.
+    pub digest: Option<NonZeroU64>,
+}
+
+impl From<Name> for Object {
+    fn from(name: Name) -> Self {
+        Self { name, digest: None }
     }
-    Ok(lines)
+}
+
+impl Object {
+    fn parse_merged(text: &str) -> Option<Self> {
+        let digest =
+            u64::from_str_radix(text.strip_suffix(".segments")?.rsplit('-').next()?, 16).ok()?;
+        Some(Self { name: Name::at_start_of(text)?, digest: Some(NonZeroU64::new(digest)?) })
+    }
+
+    /// The day, counted from 1970, in whose directory it is or will be merged.
+    pub(super) fn day(self) -> i64 {
+        self.name.closed / DAY
+    }
 }
 
 impl Timeline {
     /// All of a store, the oldest first.
     pub(in crate::backup) async fn all(store: &Store) -> Result<Vec<Self>, BackupError> {
-        let list = store.changes().list_with_delimiter(None).await;
-        let list = list.map_err(|error| store.failed(&error))?;
-        let parse = |path: &Path| {
-            let (id, cluster_id) = path.filename()?.split_once('-')?;
+        let parse = |name: &str| {
+            let (id, cluster_id) = name.split_once('-')?;
             Some(Self {
                 id: id.parse().ok()?,
                 cluster_id: u64::from_str_radix(cluster_id, 16).ok()?,
             })
         };
-        let mut all: Vec<Self> = list.common_prefixes.iter().filter_map(parse).collect();
-        all.sort();
+        directories(store, None, parse).await
+    }
+
+    /// Those that have segments, each with its last one, in the order in which they end. The timelines of two followers
+    /// overlap, so the one that began last may not have the newest changes.
+    pub(super) async fn by_end(store: &Store) -> Result<Vec<(Self, Name)>, BackupError> {
+        let with_end = async |timeline: Self| {
+            Ok::<_, BackupError>(timeline.end(store).await?.map(|end| (timeline, end)))
+        };
+        let ends = stream::iter(Self::all(store).await?).map(with_end).buffered(AT_ONCE);
+        let mut all: Vec<_> = ends.try_collect::<Vec<_>>().await?.into_iter().flatten().collect();
+        all.sort_by_key(|(_, end)| end.closed);
         Ok(all)
     }
 
@@ -77,44 +91,93 @@ impl Timeline {
         i64::try_from(self.id.timestamp_ms()).unwrap_or(i64::MAX)
     }
 
-    fn path(self, name: Name) -> Path {
-        Path::from_iter([self.to_string(), name.to_string()])
+    /// The path of an object below `changes`.
+    pub(super) fn path(self, object: Object) -> Path {
+        let Name { first, last, closed } = object.name;
+        Path::from(match object.digest {
+            None => format!("{self}/{}", object.name),
+            Some(digest) => format!(
+                "{MERGED}/{self}/{}/{first:012}-{last:012}-{closed}-{digest:016x}.segments",
+                object.day()
+            ),
+        })
     }
 
-    /// Shows the name of each segment to `each`, in any order. Weeks of them need not fit in memory.
-    pub(super) async fn each(
-        self,
-        store: &Store,
-        mut each: impl FnMut(Name),
-    ) -> Result<(), BackupError> {
-        let mut objects = store.changes().list(Some(&Path::from(self.to_string())));
-        while let Some(object) = objects.try_next().await.map_err(|error| store.failed(&error))? {
-            object.location.filename().and_then(Name::parse).map(&mut each);
+    /// The segments that are not merged, in order. The timeline's last segment is always among them.
+    pub(super) async fn single_segments(self, store: &Store) -> Result<Vec<Name>, BackupError> {
+        objects(store, self.to_string(), Name::parse).await
+    }
+
+    /// The days that have merged objects, in order.
+    async fn days(self, store: &Store) -> Result<Vec<i64>, BackupError> {
+        directories(store, Some(&Path::from(format!("{MERGED}/{self}"))), |name| name.parse().ok())
+            .await
+    }
+
+    /// The merged objects of a day, in order.
+    pub(super) async fn merged(self, store: &Store, day: i64) -> Result<Vec<Object>, BackupError> {
+        objects(store, format!("{MERGED}/{self}/{day}"), Object::parse_merged).await
+    }
+
+    /// Its last segment.
+    pub(super) async fn end(self, store: &Store) -> Result<Option<Name>, BackupError> {
+        Ok(self.single_segments(store).await?.pop())
+    }
+
+    /// Its first revision that is still stored; 0 if it has no segment.
+    pub(super) async fn first_revision(self, store: &Store) -> Result<i64, BackupError> {
+        let mut names = self.single_segments(store).await?;
+        for day in self.days(store).await? {
+            let merged = self.merged(store, day).await?;
+            names.extend(merged.iter().map(|object| object.name));
+            if !merged.is_empty() {
+                break;
+            }
         }
-        Ok(())
+        Ok(names.iter().map(|name| name.first).min().unwrap_or(0))
     }
 
-    /// The segments that are `wanted`, in order.
-    pub(super) async fn segments(
+    /// Its objects, the newest first. A day is listed only when the objects so far do not continue the history.
+    pub(super) async fn backwards(
         self,
         store: &Store,
-        wanted: impl Fn(&Name) -> bool,
-    ) -> Result<Vec<Name>, BackupError> {
-        let mut names = Vec::new();
-        self.each(store, |name| names.extend(wanted(&name).then_some(name))).await?;
-        names.sort();
-        Ok(names)
+    ) -> Result<impl Stream<Item = Result<Object, BackupError>>, BackupError> {
+        // In this order, a segment that is merged meanwhile is in one of the two.
+        let listed: Vec<Object> =
+            self.single_segments(store).await?.into_iter().map(Object::from).collect();
+        let days = self.days(store).await?;
+        let next = move |(mut listed, mut days, reached): (Vec<Object>, Vec<i64>, Option<i64>)| async move {
+            loop {
+                while listed.last().is_none_or(|next| Some(next.name.last + 1) < reached)
+                    && let Some(day) = days.pop()
+                {
+                    listed.extend(self.merged(store, day).await?);
+                    listed.sort();
+                }
+                let Some(next) = listed.pop() else { return Ok(None) };
+                // An interrupted merge, or a second follower, leaves objects whose revisions others have too.
+                if reached.is_none_or(|reached| next.name.first.min(next.name.last) < reached) {
+                    let reached = reached.unwrap_or(i64::MAX).min(next.name.first);
+                    return Ok(Some((next, (listed, days, Some(reached)))));
+                }
+            }
+        };
+        Ok(stream::try_unfold((listed, days, None), next))
     }
 
-    /// Its first and its last segment.
-    pub(super) async fn ends(self, store: &Store) -> Result<Option<(Name, Name)>, BackupError> {
-        let mut ends: Option<(Name, Name)> = None;
-        let widen = |name: Name| {
-            ends =
-                Some(ends.map_or((name, name), |(first, last)| (first.min(name), last.max(name))));
-        };
-        self.each(store, widen).await?;
-        Ok(ends)
+    /// Its newest objects for as long as `is_needed`, ordered by their first revisions.
+    pub(super) async fn newest(
+        self,
+        store: &Store,
+        is_needed: impl Fn(Name) -> bool,
+    ) -> Result<Vec<Object>, BackupError> {
+        let needed = self
+            .backwards(store)
+            .await?
+            .try_take_while(|object| std::future::ready(Ok(is_needed(object.name))));
+        let mut objects: Vec<Object> = needed.try_collect().await?;
+        objects.sort_by_key(|object| (object.name.first, object.name));
+        Ok(objects)
     }
 
     /// Stores a sealed segment. It appears whole or not at all.
@@ -124,38 +187,37 @@ impl Timeline {
         name: Name,
         object: Vec<u8>,
     ) -> Result<(), BackupError> {
-        let written = store.changes().put(&self.path(name), PutPayload::from(object)).await;
+        let written = store.changes().put(&self.path(name.into()), PutPayload::from(object)).await;
         written.map(drop).map_err(|error| store.failed(&error))
     }
 
-    /// Reads a segment.
-    ///
-    /// # Errors
-    /// With its name, unless one of `trusted` has written exactly this segment for this place.
-    pub(super) async fn read(
+    /// The content of an object; `None` if it is gone.
+    pub(super) async fn get(
         self,
         store: &Store,
-        name: Name,
-        trusted: &Trusted,
-    ) -> Result<Segment, Failure> {
-        let object = async { store.changes().get(&self.path(name)).await?.bytes().await };
-        let object = object.await.map_err(|error| store.failed(&error))?;
-        let segment =
-            Segment::read(&object, trusted).map_err(|reason| self.refused(name, &reason))?;
-        let header = &segment.header;
-        if (header.name, &header.timeline, &*header.cluster)
-            != (name, &self.to_string(), store.cluster())
-        {
-            let own = format!("{}/changes/{}/{}", header.cluster, header.timeline, header.name);
-            return Err(self.refused(name, &format!("was written as `{own}`, and has been moved")));
+        object: Object,
+    ) -> Result<Option<Bytes>, BackupError> {
+        match async { store.changes().get(&self.path(object)).await?.bytes().await }.await {
+            Err(object_store::Error::NotFound { .. }) => Ok(None),
+            read => read.map(Some).map_err(|error| store.failed(&error)),
         }
-        Ok(segment)
     }
 
-    /// The failure of a segment that is not what it has to be.
-    pub(super) fn refused(self, name: Name, reason: &str) -> Failure {
-        Failure::new(Kind::Refused, format!("the segment `changes/{self}/{name}` {reason}"))
-            .hint("nothing was changed; `--at` with an earlier time or revision does not need this segment")
+    /// Deletes objects. Another process may be deleting them too.
+    pub(super) async fn delete(
+        self,
+        store: &Store,
+        objects: Vec<Object>,
+    ) -> Result<(), BackupError> {
+        let paths = stream::iter(objects).map(move |object| Ok(self.path(object)));
+        let mut deleted = store.changes().delete_stream(paths.boxed());
+        while let Some(result) = deleted.next().await {
+            match result {
+                Ok(_) | Err(object_store::Error::NotFound { .. }) => {}
+                Err(error) => return Err(store.failed(&error)),
+            }
+        }
+        Ok(())
     }
 
     /// Whether a backup was taken of this timeline's cluster after it began. That it was taken before the timeline ended
@@ -195,27 +257,67 @@ impl Timeline {
         Ok(bases)
     }
 
-    /// Deletes the segments that none of the `kept` backups can use, and returns how many. A follower may still write to
-    /// the `newest` timeline, and be taking its first backup.
+    /// Deletes the objects that none of the `kept` backups can use, unless this is a `check`, and returns how many. A
+    /// follower may still write to the `newest` timeline, and be taking its first backup.
     pub(in crate::backup) async fn prune(
         self,
         store: &Store,
         kept: &[&Manifest],
         newest: bool,
+        check: bool,
     ) -> Result<usize, BackupError> {
-        let Some((_, end)) = self.ends(store).await? else { return Ok(0) };
+        let single = self.single_segments(store).await?;
+        let Some(&end) = single.last() else { return Ok(0) };
         let during = |one: &&&Manifest| self.may_have(one) && taken(&one.id) <= Some(end.closed);
         let oldest =
             kept.iter().filter(during).filter_map(|one| Some(one.etcd.as_ref()?.revision)).min();
         let needed_from = oldest.unwrap_or(if newest { 0 } else { i64::MAX });
-        let names = self
-            .segments(store, |name| name.last < needed_from && !(newest && *name == end))
-            .await?;
-        let paths: Vec<Path> = names.iter().map(|name| self.path(*name)).collect();
-        let deleted = store.changes().delete_stream(stream::iter(paths).map(Ok).boxed());
-        deleted.try_for_each(async |_| Ok(())).await.map_err(|error| store.failed(&error))?;
-        Ok(names.len())
+        let is_old =
+            |object: &Object| object.name.last < needed_from && !(newest && *object == end.into());
+        let mut old = Vec::new();
+        for day in self.days(store).await? {
+            let merged = self.merged(store, day).await?;
+            old.extend(merged.iter().copied().filter(is_old));
+            if !merged.iter().all(is_old) {
+                break;
+            }
+        }
+        let single: Vec<Object> = single.into_iter().map(Object::from).filter(is_old).collect();
+        let count = old.len() + single.len();
+        // The merged objects go first: without its last segment, a timeline is not found again.
+        for objects in [old, single].into_iter().filter(|_| !check) {
+            self.delete(store, objects).await?;
+        }
+        Ok(count)
     }
+}
+
+/// The directories in one below `changes` whose names can be parsed, in order.
+async fn directories<T: Ord>(
+    store: &Store,
+    path: Option<&Path>,
+    parse: impl Fn(&str) -> Option<T>,
+) -> Result<Vec<T>, BackupError> {
+    let list =
+        store.changes().list_with_delimiter(path).await.map_err(|error| store.failed(&error))?;
+    let mut all: Vec<T> =
+        list.common_prefixes.iter().filter_map(|path| parse(path.filename()?)).collect();
+    all.sort();
+    Ok(all)
+}
+
+/// The same for objects. Only the parsed names are kept, because a store that was never merged has millions.
+async fn objects<T: Ord>(
+    store: &Store,
+    path: String,
+    parse: impl Fn(&str) -> Option<T>,
+) -> Result<Vec<T>, BackupError> {
+    let (mut listed, mut all) = (store.changes().list(Some(&Path::from(path))), Vec::new());
+    while let Some(object) = listed.try_next().await.map_err(|error| store.failed(&error))? {
+        all.extend(object.location.filename().and_then(&parse));
+    }
+    all.sort_unstable();
+    Ok(all)
 }
 
 /// When the backup with this ID was begun, in milliseconds since 1970.

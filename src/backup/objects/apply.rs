@@ -1,126 +1,157 @@
-//! Writes restored objects into the running cluster, after a dry run.
+//! Writes restored objects into the running cluster. One that is refused does not stop the others.
 
-use super::restore::{ObjectRestore, POLL};
-use super::{Chosen, Living, Object, text};
+use super::plan::Originals;
+use super::request::Request;
+use super::restore::POLL;
+use super::volumes::VOLUME;
+use super::{Chosen, Kind as ObjectKind, Living, Object, text};
 use crate::backup::Console;
 use crate::error::{Failure, Kind};
 use serde_json::Value;
-use std::collections::BTreeSet;
-use std::time::Instant;
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::{Duration, Instant};
+
+/// How long a new definition or service account may take to be usable.
+const SETTLING: Duration = Duration::from_secs(60);
 
 /// What is written, in this order.
 pub(super) struct Writing<'a> {
-    /// What the others cannot even be tried without.
-    pub(super) ground: &'a Chosen,
+    pub(super) kinds: &'a [ObjectKind],
     /// Volumes that are reserved for their claims.
     pub(super) reserved: &'a [Value],
+    /// What the others need.
+    pub(super) ground: &'a Chosen,
     pub(super) chosen: &'a Chosen,
+    /// The objects that exist.
+    pub(super) live: &'a Originals,
 }
 
 impl Writing<'_> {
-    /// Writes all of it. A failure says how much was written.
+    /// Returns the existing objects that can be changed only by overriding others, with the reasons: another manager owns
+    /// a field, or the object cannot be merged.
+    pub(super) async fn conflicts(
+        &self,
+        living: Living<'_>,
+    ) -> Result<BTreeMap<Object, String>, Failure> {
+        let existing =
+            || self.chosen.objects.iter().filter(|(object, _)| self.live.contains_key(object));
+        let tries: Vec<_> = existing()
+            .map(|(object, value)| Request::apply(&object.path(self.kinds), value, false).dry_run())
+            .collect();
+        let results = existing().zip(living.send(&tries).await?);
+        let refused = results.filter_map(|((object, _), reason)| Some((object.clone(), reason?)));
+        Ok(refused
+            .filter(|(_, reason)| reason.contains("conflict") || has_duplicates(reason))
+            .collect())
+    }
+
+    /// Writes all of it, and returns the objects that were refused, with the reasons. It overrides the `conflicts`, and
+    /// waits for a restored webhook for at most `wait`.
     pub(super) async fn run(
         &self,
         living: Living<'_>,
-        request: &ObjectRestore,
+        conflicts: &BTreeMap<Object, String>,
+        wait: Duration,
         console: &dyn Console,
-    ) -> Result<(), Failure> {
-        living
-            .apply(&self.ground.in_order(), false, false)
-            .await?
-            .map_err(|words| refused(&words, "nothing"))?;
-        let names: Vec<String> = self.ground.objects.keys().map(Object::label).collect();
-        let made = if names.is_empty() { "nothing".to_owned() } else { names.join(", ") };
-        let (objects, mut force) = (self.chosen.in_order(), request.force_conflicts);
-        // A pod is refused while its service account does not exist.
-        let others: Vec<&Value> =
-            objects.iter().copied().filter(|value| value["kind"] != "Pod").collect();
-        let mut tried = living.apply(&others, true, force).await?;
-        if let Err(words) = &tried
-            && words.contains("conflict")
-            && !force
-        {
-            let question = format!(
-                "Other field managers own these fields now:\n{}\nOverwrite them?",
-                plain(words)
-            );
-            let agreed = agreed(console, question, "--force-conflicts").await;
-            agreed.map_err(|failure| failure.hint(format!("{made} was created")))?;
-            force = true;
-            tried = living.apply(&others, true, force).await?;
-        }
-        let mut blocked = BTreeSet::new();
-        if let Err(words) = tried {
-            if !self.lacks_own_webhook(&words) {
-                return Err(refused(&words, &made));
+    ) -> Result<BTreeMap<Object, String>, Failure> {
+        for volume in self.reserved {
+            let object = Object::global(VOLUME, text(volume, "/metadata/name"));
+            if let Some(reason) = living.replace(&object.path(self.kinds), volume).await? {
+                let message = format!("cannot reserve {}: {reason}", object.label());
+                return Err(Failure::new(Kind::HostFailed, message)
+                    .hint("no object was restored; run the command again"));
             }
-            // The API server does not say which objects the webhook is for.
-            for kind in others.iter().map(|value| text(value, "/kind")).collect::<BTreeSet<_>>() {
-                let some: Vec<_> = others.iter().copied().filter(|it| it["kind"] == kind).collect();
-                match living.apply(&some, true, force).await? {
-                    Ok(()) => {}
-                    Err(words) if self.lacks_own_webhook(&words) => drop(blocked.insert(kind)),
-                    Err(words) => return Err(refused(&words, &made)),
+        }
+        let all = self.ground.ordered().into_iter().chain(self.chosen.ordered());
+        let mut left: Vec<(&Object, Value)> =
+            all.map(|(object, value)| (object, self.body(object, value, conflicts))).collect();
+        let (mut start, mut refused, mut said) = (None, BTreeMap::new(), false);
+        let mut existing: BTreeSet<&Object> = self.live.keys().collect();
+        while !left.is_empty() {
+            let requests: Vec<_> = left
+                .iter()
+                .map(|(object, body)| self.request(object, body, conflicts, &existing))
+                .collect();
+            let results = living.send(&requests).await?;
+            let start = *start.get_or_insert_with(Instant::now);
+            for ((object, body), reason) in std::mem::take(&mut left).into_iter().zip(results) {
+                let Some(reason) = reason else { continue };
+                let is_webhook = self.lacks_own_webhook(&reason);
+                if is_webhook && !std::mem::replace(&mut said, true) {
+                    console.talk("waiting for the restored admission webhook to answer");
+                }
+                // A controller may be faster, as with a namespace's default service account.
+                if (reason.contains("already exists") && existing.insert(object))
+                    || (is_webhook && start.elapsed() < wait)
+                    || (self.comes_soon(object, &reason) && start.elapsed() < SETTLING)
+                {
+                    left.push((object, body));
+                } else {
+                    refused.insert(object.clone(), reason);
                 }
             }
+            if !left.is_empty() {
+                tokio::time::sleep(POLL).await;
+            }
         }
-        for volume in self.reserved {
-            let path = format!("/api/v1/persistentvolumes/{}", text(volume, "/metadata/name"));
-            living.replace(&path, volume).await?.map_err(|words| refused(&words, &made))?;
-        }
-        let (later, first): (Vec<_>, Vec<_>) =
-            objects.into_iter().partition(|value| blocked.contains(text(value, "/kind")));
-        let partly = |words: String| refused(&words, "a part of the selection");
-        living.apply(&first, false, force).await?.map_err(partly)?;
-        if !later.is_empty() {
-            console.talk("waiting for the restored admission webhook to answer");
-        }
-        let end = Instant::now() + request.wait;
-        while living.apply(&later, true, force).await?.is_err_and(|it| self.lacks_own_webhook(&it))
-            && Instant::now() < end
+        Ok(refused)
+    }
+
+    /// An object that cannot be merged is replaced, with the identity of the live one.
+    fn body(&self, object: &Object, value: &Value, conflicts: &BTreeMap<Object, String>) -> Value {
+        let mut body = value.clone();
+        if let Some(live) = self
+            .live
+            .get(object)
+            .filter(|_| conflicts.get(object).is_some_and(|it| has_duplicates(it)))
         {
-            tokio::time::sleep(POLL).await;
+            for key in ["uid", "ownerReferences", "finalizers"] {
+                body["metadata"][key] = live["metadata"][key].clone();
+            }
         }
-        living.apply(&later, false, force).await?.map_err(partly)
+        body
+    }
+
+    fn request<'b>(
+        &self,
+        object: &Object,
+        body: &'b Value,
+        conflicts: &BTreeMap<Object, String>,
+        existing: &BTreeSet<&Object>,
+    ) -> Request<'b> {
+        let path = object.path(self.kinds);
+        match conflicts.get(object) {
+            Some(reason) if has_duplicates(reason) => Request::replace(&path, body),
+            conflict if existing.contains(object) => {
+                Request::apply(&path, body, conflict.is_some())
+            }
+            _ => Request::create(object, self.kinds, body),
+        }
+    }
+
+    /// Whether an object waits for its restored definition to be served, or for the default service account.
+    fn comes_soon(&self, object: &Object, reason: &str) -> bool {
+        let has_definitions = self
+            .ground
+            .objects
+            .keys()
+            .chain(self.chosen.objects.keys())
+            .any(|it| it.kind == "CustomResourceDefinition");
+        let is_unknown = reason.contains("could not find the requested resource")
+            || reason.contains("404 page not found");
+        (has_definitions && object.kind.contains('.') && is_unknown)
+            || reason.contains("serviceaccount \"default\" not found")
     }
 
     /// Whether a refusal is that of an admission webhook whose Service is among the restored objects.
-    fn lacks_own_webhook(&self, words: &str) -> bool {
+    fn lacks_own_webhook(&self, reason: &str) -> bool {
         let mut services = self.chosen.originals.keys().filter(|object| object.kind == "Service");
-        words.contains("failed calling webhook")
-            && services.any(|it| words.contains(&format!("//{}.{}.svc", it.name, it.namespace)))
+        (reason.contains("failed calling webhook") || reason.contains("conversion webhook"))
+            && services.any(|it| reason.contains(&format!("//{}.{}.svc", it.name, it.namespace)))
     }
 }
 
-/// Asks for confirmation, which `option` gives beforehand.
-pub(super) async fn agreed(
-    console: &dyn Console,
-    question: String,
-    option: &str,
-) -> Result<(), Failure> {
-    let (message, hint) = match console.confirm(&question).await {
-        Some(true) => return Ok(()),
-        Some(false) => ("you said no", "nothing was restored".to_owned()),
-        None => (
-            "this needs confirmation, and there is no terminal to ask on",
-            format!("add `{option}`"),
-        ),
-    };
-    Err(Failure::new(Kind::Refused, message).cause(question).hint(hint))
-}
-
-/// `created` is what the cluster has of it by now.
-fn refused(words: &str, created: &str) -> Failure {
-    let message = format!("the cluster rejected the objects: {}", plain(words));
-    Failure::new(Kind::HostFailed, message).hint(format!("{created} was created or changed"))
-}
-
-/// kubectl's words without its advice about its own options.
-fn plain(words: &str) -> String {
-    let advice = |line: &&str| {
-        ["Please review", "* ", "See http", "  current ", "  manifest ", "  value ", "  manager "]
-            .iter()
-            .any(|start| line.starts_with(start))
-    };
-    words.lines().filter(|line| !advice(line)).collect::<Vec<_>>().join("\n")
+/// Whether server-side apply refuses an object because a list has a key twice.
+pub(super) fn has_duplicates(reason: &str) -> bool {
+    reason.contains("duplicate entries for key")
 }

@@ -118,6 +118,13 @@ impl Chosen {
                 (object, value)
             });
         self.objects = objects.collect();
+        let renamed = |object: Object| {
+            if object.kind == "Namespace" { Object::global("Namespace", name) } else { object }
+        };
+        self.originals = std::mem::take(&mut self.originals)
+            .into_iter()
+            .map(|(object, value)| (renamed(object), value))
+            .collect();
     }
 
     /// Takes out what the cluster has just so.
@@ -129,6 +136,10 @@ impl Chosen {
 
     /// In an order in which each finds what it needs.
     pub fn in_order(&self) -> Vec<&Value> {
+        self.ordered().into_iter().map(|(_, value)| value).collect()
+    }
+
+    pub(super) fn ordered(&self) -> Vec<(&Object, &Value)> {
         let mut objects: Vec<_> = self.objects.iter().collect();
         // An operator starts its work when it sees its custom resource: what that owns has to be there by then.
         let mut heights: BTreeMap<(&str, &str), u8> = BTreeMap::new();
@@ -148,7 +159,7 @@ impl Chosen {
         objects.sort_by_key(|(object, value)| {
             (heights.get(&(text(value, "/kind"), &*object.name)).copied(), rank(&object.kind))
         });
-        objects.into_iter().map(|(_, value)| value).collect()
+        objects
     }
 }
 

@@ -229,7 +229,12 @@ impl Difference {
     /// `made since 2026-12-23 02:00 UTC`: from when on everything that is lost was made.
     pub fn since(&self) -> Option<String> {
         let since: Timestamp = self.loses_since.as_ref()?.parse().ok()?;
-        Some(since.strftime("made since %Y-%m-%d %H:%M UTC").to_string())
+        Some(
+            since
+                .to_zoned(jiff::tz::TimeZone::system())
+                .strftime("made since %Y-%m-%d %H:%M %Z")
+                .to_string(),
+        )
     }
 }
 

@@ -1,24 +1,13 @@
 # shellcheck shell=sh
 # Requests each path on standard input from the API server. Prints `answer BYTES PATH` followed by the response, or
-# `refused BYTES PATH` followed by the reason. A long list (`limit=500`) comes in pages. The caller defines `client`
-# (kubectl) and `accept`, the preferred media type; without curl, responses are JSON. The current directory is private
-# and in memory. The caller discards it, and kills the processes that are left running.
+# `refused BYTES PATH` followed by the reason. A long list (`limit=500`) comes in pages. Runs after proxy.sh.
+# `accept` is the preferred media type; without curl, responses are JSON.
 : inputs "${accept-}"
-
-here=$(mktemp -d "$PWD/list.XXXXXX") && cd "$here" || exit
 
 # ask PATH: puts the answer into `page`, or says in `refusal` why there is none; `seconds` is how long that took.
 ask() { client get --raw "$1" >page 2>refusal; }
 seconds=1
-# kubectl takes a while to start: where there is curl, one is enough.
-if command -v curl >/dev/null 2>&1; then
-	# It must not hold the output open, which ends when the list does.
-	(
-		exec >/dev/null 2>&1
-		client proxy --unix-socket="$here/socket"
-	) &
-	end=$(($(date +%s) + 30))
-	until [ -S socket ] || [ "$(date +%s)" -gt "$end" ]; do sleep 0.1 2>/dev/null || sleep 1; done
+if [ -S socket ]; then
 	# fetch FORM PATH. For curl itself the answer would be laid out for people.
 	fetch() {
 		said=$(curl --silent --show-error --globoff --max-time 120 --user-agent rrecover --header "Accept: $1" \

@@ -6,11 +6,14 @@ mod content;
 mod difference;
 mod inventory;
 mod kinds;
+mod managers;
 mod owners_and_status;
 mod plan;
 mod read;
 mod readiness;
+mod request;
 mod restore;
+mod restore_plan;
 mod volumes;
 
 pub use chosen::{Chosen, Selection};
@@ -30,7 +33,7 @@ use serde_json::{Value, json};
 use std::time::Duration;
 use tokio::sync::mpsc::channel;
 
-const LIST: &str = include_str!("list.sh");
+const LIST: &str = concat!(include_str!("proxy.sh"), include_str!("list.sh"));
 
 /// For all objects of a large cluster.
 const DEADLINE: Duration = Duration::from_secs(3600);
@@ -149,25 +152,6 @@ impl Living<'_> {
         only_try: bool,
         force: bool,
     ) -> Result<Result<(), String>, ReadError> {
-        self.apply_as("rrecover", objects, only_try, force).await
-    }
-
-    /// Replaces what is at a path of the API; the API server's words are the result.
-    async fn replace(&self, path: &str, object: &Value) -> Result<Result<(), String>, ReadError> {
-        let script = format!("client replace --raw {} -f -\n", quote(path));
-        let output =
-            self.run(&script, Input::Bytes(object.to_string().into()), Sink::Capture).await?;
-        Ok(if output.success() { Ok(()) } else { Err(output.stderr_text()) })
-    }
-
-    /// [`Self::apply`] as this field manager.
-    async fn apply_as(
-        &self,
-        manager: &str,
-        objects: &[&Value],
-        only_try: bool,
-        force: bool,
-    ) -> Result<Result<(), String>, ReadError> {
         if objects.is_empty() {
             return Ok(Ok(()));
         }
@@ -175,7 +159,7 @@ impl Living<'_> {
         let flags = [(only_try, " --dry-run=server"), (force, " --force-conflicts")];
         let flags = flags.iter().filter(|(on, _)| *on).map(|(_, flag)| *flag).collect::<String>();
         let mut apply =
-            format!("client apply --server-side --field-manager={manager}{flags} -f - || exit\n");
+            format!("client apply --server-side --field-manager=rrecover{flags} -f - || exit\n");
         let definitions = objects.iter().filter(|one| one["kind"] == "CustomResourceDefinition");
         for name in definitions.filter(|_| !only_try).map(|one| text(one, "/metadata/name")) {
             // Until then, nobody knows its objects.

@@ -4,17 +4,15 @@
 
 use super::chosen::owners;
 use super::plan::{Originals, custom_status, has_finished};
+use super::request::Request;
 use super::{Kind, Living, Object, ReadError, text};
 use serde_json::{Value, json};
-
-/// Applies only owner references, so that it never conflicts with what an operator has changed since.
-const MANAGER: &str = "rrecover-owners";
 
 /// The owner references and statuses that are still to be written.
 #[derive(Debug, Default)]
 pub(super) struct OwnersAndStatus {
     /// Objects with nothing but their names and their owners.
-    adopted: Vec<Value>,
+    adopted: Vec<(Object, Value)>,
     /// Objects as the cluster has them, with their old status.
     statuses: Vec<(Object, Value)>,
     /// Objects whose owners the cluster does not have.
@@ -68,7 +66,8 @@ impl OwnersAndStatus {
             }
             if !references.is_empty() {
                 let metadata = json!({"name": object.name, "namespace": now["metadata"]["namespace"], "ownerReferences": references});
-                pending.adopted.push(json!({"apiVersion": now["apiVersion"], "kind": now["kind"], "metadata": metadata}));
+                let patch = json!({"apiVersion": now["apiVersion"], "kind": now["kind"], "metadata": metadata});
+                pending.adopted.push((object.clone(), patch));
             }
             let is_held = object.kind == "Job"
                 && has_finished(original)
@@ -104,26 +103,20 @@ impl OwnersAndStatus {
     ) -> Result<Vec<String>, ReadError> {
         let mut problems = Vec::new();
         for (object, mut value) in self.statuses {
-            let Some(kind) = kinds.iter().find(|kind| kind.name == object.kind) else { continue };
-            let (group, _) = kind.path.rsplit_once('/').unwrap_or_default();
-            let namespace = if kind.namespaced {
-                format!("/namespaces/{}", object.namespace)
-            } else {
-                String::new()
-            };
-            let path = format!("{group}{namespace}/{}/{}", kind.resource(), object.name);
+            let path = object.path(kinds);
             let is_job = object.kind == "Job";
             if is_job {
                 // Its controller is just recording that it is suspended.
                 value["metadata"]["resourceVersion"] = Value::Null;
             }
             let mut written = living.replace(&format!("{path}/status"), &value).await?;
-            if is_job && written.is_ok() {
+            if is_job && written.is_none() {
                 value["spec"]["suspend"] = json!(false);
                 written = living.replace(&path, &value).await?;
             }
             // After a conflict, its operator has written a status of its own.
-            if let Some(words) = written.err().filter(|words| is_job || !words.contains("Conflict"))
+            if let Some(words) =
+                written.filter(|words| is_job || !words.contains("has been modified"))
             {
                 let held = if is_job { ", and the Job stays suspended" } else { "" };
                 problems.push(format!(
@@ -133,14 +126,16 @@ impl OwnersAndStatus {
                 ));
             }
         }
-        let adopted = living
-            .apply_as(MANAGER, &self.adopted.iter().collect::<Vec<_>>(), false, false)
-            .await?;
-        problems.extend(
-            adopted
-                .err()
-                .map(|words| format!("some owner references were not restored: {}", words.trim())),
-        );
+        // An apply would make kubectl take over, and then remove, the fields of an object that was applied client-side.
+        let patches =
+            self.adopted.iter().map(|(object, patch)| Request::merge(&object.path(kinds), patch));
+        for ((object, _), reason) in
+            self.adopted.iter().zip(living.send(&patches.collect::<Vec<_>>()).await?)
+        {
+            problems.extend(reason.map(|reason| {
+                format!("the owner references of {} were not restored: {reason}", object.label())
+            }));
+        }
         Ok(problems)
     }
 }

@@ -1,16 +1,18 @@
-//! Restores chosen objects from a snapshot into the running cluster.
+//! Reads the chosen objects from a snapshot, fits them to the running cluster, and checks the result.
 
-use super::apply::{Writing, agreed};
+use super::apply::Writing;
 use super::chosen::{TERMINATING, owners};
 use super::kinds::discover;
+use super::managers;
 use super::owners_and_status::OwnersAndStatus;
 use super::plan::{
     NEEDED, Originals, REFERRING, hold_status, keep_addresses, missing_referrers, needs,
 };
 use super::readiness::{KINDS, unready};
-use super::volumes::{VOLUME, Volumes, bind, keep_replicas};
+use super::request::Request;
+use super::volumes::{VOLUME, Volumes, bind, keep_claims, keep_replicas};
 use super::{Api, Chosen, Kind as ObjectKind, Living, Object, Selection, text};
-use crate::backup::{Console, ControlPlane, Source};
+use crate::backup::Console;
 use crate::error::{Failure, Kind};
 use serde_json::Value;
 use std::collections::BTreeSet;
@@ -18,6 +20,8 @@ use std::time::{Duration, Instant};
 
 /// The kinds without which other objects cannot even be tried.
 const GROUND: [&str; 2] = ["Namespace", "CustomResourceDefinition"];
+/// How often the field managers of an object are written.
+const ATTEMPTS: usize = 8;
 /// Between two looks at what was restored.
 pub(super) const POLL: Duration = Duration::from_secs(2);
 
@@ -26,43 +30,24 @@ pub(crate) struct ObjectRestore {
     pub(crate) selection: Selection,
     /// The namespace to restore into, instead of the selected one.
     pub(crate) rename_namespace: Option<String>,
-    /// Set fields that others manage now, without asking.
-    pub(crate) force_conflicts: bool,
-    /// Do not ask for confirmation.
-    pub(crate) yes: bool,
-    /// Only list what would be restored.
-    pub(crate) check: bool,
+    /// Accept a snapshot of another cluster.
+    pub(crate) of_other_cluster: bool,
     /// How long claims and workloads may take to be ready; zero leaves them unchecked.
     pub(crate) wait: Duration,
 }
 
 /// What goes back.
-struct Return {
-    kinds: Vec<ObjectKind>,
+pub(super) struct Return {
+    pub(super) kinds: Vec<ObjectKind>,
     /// What is selected in the cluster, where the namespace may have another name.
     selection: Selection,
     /// Namespaces, definitions of custom resources and classes, which the others need.
-    ground: Chosen,
-    chosen: Chosen,
+    pub(super) ground: Chosen,
+    pub(super) chosen: Chosen,
     /// The snapshot's cluster-wide objects that namespaces refer to.
     global: Chosen,
-}
-
-impl ObjectRestore {
-    /// Restores the objects from `source`, and returns a summary for the operator.
-    pub(crate) async fn run(
-        &self,
-        plane: &ControlPlane,
-        source: &Source,
-        console: &dyn Console,
-    ) -> Result<String, Failure> {
-        let twin = plane.open(source, console).await?;
-        let read = Return::read(&Api::Twin(&twin), self, console).await;
-        let closed = twin.close().await;
-        let mut objects = read?;
-        closed?;
-        objects.restore(plane.living(), self, console).await
-    }
+    /// The UID of the snapshot's namespace `kube-system`.
+    cluster_uid: String,
 }
 
 impl Object {
@@ -78,11 +63,12 @@ impl Object {
 }
 
 impl Return {
-    async fn read(
+    pub(super) async fn read(
         snapshot: &Api<'_>,
         request: &ObjectRestore,
+        intact: bool,
         console: &dyn Console,
-    ) -> Result<Self, Failure> {
+    ) -> Result<Option<Self>, Failure> {
         let (mut kinds, unlisted) = discover(snapshot, false).await?;
         for (path, reason) in unlisted {
             console.talk(&format!("warning: {path} is left out: {reason}"));
@@ -91,6 +77,15 @@ impl Return {
             Chosen::of(snapshot, &only(&kinds, &GROUND), &Selection::default()).await?;
         in_stored_versions(&mut kinds, &ground);
         let mut chosen = Chosen::of(snapshot, &kinds, &request.selection).await?;
+        let (cluster_uid, namespace) = (uid_of(&ground), request.selection.namespace.as_ref());
+        let mut going = ground
+            .left_out
+            .iter()
+            .filter(|(it, _)| Some(&it.name) == namespace)
+            .chain(&chosen.left_out);
+        if intact && going.any(|(_, reason)| *reason == TERMINATING) {
+            return Ok(None);
+        }
         // A built-in kind that cannot be read is encrypted, and its absence would break the others.
         let is_fatal = |kind: &&String| !kind.contains('.') || chosen.objects.is_empty();
         if let Some((kind, reason)) = chosen.unread.iter().find(|(kind, _)| is_fatal(kind)) {
@@ -120,11 +115,19 @@ impl Return {
             .filter(|(object, _)| !object.kind.contains('.'))
             .for_each(|(_, value)| needs(value, &mut needed));
         needed.retain(|object| !chosen.objects.contains_key(object));
+        ground.originals.extend(
+            global
+                .originals
+                .iter()
+                .filter(|(it, _)| needed.contains(it))
+                .map(|(it, value)| (it.clone(), value.clone())),
+        );
         ground.objects.extend(
             needed
                 .into_iter()
                 .filter_map(|object| Some((object.clone(), global.objects.get(&object)?.clone()))),
         );
+        ground.originals.retain(|object, _| ground.objects.contains_key(object));
         if let Some(name) = &request.rename_namespace {
             chosen.move_to(name);
             ground.rename_namespace(name);
@@ -136,76 +139,69 @@ impl Return {
                 .or_else(|| request.selection.namespace.clone()),
             ..request.selection.clone()
         };
-        Ok(Self { kinds, selection, ground, chosen, global })
+        Ok(Some(Self { kinds, selection, ground, chosen, global, cluster_uid }))
     }
 
-    async fn restore(
-        &mut self,
+    pub(super) fn writing<'a>(&'a self, now: &'a Chosen, volumes: &'a Volumes) -> Writing<'a> {
+        let Self { kinds, ground, chosen, .. } = self;
+        Writing { kinds, reserved: &volumes.reserved, ground, chosen, live: &now.originals }
+    }
+
+    /// Writes the field managers, and returns a sentence for each object that did not take them.
+    pub(super) async fn restore_managers(
+        &self,
         living: Living<'_>,
-        request: &ObjectRestore,
-        console: &dyn Console,
-    ) -> Result<String, Failure> {
-        let (now, volumes) = self.compare(living, request).await?;
-        for line in left_out(&self.chosen) {
-            console.talk(&line);
-        }
-        let count = self.ground.objects.len() + self.chosen.objects.len();
-        let is_done = count == 0 && self.owners_and_status(living).await?.is_empty();
-        for object in self.ground.objects.keys().chain(self.chosen.objects.keys()) {
-            let verb = if now.objects.contains_key(object) { "change" } else { "create" };
-            console.talk(&format!("{verb}  {}", object.label()));
-        }
-        for volume in &volumes.reserved {
-            console.talk(&format!(
-                "reserve {VOLUME} {} for its claim",
-                text(volume, "/metadata/name")
-            ));
-        }
-        volumes.notes.iter().for_each(|note| console.talk(&format!("warning: {note}")));
-        if is_done {
-            let done = match volumes.notes[..] {
-                [] if volumes.unused.is_empty() => {
-                    "all selected objects already match the snapshot"
-                }
-                _ => "there is nothing else to restore",
+    ) -> Result<Vec<String>, Failure> {
+        let mut left: Vec<(&Object, &Value)> =
+            self.ground.originals.iter().chain(&self.chosen.originals).collect();
+        let mut problems = Vec::new();
+        // Controllers write to new objects too, and each of their writes causes a conflict.
+        for attempts_left in (0..ATTEMPTS).rev() {
+            let names: Vec<&str> = left.iter().map(|(_, saved)| text(saved, "/kind")).collect();
+            let live = self.living(living, &names).await?;
+            let changed = |(object, saved): (&'_ Object, &'_ Value)| {
+                managers::restored(saved, live.get(object)?)
             };
-            return self.verify(done, volumes.unused, living, request, console).await;
+            let due: Vec<_> = std::mem::take(&mut left)
+                .into_iter()
+                .filter_map(|one| Some((one, changed(one)?)))
+                .collect();
+            let requests: Vec<_> = due
+                .iter()
+                .map(|((object, _), body)| Request::replace(&object.path(&self.kinds), body))
+                .collect();
+            for ((one, _), reason) in due.iter().zip(living.send(&requests).await?) {
+                match reason {
+                    Some(reason) if attempts_left > 0 && reason.contains("has been modified") => {
+                        left.push(*one)
+                    }
+                    Some(reason) => problems.push(format!(
+                        "the field managers of {} were not restored: {reason}",
+                        one.0.label()
+                    )),
+                    None => {}
+                }
+            }
+            if left.is_empty() {
+                break;
+            }
         }
-        volumes.unused.iter().for_each(|line| console.talk(&format!("warning: {line}")));
-        if request.check {
-            return Ok(format!("{} would be restored; nothing was changed", objects(count)));
-        }
-        let question = match count {
-            0 => "Restore the owner references and the status of the restored objects?".to_owned(),
-            _ => format!("Create or change {} in the live cluster?", objects(count)),
-        };
-        if !request.yes {
-            agreed(console, question, "--yes").await?;
-        }
-        let writing =
-            Writing { ground: &self.ground, reserved: &volumes.reserved, chosen: &self.chosen };
-        writing.run(living, request, console).await?;
-        let pending = self.owners_and_status(living).await?;
-        pending.orphans.iter().for_each(|line| console.talk(line));
-        let mut problems = pending.write(living, &self.kinds).await?;
-        problems.extend(volumes.unused);
-        let summary = format!("restored {}", objects(count));
-        self.verify(&summary, problems, living, request, console).await
+        Ok(problems)
     }
 
     /// The summary, or a failure with these problems and all that does not work, whichever run has restored it.
-    async fn verify(
+    pub(super) async fn verify(
         &self,
         summary: &str,
         mut problems: Vec<String>,
         living: Living<'_>,
-        request: &ObjectRestore,
+        wait: Option<Duration>,
         console: &dyn Console,
     ) -> Result<String, Failure> {
-        if !request.check {
+        if let Some(wait) = wait {
             problems
                 .extend(self.chosen.unread.keys().map(|kind| format!("{kind} was not restored")));
-            problems.extend(self.wait(living, request.wait, console).await?);
+            problems.extend(self.wait(living, wait, console).await?);
         }
         if problems.is_empty() {
             return Ok(summary.to_owned());
@@ -218,7 +214,7 @@ impl Return {
     }
 
     /// Leaves out what the cluster has, and fits the rest to it. Returns what it has of the selection.
-    async fn compare(
+    pub(super) async fn compare(
         &mut self,
         living: Living<'_>,
         request: &ObjectRestore,
@@ -235,6 +231,14 @@ impl Return {
                 format!("cannot list {kind} in the cluster: {reason}"),
             )
             .hint("nothing was changed"));
+        }
+        if !request.of_other_cluster
+            && !self.cluster_uid.is_empty()
+            && uid_of(&there) != self.cluster_uid
+        {
+            return Err(Failure::new(Kind::Refused, "refused (I-34): the snapshot is from another cluster: its namespace `kube-system` has another UID")
+                .hint("nothing was changed; check that `-i` is the inventory of that cluster")
+                .hint("only to copy objects from another cluster: `--other-cluster`"));
         }
         let claimed = self
             .chosen
@@ -259,6 +263,7 @@ impl Return {
         }
         self.ground.objects.retain(|object, _| !there.objects.contains_key(object));
         let mut kept = keep_replicas(&mut self.chosen, &now);
+        keep_claims(&mut self.chosen, &now);
         self.chosen.without(&now);
         // `OwnersAndStatus` decides whether they stay suspended.
         for job in now.objects.keys().filter(|object| object.kind == "Job") {
@@ -289,7 +294,10 @@ impl Return {
         Ok(all)
     }
 
-    async fn owners_and_status(&self, living: Living<'_>) -> Result<OwnersAndStatus, Failure> {
+    pub(super) async fn owners_and_status(
+        &self,
+        living: Living<'_>,
+    ) -> Result<OwnersAndStatus, Failure> {
         let originals = &self.chosen.originals;
         let has_more = |(object, value): &(&Object, &Value)| {
             owners(value).next().is_some() || object.kind == "Job" || object.kind.contains('.')
@@ -336,7 +344,7 @@ impl Return {
 }
 
 /// A sentence for everything of the selection that is not restored.
-fn left_out(chosen: &Chosen) -> Vec<String> {
+pub(super) fn left_out(chosen: &Chosen) -> Vec<String> {
     let named = chosen
         .left_out
         .iter()
@@ -374,7 +382,13 @@ fn in_stored_versions(kinds: &mut [ObjectKind], definitions: &Chosen) {
     }
 }
 
-fn objects(count: usize) -> String {
+/// The UID of the namespace `kube-system`, which identifies a cluster.
+fn uid_of(namespaces: &Chosen) -> String {
+    let system = namespaces.originals.get(&Object::global("Namespace", "kube-system"));
+    system.map_or("", |it| text(it, "/metadata/uid")).to_owned()
+}
+
+pub(super) fn objects(count: usize) -> String {
     if count == 1 { "1 object".to_owned() } else { format!("{count} objects") }
 }
 

@@ -94,8 +94,12 @@ pub(super) fn bind(
             },
         };
         match (empty, chosen.objects.get_mut(&claim)) {
-            (Some(reason), _) => {
+            (Some(reason), value) => {
                 volumes.notes.push(format!("{} starts empty: {reason}", claim.label()));
+                // Its source may be gone, and would otherwise fill it with data that is older than the backup.
+                if let Some(spec) = value.and_then(|value| value["spec"].as_object_mut()) {
+                    spec.retain(|key, _| !key.starts_with("dataSource"));
+                }
             }
             (None, Some(value)) => value["spec"]["volumeName"] = name.into(),
             (None, None) => {}
@@ -120,6 +124,15 @@ fn unused(claim: &Object, then: &Value, saved: &Chosen, living: &Originals) -> O
             claim.label()
         )
     })
+}
+
+/// Leaves the specification of each existing claim as it is. A claim cannot shrink, and most of its fields are immutable.
+pub(super) fn keep_claims(chosen: &mut Chosen, living: &Chosen) {
+    for (object, value) in chosen.objects.iter_mut().filter(|(object, _)| object.kind == CLAIM) {
+        if let Some(now) = living.objects.get(object) {
+            value["spec"] = now["spec"].clone();
+        }
+    }
 }
 
 /// Keeps the replicas of each StatefulSet that would delete claims when it is scaled down, and returns a note for each.
@@ -295,6 +308,23 @@ mod tests {
         );
         let both = chosen([claim("disk"), volume("Delete", "data")]);
         assert_eq!(reference(both, [volume("Retain", "data")].into()), reservation("", "data"));
+    }
+
+    #[test]
+    fn an_empty_claim_loses_its_data_source_and_a_grown_one_keeps_its_size() {
+        let (object, mut saved) = claim("gone");
+        saved["spec"] = json!({"volumeName": "gone", "dataSource": {}, "dataSourceRef": {}, "resources": "1Gi"});
+        let mut restored = chosen([(object.clone(), saved)]);
+        bind(&mut restored, &Chosen::default(), &Originals::new(), false);
+        assert_eq!(
+            restored.objects[&object]["spec"],
+            json!({"volumeName": "gone", "resources": "1Gi"})
+        );
+        keep_claims(
+            &mut restored,
+            &chosen([(object.clone(), json!({"spec": {"resources": "2Gi"}}))]),
+        );
+        assert_eq!(restored.objects[&object]["spec"]["resources"], "2Gi");
     }
 
     #[test]

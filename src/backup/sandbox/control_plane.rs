@@ -1,7 +1,7 @@
 //! Opens a snapshot or a backup in a sandbox API server on a control plane.
 
 use super::{Material, Twin, TwinError};
-use crate::backup::console::{Console, fetch, newest};
+use crate::backup::console::{Console, fetch};
 use crate::backup::{
     Api, Backup, Comparison, Content, Host, Identities, Living, Manifest, Part, Replay, Store,
     Temporary, Trusted, manifest_in, opened,
@@ -26,7 +26,7 @@ pub(crate) enum Source {
     /// The same for a recorded moment, with its manifest and the temporary directory that it is in.
     Replayed(OpenedBackup, Box<(Manifest, Temporary)>),
     /// A backup in the store, the newest one without an ID.
-    Stored { store: Store, signers: Trusted, identities: Identities, id: Option<String> },
+    Stored { store: Store, signers: Trusted, identities: Identities, id: String },
 }
 
 impl Source {
@@ -44,7 +44,7 @@ impl Source {
 
 /// A connected control plane host, which can run a sandbox.
 pub(crate) struct ControlPlane {
-    pub(crate) pool: Pool,
+    pub(crate) pool: std::sync::Arc<Pool>,
     pub(crate) host: Host,
     pub(crate) etcd: EtcdPaths,
     pub(crate) kube: KubePaths,
@@ -70,11 +70,7 @@ impl ControlPlane {
                 self.open_fetched(backup, true).await?
             }
             Source::Stored { store, signers, identities, id } => {
-                let backup = match id {
-                    Some(id) => Backup::trusted(store, id, signers).await?,
-                    None => newest(store, Some(signers), console).await?,
-                };
-                backup.whole()?;
+                let backup = Backup::trusted(store, id, signers).await?;
                 self.open_backup(&backup, identities, true, console).await?
             }
         };

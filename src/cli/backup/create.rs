@@ -2,8 +2,10 @@
 
 use super::session;
 use super::store::{HEADING, Located, StoreArgs, lacks};
-use crate::backup::settings::{RECIPIENTS, SIGN_WITH};
-use crate::backup::{Archive, BackupCreator, BackupError, Manifest, Recipients, Store, Tag};
+use crate::backup::settings::{CLUSTER, RECIPIENTS, SIGN_WITH, STORE};
+use crate::backup::{
+    Archive, Backup, BackupCreator, BackupError, Manifest, Recipients, Store, Tag, Trusted,
+};
 use crate::cli::options::TargetOptions;
 use crate::cli::screen::{Screen, ask_secret};
 use crate::cluster::decision::WantedCluster;
@@ -19,6 +21,8 @@ use russh::keys::PrivateKey;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use std::sync::Arc;
+
+const RESUME: &str = "to resume backups on a new machine, add `--identity FILE` with the key file, and no `--sign-with`";
 
 /// The arguments of `rrecover backup create`.
 #[derive(Debug, Args)]
@@ -50,8 +54,15 @@ pub(super) struct Writer<'a> {
 impl CreateArgs {
     /// Reads the keys and tests the store, so that typos are reported before any host is contacted.
     pub(super) async fn writer(&self, screen: &Screen) -> Result<Writer<'_>, Failure> {
-        let Located { place, cluster, settings } =
-            self.store.locate(&self.target.sources.inventory)?;
+        let inventory = &self.target.sources.inventory;
+        let mut located = self.store.locate(inventory)?;
+        let can_sign = self.sign_with.is_some()
+            || located.settings.get(SIGN_WITH).is_some_and(|path| Path::new(&path).exists());
+        if located.key.is_some() && !can_sign {
+            screen.talk(&super::init::resume(&located, inventory, &[]).await?);
+            located = self.store.locate(inventory)?;
+        }
+        let Located { place, cluster, settings, .. } = &located;
         let saved =
             || Some(settings.get(RECIPIENTS)?.split_whitespace().map(str::to_owned).collect());
         let recipients =
@@ -60,12 +71,50 @@ impl CreateArgs {
             recipients.ok_or_else(|| lacks("the encryption key", "`--recipient KEY`"))?;
         let key = self.sign_with.clone().or_else(|| settings.get(SIGN_WITH).map(PathBuf::from));
         let key = key.ok_or_else(|| lacks("the signing key", "`--sign-with FILE`"))?;
-        Store::open(&place, &cluster)?;
+        if !key.exists() && self.sign_with.is_none() {
+            return Err(Failure::new(
+                Kind::Usage,
+                format!("the signing key `{}` does not exist", key.display()),
+            )
+            .hint(RESUME));
+        }
+        Store::open(place, cluster)?;
         let (recipients, key) = (Recipients::parse(&recipients)?, signing_key(&key)?);
-        let store = Store::for_writing(&place, &cluster).await?.watched(screen.meter());
-        store.backups().await?;
+        let store = Store::for_writing(place, cluster).await?.watched(screen.meter());
+        must_be_trusted(&key, &located, &store, screen).await?;
         Ok(Writer { store, recipients, key, tags: &self.tags })
     }
+}
+
+/// Refuses a signing key that the cluster's own settings do not trust: no restore would use its backups. One that has
+/// signed backups before gets only a warning, so that a timer does not stop taking them.
+async fn must_be_trusted(
+    key: &PrivateKey,
+    located: &Located,
+    store: &Store,
+    screen: &Screen,
+) -> Result<(), Failure> {
+    let (ids, signers) = (store.backups().await?, located.signers(store).await?);
+    let settings = &located.settings;
+    let is_other_store = [(STORE, &located.place), (CLUSTER, &located.cluster)]
+        .iter()
+        .any(|(name, used)| settings.file.get(name).is_some_and(|own| own != **used));
+    if signers.is_empty()
+        || is_other_store
+        || Trusted::parse(&signers.join("\n"), &settings.path)?.has(key)
+    {
+        return Ok(());
+    }
+    let message = format!(
+        "the signing key is not trusted by `{}`, so a restore would skip its backups",
+        settings.path.display()
+    );
+    let hint = "to trust it, run `rrecover backup init --identity FILE --signer FILE` with the key file and its public key";
+    if !ids.is_empty() && Backup::newest(store, Some(&Trusted::of(key)), |_, _| ()).await.is_ok() {
+        screen.talk(&format!("warning: {message}; {hint}"));
+        return Ok(());
+    }
+    Err(Failure::new(Kind::Refused, message).hint("no backup was taken").hint(hint).hint(RESUME))
 }
 
 /// Every host that can be rebuilt from a backup later.
@@ -105,7 +154,7 @@ pub(super) async fn run(args: CreateArgs, screen: &Screen) -> Result<ExitCode, F
     Ok(exit_code(&manifest, &status))
 }
 
-fn signing_key(path: &Path) -> Result<Arc<PrivateKey>, BackupError> {
+pub(super) fn signing_key(path: &Path) -> Result<Arc<PrivateKey>, BackupError> {
     let ask: Arc<dyn Fn(&Path) -> Option<_> + Send + Sync> =
         Arc::new(|path| ask_secret(&format!("passphrase of `{}`: ", path.display())).ok());
     let wrong = |reason| BackupError::Key { key: path.display().to_string(), reason };

@@ -2,6 +2,7 @@
 
 use super::source::StoredArgs;
 use super::store::InventoryArg;
+use crate::backup::Remover;
 use crate::cli::screen::Screen;
 use crate::error::Failure;
 use clap::Args;
@@ -23,6 +24,11 @@ pub(super) struct FetchArgs {
 
 /// Decrypts each part into its own file, and returns a list of the files.
 pub(super) async fn run(args: &FetchArgs, screen: &Screen) -> Result<String, Failure> {
-    let unlocked = args.stored.keys.unlock(&args.of.inventory, screen)?;
-    unlocked.fetch(args.id.as_deref(), args.stored.at, &args.into, screen).await
+    let unlocked = args.stored.keys.unlock(&args.of.inventory, screen).await?;
+    // An existing directory is refused, and must stay.
+    let remover =
+        args.into.symlink_metadata().is_err().then(|| Remover::of(&args.into)).transpose()?;
+    let said = unlocked.fetch(args.id.as_deref(), args.stored.at, &args.into, screen).await?;
+    remover.iter().for_each(Remover::keep);
+    Ok(said)
 }

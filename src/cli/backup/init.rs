@@ -1,8 +1,13 @@
-//! `rrecover backup init`: creates the keys, the store and the configuration for one cluster's backups.
+//! `rrecover backup init`: creates the keys, the store and the configuration for one cluster's backups. With an existing
+//! key file, it sets this machine up to continue them.
 
-use super::store::{inventories, must_exist};
-use crate::backup::settings::{CLUSTER, RECIPIENTS, SIGN_WITH, SIGNERS, STORE};
-use crate::backup::{NewKeys, Settings, Store};
+use super::store::{Located, SignerArgs, StoreArgs, inventories, must_exist, no_signer};
+use super::units;
+use crate::backup::settings::{
+    CLUSTER, KEY_FILE, KEY_NAME, RECIPIENTS, SIGN_WITH, SIGNERS, STORE, keys_directory,
+};
+use crate::backup::{Backup, BackupError, KeyFile, NewKeys, Settings, Store, Trusted};
+use crate::cli::files;
 use crate::error::{Failure, Kind};
 use crate::formats::env_file::EnvFile;
 use crate::transport::quote;
@@ -12,99 +17,225 @@ use std::io::Write as _;
 use std::os::unix::fs::{DirBuilderExt as _, OpenOptionsExt as _};
 use std::path::{Path, PathBuf, absolute};
 
-/// The file beside the keys from which the service reads the credentials of an object storage.
-const VARIABLES: &str = "store.env";
+/// The first line of the backup configuration.
+const HEADER: &str = "# The settings of `rrecover backup` for this cluster. They hold no secret.\n";
 
 /// The arguments of `rrecover backup init`.
 #[derive(Debug, Args)]
 pub(super) struct InitArgs {
     /// Where backups are kept: a directory, which is created, or `s3://BUCKET/PATH`, `gs://BUCKET/PATH` or
     /// `az://CONTAINER/PATH` with the storage's usual variables in the environment.
-    #[arg(id = "new_store", value_name = "STORE")]
-    store: String,
+    #[arg(id = "new_store", value_name = "STORE", required_unless_present = "identity")]
+    store: Option<String>,
     /// The cluster's name in the store [default: the name of the inventory's directory or file].
     #[arg(long, id = "new_cluster", value_name = "NAME")]
     cluster: Option<String>,
-    /// Write the private key that decrypts backups to this file [default: next to the signing key].
+    /// Write the key file here [default: next to the signing key]. If it exists, continue its backups on this machine, and
+    /// add the settings that it lacks.
     #[arg(long, value_name = "FILE")]
     identity: Option<PathBuf>,
+    #[command(flatten)]
+    signer: SignerArgs,
     /// The inventory; the backup configuration is written next to it.
     #[arg(short, long, value_name = "INVENTORY")]
     inventory: Vec<String>,
 }
 
-/// Sets backups up, and says what to keep where. It never replaces a file.
+/// Sets backups up, and says what to keep where. It never replaces a key.
 pub(super) async fn run(args: &InitArgs) -> Result<String, Failure> {
-    must_exist(&args.inventory)?;
-    let inventories = inventories(&args.inventory);
-    let found = inventories.iter().find_map(|one| Some((one, Settings::cluster_of(one)?)));
-    let (inventory, name) = found.ok_or_else(|| {
+    let inventory = inventory(&args.inventory)?;
+    let mut signers = Vec::new();
+    if let Some(file) = &args.signer.signer {
+        signers = Trusted::read(file)?.public_keys();
+    }
+    match (&args.identity, &args.store) {
+        (Some(key), store) if store.is_none() || key.exists() => {
+            complete(args, key, &signers).await
+        }
+        (_, store) => {
+            create(args, (store.as_deref().unwrap_or_default(), &inventory), signers).await
+        }
+    }
+}
+
+/// The inventory that gets the backup configuration.
+fn inventory(given: &[String]) -> Result<String, Failure> {
+    must_exist(given)?;
+    inventories(given).into_iter().find(|one| Path::new(one).exists()).ok_or_else(|| {
         refused("no inventory found; the backup configuration is stored next to the inventory")
             .hint("add `-i INVENTORY`, a file or a directory")
-    })?;
-    let (settings, cluster) =
-        (Settings::of(&inventories)?.path, args.cluster.clone().unwrap_or(name));
+    })
+}
+
+async fn create(
+    args: &InitArgs,
+    (store, inventory): (&str, &str),
+    mut signers: Vec<String>,
+) -> Result<String, Failure> {
+    let inventories = inventories(&args.inventory);
+    let Settings { path: settings, default_name, .. } = Settings::of(&inventories)?;
+    let cluster = args.cluster.clone().unwrap_or(default_name);
     if settings.exists() {
         return Err(refused(&format!("backups are already set up, in `{}`", settings.display()))
             .hint(
                 "take a backup with `rrecover backup create`; to use another store, edit that file",
-            ));
+            )
+            .hint("to continue them on a new machine, add `--identity FILE` with their key file"));
     }
-    let keys = keys_directory()?.join(&cluster);
-    let identity = whole(args.identity.clone().unwrap_or_else(|| keys.join("backup.key")))?;
+    let keys = keys_of(&cluster)?;
+    let identity = whole(args.identity.clone().unwrap_or_else(|| keys.join(KEY_NAME)))?;
     let signing = keys.join("signing");
-    check_paths(args, &cluster, [&identity, &signing], &inventories)?;
-    let place = tried_store(args, &cluster).await?;
+    check_paths((args, store), &cluster, [&identity, &signing], &inventories)?;
+    let place = tried_store((args, store), &cluster).await?;
 
     let new = NewKeys::generate()?;
     private_directory(&keys)?;
-    let mut file = EnvFile::parse(
-        "# The settings of `rrecover backup` for this cluster. They hold no secret.\n",
-    );
-    let sign_with = signing.display().to_string();
-    for (name, value) in [
-        (STORE, &place),
-        (CLUSTER, &cluster),
-        (RECIPIENTS, &new.recipient),
-        (SIGNERS, &new.signer),
-        (SIGN_WITH, &sign_with),
-    ] {
+    signers.push(new.signer);
+    let (sign_with, key) = (signing.display().to_string(), identity.display().to_string());
+    let values = [&place, &cluster, &new.recipient, &signers.join(","), &sign_with, &key];
+    let (mut file, mut all) = (EnvFile::parse(HEADER), Settings::default());
+    for (name, value) in
+        [STORE, CLUSTER, RECIPIENTS, SIGNERS, SIGN_WITH, KEY_FILE].into_iter().zip(values)
+    {
         file.set(name, value);
+        all = all.with(name, Some(value));
     }
-    let files = [
-        (&identity, new.identity.expose(), 0o600),
+    let text =
+        KeyFile::new(&identity, new.identity.clone()).completed(&all).unwrap_or(new.identity);
+    create_all(&[
+        (&identity, text.expose(), 0o600),
         (&signing, new.signing.expose(), 0o600),
         (&settings, &file.render(), 0o644),
-    ];
-    create_all(&files)?;
-    let unit = units(&keys, &cluster, &whole(inventory)?)?;
-    let (inventory, key) = (quote(inventory), quote(&identity.display().to_string()));
+    ])?;
+    let (units, inventory) =
+        (units::write(&keys, (&place, &cluster), inventory)?, quote(inventory));
     Ok(format!(
         "The store `{place}` works. The cluster's name in the store is `{cluster}`.\n\n\
-         {}\n  decrypts the backups: no restore works without this key. Copy it to a safe place off the cluster.\n  Taking backups does not need the key, so you can then delete this copy.\n\
+         {key}\n  decrypts the backups, and names the store: a restore needs only this file. Copy it to a safe place off the cluster.\n  Taking backups does not need the key, so you can then delete this copy.\n\
          {sign_with}\n  signs the backups, and stays on this machine.\n\
          {}\n  contains the backup configuration and the public keys. Keep this file with the inventory.\n\n\
-         Take the first backup, and test it:\n  rrecover backup create -i {inventory}\n  rrecover backup verify -i {inventory} --identity {key}\n\
-         To back up every six hours, and keep the 8 newest, 14 daily and 8 weekly backups:\n{}  sudo systemctl link {unit}.service && sudo systemctl enable --now {unit}.timer\n\
-         To lose at most ten seconds of changes, also keep this running:\n  rrecover backup follow -i {inventory}",
-        identity.display(),
+         Take the first backup, and test it:\n  rrecover backup create -i {inventory}\n  rrecover backup verify -i {inventory} --identity {}\n{units}",
         settings.display(),
-        credentials_advice(&place, &keys),
+        quote(&key),
     ))
 }
 
-/// A line that says where the service finds the store's credentials; empty for a directory.
-fn credentials_advice(place: &str, keys: &Path) -> String {
-    if !place.contains("://") {
-        return String::new();
+/// Continues the backups of an existing key file, and adds the settings to that file.
+async fn complete(args: &InitArgs, key: &Path, signers: &[String]) -> Result<String, Failure> {
+    let local =
+        args.store.as_ref().filter(|store| !store.contains("://")).map(whole).transpose()?;
+    let store = local.map(|path| path.display().to_string()).or_else(|| args.store.clone());
+    let given = StoreArgs::new(store.as_deref(), args.cluster.as_deref(), Some(key));
+    let located = given.locate(&args.inventory)?;
+    // With a store, the command may be meant for a second cluster, which must not write into the first one's backups.
+    let is_unnamed = store.is_some() && args.cluster.is_none() && !located.settings.path.exists();
+    let named = located.key.as_ref().and_then(KeyFile::cluster);
+    if let Some(cluster) = named.filter(|named| is_unnamed || *named != located.cluster) {
+        return Err(refused(&format!(
+            "`{}` exists, and is the key file of `{cluster}`",
+            key.display()
+        ))
+        .hint("for another cluster, name a new key file with `--identity FILE`")
+        .hint(format!(
+            "to continue the backups of that cluster, add `--cluster {}`",
+            quote(&cluster)
+        )));
     }
-    let file = keys.join(VARIABLES);
-    format!("  First put the store's credentials into {}, with mode 0600.\n", file.display())
+    let said = resume(&located, &args.inventory, signers).await?;
+    let Located { settings, key: file, .. } = given.locate(&args.inventory)?;
+    let Some(text) = file.and_then(|file| file.completed(&settings)).filter(|_| key.is_file())
+    else {
+        return Ok(said);
+    };
+    files::replace(key, text.expose().as_bytes(), files::PRIVATE)?;
+    Ok(format!(
+        "{said}\n\n`{}` now names the store and the signers: a restore needs only this file. Replace your other copies of it.",
+        key.display()
+    ))
+}
+
+/// Gives this machine a signing key unless it has one, has every copy of the key file trust that key and `more`, and
+/// writes the configuration and the units. Returns what to tell the operator.
+pub(super) async fn resume(
+    located: &Located,
+    given: &[String],
+    more: &[String],
+) -> Result<String, Failure> {
+    let (Located { place, cluster, settings, key: Some(key) }, inventory) =
+        (located, inventory(given)?)
+    else {
+        return Err(refused("backups can be continued only with their key file"));
+    };
+    let store = Store::for_writing(place, cluster).await?;
+    let mut signers = located.signers(&store).await?;
+    let recipients = settings.get(RECIPIENTS).unwrap_or_else(|| key.recipients());
+    must_decrypt(key, &store, &recipients).await?;
+    if signers.is_empty() && more.is_empty() {
+        return Err(no_signer().hint(format!(
+            "`{}` is not overwritten; for new keys, name another file",
+            key.path.display()
+        )));
+    }
+    let keys = keys_of(cluster)?;
+    let own = settings.get(SIGN_WITH).map(PathBuf::from).filter(|path| path.exists());
+    let signing = own.unwrap_or_else(|| keys.join("signing"));
+    private_directory(&keys)?;
+    if !signing.exists() {
+        create_file(&signing, NewKeys::generate()?.signing.expose(), 0o600)?;
+    }
+    let own = Trusted::of(&*super::create::signing_key(&signing)?).public_keys();
+    signers.extend(
+        more.iter().chain(&own).filter(|one| !signers.contains(one)).cloned().collect::<Vec<_>>(),
+    );
+    for signer in &signers {
+        key.endorse(&store, signer).await?;
+    }
+    let mut file =
+        if settings.path.exists() { settings.file.clone() } else { EnvFile::parse(HEADER) };
+    let values = [place, cluster, &recipients, &signers.join(","), &signing.display().to_string()];
+    [STORE, CLUSTER, RECIPIENTS, SIGNERS, SIGN_WITH]
+        .into_iter()
+        .zip(values)
+        .for_each(|(name, value)| file.set(name, value));
+    files::replace(&settings.path, file.render().as_bytes(), files::PUBLIC)?;
+    Ok(format!(
+        "This machine continues the backups of `{cluster}` in `{place}`, and signs them with {}. Older backups stay trusted.\n\
+         The configuration is in {}.\n{}",
+        signing.display(),
+        settings.path.display(),
+        units::write(&keys, (place, cluster), &inventory)?
+    ))
+}
+
+/// Refuses a key file that would not decrypt the new backups, or does not decrypt the newest one.
+async fn must_decrypt(key: &KeyFile, store: &Store, recipients: &str) -> Result<(), Failure> {
+    let (identities, own) = (key.identities()?, key.recipients());
+    let other = || {
+        refused(&format!(
+            "`{}` exists, and is not the key of the backups of `{}`",
+            key.path.display(),
+            store.cluster()
+        ))
+    };
+    if !own.is_empty() && !own.split(' ').any(|one| recipients.contains(one)) {
+        return Err(other());
+    }
+    let backup = match Backup::newest(store, None, |_, _| ()).await {
+        Err(BackupError::None { .. }) => return Ok(()),
+        found => found?,
+    };
+    let Some(smallest) = backup.manifest.parts.iter().min_by_key(|part| part.stored_bytes) else {
+        return Ok(());
+    };
+    match backup.fetch(smallest, &identities, &mut tokio::io::sink()).await {
+        Err(BackupError::WrongKey { .. }) => Err(other()),
+        _ => Ok(()),
+    }
 }
 
 /// Refuses a name that cannot be a directory's, keys that exist, and paths that would break the inventory.
 fn check_paths(
-    args: &InitArgs,
+    (args, store): (&InitArgs, &str),
     cluster: &str,
     [identity, signing]: [&Path; 2],
     inventories: &[String],
@@ -120,8 +251,8 @@ fn check_paths(
     if args.identity.is_some() {
         must_be_outside(identity, inventories)?;
     }
-    if !args.store.contains("://") {
-        must_be_outside(&whole(&args.store)?.join(cluster), inventories)?;
+    if !store.contains("://") {
+        must_be_outside(&whole(store)?.join(cluster), inventories)?;
     }
     Ok(())
 }
@@ -140,8 +271,8 @@ fn must_be_outside(path: &Path, inventories: &[String]) -> Result<(), Failure> {
 }
 
 /// Tests that the store accepts a write, and returns its location for the configuration file.
-async fn tried_store(args: &InitArgs, cluster: &str) -> Result<String, Failure> {
-    let mut place = args.store.clone();
+async fn tried_store((args, store): (&InitArgs, &str), cluster: &str) -> Result<String, Failure> {
+    let mut place = store.to_owned();
     if !place.contains("://") {
         let directory = whole(&place)?;
         private_directory(&directory)?;
@@ -153,43 +284,17 @@ async fn tried_store(args: &InitArgs, cluster: &str) -> Result<String, Failure> 
         return Err(refused(&format!("the store already has backups of a cluster `{cluster}`"))
             .hint(
                 "name this cluster with `--cluster NAME`; the new keys cannot decrypt the old backups",
-            ));
+            )
+            .hint("to continue those backups, add `--identity FILE` with their key file"));
     }
     Ok(place)
 }
 
-/// Writes a service and a timer into `directory`, and returns their path without the extension, as a word of a command.
-fn units(directory: &Path, cluster: &str, inventory: &Path) -> Result<String, Failure> {
-    let word = |path: &Path| {
-        format!("{:?}", path.display().to_string().replace('%', "%%").replace('$', "$$"))
-    };
-    let program = word(&std::env::current_exe().unwrap_or_else(|_| "rrecover".into()));
-    let (inventory, user) = (word(inventory), rustix::process::geteuid().as_raw());
-    let here = std::env::current_dir().unwrap_or_default().display().to_string().replace('%', "%%");
-    let variables = directory.join(VARIABLES).display().to_string().replace('%', "%%");
-    let service = format!(
-        "[Unit]\nDescription=Back up a Kubernetes control plane\nWants=network-online.target\nAfter=network-online.target\n\n\
-         [Service]\nType=oneshot\nUser={user}\nWorkingDirectory=-{here}\n# For the credentials of an object storage.\nEnvironmentFile=-{variables}\n\
-         ExecStart={program} backup create -i {inventory}\n\
-         ExecStart={program} backup prune -i {inventory} --keep 8 --keep-daily 14 --keep-weekly 8\nTimeoutStartSec=6h\n"
-    );
-    let timer = "[Timer]\nOnCalendar=00/6:00\nRandomizedDelaySec=10m\nPersistent=true\n\n[Install]\nWantedBy=timers.target\n";
-    let name = cluster.replace(|c: char| !c.is_ascii_alphanumeric(), "-");
-    let unit = directory.join(format!("rrecover-backup-{name}"));
-    for (extension, text) in [("service", &*service), ("timer", timer)] {
-        let path = unit.with_extension(extension);
-        std::fs::write(&path, text).map_err(|error| unwritable(&path, &error))?;
-    }
-    Ok(quote(&unit.display().to_string()))
-}
-
-/// Where the keys of all clusters are. Not beside the inventory, which is often in Git.
-fn keys_directory() -> Result<PathBuf, Failure> {
-    let set = |name| std::env::var_os(name).map(PathBuf::from).filter(|path| path.is_absolute());
-    let config = set("XDG_CONFIG_HOME").or_else(|| Some(set("HOME")?.join(".config")));
-    let config = config
+/// The directory of a cluster's keys and units.
+fn keys_of(cluster: &str) -> Result<PathBuf, Failure> {
+    let all = keys_directory()
         .ok_or_else(|| refused("no key directory: set XDG_CONFIG_HOME or HOME to a full path"))?;
-    Ok(config.join("rrecover/backup"))
+    Ok(all.join(cluster))
 }
 
 fn private_directory(path: &Path) -> Result<(), Failure> {
@@ -200,14 +305,14 @@ fn private_directory(path: &Path) -> Result<(), Failure> {
         .map_err(|error| unwritable(path, &error))
 }
 
-fn whole(path: impl AsRef<Path>) -> Result<PathBuf, Failure> {
+pub(super) fn whole(path: impl AsRef<Path>) -> Result<PathBuf, Failure> {
     absolute(&path).map_err(|error| unwritable(path.as_ref(), &error))
 }
 
 /// Creates files, each with its text and mode: all of them or none.
 fn create_all(files: &[(&PathBuf, &str, u32)]) -> Result<(), Failure> {
     for (at, (path, text, mode)) in files.iter().enumerate() {
-        if let Err(failure) = create(path, text, *mode) {
+        if let Err(failure) = create_file(path, text, *mode) {
             // No backup needs these yet, and they would be in the way of the next attempt.
             files[..at].iter().for_each(|(path, ..)| drop(std::fs::remove_file(path)));
             return Err(failure.hint("no keys were kept"));
@@ -216,14 +321,14 @@ fn create_all(files: &[(&PathBuf, &str, u32)]) -> Result<(), Failure> {
     Ok(())
 }
 
-fn create(path: &Path, text: &str, mode: u32) -> Result<(), Failure> {
+fn create_file(path: &Path, text: &str, mode: u32) -> Result<(), Failure> {
     let file = OpenOptions::new().write(true).create_new(true).mode(mode).open(path);
     let written =
         file.and_then(|mut file| file.write_all(text.as_bytes()).and_then(|()| file.sync_all()));
     written.map_err(|error| unwritable(path, &error))
 }
 
-fn unwritable(path: &Path, error: &std::io::Error) -> Failure {
+pub(super) fn unwritable(path: &Path, error: &std::io::Error) -> Failure {
     Failure::new(Kind::Usage, format!("cannot write `{}`: {error}", path.display()))
 }
 

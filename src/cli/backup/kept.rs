@@ -3,7 +3,7 @@
 use super::complete;
 use super::store::{InventoryArg, SignerArgs, StoreArgs, named};
 use crate::backup::{
-    Backup, BackupError, Content, Listed, Retention, list as list_backups, newest, prune_by,
+    Backup, BackupError, Content, Listed, Retention, list as list_backups, merge, newest, prune_by,
     recorded,
 };
 use crate::cli::options::OutputForm;
@@ -60,6 +60,9 @@ pub(super) struct PruneArgs {
     /// Also keep one backup per week, for the last N weeks with backups.
     #[arg(long, value_name = "N", group = "kept")]
     keep_weekly: Option<NonZeroUsize>,
+    /// Show what would be deleted, and change nothing.
+    #[arg(short = 'C', long)]
+    check: bool,
 }
 
 /// Prints every backup in a line. Exits with 6 if one is incomplete.
@@ -76,7 +79,7 @@ pub(super) async fn list(args: &ListArgs, screen: &Screen) -> Result<ExitCode, F
             let rows: Vec<_> = std::iter::once(header).chain(listed.iter().map(row)).collect();
             screen.page(&table(&rows));
             for line in recorded(&store).await? {
-                screen.result(&line);
+                screen.result(&line.to_string());
             }
         }
     }
@@ -148,7 +151,8 @@ pub(super) async fn show(args: &ShowArgs, screen: &Screen) -> Result<String, Fai
         None => newest(&store, None, screen).await?,
     };
     let text = backup.manifest.text()?;
-    Ok(format!("{}\nsigned by {}", String::from_utf8_lossy(&text), backup.signer))
+    let (text, signer) = (String::from_utf8_lossy(&text), &backup.signer);
+    Ok(format!("{text}\npublic key: {}\nsigned by {signer}", signer.public_key()))
 }
 
 /// Removes old backups and names them.
@@ -156,15 +160,24 @@ pub(super) async fn prune(args: &PruneArgs, screen: &Screen) -> Result<String, F
     let located = args.store.locate(&args.of.inventory)?;
     let [last, daily, weekly] = [args.keep, args.keep_daily, args.keep_weekly]
         .map(|count| count.map_or(0, NonZeroUsize::get));
-    let (store, trusted) = (located.open(screen)?, located.trusted(&args.signer)?);
-    let (pruned, segments) = prune_by(&store, Retention { last, daily, weekly }, &trusted).await?;
+    let store = located.open(screen)?;
+    let (trusted, retention) =
+        (located.trusted(&args.signer, &store).await?, Retention { last, daily, weekly });
+    let (pruned, segments) = prune_by(&store, retention, &trusted, args.check).await?;
+    if !args.check
+        && let Err(error) = merge(&store).await
+    {
+        screen.talk(&format!("warning: older segments were not merged: {error}"));
+    }
+    let deleted = if args.check { "would delete" } else { "deleted" };
     for (id, reason) in &pruned.left {
         screen.talk(&format!("backup {id} is kept, but not counted for retention: {reason}"));
     }
-    let changes = (segments > 0)
-        .then(|| format!("deleted {segments} change-log segments that no remaining backup needs"));
+    let changes = (segments > 0).then(|| {
+        format!("{deleted} {segments} objects with changes that no remaining backup needs")
+    });
     let removed: Vec<String> =
-        pruned.removed.iter().map(|id| format!("deleted backup {id}")).chain(changes).collect();
+        pruned.removed.iter().map(|id| format!("{deleted} backup {id}")).chain(changes).collect();
     Ok(if removed.is_empty() {
         "no backup is old enough to be deleted".to_owned()
     } else {

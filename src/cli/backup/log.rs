@@ -2,10 +2,11 @@
 
 use super::source::KeyArgs;
 use super::store::InventoryArg;
-use crate::backup::{Entry, Point, Selection, moment, recorded};
+use crate::backup::{Burst, Entry, Selection, Shown, recorded, time, utc};
 use crate::cli::options::OutputForm;
 use crate::cli::screen::Screen;
 use crate::error::{Failure, Kind};
+use crate::units::exact_time;
 use clap::Args;
 use serde_json::json;
 
@@ -21,9 +22,12 @@ pub(super) struct LogArgs {
     /// Show only the object with this name.
     #[arg(long)]
     name: Option<String>,
-    /// Show only what happened since this time.
+    /// Show only what happened since this time, such as `10 minutes ago` or `17:17`.
     #[arg(long, value_name = "TIME", value_parser = time)]
     since: Option<i64>,
+    /// Show each object of a mass deletion.
+    #[arg(long)]
+    all: bool,
     /// Output format.
     #[arg(long, short, value_enum, default_value = "human")]
     output: OutputForm,
@@ -33,17 +37,9 @@ pub(super) struct LogArgs {
     keys: KeyArgs,
 }
 
-/// Reads a time, as milliseconds since 1970.
-pub(super) fn time(text: &str) -> Result<i64, &'static str> {
-    match text.parse() {
-        Ok(Point::Time(time)) => Ok(time),
-        _ => Err("write a time such as `2026-03-01T14:05:00Z` or `2026-03-01 15:05` (local time)"),
-    }
-}
-
 /// Prints the changes as they are read.
 pub(super) async fn run(args: &LogArgs, screen: &Screen) -> Result<String, Failure> {
-    let unlocked = args.keys.unlock(&args.of.inventory, screen)?;
+    let unlocked = args.keys.unlock(&args.of.inventory, screen).await?;
     if recorded(&unlocked.store).await?.is_empty() {
         return Err(Failure::new(
             Kind::Refused,
@@ -53,30 +49,87 @@ pub(super) async fn run(args: &LogArgs, screen: &Screen) -> Result<String, Failu
     }
     let (namespace, kind, name) = (args.namespace.clone(), args.kind.clone(), args.name.clone());
     let selection = Selection { namespace, kind, name, selector: None };
-    let (human, mut any) = (args.output == OutputForm::Human, false);
-    let show = |entry: Option<Entry>| {
-        if human && !std::mem::replace(&mut any, true) {
-            screen.result(&format!("{:24}  {:>10}  {:11}  OBJECT", "TIME", "REVISION", "EVENT"));
+    let (human, mut any, mut burst) = (args.output == OutputForm::Human, false, Burst::default());
+    let print = |shown: Vec<Shown>| {
+        for line in shown
+            .into_iter()
+            .flat_map(|shown| if human { lines(shown, args.all) } else { events(shown) })
+        {
+            screen.result(&line);
         }
-        screen.result(&match entry {
-            None if human => "(a gap: the changes here were not recorded)".to_owned(),
-            None => json!({"event": "gap", "version": crate::event::VERSION}).to_string(),
-            Some(Entry { at, revision, what, resource, namespace, name }) if human => {
-                let object = format!("{resource} {}", format!("{namespace}/{name}").trim_start_matches('/'));
-                format!("{}  {revision:>10}  {what:11}  {}", moment(at), object.escape_debug())
-            }
-            Some(Entry { at, revision, what, resource, namespace, name }) => json!({
-                "event": "change", "version": crate::event::VERSION, "time": moment(at), "revision": revision,
-                "what": what, "resource": resource, "namespace": namespace, "name": name,
-            })
-            .to_string(),
-        });
     };
-    unlocked.log().read(&selection, args.since.unwrap_or(0), show).await?;
-    Ok(if human && !any {
-        "no changes to matching Kubernetes objects are recorded; other etcd keys are not shown"
-            .to_owned()
-    } else {
-        String::new()
-    })
+    let each = |entry: Option<Entry>| {
+        if human && !std::mem::replace(&mut any, true) {
+            let width = exact_time(entry.as_ref().map_or(0, |it| it.at)).len();
+            screen
+                .result(&format!("{:width$}  {:>10}  {:11}  OBJECT", "TIME", "REVISION", "EVENT"));
+        }
+        if let Some(entry) = entry {
+            return print(burst.add(entry));
+        }
+        print(burst.close());
+        let gap = json!({"event": "gap", "version": crate::event::VERSION}).to_string();
+        screen.result(if human { "(a gap: the changes here were not recorded)" } else { &gap });
+    };
+    let others = unlocked.log().read(&selection, args.since.unwrap_or(0), each).await;
+    print(burst.close());
+    if let others @ 1.. = others? {
+        screen.talk(&format!(
+            "note: {others} changes to etcd keys that are not Kubernetes objects are not shown"
+        ));
+    }
+    Ok(if human && !any { "no changes to matching Kubernetes objects are recorded" } else { "" }
+        .to_owned())
+}
+
+/// Formats an entry for people. With `all`, a mass deletion is followed by each of its changes.
+fn lines(shown: Shown, all: bool) -> Vec<String> {
+    let line = |entry: &Entry, what: &str, object: &str| {
+        format!(
+            "{}  {:>10}  {what:11}  {}",
+            exact_time(entry.at),
+            entry.revision,
+            object.escape_debug()
+        )
+    };
+    let change = |entry: &Entry| line(entry, entry.what, &entry.object());
+    let before = |entry: &Entry| format!("; the state before: --at {}", entry.revision - 1);
+    match shown {
+        Shown::Change(entry, begins) => {
+            vec![change(&entry) + &if begins { before(&entry) } else { String::new() }]
+        }
+        Shown::MassDeletion(mass) => {
+            let summary =
+                line(&mass.first, "deleted", &format!("{} objects ({})", mass.count, mass.summary))
+                    + &before(&mass.first);
+            let is_cause = |entry: &Entry| *entry == mass.first && entry.resource == "namespaces";
+            let others =
+                mass.entries.iter().filter(|(entry, is_part)| all || !is_part || is_cause(entry));
+            std::iter::once(summary).chain(others.map(|(entry, _)| change(entry))).collect()
+        }
+    }
+}
+
+/// Formats an entry as JSON events. A mass deletion is followed by each of its changes.
+fn events(shown: Shown) -> Vec<String> {
+    let version = crate::event::VERSION;
+    let change = |Entry { at, revision, what, resource, namespace, name, .. }| {
+        json!({
+            "event": "change", "version": version, "time": utc(at), "revision": revision,
+            "what": what, "resource": resource, "namespace": namespace, "name": name,
+        })
+        .to_string()
+    };
+    match shown {
+        Shown::Change(entry, _) => vec![change(entry)],
+        Shown::MassDeletion(mass) => {
+            let summary = json!({
+                "event": "mass_deletion", "version": version, "time": utc(mass.first.at), "objects": mass.count,
+                "revision_before": mass.first.revision - 1,
+            });
+            std::iter::once(summary.to_string())
+                .chain(mass.entries.into_iter().map(|(entry, _)| change(entry)))
+                .collect()
+        }
+    }
 }

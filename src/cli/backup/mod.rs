@@ -14,6 +14,7 @@ mod rehearse;
 mod restore_objects;
 mod source;
 mod store;
+mod units;
 mod verify;
 
 pub(super) use source::KeyArgs;
@@ -39,6 +40,7 @@ pub struct BackupArgs {
 #[derive(Debug, Subcommand)]
 enum BackupCommand {
     /// Set up backups of a cluster: create the keys, test the store, and write the configuration next to the inventory.
+    /// With an existing key file, continue its backups on this machine.
     Init(init::InitArgs),
     /// Take a backup; change nothing on the hosts.
     Create(Box<create::CreateArgs>),

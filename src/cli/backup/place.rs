@@ -5,7 +5,9 @@ use crate::backup::{ControlPlane, Host};
 use crate::cli::options::TargetOptions;
 use crate::cluster::groups::CONTROL_PLANE;
 use crate::error::{Failure, Kind};
+use crate::recovery::Session;
 use clap::Args;
+use std::sync::Arc;
 
 /// The error for a cluster without Kubernetes.
 pub(super) const NO_CONTROL_PLANE: &str = "the inventory has no control plane";
@@ -23,12 +25,16 @@ pub(super) struct PlaceArgs {
 impl PlaceArgs {
     /// Connects to the host that is named, or to the first control plane that answers.
     pub(super) async fn reach(&self) -> Result<ControlPlane, Failure> {
-        let mut session = session(&self.target)?;
+        self.reach_in(&mut session(&self.target)?).await
+    }
+
+    /// The same with a session that the command goes on using.
+    pub(super) async fn reach_in(&self, session: &mut Session) -> Result<ControlPlane, Failure> {
         let groups = CONTROL_PLANE.iter();
         let planes: Vec<String> =
             groups.flat_map(|group| session.inventory.group_hosts(group)).collect();
         let names = self.on.as_ref().map_or(&planes[..], std::slice::from_ref);
-        let pool = session.pool()?;
+        let pool = Arc::new(session.pool()?);
         let mut failure = Failure::new(Kind::Usage, NO_CONTROL_PLANE);
         for name in names {
             match pool.connect(name).await {

@@ -2,13 +2,14 @@
 //! `--at`), or a zipped snapshot.
 
 use super::source::StoredArgs;
-use crate::backup::{RepairSource, Temporary, opened, recorded};
+use crate::backup::{Remover, RepairSource, Temporary, opened};
 use crate::cli::options::{Selection, TargetOptions};
 use crate::cli::screen::Screen;
 use crate::cli::session::Opening;
 use crate::error::{Failure, Kind};
 use crate::formats::snapshot_file::zipped::Archive;
 use crate::playbook::plain_name;
+use crate::recovery::Operator as _;
 use crate::recovery::journal::{RESUMES, directory};
 use serde_json::json;
 use sha2::{Digest as _, Sha256};
@@ -32,8 +33,9 @@ pub(in crate::cli) enum Fetched {
     Temporary(Temporary),
     /// Only the hosts' files, for repairs.
     Files(Arc<RepairSource>),
-    /// In the state directory, where a resumed run finds it. The file holds the directory's lock.
-    Resumable(Option<PathBuf>, File),
+    /// In the state directory, where a resumed run finds it. The file holds the directory's lock. The remover is for a run
+    /// that is killed before it has begun.
+    Resumable(Option<PathBuf>, File, Option<Arc<Remover>>),
 }
 
 impl StoredArgs {
@@ -67,7 +69,7 @@ impl StoredArgs {
         let names_none = given.is_none() && self.at.is_none();
         if names_none
             && runs(&REPAIRING)
-            && self.keys.identity.is_some()
+            && self.keys.store.identity.is_some()
             && opening.extra("etcd_snapshot").is_none()
         {
             let source = self.keys.repair_source(&target.sources.inventory, screen).await?;
@@ -87,7 +89,15 @@ impl StoredArgs {
             Some(directory) if !stored => {
                 (unzip(opening, changes, target).await?, directory.into())
             }
-            id => self.fetch(id, changes, &target.sources.inventory, screen).await?,
+            id => {
+                self.fetch(
+                    (id, runs(&["bootstrap-from-backup"])),
+                    changes,
+                    &target.sources.inventory,
+                    screen,
+                )
+                .await?
+            }
         };
         if runs(&OF_SNAPSHOT) {
             let backup = opened(&place)?;
@@ -107,28 +117,33 @@ impl StoredArgs {
     /// Decrypts a backup of the store, and returns its directory too.
     async fn fetch(
         &self,
-        id: Option<&str>,
+        (id, rebuilds): (Option<&str>, bool),
         resumable: bool,
         inventory: &[String],
         screen: &Screen,
     ) -> Result<(Fetched, PathBuf), Failure> {
-        let unlocked = self.keys.unlock(inventory, screen)?;
+        let unlocked = self.keys.unlock(inventory, screen).await?;
         let fetch = async |into: &Path| {
-            let said = unlocked.fetch(id, self.at, into, screen).await?;
-            let summary = if self.at.is_some() { said.lines().last() } else { said.lines().next() };
+            let said = if rebuilds {
+                unlocked.fetch_whole(id, self.at, into, screen).await?
+            } else {
+                unlocked.fetch(id, self.at, into, screen).await?
+            };
+            let summary = said
+                .lines()
+                .find(|line| line.starts_with("the snapshot is at"))
+                .or(said.lines().next());
             screen.talk_to_people(summary.unwrap_or_default());
-            if self.at.is_none()
-                && let Some(changes) = recorded(&unlocked.store).await.unwrap_or_default().pop()
-            {
-                screen.talk_to_people(&format!(
-                    "note: recorded changes are restored only with `--at`\n{changes}"
-                ));
-            }
             Ok::<_, Failure>(())
         };
         let request =
             format!("{:?} {} {id:?} {:?}", unlocked.store, unlocked.store.cluster(), self.at);
-        Fetched::new(&request, resumable, fetch).await
+        tokio::select! {
+            fetched = Fetched::new(&request, resumable, fetch) => fetched,
+            () = screen.interrupts() => {
+                Err(Failure { chosen: true, ..Failure::new(Kind::Interrupted, "Interrupted").hint("nothing was changed") })
+            }
+        }
     }
 }
 
@@ -188,12 +203,14 @@ impl Fetched {
             lock()?;
         }
         // A resumed run needs the very same files, and `latest` may be another backup by then.
-        if std::env::var_os(RESUMES).is_none() || opened(&into).is_err() {
+        let (resumes, mut remover) = (std::env::var_os(RESUMES).is_some(), None);
+        if !resumes || opened(&into).is_err() {
+            remover = Some(Arc::new(Remover::of(&into)?));
             // If either call fails, the fetch reports the problem.
             let _ = (std::fs::create_dir_all(&parent), std::fs::remove_dir_all(&into));
             fetch(&into).await?;
         }
-        Ok((Self::Resumable(Some(into.clone()), lock()?), into))
+        Ok((Self::Resumable(Some(into.clone()), lock()?, remover), into))
     }
 
     /// Returns the backup that repairs may use.
@@ -201,12 +218,18 @@ impl Fetched {
         if let Self::Files(source) = self { Some(Arc::clone(source)) } else { None }
     }
 
+    /// Returns what deletes the files, unless the run tells it that it has begun.
+    pub(in crate::cli) fn remover(&self) -> Option<Arc<Remover>> {
+        if let Self::Resumable(_, _, remover) = self { remover.clone() } else { None }
+    }
+
     /// Keeps the files of a run that has stopped half-way, for `resume`.
     pub(in crate::cli) fn keep_if_unfinished(mut self, exit_code: u8, screen: &Screen) {
         if [Kind::Interrupted, Kind::HostFailed, Kind::Unreachable]
             .map(Kind::exit_code)
             .contains(&exit_code)
-            && let Self::Resumable(path, _) = &mut self
+            && let Self::Resumable(path, _, remover) = &mut self
+            && remover.as_ref().is_none_or(|remover| remover.keeps())
             && let Some(path) = path.take()
         {
             screen.talk(&format!(
@@ -219,7 +242,7 @@ impl Fetched {
 
 impl Drop for Fetched {
     fn drop(&mut self) {
-        if let Self::Resumable(Some(path), _) = self
+        if let Self::Resumable(Some(path), ..) = self
             && let Err(error) = std::fs::remove_dir_all(&*path)
         {
             tracing::warn!(

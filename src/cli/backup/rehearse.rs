@@ -34,7 +34,7 @@ pub(super) async fn run(args: RehearseArgs, screen: &Screen) -> Result<ExitCode,
     let mut rehearsal = Rehearsal::new(&args.stored.keys.store.locate(inventory)?.cluster);
     let place = args.place.reach().await;
     let rehearsed = async {
-        let unlocked = args.stored.keys.unlock(inventory, screen)?;
+        let unlocked = args.stored.keys.unlock(inventory, screen).await?;
         let plane = || {
             place.as_ref().map_err(|failure| Failure::new(failure.kind, failure.message.clone()))
         };

@@ -2,13 +2,13 @@
 
 use super::store::{HEADING, SignerArgs, StoreArgs, backup, named};
 use crate::backup::{
-    Identities, Log, Point, RepairSource, Replay, Source, Store, Temporary, Trusted, download,
-    inspect, opened,
+    Identities, KeyFile, Log, Manifest, Point, RepairSource, Replay, Settings, Source, Store,
+    Survey, Temporary, Trusted, complete, download, inspect, manifest_in, opened, recorded,
 };
 use crate::cli::screen::Screen;
 use crate::error::{Failure, Kind};
 use clap::Args;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 /// The store, and the keys that open what is in it.
 #[derive(Debug, Clone, Default, Args)]
@@ -17,20 +17,17 @@ pub(in crate::cli) struct KeyArgs {
     pub(super) store: StoreArgs,
     #[command(flatten)]
     pub(super) signer: SignerArgs,
-    /// Decrypt with this `age` private key file.
-    #[arg(long, value_name = "FILE", help_heading = HEADING)]
-    pub(super) identity: Option<PathBuf>,
 }
 
 /// The store, its keys, and an optional point in time.
 #[derive(Debug, Clone, Args)]
 pub struct StoredArgs {
     #[command(flatten)]
-    pub(super) keys: KeyArgs,
+    pub(in crate::cli) keys: KeyArgs,
     /// Use the cluster's state at this time or etcd revision, from the changes that `backup follow` has recorded:
-    /// `2026-03-01T14:05:00Z`, `2026-03-01 15:05` in local time, `48113`, or `latest`.
+    /// `10 minutes ago`, `17:17`, `yesterday 14:00`, `2026-03-01T14:05:00Z`, `48113`, or `latest`.
     #[arg(long, value_name = "TIME|REVISION", help_heading = HEADING)]
-    pub(super) at: Option<Point>,
+    pub(in crate::cli) at: Option<Point>,
 }
 
 /// A store that can be decrypted.
@@ -41,9 +38,18 @@ pub(super) struct Unlocked {
 }
 
 impl KeyArgs {
-    /// Uses this private key, and the store and signers of the backup configuration.
-    pub(in crate::cli) fn of(identity: &Path) -> Self {
-        Self { identity: Some(identity.to_owned()), ..Self::default() }
+    /// The same options, from a command that has its own.
+    pub(in crate::cli) fn new(
+        store: Option<&str>,
+        cluster: Option<&str>,
+        identity: Option<&Path>,
+    ) -> Self {
+        Self { store: StoreArgs::new(store, cluster, identity), signer: SignerArgs::default() }
+    }
+
+    /// The backup configuration, with what was given. If that cannot be read, the command that needs it says why.
+    pub(in crate::cli) fn settings(&self, inventory: &[String]) -> Settings {
+        self.store.settings(inventory).or_else(|_| Settings::of(inventory)).unwrap_or_default()
     }
 
     /// Finds the newest backup for repairs.
@@ -52,24 +58,26 @@ impl KeyArgs {
         inventory: &[String],
         screen: &Screen,
     ) -> Result<RepairSource, Failure> {
-        let Unlocked { store, trusted, identities } = self.unlock(inventory, screen)?;
+        let Unlocked { store, trusted, identities } = self.unlock(inventory, screen).await?;
         let id = backup(&store, &trusted, None, screen).await?.manifest.id;
         Ok(RepairSource { store, identities, id, trusted, directory: Temporary::new()? })
     }
 
-    /// Reads the keys. Nothing is contacted.
-    pub(super) fn unlock(
+    /// Reads the keys. Only the store is contacted.
+    pub(super) async fn unlock(
         &self,
         inventory: &[String],
         screen: &Screen,
     ) -> Result<Unlocked, Failure> {
         let located = self.store.locate(inventory)?;
-        let (store, trusted) = (located.open(screen)?, located.trusted(&self.signer)?);
-        let identity = self.identity.as_ref().ok_or_else(|| {
+        let store = located.open(screen)?;
+        let identities = located.key.as_ref().map(KeyFile::identities).transpose()?;
+        let trusted = located.trusted(&self.signer, &store).await?;
+        let identities = identities.ok_or_else(|| {
             Failure::new(Kind::Usage, "backups are encrypted")
                 .hint("add `--identity FILE` with the private key that decrypts the backups")
         })?;
-        Ok(Unlocked { store, trusted, identities: Identities::read(identity)? })
+        Ok(Unlocked { store, trusted, identities })
     }
 }
 
@@ -97,16 +105,60 @@ impl Unlocked {
         into: &Path,
         screen: &Screen,
     ) -> Result<String, Failure> {
-        if let Some(at) = at {
-            return Box::pin(self.replay(at, id, screen).fetch(into)).await;
+        let said = if let Some(at) = self.moment(at).await? {
+            Box::pin(self.replay(at, id, screen).fetch(into)).await?
+        } else {
+            download(
+                &backup(&self.store, &self.trusted, id, screen).await?,
+                &self.identities,
+                into,
+                screen,
+            )
+            .await?
+        };
+        if at != Some(Point::Latest) {
+            self.warn_of_unused(&manifest_in(into)?, screen).await;
         }
-        download(
-            &backup(&self.store, &self.trusted, id, screen).await?,
-            &self.identities,
-            into,
-            screen,
-        )
-        .await
+        Ok(said)
+    }
+
+    /// The same for rebuilding hosts, which needs more than the newest backup may have.
+    pub(super) async fn fetch_whole(
+        &self,
+        id: Option<&str>,
+        at: Option<Point>,
+        into: &Path,
+        screen: &Screen,
+    ) -> Result<String, Failure> {
+        let said = self.fetch(id, at, into, screen).await?;
+        if named(id).is_none() && self.moment(at).await?.is_none() {
+            complete(&self.store, (&self.trusted, &self.identities), into, screen).await?;
+        }
+        Ok(said)
+    }
+
+    /// The point to replay to. In a store without recorded changes, the latest moment is that of the newest backup.
+    async fn moment(&self, at: Option<Point>) -> Result<Option<Point>, Failure> {
+        let is_backup = at == Some(Point::Latest) && recorded(&self.store).await?.is_empty();
+        Ok(at.filter(|_| !is_backup))
+    }
+
+    /// Says how many recorded changes are newer than a backup or a moment.
+    async fn warn_of_unused(&self, manifest: &Manifest, screen: &Screen) {
+        let newest = Survey::of(&self.store, self.trusted.public_keys())
+            .await
+            .ok()
+            .and_then(|survey| survey.newest);
+        let unused = manifest
+            .etcd
+            .as_ref()
+            .zip(newest)
+            .and_then(|(etcd, newest)| newest.changes_after(etcd.revision));
+        if let Some(unused) = unused {
+            screen.talk_to_people(&format!(
+                "warning: this leaves {unused} unused; --at latest selects the newest moment"
+            ));
+        }
     }
 }
 
@@ -151,11 +203,19 @@ impl StoredArgs {
                 "give the path of a snapshot file or, for a backup, `--store PLACE --cluster NAME`",
             ));
         }
-        let unlocked = self.keys.unlock(inventory, screen)?;
-        if let Some(at) = self.at {
-            return Box::pin(Source::replayed(unlocked.replay(at, id, screen))).await;
+        let unlocked = self.keys.unlock(inventory, screen).await?;
+        if let Some(at) = unlocked.moment(self.at).await? {
+            let source = Box::pin(Source::replayed(unlocked.replay(at, id, screen))).await?;
+            if let Source::Replayed(_, kept) = &source
+                && at != Point::Latest
+            {
+                unlocked.warn_of_unused(&kept.0, screen).await;
+            }
+            return Ok(source);
         }
+        let manifest = backup(&unlocked.store, &unlocked.trusted, id, screen).await?.manifest;
+        unlocked.warn_of_unused(&manifest, screen).await;
         let Unlocked { store, trusted, identities } = unlocked;
-        Ok(Source::Stored { store, signers: trusted, identities, id: named(id).map(str::to_owned) })
+        Ok(Source::Stored { store, signers: trusted, identities, id: manifest.id })
     }
 }

@@ -1,12 +1,13 @@
 //! Finds the backup store and the trusted keys in the options, the environment, or the backup configuration.
 
-use crate::backup::settings::{CLUSTER, SIGNERS, STORE};
-use crate::backup::{Backup, BackupError, Settings, Store, Trusted, newest};
+use crate::backup::settings::{CLUSTER, STORE};
+use crate::backup::{Backup, BackupError, KeyFile, Settings, Store, Trusted, newest};
 use crate::cli::configuration::Configuration;
 use crate::cli::screen::Screen;
 use crate::error::{Failure, Kind};
 use clap::Args;
 use std::path::{Path, PathBuf};
+use std::sync::OnceLock;
 
 /// The heading of these options in the help.
 pub(super) const HEADING: &str = "Backup store";
@@ -21,6 +22,13 @@ pub(super) struct StoreArgs {
     /// The cluster's name in the store.
     #[arg(long, value_name = "NAME", env = CLUSTER, help_heading = HEADING)]
     cluster: Option<String>,
+    /// The key file from `backup init`, or another `age` private key. It decrypts backups; without a backup configuration,
+    /// it also names the store, and lets `create` and `follow` set one up.
+    #[arg(long, value_name = "FILE", help_heading = HEADING)]
+    pub(super) identity: Option<PathBuf>,
+    /// The file is read once, because it may be a pipe.
+    #[arg(skip)]
+    key: OnceLock<Result<KeyFile, BackupError>>,
 }
 
 /// The keys whose signatures are trusted.
@@ -28,7 +36,7 @@ pub(super) struct StoreArgs {
 pub(super) struct SignerArgs {
     /// File with the public keys whose signatures are accepted, one per line, as in `id_ed25519.pub`.
     #[arg(long, value_name = "FILE", help_heading = HEADING)]
-    signer: Option<PathBuf>,
+    pub(super) signer: Option<PathBuf>,
 }
 
 /// `-i` of a command that contacts no host.
@@ -44,6 +52,7 @@ pub(super) struct Located {
     pub(super) place: String,
     pub(super) cluster: String,
     pub(super) settings: Settings,
+    pub(super) key: Option<KeyFile>,
 }
 
 /// The inventories that are given, or else the usual one.
@@ -64,21 +73,51 @@ pub(super) fn must_exist(given: &[String]) -> Result<(), Failure> {
 /// The failure of a command that lacks a setting.
 pub(super) fn lacks(what: &str, options: &str) -> Failure {
     Failure::new(Kind::Usage, format!("{what} is not set"))
-        .hint("set backups up once with `rrecover backup init STORE`, and pass the same `-i` here")
+        .hint("if backups are set up, pass the `-i` that `backup init` got, or its key file: `--identity FILE`")
+        .hint("otherwise set them up once with `rrecover backup init STORE`")
         .hint(format!("or add {options}"))
 }
 
 impl StoreArgs {
+    /// The same options, from a command that has its own.
+    pub(super) fn new(store: Option<&str>, cluster: Option<&str>, identity: Option<&Path>) -> Self {
+        let (store, cluster) = (store.map(str::to_owned), cluster.map(str::to_owned));
+        Self { store, cluster, identity: identity.map(Path::to_owned), key: OnceLock::new() }
+    }
+
+    fn key(&self) -> Result<Option<KeyFile>, BackupError> {
+        self.identity
+            .as_ref()
+            .map(|path| self.key.get_or_init(|| KeyFile::read(path)).clone())
+            .transpose()
+    }
+
+    /// The backup configuration, with what was given.
+    pub(super) fn settings(&self, inventory: &[String]) -> Result<Settings, Failure> {
+        let settings = Settings::of(&inventories(inventory))?;
+        let settings =
+            settings.with(STORE, self.store.as_deref()).with(CLUSTER, self.cluster.as_deref());
+        Ok(self.key()?.iter().fold(settings, Settings::with_key))
+    }
+
     /// Fills in what was not given. Nothing is contacted.
     pub(super) fn locate(&self, inventory: &[String]) -> Result<Located, Failure> {
-        let settings = Settings::of(&inventories(inventory))?;
-        let place = self.store.clone().or_else(|| settings.get(STORE));
-        let cluster = self.cluster.clone().or_else(|| settings.get(CLUSTER));
-        let Some((place, cluster)) = place.zip(cluster) else {
-            must_exist(inventory)?;
-            return Err(lacks("the backup store", "`--store PLACE --cluster NAME`"));
-        };
-        Ok(Located { place, cluster, settings })
+        let settings = self.settings(inventory)?;
+        match (settings.get(STORE), settings.get(CLUSTER)) {
+            (Some(place), Some(cluster)) => {
+                Ok(Located { place, cluster, settings, key: self.key()? })
+            }
+            (place, _) => {
+                must_exist(inventory)?;
+                Err(match place {
+                    Some(_) => lacks(
+                        "the cluster's name in the store",
+                        "`--cluster NAME`, which is a directory of the store",
+                    ),
+                    None => lacks("the backup store", "`--store PLACE --cluster NAME`"),
+                })
+            }
+        }
     }
 }
 
@@ -87,16 +126,39 @@ impl Located {
         Ok(Store::open(&self.place, &self.cluster)?.watched(screen.meter()))
     }
 
-    /// The keys whose signatures count.
-    pub(super) fn trusted(&self, given: &SignerArgs) -> Result<Trusted, Failure> {
-        Ok(match (&given.signer, self.settings.get(SIGNERS)) {
-            (Some(file), _) => Trusted::read(file)?,
-            (None, Some(keys)) => Trusted::parse(&keys.replace(',', "\n"), &self.settings.path)?,
-            (None, None) => {
-                return Err(lacks("the key that verifies backup signatures", "`--signer FILE`"));
-            }
-        })
+    /// The public keys of the settings, and those that were endorsed with the key file.
+    pub(super) async fn signers(&self, store: &Store) -> Result<Vec<String>, Failure> {
+        let mut signers = self.settings.signers();
+        if let Some(key) = &self.key {
+            let endorsed = key.endorsed(store).await?;
+            signers.retain(|signer| !endorsed.contains(signer));
+            signers.extend(endorsed);
+        }
+        Ok(signers)
     }
+
+    /// The keys whose signatures count.
+    pub(super) async fn trusted(
+        &self,
+        given: &SignerArgs,
+        store: &Store,
+    ) -> Result<Trusted, Failure> {
+        if let Some(file) = &given.signer {
+            return Ok(Trusted::read(file)?);
+        }
+        let signers = self.signers(store).await?;
+        if signers.is_empty() {
+            return Err(no_signer());
+        }
+        Ok(Trusted::parse(&signers.join("\n"), &self.settings.path)?)
+    }
+}
+
+/// The failure of a command that knows no signer.
+pub(super) fn no_signer() -> Failure {
+    Failure::new(Kind::Usage, "the key that verifies backup signatures is not set")
+        .hint("add `--signer FILE`, or pass the `-i` that has the backup configuration")
+        .hint("if both are lost, `rrecover backup show` prints the public key that signed the newest backup; put it into FILE only if nobody else can write to the store")
 }
 
 /// Returns the backup `id` if a trusted key signed it; without an ID or for `latest`, the newest usable one.

@@ -2,7 +2,7 @@
 
 use super::store::{SignerArgs, StoreArgs, backup, inventories};
 use super::{complete, session};
-use crate::backup::{Host, Identities, Verification, check_parts};
+use crate::backup::{Host, KeyFile, Verification, check_parts};
 use crate::cli::options::TargetOptions;
 use crate::cli::screen::Screen;
 use crate::cluster::groups::ETCD;
@@ -10,7 +10,6 @@ use crate::cluster::paths::EtcdPaths;
 use crate::error::{Failure, Kind};
 use crate::transport::LocalConnection;
 use clap::Args;
-use std::path::PathBuf;
 use std::process::ExitCode;
 use std::sync::Arc;
 
@@ -19,9 +18,6 @@ use std::sync::Arc;
 pub(super) struct VerifyArgs {
     /// The backup's ID [default: the newest usable backup signed by a trusted key].
     id: Option<String>,
-    /// Decrypt with this `age` private key file; without it, only the stored files are checked.
-    #[arg(long, value_name = "FILE")]
-    identity: Option<PathBuf>,
     /// Test the restore on this host of the inventory [default: this machine if it has etcd, else an etcd host].
     #[arg(long, value_name = "HOST", requires = "identity")]
     on: Option<String>,
@@ -37,9 +33,10 @@ pub(super) struct VerifyArgs {
 pub(super) async fn run(args: VerifyArgs, screen: &Screen) -> Result<ExitCode, Failure> {
     let located = args.store.locate(&args.target.sources.inventory)?;
     let store = located.open(screen)?;
-    let identities = args.identity.as_deref().map(Identities::read).transpose()?;
+    let identities = located.key.as_ref().map(KeyFile::identities).transpose()?;
     let backup =
-        backup(&store, &located.trusted(&args.signer)?, args.id.as_deref(), screen).await?;
+        backup(&store, &located.trusted(&args.signer, &store).await?, args.id.as_deref(), screen)
+            .await?;
     let id = &backup.manifest.id;
     let every = if backup.manifest.missing.is_empty() { "every part" } else { "every saved part" };
     let Some(identities) = identities else {

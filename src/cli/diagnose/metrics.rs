@@ -2,24 +2,16 @@
 
 use super::Diagnosed;
 use crate::cli::files;
-use crate::cli::screen::Screen;
 use crate::cluster::decision::Severity;
-use crate::cluster::status::SeenBackup;
 use crate::error::Failure;
 use crate::monitoring::Metrics;
-use crate::recovery::newest_backup_in;
 use clap::Args;
 use std::path::PathBuf;
-use std::time::Duration;
 
 /// The heading of these options in the help.
 pub(super) const HEADING: &str = "Monitoring";
 
-/// How long the backup store may take. Its own retries take longer than the period of a timer.
-const STORE_DEADLINE: Duration = Duration::from_secs(30);
-
-/// Where metrics go, and what else they cover. The IDs differ from those of `backup`, whose options would otherwise
-/// be added to the `rrecover diagnose` in its hints.
+/// Where metrics go, and which backup store they and the diagnosis cover.
 #[derive(Debug, Args)]
 pub(super) struct MetricsArgs {
     /// Also write Prometheus metrics to this file, atomically, for the node exporter's textfile collector.
@@ -27,32 +19,26 @@ pub(super) struct MetricsArgs {
     metrics: Option<PathBuf>,
     /// The `cluster` label of the metrics, and the cluster's name in the backup store.
     #[arg(
-        id = "metrics_cluster",
-        long = "cluster",
+        long,
         value_name = "NAME",
         env = "RRECOVER_BACKUP_CLUSTER",
         help_heading = HEADING
     )]
-    cluster: Option<String>,
-    /// Add the age of the newest backup in this store to the metrics.
+    pub(super) cluster: Option<String>,
+    /// Check the backups in this store [default: as set by `backup init`].
     #[arg(
-        id = "metrics_store",
-        long = "store",
+        long,
         value_name = "PLACE",
         env = "RRECOVER_BACKUP_STORE",
         hide_env_values = true,
         help_heading = HEADING
     )]
-    store: Option<String>,
+    pub(super) store: Option<String>,
 }
 
 impl MetricsArgs {
     /// Writes the file, if one was asked for. Without a diagnosis, the severity is unknown.
-    pub(super) async fn write(
-        &self,
-        diagnosed: Option<&Diagnosed>,
-        screen: &Screen,
-    ) -> Result<(), Failure> {
+    pub(super) fn write(&self, diagnosed: Option<&Diagnosed>) -> Result<(), Failure> {
         let Some(path) = &self.metrics else { return Ok(()) };
         let severity = diagnosed.map_or(Severity::Unknown, |it| it.findings().severity());
         let now = jiff::Timestamp::now().as_second();
@@ -67,20 +53,16 @@ impl MetricsArgs {
             }
             metrics.hosts(status);
         }
-        if let Some(store) = self.store.as_deref().filter(|store| !store.is_empty()) {
-            let newest = self.newest_backup(store).await;
-            if let Err(reason) = &newest {
-                screen.talk(&format!("warning: the metrics report no backup: {reason}"));
+        if let Some(survey) =
+            diagnosed.and_then(|it| it.survey.as_ref()).map(|survey| survey.as_ref().ok())
+        {
+            metrics.backup(survey.and_then(|survey| survey.backup.as_ref()));
+            if let Some((survey, until)) =
+                survey.and_then(|survey| Some((survey, survey.recorded_until()?)))
+            {
+                metrics.changes(until, survey.gaps(now).count());
             }
-            metrics.backup(newest.ok().as_ref());
         }
         files::replace(path, metrics.to_string().as_bytes(), files::PUBLIC)
-    }
-
-    async fn newest_backup(&self, store: &str) -> Result<SeenBackup, String> {
-        let cluster = self.cluster.as_deref().ok_or("the backup store needs `--cluster NAME`")?;
-        let newest = tokio::time::timeout(STORE_DEADLINE, newest_backup_in(store, cluster)).await;
-        let late = |_| format!("the store did not answer in {} s", STORE_DEADLINE.as_secs());
-        newest.map_err(late)?.map_err(|error| error.to_string())
     }
 }

@@ -10,9 +10,11 @@ use super::options::{OutputForm, TargetOptions};
 use super::screen::Screen;
 use super::session::{Opening, Session};
 use super::typed;
+use crate::backup::settings::WARNINGS;
+use crate::backup::{Settings, Survey};
 use crate::cluster::assess::assess;
 use crate::cluster::chain::{Conclusion, conclude, judge};
-use crate::cluster::decision::Diagnosis;
+use crate::cluster::decision::{Diagnosis, Remedy};
 use crate::cluster::kube_view::KubeDiagnosis;
 use crate::cluster::status::ClusterStatus;
 use crate::distribution::{Distribution, Topic};
@@ -39,7 +41,7 @@ pub struct DiagnoseArgs {
     /// Also write a support bundle, a `.tar.gz` with the diagnosis, logs, inventory and latest runs, without secrets.
     #[arg(long, value_name = "FILE")]
     bundle: Option<PathBuf>,
-    /// Also compare broken files with the newest backup, which this `age` private key file decrypts.
+    /// The key file from `backup init`: find the backup store through it, and compare broken files with the newest backup.
     #[arg(long, value_name = "FILE")]
     identity: Option<PathBuf>,
     /// Exit with 10 for a warning, 11 if the state is critical, and 12 if it is unknown.
@@ -59,6 +61,10 @@ struct Diagnosed {
     events: Option<(Diagnosis, ClusterStatus)>,
     kubernetes: Option<KubeDiagnosis>,
     conclusion: Conclusion,
+    /// The state of the backup store, if one is configured.
+    survey: Option<Result<Survey, String>>,
+    /// What is wrong with the backups.
+    backups: Vec<Remedy>,
     /// What could not be read or probed, a sentence each.
     not_checked: Vec<String>,
 }
@@ -73,7 +79,7 @@ pub async fn run(args: DiagnoseArgs) -> Result<ExitCode, Failure> {
         Ok(result) => result,
         Err(failure) => {
             // Otherwise the last good result would stay in the file.
-            if let Err(also) = args.metrics.write(None, &screen).await {
+            if let Err(also) = args.metrics.write(None) {
                 screen.fail(&also);
             }
             return Err(failure);
@@ -85,7 +91,7 @@ pub async fn run(args: DiagnoseArgs) -> Result<ExitCode, Failure> {
         None => Ok(()),
     };
     pool.close().await;
-    args.metrics.write(Some(&diagnosed), &screen).await.and(bundled)?;
+    args.metrics.write(Some(&diagnosed)).and(bundled)?;
     let mut hosts = diagnosed.status.hosts.values();
     Ok(ExitCode::from(if args.exit_code {
         monitoring::exit_code(diagnosed.findings().severity())
@@ -105,14 +111,21 @@ async fn diagnose(
     session.for_its_cluster()?;
     session.warn_of_unread_variables();
     typed::leave_out(session.unread_variables());
+    // Without a store, `--cluster` is only the label of the metrics.
+    let store = args.metrics.store.as_deref();
+    let keys =
+        KeyArgs::new(store, store.and(args.metrics.cluster.as_deref()), args.identity.as_deref());
+    session.use_backups(keys.settings(&session.sources));
     let mut wanted = session.wanted("recover-control-plane", None)?;
     let pool = session.pool()?;
     let of_main = session.observe_promptly(&pool, &wanted);
-    let (status, events) = try_join(of_main, of_events(&session, &pool)).await?;
+    let (probed, survey) =
+        tokio::join!(try_join(of_main, of_events(&session, &pool)), session.survey());
+    let ((status, events), survey) = (probed?, survey.cloned());
     wanted.adopt_schemes(&status);
-    if let Some(identity) = &args.identity {
+    if args.identity.is_some() {
         let files = async {
-            let source = KeyArgs::of(identity).repair_source(&session.sources, screen).await?;
+            let source = keys.repair_source(&session.sources, screen).await?;
             source.files(status.lacks_programs()).await
         };
         match files.await {
@@ -125,11 +138,34 @@ async fn diagnose(
     let conclusion = conclude(&wanted, &status, &diagnosis);
     let mut not_checked = session.not_read();
     not_checked.extend(not_probed(&status).filter(|_| kubernetes.is_none()));
-    Ok((
-        session,
-        pool,
-        Diagnosed { diagnosis, status, events, kubernetes, conclusion, not_checked },
-    ))
+    not_checked.extend(survey.clone().and_then(Result::err));
+    // Without quorum, the follower has stopped for a known reason.
+    let backups = survey
+        .iter()
+        .flatten()
+        .filter(|_| diagnosis.quorum.present)
+        .flat_map(|survey| warnings(survey, &session.backups))
+        .collect();
+    let diagnosed = Diagnosed {
+        diagnosis,
+        status,
+        events,
+        kubernetes,
+        conclusion,
+        survey,
+        backups,
+        not_checked,
+    };
+    Ok((session, pool, diagnosed))
+}
+
+/// The warnings about backups that the settings have not turned off.
+fn warnings(survey: &Survey, settings: &Settings) -> Vec<Remedy> {
+    let wanted = settings.get(WARNINGS);
+    let is_wanted =
+        |name: &str| wanted.as_ref().is_none_or(|all| all.split(',').any(|one| one.trim() == name));
+    let all = survey.warnings(jiff::Timestamp::now().as_second()).into_iter();
+    all.filter_map(|(name, warning)| is_wanted(name).then_some(warning)).collect()
 }
 
 impl Diagnosed {
@@ -139,6 +175,7 @@ impl Diagnosed {
             events: self.events.as_ref().map(|(diagnosis, status)| (EVENTS, diagnosis, status)),
             kubernetes: self.kubernetes.as_ref(),
             conclusion: &self.conclusion,
+            backups: &self.backups,
             complete: self.not_checked.is_empty(),
         }
     }
@@ -159,6 +196,7 @@ impl Diagnosed {
             "diagnosis": self.diagnosis,
             "kubernetes": self.kubernetes,
             "causes": self.conclusion.causes,
+            "backups": self.backups,
             "not_checked": self.not_checked,
         });
         if let Some((diagnosis, status)) = &self.events {

@@ -73,6 +73,7 @@ fn judged(shape: &'static str, line: &str) -> Judged {
         events: None,
         kubernetes: kubernetes.as_ref(),
         conclusion: &conclusion,
+        backups: &[],
         complete: true,
     };
     let (severity, screen) = (findings.severity(), wrapped(&findings.text(Style::Plain), 80));
@@ -157,6 +158,14 @@ fn yes_alone_removes_no_flag() {
     assert!(refusal.way_out[0].contains("-e rr_repair=no-such-flag"), "{refusal:?}");
     wanted.confirmed_repairs = vec!["no-such-flag".into()];
     assert_eq!(decide(&wanted, &recording.status).unwrap().repairs.len(), 1);
+}
+
+#[test]
+fn a_repair_that_needs_consent_is_refused_by_its_own_rule() {
+    let is_flag = |it: &&Judged| it.recording.fault == "kube-scheduler with an unknown flag";
+    let Judged { shape, recording, .. } = ALL.iter().find(is_flag).unwrap();
+    let wanted = WantedCluster { unattended: true, ..inventory(shape, &recording.addresses) };
+    assert_eq!(decide(&wanted, &recording.status).unwrap_err().rule, "I-33");
 }
 
 #[test]

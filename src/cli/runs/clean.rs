@@ -1,6 +1,7 @@
 //! `rrecover runs clean`: lists the files that runs left on hosts, and removes them after confirmation.
 
 use super::{inventories, times};
+use crate::backup::Settings;
 use crate::cli::configuration::Configuration;
 use crate::cli::options::{OutputForm, TargetOptions};
 use crate::cli::screen::Screen;
@@ -41,6 +42,7 @@ pub(super) async fn run(args: &CleanArgs, runs: &Runs) -> Result<String, Failure
     }
     let mut session = Session::load(Opening::of(&target)?, &target, Vec::new())?;
     session.for_its_cluster()?;
+    session.use_backups(Settings::of(&session.sources).unwrap_or_default());
     let pool = Arc::new(session.pool()?);
     let cleaned = clean(args, &History::of(runs.list()?), &session, &pool).await;
     pool.close().await;
@@ -73,7 +75,11 @@ async fn clean(
     }
     if !args.yes {
         let loss = "Afterwards, `rrecover undo` can restore only this machine's snapshots, and no replaced files.";
-        Cleaning::confirm(&screen, vec![format!("Remove {what}?"), loss.to_owned()]).await?;
+        Cleaning::confirm(
+            &screen,
+            vec![session.about_cluster(&format!("Remove {what}?")), loss.to_owned()],
+        )
+        .await?;
     }
     cleaning.remove(session, pool).await?;
     Ok(format!("removed {what}"))

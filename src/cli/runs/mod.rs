@@ -215,6 +215,7 @@ fn steps(run: &Run) -> Result<String, JournalError> {
     let mut lines: Vec<String> = earlier.iter().map(|id| format!("resumes run {id}")).collect();
     // The line of each step that has no result yet.
     let mut open = HashMap::new();
+    let mut notices = Vec::new();
     State::read_with(&run.directory, |entry| match &entry.record {
         Record::StepStarted { step } => {
             open.insert(step.clone(), lines.len());
@@ -228,17 +229,19 @@ fn steps(run: &Run) -> Result<String, JournalError> {
             open.clear();
             lines.push(format!("interrupted, and resumed at {}", times::whole(&entry.at)));
         }
+        Record::Notice { message } => notices.push(format!("  {message}")),
         _ => {}
     })?;
+    // A command that runs no playbook records its plan and its result as notices.
+    if run.state.as_ref().is_ok_and(|state| state.steps.is_empty()) {
+        lines.extend(notices);
+    }
     if run.is_running() {
         for (step, at) in open {
             lines[at] = line("running", &step);
         }
     }
-    Ok(lines.join(
-        "
-",
-    ))
+    Ok(lines.join("\n"))
 }
 
 /// The name of a step's task, with its item and attempt.

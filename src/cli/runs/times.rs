@@ -1,5 +1,6 @@
 //! Formats a journal's UTC times in the operator's time zone.
 
+use crate::units::local_time;
 use jiff::tz::TimeZone;
 use jiff::{Timestamp, Zoned};
 use std::time::Duration;
@@ -11,7 +12,7 @@ fn local(at: &str) -> Option<Zoned> {
 
 /// `2026-12-21 04:09:12 CET`.
 pub(in crate::cli) fn whole(at: &str) -> String {
-    local(at).map_or_else(|| at.to_owned(), |at| at.strftime("%Y-%m-%d %H:%M:%S %Z").to_string())
+    at.parse().map_or_else(|_| at.to_owned(), |at: Timestamp| local_time(at.as_second()))
 }
 
 /// When the run with this ID started; its ID holds the time.

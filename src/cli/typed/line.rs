@@ -39,9 +39,10 @@ const OF_ONE_PLAYBOOK: [&str; 6] =
 
 /// Statements that hold only for now, and are not passed on to a later command: a host that was gone may be
 /// back, and a member that was healthy may have to stay.
-const OF_THIS_MOMENT: [&str; 5] = [
+const OF_THIS_MOMENT: [&str; 6] = [
     "rr_fence_confirmed",
     "rr_may_lack_writes",
+    "rr_other_cluster",
     "rr_repair",
     "skip_confirmation",
     "trust_declared",

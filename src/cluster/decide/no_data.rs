@@ -1,9 +1,12 @@
 //! Advises restoring from a known snapshot or backup when no member has data.
 
 use super::super::decision::Remedy;
-use super::super::etcd_view::{EtcdNode, EtcdView};
+use super::super::etcd_view::EtcdView;
 use super::super::status::DataCopy;
 use super::super::words::shell_word;
+use crate::units::local_time;
+
+const INSTALL: &str = "install ";
 
 /// Returns the remediation that restores a snapshot, naming the newest local snapshot if there is one.
 pub(super) fn snapshot(view: &EtcdView<'_>) -> Remedy {
@@ -12,6 +15,12 @@ pub(super) fn snapshot(view: &EtcdView<'_>) -> Remedy {
     let file = newest.map_or("FILE".to_owned(), |copy| shell_word(&copy.path));
     let way = Remedy::default().by(format!("-e etcd_snapshot={file}"));
     way.losing("everything written after that snapshot")
+}
+
+/// Returns the remediation for hosts that lack the tools to restore a snapshot.
+pub(super) fn install(what: &str) -> Remedy {
+    Remedy::from(format!("{INSTALL}{what} restore a snapshot there"))
+        .losing("everything written after that snapshot")
 }
 
 /// Returns the remediation that restores the newest copy that `kubeadm upgrade` left on a host, if there is one.
@@ -30,14 +39,16 @@ fn of_kubeadm(view: &EtcdView<'_>) -> Option<Remedy> {
 
 /// Returns the remediation that rebuilds the cluster from a backup, which works on empty hosts.
 pub(super) fn backup(view: &EtcdView<'_>) -> Remedy {
-    let newest = view.status.all_copies().into_iter().find(|copy| copy.kind == "backup");
-    let which = newest
-        .map_or("a backup, if you have one,".to_owned(), |copy| format!("backup {}", copy.path));
-    Remedy::from(format!(
-        "fetch {which} as `rrecover backup fetch --help` describes, then rebuild the cluster from it"
-    ))
-    .by("rrecover play bootstrap-from-backup -e backup=DIRECTORY")
-    .losing("everything written after that backup")
+    let status = view.status;
+    let what = match (status.stored, &status.key_file) {
+        (Some(_), Some(_)) => "",
+        (Some(_), None) => "with the key file from `backup init`",
+        (None, _) => "if you have a backup, with the key file from `backup init`",
+    };
+    let after =
+        status.stored.map_or("its newest moment".to_owned(), |moment| local_time(moment.at));
+    let command = format!("rrecover play bootstrap-from-backup {}", status.newest_stored());
+    Remedy::from(what).by(command).losing(format!("everything written after {after}"))
 }
 
 /// Adds the remediations that restore a snapshot or a backup to `ways`. The newest data is offered first.
@@ -46,21 +57,22 @@ pub(super) fn advise(view: &EtcdView<'_>, ways: &mut Vec<Remedy>) {
     let newest = copies.iter().find(|copy| copy.kind == "directory" || copy.host.is_none());
     let newest = newest.map_or("", |copy| copy.kind.as_str());
     let is_here = copies.iter().any(|copy| copy.kind == "snapshot" && copy.host.is_none());
-    let restores = ways.iter().position(|way| !way.loses.is_empty());
-    // Lossless remediations stay first, except the advice to install tools: a backup already includes them.
+    let from_store = backup(view);
+    ways.retain(|way| *way != from_store);
+    // Lossless remediations stay first.
+    let restores = ways.iter().position(|way| !way.loses.is_empty()).unwrap_or(ways.len());
+    // A backup includes the tools.
+    let lacks_tools = ways.get(restores).is_none_or(|way| way.what.starts_with(INSTALL));
     let mut add = |way: Remedy, first: bool| {
         if ways.iter().all(|known| known.command != way.command) {
-            ways.insert(if first { restores.unwrap_or(0) } else { ways.len() }, way);
+            ways.insert(if first { restores } else { ways.len() }, way);
         }
     };
     if let Some(way) = of_kubeadm(view) {
         add(way, newest == "directory");
     }
     if is_here {
-        add(snapshot(view), newest == "snapshot" && restores.is_some());
+        add(snapshot(view), newest == "snapshot" && !lacks_tools);
     }
-    add(
-        backup(view),
-        newest == "backup" || (restores.is_none() && view.nodes.iter().all(EtcdNode::reached)),
-    );
+    add(from_store, ["backup", "changes"].contains(&newest) || lacks_tools);
 }

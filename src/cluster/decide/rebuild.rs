@@ -133,7 +133,7 @@ pub(super) fn decide(view: &EtcdView<'_>) -> Result<Option<DecisionBuilder>, Ref
         .remedy("fetch a backup that was taken with the tag `programs`")
         .remedy(
             "or install one server with the old token from the backup, then run `rrecover play \
-             restore-cluster-state -e etcd_snapshot=FILE`",
+             restore-cluster-state -e etcd_snapshot=FILE -e rr_other_cluster=NAME`",
         ));
     }
     if backup.programs.is_empty() && !view.embedded() {
@@ -156,7 +156,7 @@ pub(super) fn decide(view: &EtcdView<'_>) -> Result<Option<DecisionBuilder>, Ref
     let mut draft = DecisionBuilder::new(Action::Rebuild);
     let taken_at = backup.taken_at.parse::<jiff::Timestamp>();
     let taken_at =
-        taken_at.map_or(backup.taken_at.clone(), |at| at.strftime("%F %T UTC").to_string());
+        taken_at.map_or(backup.taken_at.clone(), |at| crate::units::local_time(at.as_second()));
     for host in hosts {
         draft.confirm.push(format!(
             "rebuild {host} from backup {} of {taken_at}; old hosts of this cluster that are only powered off must \

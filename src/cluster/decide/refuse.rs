@@ -196,7 +196,7 @@ pub(super) fn nothing_seen(view: &EtcdView<'_>) -> Result<(), RefusalBuilder> {
         .remedy("bring the etcd hosts back online, or restore SSH access to them, then try again")
         .remedy(
             Remedy::from("only if all hosts are permanently gone, add new hosts to the inventory, then use a backup")
-                .by("rrecover play bootstrap-from-backup -e backup=DIRECTORY")
+                .by(format!("rrecover play bootstrap-from-backup {}", view.status.newest_stored()))
                 .losing("everything written after that backup"),
         ))
 }

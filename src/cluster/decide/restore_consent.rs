@@ -47,14 +47,27 @@ pub(super) fn confirm(
         let ahead = highest(view).map_or(0, |highest| highest - snapshot.revision);
         if ahead > 0 && !view.quorum.present {
             draft.confirm.push(format!(
-                "the snapshot is older than the data on the hosts, which is {ahead} revisions ahead; leave out \
-                 `-e etcd_snapshot` to restore that data"
+                "the snapshot is older than the data on the hosts, which is {ahead} revisions ahead; a recovery \
+                 without a snapshot or backup keeps that data"
             ));
+        }
+        if let Some(unused) =
+            view.status.stored.and_then(|newest| newest.changes_after(snapshot.revision))
+        {
+            let options = view.status.newest_stored();
+            draft
+                .confirm
+                .push(format!("leave {unused} unused; to restore them, give only {options}"));
         }
     } else if node.declared() {
         draft
             .confirm
             .push(format!("use the data of {host}, which is marked broken: no other data exists"));
+    }
+    if let Some(error) = &view.status.store_error {
+        draft
+            .confirm
+            .push(format!("continue although the backup store may have newer data: {error}"));
     }
     if source(node) == Source::Aside && view.snapshot.is_none() {
         draft.confirm.push(format!(

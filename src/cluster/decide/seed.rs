@@ -112,9 +112,9 @@ fn nothing_left(view: &EtcdView<'_>) -> RefusalBuilder {
         view.nodes.iter().find(versioned).and_then(|node| Some((node, node.etcd()?)))
     {
         let ((tools, _), host) = (missing_tools(etcd), node.label());
-        format!("install {tools} on {host}, then restore a snapshot there").into()
+        no_data::install(&format!("{tools} on {host}, then"))
     } else {
-        "install etcd and etcdutl on a host of the group `etcd`, to restore a snapshot there".into()
+        no_data::install("etcd and etcdutl on a host of the group `etcd`, to")
     };
     let refusal = RefusalBuilder::new("P10", reason).seen(seen(&nodes)).ways(back).remedy(next);
     refusal.ways(view.snapshot.is_none().then(|| no_data::backup(view)))

@@ -16,6 +16,7 @@ use super::quorum::needed;
 use super::replica::Replica;
 use super::status::ClusterStatus;
 use super::words::{PLAY, listed};
+use crate::units::local_time;
 use indexmap::IndexMap;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -153,6 +154,9 @@ impl Guard {
         if !newer.is_empty() {
             return Err(newer_data(&remaining, &newer));
         }
+        if restores && !change.from_snapshot && !named_source {
+            keeps_stored(&remaining, status)?;
+        }
         let gives_up = restores || !change.gives_up.is_empty();
         if gives_up && wanted.goal != Goal::RollBack && !named_source {
             self.keeps_quorums(status)?;
@@ -244,6 +248,35 @@ fn loss(remaining: &Remaining<'_>, replica: Replica<'_>) -> Loss {
             replica.serving().is_none() && (newer || !remaining.may_be_followed_by(replica))
         }),
     }
+}
+
+/// Rejects a restore from a host's data that lags behind what the backup store has of the same cluster.
+fn keeps_stored(remaining: &Remaining<'_>, status: &ClusterStatus) -> Result<(), Veto> {
+    let (Some(stored), Some(own), Some(revision)) =
+        (status.stored, remaining.replica, remaining.revision)
+    else {
+        return Ok(());
+    };
+    let is_other = own.view().is_some_and(|view| view.cluster_id != stored.cluster_id);
+    if stored.revision <= revision || is_other {
+        return Ok(());
+    }
+    let (host, until, count) = (own.host, local_time(stored.at), stored.revision - revision);
+    Err(Veto {
+        reason: format!("the backup store has acknowledged writes that the data on {host} lacks"),
+        evidence: vec![
+            format!("the store: revision {}, from {until}", stored.revision),
+            format!("{host}: revision {revision}"),
+        ],
+        ways: vec![
+            Remedy::from("restore the newest moment of the backup store")
+                .by(format!("{PLAY} {}", status.newest_stored()))
+                .losing(format!("writes after {until}, if any")),
+            Remedy::from(format!("to keep the data of {host}"))
+                .by(format!("{PLAY} -e rr_restore_from={host}"))
+                .losing(format!("at least {count} revisions")),
+        ],
+    })
 }
 
 /// Rejects a plan because hosts have writes that the kept data lacks. The remedy with the higher revision comes first.

@@ -155,6 +155,7 @@ mod tests {
             not_after: left * DAY,
             written: 0,
             has_key: false,
+            authority: None,
         }
     }
 

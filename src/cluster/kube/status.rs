@@ -138,6 +138,10 @@ pub struct Certificate {
     pub written: i64,
     /// Whether the private key is stored next to the certificate. For a CA, this means that the host can sign.
     pub has_key: bool,
+    /// For a CA, the start of its public key's SHA-256, hexadecimal.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub authority: Option<String>,
 }
 
 /// The cluster state as one API server reports it.

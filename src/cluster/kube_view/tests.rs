@@ -64,6 +64,7 @@ pub(in crate::cluster) fn kube(name: &str, control_plane: bool) -> KubeHost {
         not_after: 4_000_000_000,
         written: 1_600_000_000,
         has_key: true,
+        authority: None,
     };
     let servers = (1..=3).map(|number| (format!("10.0.0.{number}:6443"), Ok(())));
     KubeHost {

@@ -1,6 +1,8 @@
 //! Defines what a host records about the past: its database's raft position, data copies, and earlier runs.
 
 use super::ClusterStatus;
+use crate::cluster::words::shell_word;
+use crate::units::local_time;
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 use std::fmt;
@@ -30,7 +32,8 @@ pub struct DataTime {
 /// A copy of etcd's data that no member uses.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DataCopy {
-    /// The kind of copy: `directory` (a data directory that was moved aside), `snapshot` or `backup`.
+    /// The kind of copy: `directory` (a data directory that was moved aside), `snapshot`, `backup`, or the
+    /// recorded `changes`.
     pub kind: String,
     /// The host that stores the copy; `None` if the copy is on this machine or in the backup store.
     pub host: Option<String>,
@@ -40,6 +43,32 @@ pub struct DataCopy {
     pub at: i64,
     /// The etcd revision of the copy; `None` if it could not be read.
     pub revision: Option<i64>,
+}
+
+/// The newest moment that the backup store can restore.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct StoredMoment {
+    pub(crate) cluster_id: u64,
+    pub(crate) revision: i64,
+    /// In seconds since 1970.
+    pub(crate) at: i64,
+    /// The first revision of the recorded changes that lead up to it; `None` if it is a backup's moment.
+    pub(crate) first_change: Option<i64>,
+}
+
+impl StoredMoment {
+    /// Counts the recorded changes after a revision: `717 newer changes, recorded until …`. `None` if there are none.
+    pub(crate) fn changes_after(self, revision: i64) -> Option<String> {
+        let before = self.first_change? - 1;
+        let (count, least) = (
+            self.revision - revision.max(before),
+            if revision < before { "at least " } else { "" },
+        );
+        let noun = if count == 1 { "change" } else { "changes" };
+        (count > 0).then(|| {
+            format!("{least}{count} newer {noun}, recorded until {},", local_time(self.at))
+        })
+    }
 }
 
 /// A setting that would split the cluster or bootstrap an empty one when etcd starts.
@@ -99,6 +128,13 @@ impl ClusterStatus {
         marks.max_by_key(order).filter(|mark| mark.state != RunState::Finished)
     }
 
+    /// Returns the options with which a playbook restores the newest moment of the backup store.
+    pub(crate) fn newest_stored(&self) -> String {
+        let is_backup = self.stored.is_some_and(|moment| moment.first_change.is_none());
+        let key = shell_word(self.key_file.as_deref().unwrap_or("backup.key"));
+        format!("{} --identity {key}", if is_backup { "-e backup=latest" } else { "--at latest" })
+    }
+
     /// Returns all known copies of etcd's data, newest first.
     pub(crate) fn all_copies(&self) -> Vec<&DataCopy> {
         let on_hosts =
@@ -115,7 +151,9 @@ impl fmt::Display for RunMark {
         let Self { run, goal, owner, machine, since, state, .. } = self;
         let goal = if goal.is_empty() { String::new() } else { format!("{goal}, ") };
         let machine = machine.split(" (boot ").next().unwrap_or(machine);
-        let since = since.parse().map_or_else(|_| since.clone(), utc);
+        let since = since
+            .parse()
+            .map_or_else(|_| since.clone(), |at: Timestamp| local_time(at.as_second()));
         let state = match state {
             RunState::Finished => "has finished",
             RunState::Interrupted => "was interrupted",
@@ -131,16 +169,15 @@ impl fmt::Display for DataCopy {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let place = match (&self.host, self.kind.as_str()) {
             (Some(host), _) => format!("on {host}"),
-            (None, "backup") => "in the backup store".to_owned(),
+            (None, "backup" | "changes") => "in the backup store".to_owned(),
             (None, _) => "on this machine".to_owned(),
         };
-        let at = utc(Timestamp::from_second(self.at).unwrap_or_default());
+        let at = local_time(self.at);
         let revision =
             self.revision.map_or("an unknown revision".to_owned(), |at| format!("revision {at}"));
-        write!(f, "{} `{}` {place}, from {at}, at {revision}", self.kind, self.path)
+        match &*self.kind {
+            "changes" => write!(f, "changes {place}, until {at}, up to {revision}"),
+            kind => write!(f, "{kind} `{}` {place}, from {at}, at {revision}", self.path),
+        }
     }
-}
-
-fn utc(time: Timestamp) -> String {
-    time.strftime("%Y-%m-%d %H:%M:%S UTC").to_string()
 }

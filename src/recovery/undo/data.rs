@@ -12,6 +12,7 @@ use crate::cluster::decision::{Decision, MemberVerdict, SnapshotFile};
 use crate::cluster::layout::Layout;
 use crate::error::Failure;
 use crate::formats::snapshot_file::inspect;
+use crate::journal::{Record, State};
 use crate::playbook;
 use crate::steps::snapshot_of_aside;
 use crate::transport::{Command, Sink, quote};
@@ -192,6 +193,18 @@ fn local_snapshots(main: &Attempt) -> Vec<PathBuf> {
         .collect()
 }
 
+/// Returns when the run began to replace the data, after it had stopped etcd. Otherwise the time of its last step.
+fn replaced_at(main: &Attempt) -> Option<jiff::Timestamp> {
+    let (names, mut time, mut replaces) = (main.run.task_names(), None, false);
+    let read = State::read_with(&main.run.directory, |line| {
+        if let (Record::StepStarted { step }, false) = (&line.record, replaces) {
+            time = line.at.parse().ok();
+            replaces = names.module(step) == Some("etcd_restore");
+        }
+    });
+    read.ok().and(time)
+}
+
 fn nothing_left(operation: &Operation, problems: Vec<String>, kept: &Kept) -> Failure {
     let message = format!("no copy of the data from before {} was found", operation.label());
     let mut failure = refused(message).hint(
@@ -293,6 +306,12 @@ impl Candidate {
     /// Saves a downloaded snapshot and returns its path. Check mode saves nothing and also returns the temporary file.
     fn keep(self, main: &Attempt, check: bool) -> Result<(Value, Option<NamedTempFile>), Failure> {
         let path = main.run.directory.join(FETCHED);
+        // The question tells the data's age by the file's time. If that cannot be set, it says "or earlier" of a later time.
+        let _ = self
+            .fetched
+            .as_ref()
+            .zip(replaced_at(main))
+            .map(|(file, time)| file.as_file().set_modified(time.into()));
         match self.fetched {
             Some(fetched) if !check => match fetched.persist(&path) {
                 Ok(_) => Ok((json!(path.display().to_string()), None)),

@@ -118,7 +118,10 @@ pub(super) fn last_line(directory: &Path) -> Option<String> {
         return None;
     }
     let history = History::of(journal::list(root).ok()?);
-    history.find(run).filter(|operation| operation.main().change == Change::Data)?;
+    let main = history.find(run).map(Operation::main).filter(|main| main.change == Change::Data)?;
+    // A restore on empty hosts has replaced nothing.
+    let etcd = &main.decision.as_ref()?.etcd;
+    (etcd.restore.is_none() || etcd.survivor.is_some() || !etcd.retire.is_empty()).then_some(())?;
     history.advice(run)
 }
 

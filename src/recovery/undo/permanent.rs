@@ -55,7 +55,7 @@ fn permanent(decision: &Decision) -> Vec<Reason> {
         ),
         Action::Rebuild => (
             "the run rebuilt hosts from a backup",
-            "to use another backup: `rrecover play bootstrap-from-backup -e backup=DIRECTORY`",
+            "to use another backup: `rrecover play bootstrap-from-backup -e backup=ID --identity FILE`",
         ),
         Action::ReplaceAuthority | Action::RetireAuthority => (
             "the run changed the CA, and certificates and tokens issued since then depend on the new CA",

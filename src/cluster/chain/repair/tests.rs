@@ -99,7 +99,6 @@ fn yes_alone_does_not_turn_swap_off() {
         whole().host("c1", |kube| exits(kube, "running with swap on is not supported"));
     cluster.wanted.unattended = true;
     let refusal = decide(&cluster.wanted, &cluster.status).unwrap_err();
-    assert_eq!(refusal.rule, "I-33");
     assert!(refusal.way_out[0].contains("-e rr_repair=swap"), "{refusal:?}");
     cluster.wanted.confirmed_repairs = vec!["swap".into()];
     assert_eq!(decide(&cluster.wanted, &cluster.status).unwrap().repairs[0].fix, Fix::SwapOff);

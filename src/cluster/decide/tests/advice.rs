@@ -258,6 +258,7 @@ fn what_is_due_soon_is_no_all_clear() {
             not_after: 5 * DAY,
             written: 0,
             has_key: true,
+            authority: None,
         }];
     });
     let renew = "renew the etcd certificates on node2, the first of which expires on 1970-01-06: `rrecover play \

@@ -21,6 +21,7 @@ fn certificate(path: &str, common_name: &str, issued_by: &str) -> Certificate {
         not_after: NOW + 90_000_000,
         written: 0,
         has_key: false,
+        authority: None,
     }
 }
 

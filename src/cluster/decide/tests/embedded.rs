@@ -64,6 +64,7 @@ fn controllers_of_k0s_are_restarted_for_new_certificates() {
             not_after: -1,
             written: 0,
             has_key: true,
+            authority: None,
         }];
     });
     let mut wanted = ended.wanted();

@@ -32,6 +32,7 @@ fn certificates(host: &str, days: i64) -> Vec<Certificate> {
         not_after: NOW + days * DAY,
         written: 1_600_000_000,
         has_key: false,
+        authority: None,
     };
     let authority = |name: &str| Certificate {
         not_after: NOW + 3000 * DAY,
