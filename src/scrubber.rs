@@ -80,8 +80,19 @@ impl Scrubber {
                 if may_be_secret(secret.as_str().trim_matches(['"', '\\', ','])) =>
             {
                 let (text, start) = (whole.as_str(), whole.start());
-                [&text[..secret.start() - start], STRUCK_OUT, &text[secret.end() - start..]]
-                    .concat()
+                // A line of JSON stays valid.
+                let quote = ["\\\"", "\""]
+                    .into_iter()
+                    .find(|it| secret.as_str().starts_with(it))
+                    .unwrap_or_default();
+                [
+                    &text[..secret.start() - start],
+                    quote,
+                    STRUCK_OUT,
+                    quote,
+                    &text[secret.end() - start..],
+                ]
+                .concat()
             }
             _ => found[0].to_owned(),
         };
@@ -115,10 +126,13 @@ fn is_secret(name: &str) -> bool {
         .any(Value::is_string)
 }
 
-/// Switches and the paths of keys are not secrets, and often the clue. Base64 can start with a slash, but has capitals.
+/// Switches, durations and the paths of keys are not secrets, and often the clue. Base64 can start with a slash, but has capitals.
 fn may_be_secret(text: &str) -> bool {
     let is_path = |rest: &str| rest.contains('/') && !rest.contains(char::is_uppercase);
-    !matches!(text, "" | "true" | "false") && !text.strip_prefix('/').is_some_and(is_path)
+    let is_duration = text.len() < 12 && text.parse::<jiff::SignedDuration>().is_ok();
+    !is_duration
+        && !matches!(text, "" | "true" | "false")
+        && !text.strip_prefix('/').is_some_and(is_path)
 }
 
 /// Redacts an error from a host's log, and shortens it to a few lines.
