@@ -39,6 +39,7 @@ mod lone_worker;
 mod moved;
 mod networked;
 mod openshift;
+mod owners;
 mod packaged;
 mod recovered;
 mod rehearsal;
