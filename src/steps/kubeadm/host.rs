@@ -66,7 +66,7 @@ impl Host {
         let theirs = other.value(conf);
         let at = host_of(theirs);
         let local = at == "localhost" || at.starts_with("127.") || at == "::1";
-        let own = other.values("own").any(|address| address == at);
+        let own = other.is_at(at);
         let server = match (local, own) {
             (true, _) if self.is("control-plane") || self.is("proxied") => theirs.to_owned(),
             (false, true) if self.is("control-plane") && !address.is_empty() => {
@@ -80,7 +80,13 @@ impl Host {
 
     /// Returns whether the kubelet connects to the API server at one of this host's own addresses.
     pub(in crate::steps) fn asks_own_address(&self) -> bool {
-        self.values("own").any(|address| address == host_of(self.value("kubelet")))
+        self.is_at(host_of(self.value("kubelet")))
+    }
+
+    /// Whether an address is the host's for good. A control plane may also hold a load balancer's virtual address.
+    fn is_at(&self, address: &str) -> bool {
+        let has = |word| self.values(word).any(|one| one == address);
+        has("own") && (has("serves") || self.value("serves").is_empty())
     }
 
     /// Returns the URL of this worker's API proxy, unless already in use, if `other`'s kubelet uses a local API server.
@@ -144,6 +150,10 @@ mod tests {
         // A load balancer is what kubeadm wrote down already.
         let balanced = host("kubelet https://lb:6443\nown 10.0.0.7\n");
         assert_eq!(plane.server_like(&balanced, "kubelet", "10.0.0.9"), None);
+        let holder = host(
+            "kubelet https://10.0.0.200:8443\nserves 10.0.0.7\nown 10.0.0.7\nown 10.0.0.200\n",
+        );
+        assert_eq!(plane.server_like(&holder, "kubelet", "10.0.0.9"), None);
         assert_eq!(proxy.server_like(&proxy, "kubelet", "10.0.0.9"), None);
     }
 }

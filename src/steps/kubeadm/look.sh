@@ -23,5 +23,6 @@ patches=${patches:-$config_dir/patches}
 for one in kubelet admin; do
 	sed -n "s/^ *server: */$one /p" "$config_dir/$one.conf" 2>/dev/null
 done
+sed -n 's/^ *- --\(advertise\|bind\)-address=/serves /p' "$manifest_dir/kube-apiserver.yaml" 2>/dev/null
 ip -o address show scope global 2>/dev/null | sed -n 's,.* inet6\{0\,1\} \([^/ ]*\).*,own \1,p'
 exit 0
