@@ -103,7 +103,11 @@
     - name: Copy the files that control planes share
       kubeadm:
         state: supplied
+        node: "{{ me.node }}"
+        address: "{{ address or omit }}"
+        control_plane: true
         api_host: "{{ coordinator.name }}"
+        api_server: "{{ coordinator.address }}"
         signing_dir: "{{ kube_signing_dir | default(omit) }}"
       when: adds_member
 

@@ -5,6 +5,11 @@
 
 # The certificate is backdated, like kubeadm's, to allow for clock skew.
 make_certificate() {
+	# With an external CA, the host has its signed certificate instead of the key.
+	if [ ! -f "$pod_cert_dir/ca.key" ] && [ -f "$pod_cert_dir/peer.key" ]; then
+		cp "$pod_cert_dir/peer.crt" "$scratch/member.crt" && cp "$pod_cert_dir/peer.key" "$scratch/member.key"
+		return
+	fi
 	cat >"$scratch/settings" <<-END
 		[req]
 		distinguished_name = empty

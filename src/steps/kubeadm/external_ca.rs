@@ -34,6 +34,22 @@ pub(super) async fn request(
     Ok(Outcome::ok(format!("{} certificates are signed", signed.map_or(0, |it| it.files.len()))))
 }
 
+/// Copies a new host's etcd peer certificate, with which the connections to the members are checked before it joins.
+pub(super) async fn supply_peer_certificate(
+    context: &Context,
+    args: &Args,
+) -> Result<(), ModuleError> {
+    if context.check || given(args, "signing_dir")?.is_none() || given(args, "node")?.is_none() {
+        return Ok(());
+    }
+    let join = Join::read(context, args)?;
+    let api = context.on(&join.api_host).await?;
+    let certs = Shared::of(&api, &join.script, true).await?.cert_dir;
+    let Some(mut signed) = Signed::of(&join, (&api, args), &certs).await? else { return Ok(()) };
+    signed.files.retain(|file| file == "pki/etcd/peer");
+    signed.bring((&api, context), &join.script, &certs).await
+}
+
 impl Signed {
     /// Returns `None` without the argument `signing_dir`, and for a worker.
     ///

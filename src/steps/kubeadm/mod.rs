@@ -83,7 +83,9 @@ impl Module for Kubeadm {
 
     async fn run(&self, context: &Context, args: &Args) -> Result<Outcome, ModuleError> {
         if args.required_text("state")? == "supplied" {
-            return shared::supply(context, args).await;
+            let outcome = shared::supply(context, args).await?;
+            external_ca::supply_peer_certificate(context, args).await?;
+            return Ok(outcome);
         }
         let join = Join::read(context, args)?;
         if args.required_text("state")? == "signed" {
