@@ -38,10 +38,10 @@ impl RepairSource {
                     saved.hosts.insert(part.host.clone(), archive);
                 }
                 Content::Programs if with_programs => {
-                    saved.programs.push(self.decrypt(&backup, part).await?)
+                    saved.programs.push(self.decrypt(&backup, part).await?);
                 }
                 Content::Images if with_programs => {
-                    saved.images = Some(self.decrypt(&backup, part).await?.path)
+                    saved.images = Some(self.decrypt(&backup, part).await?.path);
                 }
                 _ => {}
             }

@@ -123,7 +123,7 @@ async fn merging_keeps_every_moment_wherever_it_is_killed() {
             fs::write(file, content).unwrap();
         }
         for _ in ["after the kill", "after the next merge"] {
-            assert_eq!(recorded.revisions().await, Vec::from_iter(1..=30));
+            assert_eq!(recorded.revisions().await, (1..=30).collect::<Vec<_>>());
             let revision = random.i64(1..30);
             assert_eq!(recorded.at(Point::Time(START + revision * MINUTE + 5)).await, revision);
             assert_eq!(recorded.at(Point::Revision(revision)).await, revision);
@@ -181,7 +181,8 @@ async fn an_old_timeline_is_pruned_with_its_merged_objects() {
 
 #[tokio::test]
 async fn a_mass_deletion_is_one_entry() {
-    let recorded = Recorded::new(30, 500, &[&[2], &Vec::from_iter(10..22)[..]].concat()).await;
+    let recorded =
+        Recorded::new(30, 500, &[&[2], &(10..22).collect::<Vec<_>>()[..]].concat()).await;
     let (mut burst, mut shown) = (Burst::default(), Vec::new());
     recorded
         .log()
@@ -193,7 +194,7 @@ async fn a_mass_deletion_is_one_entry() {
         Shown::MassDeletion(mass) => Some((mass.first.revision, mass.summary.clone())),
     });
     assert_eq!(
-        Vec::from_iter(deletions),
+        deletions.collect::<Vec<_>>(),
         [(2, "configmaps shop/2".into()), (10, "12 configmaps in shop".into())]
     );
 }

@@ -62,6 +62,34 @@ impl Object {
     }
 }
 
+/// Reduces `ground` to what the chosen objects need, and adds the cluster-wide objects that they name.
+fn keep_needed(ground: &mut Chosen, chosen: &Chosen, global: &Chosen) {
+    ground.objects.retain(|object, _| match object.kind.as_str() {
+        "Namespace" => chosen.objects.keys().any(|one| one.namespace == object.name),
+        _ => chosen.definitions.contains(&object.name),
+    });
+    let mut needed = BTreeSet::new();
+    chosen
+        .objects
+        .iter()
+        .filter(|(object, _)| !object.kind.contains('.'))
+        .for_each(|(_, value)| needs(value, &mut needed));
+    needed.retain(|object| !chosen.objects.contains_key(object));
+    ground.originals.extend(
+        global
+            .originals
+            .iter()
+            .filter(|(it, _)| needed.contains(it))
+            .map(|(it, value)| (it.clone(), value.clone())),
+    );
+    ground.objects.extend(
+        needed
+            .into_iter()
+            .filter_map(|object| Some((object.clone(), global.objects.get(&object)?.clone()))),
+    );
+    ground.originals.retain(|object, _| ground.objects.contains_key(object));
+}
+
 impl Return {
     pub(super) async fn read(
         snapshot: &Api<'_>,
@@ -104,30 +132,7 @@ impl Return {
         let names: Vec<&str> =
             NEEDED.iter().map(|(kind, _)| *kind).chain([VOLUME]).chain(REFERRING).collect();
         let global = Chosen::of(snapshot, &only(&kinds, &names), &Selection::default()).await?;
-        ground.objects.retain(|object, _| match object.kind.as_str() {
-            "Namespace" => chosen.objects.keys().any(|one| one.namespace == object.name),
-            _ => chosen.definitions.contains(&object.name),
-        });
-        let mut needed = BTreeSet::new();
-        chosen
-            .objects
-            .iter()
-            .filter(|(object, _)| !object.kind.contains('.'))
-            .for_each(|(_, value)| needs(value, &mut needed));
-        needed.retain(|object| !chosen.objects.contains_key(object));
-        ground.originals.extend(
-            global
-                .originals
-                .iter()
-                .filter(|(it, _)| needed.contains(it))
-                .map(|(it, value)| (it.clone(), value.clone())),
-        );
-        ground.objects.extend(
-            needed
-                .into_iter()
-                .filter_map(|object| Some((object.clone(), global.objects.get(&object)?.clone()))),
-        );
-        ground.originals.retain(|object, _| ground.objects.contains_key(object));
+        keep_needed(&mut ground, &chosen, &global);
         if let Some(name) = &request.rename_namespace {
             chosen.move_to(name);
             ground.rename_namespace(name);
@@ -173,7 +178,7 @@ impl Return {
             for ((one, _), reason) in due.iter().zip(living.send(&requests).await?) {
                 match reason {
                     Some(reason) if attempts_left > 0 && reason.contains("has been modified") => {
-                        left.push(*one)
+                        left.push(*one);
                     }
                     Some(reason) => problems.push(format!(
                         "the field managers of {} were not restored: {reason}",
@@ -226,11 +231,8 @@ impl Return {
         let there = Chosen::of(&api, &only(&self.kinds, &names), &Selection::default()).await?;
         // Without them, nothing is known of which volumes are free.
         if let Some((kind, reason)) = there.unread.first_key_value() {
-            return Err(Failure::new(
-                Kind::HostFailed,
-                format!("cannot list {kind} in the cluster: {reason}"),
-            )
-            .hint("nothing was changed"));
+            let message = format!("cannot list {kind} in the cluster: {reason}");
+            return Err(Failure::new(Kind::HostFailed, message).hint("nothing was changed"));
         }
         if !request.of_other_cluster
             && !self.cluster_uid.is_empty()

@@ -100,12 +100,8 @@ impl StoredArgs {
             }
         };
         if runs(&OF_SNAPSHOT) {
-            let backup = opened(&place)?;
-            let lacks = || {
-                Failure::new(Kind::Refused, format!("backup {} has no snapshot of etcd", backup.id))
-            };
             // First, so that an `etcd_snapshot` that was typed takes precedence.
-            let snapshot = json!({"etcd_snapshot": backup.snapshot.as_ref().ok_or_else(lacks)?});
+            let snapshot = json!({"etcd_snapshot": snapshot_in(&place)?});
             target.sources.extra_vars.insert(0, snapshot.to_string());
         }
         if stored {
@@ -145,6 +141,13 @@ impl StoredArgs {
             }
         }
     }
+}
+
+/// Returns the path of a fetched backup's snapshot.
+fn snapshot_in(place: &Path) -> Result<String, Failure> {
+    let backup = opened(place)?;
+    let message = format!("backup {} has no snapshot of etcd", backup.id);
+    backup.snapshot.ok_or_else(|| Failure::new(Kind::Refused, message))
 }
 
 /// Unpacks `etcd_snapshot` if it is a zip archive, and lets the variable name the result.

@@ -8,7 +8,7 @@ use crate::cli::resume::pin_time;
 use crate::cli::screen::Screen;
 use crate::cli::state::StateOption;
 use crate::error::{Failure, Kind};
-use crate::recovery::{self, Run, RunOptions};
+use crate::recovery::{self, Run, RunOptions, Session};
 use crate::units::exact_time;
 use clap::{ArgGroup, Args};
 use std::sync::Arc;
@@ -85,20 +85,7 @@ pub(super) async fn run(args: RestoreArgs, screen: &Screen) -> Result<String, Fa
     let mut session = super::session(&args.place.target)?;
     session.use_backups(args.stored.keys.settings(&session.sources));
     let plane = args.place.reach_in(&mut session).await?;
-    let selection = recovery::Selection {
-        playbooks: vec!["restore-objects".to_owned()],
-        ..recovery::Selection::default()
-    };
-    let options = RunOptions {
-        yes: args.yes,
-        check: args.check,
-        take_over: args.take_over,
-        ..RunOptions::default()
-    };
-    let operator = Screen::new(OutputForm::Human, 0);
-    recovery::Operator::built_in(&operator, options);
-    let mut run = Run::without_playbooks(session, selection, options, Arc::new(operator));
-    run.state = args.shared.open().await?;
+    let run = args.run(session).await?;
     let restored = Box::pin(async {
         run.must_be_unlocked(&plane.pool).await?;
         let mut intact = args.before_deletion && args.since.is_none();
@@ -112,7 +99,9 @@ pub(super) async fn run(args: RestoreArgs, screen: &Screen) -> Result<String, Fa
             (source, intact) = (args.source(&restore.selection, Some(0), screen).await?, false);
         };
         let lines = plan.lines();
-        lines.iter().for_each(|line| screen.talk(line));
+        for line in &lines {
+            screen.talk(line);
+        }
         match plan.question() {
             None => {
                 plan.verify(plane.living(), (!args.check).then_some(restore.wait), screen).await
@@ -139,6 +128,25 @@ pub(super) async fn run(args: RestoreArgs, screen: &Screen) -> Result<String, Fa
 }
 
 impl RestoreArgs {
+    /// Creates the run that has the lock and the journal.
+    async fn run(&self, session: Session) -> Result<Run, Failure> {
+        let selection = recovery::Selection {
+            playbooks: vec!["restore-objects".to_owned()],
+            ..recovery::Selection::default()
+        };
+        let options = RunOptions {
+            yes: self.yes,
+            check: self.check,
+            take_over: self.take_over,
+            ..RunOptions::default()
+        };
+        let operator = Screen::new(OutputForm::Human, 0);
+        recovery::Operator::built_in(&operator, options);
+        let mut run = Run::without_playbooks(session, selection, options, Arc::new(operator));
+        run.state = self.shared.open().await?;
+        Ok(run)
+    }
+
     /// Finds what to restore from. `since` is where the search for a deletion ends.
     async fn source(
         &self,

@@ -43,6 +43,26 @@ pub(super) fn confirm(
         draft.alternative = Some(way.clone());
         draft.warn_in_plan(way);
     }
+    confirm_source(view, node, draft);
+    compare(view, node, others, draft);
+    let fenced: Vec<&EtcdNode<'_>> = view.nodes.iter().filter(|node| fenced(view, node)).collect();
+    if !fenced.is_empty() {
+        let back = match fenced.len() {
+            1 => {
+                "back online only afterwards, and then run this command again to move the old data aside"
+            }
+            _ => {
+                "back online only afterwards, one at a time, each followed by this command: together they \
+                 would form the old cluster again"
+            }
+        };
+        draft.warn(format!("if you restore, bring {} {back}", names(&fenced)));
+    }
+}
+
+/// Has the operator confirm a source that is not, or may not be, the newest data.
+fn confirm_source(view: &EtcdView<'_>, node: &EtcdNode<'_>, draft: &mut DecisionBuilder) {
+    let host = node.label();
     if let Some(snapshot) = view.snapshot {
         let ahead = highest(view).map_or(0, |highest| highest - snapshot.revision);
         if ahead > 0 && !view.quorum.present {
@@ -73,20 +93,6 @@ pub(super) fn confirm(
         draft.confirm.push(format!(
             "use data that an earlier run moved aside on {host}: no other data is left"
         ));
-    }
-    compare(view, node, others, draft);
-    let fenced: Vec<&EtcdNode<'_>> = view.nodes.iter().filter(|node| fenced(view, node)).collect();
-    if !fenced.is_empty() {
-        let back = match fenced.len() {
-            1 => {
-                "back online only afterwards, and then run this command again to move the old data aside"
-            }
-            _ => {
-                "back online only afterwards, one at a time, each followed by this command: together they \
-                 would form the old cluster again"
-            }
-        };
-        draft.warn(format!("if you restore, bring {} {back}", names(&fenced)));
     }
 }
 
