@@ -168,6 +168,12 @@
             - etcd_deployment_type | default('') != 'container'
             - not started and not ansible_check_mode | default(false)
 
+        # Facts outlive a round.
+        - name: Forget why it could not join before
+          set_fact:
+            unprepared: ""
+          when: unprepared is defined
+
       # Others can join all the same, so it is told when its turn comes.
       rescue:
         - name: Record why it cannot join
@@ -194,7 +200,7 @@
         - name: Stop if it could not be prepared
           fail:
             msg: "{{ unprepared }}"
-          when: unprepared is defined
+          when: unprepared | default('') != ''
 
         - name: Copy the snapshot
           etcd_snapshot:
@@ -302,7 +308,8 @@
         cluster_id_not: "{{ restore.cluster_id_before | default('', true) }}"
         min_revision: "{{ restore.revision_before if restore.bump_revision else 0 }}"
         write_probe: true
-        deadline: 120
+        # A host that has failed will not start, and the next round replaces its member.
+        deadline: "{{ 120 if ansible_play_hosts | length == cluster.etcd.promised | length else 1 }}"
       when: inventory_hostname == restore.host
 
 # One at a time. A new member joins as a learner, without a vote, and becomes a voter once it has caught up.
@@ -319,7 +326,7 @@
     - name: Stop if it could not be prepared
       fail:
         msg: "{{ inventory_hostname }} can't join etcd: {{ unprepared }}"
-      when: unprepared is defined
+      when: unprepared | default('') != ''
 
     # An unreachable member still counts towards quorum, so this is checked before it is added.
     - name: Check that members and this host reach each other
