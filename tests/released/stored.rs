@@ -34,6 +34,26 @@ fn a_backup_opens_whole() {
     assert_eq!(rrecover::backup::opened(&opened).unwrap().hosts[0].host, "node1");
 }
 
+#[test]
+fn changes_open_before_and_after_a_merge_and_the_key_file_is_completed() {
+    let home = home();
+    let archive = released("../78bb406/backups.tar.gz");
+    well(Command::new("tar").arg("-xzf").arg(archive).current_dir(&home));
+    let settings = home.path().join("inventory/rrecover-backup.cfg");
+    let text = std::fs::read_to_string(&settings).unwrap();
+    std::fs::write(&settings, text.replace("/srv/recovery", home.path().to_str().unwrap()))
+        .unwrap();
+    let backup = |line: &str| well(rrecover(home.path(), &["backup"]).args(line.split(' '))).0;
+    let log = backup("log -i inventory --identity backup.key --since 2026-12-30T00:00Z");
+    assert_eq!(log.matches("created      configmaps shop/k").count(), 50, "{log}");
+
+    backup("prune -i inventory --keep 1");
+    assert!(home.path().join("store/prod/changes/merged").exists());
+    backup("init -i inventory --identity backup.key");
+    std::fs::remove_file(settings).unwrap();
+    assert_eq!(backup("log --identity backup.key --since 2026-12-30T00:00Z"), log);
+}
+
 /// Puts the journals where this home's are; their runs were begun in it.
 fn begin(home: &Path) {
     for run in [FINISHED, KILLED] {
