@@ -68,6 +68,7 @@ pub async fn run(args: ExecArgs) -> Result<ExitCode, Failure> {
     let options = RunOptions { check: args.check, diff: args.diff, ..RunOptions::default() };
     let screen = Arc::new(Screen::of_results(args.output));
     let mut run = Run::new(opening, vec![playbook], &args.target, &selection, options, screen)?;
+    run.session.becomes_once = false;
     // A typed pattern must match, whereas a playbook's `hosts` may name a missing group.
     if !plan::is_local(&args.pattern) {
         run.session.inventory.select(&args.pattern)?;

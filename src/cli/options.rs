@@ -12,6 +12,7 @@ const CONNECTION: &str = "Connection";
 
 /// Which hosts, and how they are reached.
 #[derive(Debug, Clone, Args)]
+#[expect(clippy::struct_excessive_bools, reason = "each is a switch of the command line")]
 pub struct TargetOptions {
     /// Inventory and variables.
     #[command(flatten)]
@@ -43,6 +44,9 @@ pub struct TargetOptions {
     /// Read the sudo, su or doas password from the first line of this file.
     #[arg(long, value_name = "FILE", conflicts_with = "ask_become_pass", help_heading = CONNECTION)]
     pub become_password_file: Option<PathBuf>,
+    /// Call sudo, su or doas for each command, so that the host logs each. Your own playbooks and `exec` always do.
+    #[arg(long, env = "RRECOVER_BECOME_EACH_COMMAND", value_parser = clap::builder::BoolishValueParser::new(), help_heading = CONNECTION)]
+    pub become_each_command: bool,
     /// Which host keys to accept [default: `StrictHostKeyChecking` of `ssh_config`, or strict].
     #[arg(long, value_name = "POLICY", value_enum, help_heading = CONNECTION)]
     pub host_keys: Option<HostKeys>,

@@ -50,6 +50,7 @@ impl Session {
             not_read: self.only_looks().then(|| Mutex::new(Problems::default())),
             ask_secret: self.ask_secret,
             snapshot_origin: None,
+            becomes_once: self.becomes_once,
             cluster: self.cluster.clone(),
             // Its backups are those of the main etcd.
             backups: crate::backup::Settings::default(),

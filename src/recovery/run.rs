@@ -76,6 +76,9 @@ impl Run {
         }
         if playbooks.iter().all(|playbook| playbook.directory.is_none()) {
             operator.built_in(options);
+        } else {
+            // As in Ansible, a task sees what earlier ones changed in sudoers, groups and the environment.
+            session.becomes_once = false;
         }
         Ok(Self {
             playbooks,

@@ -42,7 +42,7 @@ impl Session {
         let ask_secret = self.ask_secret;
         let ask =
             move |path: &Path| ask_secret(&format!("passphrase of `{}`: ", path.display())).ok();
-        let pool = Pool::new(targets).ask_passphrase(ask);
+        let pool = Pool::new(targets).ask_passphrase(ask).become_once(self.becomes_once);
         Ok(without.iter().fold(pool, |pool, (host, reason)| pool.without_route(host, reason)))
     }
 

@@ -19,6 +19,8 @@ mod odd_hosts;
 #[cfg(test)]
 mod proxy;
 #[cfg(test)]
+mod root_shell;
+#[cfg(test)]
 mod run_as;
 #[cfg(test)]
 mod secrets;

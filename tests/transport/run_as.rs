@@ -1,6 +1,7 @@
 //! Becoming another user with the real sudo, su and doas.
 
 use super::help::*;
+use super::root_shell::calls_for_everything;
 use super::support::testing::write_script;
 use rrecover::transport::RunAsMethod::{Doas, Su, Sudo};
 use rrecover::transport::{LocalConnection, RunAs, files};
@@ -13,7 +14,7 @@ fn become_root(user: &User) -> RunAs {
     User::run_as(Sudo, "root", Some(user.password.expose()))
 }
 
-fn reason(result: Result<rrecover::transport::Output, TransportError>) -> String {
+pub(crate) fn reason(result: Result<rrecover::transport::Output, TransportError>) -> String {
     match result.unwrap_err() {
         TransportError::RunAs { reason, .. } => reason,
         other => panic!("not a run-as error: {other}"),
@@ -103,7 +104,7 @@ async fn a_user_whom_sudo_does_not_know_gets_sudos_words() {
 }
 
 /// Every byte in and out, the streams apart, the exit code kept.
-async fn carries_everything(connection: &Arc<dyn Connection>, run_as: &RunAs) {
+pub(crate) async fn carries_everything(connection: &Arc<dyn Connection>, run_as: &RunAs) {
     let all: Vec<u8> = (0..=255).cycle().take(40_000).collect();
     for input in [Vec::new(), all] {
         let command = Command::new("id -un >&2; cat; printf 'err\\n\\n' >&2; exit 7");
@@ -304,7 +305,10 @@ async fn doas_works_with_and_without_a_password() {
     let connection = connect(&pool).await;
     carries_everything(&connection, &User::run_as(Doas, "root", None)).await;
     carries_everything(&connection, &User::run_as(Doas, "root", Some("unused"))).await;
-    let (_sshd, pool) = host_of(&asked);
+    let (sshd, pool) = host_of(&asked);
+    let once = Pool::new(vec![sshd.target(&asked.name)]).become_once(true);
+    let run_as = User::run_as(Doas, "root", Some(asked.password.expose()));
+    assert_eq!(calls_for_everything(&connect(&once).await, &asked, run_as).await, 1);
     let connection = connect(&pool).await;
     let needs = Command::new("id").run_as(Some(User::run_as(Doas, "root", None)));
     let needs = reason(connection.run(needs).await);

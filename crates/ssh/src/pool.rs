@@ -17,6 +17,7 @@ pub struct Pool {
     hosts: Mutex<HashMap<String, Arc<Host>>>,
     bastions: Mutex<HashMap<Vec<String>, Arc<Bastion>>>,
     keys: KeyRing,
+    becomes_once: bool,
 }
 
 struct Host {
@@ -57,6 +58,7 @@ impl Pool {
             hosts: Mutex::new(targets.into_iter().map(host).collect()),
             bastions: Mutex::default(),
             keys: KeyRing::new(None),
+            becomes_once: false,
         }
     }
 
@@ -91,6 +93,13 @@ impl Pool {
     ) -> Self {
         self.keys = KeyRing::new(Some(Arc::new(ask)));
         self
+    }
+
+    /// Sets whether each SSH connection becomes root once, and not for each command. A command then has the environment
+    /// of that one call, and ignores SIGINT and SIGQUIT.
+    #[must_use]
+    pub fn become_once(self, becomes_once: bool) -> Self {
+        Self { becomes_once, ..self }
     }
 
     /// Makes a route to a host known, and gives the name that it has here: the host's own, or, when
@@ -199,6 +208,9 @@ impl Pool {
                 match self.dial_through(name, endpoint, jump).await {
                     Ok(connection) => {
                         connection.warm_up();
+                        if self.becomes_once {
+                            connection.become_once();
+                        }
                         (State::Ssh(connection.clone()), Ok(connection))
                     }
                     Err(error) => (State::Failed(error.clone()), Err(error)),

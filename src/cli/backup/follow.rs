@@ -53,6 +53,8 @@ pub(super) async fn run(args: FollowArgs, screen: &Screen) -> Result<String, Fai
     }
     let writer = args.create.writer(screen).await?;
     let mut session = session(&args.create.target)?;
+    // No root shell stays open for weeks.
+    session.becomes_once = false;
     let (wanted, pool) = (wanted(&session)?, session.pool()?);
     let mut hosts = session.probe_hosts(&wanted)?;
     hosts.retain(|host| host.etcd);

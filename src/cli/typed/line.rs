@@ -7,7 +7,7 @@ use clap::{Arg, ArgAction, ArgMatches, Command};
 use std::collections::BTreeMap;
 
 /// What says which cluster is reached, how, and with which variables; and which backups.
-const REACH: [&str; 22] = [
+const REACH: [&str; 23] = [
     "inventory",
     EXTRA_VARS,
     "vault_id",
@@ -22,6 +22,7 @@ const REACH: [&str; 22] = [
     "become_method",
     "ask_become_pass",
     "become_password_file",
+    "become_each_command",
     "host_keys",
     "connect_timeout",
     "probe_timeout",

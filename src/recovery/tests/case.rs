@@ -155,6 +155,7 @@ impl Case {
             not_read: None,
             ask_secret: |_| Ok(Secret::new("")),
             snapshot_origin: None,
+            becomes_once: false,
             cluster: String::new(),
             backups: crate::backup::Settings::default(),
             survey: tokio::sync::OnceCell::new(),

@@ -93,14 +93,12 @@ pub(super) fn prepare(
     {
         return Err(local("become user", format!("`{}` is not a user name", run_as.user)));
     }
-    let mut random = [0_u8; 24];
-    getrandom::fill(&mut random).map_err(|error| local("random numbers", error.to_string()))?;
     let talk = Talk {
         run_as: run_as.cloned(),
         user: login_user.to_owned(),
-        mark: format!("rrecover-started-{}", hex::encode(&random[..8])),
-        prompt: format!("rrecover-password-{}:", hex::encode(&random[8..16])),
-        end: format!("rrecover-ended-{}", hex::encode(&random[16..])),
+        mark: format!("rrecover-started-{}", random_word()?),
+        prompt: format!("rrecover-password-{}:", random_word()?),
+        end: format!("rrecover-ended-{}", random_word()?),
         heard: Vec::new(),
         answered: 0,
         answered_at: 0,
@@ -116,6 +114,16 @@ pub(super) fn prepare(
         return Err(local("script", format!("{reason}; send the script over standard input")));
     }
     Ok(Prepared { script, talk })
+}
+
+/// Returns a word that no output contains by chance.
+pub(super) fn random_word() -> Result<String, TransportError> {
+    let mut random = [0_u8; 8];
+    getrandom::fill(&mut random).map_err(|error| TransportError::Local {
+        what: "random numbers".into(),
+        reason: error.to_string(),
+    })?;
+    Ok(hex::encode(random))
 }
 
 impl Talk {

@@ -11,8 +11,8 @@ use crate::{Input, TransportError};
 /// A terminal for one command.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Terminal {
-    /// Bytes of standard input: a raw terminal has no end of file.
-    input: u64,
+    /// Bytes of standard input, as a raw terminal has no end of file; `None` for a shell that reads until the hangup.
+    input: Option<u64>,
 }
 
 impl Terminal {
@@ -30,15 +30,21 @@ impl Terminal {
                 metadata.map_err(local)?.len()
             }
         };
-        Ok(Self { input })
+        Ok(Self { input: Some(input) })
+    }
+
+    /// A terminal for a shell that reads its commands from it, and prints nothing.
+    pub(crate) fn for_shell() -> Self {
+        Self { input: None }
     }
 
     /// The script between its marks.
     pub(super) fn wrap(self, script: &str, mark: &str, end: &str) -> String {
-        let script = quote(script);
+        let quoted = quote(script);
         let run = match self.input {
-            0 => format!("sh -c {script} </dev/null"),
-            count => format!("head -c {count} | sh -c {script}"),
+            None => return format!("stty raw -echo; printf %s {mark}; {script}"),
+            Some(0) => format!("sh -c {quoted} </dev/null"),
+            Some(count) => format!("head -c {count} | sh -c {quoted}"),
         };
         format!(
             "stty raw -echo; printf %s {mark}; exec 3>&1\n\

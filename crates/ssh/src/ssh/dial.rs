@@ -114,6 +114,7 @@ fn connection(
         ended,
         patience: endpoint.connect_timeout,
         quirks: HostQuirks::default(),
+        root_shells: std::sync::OnceLock::new(),
         forwards_agent: endpoint.forward_agent,
         _via: via,
     }

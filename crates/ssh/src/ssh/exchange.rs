@@ -1,6 +1,7 @@
 //! Sends a command's input and receives its output concurrently on its channel.
 
 use super::SshConnection;
+use super::exec::Running;
 use crate::run_as::{Step, Talk};
 use crate::streams::Collected;
 use crate::{Output, TransportError};
@@ -21,16 +22,16 @@ pub(super) type Write = ChannelWriteHalf<Msg>;
 
 /// One command's talk, output and exit code.
 pub(super) struct Exchange<'a> {
-    pub(super) connection: &'a SshConnection,
-    pub(super) write: Arc<Write>,
+    connection: &'a SshConnection,
+    write: Arc<Write>,
     pub(super) talk: Talk,
-    pub(super) on_terminal: bool,
+    on_terminal: bool,
     /// Lets standard input go.
-    pub(super) gate: Option<oneshot::Sender<()>>,
-    pub(super) collected: Collected,
+    gate: Option<oneshot::Sender<()>>,
+    collected: Collected,
     /// The server has said that it runs the command.
     pub(super) accepted: bool,
-    pub(super) exit: Option<i32>,
+    exit: Option<i32>,
 }
 
 /// How an exchange ended.
@@ -42,7 +43,46 @@ pub(super) enum End {
     NeverRan,
 }
 
-impl Exchange<'_> {
+impl<'a> Exchange<'a> {
+    /// Also returns the gate that standard input waits for.
+    pub(super) fn new(
+        connection: &'a SshConnection,
+        running: &Running,
+        talk: Talk,
+        on_terminal: bool,
+        collected: Collected,
+    ) -> (Self, oneshot::Receiver<()>) {
+        let (write, (open, gate)) = (Arc::clone(&running.write), oneshot::channel());
+        (
+            Self {
+                connection,
+                write,
+                talk,
+                on_terminal,
+                gate: Some(open),
+                collected,
+                accepted: false,
+                exit: None,
+            },
+            gate,
+        )
+    }
+
+    /// Answers prompts until the script starts, or tells how the channel ended before that.
+    pub(super) async fn until_started(
+        &mut self,
+        read: &mut ChannelReadHalf,
+    ) -> Result<Option<End>, TransportError> {
+        while !self.talk.started() {
+            match read.wait().await {
+                None => return Err(self.connection.lost()),
+                Some(ChannelMsg::Close) => return self.closed().map(Some),
+                Some(message) => self.take(message).await?,
+            }
+        }
+        Ok(None)
+    }
+
     pub(super) fn open_gate(&mut self) {
         if let Some(gate) = self.gate.take() {
             // Nobody waits any more when the input failed; that error is on its way.

@@ -5,8 +5,9 @@ use super::exchange::{End, Exchange, Write};
 use super::sessions::Ticket;
 use crate::run_as::{Terminal, prepare};
 use crate::streams::{Collected, Source};
-use crate::{Command, Output, RunAsMethod, TransportError};
-use russh::{ChannelReadHalf, Pty, Sig};
+use crate::{Command, Output, TransportError};
+use russh::client::Msg;
+use russh::{Channel, ChannelReadHalf, Pty, Sig};
 use std::sync::Arc;
 use tokio::sync::oneshot;
 use tokio::time::{Instant, timeout_at};
@@ -21,20 +22,17 @@ pub(super) async fn run(
     if let Some(error) = connection.quirks.known_refusal(command.run_as.as_ref()) {
         return Err(error);
     }
-    let asks_there = command
-        .run_as
-        .as_ref()
-        .is_some_and(|run_as| run_as.method == RunAsMethod::Doas && run_as.password.is_some());
-    let mut terminal =
-        asks_there || (command.run_as.is_some() && connection.quirks.wants_terminal());
+    if let Some(shells) = connection.root_shells.get()
+        && let Some(output) = shells.run(connection, &command).await?
+    {
+        return Ok(output);
+    }
     // Whatever makes it go round again happened before anything ran.
     for _ in 0..ATTEMPTS {
+        let terminal = connection.quirks.wants_terminal(command.run_as.as_ref());
         match attempt(connection, &command, terminal).await? {
             Attempt::Ran(output) => return Ok(output),
-            Attempt::WantsTerminal => {
-                connection.quirks.give_terminals();
-                terminal = true;
-            }
+            Attempt::WantsTerminal => connection.quirks.give_terminals(),
             Attempt::ChannelWasGone => connection.sessions.open_none_ahead(),
         }
     }
@@ -65,26 +63,14 @@ async fn attempt(
     let wait = Instant::now() + command.deadline;
     let (read, running) = start(connection, prepared.script, on_terminal, wait).await?;
     let deadline = Instant::now() + command.deadline;
-    let (open_gate, gate) = oneshot::channel();
-    let mut exchange = Exchange {
-        connection,
-        write: Arc::clone(&running.write),
-        talk: prepared.talk,
-        on_terminal,
-        gate: Some(open_gate),
-        collected,
-        accepted: false,
-        exit: None,
-    };
+    let (mut exchange, gate) =
+        Exchange::new(connection, &running, prepared.talk, on_terminal, collected);
     if !exchange.talk.holds_input() {
         exchange.open_gate();
     }
     let feed = feed(&running.write, source, gate, !on_terminal);
     let ended = timeout_at(deadline, exchange.drive(read, feed)).await;
-    let closed = ended.map_err(|_| TransportError::Deadline {
-        host: connection.host.clone(),
-        deadline: command.deadline,
-    })?;
+    let closed = ended.map_err(|_| connection.late(command))?;
     connection.quirks.note(exchange.talk.login_shell());
     if let Err(error) = &closed {
         connection.quirks.note_refusal(run_as, error);
@@ -108,7 +94,7 @@ async fn attempt(
 }
 
 /// Sends the command on a channel of its own. Until here nothing has run.
-async fn start(
+pub(super) async fn start(
     connection: &SshConnection,
     script: String,
     on_terminal: bool,
@@ -126,6 +112,18 @@ async fn start(
         }
         Ok(Err(_)) | Err(_) => return Err(connection.gone()),
     };
+    let (read, mut running) = send(connection, channel, script, on_terminal).await?;
+    running.ticket = Some(ticket);
+    Ok((read, running))
+}
+
+/// Sends the command on this channel.
+pub(super) async fn send(
+    connection: &SshConnection,
+    channel: Channel<Msg>,
+    script: String,
+    on_terminal: bool,
+) -> Result<(ChannelReadHalf, Running), TransportError> {
     let (read, write) = channel.split();
     if connection.forwards_agent && write.agent_forward(false).await.is_err() {
         return Err(connection.gone());
@@ -142,20 +140,21 @@ async fn start(
         return Err(connection.gone());
     }
     connection.sessions.open_ahead();
-    Ok((read, Running { write: Arc::new(write), over: false, _ticket: ticket }))
+    Ok((read, Running { write: Arc::new(write), over: false, ticket: None }))
 }
 
 /// A command that was sent. When it is dropped before its end (deadline, error, cancelled), the
 /// command is asked to stop, which sshd passes on for every login user but root, and its channel is
 /// closed, so that it sees the end of its input.
-struct Running {
-    write: Arc<Write>,
+pub(super) struct Running {
+    pub(super) write: Arc<Write>,
     over: bool,
-    _ticket: Ticket,
+    /// Counts the channel as one that will become free.
+    pub(super) ticket: Option<Ticket>,
 }
 
 impl Running {
-    fn over(mut self) {
+    pub(super) fn over(mut self) {
         self.over = true;
     }
 }
@@ -177,7 +176,7 @@ impl Drop for Running {
 }
 
 /// Sends standard input once the gate is open, then its end.
-async fn feed(
+pub(super) async fn feed(
     write: &Write,
     mut source: Source,
     gate: oneshot::Receiver<()>,

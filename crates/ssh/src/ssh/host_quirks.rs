@@ -1,7 +1,7 @@
 //! Remembers the quirks of a host that affect how commands are sent to it.
 
 use crate::run_as::LoginShell;
-use crate::{RunAs, TransportError};
+use crate::{RunAs, RunAsMethod, TransportError};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Mutex, OnceLock, PoisonError};
 
@@ -26,9 +26,12 @@ impl HostQuirks {
         }
     }
 
-    /// Whether becoming another user needs a terminal.
-    pub(super) fn wants_terminal(&self) -> bool {
-        self.terminal.load(Ordering::Acquire)
+    /// Whether becoming this user needs a terminal. `doas` reads a password only from one.
+    pub(super) fn wants_terminal(&self, run_as: Option<&RunAs>) -> bool {
+        run_as.is_some_and(|run_as| {
+            self.terminal.load(Ordering::Acquire)
+                || (run_as.method == RunAsMethod::Doas && run_as.password.is_some())
+        })
     }
 
     pub(super) fn give_terminals(&self) {

@@ -1,7 +1,8 @@
 //! Implements an in-process SSH client, with one connection per host and one channel per command.
 //!
 //! `dial` connects (deadlines, host key), `auth` authenticates, `sessions` opens the next channel in advance so that a
-//! command costs one round trip, and `exec` runs a command on a channel.
+//! command costs one round trip, and `exec` runs a command on a channel. `root_shell` lets
+//! commands share one `sudo`.
 
 mod algorithms;
 mod auth;
@@ -14,6 +15,7 @@ mod host_quirks;
 mod keys;
 mod link;
 mod proxy;
+mod root_shell;
 mod sessions;
 mod signer;
 
@@ -24,6 +26,7 @@ pub use keys::private_key;
 use super::{BoxStream, Command, Connection, Output, TransportError};
 use async_trait::async_trait;
 use host_quirks::HostQuirks;
+use root_shell::RootShells;
 use russh::ChannelOpenFailure;
 use russh::client::{Handle, Msg};
 use sessions::Sessions;
@@ -46,6 +49,8 @@ pub(super) struct SshConnection {
     patience: Duration,
     /// How commands have to be sent.
     quirks: HostQuirks,
+    /// Set if commands share the shell of one `sudo`.
+    root_shells: OnceLock<RootShells>,
     /// Whether commands may use our agent.
     forwards_agent: bool,
     /// The bastion whose channel carries this connection; kept so that it outlives it.
@@ -74,6 +79,15 @@ impl SshConnection {
     /// Opens the first session channel ahead of the first command.
     pub(super) fn warm_up(&self) {
         self.sessions.open_ahead();
+    }
+
+    /// Lets commands share one root shell.
+    pub(super) fn become_once(&self) {
+        self.root_shells.get_or_init(RootShells::default);
+    }
+
+    fn late(&self, command: &Command) -> TransportError {
+        TransportError::Deadline { host: self.host.clone(), deadline: command.deadline }
     }
 
     fn why_ended(&self) -> String {

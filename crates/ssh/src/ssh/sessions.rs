@@ -66,10 +66,27 @@ impl Sessions {
     /// Starts to open the next channel, unless one is being opened or channels are scarce.
     pub(super) fn open_ahead(&self) {
         let mut ahead = self.ahead.lock().unwrap_or_else(PoisonError::into_inner);
-        if ahead.is_none() && !self.scarce.load(Ordering::Acquire) {
+        if ahead.is_none() && !self.is_scarce() {
             let handle = Arc::clone(&self.handle);
             *ahead = Some(tokio::spawn(async move { handle.channel_open_session().await }));
         }
+    }
+
+    /// Whether the server has refused a channel, or closed one that waited.
+    pub(super) fn is_scarce(&self) -> bool {
+        self.scarce.load(Ordering::Acquire)
+    }
+
+    /// A channel for a later command, if the server has one to spare. It is not counted until it gets a [`Self::ticket`].
+    pub(super) async fn spare(&self, patience: Duration) -> Option<Channel<Msg>> {
+        (!self.is_scarce()).then_some(())?;
+        Some(timeout(patience, self.open()).await.ok()?.ok()?.0)
+    }
+
+    /// Counts an open channel as used.
+    pub(super) fn ticket(&self) -> Ticket {
+        self.in_use.channels.fetch_add(1, Ordering::AcqRel);
+        Ticket { in_use: Arc::clone(&self.in_use), open: true, turn: None }
     }
 
     /// From now on one command at a time, and no channel ahead.
