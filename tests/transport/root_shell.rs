@@ -100,7 +100,7 @@ async fn each_command_has_its_own_output_and_outcome() {
 }
 
 #[tokio::test]
-async fn a_deadline_ends_one_command_and_the_connection_ends_the_shell() {
+async fn a_deadline_ends_one_commands_input_and_output_and_the_connection_ends_the_shell() {
     for defaults in ["!requiretty", "requiretty"] {
         let user = User::make(Some(&format!("Defaults:@USER@ {defaults}\n{WITH_PASSWORD}")));
         let (_sshd, pool) = host_of(&user, &[]);
@@ -109,7 +109,7 @@ async fn a_deadline_ends_one_command_and_the_connection_ends_the_shell() {
         let is_gone = |pid: &str| !Path::new(&format!("/proc/{}/fd/0", pid.trim())).is_symlink();
         let of_shell = "pid=$PPID; until tr -d '\\0' </proc/$pid/cmdline | grep -qx sh-s; do pid=$(cut -d' ' -f4 /proc/$pid/stat); done; echo $pid";
         let shell = connection.run(command(of_shell)).await.unwrap().stdout_text();
-        let slow = command(&format!("sleep 600 & echo $! >{}; wait", file.display()));
+        let slow = command(&format!("echo $$ >{}; while echo; do sleep 0.1; done", file.display()));
         let late = connection.run(slow.deadline(Duration::from_secs(2))).await;
         assert!(matches!(late, Err(TransportError::Deadline { .. })), "{late:?}");
         until("the command's end", || is_gone(&std::fs::read_to_string(&file).unwrap())).await;
@@ -133,6 +133,14 @@ async fn a_server_with_few_channels_runs_every_command() {
         let user = User::make(Some(WITH_PASSWORD));
         let (_sshd, pool) = host_of(&user, &[limit]);
         let connection = connect(&pool).await;
+        if limit != "MaxSessions 1" {
+            // As a sandbox does, one command stays while another runs.
+            let fifo = user.home().join("fifo").display().to_string();
+            let run =
+                |script: String| connection.run(Command::new(script).run_as(Some(sudo(&user))));
+            run(format!("mkfifo {fifo}")).await.unwrap();
+            tokio::try_join!(run(format!("cat {fifo}")), run(format!("echo >{fifo}"))).unwrap();
+        }
         for run_as in [Some(sudo(&user)), None, Some(sudo(&user))] {
             let name = run_as.as_ref().map_or(&*user.name, |_| "root").to_owned();
             let all = (0..4).map(|_| connection.run(Command::new("id -un").run_as(run_as.clone())));

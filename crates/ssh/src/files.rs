@@ -347,7 +347,8 @@ pub fn words(output: &Output) -> String {
     if said.is_empty() { format!("exit code {}", output.rc) } else { said.join("; ") }
 }
 
-fn random_name() -> Result<String, TransportError> {
+/// Returns a word that no file name or output has by chance.
+pub(crate) fn random_name() -> Result<String, TransportError> {
     let mut random = [0_u8; 8];
     getrandom::fill(&mut random).map_err(|error| TransportError::Local {
         what: "random numbers".into(),

@@ -15,6 +15,7 @@ mod tests;
 pub(super) use shell::LoginShell;
 pub(super) use terminal::Terminal;
 
+use super::files::random_name;
 use super::{RunAs, RunAsMethod, TransportError, quote};
 
 /// A script as it is sent, and the talk to expect before it starts.
@@ -96,9 +97,9 @@ pub(super) fn prepare(
     let talk = Talk {
         run_as: run_as.cloned(),
         user: login_user.to_owned(),
-        mark: format!("rrecover-started-{}", random_word()?),
-        prompt: format!("rrecover-password-{}:", random_word()?),
-        end: format!("rrecover-ended-{}", random_word()?),
+        mark: format!("rrecover-started-{}", random_name()?),
+        prompt: format!("rrecover-password-{}:", random_name()?),
+        end: format!("rrecover-ended-{}", random_name()?),
         heard: Vec::new(),
         answered: 0,
         answered_at: 0,
@@ -114,16 +115,6 @@ pub(super) fn prepare(
         return Err(local("script", format!("{reason}; send the script over standard input")));
     }
     Ok(Prepared { script, talk })
-}
-
-/// Returns a word that no output contains by chance.
-pub(super) fn random_word() -> Result<String, TransportError> {
-    let mut random = [0_u8; 8];
-    getrandom::fill(&mut random).map_err(|error| TransportError::Local {
-        what: "random numbers".into(),
-        reason: error.to_string(),
-    })?;
-    Ok(hex::encode(random))
 }
 
 impl Talk {

@@ -14,8 +14,8 @@ use crate::streams::{Collected, Source};
 use crate::{Command, Output, RunAs, Sink, TransportError, quote};
 use relay::Relay;
 use russh::{ChannelMsg, ChannelReadHalf};
-use std::sync::{Arc, Mutex, PoisonError};
-use tokio::sync::Mutex as AsyncMutex;
+use std::sync::Arc;
+use tokio::sync::Mutex;
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 use tokio::time::{Instant, timeout, timeout_at};
 
@@ -24,7 +24,7 @@ const SHELL: &str = "exec sh -s >/dev/null 2>&1";
 
 /// The root shells of one connection: one for each way to become root, or `None` if the host does not allow it.
 #[derive(Default)]
-pub(super) struct RootShells(AsyncMutex<Vec<(RunAs, Option<Arc<RootShell>>)>>);
+pub(super) struct RootShells(Mutex<Vec<(RunAs, Option<Arc<RootShell>>)>>);
 
 impl RootShells {
     /// Runs a command; `None` if it has not run, and needs its own `sudo`.
@@ -57,16 +57,16 @@ impl RootShells {
         // Another command may have found the password wrong meanwhile.
         connection.quirks.known_refusal(Some(run_as)).map_or(Ok(()), Err)?;
         let opened = RootShell::open(connection, run_as).await;
-        let mut shell =
+        let shell =
             opened.inspect_err(|error| connection.quirks.note_refusal(Some(run_as), error))?;
-        // It does not work with `MaxSessions 1`, without `setsid`, or if root may not open other users' pipes.
-        if let Some(new) = &shell {
-            let trial = Command::new("").deadline(connection.patience);
-            if !matches!(new.run(connection, &trial).await, Ok(Some(_))) {
-                shell = None;
-            }
-        }
-        let shell = shell.map(Arc::new);
+        // If the trial is cancelled, it is not repeated.
+        all.push((run_as.clone(), None));
+        let Some(shell) = shell else { return Ok(None) };
+        // Root may not be allowed to open other users' pipes. The next relay proves that two commands can run at once.
+        let trial = shell.run(connection, &Command::new("").deadline(connection.patience)).await;
+        let works = matches!(trial, Ok(Some(_))) && shell.next.lock().await.is_some();
+        let shell = works.then(|| Arc::new(shell));
+        all.pop();
         all.push((run_as.clone(), shell.clone()));
         Ok(shell)
     }
@@ -114,23 +114,24 @@ impl RootShell {
                     let (requests, queue) = unbounded_channel();
                     tokio::spawn(serve(read, running, queue));
                     let shell = Self { next: Mutex::default(), requests };
-                    shell.request(&format!("command={}", quote(include_str!("command.sh"))));
-                    return Ok(Some(shell));
+                    let command = quote(include_str!("command.sh"));
+                    let defined =
+                        shell.request(&format!("setsid=$(command -v setsid); command={command}"));
+                    return Ok(defined.map(|()| shell));
                 }
             }
         }
         Ok(None)
     }
 
-    /// Sends a line of shell. The braces keep a line that a lost connection has truncated from running.
-    fn request(&self, line: &str) {
-        // If the shell has just ended, the command reaches its deadline.
-        let _ = self.requests.send(format!("{{ {line}; }}\n"));
+    /// Sends a line of shell; `None` if the shell has ended. The braces keep a truncated line from running.
+    fn request(&self, line: &str) -> Option<()> {
+        self.requests.send(format!("{{ {line}; }}\n")).ok()
     }
 
     /// Returns a relay that waits, with its PID.
     async fn relay(&self, connection: &SshConnection) -> Option<(Relay, u32)> {
-        let next = self.next.lock().unwrap_or_else(PoisonError::into_inner).take();
+        let next = self.next.try_lock().ok().and_then(|mut next| next.take());
         if let Some(mut relay) = next
             && let Some(pid) = relay.pid().await
         {
@@ -145,11 +146,9 @@ impl RootShell {
     }
 
     async fn start_next_relay(&self, connection: &SshConnection) -> Option<()> {
-        let next = || self.next.lock().unwrap_or_else(PoisonError::into_inner);
-        next().is_none().then_some(())?;
-        let relay =
-            Relay::start(connection, connection.sessions.spare(connection.patience).await?).await?;
-        next().get_or_insert(relay);
+        let mut next = self.next.try_lock().ok().filter(|next| next.is_none())?;
+        *next =
+            Relay::start(connection, connection.sessions.spare(connection.patience).await?).await;
         Some(())
     }
 
@@ -161,25 +160,35 @@ impl RootShell {
         let prepared = prepare(&command.script, None, &connection.user, LoginShell::Bourne, None)?;
         let source = Source::open(&command.stdin).await?;
         let collected = Collected::open(&command.stdout).await?;
-        let Ok(Some((Relay { read, running, token }, pid))) =
+        let Ok(Some((Relay { mut read, running, token }, pid))) =
             timeout(command.deadline, self.relay(connection)).await
         else {
             return Ok(None);
         };
         let deadline = Instant::now() + command.deadline;
         let line = quote(&prepared.script);
-        self.request(&format!(
-            "setsid sh -c \"$command\" rrecover {pid} {token} {line} </dev/null & job{pid}=$!"
-        ));
-        let mut job = Job { shell: self, relay: Some(pid) };
+        let request =
+            format!("$setsid sh -c \"$command\" rrecover {pid} {token} {line} </dev/null & :");
+        if self.request(&request).is_none() {
+            return Ok(None);
+        }
         let (mut exchange, gate) =
             Exchange::new(connection, &running, prepared.talk, false, collected);
         exchange.accepted = true;
-        let driven =
-            timeout_at(deadline, exchange.drive(read, feed(&running.write, source, gate, true)));
-        let (ended, _) = tokio::join!(driven, self.start_next_relay(connection));
+        let exchanged = async {
+            let ended = tokio::select! {
+                biased;
+                ended = exchange.until_started(&mut read) => ended?,
+                () = self.requests.closed() => return Err(connection.lost()),
+            };
+            match ended {
+                Some(end) => Ok(end),
+                None => exchange.drive(read, feed(&running.write, source, gate, true)).await,
+            }
+        };
+        let (ended, _) =
+            tokio::join!(timeout_at(deadline, exchanged), self.start_next_relay(connection));
         let end = ended.map_err(|_| connection.late(command))??;
-        job.relay = None;
         if matches!(end, End::Closed) {
             running.over();
         }
@@ -187,21 +196,6 @@ impl RootShell {
             return Ok(None);
         }
         exchange.output().await.map(Some)
-    }
-}
-
-/// A command that was requested. If it is dropped before its end, its processes are terminated.
-struct Job<'a> {
-    shell: &'a RootShell,
-    /// The PID of its relay, while it runs.
-    relay: Option<u32>,
-}
-
-impl Drop for Job<'_> {
-    fn drop(&mut self) {
-        if let Some(pid) = self.relay {
-            self.shell.request(&format!("kill -s TERM -- \"-$job{pid}\""));
-        }
     }
 }
 

@@ -2,7 +2,8 @@
 
 use super::super::SshConnection;
 use super::super::exec::{Running, send};
-use crate::run_as::{prepare, random_word};
+use crate::files::random_name;
+use crate::run_as::prepare;
 use russh::client::Msg;
 use russh::{Channel, ChannelMsg, ChannelReadHalf};
 
@@ -17,7 +18,7 @@ pub(super) struct Relay {
 impl Relay {
     /// Starts it without waiting for an answer; `None` if the connection is gone.
     pub(super) async fn start(connection: &SshConnection, channel: Channel<Msg>) -> Option<Self> {
-        let token = format!("rrecover-relay-{}", random_word().ok()?);
+        let token = format!("rrecover-relay-{}", random_name().ok()?);
         let script = format!("token={token}\n{}", include_str!("relay.sh"));
         let prepared =
             prepare(&script, None, &connection.user, connection.quirks.shell(), None).ok()?;
