@@ -158,6 +158,8 @@ else
 	place_log
 	if [ "$mounted" = no ]; then
 		[ ! -d "$data_dir" ] || rmdir "$data_dir"
+		# A file in the directory's place is no etcd data, but is kept too.
+		[ ! -f "$data_dir" ] || mv "$data_dir" "$data_dir.file-$run"
 		mv "$new" "$data_dir"
 	else
 		mv "$new/member" "$data_dir/member"
