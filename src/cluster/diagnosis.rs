@@ -190,6 +190,9 @@ fn sentence(view: &EtcdView<'_>, options: &QuorumOptions<'_, '_>, verdict: Verdi
             troubles(view, &options.fixable)
         ),
         Verdict::QuorumLostSurvivor => lost(view, options),
+        Verdict::QuorumLostNoData if view.nodes.iter().any(EtcdNode::has_read_only_data) => {
+            "quorum is lost, and the only data is on a read-only file system".to_owned()
+        }
         Verdict::QuorumLostNoData if !view.status.all_copies().is_empty() => {
             "quorum is permanently lost, and no member has data; only copies remain".to_owned()
         }

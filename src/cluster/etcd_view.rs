@@ -421,6 +421,11 @@ impl<'a> EtcdNode<'a> {
         matches!(self.verdict, MemberVerdict::CertExpired | MemberVerdict::CertMismatch)
     }
 
+    /// Whether the host has data that a remount would make usable.
+    pub(super) fn has_read_only_data(&self) -> bool {
+        self.etcd().is_some_and(|etcd| etcd.has_data() && etcd.data.read_only)
+    }
+
     pub(super) fn declared(&self) -> bool {
         self.wanted.is_some_and(|wanted| wanted.declared_broken)
     }

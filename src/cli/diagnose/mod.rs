@@ -121,7 +121,12 @@ async fn diagnose(
     let of_main = session.observe_promptly(&pool, &wanted);
     let (probed, survey) =
         tokio::join!(try_join(of_main, of_events(&session, &pool)), session.survey());
-    let ((status, events), survey) = (probed?, survey.cloned());
+    let ((mut status, events), survey) = (probed?, survey.cloned());
+    // An etcd with quorum may have lost its data too.
+    if let Some(Ok(survey)) = &survey {
+        status.stored = survey.newest;
+        status.key_file = session.backups.key_file().map(|path| path.display().to_string());
+    }
     wanted.adopt_schemes(&status);
     if args.identity.is_some() {
         let files = async {

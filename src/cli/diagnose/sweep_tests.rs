@@ -3,7 +3,7 @@
 
 use crate::cluster::chain::{Conclusion, conclude, judge};
 use crate::cluster::decision::{Severity, WantedCluster};
-use crate::cluster::status::ClusterStatus;
+use crate::cluster::status::{ClusterStatus, StoredMoment};
 use crate::cluster::wanted::wanted;
 use crate::cluster::{assess, decide};
 use crate::inventory::{Inventory, Sources};
@@ -147,6 +147,30 @@ fn the_sweep_promises_no_start_that_the_kubelet_fails_to_make() {
         |it: &Judged| it.screen.replace("\n  ", " ").contains("starting etcd brings quorum back");
     let (_, wrong) = count(|it| it.screen.contains("CreatePodSandbox"), |it| !promises(it));
     assert_eq!(wrong, 0);
+}
+
+#[test]
+fn data_on_a_read_only_disk_is_not_given_up() {
+    let keeps = |it: &Judged| {
+        it.conclusion.next[0].contains("read-write") && !it.screen.contains("no data")
+    };
+    let is_only_copy =
+        |it: &Judged| it.recording.fault == "/var/lib/etcd read-only" && !it.recording.works;
+    assert_eq!(count(is_only_copy, keeps).1, 0);
+}
+
+#[test]
+fn an_emptied_etcd_is_restored_from_the_store_unless_that_has_recorded_it() {
+    let is_emptied =
+        |it: &&Judged| it.shape == "kubeadm-1" && it.recording.fault == "/var/lib/etcd emptied";
+    let Judged { shape, recording, .. } = ALL.iter().find(is_emptied).unwrap();
+    for (revision, options) in [(100_000, "--at latest"), (1, "-e etcd_snapshot=FILE")] {
+        let stored = StoredMoment { cluster_id: 1, revision, at: 0, first_change: Some(1) };
+        let status = ClusterStatus { stored: Some(stored), ..recording.status.clone() };
+        let wanted = inventory(shape, &recording.addresses);
+        let next = conclude(&wanted, &status, &assess(&wanted, &status)).next;
+        assert!(next[0].contains(options), "{next:?}");
+    }
 }
 
 #[test]

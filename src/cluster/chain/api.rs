@@ -25,7 +25,7 @@ pub(super) fn objects(cluster: &KubeView<'_>, etcd: &EtcdView<'_>) -> Option<Sta
     });
     if etcd.is_emptied() {
         let seen = "etcd is empty: it has served clients before, but its data directory is new and has no keys";
-        let fault = Fault::new("etcd is empty", original_data()).seen([seen.to_owned()]);
+        let fault = Fault::new("etcd is empty", original_data(etcd)).seen([seen.to_owned()]);
         return Some(Fault { fatal: true, ..fault.seen(data) }.into());
     }
     serving(cluster).next()?;
@@ -47,17 +47,18 @@ pub(super) fn objects(cluster: &KubeView<'_>, etcd: &EtcdView<'_>) -> Option<Sta
         "the API has none of the inventory's nodes"
     };
     let fault =
-        Fault::new("the API serves an empty cluster", original_data()).seen([seen.to_owned()]);
+        Fault::new("the API serves an empty cluster", original_data(etcd)).seen([seen.to_owned()]);
     Some(Fault { fatal: true, ..fault.seen(data) }.into())
 }
 
 /// Returns the remedy for an etcd that runs without the cluster's data.
-pub(in crate::cluster) fn original_data() -> Remedy {
+pub(in crate::cluster) fn original_data(etcd: &EtcdView<'_>) -> Remedy {
+    let (options, loss) = etcd.status.newest_snapshot();
     Remedy::from(
         "start etcd on its original data directory; only if that data is gone, restore a snapshot",
     )
-    .by("rrecover play restore-cluster-state -e etcd_snapshot=FILE")
-    .losing("everything written after that snapshot")
+    .by(format!("rrecover play restore-cluster-state {options}"))
+    .losing(loss)
 }
 
 pub(super) fn admin_kubeconfig(node: &Node<'_>) -> Option<State> {

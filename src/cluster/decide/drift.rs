@@ -16,7 +16,7 @@ pub(super) fn of(view: &EtcdView<'_>) -> Vec<Remedy> {
     let nodes = |test: &dyn Fn(&EtcdNode<'_>) -> bool| -> Vec<&EtcdNode<'_>> {
         view.nodes.iter().filter(|node| test(node)).collect()
     };
-    let mut ends = Vec::from_iter(view.is_emptied().then(original_data));
+    let mut ends = Vec::from_iter(view.is_emptied().then(|| original_data(view)));
     let outside = nodes(&|node| node.member.is_none() && node.in_etcd());
     ends.extend(replaced(view, &outside));
     ends.extend(missing(view, &outside));

@@ -28,9 +28,10 @@ fn fence(view: &EtcdView<'_>, hosts: &[String]) -> Remedy {
             let loss = draft.etcd.restore.map(|restore| restore.expected_loss);
             way.by(command).losing(loss.unwrap_or_default())
         }
-        Err(refusal) if refusal.rule == "P10" => way
-            .by(format!("{command} -e etcd_snapshot=FILE"))
-            .losing("everything written after that snapshot"),
+        Err(refusal) if refusal.rule == "P10" => {
+            let (options, loss) = view.status.newest_snapshot();
+            way.by(format!("{command} {options}")).losing(loss)
+        }
         Err(_) => way.by(command).losing("writes that no other host has, if any"),
     }
 }

@@ -59,6 +59,13 @@ pub(super) fn advise(view: &EtcdView<'_>, ways: &mut Vec<Remedy>) {
     let is_here = copies.iter().any(|copy| copy.kind == "snapshot" && copy.host.is_none());
     let from_store = backup(view);
     ways.retain(|way| *way != from_store);
+    for node in view.nodes.iter().filter(|node| node.has_read_only_data()) {
+        let what = format!(
+            "check the disk of {} for errors, and remount it read-write: etcd's data is still on it",
+            node.label()
+        );
+        ways.insert(0, what.into());
+    }
     // Lossless remediations stay first.
     let restores = ways.iter().position(|way| !way.loses.is_empty()).unwrap_or(ways.len());
     // A backup includes the tools.

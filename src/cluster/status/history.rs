@@ -135,6 +135,23 @@ impl ClusterStatus {
         format!("{} --identity {key}", if is_backup { "-e backup=latest" } else { "--at latest" })
     }
 
+    /// Returns the options that restore lost data, and what they lose. The store is named only if it is ahead of every
+    /// running member, because a follower also records an etcd that has started empty.
+    pub(crate) fn newest_snapshot(&self) -> (String, String) {
+        let mut running =
+            self.hosts.values().filter_map(|host| host.etcd.as_ref()?.own_view.as_ref().ok());
+        match self.stored.filter(|stored| running.all(|view| view.revision < stored.revision)) {
+            Some(stored) => (
+                self.newest_stored(),
+                format!("everything written after {}", local_time(stored.at)),
+            ),
+            None => (
+                "-e etcd_snapshot=FILE".to_owned(),
+                "everything written after that snapshot".to_owned(),
+            ),
+        }
+    }
+
     /// Returns all known copies of etcd's data, newest first.
     pub(crate) fn all_copies(&self) -> Vec<&DataCopy> {
         let on_hosts =
