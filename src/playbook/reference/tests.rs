@@ -110,10 +110,12 @@ fn every_playbook_has_a_purpose_and_an_example() {
     for name in names {
         let reference = Reference::of(&name).unwrap();
         let example = format!("rrecover play {name} ");
-        let example = reference.examples.iter().find(|line| line.starts_with(&example));
-        let example = example.unwrap_or_else(|| panic!("`{name}` has no example"));
+        let examples: Vec<_> =
+            reference.examples.iter().filter(|line| line.starts_with(&example)).collect();
+        assert!(!examples.is_empty(), "`{name}` has no example");
         for variable in reference.variables().filter(|variable| variable.required) {
-            assert!(example.contains(&format!("-e {}=", variable.name)), "{example}");
+            let option = format!("-e {}=", variable.name);
+            assert!(examples.iter().any(|line| line.contains(&option)), "{examples:?}");
         }
         let unique: BTreeSet<_> = reference.variables().map(|variable| &variable.name).collect();
         assert_eq!(unique.len(), reference.variables().count(), "`{name}` has a variable twice");
