@@ -52,6 +52,7 @@ bench: setup
 	./benches/outage.py $${CARGO_TARGET_DIR:-target}/release/rrecover "$(RRECOVER_KUBESPRAY)"
 	./benches/diagnose.py $${CARGO_TARGET_DIR:-target}/release/rrecover
 	./benches/follow.sh $${CARGO_TARGET_DIR:-target}/release/rrecover $${CARGO_TARGET_DIR:-target}/release/examples/writer
+	./benches/history.py $${CARGO_TARGET_DIR:-target}/release/rrecover
 	./benches/recovery.py $${CARGO_TARGET_DIR:-target}/release/rrecover
 	./benches/large.py $${CARGO_TARGET_DIR:-target}/release/rrecover
 	./benches/speed.py $${CARGO_TARGET_DIR:-target}/release/rrecover $${CARGO_TARGET_DIR:-target}/release/examples/floor

@@ -71,7 +71,8 @@ class Sweep:
         self.file = RECORDINGS / (options.shape + ("-repairs.tsv" if options.repair else ".jsonl.gz"))
         self.results = self.read()
         # A fault that a single host survives needs no repair on one of several.
-        alone = gzip.decompress((RECORDINGS / f"{options.shape[:-1]}1.jsonl.gz").read_bytes()) if options.repair else b""
+        single = RECORDINGS / f"{options.shape[:-1]}1.jsonl.gz"
+        alone = gzip.decompress(single.read_bytes()) if options.repair else b""
         self.harmless = {it["fault"] for it in map(json.loads, alone.splitlines()) if it["intact"]}
         self.queue: Iterator[Fault] | None = None
         self.end = time.monotonic() + options.minutes * 60
