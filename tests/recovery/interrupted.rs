@@ -119,7 +119,9 @@ async fn without_data_every_known_copy_is_listed() {
         assert!(copies.iter().any(is_it), "no {kind} {place}: {said}");
     }
     assert!(
-        said.contains("`rrecover play bootstrap-from-backup -e backup=latest")
+        said.contains(
+            "next: with the key file from `backup init`: `rrecover play bootstrap-from-backup"
+        ) && said.contains("-e backup=latest")
             && !said.contains("there is data on"),
         "{said}"
     );

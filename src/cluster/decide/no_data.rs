@@ -66,8 +66,11 @@ pub(super) fn advise(view: &EtcdView<'_>, ways: &mut Vec<Remedy>) {
         );
         ways.insert(0, what.into());
     }
-    // Lossless remediations stay first.
-    let restores = ways.iter().position(|way| !way.loses.is_empty()).unwrap_or(ways.len());
+    // Lossless remediations stay first. Installing tools for a host's data is not one if the store is newer.
+    let is_stored = ["backup", "changes"].contains(&newest);
+    let is_restore =
+        |way: &Remedy| !way.loses.is_empty() || (is_stored && way.what.starts_with(INSTALL));
+    let restores = ways.iter().position(is_restore).unwrap_or(ways.len());
     // A backup includes the tools.
     let lacks_tools = ways.get(restores).is_none_or(|way| way.what.starts_with(INSTALL));
     let mut add = |way: Remedy, first: bool| {
@@ -81,5 +84,5 @@ pub(super) fn advise(view: &EtcdView<'_>, ways: &mut Vec<Remedy>) {
     if is_here {
         add(snapshot(view), newest == "snapshot" && !lacks_tools);
     }
-    add(from_store, ["backup", "changes"].contains(&newest) || lacks_tools);
+    add(from_store, is_stored || lacks_tools);
 }
