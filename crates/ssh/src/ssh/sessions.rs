@@ -8,7 +8,7 @@ use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::Duration;
 use tokio::sync::{Notify, OwnedSemaphorePermit, Semaphore};
 use tokio::task::JoinHandle;
-use tokio::time::{Instant, sleep, timeout};
+use tokio::time::timeout;
 
 type Opening = JoinHandle<Result<Channel<Msg>, russh::Error>>;
 
@@ -47,10 +47,10 @@ impl Drop for Ticket {
     }
 }
 
-/// How long a refused channel is asked for again although none is in use: sshd frees a closed
-/// one only after it has answered what came in the same packet.
-const GRACE: Duration = Duration::from_secs(2);
+/// A refused channel is requested again after this pause, which doubles up to [`LONGEST_PAUSE`]. sshd frees a closed
+/// channel only after it has answered what came in the same packet, and does not say when.
 const PAUSE: Duration = Duration::from_millis(5);
+const LONGEST_PAUSE: Duration = Duration::from_secs(2);
 
 impl Sessions {
     pub(super) fn new(handle: Arc<Handle<Client>>) -> Self {
@@ -113,7 +113,7 @@ impl Sessions {
             Some(turns) => Arc::clone(turns).acquire_owned().await.ok(),
             None => None,
         };
-        let mut give_up = None;
+        let mut pause = PAUSE;
         loop {
             let freed = self.in_use.freed.notified();
             tokio::pin!(freed);
@@ -129,11 +129,11 @@ impl Sessions {
                 Err(error) => return Err(error),
             };
             self.scarce.store(true, Ordering::Release);
-            if self.in_use.channels.load(Ordering::Acquire) > 0 {
+            if pause <= LONGEST_PAUSE {
+                pause = if timeout(pause, freed).await.is_ok() { PAUSE } else { pause * 2 };
+            } else if self.in_use.channels.load(Ordering::Acquire) > 0 {
                 freed.await;
-                give_up = None;
-            } else if Instant::now() < *give_up.get_or_insert_with(|| Instant::now() + GRACE) {
-                sleep(PAUSE).await;
+                pause = PAUSE;
             } else {
                 return Err(refused);
             }
