@@ -31,7 +31,7 @@ pub async fn run(mut args: PlanArgs) -> Result<ExitCode, Failure> {
     let fetch = args.backup.fetch_for((&args.selection, false), &opening, target, &screen);
     let fetched = Box::pin(fetch).await?;
     let mut run = Run::load_with(opening, target, &args.selection, RunOptions::default(), screen)?;
-    run.session.repair_source = fetched.repair_source();
+    *run.session.repair_source = fetched.repair_source();
     run.session.use_backups(args.backup.keys.settings(&run.session.sources));
     run.plan().await?;
     Ok(ExitCode::SUCCESS)

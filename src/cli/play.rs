@@ -89,7 +89,7 @@ pub async fn run(mut args: PlayArgs) -> Result<ExitCode, Failure> {
     let fetch = args.backup.fetch_for((&args.selection, !args.check), &opening, target, &screen);
     let fetched = Box::pin(fetch).await?;
     let mut run = Run::load_with(opening, target, &args.selection, options, Arc::clone(&screen))?;
-    run.session.repair_source = fetched.repair_source();
+    *run.session.repair_source = fetched.repair_source();
     run.session.use_backups(args.backup.keys.settings(&run.session.sources));
     run.decrypted = fetched.remover();
     run.state = args.shared.open().await?;

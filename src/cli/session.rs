@@ -11,6 +11,7 @@ use crate::playbook::{Means, Modules};
 use crate::recovery::{Given, Patience};
 use crate::redact::Redactor;
 use crate::vault::Vault;
+use std::panic::AssertUnwindSafe;
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex, OnceLock};
 use std::time::Duration;
@@ -122,8 +123,8 @@ impl Session {
             becomes_once: !options.become_each_command,
             cluster: backups.name(),
             backups,
-            survey: tokio::sync::OnceCell::new(),
-            repair_source: None,
+            survey: AssertUnwindSafe::default(),
+            repair_source: AssertUnwindSafe(None),
             patience: Patience::new(options.probe_timeout.map(Duration::from_secs), |text| {
                 Screen::new(OutputForm::Human, 0).talk(text);
             }),

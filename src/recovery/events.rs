@@ -10,6 +10,7 @@ use crate::inventory::Inventory;
 use crate::journal::new_id;
 use crate::plan::HostScopes;
 use crate::transport::Pool;
+use std::panic::AssertUnwindSafe;
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, Mutex, OnceLock};
 
@@ -54,8 +55,8 @@ impl Session {
             cluster: self.cluster.clone(),
             // Its backups are those of the main etcd.
             backups: crate::backup::Settings::default(),
-            survey: tokio::sync::OnceCell::new(),
-            repair_source: None,
+            survey: AssertUnwindSafe::default(),
+            repair_source: AssertUnwindSafe(None),
             patience: self.patience.clone(),
             second: self.second,
         }))

@@ -12,6 +12,7 @@ use crate::template::Scope;
 use crate::transport::{Defaults, Target};
 use serde_json::{Map, Value};
 use std::collections::BTreeSet;
+use std::panic::AssertUnwindSafe;
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::Duration;
@@ -57,9 +58,9 @@ pub struct Session {
     /// The backup configuration.
     pub(crate) backups: Settings,
     /// The state of its store, once that has been read.
-    pub(crate) survey: OnceCell<Option<Result<Survey, String>>>,
+    pub(crate) survey: AssertUnwindSafe<OnceCell<Option<Result<Survey, String>>>>,
     /// The backup that repairs may use, if `--identity` was given.
-    pub(crate) repair_source: Option<Arc<RepairSource>>,
+    pub(crate) repair_source: AssertUnwindSafe<Option<Arc<RepairSource>>>,
     pub(crate) patience: super::Patience,
     /// The duration that counts as one second while waiting for the cluster to settle. Tests shorten it to run faster.
     pub(crate) second: Duration,

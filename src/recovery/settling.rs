@@ -30,7 +30,7 @@ impl Run {
         let status = self.look_after_joins(pool, wanted).await?;
         wanted.adopt_schemes(&status);
         self.check_origin(wanted, &status)?;
-        if let Some(source) = &self.session.repair_source {
+        if let Some(source) = &*self.session.repair_source {
             wanted.saved_files = Some(source.files(status.lacks_programs()).await?);
         }
         let mut plays = self.playbooks.iter().flat_map(Playbook::plays);

@@ -10,6 +10,7 @@ use crate::recovery::{Answer, Given, Operator, Run, RunOptions, Selection, Sessi
 use crate::redact::{Redactor, Secret};
 use crate::transport::Defaults;
 use crate::vault::Vault;
+use std::panic::AssertUnwindSafe;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
@@ -158,8 +159,8 @@ impl Case {
             becomes_once: false,
             cluster: String::new(),
             backups: crate::backup::Settings::default(),
-            survey: tokio::sync::OnceCell::new(),
-            repair_source: None,
+            survey: AssertUnwindSafe::default(),
+            repair_source: AssertUnwindSafe(None),
             patience: crate::recovery::Patience::new(None, |_| ()),
             second: Duration::from_millis(20),
         }
