@@ -4,6 +4,8 @@ use super::{BackupError, ReadError, TwinError};
 use crate::error::{Failure, Kind};
 use crate::report::is_out_of_space;
 
+const WRONG_KEY: &str = "the key may be another cluster's; use the key file that `backup init` wrote for this one, or another recipient's private key";
+
 impl From<BackupError> for Failure {
     /// Says what to type next. Nothing is changed on any host by then.
     fn from(error: BackupError) -> Self {
@@ -17,9 +19,7 @@ impl From<BackupError> for Failure {
                 Kind::Usage,
                 "`backup init` writes its keys to ~/.config/rrecover/backup/CLUSTER; to use your own keys for new backups, create them with `age-keygen` and `ssh-keygen`",
             ),
-            BackupError::WrongKey { .. } => {
-                (Kind::Refused, "`--identity` takes the private key of one of the recipients")
-            }
+            BackupError::WrongKey { .. } => (Kind::Refused, WRONG_KEY),
             BackupError::Unwritten { reason, .. } if is_out_of_space(reason) => (
                 Kind::Usage,
                 "free up space on the disk: `fetch` writes to `--into`, `verify` to the directory in TMPDIR",
@@ -35,6 +35,11 @@ impl From<BackupError> for Failure {
         };
         Self::new(kind, error.to_string()).hint(hint)
     }
+}
+
+/// Whether the key that was given does not decrypt what is in the store.
+pub(crate) fn is_wrong_key(failure: &Failure) -> bool {
+    failure.hints.iter().any(|hint| hint == WRONG_KEY)
 }
 
 fn of_store(place: &str, reason: &str) -> &'static str {

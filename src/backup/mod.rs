@@ -44,6 +44,7 @@ pub use containers::commands;
 pub(crate) use create::{BackupCreator, Tag};
 pub(crate) use download::{complete, download};
 pub use error::BackupError;
+pub(crate) use failure::is_wrong_key;
 pub use host::Host;
 pub(crate) use key_file::KeyFile;
 pub(crate) use keys::NewKeys;

@@ -106,6 +106,7 @@ pub fn main_with_version(version: &'static str) -> ExitCode {
         return ExitCode::SUCCESS;
     }
     find_home();
+    resume::join_time();
     let matches = Cli::command().version(version).try_get_matches();
     let cli = match matches.and_then(|matches| Cli::from_arg_matches(&matches)) {
         Ok(cli) => cli,

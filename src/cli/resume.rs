@@ -15,6 +15,7 @@ use crate::recovery::shared::LEASE;
 use crate::transport::quote;
 use crate::units::exact_time;
 use clap::{Args, CommandFactory as _};
+use std::ffi::OsString;
 use std::os::unix::process::CommandExt;
 use std::path::Path;
 use std::process::Command;
@@ -156,6 +157,29 @@ fn again(call: &Invocation, screen: &Screen) -> Failure {
     Failure::new(Kind::Usage, format!("cannot start `{command}`")).cause(error)
 }
 
+/// Starts this command again with a time as one argument, if it was typed without quotes. Otherwise `--at 10 minutes
+/// ago` would mean revision 10.
+pub(super) fn join_time() {
+    let words: Result<Vec<String>, _> =
+        std::env::args_os().skip(1).map(OsString::into_string).collect();
+    if let Some(words) = words.ok().and_then(with_time_joined) {
+        // If that fails, the extra words are refused as arguments.
+        let _ = replace_process(&words, ".", None);
+    }
+}
+
+/// Joins the most words after `--at` or `--since` that are a time together; `None` if no two are.
+fn with_time_joined(mut words: Vec<String>) -> Option<Vec<String>> {
+    let mut own = words.iter().take_while(|word| *word != "--");
+    let start = own.position(|word| word == "--at" || word == "--since")? + 1;
+    let (end, time) = (start + 2..=words.len().min(start + 5)).rev().find_map(|end| {
+        let time = words[start..end].join(" ");
+        crate::backup::time(&time).is_ok().then_some((end, time))
+    })?;
+    words.splice(start..end, [time]);
+    Some(words)
+}
+
 /// Starts this command again with an exact `time` (milliseconds since 1970), if the option has one such as `10 minutes
 /// ago`. `resume` and the commands in hints repeat the command line later, and must get the same moment.
 pub(super) fn pin_time(option: &str, time: Option<i64>) -> Result<(), Failure> {
@@ -205,6 +229,22 @@ mod tests {
         let journal = Journal::create(root, &invocation, std::sync::Arc::default()).unwrap();
         if let Some(exit_code) = code {
             journal.append(Record::RunFinished { stats: [].into(), exit_code }).unwrap();
+        }
+    }
+
+    #[test]
+    fn a_time_without_quotes_is_one_argument() {
+        for (typed, expected) in [
+            ("play --at 10 minutes ago restore", Some("play|--at|10 minutes ago|restore")),
+            ("log --since yesterday 14:00 -n shop", Some("log|--since|yesterday 14:00|-n|shop")),
+            ("play --at 2026-03-01 14:05", Some("play|--at|2026-03-01 14:05")),
+            ("play --at 10 restore", None),
+            ("play --at 17:17 -v", None),
+            ("play --at", None),
+            ("exec all -- job --at 10 minutes ago", None),
+        ] {
+            let joined = with_time_joined(typed.split(' ').map(str::to_owned).collect());
+            assert_eq!(joined.map(|words| words.join("|")).as_deref(), expected, "{typed}");
         }
     }
 

@@ -84,7 +84,7 @@ impl Question {
         let mut failure = ended(self.changed, message);
         failure.causes = self.about;
         let Some((reason, ways)) = self.unattended else {
-            return failure.hint("to confirm the operation, add `--yes`");
+            return failure.hint("to confirm the operation, use `--yes`");
         };
         failure.causes.push(reason);
         // Adds `--yes` to each suggested option. Without it, the next run would stop at the same prompt.

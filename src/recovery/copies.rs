@@ -2,7 +2,7 @@
 
 use super::journal::directory;
 use super::session::Session;
-use crate::backup::settings::{KEY_FILE, SIGN_WITH, STORE};
+use crate::backup::settings::{CLUSTER, KEY_FILE, SIGN_WITH, STORE};
 use crate::backup::{KeyFile, Settings, Survey};
 use crate::cluster::decision::WantedCluster;
 use crate::cluster::goal::Goal;
@@ -19,6 +19,11 @@ const STORE_DEADLINE: Duration = Duration::from_secs(10);
 impl Session {
     /// Sets the backup configuration, which also names the cluster.
     pub(crate) fn use_backups(&mut self, settings: Settings) {
+        // `--store` alone does not name the cluster, but a key file in a usual place does.
+        let lacks_name = settings.get(STORE).is_some() && settings.get(CLUSTER).is_none();
+        let key = settings.key_file().filter(|path| lacks_name && path.is_file());
+        let key = key.and_then(|path| KeyFile::read(&path).ok());
+        let settings = key.iter().fold(settings, Settings::with_key);
         (self.cluster, self.backups) = (settings.label(), settings);
     }
 

@@ -40,6 +40,9 @@ fn neither_store_nor_key_goes_into_the_directory_of_the_inventory() {
         assert_eq!(inventory.read_dir().expect("the inventory").count(), 0);
     }
     rrecover(&home, &init).arg("prod/../store").assert().success();
+    let settings =
+        std::fs::read_to_string(inventory.join("rrecover-backup.cfg")).expect("settings");
+    assert!(settings.contains("/store\n") && !settings.contains(".."), "{settings}");
 }
 
 #[test]

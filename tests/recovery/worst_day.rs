@@ -134,7 +134,15 @@ async fn the_key_file_alone_opens_the_store() {
         .says(&format!("at revision {last}"));
     let unused = format!("{} newer changes, recorded until", last - 2);
     laptop.run("backup fetch --identity backup.key --into backup").exits(0).says(&unused);
-    let age = crate::keys::Keys::new().programs.join("age");
+    let diagnose = format!("diagnose -i inventory --store {}", site.file("store"));
+    assert!(!laptop.run(&diagnose).exits(0).stdout.contains("--cluster"));
+    let keys = crate::keys::Keys::new();
+    let other = keys.file("ours");
+    laptop
+        .run(&format!("{diagnose} --cluster lab --identity {}", other.display()))
+        .exits(3)
+        .says("another cluster's");
+    let age = keys.programs.join("age");
     let part = "exec \"$0\" -d -i key -o /dev/null store/lab/*/node1.etcd.db.zst.age";
     Ran::of(Command::new("sh").args(["-c", part]).arg(age).current_dir(site.file(""))).exits(0);
 
@@ -257,13 +265,18 @@ async fn a_mass_deletion_names_the_moment_before_it() {
     let log = log.says("30 objects (30 configmaps in shop); the state before: --at 32\n").stdout;
     let listed = site.lab.rrecover(&["backup", "list"]).exits(0).stdout;
     assert!([log, listed].iter().all(|text| text.contains("+01:00") && !text.contains("Z ")));
+    site.lab
+        .rrecover(&["backup", "log", "--identity", &key, "-n", "typo"])
+        .exits(0)
+        .says("no changes to matching");
     site.fetch("33").exits(0).says("deletes 30 keys");
     site.lab
         .rrecover(&["play", "restore-cluster-state", "--yes", "--identity", &key, "--at", "32"])
         .exits(0);
     assert_eq!(site.lab.keys("node1", "/registry/").await.unwrap().len(), 30);
     // A command that is repeated later has to get the same moment.
-    let relative = ["play", "restore-cluster-state", "--identity", &key, "--at", "0 seconds ago"];
+    let relative =
+        ["play", "restore-cluster-state", "--identity", &key, "--at", "0", "seconds", "ago"];
     let said = site.lab.rrecover(&relative).exits(3).stderr;
     assert!(said.contains("+01:00") && !said.contains("0 seconds ago"), "{said}");
 }

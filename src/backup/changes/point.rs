@@ -126,9 +126,9 @@ impl Point {
         let mut failure = Failure::new(Kind::Refused, what);
         failure.causes = recorded(store).await?.iter().map(ToString::to_string).collect();
         let hint = if failure.causes.is_empty() {
-            "nothing was changed; leave out `--at` for the newest backup; `rrecover backup follow` records changes"
+            "nothing was changed; for the newest backup, leave out `--at` (a playbook then needs -e backup=latest); `rrecover backup follow` records changes"
         } else {
-            "nothing was changed; name a moment that can be restored, or leave out `--at` for the newest backup"
+            "nothing was changed; name a moment that can be restored, or leave out `--at` and name a backup from `rrecover backup list` (in a playbook: -e backup=ID)"
         };
         Err(failure.hint(hint))
     }

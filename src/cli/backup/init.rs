@@ -15,7 +15,7 @@ use clap::Args;
 use std::fs::{DirBuilder, OpenOptions};
 use std::io::Write as _;
 use std::os::unix::fs::{DirBuilderExt as _, OpenOptionsExt as _};
-use std::path::{Path, PathBuf, absolute};
+use std::path::{Component, Path, PathBuf, absolute};
 
 /// The first line of the backup configuration.
 const HEADER: &str = "# The settings of `rrecover backup` for this cluster. They hold no secret.\n";
@@ -305,8 +305,18 @@ fn private_directory(path: &Path) -> Result<(), Failure> {
         .map_err(|error| unwritable(path, &error))
 }
 
+/// Makes a path absolute, without `..`: the directory that it leads through may not exist on another machine.
 pub(super) fn whole(path: impl AsRef<Path>) -> Result<PathBuf, Failure> {
-    absolute(&path).map_err(|error| unwritable(path.as_ref(), &error))
+    let mut whole = PathBuf::new();
+    for part in absolute(&path).map_err(|error| unwritable(path.as_ref(), &error))?.components() {
+        if part == Component::ParentDir {
+            whole = whole.canonicalize().unwrap_or(whole);
+            whole.pop();
+        } else {
+            whole.push(part);
+        }
+    }
+    Ok(whole)
 }
 
 /// Creates files, each with its text and mode: all of them or none.

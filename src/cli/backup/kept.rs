@@ -174,7 +174,7 @@ pub(super) async fn prune(args: &PruneArgs, screen: &Screen) -> Result<String, F
         screen.talk(&format!("backup {id} is kept, but not counted for retention: {reason}"));
     }
     let changes = (segments > 0).then(|| {
-        format!("{deleted} {segments} objects with changes that no remaining backup needs")
+        format!("{deleted} recorded changes that no remaining backup needs (files in the store: {segments})")
     });
     let removed: Vec<String> =
         pruned.removed.iter().map(|id| format!("{deleted} backup {id}")).chain(changes).collect();

@@ -58,7 +58,9 @@ pub(super) async fn run(args: &LogArgs, screen: &Screen) -> Result<String, Failu
             screen.result(&line);
         }
     };
+    let mut matched = false;
     let each = |entry: Option<Entry>| {
+        matched |= entry.is_some();
         if human && !std::mem::replace(&mut any, true) {
             let width = exact_time(entry.as_ref().map_or(0, |it| it.at)).len();
             screen
@@ -78,8 +80,12 @@ pub(super) async fn run(args: &LogArgs, screen: &Screen) -> Result<String, Failu
             "note: {others} changes to etcd keys that are not Kubernetes objects are not shown"
         ));
     }
-    Ok(if human && !any { "no changes to matching Kubernetes objects are recorded" } else { "" }
-        .to_owned())
+    Ok(if human && !matched {
+        "no changes to matching Kubernetes objects are recorded"
+    } else {
+        ""
+    }
+    .to_owned())
 }
 
 /// Formats an entry for people. With `all`, a mass deletion is followed by each of its changes.

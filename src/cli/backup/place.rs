@@ -46,6 +46,10 @@ impl PlaceArgs {
                 Err(error) => failure = Failure::new(Kind::Unreachable, error.to_string()),
             }
         }
-        Err(failure.hint("`--on HOST` must name a control-plane host in the inventory"))
+        Err(failure.hint(if names.is_empty() {
+            "Kubernetes objects are read on a control plane: add one to the inventory; the playbook `restore-cluster-state` rolls back etcd as a whole"
+        } else {
+            "`--on HOST` must name a control-plane host in the inventory"
+        }))
     }
 }

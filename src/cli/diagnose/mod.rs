@@ -11,7 +11,7 @@ use super::screen::Screen;
 use super::session::{Opening, Session};
 use super::typed;
 use crate::backup::settings::WARNINGS;
-use crate::backup::{Settings, Survey};
+use crate::backup::{Settings, Survey, is_wrong_key};
 use crate::cluster::assess::assess;
 use crate::cluster::chain::{Conclusion, conclude, judge};
 use crate::cluster::decision::{Diagnosis, Remedy};
@@ -135,6 +135,8 @@ async fn diagnose(
         };
         match files.await {
             Ok(files) => wanted.saved_files = Some(files),
+            // Every command that the diagnosis prints would have this key, and fail.
+            Err(failure) if is_wrong_key(&failure) => return Err(failure),
             Err(failure) => session.go_on_without(Problem::new(failure.message))?,
         }
     }

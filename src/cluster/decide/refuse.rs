@@ -61,7 +61,9 @@ pub(super) fn no_snapshot(view: &EtcdView<'_>) -> Result<(), RefusalBuilder> {
         return Ok(());
     }
     Err(RefusalBuilder::new("P11", "no snapshot was given to roll back to")
-        .remedy(Remedy::from("specify a snapshot").by("-e etcd_snapshot=FILE")))
+        .remedy(Remedy::from("specify a snapshot").by("-e etcd_snapshot=FILE"))
+        .remedy(Remedy::from("or a backup from the store").by("-e backup=ID"))
+        .remedy(Remedy::from("or a recorded moment").by("--at TIME")))
 }
 
 /// Refuses to roll back a cluster with quorum, unless the playbook is `restore-cluster-state`.
