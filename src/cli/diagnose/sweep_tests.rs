@@ -3,6 +3,7 @@
 
 use crate::cluster::chain::{Conclusion, conclude, judge};
 use crate::cluster::decision::{Severity, WantedCluster};
+use crate::cluster::kube::saved::{HostArchive, SavedFiles};
 use crate::cluster::status::{ClusterStatus, StoredMoment};
 use crate::cluster::wanted::wanted;
 use crate::cluster::{assess, decide};
@@ -142,6 +143,13 @@ fn the_sweep_names_what_is_at_fault() {
 }
 
 #[test]
+fn the_sweep_does_not_blame_etcd_for_a_blocked_api_server() {
+    let is_right =
+        |it: &Judged| it.screen.contains("firewall") && !it.screen.contains("--etcd-servers");
+    assert_eq!(count(|it| it.recording.fault == "port 6443 blocked", is_right).1, 0);
+}
+
+#[test]
 fn the_sweep_promises_no_start_that_the_kubelet_fails_to_make() {
     let promises =
         |it: &Judged| it.screen.replace("\n  ", " ").contains("starting etcd brings quorum back");
@@ -171,6 +179,33 @@ fn an_emptied_etcd_is_restored_from_the_store_unless_that_has_recorded_it() {
         let next = conclude(&wanted, &status, &assess(&wanted, &status)).next;
         assert!(next[0].contains(options), "{next:?}");
     }
+}
+
+#[test]
+fn a_lost_file_is_repaired_from_a_backup() {
+    let single = || ALL.iter().filter(|it| it.shape == "kubeadm-1");
+    let intact = &single().find(|it| it.recording.intact).unwrap().recording.status;
+    let facts = &intact.hosts["node1"].kube().unwrap().facts;
+    let files: Vec<String> = single().map(|it| it.recording.culprit.clone()).collect();
+    let archive =
+        HostArchive { files, manifests: facts.manifests.clone(), ..HostArchive::default() };
+    let saved =
+        SavedFiles { hosts: [("node1".to_owned(), archive)].into(), ..SavedFiles::default() };
+    let is_lost = |it: &Judged| {
+        let Recording { fault, culprit, intact, .. } = &it.recording;
+        let is_file = culprit.starts_with("/etc/kubernetes/") && culprit.contains('.');
+        it.shape == "kubeadm-1" && !intact && is_file && !fault.ends_with("unreadable")
+    };
+    let is_repaired = |Judged { shape, recording, .. }: &Judged| {
+        let wanted = WantedCluster {
+            saved_files: Some(saved.clone()),
+            ..inventory(shape, &recording.addresses)
+        };
+        let next = conclude(&wanted, &recording.status, &assess(&wanted, &recording.status)).next;
+        next[0].contains(&format!("restore {}", recording.culprit))
+            && next[0].contains("rrecover play")
+    };
+    assert_eq!(count(is_lost, is_repaired).1, 0);
 }
 
 #[test]

@@ -195,6 +195,10 @@ pub(super) fn api_server(node: &Node<'_>) -> Option<State> {
         fault.remedy =
             format!("{first}check that WHO can reach etcd at the API server's `--etcd-servers`")
                 .into();
+    } else if runs(node, Pod::ApiServer) && !fault.independent && cannot_reach_itself(node) {
+        fault.remedy =
+            Remedy::from("the API server cannot reach its own port: check the firewall of WHO")
+                .by("rrecover exec -b HOSTS -- iptables -S");
     }
     if let Some(error) = &kube.facts.etcd_error {
         fault.evidence.insert(0, format!("the API server cannot connect to etcd: {error}"));
@@ -216,10 +220,27 @@ fn waits_for_etcd(node: &Node<'_>) -> bool {
     let stacked = etcd.filter(|etcd| etcd.deployment == Some(Deployment::Kubeadm));
     let leaderless =
         stacked.is_some_and(|etcd| !etcd.own_view.as_ref().is_ok_and(|own| own.leader.is_some()));
-    let log = node.kube.logs.get(Pod::ApiServer.name());
-    let logged =
-        |text: &&str| log.is_some_and(|log| log.tail.iter().any(|line| line.contains(text)));
-    leaderless || (NO_ETCD.iter().any(logged) && !logged(&"x509:"))
+    // etcd's client speaks gRPC, so a failed HTTP request went elsewhere.
+    let logged = |text: &&str| api_log(node).any(|line| line.contains(text) && url(line).is_none());
+    leaderless || (NO_ETCD.iter().any(logged) && !api_log(node).any(|line| line.contains("x509:")))
+}
+
+/// Whether the API server fails to connect to itself, as it has to while it starts.
+fn cannot_reach_itself(node: &Node<'_>) -> bool {
+    let is_own = |url: &str| ["localhost:", "[::1]:"].iter().any(|host| url.starts_with(host));
+    api_log(node).any(|line| line.contains("dial tcp") && url(line).is_some_and(is_own))
+}
+
+/// Returns the end of the API server's log.
+fn api_log<'a>(node: &'a Node<'_>) -> impl Iterator<Item = &'a String> {
+    node.kube.logs.get(Pod::ApiServer.name()).into_iter().flat_map(|log| &log.tail)
+}
+
+/// Returns what follows `https://` in Go's error of an HTTP request, such as `Get "https://…": …`.
+fn url(line: &str) -> Option<&str> {
+    let (before, url) = line.split_once("\"https://")?;
+    let method = before.trim_end_matches('\\');
+    ["Get ", "Post ", "Put "].iter().any(|name| method.ends_with(name)).then_some(url)
 }
 
 /// A controller reads some of its files only after it has become the leader, so one that has just started with a damaged

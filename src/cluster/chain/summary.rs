@@ -60,14 +60,17 @@ pub(crate) fn conclude(
         sentence.push(etcd.sentence.clone());
     }
     let ways = etcd.ways.iter().map(ToString::to_string);
+    let repairs = own.iter().any(|broken| !broken.fault.repairs.is_empty());
     let of_own = remedies(own, cluster);
     // A cause that keeps a member from starting is already among etcd's remedies.
     let is_new = |remedy: &Remedy| {
         remedy.command.is_empty() || etcd.ways.iter().all(|way| way.command != remedy.command)
     };
+    // etcd's advice treats a symptom if it lacks the repair of the cause.
+    let repairs_first = explained && repairs && of_own.iter().all(is_new);
     let steps =
         of_own.into_iter().filter(is_new).map(|remedy| remedy.to_string()).chain(summary.upkeep());
-    let next: IndexSet<String> = if of_etcd().next().is_some() {
+    let next: IndexSet<String> = if of_etcd().next().is_some() && !repairs_first {
         ways.chain(steps).collect()
     } else {
         steps.chain(ways).collect()
