@@ -177,7 +177,9 @@ class Kubeadm(Lab):
         """Releases the controllers' leases first, so that no start has to wait until they expire."""
         for host in self.hosts:
             self.on("systemctl stop kubelet; pkill -9 'kube-controller|kube-scheduler'", host)
-        self.on(f"kubectl -n kube-system delete lease {' '.join(PODS[2:])}")
+        # Deleting them would hide from `diagnose` that a controller has not started to work yet.
+        released = json.dumps({"spec": {"holderIdentity": "", "renewTime": "2000-01-01T00:00:00.000000Z"}})
+        self.on(f"kubectl -n kube-system patch lease {' '.join(PODS[2:])} --type merge --patch '{released}'")
         super().save()
 
     def serves(self, host: str) -> bool:
