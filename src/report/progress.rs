@@ -20,7 +20,7 @@ pub(crate) struct Progress {
     phases: Vec<Phase>,
     /// The indices of the phase and of its play that run.
     at: Option<(usize, usize)>,
-    /// On a terminal, the changes of the task that runs: they share a line.
+    /// The changes of the task that runs, which share a line. In a log, only those with the same message do.
     changes: Vec<HostResult>,
     /// Whether a task failed in this round.
     failed: bool,
@@ -74,9 +74,13 @@ impl Progress {
         let changes = std::mem::take(&mut self.changes);
         let Some(first) = changes.first() else { return };
         let hosts: Vec<String> = changes.iter().map(|one| one.host.clone()).collect();
+        let Some(columns) = self.human.terminal.columns() else {
+            let what = harmless(&format!("{}: {}", hosts.join(", "), first.task));
+            return self
+                .say(format!("  changed {what}: {}", message(first)).trim_end_matches(": "));
+        };
         let line = format!("  {} ({})", first.task, some(&hosts));
         let with_message = format!("{line}: {}", first.msg);
-        let columns = self.human.terminal.columns().unwrap_or_default();
         let telling = changes.iter().all(|one| message(one) == first.msg)
             && !first.msg.is_empty()
             && !first.msg.contains('\n')
@@ -122,21 +126,18 @@ impl Progress {
         let is_message = play.is_some_and(|play| play.messages.contains(&result.task));
         let (text, seen) = (message(result), self.human.terminal.columns().is_some());
         match result.status {
-            Status::Skipped => {}
             Status::Ok if is_message => {
                 text.lines().for_each(|line| self.say(&format!("  {line}")));
             }
-            Status::Ok if seen || text.is_empty() => {}
-            Status::Changed if seen => {
-                if self.changes.first().is_some_and(|first| first.task != result.task) {
+            Status::Ok | Status::Skipped => {}
+            Status::Changed => {
+                let differs = |first: &HostResult| {
+                    first.task != result.task || (!seen && message(first) != text)
+                };
+                if self.changes.first().is_some_and(differs) {
                     self.flush();
                 }
                 self.changes.push(result.clone());
-            }
-            Status::Ok | Status::Changed => {
-                let word = if result.status == Status::Ok { "ok     " } else { "changed" };
-                let what = harmless(&format!("{}: {}", result.host, result.task));
-                self.say(format!("  {word} {what}: {text}").trim_end_matches(": "));
             }
             Status::Failed | Status::Unreachable | Status::Unknown => {
                 self.failed |= !result.ignored;

@@ -38,7 +38,17 @@ async fn the_sudo_password_is_wrong(version: EtcdVersion) {
     assert_eq!(lab.listing(&ALL).await, before);
 
     let right = lab.become_password_path().unwrap().display().to_string();
+    let calls = "journalctl --quiet --identifier sudo | grep -c COMMAND= || :";
+    let mut earlier = Vec::new();
+    for host in ALL {
+        earlier.push(lab.exec(host, calls).await.unwrap().trim().parse::<u32>().unwrap());
+    }
     let ran = lab.recover(&["--become-password-file", &right]).exits(0);
+    for (host, earlier) in ALL.into_iter().zip(earlier) {
+        let now: u32 = lab.exec(host, calls).await.unwrap().trim().parse().unwrap();
+        assert!((1..=3).contains(&(now - earlier)), "{host}: {earlier}, then {now} calls of sudo");
+    }
+    assert!(ran.stdout.lines().count() + ran.stderr.lines().count() <= 50, "{}", ran.stderr);
     lab.assert_cluster(&ALL).await;
     let password = std::fs::read_to_string(right).unwrap();
     assert!(!ran.stderr.contains(password.trim()), "the password was printed");
