@@ -1,55 +1,9 @@
 # API servers get the current list of etcd members. After a restore or a renewal they are restarted, so that they
 # drop cached data and read the new certificates.
 
-# An API server tolerates members that are gone, so this comes after their removal. One at a time, each ready
-# again before the next.
-- name: Update the API servers
-  hosts: >-
-    {{ cluster.kube.control_plane
-       if cluster.kube.etcd_servers or cluster.kube.etcd_overrides or cluster.kube.restart else [] }}
-  serial: 1
-  gather_facts: false
-  become: true
-  any_errors_fatal: true
+- import_playbook: kubeadm/api-servers.yml
   vars:
+    before_members: false
     rr_phase: Update the control planes
-    rr_brings_back: the API
-    members: "{{ cluster.kube.etcd_servers | join(',') }}"
-    overrides: "{{ cluster.kube.etcd_overrides }}"
-    anew: "{{ inventory_hostname in cluster.kube.restart }}"
-  tasks:
-    # Its etcd client certificate may have been lost together with the local etcd member.
-    - name: Restore the files that control planes share
-      kubeadm:
-        state: supplied
-        api_host: "{{ cluster.kube.coordinator }}"
-      when: anew and inventory_hostname != cluster.kube.coordinator
-
-    # After repeated crashes it waits up to five minutes before it restarts a pod.
-    - name: Restart the kubelet
-      service:
-        name: kubelet
-        state: restarted
-      when: anew
-
-    - name: Update or restart the API server
-      static_pod:
-        name: kube-apiserver
-        state: "{{ 'restarted' if anew else 'present' }}"
-        # What it has cached is older than the restore, so no request is worth finishing.
-        graceful: "{{ not cluster.etcd.restore }}"
-        arguments: >-
-          {{ ({'etcd-servers': members} if members else {})
-             | combine({'etcd-servers-overrides': overrides} if overrides else {}) }}
-      timeout: 600
-
-    - name: Restart the controller manager and scheduler
-      static_pod:
-        name: "{{ item }}"
-        state: restarted
-      loop: [kube-controller-manager, kube-scheduler]
-      when: anew
-      timeout: 600
-
 - import_playbook: rke1/api-servers.yml
 - import_playbook: okd3/api-servers.yml

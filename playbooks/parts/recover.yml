@@ -322,6 +322,12 @@
         deadline: 120
       when: not restore.at_once
 
+# One member is a quorum, and learners don't change that. So the API comes back here, before the others are set up.
+- import_playbook: kubeadm/api-servers.yml
+  vars:
+    before_members: true
+    rr_phase: Restart the API servers
+
 # 6. Dead members are removed before new ones are added.
 - import_playbook: remove-members.yml
 
@@ -350,8 +356,8 @@
 - import_playbook: settle-etcd.yml
 - import_playbook: okd3/etcd-v2.yml
 
-# 10. etcd is back, so the API servers can work again. New and reinstalled hosts in `kube_control_plane` join as
-#     control planes, and all endpoints are updated.
+# 10. The API servers work again, if they didn't after step 5. New and reinstalled hosts in `kube_control_plane` join
+#     as control planes, and all endpoints are updated.
 - import_playbook: api-servers.yml
 - import_playbook: kubeadm.yml
 - import_playbook: join.yml

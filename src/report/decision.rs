@@ -286,7 +286,7 @@ fn steps(decision: &Decision) -> Vec<String> {
         let from = member.from.join(", ");
         format!("change the peer URL of {} from {from} to {}", member.host, member.peer_url)
     }));
-    steps.extend(etcd.joining.iter().map(|member| becomes_member(decision, member)));
+    steps.extend(members_and_api_servers(decision));
     steps.extend(decision.kube.iter().flat_map(joins));
     let reset = decision.kube.iter().flat_map(|kube| &kube.reset);
     steps.extend(reset.map(|host| format!("reset {host}: remove Kubernetes from the host")));
@@ -319,8 +319,19 @@ fn becomes_member(decision: &Decision, member: &JoiningMember) -> String {
     format!("add member {name} on {host} ({peer_url}){learner}")
 }
 
-/// Who joins Kubernetes, and what has to be done for it.
-fn joins(kube: &KubeDecision) -> Vec<String> {
+/// Adding members and updating API servers, in the order of the run.
+fn members_and_api_servers(decision: &Decision) -> Vec<String> {
+    let members = decision.etcd.joining.iter().map(|member| becomes_member(decision, member));
+    let api_servers = decision.kube.iter().flat_map(api_servers);
+    if decision.kube.as_ref().is_some_and(|kube| kube.serves_first) {
+        api_servers.chain(members).collect()
+    } else {
+        members.chain(api_servers).collect()
+    }
+}
+
+/// What changes on the control planes that stay.
+fn api_servers(kube: &KubeDecision) -> Vec<String> {
     let moved = kube.moved.addresses.iter();
     let mut steps: Vec<String> =
         moved.map(|(old, new)| format!("change {old} to {new} on all hosts")).collect();
@@ -331,6 +342,12 @@ fn joins(kube: &KubeDecision) -> Vec<String> {
         let hosts = kube.control_plane.join(", ");
         steps.push(format!("update the etcd endpoints of the API servers on {hosts}"));
     }
+    steps
+}
+
+/// Who joins Kubernetes, and what has to be done for it.
+fn joins(kube: &KubeDecision) -> Vec<String> {
+    let mut steps = Vec::new();
     let listed = kube.forget.iter();
     // While the API is down, nobody knows which nodes there are.
     let why = if kube.cluster_uid.is_some() { "" } else { ", if it exists" };

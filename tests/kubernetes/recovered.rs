@@ -56,7 +56,9 @@ async fn quorum_is_lost_and_two_control_planes_are_new() {
     planes(&mut cluster, &["node3", "node1", "node2"], &all[..2]);
     let limit = ["--limit", "etcd,kube_control_plane", "-e", "etcd_retries=10"];
     let ran = cluster.recover(&limit).exits(0).says("VERIFIED").says("3 of 3 API servers ready");
-    ran.says(" ago)").says("outage: the API was already down");
+    let said = ran.says(" ago)").says("outage: the API was already down").said;
+    let (before_members, _) = said.split_once("as a learner").unwrap();
+    assert!(before_members.contains("restarted kube-apiserver"), "{said}");
 
     for host in &all[..3] {
         assert_eq!(known(&cluster, host, &all[2..]).await, before, "{host}");

@@ -2,6 +2,7 @@
 
 use super::super::decision::{JoiningMember, Restore};
 use super::super::etcd_view::EtcdView;
+use super::endpoints::runs_api_server;
 
 /// Returns whether all members can start together from the snapshot, which gives quorum right after the restore.
 pub(super) fn is_possible(
@@ -10,6 +11,17 @@ pub(super) fn is_possible(
     joining: &[JoiningMember],
 ) -> bool {
     !joining.is_empty() && joining.iter().all(|member| begins_with_it(view, restore, &member.host))
+}
+
+/// Returns whether the API is back sooner if one member is restored alone: control planes wait for it, none of them
+/// needs a new member's certificates, and the other members can join as learners, which takes no quorum from it.
+pub(super) fn api_serves_first(view: &EtcdView<'_>, joining: &[JoiningMember]) -> bool {
+    let planes = view.wanted.nodes.iter().filter(|node| node.control_plane);
+    let waiting: Vec<&String> =
+        planes.map(|node| &node.host).filter(|host| runs_api_server(view.status, host)).collect();
+    !waiting.is_empty()
+        && !joining.is_empty()
+        && joining.iter().all(|member| member.learner && !waiting.contains(&&member.host))
 }
 
 /// Returns whether the member on `host` can start together with the restored member.

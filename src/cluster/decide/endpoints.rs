@@ -5,7 +5,7 @@ use super::super::etcd_view::{EtcdView, is_stacked};
 use super::super::kube::decision::{ApiServer, KubeDecision};
 use super::super::kube::status::KubeHost;
 use super::super::kube_view::KubeView;
-use super::super::status::{ClusterStatus, HostStatus};
+use super::super::status::{ClusterStatus, HostStatus, Unit};
 use super::super::url::{same_url, same_urls};
 use super::draft::{DecisionBuilder, RefusalBuilder};
 
@@ -51,6 +51,14 @@ pub(super) fn unseen_balancers(view: &EtcdView<'_>, draft: &mut DecisionBuilder)
 
 pub(super) fn kube<'a>(status: &'a ClusterStatus, host: &str) -> Option<&'a KubeHost> {
     status.hosts.get(host).and_then(HostStatus::kube)
+}
+
+/// Returns whether an API server runs on the host, or would run if etcd responded.
+pub(super) fn runs_api_server(status: &ClusterStatus, host: &str) -> bool {
+    kube(status, host).is_some_and(|kube| {
+        let serves = kube.manifests.contains_key("kube-apiserver");
+        kube.is_node() && serves && kube.kubelet == Unit::Active
+    })
 }
 
 /// Returns the name and address under which proxies reach the host's API server; `None` if it has no address.

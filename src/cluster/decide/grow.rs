@@ -72,6 +72,7 @@ pub(super) fn grow(
     let joining = &draft.etcd.joining;
     if let Some(restored) = &mut draft.etcd.restore
         && at_once::is_possible(view, restored, joining)
+        && !at_once::api_serves_first(view, joining)
     {
         restored.at_once = true;
         let mut members: Vec<String> =

@@ -10,7 +10,7 @@ use super::super::kube::status::KubeHost;
 use super::super::kube_view::{KubeView, NodeVerdict};
 use super::super::status::{HostStatus, Reach, Unit};
 use super::draft::{DecisionBuilder, RefusalBuilder};
-use super::{endpoints, operator, quorum_kept};
+use super::{at_once, endpoints, operator, quorum_kept};
 
 /// Plans to join the hosts of `kube_node` that are not Kubernetes nodes yet.
 pub(super) fn workers(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuilder> {
@@ -139,6 +139,8 @@ impl<'p, 'a> Joining<'p, 'a> {
             etcd_overrides: endpoints::etcd_overrides(self.view, told.iter().copied()),
             gone: self.gone(&works),
             restart,
+            serves_first: draft.etcd.restore.as_ref().is_some_and(|restore| !restore.at_once)
+                && at_once::api_serves_first(self.view, &draft.etcd.joining),
             api_servers,
             cluster_uid: self.kube_view.cluster_uid().or_else(saved_uid),
             ..KubeDecision::default()
@@ -169,10 +171,7 @@ impl<'p, 'a> Joining<'p, 'a> {
 
     /// Returns whether an API server runs on the node, or would run if etcd responded.
     fn works(&self, node: &WantedNode) -> bool {
-        self.kube(node).is_some_and(|kube| {
-            let serves = kube.manifests.contains_key("kube-apiserver");
-            kube.is_node() && serves && kube.kubelet == Unit::Active
-        }) && !self.lost.contains(&node.host)
+        endpoints::runs_api_server(self.view.status, &node.host) && !self.lost.contains(&node.host)
     }
 
     /// Returns the control planes whose static pods are restarted.

@@ -37,6 +37,9 @@ pub struct KubeDecision {
     /// Control plane hosts whose pods are restarted, because etcd was restored, their local member was recreated, or
     /// their certificates were renewed.
     pub restart: Vec<String>,
+    /// Whether the API servers are restarted as soon as one member is restored, before the others are added.
+    #[serde(default)]
+    pub serves_first: bool,
     /// The probed UID of the namespace `kube-system`, which identifies the cluster.
     pub cluster_uid: Option<String>,
     /// The nodes in the inventory. Certificates are issued to these nodes only.

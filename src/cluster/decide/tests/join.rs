@@ -188,6 +188,16 @@ fn when_etcd_is_restored_the_surviving_control_plane_starts_anew_and_the_others_
     // Nobody can say which nodes are listed.
     assert_eq!(kube.forget, ["node1", "node2"]);
     assert_eq!(kube.coordinator.as_deref(), Some("node3"));
+    assert!(kube.serves_first && !decision.is_at_once());
+    assert!(decision.etcd.joining.iter().all(|member| member.learner));
+}
+
+#[test]
+fn members_that_would_take_quorum_from_the_survivor_start_together_with_it() {
+    let lab = three().version("3.5.16").reinstalled("node1").reinstalled("node2");
+    let lab = lab.declared("node1").declared("node2");
+    let decision = wanting(Goal::Recover, &lab).fresh("node1").fresh("node2").silent().decided();
+    assert!(decision.is_at_once() && !kube(&decision).serves_first);
 }
 
 #[test]
@@ -199,6 +209,8 @@ fn control_planes_that_only_lost_their_etcd_stay_what_they_are() {
     let kube = kube(&decision);
     assert!(kube.joining.is_empty() && kube.forget.is_empty());
     assert_eq!(kube.restart, ["node1", "node2", "node3"]);
+    // Their etcd client certificates may be lost too.
+    assert!(decision.is_at_once() && !kube.serves_first);
 }
 
 #[test]

@@ -1,0 +1,49 @@
+# An API server tolerates members that are gone, so this comes after their removal. One at a time, each ready
+# again before the next. A recovery imports this twice, and it runs either `before_members` are added or after.
+- name: Update the API servers
+  hosts: >-
+    {{ cluster.kube.control_plane
+       if (cluster.kube.etcd_servers or cluster.kube.etcd_overrides or cluster.kube.restart)
+          and cluster.kube.serves_first == before_members else [] }}
+  serial: 1
+  gather_facts: false
+  become: true
+  any_errors_fatal: true
+  vars:
+    rr_brings_back: the API
+    members: "{{ cluster.kube.etcd_servers | join(',') }}"
+    overrides: "{{ cluster.kube.etcd_overrides }}"
+    anew: "{{ inventory_hostname in cluster.kube.restart }}"
+  tasks:
+    # Its etcd client certificate may have been lost together with the local etcd member.
+    - name: Restore the files that control planes share
+      kubeadm:
+        state: supplied
+        api_host: "{{ cluster.kube.coordinator }}"
+      when: anew and inventory_hostname != cluster.kube.coordinator
+
+    # After repeated crashes it waits up to five minutes before it restarts a pod.
+    - name: Restart the kubelet
+      service:
+        name: kubelet
+        state: restarted
+      when: anew
+
+    - name: Update or restart the API server
+      static_pod:
+        name: kube-apiserver
+        state: "{{ 'restarted' if anew else 'present' }}"
+        # What it has cached is older than the restore, so no request is worth finishing.
+        graceful: "{{ not cluster.etcd.restore }}"
+        arguments: >-
+          {{ ({'etcd-servers': members} if members else {})
+             | combine({'etcd-servers-overrides': overrides} if overrides else {}) }}
+      timeout: 600
+
+    - name: Restart the controller manager and scheduler
+      static_pod:
+        name: "{{ item }}"
+        state: restarted
+      loop: [kube-controller-manager, kube-scheduler]
+      when: anew
+      timeout: 600
