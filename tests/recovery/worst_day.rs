@@ -137,11 +137,8 @@ async fn the_key_file_alone_opens_the_store() {
     let diagnose = format!("diagnose -i inventory --store {}", site.file("store"));
     assert!(!laptop.run(&diagnose).exits(0).stdout.contains("--cluster"));
     let keys = crate::keys::Keys::new();
-    let other = keys.file("ours");
-    laptop
-        .run(&format!("{diagnose} --cluster lab --identity {}", other.display()))
-        .exits(3)
-        .says("another cluster's");
+    let other = format!("--identity={}", keys.file("ours").display());
+    site.lab.rrecover(&["diagnose", &other]).exits(3).says("another cluster's");
     let age = keys.programs.join("age");
     let part = "exec \"$0\" -d -i key -o /dev/null store/lab/*/node1.etcd.db.zst.age";
     Ran::of(Command::new("sh").args(["-c", part]).arg(age).current_dir(site.file(""))).exits(0);
