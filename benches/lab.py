@@ -2,6 +2,7 @@
 
 import contextlib
 import os
+import re
 import shlex
 import shutil
 import subprocess
@@ -11,6 +12,7 @@ import time
 from pathlib import Path
 
 DEADLINE = 3600
+DELAY = Path(__file__).resolve().parent / "delay.py"
 FILL = Path(__file__).resolve().parent / "fill-etcd.sh"
 # Lets etcdctl talk to the host's member.
 ETCD = "set -eu; set -a; . /etc/etcd.env; set +a; "
@@ -22,13 +24,15 @@ class Lab:
     def __init__(self, rrecover, work):
         self.rrecover, self.work, self.memory, self.processor = Path(rrecover).resolve(), work, 0, 0
         self.name = f"bench-{os.getpid()}"
-        self.inventory = work / "lab/inventory"
+        self.inventory, self.password = work / "lab/inventory", work / "lab/become-password"
         self.connect_anew()
 
     def call(self, *arguments):
         """What the tool prints; it has to succeed."""
         command = ["timeout", str(DEADLINE), *map(str, [self.rrecover, *arguments])]
         environment = {**os.environ, "XDG_STATE_HOME": str(self.work / "state"), "RRECOVER_INVENTORY": str(self.inventory)}
+        if self.password.exists():
+            environment["ANSIBLE_BECOME_PASSWORD_FILE"] = str(self.password)
         process = subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, env=environment)
         said = process.stdout.read()
         _, status, usage = os.wait4(process.pid, 0)
@@ -43,11 +47,19 @@ class Lab:
         config = self.work / f"ssh_config.{host}"
         config.write_text("Ciphers aes128-gcm@openssh.com\n" + (self.work / "lab/ssh_config").read_text())
         ssh = ["ssh", "-F", config, "-o", "ControlMaster=auto", "-o", "ControlPersist=20"]
-        ssh += ["-o", f"ControlPath={self.sockets}/%n", host, f"sudo sh -c {shlex.quote(script)}"]
+        ssh += ["-o", f"ControlPath={self.sockets}/%n", host, f"sudo -kS -p '' sh -c {shlex.quote(script)}"]
         said = self.work / f"said.{host}"
-        with open(source, "rb") as stdin, open(target or said, "wb") as stdout:
-            subprocess.run(ssh, stdin=stdin, stdout=stdout, check=True, timeout=DEADLINE)
+        cat = ["cat", self.password if self.password.exists() else os.devnull, source]
+        with subprocess.Popen(cat, stdout=subprocess.PIPE) as stdin, open(target or said, "wb") as stdout:
+            subprocess.run(ssh, stdin=stdin.stdout, stdout=stdout, check=True, timeout=DEADLINE)
         return None if target else said.read_text()
+
+    def add_latency(self, milliseconds):
+        """Adds this round-trip time to all SSH connections."""
+        config = self.work / "lab/ssh_config"
+        (bastion,) = re.findall(r"Host bastion\s+HostName (\S+)", config.read_text())
+        config.write_text(f"Host bastion {bastion}\n    ProxyCommand {DELAY} %h %p {milliseconds}\n{config.read_text()}")
+        (self.inventory / "group_vars/all/latency.yml").write_text(f"ansible_ssh_extra_args: -F {config}\n")
 
     def connect_anew(self):
         """No connection is left from the run before."""

@@ -6,25 +6,19 @@
 KUBESPRAY is a checkout, which builds the second cluster. The timeline of every run is printed.
 """
 
-import http.client
-import json
-import re
-import ssl
 import statistics
 import subprocess
 import sys
-import threading
-import time
-from base64 import b64decode
-from concurrent.futures import ThreadPoolExecutor
 from typing import NamedTuple
 
 import page
+from client import Client
 from lab import DEADLINE, ETCD, Lab, busy, timed, up
 
 ROUNDS = 3
 # What Kubespray's documentation says to pass.
 OPTIONS = ["--limit", "etcd,kube_control_plane", "-e", "etcd_retries=10"]
+LABS = {"two of three are new": [], "the same, with a sudo password": ["--sudo-password"]}
 KUBECTL = "kubectl --kubeconfig /etc/kubernetes/admin.conf"
 SECTION = """\
 Kubernetes 1.36 has three control planes, each with an etcd member, and a worker. Control planes are replaced by empty
@@ -42,41 +36,6 @@ class Run(NamedTuple):
     first_write: float
     # Of all hosts together.
     processor: float
-
-
-class Client:
-    """An administrator who writes through the API server of the first host."""
-
-    def __init__(self, lab: Lab) -> None:
-        self.address = lab.on("node1", "hostname -I").split()[0]
-        kubeconfig = lab.on("node1", "cat /etc/kubernetes/admin.conf")
-        ca, *own = (b64decode(data).decode() for data in re.findall(r"-data: (\S+)", kubeconfig))
-        (lab.work / "admin.pem").write_text("".join(own))
-        self.tls = ssl.create_default_context(cadata=ca)
-        self.tls.load_cert_chain(lab.work / "admin.pem")
-
-    def write(self) -> bool:
-        """Whether a new object is accepted within two seconds."""
-        connection = http.client.HTTPSConnection(self.address, 6443, timeout=2, context=self.tls)
-        body = json.dumps({"metadata": {"generateName": "bench-"}})
-        try:
-            connection.request("POST", "/api/v1/namespaces/default/configmaps", body)
-            return connection.getresponse().status == http.client.CREATED
-        except (OSError, http.client.HTTPException):
-            return False
-        finally:
-            connection.close()
-
-    def outage(self, ended: threading.Event) -> float:
-        """Seconds until the write after which none fails: a restart of the API server still counts as the outage."""
-        start, back, failing = time.monotonic(), 0.0, False
-        while not ended.wait(0.25):
-            if not self.write():
-                failing = True
-            elif failing:
-                back, failing = time.monotonic() - start, False
-                print(f"writes are accepted after {back:.1f} s", flush=True)
-        return back
 
 
 def lose(lab: Lab, hosts: list[str]) -> None:
@@ -101,14 +60,11 @@ def check(lab: Lab, hosts: list[str]) -> None:
 
 def ours(lab: Lab, hosts: list[str]) -> Run:
     """One recovery of these hosts by rrecover."""
-    client, ended = Client(lab), threading.Event()
+    client = Client(lab)
     lose(lab, hosts)
-    with ThreadPoolExecutor() as pool:
-        outage, before = pool.submit(client.outage, ended), busy()
-        try:
-            total = timed(lab.call, "play", "recover-control-plane", "--yes", *OPTIONS)
-        finally:
-            ended.set()
+    before = busy()
+    with client.outage() as outage:
+        total = timed(lab.call, "play", "recover-control-plane", "--yes", *OPTIONS)
     run = Run(total, outage.result(), busy() - before)
     print(lab.call("runs", "show", "--timeline"), run, flush=True)
     check(lab, hosts)
@@ -130,11 +86,12 @@ def theirs(lab: Lab, hosts: list[str]) -> float:
 
 
 def main(rrecover: str, kubespray: str) -> None:
-    """Measures both rows."""
+    """Measures all rows."""
     rows = [["", "the API accepts writes", "the run ends", "CPU seconds of all hosts", "Kubespray's playbook"]]
-    with up(rrecover, "--flavour", "kube") as lab:
-        total, write, processor = zip(*[ours(lab, ["node2", "node3"]) for _ in range(ROUNDS)], strict=True)
-    rows.append(["two of three are new", *map(page.spread, (write, total, processor)), ""])
+    for name, options in LABS.items():
+        with up(rrecover, "--flavour", "kube", *options) as lab:
+            total, write, processor = zip(*[ours(lab, ["node2", "node3"]) for _ in range(ROUNDS)], strict=True)
+        rows.append([name, *map(page.spread, (write, total, processor)), ""])
     if not kubespray:
         print(page.table(rows), "Without a checkout of Kubespray, the page is not written.", sep="")
         return

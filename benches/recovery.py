@@ -16,17 +16,22 @@ import sys
 from concurrent.futures import ThreadPoolExecutor
 
 import page
+from client import Client
 from lab import ETCD, busy, timed, up
 
 ROUNDS = 3
 # Of etcd, in MiB.
 LARGE = 1024
+# The round-trip time of the slow network, in milliseconds.
+LATENCY = 30
+TWO = ["node2", "node3"]
 SECTION = """\
 Hosts are permanently lost, and empty ones have replaced them; all are behind a bastion. The *manual baseline* is a script that knows
 what was lost and has copies of all the hosts' files, including keys. It probes nothing, verifies nothing and keeps no old data. Both
 start once etcd has noticed the loss, which takes one or two election timeouts. They alternate three times, and all members must have
 the same keys afterwards. Times are in seconds: median (minimum–maximum). The last two columns are from the median run;
-`rrecover runs show --timeline` shows the tasks of any run.
+`rrecover runs show --timeline` shows the tasks of any run. A client tries to write four times a second. The 30 ms are added to the
+round-trip time of SSH, not to that between members.
 
 """
 # Where a member's programs, settings and certificates are.
@@ -112,7 +117,7 @@ def play(lab, *arguments):
 
 def recoveries(lab, by_hand, new):
     """Both in turns."""
-    keys = lab.keys("node1")
+    keys, client = lab.keys("node1"), Client(lab)
 
     def check():
         lab.on("node1", ETCD + HEALTHY)
@@ -123,12 +128,15 @@ def recoveries(lab, by_hand, new):
         lose(lab, new)
         for host in new:
             lab.call("inventory", "mark-broken", host)
-        ours = play(lab, "recover-control-plane")
+        with client.outage() as outage:
+            took, *profile = play(lab, "recover-control-plane")
         for host in new:
             lab.call("inventory", "unmark", host)
         check()
         lose(lab, new)
-        yield timed(by_hand, lab, new), ours
+        with client.outage() as outage_by_hand:
+            hand = timed(by_hand, lab, new)
+        yield (hand, outage_by_hand.result()), (took, outage.result(), *profile)
         check()
 
 
@@ -153,36 +161,47 @@ def removals(lab):
         lab.connect_anew()
         hand = timed(by_hand, first)
         lab.call("inventory", "remove", first)
-        yield hand, play(lab, "remove-node", "-e", f"node={second}")
+        took, *profile = play(lab, "remove-node", "-e", f"node={second}")
+        yield (hand, 0), (took, 0, *profile)
         lab.call("inventory", "remove", second)
     if (left := lab.on("node1", f"{kubectl} get nodes,pods -o name").split()) != ["node/node1"]:
         sys.exit(f"these are left: {left}")
 
 
 def row(name, pairs):
-    """Both times, their ratio, and the profile of the run in the middle."""
-    hand, runs = zip(*pairs)
-    middle, *profile = statistics.median_low(runs)
-    floor = statistics.median(hand)
-    times = [page.spread(hand), page.spread([took for took, *_ in runs]), f"{middle / floor:.2f}"]
-    cells = [name, *times, *profile]
+    """Both times, their ratio, the outages, and the profile of the run in the middle."""
+    by_hand, runs = zip(*pairs)
+    (hand, hand_outages), (ours, outages, *_) = zip(*by_hand), zip(*runs)
+    middle, _, *profile = statistics.median_low(runs)
+    outage = f"{statistics.median(hand_outages):.1f}; {statistics.median(outages):.1f}" if all(outages) else ""
+    cells = [name, page.spread(hand), page.spread(ours), f"{middle / statistics.median(hand):.2f}", outage, *profile]
     print(*cells, sep=" | ", flush=True)
     return cells
 
 
+def small(lab, suffix):
+    """The rows for a nearly empty etcd."""
+    lab.on("node1", f"{ETCD} etcdctl put /registry/bench/first value")
+    yield row(f"two of three hosts are new{suffix}", recoveries(lab, lost_by_hand, TWO))
+    yield row(f"one of three hosts is new{suffix}", recoveries(lab, kept_by_hand, ["node3"]))
+
+
 def main(rrecover):
     processor = f"CPU seconds of all hosts, on {os.cpu_count()} cores (rrecover's own)"
-    rows, two = [["", "manual baseline", "rrecover", "ratio", processor, "what took longest"]], ["node2", "node3"]
+    rows = [["", "manual baseline", "rrecover", "ratio", "first write: baseline; rrecover", processor, "what took longest"]]
+    with up(rrecover, "--etcd", "3", "--sudo-password") as lab:
+        rows += small(lab, "; sudo password")
+        lab.add_latency(LATENCY)
+        rows += small(lab, f"; sudo password, {LATENCY} ms")
     with up(rrecover, "--etcd", "3") as lab:
-        lab.on("node1", f"{ETCD} etcdctl put /registry/bench/first value")
-        rows.append(row("two of three hosts are new", recoveries(lab, lost_by_hand, two)))
-        rows.append(row("one of three hosts is new", recoveries(lab, kept_by_hand, ["node3"])))
+        rows += small(lab, "")
         lab.fill(LARGE)
-        rows.append(row(f"two are new, with {LARGE // 1024} GiB of data", recoveries(lab, lost_by_hand, two)))
+        rows.append(row(f"two are new, with {LARGE // 1024} GiB of data", recoveries(lab, lost_by_hand, TWO)))
     with up(rrecover, "--flavour", "kube", "--control-plane", "1", "--etcd", "1", "--workers", 2 * ROUNDS) as lab:
         name = "a worker leaves, whose two pods take 3 s to stop"
         rows.append(row(name, removals(lab)))
     page.write("Recoveries", SECTION + page.table(rows))
 
 
-main(*sys.argv[1:])
+if __name__ == "__main__":
+    main(*sys.argv[1:])
