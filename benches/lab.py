@@ -25,6 +25,7 @@ class Lab:
         self.rrecover, self.work, self.memory, self.processor = Path(rrecover).resolve(), work, 0, 0
         self.name = f"bench-{os.getpid()}"
         self.inventory, self.password = work / "lab/inventory", work / "lab/become-password"
+        self.latency = ""
         self.connect_anew()
 
     def call(self, *arguments):
@@ -33,6 +34,8 @@ class Lab:
         environment = {**os.environ, "XDG_STATE_HOME": str(self.work / "state"), "RRECOVER_INVENTORY": str(self.inventory)}
         if self.password.exists():
             environment["ANSIBLE_BECOME_PASSWORD_FILE"] = str(self.password)
+        if self.latency and arguments[0] in ("play", "exec"):
+            command.insert(4, f"--extra-vars=ansible_ssh_extra_args='-F {self.work}/latency'")
         process = subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, env=environment)
         said = process.stdout.read()
         _, status, usage = os.wait4(process.pid, 0)
@@ -45,7 +48,7 @@ class Lab:
         """Runs a script as root on a host, and gives what it prints; files are read and written here."""
         # The cipher that rrecover prefers: OpenSSH's own choice is slower.
         config = self.work / f"ssh_config.{host}"
-        config.write_text("Ciphers aes128-gcm@openssh.com\n" + (self.work / "lab/ssh_config").read_text())
+        config.write_text("Ciphers aes128-gcm@openssh.com\n" + self.latency + (self.work / "lab/ssh_config").read_text())
         ssh = ["ssh", "-F", config, "-o", "ControlMaster=auto", "-o", "ControlPersist=20"]
         ssh += ["-o", f"ControlPath={self.sockets}/%n", host, f"sudo -kS -p '' sh -c {shlex.quote(script)}"]
         said = self.work / f"said.{host}"
@@ -56,10 +59,10 @@ class Lab:
 
     def add_latency(self, milliseconds):
         """Adds this round-trip time to all SSH connections."""
-        config = self.work / "lab/ssh_config"
-        (bastion,) = re.findall(r"Host bastion\s+HostName (\S+)", config.read_text())
-        config.write_text(f"Host bastion {bastion}\n    ProxyCommand {DELAY} %h %p {milliseconds}\n{config.read_text()}")
-        (self.inventory / "group_vars/all/latency.yml").write_text(f"ansible_ssh_extra_args: -F {config}\n")
+        (bastion,) = re.findall(r"Host bastion\s+HostName (\S+)", (self.work / "lab/ssh_config").read_text())
+        # The lab rewrites its own files when a host is replaced.
+        self.latency = f"Host bastion {bastion}\n    ProxyCommand {DELAY} %h %p {milliseconds}\n"
+        (self.work / "latency").write_text(self.latency)
 
     def connect_anew(self):
         """No connection is left from the run before."""
