@@ -10,7 +10,8 @@ pub(crate) const EXITS: &str = include_str!("exits.sh");
 pub(crate) const ETCD_EXIT: &str = include_str!("etcd_exit.sh");
 
 /// systemd's messages that begin a run of a unit.
-const STARTS: [&str; 3] = ["Starting ", "Started ", "Scheduled restart job"];
+const STARTS: [&str; 3] = ["Starting ", "Started ", RESTART];
+const RESTART: &str = "Scheduled restart job";
 /// systemd's messages that do not say why a unit failed.
 const ROUTINE: [&str; 9] = [
     "process exited, code=",
@@ -44,11 +45,18 @@ pub(super) fn of_unit(lines: &[&str]) -> Option<Exit> {
     let is_start = |line: &&str| STARTS.iter().any(|start| systemd(line).starts_with(start));
     let has = |run: &[&str], text: &str| run.iter().any(|line| line.contains(text));
     // journald may store a process's last lines after systemd's message about its exit, so whole runs are examined.
-    let run = log.rsplit(is_start).find(|run| {
+    let mut failed = log.split_inclusive(is_start).rev().filter(|run| {
         has(run, "Failed with result") && !has(run, "Start request repeated too quickly")
-    })?;
-    let own = run.iter().filter(|line| !ROUTINE.iter().any(|text| line.contains(text)));
-    let error = log::exit_reason(&own.map(|line| systemd(line)).collect::<Vec<_>>());
+    });
+    let run = failed.next()?;
+    // Or even after the next start. So a run without any output has that of the runs that systemd has repeated.
+    let repeated = failed.take_while(|run| has(run, RESTART));
+    let is_own = |line: &&&str| !is_start(line) && !ROUTINE.iter().any(|text| line.contains(text));
+    let own = std::iter::once(run)
+        .chain(repeated)
+        .map(|run| run.iter().filter(is_own).map(|line| systemd(line)).collect::<Vec<_>>())
+        .find(|own| !own.is_empty());
+    let error = log::exit_reason(&own.unwrap_or_default());
     let exited = run.iter().find_map(|line| line.split_once("process exited, code="));
     let status = exited.and_then(|(_, status)| status.split_once(", status="));
     let status = status.and_then(|(how, status)| Some((how, status.split_once('/')?)));
@@ -122,6 +130,23 @@ mod tests {
             etcd.service: Start request repeated too quickly.
             etcd.service: Failed with result 'exit-code'.";
         assert_eq!(crash_of(&[], log).unwrap(), "cannot log in with password=*** (exit code 1)");
+    }
+
+    #[test]
+    fn an_error_that_was_stored_after_the_next_start_is_found() {
+        let run = |output: &str| {
+            format!(
+                "Starting etcd.service...{output}
+                etcd.service: Main process exited, code=exited, status=1/FAILURE
+                etcd.service: Failed with result 'exit-code'.\n"
+            )
+        };
+        let (first, silent) = (run("\ninvalid configuration"), run(""));
+        let restart = "etcd.service: Scheduled restart job, restart counter is at 1.\n";
+        let repeated = crash_of(&[], &format!("{first}{restart}{silent}")).unwrap();
+        assert_eq!(repeated, "invalid configuration (exit code 1)");
+        let by_hand = crash_of(&[], &format!("{first}{silent}")).unwrap();
+        assert_eq!(by_hand, "no error was logged (exit code 1)");
     }
 
     #[test]
