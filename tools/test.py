@@ -31,7 +31,9 @@ LABS |= dict.fromkeys(["kube_lab", "kube_modules", "kubernetes"], "kubernetes")
 # The lanes of a stage run in parallel, each with this many jobs at a time. Two cores are too slow for the deadlines of
 # a Kubernetes next to other tests, or for those of hundreds of SSH servers. Speed is measured alone.
 STAGES = [{"hosts": 4, "other": 1}, {"kubernetes": 1, "lint": 1}, {"alone": 1}]
-ALONE = ("scale ", "recovery selinux::")
+# Without systemd, the kernel gives each SSH login as much processor time as all hosts of all labs together. Binaries
+# with many logins would therefore starve the labs next to them.
+ALONE = ("scale ", "recovery selinux::", "playbook_differential ", "transport ")
 # The tiers, each of which includes those before it.
 TEST, CI, SLOW = "test", "ci", "test-all"
 # The etcd versions that Debian has. Others need Go, which the tier `test` may not.

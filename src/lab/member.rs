@@ -212,8 +212,8 @@ fn environment(etcd: &Etcd, host: &Host, members: &[Host]) -> String {
 }
 
 /// What a script begins with to call `etcdctl` on a member: Kubespray's CLI settings, and
-/// deadlines.
+/// deadlines. These outlast the 15 s that a member gives a request: a busy machine needs them.
 pub(super) const ETCDCTL: &str = "env=/etc/etcd.env; [ -e $env ] || env=/etc/etcd/etcd.conf
 set -a; . $env; set +a; export ETCDCTL_API=3
-etcdctl() { command etcdctl --dial-timeout=3s --command-timeout=5s \"$@\"; }
+etcdctl() { command etcdctl --dial-timeout=20s --command-timeout=20s \"$@\"; }
 ";

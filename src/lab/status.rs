@@ -79,9 +79,8 @@ impl Lab {
         let etcd = if self.state.spec.is_stacked() {
             kube::STACKED_STATUS.to_owned()
         } else {
-            format!(
-                "unit etcd; ({ETCDCTL}etcdctl endpoint health) >/dev/null 2>&1 && echo healthy\n"
-            )
+            let health = "etcdctl --dial-timeout=3s --command-timeout=5s endpoint health";
+            format!("unit etcd; ({ETCDCTL}{health}) >/dev/null 2>&1 && echo healthy\n")
         };
         let kubernetes = if self.state.spec.kubernetes.is_some() {
             format!(

@@ -15,16 +15,16 @@ pub(crate) async fn lower_the_quota(lab: &Rehearsal) {
     }
 }
 
-/// Puts values of a megabyte until etcd takes no more; `key` may have the number in it. Twenty at a time: each may take
-/// the five seconds that `etcdctl` gives it, and a script on a host has five minutes.
+/// Puts values of a megabyte until etcd takes no more; `key` may have the number in it. Ten at a time: each may take
+/// the 20 seconds that `etcdctl` gives it, and a script on a host has five minutes.
 pub(crate) async fn fill(lab: &Rehearsal, key: &str) {
     let mut alarms = String::new();
-    for first in (0..500).step_by(20) {
+    for first in (0..500).step_by(10) {
         let puts = format!(
             "version >/dev/null; head -c 1000000 /dev/zero | tr '\\0' x >/tmp/value; number={first}\n\
              while [ $number -lt {} ] && etcdctl put \"{key}\" </tmp/value >/dev/null 2>&1; do number=$((number + 1)); done\n\
              etcdctl alarm list",
-            first + 20
+            first + 10
         );
         alarms = lab.etcdctl("node1", &puts).await.unwrap();
         if alarms.contains("NOSPACE") {

@@ -40,7 +40,7 @@ const ETCDCTL: &str = r"export ETCDCTL_API=3 PATH=$PATH:/opt/etcd ETCDCTL_ENDPOI
 ssl=/etc/ssl/etcd/ssl
 export ETCDCTL_CACERT=$ssl/ca.pem ETCDCTL_CERT=$ssl/admin-$HOST.pem ETCDCTL_KEY=$ssl/admin-$HOST-key.pem
 [ -d $ssl ] || ETCDCTL_CACERT=/etc/etcd/pki/ca.crt ETCDCTL_CERT=/etc/etcd/pki/peer.crt ETCDCTL_KEY=/etc/etcd/pki/peer.key
-etcdctl --dial-timeout=3s --command-timeout=5s";
+etcdctl --dial-timeout=20s --command-timeout=20s";
 
 /// The certificates under the names of etcd's documentation.
 const RENAME_CERTIFICATES: &str = r"mkdir -p /etc/etcd/pki; cd /etc/ssl/etcd/ssl

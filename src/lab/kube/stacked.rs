@@ -12,7 +12,7 @@ pub(in super::super) const ETCDCTL: &str = "etcdctl() {
     test -n \"$container\" || { echo 'no etcd container is running' >&2; return 1; }
     pki=/etc/kubernetes/pki/etcd
     ctr -n k8s.io tasks exec --exec-id \"lab-$$-$(date +%N)\" \"$container\" \\
-        etcdctl --dial-timeout=3s --command-timeout=5s \\
+        etcdctl --dial-timeout=20s --command-timeout=20s \\
         --endpoints=https://127.0.0.1:2379 --cacert=$pki/ca.crt \\
         --cert=$pki/healthcheck-client.crt --key=$pki/healthcheck-client.key \"$@\"
 }
