@@ -29,3 +29,13 @@
       loop: "{{ repairs | map(attribute='units') | flatten | unique | list }}"
       when: repaired is success
       ignore_errors: true
+
+    - name: Restart the pod that has read a damaged file
+      static_pod:
+        name: "{{ item }}"
+        state: restarted
+        graceful: false
+        deadline: 45
+      loop: "{{ repairs | selectattr('pod', 'defined') | map(attribute='pod') | list }}"
+      when: repaired is success
+      ignore_errors: true

@@ -238,6 +238,7 @@ if [ "${deployment:-host}$pod$profile" = host ]; then
 	# shellcheck disable=SC2046 # paths without spaces
 	[ -n "$image" ] || uses needs $(settings 2>/dev/null | grep '^ETCD_[A-Z_]*_FILE=' | paths)
 	inspect_files
+	[ "$(property ActiveState)" = active ] || listeners
 	# Whether etcd served clients on this host before its present data was created.
 	born=$(stat -c %W "$data/member" 2>/dev/null)
 	if [ "${born:-0}" -gt 0 ] && timeout 1 journalctl -q -u "$unit" -U "@$born" -n 1 -o cat \

@@ -4,7 +4,7 @@ use super::exits::{self, value, values};
 use super::sections::Sections;
 use crate::cluster::kube::by_hand::added_by_hand;
 use crate::cluster::kube::facts::{
-    DryRun, EMPTY, Exit, MISSING, NOT_EXECUTABLE, NodeFacts, PodManifest, Service,
+    DryRun, EMPTY, Exit, Listener, MISSING, NOT_EXECUTABLE, NodeFacts, PodManifest, Service,
 };
 use crate::formats::log;
 use crate::scrubber::{redact_flag, redact_quote};
@@ -73,6 +73,7 @@ pub(super) fn read(sections: &Sections<'_>, processes: &IndexMap<String, i64>) -
         damaged,
         changed: changed.collect(),
         unreachable: IndexMap::new(),
+        listeners: sections.lines("listeners").iter().filter_map(|line| listener(line)).collect(),
         admin_error: admin_error(sections),
         lacks_kubeadm_config: sections.lines("super_admin").concat().contains("(NotFound)"),
         write: sections.get("write").map(dry_run),
@@ -98,6 +99,13 @@ fn service(lines: &[&str]) -> Service {
         needs: all(lines, "needs"),
         reads: all(lines, "reads"),
     }
+}
+
+fn listener(line: &str) -> Option<Listener> {
+    let (port, rest) = line.split_once(' ')?;
+    let (unit, process) = rest.split_once(' ')?;
+    let unit = (unit != "-").then(|| unit.to_owned());
+    Some(Listener { port: port.parse().ok()?, unit, process: process.to_owned() })
 }
 
 /// Parses a line of the log of dpkg (`DATE TIME upgrade NAME OLD NEW`) or dnf (`DATETIME LEVEL Upgrade: PACKAGE`).

@@ -8,12 +8,15 @@ option() { printf '%s\n' "$arguments" | sed -n "s|.*--$1[= ]\([^ \"';]*\).*|\1|p
 # field NAME: prints a top-level value of the kubelet's configuration file, which is YAML or JSON.
 field() { sed -n "s|^ *\"\{0,1\}$1\"\{0,1\}: *[\"']\{0,1\}\([^ \"',]*\).*|\1|p" "${kubelet_config:-/dev/null}" 2>/dev/null | head -n 1; }
 
-# service UNIT: prints the unit's state and files, and its log if it has failed. Sets `properties`.
+# service UNIT: prints the unit's state and files, and its log if it has failed. Sets `properties`, and `failing` if so.
 service() {
 	unit_files "$1"
 	case $(property ActiveState):$(property NRestarts) in
 	active:0 | active: | inactive:*) ;;
-	*) unit_log "$1" ;;
+	*)
+		unit_log "$1"
+		failing=yes
+		;;
 	esac
 }
 
@@ -89,6 +92,7 @@ static_pods() {
 	grep -ashoE '[A-Za-z][A-Za-z0-9_-]+' "$config"/kubeadm-config.yaml "$config"/patches/* | sort -u | lines
 	for pod in etcd kube-apiserver kube-controller-manager kube-scheduler; do
 		case $settled in *" ${pod%-manager} "*) continue ;; esac
+		[ ! -f "$pod_path/$pod.yaml" ] || failing=yes
 		# shellcheck disable=SC2012 # the kubelet's names contain no spaces or newlines
 		ls -t /var/log/pods/kube-system_"$pod"-*/"$pod"/*.log 2>/dev/null | head -n 2 | while read -r found; do
 			section "container $pod"
@@ -106,9 +110,11 @@ node_facts() {
 	for path in "$config"/tmp/kubeadm-upgraded-manifests*; do
 		[ ! -d "$path" ] || echo '|upgrading yes'
 	done
+	failing=
 	kubelet_service
 	runtime_service "$1"
 	static_pods
+	[ -z "$failing" ] || listeners
 	inspected="$inspected $config/admin.conf"
 	inspect_files "$kubelet_kubeconfig" "$kubelet_config"
 }

@@ -22,6 +22,8 @@ OF_BINARIES = {"deleted": "rm {0}"}
 OWN_DISK = """mount -t tmpfs -o size=$(($(du -smx {0} | cut -f1) + 64))m none /mnt; cp -ax {0}/. /mnt
 mount --bind /mnt {0}; umount /mnt"""
 OF_DISKS = {"read-only": f"{OWN_DISK}; mount -o remount,ro {{0}}", "full": f"{OWN_DISK}; cat /dev/zero >{{0}}/filler"}
+# The unit that takes a port.
+LISTENER = "sweep-port"
 DISKS = ["/var/lib/etcd", "/var/lib/kubelet", "/var/lib/containerd", "/var/log/pods"]
 
 
@@ -60,7 +62,9 @@ def of_unit(unit: str) -> list[Fault]:
 
 def of_port(port: str) -> list[Fault]:
     """Takes a port, and blocks it."""
-    listen = f"systemd-run --unit sweep-port --socket-property ListenStream=0.0.0.0:{port} sleep infinity"
+    command = f"socat TCP-LISTEN:{port},fork,reuseaddr /dev/null"
+    unit = rf"[Service]\nExecStart={command}\n[Install]\nWantedBy=default.target\n"
+    listen = f"printf '{unit}' >/etc/systemd/system/{LISTENER}.service; systemctl enable --now {LISTENER}"
     block = f"iptables -A INPUT -p tcp --dport {port} -j REJECT"
     return [Fault(f"port {port} taken", listen, port), Fault(f"port {port} blocked", block, port)]
 

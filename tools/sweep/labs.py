@@ -13,7 +13,7 @@ from datetime import UTC, datetime
 from pathlib import Path
 from typing import Any, NamedTuple
 
-from faults import DISKS, PODS, Fault
+from faults import DISKS, LISTENER, PODS, Fault
 
 # Seconds for each command. The first Kubernetes has to be built.
 DEADLINE = 3600
@@ -31,7 +31,7 @@ find /sys/fs/cgroup/ -depth -type d -path '*/kubepods/*' -delete
 cut -d' ' -f2 /proc/mounts | grep ^/run/containerd | xargs umount -l; rm -rf /run/containerd"""
 SAVE = f"""tar -C / -cf /opt/files.tar {FILES}; tar -C / -cSf /opt/data.tar {DATA}
 mkdir /opt/binaries; ln /usr/local/bin/* /opt/binaries"""
-RESET = f"""systemctl stop 'sweep-*'; iptables -F INPUT; umount -l {" ".join(DISKS)}
+RESET = f"""systemctl stop {LISTENER}; iptables -F INPUT; umount -l {" ".join(DISKS)}
 cd /; rm -rf {FILES} var/lib/rrecover var/log/pods/*; tar -xf /opt/files.tar; ln -f /opt/binaries/* /usr/local/bin
 systemctl daemon-reload"""
 RESET_DATA = f"rm -rf /{DATA} /{DATA}.*; tar -C / -xf /opt/data.tar"
@@ -126,7 +126,8 @@ class Lab:
 
     def reboot(self) -> None:
         """Stops every process of the broken host, and starts the units that are enabled."""
-        enabled = [unit for unit in self.units if self.on(f"systemctl is-enabled {unit}").strip() == "enabled"]
+        units = (LISTENER, *self.units)
+        enabled = [unit for unit in units if self.on(f"systemctl is-enabled {unit}").strip() == "enabled"]
         self.on(f"{STOP}\n{START.format(' '.join(enabled))}")
         self.begin()
 

@@ -202,10 +202,40 @@ fn a_lost_file_is_repaired_from_a_backup() {
             ..inventory(shape, &recording.addresses)
         };
         let next = conclude(&wanted, &recording.status, &assess(&wanted, &recording.status)).next;
+        // etcd keeps running with a CA file that has no certificate.
+        let needs_restart =
+            ["emptied", "garbled"].map(|how| format!("/etc/kubernetes/pki/etcd/ca.crt {how}"));
+        let restarts = || decide(&wanted, &recording.status).unwrap().repairs[0].pod.is_some();
         next[0].contains(&format!("restore {}", recording.culprit))
             && next[0].contains("rrecover play")
+            && (!needs_restart.contains(&recording.fault) || restarts())
     };
     assert_eq!(count(is_lost, is_repaired).1, 0);
+}
+
+#[test]
+fn a_missing_resolv_conf_and_a_file_in_place_of_a_directory_are_repaired() {
+    let repaired = |fault: &str, from: &str, to: &str| {
+        let Judged { shape, recording, .. } =
+            ALL.iter().find(|it| it.recording.fault == fault).unwrap();
+        let status = serde_json::to_string(&recording.status).unwrap().replace(from, to);
+        let wanted = inventory(shape, &recording.addresses);
+        let repairs = decide(&wanted, &serde_json::from_str(&status).unwrap()).unwrap().repairs;
+        repairs.iter().map(|it| format!("{}: {}", it.what, it.units.join(" "))).collect::<Vec<_>>()
+    };
+    let (fault, missing) = ("kubelet with a missing resolv.conf", "/run/no-such.conf");
+    assert_eq!(
+        repaired(fault, missing, "/run/systemd/resolve/resolv.conf"),
+        ["start systemd-resolved: systemd-resolved kubelet"]
+    );
+    assert_eq!(
+        repaired(fault, missing, missing),
+        ["restore /var/lib/kubelet/config.yaml from node2: kubelet"]
+    );
+    assert_eq!(
+        repaired("/etc/cni/net.d garbled", "/etc/cni/net.d", "/opt/net.d"),
+        ["replace the file /opt/net.d with a directory: containerd kubelet"]
+    );
 }
 
 #[test]

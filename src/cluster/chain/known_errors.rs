@@ -62,6 +62,22 @@ pub(super) fn rejected_flag(error: &str) -> Option<&str> {
     names.next().filter(|name| !name.is_empty())
 }
 
+/// Returns the port that `error` calls in use.
+pub(super) fn taken_port(error: &str) -> Option<u16> {
+    error.split_once(": bind: address already in use")?.0.rsplit(':').next()?.parse().ok()
+}
+
+/// Returns the path of the file that keeps a process from creating a directory.
+pub(super) fn file_in_the_way(error: &str) -> Option<&str> {
+    Some(error.split_once(": not a directory")?.0.rsplit_once("mkdir ")?.1)
+}
+
+/// Returns the kubelet's `resolvConf` if `error` calls it missing. The kubelet opens no other file to configure a sandbox.
+pub(super) fn missing_resolv_conf(error: &str) -> Option<&str> {
+    let (_, cause) = error.split_once("generate sandbox config")?;
+    Some(cause.split_once(": no such file")?.0.rsplit_once("open ")?.1)
+}
+
 /// Returns the fault of a process that needs the file at `path`, which has `damage`, such as `is missing`.
 pub(super) fn damaged_file(summary: &str, path: &str, damage: &str) -> Fault {
     let remedy = format!("restore {path} on WHO from a backup");

@@ -142,6 +142,10 @@ pub(super) fn failure(node: &Node<'_>, pod: Pod, summary: &str) -> Fault {
     {
         fault.remedy.what += &format!("; the manifest is {}", manifest.path);
     }
+    if let Some(path) = quote.as_deref().and_then(known_errors::missing_resolv_conf) {
+        fault.remedy =
+            format!("restore {path} on WHO, or correct the kubelet's `resolvConf`").into();
+    }
     // Without a kubelet the container is not started again, so its last exit may be long past.
     fault.independent &= node.kube.kubelet == Unit::Active;
     if quote.is_none() {

@@ -20,6 +20,9 @@ pub struct HostRepair {
     pub(crate) fix: Fix,
     /// The systemd units to restart afterwards.
     pub(crate) units: Vec<String>,
+    /// The static pod to restart afterwards.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) pod: Option<String>,
 }
 
 /// `on node1, restore /etc/kubernetes/pki/sa.key from node2`
@@ -41,10 +44,18 @@ pub(crate) enum Fix {
     Unmask {
         unit: String,
     },
+    /// Stops a unit, and keeps it from starting at boot. `unit` has its suffix.
+    Stop {
+        unit: String,
+    },
     /// Turns swap off, now and at boot.
     SwapOff,
     /// Moves a file out of the kubelet's sight.
     MoveAside {
+        path: String,
+    },
+    /// Moves a file aside, and creates a directory in its place.
+    Directory {
         path: String,
     },
     /// Gives a file or directory to `owner`; without one, makes the file executable.

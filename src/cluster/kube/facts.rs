@@ -62,6 +62,8 @@ pub struct NodeFacts {
     pub(crate) changed: IndexMap<String, i64>,
     /// The connection error for each server in `kubelet.conf` and `admin.conf` that this host cannot reach, by URL.
     pub(crate) unreachable: IndexMap<String, String>,
+    /// The listening TCP ports. Listed only while a unit or static pod fails, or has just started.
+    pub(crate) listeners: Vec<Listener>,
     /// kubectl's error, if the administrator's kubeconfig is unusable or the API server rejects it.
     pub(crate) admin_error: Option<String>,
     /// Whether the API server told `super-admin.conf` that the ConfigMap `kubeadm-config` does not exist.
@@ -99,6 +101,15 @@ pub(crate) struct Service {
     pub(crate) needs: Vec<String>,
     /// The unit files and the optional configuration files.
     pub(crate) reads: Vec<String>,
+}
+
+/// A process that listens on a TCP port.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Listener {
+    pub(crate) port: u16,
+    /// Its systemd service or socket; `None` if it runs in a container or a login session.
+    pub(crate) unit: Option<String>,
+    pub(crate) process: String,
 }
 
 /// How and why a process last exited.

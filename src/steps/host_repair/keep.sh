@@ -48,6 +48,16 @@ enable_unit() {
 	}
 }
 
+# disable_unit UNIT: removes the links that start a unit at boot, and stops it.
+disable_unit() {
+	for link in /etc/systemd/system/*.wants/"$1" /etc/systemd/system/*.requires/"$1"; do
+		[ -L "$link" ] || continue
+		keep "$link"
+		rm -- "$link"
+	done
+	systemctl stop -- "$1"
+}
+
 # unmask UNIT: an empty unit file masks a unit too.
 unmask() {
 	for path in "/etc/systemd/system/$1.service" "/run/systemd/system/$1.service" "$(systemctl show "$1" -p FragmentPath --value)"; do

@@ -64,6 +64,10 @@ impl Module for HostRepair {
             }
             Fix::Start { unit } => format!("enable_unit {}", quote(unit)),
             Fix::Unmask { unit } => format!("unmask {0}; enable_unit {0}", quote(unit)),
+            Fix::Stop { unit } => format!("disable_unit {}", quote(unit)),
+            Fix::Directory { path } => {
+                format!("keep {0}/; mkdir -p -m 0755 -- {0}", quote(&absolute("fix", path)?))
+            }
             Fix::SwapOff => "swap_off".to_owned(),
             Fix::MoveAside { path } => {
                 format!("keep {0}; rm -f -- {0}", quote(&absolute("fix", path)?))
@@ -93,6 +97,8 @@ fn command(fix: &Fix) -> String {
     match fix {
         Fix::Start { unit } => format!("systemctl enable {unit}"),
         Fix::Unmask { unit } => format!("systemctl unmask {unit}"),
+        Fix::Stop { unit } => format!("systemctl disable --now {unit}"),
+        Fix::Directory { path } => format!("mkdir {path}"),
         Fix::SwapOff => "swapoff -a".to_owned(),
         Fix::MoveAside { path } => format!("mv {path} /var/lib/rrecover/RUN/replaced/"),
         Fix::Permissions { path, owner: Some(owner) } => format!("chown -R {owner} {path}"),

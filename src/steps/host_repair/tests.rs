@@ -70,6 +70,16 @@ async fn a_file_in_place_of_a_directory_is_moved_aside_and_back() {
 }
 
 #[tokio::test]
+async fn a_directory_replaces_a_file_until_the_undo() {
+    let scratch = tempfile::tempdir().unwrap();
+    let path = scratch.path().join("net.d");
+    fs::write(&path, "garbage").unwrap();
+    let fix = json!({"kind": "directory", "path": path});
+    repair_and_undo(scratch.path(), fix, || fs::write(path.join("10.conf"), "{}").unwrap()).await;
+    assert_eq!(fs::read_to_string(&path).unwrap(), "garbage");
+}
+
+#[tokio::test]
 async fn the_diff_of_a_restored_file_is_shown_unless_it_has_a_secret() {
     let scratch = tempfile::tempdir().unwrap();
     let (copy, path) = (scratch.path().join("copy"), scratch.path().join("config"));

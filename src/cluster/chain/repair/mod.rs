@@ -1,10 +1,11 @@
 //! Chooses the smallest change that repairs a broken link.
 //!
-//! `units` and `pods` tell from a host's facts what has to change, and `files` chooses where a lost file comes from.
+//! `units`, `pods` and `ports` tell from a host's facts what has to change, and `files` chooses where a lost file comes from.
 //! No repair touches etcd's data, or lets a member start whose data is lost or outdated.
 
 mod files;
 mod pods;
+mod ports;
 #[cfg(test)]
 mod tests;
 mod units;
@@ -25,6 +26,7 @@ const MOST_NAMED: usize = 2;
 
 /// Adds the repairs to the fault of a host's link, and makes them its remedy.
 pub(super) fn of_host(host: &Host<'_>, link: Link, fault: &mut Fault) {
+    let listener = ports::name_listener(host, fault);
     let starts_etcd = matches!(link, Link::EtcdUnit | Link::Manifest(Pod::Etcd) | Link::EtcdPod)
         || (matches!(link, Link::Runtime | Link::Kubelet) && has_etcd_pod(host));
     if let Some(why) = must_not_start(host).filter(|_| starts_etcd) {
@@ -32,7 +34,8 @@ pub(super) fn of_host(host: &Host<'_>, link: Link, fault: &mut Fault) {
             fault.remedy = format!("recover etcd before you start anything on WHO: {why}").into();
         }
     } else if is_ours(host) {
-        offer(host.cluster, fault, planned(host, link).unwrap_or_default());
+        let repairs = listener.and_then(|listener| ports::free(host, link, listener));
+        offer(host.cluster, fault, repairs.or_else(|| planned(host, link)).unwrap_or_default());
     }
 }
 
@@ -121,6 +124,7 @@ fn new(host: &str, what: String, fix: Fix) -> HostRepair {
         consent: None,
         fix,
         units: Vec::new(),
+        pod: None,
     }
 }
 

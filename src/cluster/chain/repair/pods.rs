@@ -1,10 +1,10 @@
 //! Plans the repairs of the control plane's static pods: their manifests, the files that these name, and their images.
 
 use super::super::finding::Pod;
-use super::super::known_errors::rejected_flag;
+use super::super::known_errors::{missing_resolv_conf, rejected_flag};
 use super::super::pods::{not_started, runs};
 use super::super::{Node, changes};
-use super::{files, new};
+use super::{files, new, was_tried};
 use crate::cluster::decision::{Fix, HostRepair, Source};
 use crate::cluster::kube::facts::{NodeFacts, PodManifest, REDACTED};
 use crate::cluster::status::Unit;
@@ -33,7 +33,12 @@ pub(super) fn manifest(node: &Node<'_>, pod: Pod) -> Option<Vec<HostRepair>> {
             if lost.is_empty() {
                 return container(node, pod);
             }
-            lost.iter().filter_map(|path| files::restore(host, path)).collect()
+            let mut repairs: Vec<_> =
+                lost.iter().filter_map(|path| files::restore(host, path)).collect();
+            if repairs.len() == lost.len() && runs_in_vain(node, pod) {
+                repairs[0].pod = Some(pod.name().to_owned());
+            }
+            repairs
         }
         ref all => {
             let strays = all.iter().map(|it| it.path.clone()).filter(|path| *path != usual);
@@ -43,6 +48,12 @@ pub(super) fn manifest(node: &Node<'_>, pod: Pod) -> Option<Vec<HostRepair>> {
         }
     };
     Some(without_back_off(node, repairs))
+}
+
+/// Whether the pod is an etcd that runs, but does not serve. etcd reads its CA once, and keeps running without a usable
+/// one. The other pods exit, and read their files again.
+fn runs_in_vain(node: &Node<'_>, pod: Pod) -> bool {
+    pod == Pod::Etcd && runs(node, pod) && node.host.etcd.is_some_and(|(_, it)| !it.healthy())
 }
 
 fn exists(node: &Node<'_>, pod: Pod) -> bool {
@@ -60,17 +71,20 @@ pub(super) fn container(node: &Node<'_>, pod: Pod) -> Option<Vec<HostRepair>> {
     let own = node.kube.facts.manifests_of(pod.name()).next()?;
     let repair = rolled_back(node, pod, own)
         .or_else(|| image(node, pod, own))
+        .or_else(|| resolver(node, pod))
         .or_else(|| reverted(node, pod, own))?;
     Some(without_back_off(node, vec![repair]))
 }
 
 /// The kubelet waits up to five minutes before it restarts a failing pod. Its own restart ends that, and stops no pod.
-fn without_back_off(node: &Node<'_>, repairs: Vec<HostRepair>) -> Vec<HostRepair> {
+fn without_back_off(node: &Node<'_>, mut repairs: Vec<HostRepair>) -> Vec<HostRepair> {
     let facts = &node.kube.facts;
     let can_restart = node.kube.kubelet == Unit::Active
         && facts.kubelet.needs.iter().all(|path| !facts.damaged.contains_key(path));
-    let units = Vec::from_iter(can_restart.then(|| "kubelet".to_owned()));
-    repairs.into_iter().map(|repair| HostRepair { units: units.clone(), ..repair }).collect()
+    for repair in &mut repairs {
+        repair.units.extend(can_restart.then(|| "kubelet".to_owned()));
+    }
+    repairs
 }
 
 /// Rolls back a manifest of an upgrade that stopped half-way. etcd is never downgraded.
@@ -112,6 +126,23 @@ fn image(node: &Node<'_>, pod: Pod, own: &PodManifest) -> Option<HostRepair> {
 /// Whether the kubelet cannot get the image of a static pod.
 fn lacks_image(facts: &NodeFacts, pod: &str) -> bool {
     not_started(facts, pod).is_some_and(|error| error.contains("Image"))
+}
+
+/// Brings back the kubelet's `resolvConf`: by the service that writes it, or else by another copy of the setting.
+fn resolver(node: &Node<'_>, pod: Pod) -> Option<HostRepair> {
+    const RESOLVED: &str = "systemd-resolved";
+    let (host, facts) = (node.host, &node.kube.facts);
+    let path = missing_resolv_conf(not_started(facts, pod.name())?)?;
+    let start = HostRepair {
+        consent: Some(RESOLVED.to_owned()),
+        units: vec![RESOLVED.to_owned()],
+        ..new(&host.name, format!("start {RESOLVED}"), Fix::Start { unit: RESOLVED.to_owned() })
+    };
+    if path.starts_with("/run/systemd/resolve/") && !was_tried(host.cluster, &start) {
+        return Some(start);
+    }
+    let config = facts.kubelet.needs.iter().find(|path| path.ends_with("config.yaml"))?;
+    Some(HostRepair { consent: Some(config.clone()), ..files::restore(host, config)? })
 }
 
 /// Reverts the flags that make the process exit: to the values of a copy that worked, or else by removing the flag.

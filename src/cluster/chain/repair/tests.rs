@@ -4,7 +4,7 @@ use crate::cluster::chain::repairs;
 use crate::cluster::decide::decide;
 use crate::cluster::decision::{Fix, HostRepair, Source};
 use crate::cluster::etcd_view::EtcdView;
-use crate::cluster::kube::facts::{Exit, MISSING, NodeFacts};
+use crate::cluster::kube::facts::{Exit, Listener, MISSING, NodeFacts};
 use crate::cluster::kube::status::KubeHost;
 use crate::cluster::kube_view::tests::{Cluster, whole};
 use crate::cluster::status::Unit;
@@ -84,6 +84,25 @@ fn an_optional_file_of_a_peer_needs_consent_and_a_stopped_unit_is_only_started()
     assert_eq!(planned(&optional)[0].consent.as_deref(), Some(path));
     let stopped = optional.host("w1", |kube| kube.kubelet = Unit::Inactive);
     assert_eq!(described(&stopped), ["w1: start kubelet"]);
+}
+
+#[test]
+fn a_unit_that_uses_the_port_is_stopped_with_consent_unless_it_is_essential() {
+    let consent = |unit: Option<&str>, process: &str| {
+        let cluster = whole().host("w1", |kube| {
+            exits(kube, "listen tcp 0.0.0.0:10250: bind: address already in use");
+            let (unit, process) = (unit.map(str::to_owned), process.to_owned());
+            let other =
+                Listener { port: 80, unit: Some("nginx.service".into()), process: "nginx".into() };
+            kube.facts.listeners = vec![other, Listener { port: 10250, unit, process }];
+        });
+        planned(&cluster).pop().map(|repair| repair.consent.unwrap())
+    };
+    assert_eq!(consent(Some("other.service"), "kubelite").as_deref(), Some("other.service"));
+    assert_eq!(consent(None, "kubelite"), None);
+    assert_eq!(consent(Some("store.service"), "etcd"), None);
+    assert_eq!(consent(Some("k3s.service"), "server"), None);
+    assert_eq!(consent(Some("kubelet.service"), "kubelet"), None);
 }
 
 #[test]

@@ -1,6 +1,6 @@
 //! Plans the repairs of the systemd units: the container runtime, the kubelet and etcd.
 
-use super::super::known_errors::{SWAP, rejected_flag};
+use super::super::known_errors::{SWAP, file_in_the_way, rejected_flag};
 use super::super::services::{is_absent, lost_files, unconfigured};
 use super::super::{Host, Node};
 use super::{files, new};
@@ -24,8 +24,9 @@ pub(super) fn runtime(node: &Node<'_>) -> Option<Vec<HostRepair>> {
     let broken = Broken { host: node.host, facts, unit, state: *state, service: &facts.runtime };
     // The restart ends the kubelet's back-off.
     let kubelet = matches!(node.kube.kubelet, Unit::Active | Unit::Activating).then_some("kubelet");
+    let of_cri = || broken.with_directory(facts.cri_error.as_deref()?);
     Some(restarting(
-        broken.repairs().or_else(|| broken.start())?,
+        broken.repairs().or_else(of_cri).or_else(|| broken.start())?,
         [unit.as_str()].into_iter().chain(kubelet),
     ))
 }
@@ -126,6 +127,14 @@ impl Broken<'_> {
         let what = format!("remove `--{flag}` from the files of {}.service", self.unit);
         let fix = Fix::RemoveFlag { paths: self.service.reads.clone(), flag: flag.clone() };
         Some(vec![HostRepair { consent: Some(flag), ..new(&self.host.name, what, fix) }])
+    }
+
+    /// Lets the process create a directory in whose place it has found a file.
+    fn with_directory(&self, error: &str) -> Option<Vec<HostRepair>> {
+        let path = file_in_the_way(error)?.to_owned();
+        let what = format!("replace the file {path} with a directory");
+        let caveat = "without the files that were in it".to_owned();
+        Some(vec![HostRepair { caveat, ..new(&self.host.name, what, Fix::Directory { path }) }])
     }
 
     /// Replaces an intact configuration file that the process rejects.
