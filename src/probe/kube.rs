@@ -19,7 +19,7 @@ use std::collections::BTreeMap;
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
-const SCRIPT: &str = include_str!("kube.sh");
+const SCRIPT: &str = concat!(include_str!("request.sh"), include_str!("kube.sh"));
 
 /// The container runtimes. Unless the kubelet's endpoint names one, the first that is installed counts.
 const RUNTIMES: [&str; 3] = ["containerd", "crio", "docker"];

@@ -3,7 +3,7 @@
 # Parameters: CONFIG_DIR MANIFEST_DIR CERT_DIR BIN_DIR PORT ETCD_CERT_DIR DATA_DIR SECONDS VERSIONS
 # SECONDS is the timeout of each API request; VERSIONS is the section `versions` of an earlier probe.
 #
-# Runs after script.sh, and prints sections as host.sh does. Prints certificates, but never their keys.
+# Runs after script.sh and request.sh, and prints sections as host.sh does. Prints certificates, but never their keys.
 : outputs "${certs-} ${etcd_certs-} ${kubelet-} ${settled-}"
 
 config=$1 manifests=$2 certs=$3 port=$5 etcd_certs=$6 data=$7 patience=$8 known=${9-} kubelet=/var/lib/kubelet
@@ -200,6 +200,11 @@ if [ -n "$found" ] && [ -n "$kubeconfig" ] && command -v kubectl >/dev/null 2>&1
 '{{range $key, $value := .metadata.labels}}{{$key}} {{end}}{{range .spec.taints}}!{{.key}} {{end}}'$tab\
 '{{range .status.addresses}}{{if eq .type "InternalIP"}}{{.address}} {{end}}{{end}}'$tab'{{.status.nodeInfo.kubeletVersion}}{{"\n"}}{{end}}'
 	csr_template='{{range .items}}{{if not .status.conditions}}pending{{"\n"}}{{end}}{{end}}'
+	pending_csrs() {
+		table=$(request 1 '/apis/certificates.k8s.io/v1/certificatesigningrequests?includeObject=None&pretty=true' -f \
+			-H 'Accept: application/json;as=Table;g=meta.k8s.io;v=v1') || { ask get csr -o go-template="$csr_template"; return; }
+		printf '%s\n' "$table" | sed -n 's/^ *"Pending"$/pending/p'
+	}
 	# refused ERROR: prints kubectl's error. Then tries kubeadm's second kubeconfig, which does not depend on RBAC objects.
 	refused() {
 		case $1 in '' | *refused* | *imeout* | *deadline*) return ;; esac
@@ -215,8 +220,8 @@ if [ -n "$found" ] && [ -n "$kubeconfig" ] && command -v kubectl >/dev/null 2>&1
 '{{$it.kind}}/{{$it.metadata.name}}{{"\n"}}{{end}}{{end}}{{end}}'
 	# admit RESOURCE OBJECT: sends a write through authorization and admission. `dryRun` keeps it from being stored.
 	admit() {
-		echo '{"apiVersion":"v1","metadata":{"generateName":"rrecover-probe-"},'"$2}" |
-			ask create --raw "/api/v1/namespaces/default/$1?dryRun=All" -f -
+		set -- "/api/v1/namespaces/default/$1?dryRun=All" '{"apiVersion":"v1","metadata":{"generateName":"rrecover-probe-"},'"$2}"
+		request 1 "$1" -f -H 'Content-Type: application/json' -d "$2" || echo "$2" | ask create --raw "$1" -f -
 	}
 	# Many webhooks see only pods, and many policies deny this one, so of a pod only a failed webhook call counts.
 	dry_run() {
@@ -229,21 +234,34 @@ if [ -n "$found" ] && [ -n "$kubeconfig" ] && command -v kubectl >/dev/null 2>&1
 		section webhooks
 		ask get validatingwebhookconfigurations,mutatingwebhookconfigurations -o go-template="$webhook_template" | lines
 	}
-	section api
+	cluster_uid() {
+		request 1 '/api/v1/namespaces/kube-system?pretty=true' -f | sed -n 's/^    "uid": "\(.*\)",$/\1/p' | grep . ||
+			ask get namespace kube-system -o 'jsonpath={.metadata.uid}'
+	}
 	# Excludes `etcd-readiness`: it repeats the `etcd` check, and without quorum each takes two seconds.
-	ready=$(ask get --raw "/$health?verbose&exclude=etcd-readiness" </dev/null)
+	readiness() {
+		set -- "/$health?verbose&exclude=etcd-readiness"
+		checks=$(request $((patience - 1)) "$1")
+		case $?:$checks in
+		28:*) return 1 ;;
+		0:*'[+]'*) printf '%s\n' "$checks" ;;
+		*) ask get --raw "$1" </dev/null ;;
+		esac
+	}
+	section api
+	ready=$(readiness)
 	printf '%s\n' "$?" "$ready" | lines
 	# Skips further requests if the API server did not answer or has no etcd: each of them would hang.
 	case $ready in
 	*'[-]etcd'*) ;;
 	*'[+]'*)
 		section uid
-		if uid=$(ask get namespace kube-system -o 'jsonpath={.metadata.uid}'); then printf '|%s\n' "$uid"; else refused "$uid"; fi
+		if uid=$(cluster_uid); then printf '|%s\n' "$uid"; else refused "$uid"; fi
 		section nodes
 		nodes=$(ask get nodes -o go-template="$node_template") &&
 			{ echo '|listed'; printf '%s\n' "$nodes" | lines; }
 		section csrs
-		csrs=$(ask get csr -o go-template="$csr_template") &&
+		csrs=$(pending_csrs) &&
 			{ echo '|listed'; printf '%s\n' "$csrs" | lines; }
 		section components
 		[ -n "$old_client" ] || { components | lines && dry_run; }
