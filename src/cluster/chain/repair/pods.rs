@@ -37,6 +37,7 @@ pub(super) fn manifest(node: &Node<'_>, pod: Pod) -> Option<Vec<HostRepair>> {
                 lost.iter().filter_map(|path| files::restore(host, path)).collect();
             if repairs.len() == lost.len() && runs_in_vain(node, pod) {
                 repairs[0].pod = Some(pod.name().to_owned());
+                repairs[0].what += " and restart etcd";
             }
             repairs
         }
@@ -51,9 +52,13 @@ pub(super) fn manifest(node: &Node<'_>, pod: Pod) -> Option<Vec<HostRepair>> {
 }
 
 /// Whether the pod is an etcd that runs, but does not serve. etcd reads its CA once, and keeps running without a usable
-/// one. The other pods exit, and read their files again.
+/// one. The other pods exit, and read their files again. A ready API server shows that only the probe has no access.
 fn runs_in_vain(node: &Node<'_>, pod: Pod) -> bool {
-    pod == Pod::Etcd && runs(node, pod) && node.host.etcd.is_some_and(|(_, it)| !it.healthy())
+    let host = node.host;
+    pod == Pod::Etcd
+        && runs(node, pod)
+        && host.etcd.is_some_and(|(_, it)| !it.healthy())
+        && host.cluster.ready_apis().all(|name| name != host.name)
 }
 
 fn exists(node: &Node<'_>, pod: Pod) -> bool {
