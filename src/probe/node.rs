@@ -102,10 +102,11 @@ fn service(lines: &[&str]) -> Service {
 }
 
 fn listener(line: &str) -> Option<Listener> {
-    let (port, rest) = line.split_once(' ')?;
+    let (socket, rest) = line.split_once(' ')?;
+    let (address, port) = Listener::socket(socket)?;
     let (unit, process) = rest.split_once(' ')?;
     let unit = (unit != "-").then(|| unit.to_owned());
-    Some(Listener { port: port.parse().ok()?, unit, process: process.to_owned() })
+    Some(Listener { address, port, unit, process: process.to_owned() })
 }
 
 /// Parses a line of the log of dpkg (`DATE TIME upgrade NAME OLD NEW`) or dnf (`DATETIME LEVEL Upgrade: PACKAGE`).

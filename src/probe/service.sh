@@ -32,14 +32,14 @@ unit_files() {
 	uses reads $({ property FragmentPath && property DropInPaths && property EnvironmentFiles; } | paths)
 }
 
-# listeners: prints `PORT UNIT PROCESS` for each listening TCP port. UNIT is `-` for a process that is in no service.
+# listeners: prints `ADDRESS:PORT UNIT PROCESS` for each listening TCP port. UNIT is `-` for a process that is in no service.
 listeners() {
 	section listeners
-	timeout 2 systemctl list-sockets --no-legend 2>/dev/null | sed -n 's/^[^ /@]*:\([0-9][0-9]*\)  *\([^ ]*\.socket\).*/|\1 \2 systemd/p'
-	timeout 2 ss -ltnp 2>/dev/null | sed -n 's/^[^ ]*  *[0-9]*  *[0-9]*  *[^ ]*:\([0-9]*\) .*users:(("\([^"]*\)",pid=\([0-9]*\).*/\1 \3 \2/p' |
-		sort -u | head -n 100 | while read -r port pid process; do
+	timeout 2 systemctl list-sockets --no-legend 2>/dev/null | sed -n 's/^\([^ /@]*:[0-9][0-9]*\)  *\([^ ]*\.socket\).*/|\1 \2 systemd/p'
+	timeout 2 ss -ltnp 2>/dev/null | sed -n 's/^[^ ]*  *[0-9]*  *[0-9]*  *\([^ ]*:[0-9]*\) .*users:(("\([^"]*\)",pid=\([0-9]*\).*/\1 \3 \2/p' |
+		sort -u | head -n 100 | while read -r socket pid process; do
 		owner=$(sed -n 's|.*/system\.slice/\([^/]*\.service\)$|\1|p' "/proc/$pid/cgroup" 2>/dev/null | head -n 1)
-		printf '|%s %s %s\n' "$port" "${owner:--}" "$process"
+		printf '|%s %s %s\n' "$socket" "${owner:--}" "$process"
 	done
 }
 

@@ -2,6 +2,8 @@
 
 use super::super::decision::Remedy;
 use super::finding::{Fault, on_hosts};
+use crate::cluster::kube::facts::Listener;
+use std::net::IpAddr;
 
 /// What an error says about the links before the process that logged it.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -62,9 +64,9 @@ pub(super) fn rejected_flag(error: &str) -> Option<&str> {
     names.next().filter(|name| !name.is_empty())
 }
 
-/// Returns the port that `error` calls in use.
-pub(super) fn taken_port(error: &str) -> Option<u16> {
-    error.split_once(": bind: address already in use")?.0.rsplit(':').next()?.parse().ok()
+/// Returns the address and port that `error` calls in use. See [`Listener::socket`].
+pub(super) fn taken_socket(error: &str) -> Option<(Option<IpAddr>, u16)> {
+    Listener::socket(error.split_once(": bind: address already in use")?.0.rsplit(' ').next()?)
 }
 
 /// Returns the path of the file that keeps a process from creating a directory.

@@ -5,6 +5,7 @@
 use indexmap::IndexMap;
 use serde::{Deserialize, Serialize};
 use std::fmt;
+use std::net::IpAddr;
 
 /// What stands in the place of a flag's secret value.
 pub(crate) const REDACTED: &str = "***";
@@ -106,10 +107,23 @@ pub(crate) struct Service {
 /// A process that listens on a TCP port.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Listener {
+    /// `None` stands for all addresses.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) address: Option<IpAddr>,
     pub(crate) port: u16,
     /// Its systemd service or socket; `None` if it runs in a container or a login session.
     pub(crate) unit: Option<String>,
     pub(crate) process: String,
+}
+
+impl Listener {
+    /// Parses `ADDRESS:PORT` as `ss`, systemd and Go print it. The address is `None` if it stands for all addresses.
+    pub(crate) fn socket(text: &str) -> Option<(Option<IpAddr>, u16)> {
+        let (host, port) = text.rsplit_once(':')?;
+        let address = host.split('%').next()?.trim_matches(['[', ']']).parse::<IpAddr>().ok();
+        let address = address.map(|it| it.to_canonical()).filter(|it| !it.is_unspecified());
+        Some((address, port.parse().ok()?))
+    }
 }
 
 /// How and why a process last exited.

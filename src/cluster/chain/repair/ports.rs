@@ -2,7 +2,7 @@
 
 use super::super::Host;
 use super::super::finding::{Fault, Link};
-use super::super::known_errors::taken_port;
+use super::super::known_errors::taken_socket;
 use super::new;
 use crate::cluster::decision::{Fix, HostRepair};
 use crate::cluster::kube::facts::Listener;
@@ -14,10 +14,12 @@ const ESSENTIAL: [&str; 6] = ["etcd", "kubelet.", "containerd", "crio", "docker"
 
 /// Adds the listener on the port that a fault's process cannot bind to the evidence, and returns it.
 pub(super) fn name_listener<'a>(host: &Host<'a>, fault: &mut Fault) -> Option<&'a Listener> {
-    let (status, port) = (host.status?, fault.evidence.iter().find_map(|it| taken_port(it))?);
+    let (address, port) = fault.evidence.iter().find_map(|it| taken_socket(it))?;
+    let status = host.status?;
     let of_etcd = status.etcd.iter().flat_map(|etcd| &etcd.facts.listeners);
     let mut all = status.kube().into_iter().flat_map(|kube| &kube.facts.listeners).chain(of_etcd);
-    let listener = all.find(|listener| listener.port == port)?;
+    let listener =
+        all.find(|it| it.port == port && it.address.zip(address).is_none_or(|(a, b)| a == b))?;
     let unit = listener.unit.as_ref().map(|unit| format!(" ({unit})")).unwrap_or_default();
     fault.evidence.push(format!("port {port} is used by {}{unit}", listener.process));
     Some(listener)

@@ -86,15 +86,35 @@ fn an_optional_file_of_a_peer_needs_consent_and_a_stopped_unit_is_only_started()
     assert_eq!(described(&stopped), ["w1: start kubelet"]);
 }
 
+fn listener(socket: &str, unit: Option<&str>, process: &str) -> Listener {
+    let (address, port) = Listener::socket(socket).unwrap();
+    Listener { address, port, unit: unit.map(str::to_owned), process: process.to_owned() }
+}
+
+#[test]
+fn a_unit_that_uses_the_same_port_on_another_address_is_not_stopped() {
+    let is_stopped = |socket: &str| {
+        let cluster = whole().host("w1", |kube| {
+            exits(kube, "listen tcp 10.0.0.1:10250: bind: address already in use");
+            kube.facts.listeners = vec![listener(socket, Some("other.service"), "other")];
+        });
+        !planned(&cluster).is_empty()
+    };
+    for host in ["10.0.0.1", "10.0.0.1%eth0", "[::ffff:10.0.0.1]", "0.0.0.0", "*", "[::]"] {
+        assert!(is_stopped(&format!("{host}:10250")), "{host}");
+    }
+    for host in ["10.0.0.2", "127.0.0.53%lo", "[fd00::1]"] {
+        assert!(!is_stopped(&format!("{host}:10250")), "{host}");
+    }
+}
+
 #[test]
 fn a_unit_that_uses_the_port_is_stopped_with_consent_unless_it_is_essential() {
     let consent = |unit: Option<&str>, process: &str| {
         let cluster = whole().host("w1", |kube| {
             exits(kube, "listen tcp 0.0.0.0:10250: bind: address already in use");
-            let (unit, process) = (unit.map(str::to_owned), process.to_owned());
-            let other =
-                Listener { port: 80, unit: Some("nginx.service".into()), process: "nginx".into() };
-            kube.facts.listeners = vec![other, Listener { port: 10250, unit, process }];
+            let other = listener("*:80", Some("nginx.service"), "nginx");
+            kube.facts.listeners = vec![other, listener("10.0.0.1:10250", unit, process)];
         });
         planned(&cluster).pop().map(|repair| repair.consent.unwrap())
     };
