@@ -24,6 +24,8 @@ CHECKSUM = """find /etc/kubernetes /etc/containerd /etc/systemd/system /etc/etcd
 /var/lib/kubelet/config.yaml /var/lib/kubelet/kubeadm-flags.env -type f | sort | xargs cksum"""
 # How often `next:` is followed for one fault.
 ADVICE = 3
+# Seconds after a start at which `diagnose` is first asked for a repair.
+STARTED = 3
 
 
 def diagnosed(lab: Lab, fault: Fault) -> str:
@@ -39,17 +41,28 @@ def diagnosed(lab: Lab, fault: Fault) -> str:
     return json.dumps(said | after._asdict() | {"addresses": lab.addresses, "status": event["status"]})
 
 
+def advised(lab: Lab, options: list[str]) -> tuple[str, list[str]]:
+    """Returns the `next:` line of `diagnose`, and the arguments of the command in it, if any."""
+    advice = lab.run("diagnose", *options).stdout.partition("\nnext: ")[2].split("\n")[0]
+    command = re.search(r"rrecover ((?:play|resume) [^`]*)", advice)
+    return advice, shlex.split(command[1]) if command else []
+
+
 def repaired(lab: Lab, fault: Fault) -> str:
     """Follows `next:` for a staged fault, and returns its row. Every tenth repair is also rebooted and undone."""
     key = ["--identity", str(lab.directory / "backup.key")] if len(lab.hosts) == 1 else []
-    outcome, advice, runs = lab.observe(), "", 0
-    if outcome.intact:
+    # These faults are known to break a single host, so a command that is advised at once need not wait for the client.
+    time.sleep(STARTED)
+    outcome, runs = Outcome(works=False, intact=False), 0
+    advice, command = advised(lab, key)
+    if not command and lab.observe().intact:
         return f"{fault.name}\tharmless\t"
     while not outcome.intact and runs < ADVICE:
-        advice = lab.run("diagnose", *key).stdout.partition("\nnext: ")[2].split("\n")[0]
-        if not (command := re.search(r"rrecover ((?:play|resume) [^`]*)", advice)):
+        if runs or not command:
+            advice, command = advised(lab, key)
+        if not command:
             break
-        done, runs = lab.run(*shlex.split(command[1]), "--yes", check=False), runs + 1
+        done, runs = lab.run(*command, "--yes", check=False), runs + 1
         lab.begin()
         outcome = lab.observe()
         print(f"{fault.name}: {advice}\n{done.stdout}{done.stderr}exit code {done.returncode}, {outcome}", flush=True)
