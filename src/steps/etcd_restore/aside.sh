@@ -1,9 +1,11 @@
 # shellcheck shell=sh
 # Moves a data directory's contents aside. Appended to the script in place.rs. With check=yes, only reports whether
 # there is something to move.
-: inputs "${aside-} ${check-} ${data_dir-}"
+: inputs "${aside-} ${check-} ${data_dir-} ${run-}"
 
-if [ -z "$(old_entries)" ] && ! has_outer_log; then
+# A file in the directory's place is no etcd data, but keeps a new member from creating its own.
+[ ! -f "$data_dir" ] || aside=$data_dir.file-$run
+if [ ! -f "$data_dir" ] && [ -z "$(old_entries)" ] && ! has_outer_log; then
 	echo empty
 	exit 0
 fi
@@ -13,7 +15,8 @@ fi
 	exit 0
 }
 must_be_stopped
-[ -d "$data_dir" ] || mkdir "$data_dir"
+[ ! -f "$data_dir" ] || mv "$data_dir" "$aside"
+[ -d "$data_dir" ] || mkdir -m 700 "$data_dir"
 owner=$(stat -c %u:%g "$data_dir") mode=$(stat -c %a "$data_dir")
 move_to "$aside"
 # etcd creates a missing data directory, but not the missing target of a symbolic link.

@@ -416,6 +416,18 @@ async fn a_retired_hosts_data_is_moved_aside_once() {
 }
 
 #[tokio::test]
+async fn a_file_in_place_of_a_retired_hosts_directory_is_moved_aside() {
+    let bench = Bench::new(newest_etcd(), false);
+    std::fs::remove_dir_all(&bench.data_dir).unwrap();
+    std::fs::write(&bench.data_dir, "no data").unwrap();
+    let args = json!({"state": "aside", "data_dir": bench.data_dir, "unit": ""});
+    let moved = task(&bench.cluster.context(), "etcd_restore", args).await.unwrap();
+    let kept = std::fs::read_to_string(moved.values["aside"].as_str().unwrap()).unwrap();
+    assert_eq!(kept, "no data");
+    assert_eq!(std::fs::read_dir(&bench.data_dir).unwrap().count(), 0);
+}
+
+#[tokio::test]
 async fn a_link_to_another_disk_stays_a_link() {
     let bench = Bench::new(newest_etcd(), false);
     let link = bench.path("link");
