@@ -205,7 +205,10 @@ fn a_lost_file_is_repaired_from_a_backup() {
         // etcd keeps running with a CA file that has no certificate.
         let needs_restart =
             ["emptied", "garbled"].map(|how| format!("/etc/kubernetes/pki/etcd/ca.crt {how}"));
-        let restarts = || decide(&wanted, &recording.status).unwrap().repairs[0].pod.is_some();
+        let restarts = || {
+            let repair = decide(&wanted, &recording.status).unwrap().repairs.remove(0);
+            repair.pod.is_some() && repair.what.ends_with("restart etcd")
+        };
         next[0].contains(&format!("restore {}", recording.culprit))
             && next[0].contains("rrecover play")
             && (!needs_restart.contains(&recording.fault) || restarts())
