@@ -24,8 +24,10 @@ CHECKSUM = """find /etc/kubernetes /etc/containerd /etc/systemd/system /etc/etcd
 /var/lib/kubelet/config.yaml /var/lib/kubelet/kubeadm-flags.env -type f | sort | xargs cksum"""
 # How often `next:` is followed for one fault.
 ADVICE = 3
-# Seconds after a start at which `diagnose` is first asked for a repair.
+# Seconds before each early `diagnose` of a host that has just started.
 STARTED = 3
+# The exit code of a command that has changed nothing, so that the advice stays the same.
+REFUSED = 3
 
 
 def diagnosed(lab: Lab, fault: Fault) -> str:
@@ -52,9 +54,12 @@ def repaired(lab: Lab, fault: Fault) -> str:
     """Follows `next:` for a staged fault, and returns its row. Every tenth repair is also rebooted and undone."""
     key = ["--identity", str(lab.directory / "backup.key")] if len(lab.hosts) == 1 else []
     # These faults are known to break a single host, so a command that is advised at once need not wait for the client.
-    time.sleep(STARTED)
     outcome, runs = Outcome(works=False, intact=False), 0
-    advice, command = advised(lab, key)
+    for _ in range(ADVICE):
+        time.sleep(STARTED)
+        advice, command = advised(lab, key)
+        if command:
+            break
     if not command and lab.observe().intact:
         return f"{fault.name}\tharmless\t"
     while not outcome.intact and runs < ADVICE:
@@ -66,6 +71,8 @@ def repaired(lab: Lab, fault: Fault) -> str:
         lab.begin()
         outcome = lab.observe()
         print(f"{fault.name}: {advice}\n{done.stdout}{done.stderr}exit code {done.returncode}, {outcome}", flush=True)
+        if done.returncode == REFUSED:
+            break
     result = f"repaired by {runs} of the tool's commands" if outcome.intact else "not repaired"
     if outcome.intact and fault.rank() % 10 == 1:
         lab.reboot()

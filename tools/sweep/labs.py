@@ -48,6 +48,11 @@ def speed() -> float:
     return min(1, 3 * (os.cpu_count() or 1) / runnable)
 
 
+def seconds_since(timestamp: str) -> float:
+    """Returns the age of an RFC 3339 timestamp."""
+    return (datetime.now(UTC) - datetime.fromisoformat(timestamp)).total_seconds()
+
+
 class Outcome(NamedTuple):
     """What the client finds."""
 
@@ -201,7 +206,7 @@ class Kubeadm(Lab):
         if not lease.get("holderIdentity"):
             return False
         acquired, renewed = (datetime.fromisoformat(lease[key]) for key in ["acquireTime", "renewTime"])
-        is_recent = (datetime.now(UTC) - renewed).total_seconds() < 2 * HELD
+        is_recent = seconds_since(lease["renewTime"]) < 2 * HELD
         return is_recent and (renewed - max(acquired, self.began)).total_seconds() >= HELD
 
 
@@ -210,6 +215,10 @@ class ThreeControlPlanes(Kubeadm):
 
     options = "--flavour kubeadm --control-plane 3 --workers 0"
     hosts = ("node1", "node2", "node3")
+
+    def is_held(self, lease: dict[str, str]) -> bool:
+        """Whether a controller has renewed its lease recently. A peer holds it, so the host's start does not count."""
+        return bool(lease.get("holderIdentity")) and seconds_since(lease["renewTime"]) < 2 * HELD
 
 
 SHAPES = {"etcd-1": Lab, "kubeadm-1": Kubeadm, "kubeadm-3": ThreeControlPlanes}
