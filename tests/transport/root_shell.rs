@@ -47,6 +47,17 @@ pub(crate) async fn calls_for_everything(
 }
 
 #[tokio::test]
+async fn root_finds_system_binaries_that_the_login_users_path_lacks() {
+    let user = User::make(Some(&format!("Defaults:@USER@ !secure_path\n{WITH_PASSWORD}")));
+    let (sshd, once) = host_of(&user, &[]);
+    for pool in [once, Pool::new(vec![sshd.target(&user.name)])] {
+        let (connection, find) = (connect(&pool).await, Command::new("which useradd"));
+        assert!(!connection.run(find.clone()).await.unwrap().success());
+        assert!(connection.run(find.run_as(Some(sudo(&user)))).await.unwrap().success());
+    }
+}
+
+#[tokio::test]
 async fn sudo_is_called_once_and_once_more_to_learn_of_requiretty() {
     for (defaults, calls) in
         [("!requiretty", 1), ("requiretty, !use_pty", 2), ("requiretty, use_pty", 2)]

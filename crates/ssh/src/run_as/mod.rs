@@ -77,6 +77,8 @@ enum Stdout {
 const LONGEST: usize = 120 * 1024;
 /// Noise kept before the mark; more than this is no rc file but a flood.
 const NOISE_MOST: usize = 1 << 20;
+/// `su`, and `sudo` without `secure_path`, keep the login user's `PATH`, which lacks `useradd` and `restorecon`.
+const ROOT_PATH: &str = r#"for _dir in /usr/local/sbin /usr/sbin /sbin; do case :$PATH: in *:$_dir:*) ;; *) export PATH="$PATH:$_dir"; esac; done; "#;
 
 /// Makes `script` say when it starts, and run as the wanted user when that is another one than
 /// the login user.
@@ -109,7 +111,9 @@ pub(super) fn prepare(
         shell,
         noise: Vec::new(),
     };
-    let script = shell.line(&talk.command_line(script, terminal), &talk.shell_mark());
+    let path = if run_as.is_some_and(|run_as| run_as.user == "root") { ROOT_PATH } else { "" };
+    let script = talk.command_line(&format!("{path}{script}"), terminal);
+    let script = shell.line(&script, &talk.shell_mark());
     if script.len() > LONGEST || script.contains('\0') {
         let reason = "the script is too long for one command, or contains a NUL byte";
         return Err(local("script", format!("{reason}; send the script over standard input")));
