@@ -223,13 +223,30 @@ pub async fn download(
         .tempfile_in(directory.unwrap_or(Path::new(".")))
         .map_err(|error| local(into, &error))?
         .into_temp_path();
+    let expected = receive(from, run_as, path, &temporary, deadline).await?;
+    let found = digest_of(&Input::File(temporary.to_path_buf())).await?;
+    if found != expected {
+        return Err(FileError::Digest { path: into.display().to_string(), expected, found });
+    }
+    temporary.persist(into).map_err(|error| local(into, &error.error))?;
+    Ok(found)
+}
+
+/// Streams `path` into a local file, and returns the SHA-256 that the host computed. The caller must verify it.
+async fn receive(
+    from: &dyn Connection,
+    run_as: Option<RunAs>,
+    path: &str,
+    into: &Path,
+    deadline: Duration,
+) -> Result<String, FileError> {
     let quoted = quote(path);
     // The digest is the last line of standard error, since the content is standard output.
     let script = format!(
         "{SHA256}[ -f {quoted} ] || {{ echo 'the path is missing or not a file' >&2; exit 1; }}\n\
          cat < {quoted} || exit 1\nsha256 < {quoted} >&2"
     );
-    let sink = Sink::File(temporary.to_path_buf());
+    let sink = Sink::File(into.to_owned());
     let command = Command::new(script).run_as(run_as).stdout(sink).deadline(deadline);
     let output = from.run(command).await?;
     let failed = |reason: String| FileError::Host {
@@ -243,13 +260,7 @@ pub async fn download(
     }
     let said = output.stderr_text();
     let digest = said.lines().last().and_then(|line| line.split_whitespace().next());
-    let expected = digest.ok_or_else(|| failed("the host returned no checksum".into()))?.to_owned();
-    let found = digest_of(&Input::File(temporary.to_path_buf())).await?;
-    if found != expected {
-        return Err(FileError::Digest { path: into.display().to_string(), expected, found });
-    }
-    temporary.persist(into).map_err(|error| local(into, &error.error))?;
-    Ok(found)
+    digest.map(str::to_owned).ok_or_else(|| failed("the host returned no checksum".into()))
 }
 
 /// What is small enough to be carried in memory. Keys are: they never rest on a disk of ours.
@@ -277,7 +288,8 @@ pub async fn relay(
         let directory =
             tempfile::tempdir().map_err(|error| local(&std::env::temp_dir(), &error))?;
         let file = directory.path().join(RESTS_AS);
-        let digest = download(from, from_run_as, path, &file, deadline).await?;
+        // The target verifies the source's digest, which covers both transfers.
+        let digest = receive(from, from_run_as, path, &file, deadline).await?;
         Ok::<_, FileError>((directory, digest))
     };
     let (directory, digest) = resting.get_or_try_init(fetch).await?;

@@ -101,7 +101,7 @@ async fn copy(
         }
         return write(context, path, text, &file).await;
     }
-    carry((source, from), context, path, &file).await
+    carry((source, from), context, path, &file).await.map(drop)
 }
 
 /// A certificate comes with its key, and a link with its target: they may have been renewed since the backup.

@@ -1,6 +1,7 @@
 # shellcheck shell=sh
 # Compares this host with the reference node's list of files, users and sysctls, read from standard input. The module
-# sets bin_dir, and defines the functions sha256 and configured_sysctls.
+# sets bin_dir, and defines the functions sha256 and configured_sysctls. A file that is marked `missing` on the joining
+# host is not hashed.
 : inputs "${bin_dir-}"
 
 PATH=$bin_dir:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
@@ -12,8 +13,9 @@ while IFS=$tab read -r word value more; do
 	case $word in
 	program | file | own)
 		[ -f "$value" ] || continue
-		printf 'file\t%s %s\t%s\n' "$(stat -L -c '%a %U %G' -- "$value")" \
-			"$(sha256 <"$value" | cut -d ' ' -f 1)" "$value"
+		digest=-
+		[ "$more" = missing ] || digest=$(sha256 <"$value")
+		printf 'file\t%s %s\t%s\n' "$(stat -L -c '%a %U %G' -- "$value")" "${digest%% *}" "$value"
 		;;
 	link) [ "$(readlink "$value")" = "$more" ] || [ -e "$value" ] || printf 'no link\t%s\n' "$value" ;;
 	group) [ -z "$value" ] || getent group "$value" >/dev/null || printf 'no group\t%s\n' "$value" ;;

@@ -67,9 +67,9 @@ impl Module for KubeInstall {
             node => node_name("node", &node)?,
         };
         let ours = Identity { addresses: args.words("address")?, name };
-        let here = Looked::of(context, &paths, &survey).await?;
+        let here = Looked::of(context, &paths, survey.text.clone()).await?;
         here.possible(context, &from)?;
-        let there = Looked::of(&peer, &paths, &survey).await?;
+        let there = Looked::of(&peer, &paths, survey.marking_missing(&here)).await?;
         let install = Install { context, peer: &peer, from: &from, ours, survey: &survey };
         let changes = install.changes(&here, &there).await?;
         let mut outcome = Outcome::ok(format!("the node software already matches `{from}`"));
@@ -105,14 +105,32 @@ impl Survey {
         for name in ["proxy", "docker"] {
             script = script.set(name, if args.boolean(name, false)? { "yes" } else { "no" });
         }
-        let script = script.then(SYSCTLS).then(if args.boolean("extras", false)? {
-            NODE_EXTRAS
+        let script = script.then(SYSCTLS).then(&if args.boolean("extras", false)? {
+            format!("(\n{NODE_PARTS}) | sed -n 's/^program/installed/p'\n{NODE_EXTRAS}")
         } else {
-            NODE_PARTS
+            NODE_PARTS.to_owned()
         });
         let what = format!("inspecting the node software on `{}`", peer.connection.host());
         let output = script.run(peer, &what, "systemctl show kubelet").await?;
-        Ok(Self { text: output.stdout_text() })
+        Ok(Self { text: output.stdout_text() }.without_installed())
+    }
+
+    /// Drops the node's own binaries from the extras. They are large, and were compared when they were installed.
+    fn without_installed(self) -> Self {
+        let installed = self.values("installed");
+        let is_installed = |path: &str| installed.iter().any(|one| one == path);
+        let lines =
+            self.text.lines().filter(|line| !line.strip_prefix("file\t").is_some_and(is_installed));
+        Self { text: lines.flat_map(|line| [line, "\n"]).collect() }
+    }
+
+    /// Returns the text with a mark on each file that the joining host lacks, so that nothing is hashed to compare it.
+    fn marking_missing(&self, here: &Looked) -> String {
+        let end = |line: &str| match line.split_once('\t') {
+            Some(("program" | "file", path)) if !here.files.contains_key(path) => "\tmissing\n",
+            _ => "\n",
+        };
+        self.text.lines().flat_map(|line| [line, end(line)]).collect()
     }
 
     /// Returns the distinct values of the lines that start with `word`.
@@ -155,10 +173,10 @@ impl Looked {
     async fn of(
         context: &Context,
         paths: &HostScript,
-        survey: &Survey,
+        survey: String,
     ) -> Result<Self, ModuleError> {
         let script = paths.clone().then(files::SHA256).then(SYSCTLS).then(include_str!("look.sh"));
-        let input = Input::Bytes(survey.text.clone().into_bytes().into());
+        let input = Input::Bytes(survey.into_bytes().into());
         let output = script
             .run_with(context, "comparing this host with another node", "sha256sum", input)
             .await?;

@@ -77,30 +77,28 @@ async fn copy(context: &Context, args: &Args, path: &str) -> Result<Outcome, Mod
     let source = context.on(&from).await?;
     let src = given(args, "src")?.unwrap_or_else(|| path.clone());
     let src = absolute("src", &src)?;
-    let (theirs, ours) = tokio::join!(look(&source, &src), look(context, &path));
-    let Some(theirs) = theirs? else {
+    let ours = look(context, &path).await?;
+    let Some(theirs) = inspect(&source, &src, ours.is_some() || context.check).await? else {
         if optional {
             return Ok(Outcome::ok(format!("`{from}` has no {src}")));
         }
         return Err(ModuleError::Failed(format!("`{from}` has no file {src}")));
     };
-    let ours_is_missing = matches!(ours, Ok(None));
-    if ours?.is_some_and(|ours| ours.digest == theirs.digest) {
+    if ours.as_ref().is_some_and(|ours| ours.digest == theirs.digest) {
         return Ok(Outcome::ok(format!("{path} already matches the file on `{from}`")));
     }
-    let outcome = Outcome::changed(format!("copied {path} from `{from}`"))
-        .with("sha256", theirs.digest.clone());
+    let outcome = |verb| Outcome::changed(format!("{verb} {path} from `{from}`"));
     if context.check {
-        return Ok(Outcome { msg: format!("would copy {path} from `{from}`"), ..outcome });
+        return Ok(outcome("would copy").with("sha256", theirs.digest));
     }
     if theirs.mode.contains(['5', '7']) {
         need_same_architecture((&source, &src), context).await?;
     }
-    if ours_is_missing {
+    if ours.is_none() {
         directories(&source, context, &[&path]).await?;
     }
-    carry((&source, &src), context, &path, &theirs).await?;
-    Ok(outcome)
+    let digest = carry((&source, &src), context, &path, &theirs).await?;
+    Ok(outcome("copied").with("sha256", digest))
 }
 
 async fn need_same_architecture(
@@ -115,6 +113,9 @@ async fn need_same_architecture(
         .then(r#"need_own_architecture "$path" "$found""#);
     check.run(target, what, "od").await.map(drop)
 }
+
+/// Replaces the digest of a file that is copied in any case. The copy itself is verified all the same.
+const NOT_HASHED: &str = "-";
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Seen {
@@ -150,10 +151,15 @@ impl Seen {
 
 /// Returns a file's digest, mode and ownership, following symbolic links. Returns `None` if the file is missing.
 pub(super) async fn look(context: &Context, path: &str) -> Result<Option<Seen>, ModuleError> {
-    let script = format!(
-        "{SHA256}[ -f {0} ] || exit 0; stat -L -c '%a %U %G' {0} && sha256 <{0}",
-        quote(path)
-    );
+    inspect(context, path, true).await
+}
+
+/// Like [`look`], but reads the file only if it is to be `hashed`.
+async fn inspect(context: &Context, path: &str, hashed: bool) -> Result<Option<Seen>, ModuleError> {
+    let path = quote(path);
+    let digest = if hashed { format!("sha256 <{path}") } else { format!("echo {NOT_HASHED}") };
+    let script =
+        format!("{SHA256}[ -f {path} ] || exit 0; stat -L -c '%a %U %G' {path} && {digest}");
     let output = context.must("inspecting a file", script).await?;
     Ok(Seen::read(&output.stdout_text()))
 }
@@ -182,21 +188,21 @@ pub(super) async fn directories(
         .map(drop)
 }
 
-/// Copies the file from one host to the other atomically, and verifies its checksum.
+/// Copies the file from one host to the other atomically, and returns its verified digest.
 pub(super) async fn carry(
     (source, src): (&Context, &str),
     target: &Context,
     path: &str,
     file: &Seen,
-) -> Result<(), ModuleError> {
+) -> Result<String, ModuleError> {
     let place = place(target, path, file).await?;
     let from = (source.connection.as_ref(), source.run_as.clone(), src);
     let to = (target.connection.as_ref(), target.run_as.clone(), &place);
     let digest = files::relay(from, to, target.deadline).await.map_err(file_error)?;
-    if digest != file.digest {
+    if file.digest != NOT_HASHED && digest != file.digest {
         return Err(ModuleError::Failed(format!("{path} changed during the copy")));
     }
-    Ok(())
+    Ok(digest)
 }
 
 /// Reads a text file.
