@@ -4,6 +4,7 @@
 //! archive, since images share layers. A node needs the images that run on every node of its kind: static pods (which
 //! the API may not list yet), DaemonSets and the pause container. The kubelet pulls any that cannot be exported.
 
+mod archive;
 mod name;
 #[cfg(test)]
 #[cfg(feature = "test-hosts")]
@@ -15,11 +16,11 @@ use crate::clients::IMAGES;
 use crate::clients::etcdctl::{self, bin_dir};
 use crate::clients::kube_paths::manifest_dir;
 use crate::clients::kubectl::{self, Kubectl, node_name};
-use crate::transport::{Input, Sink, quote};
+use crate::transport::Input;
+use archive::Archive;
 use async_trait::async_trait;
 use name::whole;
 use serde_json::Value;
-use std::path::Path;
 
 pub(super) struct ContainerImages;
 
@@ -201,35 +202,10 @@ async fn bring(
     runtime: &Runtime,
     images: &[String],
 ) -> Result<(), ModuleError> {
-    let local = |error: std::io::Error| {
-        ModuleError::Failed(format!("cannot store images locally: {error}"))
-    };
-    let resting = tempfile::tempdir().map_err(local)?;
-    let archive = resting.path().join("image.tar");
-    export(from, runtime, images, &archive).await?;
+    let archive = Archive::export(from, &runtime.script, images).await?;
     let load = runtime.script.clone().then("load");
     let what = format!("importing {}", images.join(", "));
-    load.run_with(to, &what, "images import", Input::File(archive)).await.map(drop)
-}
-
-async fn export(
-    from: &Context,
-    runtime: &Runtime,
-    images: &[String],
-    archive: &Path,
-) -> Result<(), ModuleError> {
-    let names: Vec<String> = images.iter().map(|image| quote(image)).collect();
-    let save = runtime.script.clone().then(&format!("save {}", names.join(" ")));
-    let output = save.output_to(from, Sink::File(archive.to_owned())).await?;
-    if output.success() {
-        return Ok(());
-    }
-    Err(ModuleError::Command {
-        what: format!("exporting {}", images.join(", ")),
-        command: "images export".to_owned(),
-        rc: output.rc,
-        stderr: output.stderr_text(),
-    })
+    load.run_with(to, &what, "images import", Input::File(archive.path())).await.map(drop)
 }
 
 fn last(text: &str) -> &str {

@@ -1,4 +1,6 @@
+use super::{Archive, HostScript};
 use crate::clients::IMAGES;
+use crate::clients::etcdctl::testing::context;
 use std::path::Path;
 use std::process::{Command, Output};
 
@@ -61,4 +63,26 @@ fn images_go_from_one_cri_o_to_another() {
     from.run("save localhost/a:1 localhost/b:2 >all.tar");
     to.run(&format!("load <{}", from.file("all.tar")));
     to.run("skopeo inspect containers-storage:localhost/a:1 && skopeo inspect containers-storage:localhost/b:2");
+}
+
+/// `save` is a stand-in that counts its calls.
+#[tokio::test]
+async fn hosts_that_need_the_same_images_share_one_export() {
+    let directory = tempfile::tempdir().unwrap();
+    let calls = directory.path().join("calls");
+    let runtime = HostScript::default()
+        .set("calls", calls.to_str().unwrap())
+        .then(r#"save() { echo "$1" >>"$calls"; printf %s "$1"; }"#);
+    let from = context("peer", directory.path());
+    let export =
+        async |name: &str| Archive::export(&from, &runtime, &[name.to_owned()]).await.unwrap();
+    let (first, second, other) = tokio::join!(export("a"), export("a"), export("b"));
+    let read = |path: &Path| std::fs::read_to_string(path).unwrap();
+    assert_eq!(read(&calls).lines().count(), 2);
+    assert_eq!(read(&other.path()), "b");
+    let path = second.path();
+    drop(first);
+    assert_eq!(read(&path), "a");
+    drop(second);
+    assert!(!path.exists());
 }
