@@ -90,6 +90,7 @@
                 - layout.architecture == peer.architecture
                 - not started
               timeout: 600
+              vars: {rr_detail: true}
 
             - name: Check for the etcd user
               command: id {{ owner | quote }}
@@ -102,6 +103,7 @@
                 useradd --system --no-create-home --home-dir {{ layout.data_dir | quote }}
                 --shell /usr/sbin/nologin {{ owner | quote }}
               when: user.rc != 0
+              vars: {rr_detail: true}
 
             - name: Write its unit and configuration
               etcd_config:
@@ -116,6 +118,7 @@
                   ETCD_INITIAL_ADVERTISE_PEER_URLS: "{{ me.peer_url }}"
                   ETCD_ADVERTISE_CLIENT_URLS: "{{ me.client_url }}"
               when: not started
+              vars: {rr_detail: true}
 
             - name: Issue its certificates
               pki:
@@ -129,6 +132,7 @@
                 days: "{{ certificates_duration | default(36500) }}"
                 owner: "{{ owner }}"
               when: "'https:' in me.peer_url ~ me.client_url"
+              vars: {rr_detail: true}
 
             # Every member has it, as in Kubespray: whichever host is lost, its replacement can get certificates.
             - name: Copy the CA key
@@ -137,6 +141,7 @@
                 path: "{{ cluster.layout[cluster.etcd.ca_host].ca_key }}"
               when: cluster.etcd.ca_host not in [none, inventory_hostname] and etcd_ca_files is not defined
               no_log: true
+              vars: {rr_detail: true}
 
             # Its unit may run it as a user who cannot create them.
             - name: Create its directories
@@ -147,6 +152,7 @@
                   restorecon "$directory" 2>/dev/null || :
                 done
               when: not started
+              vars: {rr_detail: true}
 
         # After its configuration, which says where its write-ahead log is.
         - name: Move old data aside
@@ -167,6 +173,7 @@
           when:
             - etcd_deployment_type | default('') != 'container'
             - not started and not ansible_check_mode | default(false)
+          vars: {rr_detail: true}
 
         # Facts outlive a round.
         - name: Forget why it could not join before
@@ -248,6 +255,7 @@
             dest: "{{ record }}"
             mode: "0600"
           when: inventory_hostname != restore.host
+          vars: {rr_detail: true}
 
         - name: Start etcd
           etcd_service:
@@ -346,6 +354,7 @@
             dest: "{{ record }}"
             mode: "0600"
           when: not started
+          vars: {rr_detail: true}
 
         - name: Add it to the member list
           etcd_member:
@@ -367,12 +376,14 @@
               ETCD_INITIAL_CLUSTER: "{{ added.initial_cluster }}"
               ETCD_INITIAL_CLUSTER_STATE: existing
           when: not started
+          vars: {rr_detail: true}
 
         - name: Start etcd
           etcd_service:
             state: started
             unit: "{{ unit }}"
             stacked: "{{ cluster.etcd.stacked }}"
+          vars: {rr_detail: true}
 
         - name: Wait until it has caught up, then make it a voter
           etcd_member:
@@ -381,6 +392,7 @@
             host: "{{ inventory_hostname }}"
             retries: "{{ etcd_retries | default(4) }}"
           delegate_to: "{{ cluster.etcd.coordinator }}"
+          vars: {rr_detail: true}
 
         - name: Wait until all members are healthy
           etcd_health:

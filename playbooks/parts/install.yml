@@ -15,12 +15,14 @@
         proxy: "{{ not me.control_plane }}"
       register: installed
       timeout: 1800
+      vars: {rr_detail: true}
 
     - name: Load the same kernel modules
       modprobe:
         name: "{{ item }}"
         persistent: present
       loop: "{{ installed.kernel_modules }}"
+      vars: {rr_detail: true}
 
     - name: Apply the same sysctl settings
       sysctl:
@@ -30,6 +32,7 @@
       loop: "{{ installed.sysctls | dict2items }}"
       loop_control:
         label: "{{ item.key }}"
+      vars: {rr_detail: true}
 
     # Also for units that a run has copied that was cut off.
     - name: Reload systemd
@@ -42,6 +45,7 @@
         state: "{{ 'restarted' if installed.changed else 'started' }}"
         enabled: true
       loop: "{{ installed.services }}"
+      vars: {rr_detail: true}
 
     # Workload images only with -e node_images=all; otherwise the kubelet pulls them from their registry.
     - name: Copy the images that every node needs

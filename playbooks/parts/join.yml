@@ -51,6 +51,7 @@
   gather_facts: false
   become: true
   vars:
+    rr_about: kube.joining
     rr_phase: Join the nodes
   tasks:
     - name: Add their addresses to IPAddressAllow
@@ -94,6 +95,7 @@
         path: /var/lib/rrecover
         state: directory
         mode: "0700"
+      vars: {rr_detail: true}
 
     - name: Find its default address
       setup:
@@ -110,6 +112,7 @@
         api_server: "{{ coordinator.address }}"
         signing_dir: "{{ kube_signing_dir | default(omit) }}"
       when: adds_member
+      vars: {rr_detail: true}
 
     # An unreachable member still counts towards quorum, so this is checked before it is added.
     - name: Check that members and this host reach each other
@@ -126,6 +129,7 @@
         content: "{{ run_id }}\n"
         dest: /var/lib/rrecover/joining
         mode: "0600"
+      vars: {rr_detail: true}
 
     # So a later run knows that it is healthy, even if the inventory still lists it as broken.
     - name: Record that this run adds its etcd member
@@ -134,6 +138,7 @@
         dest: /var/lib/rrecover/joined
         mode: "0600"
       when: cluster.etcd.stacked and me.control_plane
+      vars: {rr_detail: true}
 
     - name: Join
       block:
@@ -269,6 +274,7 @@
             extras: true
           register: extras
           timeout: 600
+          vars: {rr_detail: true}
 
         # The node works without them.
         - name: Make the same sysctl settings permanent
@@ -281,6 +287,7 @@
           loop_control:
             label: "{{ item.key }}"
           ignore_errors: true
+          vars: {rr_detail: true}
 
         - name: Update the trust store
           shell: update-ca-certificates || update-ca-trust extract
@@ -295,6 +302,7 @@
             daemon_reload: true
           loop: "{{ extras.timers }}"
           when: not ansible_check_mode
+          vars: {rr_detail: true}
 
         - name: Name what was not copied
           debug:
@@ -309,6 +317,7 @@
       register: installed_kubeconfig
       changed_when: installed_kubeconfig.stdout != ''
       when: me.control_plane
+      vars: {rr_detail: true}
 
     - name: Wait until the node is ready
       kube_node:
@@ -372,3 +381,4 @@
       file:
         path: /var/lib/rrecover/joining
         state: absent
+      vars: {rr_detail: true}

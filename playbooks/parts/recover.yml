@@ -15,7 +15,7 @@
 #   join     etcd is healthy, but nodes are missing          -> 10
 #
 # On the screen, consecutive plays with the same `rr_phase` are one phase. After a play with `rr_brings_back`, the outage
-# of what it names is over.
+# of what it names is over. The changes of a task with `rr_detail` are shown only with `-v`.
 #
 # Data is never deleted: it is moved to <data directory>.rrecover-<run>, or if the data directory is a mount
 # point, to <data directory>/rrecover-<run>. Both are on the same disk.
@@ -287,6 +287,7 @@
           ETCD_INITIAL_CLUSTER_STATE: existing
           ETCD_INITIAL_CLUSTER_TOKEN: "{{ restore.token }}"
       when: not restore.at_once and etcd_deployment_type | default('') != 'server'
+      vars: {rr_detail: true}
 
     - name: Start etcd
       etcd_service:
@@ -295,6 +296,7 @@
         stacked: "{{ omit if cluster.etcd.operator else cluster.etcd.stacked }}"
         manifest_dir: "{{ place.manifest_dir | default(omit, true) }}"
       when: not restore.at_once
+      vars: {rr_detail: true}
 
     # etcdctl that asks before that waits for seconds. Why it doesn't start is told by the next task.
     - name: Wait until it listens

@@ -22,6 +22,7 @@
           ETCD_INITIAL_CLUSTER_STATE: existing
           ETCD_INITIAL_CLUSTER_TOKEN: "{{ cluster.etcd.unwritten_token or omit }}"
       when: etcd_deployment_type | default('') != 'server'
+      vars: {rr_detail: true}
 
     - name: Enable etcd at boot
       etcd_service:

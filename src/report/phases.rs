@@ -13,6 +13,9 @@ const BRINGS_BACK: &str = "rr_brings_back";
 /// `etcd.dead`.
 const ABOUT: &str = "rr_about";
 
+/// The variable of a task that is a detail of its phase: the screen shows its changes only with `-v`.
+const DETAIL: &str = "rr_detail";
+
 /// Consecutive plays with one purpose.
 #[derive(Debug)]
 pub(super) struct Phase {
@@ -30,6 +33,8 @@ pub(super) struct Play {
     pub(super) brings_back: Option<String>,
     /// Its tasks whose purpose is their message.
     pub(super) messages: Vec<String>,
+    /// Its tasks whose changes are not shown. A destructive task is never one of them.
+    pub(super) details: Vec<String>,
 }
 
 /// The phases of a plan in order, without the plays that have nothing to do.
@@ -44,11 +49,14 @@ pub(super) fn of(plan: &Plan, decision: &Decision) -> Vec<Phase> {
         let Some(phase) = phases.last_mut() else { continue };
         let own = || play.hosts().map(str::to_owned).collect();
         phase.hosts.extend(variable(ABOUT).map_or_else(own, |list| hosts_in(decision, &list)));
-        let messages = play.tasks().into_iter().filter(|task| task.module == "debug");
+        let names = |is: fn(&PlannedTask) -> bool| {
+            play.tasks().into_iter().filter(|task| is(task)).map(|task| task.name.clone()).collect()
+        };
         phase.plays.push(Play {
             name: play.name.clone(),
             brings_back: variable(BRINGS_BACK),
-            messages: messages.map(|task| task.name.clone()).collect(),
+            messages: names(|task| task.module == "debug"),
+            details: names(|task| task.task.vars.contains_key(DETAIL) && !task.destructive),
         });
     }
     phases

@@ -73,13 +73,20 @@ impl Progress {
     fn flush(&mut self) {
         let changes = std::mem::take(&mut self.changes);
         let Some(first) = changes.first() else { return };
-        let hosts: Vec<String> = changes.iter().map(|one| one.host.clone()).collect();
+        let mut hosts: Vec<String> = changes.iter().map(|one| one.host.clone()).collect();
+        hosts.sort();
+        hosts.dedup();
+        let items = changes.iter().filter_map(|one| Some(one.item.as_ref()?.as_str()?.to_owned()));
+        let task = match some(&items.collect::<Vec<_>>()) {
+            items if items.is_empty() || first.msg.contains(&items) => first.task.clone(),
+            items => format!("{} [{items}]", first.task),
+        };
         let Some(columns) = self.human.terminal.columns() else {
-            let what = harmless(&format!("{}: {}", hosts.join(", "), first.task));
+            let what = harmless(&format!("{}: {task}", hosts.join(", ")));
             return self
                 .say(format!("  changed {what}: {}", message(first)).trim_end_matches(": "));
         };
-        let line = format!("  {} ({})", first.task, some(&hosts));
+        let line = format!("  {task} ({})", some(&hosts));
         let with_message = format!("{line}: {}", first.msg);
         let telling = changes.iter().all(|one| message(one) == first.msg)
             && !first.msg.is_empty()
@@ -124,12 +131,14 @@ impl Progress {
     fn result(&mut self, result: &HostResult) {
         let play = self.at.map(|(phase, play)| &self.phases[phase].plays[play]);
         let is_message = play.is_some_and(|play| play.messages.contains(&result.task));
+        let is_detail = play.is_some_and(|play| play.details.contains(&result.task));
         let (text, seen) = (message(result), self.human.terminal.columns().is_some());
         match result.status {
             Status::Ok if is_message => {
                 text.lines().for_each(|line| self.say(&format!("  {line}")));
             }
             Status::Ok | Status::Skipped => {}
+            Status::Changed if is_detail => {}
             Status::Changed => {
                 let differs = |first: &HostResult| {
                     first.task != result.task || (!seen && message(first) != text)
@@ -189,7 +198,9 @@ impl Reporter for Progress {
     fn event(&mut self, event: &Event) {
         match event {
             Event::RunStarted { run, .. } => {
-                self.human.terminal.talk("");
+                if self.human.terminal.columns().is_some() {
+                    self.human.terminal.talk("");
+                }
                 self.say(&format!("RUN {run}"));
             }
             Event::PlayStarted { play, .. } => self.start_play(play),

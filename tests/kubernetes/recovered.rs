@@ -59,6 +59,9 @@ async fn quorum_is_lost_and_two_control_planes_are_new() {
     let said = ran.says(" ago)").says("outage: the API was already down").said;
     let (before_members, _) = said.split_once("as a learner").unwrap();
     assert!(before_members.contains("restarted kube-apiserver"), "{said}");
+    // How often a step or a host is reported as slow depends on the machine.
+    let is_wait = |line: &str| line.contains("still running") || line.contains("slow to answer");
+    assert!(said.lines().filter(|line| !is_wait(line)).count() <= 50, "{said}");
 
     for host in &all[..3] {
         assert_eq!(known(&cluster, host, &all[2..]).await, before, "{host}");

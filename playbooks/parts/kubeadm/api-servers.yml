@@ -28,6 +28,7 @@
         name: kubelet
         state: restarted
       when: anew
+      vars: {rr_detail: true}
 
     - name: Update or restart the API server
       static_pod:
@@ -47,3 +48,4 @@
       loop: [kube-controller-manager, kube-scheduler]
       when: anew
       timeout: 600
+      vars: {rr_detail: true}
