@@ -3,6 +3,7 @@
 use crate::bootstrapped::lose_all;
 use crate::crash_matrix::{CrashMatrix, kill_at_every_record};
 use crate::cut_off::start_until_step;
+use crate::escalation::Become;
 use crate::rehearsal::Rehearsal;
 use rrecover::lab::{Fault, Kubernetes, Spec};
 
@@ -10,6 +11,7 @@ slow!(
     killed_while_a_worker_leaves_and_joins,
     a_join_is_finished_that_was_cut_off_within_its_task,
     killed_while_a_control_plane_leaves_and_is_recovered,
+    killed_while_the_survivor_serves_first,
     killed_while_a_cluster_comes_back_from_its_backup_alone
 );
 
@@ -86,6 +88,28 @@ async fn killed_while_a_control_plane_leaves_and_is_recovered() {
     cluster.wait_ready(&all).await.unwrap();
     assert_eq!(members(&cluster).await, 2);
     cluster.kubectl("node2", "get secret before").await.unwrap();
+}
+
+/// Two of three control planes are new. Each host has another way to become root.
+async fn killed_while_the_survivor_serves_first() {
+    let mut cluster = Rehearsal::with("killed-quorum", spec(3, 0)).await;
+    let all = ["node1", "node2", "node3"];
+    cluster.wait_ready(&all).await.unwrap();
+    cluster.kubectl("node1", "create secret generic before --from-literal=a=b").await.unwrap();
+    for host in &all[1..] {
+        cluster.inflict(host, Fault::Replace).await.unwrap();
+    }
+    for (host, method) in all.into_iter().zip([Become::Requiretty, Become::Su, Become::Doas]) {
+        method.set_up(&cluster, host).await;
+    }
+    kill_at_every_record(&cluster, &["recover-control-plane"]);
+    cluster.wait_ready(&all).await.unwrap();
+    let members = cluster.etcdctl("node1", "member list").await.unwrap();
+    assert_eq!(members.lines().filter(|line| line.ends_with("false")).count(), 3, "{members}");
+    for host in all {
+        cluster.kubectl(host, "get secret before").await.unwrap();
+    }
+    cluster.recover(&[]).exits(0).says("no changes needed");
 }
 
 async fn killed_while_a_cluster_comes_back_from_its_backup_alone() {

@@ -14,6 +14,9 @@ mod keys;
 #[path = "../support/cut_off.rs"]
 mod cut_off;
 
+#[path = "../support/escalation.rs"]
+mod escalation;
+
 #[path = "../support/evidence.rs"]
 mod evidence;
 

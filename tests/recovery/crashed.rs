@@ -2,6 +2,7 @@
 
 use super::crash_matrix::{CrashMatrix, JOIN, assert_hosts_match, hosts};
 use super::cut_off::{hosts_of_step, kill_when};
+use super::escalation::Become;
 use super::killed::RECOVER;
 use super::on_one_version;
 use super::rehearsal::{ALL, Rehearsal};
@@ -20,6 +21,7 @@ on_one_version!(slow:
     killed_while_a_member_leaves,
     killed_while_it_starts_anew_from_a_backup,
 );
+slow!(killed_on_hosts_with_requiretty, killed_on_hosts_with_su, killed_on_hosts_with_doas);
 
 /// `inflict` breaks a cluster, and gives the playbook's variable if it needs one. `members` are what it ends with.
 async fn matrix(
@@ -83,6 +85,30 @@ async fn lose_quorum(lab: &mut Rehearsal) -> Option<String> {
 
 async fn killed_with_quorum_lost(version: EtcdVersion) {
     matrix(("lost", version), RECOVER, &ALL, lose_quorum).await;
+}
+
+/// The matrix of a lost quorum, on hosts where this is the only way to become root.
+async fn killed_on_hosts_with(tag: &str, method: Become) {
+    let lose = async |lab: &mut Rehearsal| {
+        lab.lose(&ALL[1..]).await;
+        for host in ALL {
+            method.set_up(lab, host).await;
+        }
+        None
+    };
+    matrix((tag, crate::NEWEST), RECOVER, &ALL, lose).await;
+}
+
+async fn killed_on_hosts_with_requiretty() {
+    killed_on_hosts_with("tty", Become::Requiretty).await;
+}
+
+async fn killed_on_hosts_with_su() {
+    killed_on_hosts_with("su", Become::Su).await;
+}
+
+async fn killed_on_hosts_with_doas() {
+    killed_on_hosts_with("doas", Become::Doas).await;
 }
 
 async fn killed_at_four_points_with_quorum_lost(version: EtcdVersion) {

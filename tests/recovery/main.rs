@@ -23,6 +23,9 @@ mod checkout;
 #[path = "../support/cut_off.rs"]
 mod cut_off;
 
+#[path = "../support/escalation.rs"]
+mod escalation;
+
 #[path = "../support/evidence.rs"]
 mod evidence;
 
