@@ -45,7 +45,7 @@ test-peers: setup
 		--test template_differential --test inventory_differential --test facts_differential -- --skip needs_checkout_of_
 
 # Times recoveries beside the same by hand, and the engine beside other tools, which it installs outside of this tree, and
-# writes docs/evidence/performance.md. An hour and a half on a machine that does nothing else, and 60 GB of disk.
+# writes docs/evidence/performance.md. Three hours on a machine that does nothing else, and 60 GB of disk.
 # RRECOVER_KUBESPRAY is a checkout of Kubespray, for the comparison with it.
 bench: setup
 	cargo build --release --locked --features test-hosts --bin rrecover --example floor --example writer

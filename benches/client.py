@@ -18,7 +18,7 @@ class Client:
     """An administrator who writes through the first host: to its API server, or to etcd if there is none."""
 
     def __init__(self, lab: Lab) -> None:
-        self.address = lab.on("node1", "hostname -I").split()[0]
+        self.address = lab.address("node1")
         if kubeconfig := lab.on("node1", "cat /etc/kubernetes/admin.conf 2>/dev/null || :"):
             ca, *own = (b64decode(data).decode() for data in re.findall(r"-data: (\S+)", kubeconfig))
             self.port, self.path = 6443, "/api/v1/namespaces/default/configmaps"

@@ -12,10 +12,17 @@ import time
 from pathlib import Path
 
 DEADLINE = 3600
+# The round-trip time of the slow network, in milliseconds.
+LATENCY = 30
 DELAY = Path(__file__).resolve().parent / "delay.py"
 FILL = Path(__file__).resolve().parent / "fill-etcd.sh"
-# Lets etcdctl talk to the host's member.
-ETCD = "set -eu; set -a; . /etc/etcd.env; set +a; "
+# Lets etcdctl talk to the host's member. With kubeadm's etcd, the binaries are those of its pod.
+ETCD = (
+    "set -eu; set -a; if [ -f /etc/etcd.env ]; then . /etc/etcd.env; else pki=/etc/kubernetes/pki/etcd; "
+    "PATH=$PATH:/proc/$(pgrep -x etcd)/root/usr/local/bin ETCD_NAME=$(hostname) ETCD_DATA_DIR=/var/lib/etcd "
+    "ETCD_INITIAL_ADVERTISE_PEER_URLS=https://$(hostname -I | cut -d' ' -f1):2380 ETCDCTL_CACERT=$pki/ca.crt "
+    "ETCDCTL_CERT=$pki/healthcheck-client.crt ETCDCTL_KEY=$pki/healthcheck-client.key; fi; set +a; "
+)
 
 
 class Lab:
@@ -56,6 +63,10 @@ class Lab:
         with subprocess.Popen(cat, stdout=subprocess.PIPE) as stdin, open(target or said, "wb") as stdout:
             subprocess.run(ssh, stdin=stdin.stdout, stdout=stdout, check=True, timeout=DEADLINE)
         return None if target else said.read_text()
+
+    def address(self, host):
+        """A host's address."""
+        return re.search(rf"^Host {host}\b.*\s+HostName (\S+)", (self.work / "lab/ssh_config").read_text(), re.MULTILINE)[1]
 
     def add_latency(self, milliseconds):
         """Adds this round-trip time to all SSH connections."""

@@ -24,4 +24,6 @@ def table(rows):
 
 def spread(seconds):
     """The median, and in brackets the least and the most."""
+    if len(seconds) == 1:
+        return f"{seconds[0]:.1f}"
     return f"{statistics.median(seconds):.1f} ({min(seconds):.1f}–{max(seconds):.1f})"

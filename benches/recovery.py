@@ -13,87 +13,32 @@ import re
 import shlex
 import statistics
 import sys
-from concurrent.futures import ThreadPoolExecutor
 
 import page
 from client import Client
-from lab import ETCD, busy, timed, up
+from lab import ETCD, LATENCY, busy, timed, up
+from manual import HEALTHY, keep_member, replace_member, restore_members
 
 ROUNDS = 3
 # Of etcd, in MiB.
 LARGE = 1024
-# The round-trip time of the slow network, in milliseconds.
-LATENCY = 30
 TWO = ["node2", "node3"]
 SECTION = """\
 Hosts are permanently lost, and empty ones have replaced them; all are behind a bastion. The *manual baseline* is a script that knows
 what was lost and has copies of all the hosts' files, including keys. It probes nothing, verifies nothing and keeps no old data. Both
-start once etcd has noticed the loss, which takes one or two election timeouts. They alternate three times, and all members must have
-the same keys afterwards. Times are in seconds: median (minimum–maximum). The last two columns are from the median run;
+start once etcd has noticed the loss, which takes one or two election timeouts. They alternate, and all members must have
+the same keys afterwards. Times are in seconds: median (minimum–maximum) of three runs, or the time of one. The last two columns are from the median run;
 `rrecover runs show --timeline` shows the tasks of any run. A client tries to write four times a second. The 30 ms are added to the
 round-trip time of SSH, not to that between members.
 
 """
-# Where a member's programs, settings and certificates are.
-FILES = "usr/local/bin/etcd usr/local/bin/etcdctl usr/local/bin/etcdutl etc/etcd.env etc/systemd/system/etcd.service etc/ssl/etcd"
-UNPACK = "{ id etcd 2>&1 || useradd --system etcd; } >/dev/null; tar -C / -xf -; chown -R etcd /etc/ssl/etcd"
-START = "chown -R etcd: $ETCD_DATA_DIR; systemctl daemon-reload; systemctl enable --now --no-block etcd 2>/dev/null"
-RESTORE = (
-    "rm -rf $ETCD_DATA_DIR; etcdutl snapshot restore /root/by-hand.db --data-dir $ETCD_DATA_DIR --name $ETCD_NAME "
-    "--initial-cluster $ETCD_INITIAL_CLUSTER --initial-advertise-peer-urls $ETCD_INITIAL_ADVERTISE_PEER_URLS "
-    "--initial-cluster-token by-hand --bump-revision 1000000000 --mark-compacted >/dev/null 2>&1; "
-)
-# All members answer, and have the same data.
-HEALTHY = (
-    "until etcdctl endpoint health --cluster >/dev/null 2>&1 && etcdctl endpoint hashkv --cluster 2>/dev/null | "
-    "awk -F, '{ seen[$2] = 1 } END { for (hash in seen) count++; exit !(NR == 3 && count == 1) }'; do sleep 0.1; done"
-)
-
-
-def lost_by_hand(lab, new):
-    """The survivor's snapshot, restored on all members at once."""
-    snapshot = lab.work / "by-hand.db"
-    lab.on("node1", f"{ETCD} etcdctl snapshot save /root/by-hand.db >/dev/null 2>&1; systemctl stop etcd; cat /root/by-hand.db", target=snapshot)
-
-    def restore(host):
-        if host in new:
-            lab.on(host, UNPACK, source=lab.work / f"{host}.tar")
-            lab.on(host, "cat >/root/by-hand.db", source=snapshot)
-        lab.on(host, ETCD + RESTORE + START)
-
-    beside(restore, ["node1", *new])
-    lab.on("node1", ETCD + HEALTHY)
-
-
-def kept_by_hand(lab, new):
-    """The lost member is removed, and one in its place is added."""
-    (host,) = new
-    member = f"etcdctl member list | grep ', etcd{host[-1]}, '"
-
-    def replace(where):
-        if where == host:
-            lab.on(host, UNPACK, source=lab.work / f"{host}.tar")
-        else:
-            replaced = f"line=$({member}); url=$(echo \"$line\" | cut -d' ' -f4 | tr -d ,); etcdctl member remove ${{line%%,*}}; "
-            lab.on(where, f"{ETCD} {replaced} until etcdctl member add etcd{host[-1]} --peer-urls=$url; do sleep 0.1; done")
-
-    beside(replace, ["node1", host])
-    joins = "sed -i s/^ETCD_INITIAL_CLUSTER_STATE=.*/ETCD_INITIAL_CLUSTER_STATE=existing/ /etc/etcd.env"
-    lab.on(host, f"{joins}; {ETCD} mkdir -pm 700 $ETCD_DATA_DIR; {START}")
-    lab.on("node1", ETCD + HEALTHY)
-
-
-def beside(do, hosts):
-    """Does it on all hosts at once."""
-    with ThreadPoolExecutor() as pool:
-        list(pool.map(do, hosts))
 
 
 def lose(lab, new):
     """Hosts are lost and reinstalled; their files are kept here for the hand."""
     lab.connect_anew()
     for host in new:
-        lab.on(host, f"tar -C / -cf - {FILES}", target=lab.work / f"{host}.tar")
+        keep_member(lab, host)
         lab.call("lab", "break", "--name", lab.name, host, "--how", "replace")
     # Nobody is there before etcd itself has noticed: it has a leader again, or knows that it has none.
     noticed = "endpoint health 2>&1" if len(new) == 1 else "endpoint status | grep 'no leader'"
@@ -182,8 +127,8 @@ def row(name, pairs):
 def small(lab, suffix):
     """The rows for a nearly empty etcd."""
     lab.on("node1", f"{ETCD} etcdctl put /registry/bench/first value")
-    yield row(f"two of three hosts are new{suffix}", recoveries(lab, lost_by_hand, TWO))
-    yield row(f"one of three hosts is new{suffix}", recoveries(lab, kept_by_hand, ["node3"]))
+    yield row(f"two of three hosts are new{suffix}", recoveries(lab, restore_members, TWO))
+    yield row(f"one of three hosts is new{suffix}", recoveries(lab, replace_member, ["node3"]))
 
 
 def main(rrecover):
@@ -196,7 +141,7 @@ def main(rrecover):
     with up(rrecover, "--etcd", "3") as lab:
         rows += small(lab, "")
         lab.fill(LARGE)
-        rows.append(row(f"two are new, with {LARGE // 1024} GiB of data", recoveries(lab, lost_by_hand, TWO)))
+        rows.append(row(f"two are new, with {LARGE // 1024} GiB of data", recoveries(lab, restore_members, TWO)))
     with up(rrecover, "--flavour", "kube", "--control-plane", "1", "--etcd", "1", "--workers", 2 * ROUNDS) as lab:
         name = "a worker leaves, whose two pods take 3 s to stop"
         rows.append(row(name, removals(lab)))
