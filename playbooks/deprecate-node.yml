@@ -1,4 +1,5 @@
-# Retires workers and infrastructure nodes. OKD's name for `remove-node`: they are drained, reset and deleted.
+# Retires workers and infrastructure nodes. OKD's name for `remove-node`: they are drained, reset (on OKD 3, only
+# stopped) and deleted.
 #
 #   rrecover play deprecate-node -i inventory/mycluster -e node=node4,node5
 - decide: remove-node

@@ -2,7 +2,7 @@
 #
 #   rrecover play maintain-etcd -i inventory/mycluster
 #
-# Members are defragmented one at a time, where it frees enough space, the leader last; never while one is unhealthy.
+# Members with enough unused space are defragmented one at a time, the leader last, and only while all are healthy.
 # When etcd has reached its quota, old revisions are compacted first: every key stays. The run names what fills the
 # database. If etcd is still full, the quota is doubled, up to 8 GiB.
 - name: Free up space in etcd's database

@@ -2,9 +2,9 @@
 #
 #   rrecover play replace-ca -i inventory/mycluster
 #
-# For a CA of kubeadm or Kubespray that has leaked, lost its key, or expires. Pods keep running. The new CA is trusted
-# everywhere before it signs anything, and the old one stays trusted until `rrecover play retire-ca`. A CA that has
-# expired is replaced at once.
+# Use it if a CA of kubeadm or Kubespray is expiring, or if its key has leaked or is lost. Pods keep running.
+# The new CA is trusted everywhere before it signs anything, and the old one stays trusted until
+# `rrecover play retire-ca`. A CA that has expired is replaced at once.
 #
 # Replaced files are kept on each host, in `/var/lib/rrecover/RUN/authority`. etcd's own CA is not changed.
 - decide: replace-ca

@@ -50,7 +50,7 @@ pub struct TargetOptions {
     /// Which host keys to accept [default: `StrictHostKeyChecking` of `ssh_config`, or strict].
     #[arg(long, value_name = "POLICY", value_enum, help_heading = CONNECTION)]
     pub host_keys: Option<HostKeys>,
-    /// Seconds to wait for a connection [default: `ConnectTimeout` of `ssh_config`, or 10].
+    /// Seconds to wait for a connection [default: `ConnectTimeout` of `ssh_config`, or 10; 7 for `diagnose` and recoveries].
     #[arg(short = 'T', long = "timeout", value_name = "SECONDS", help_heading = CONNECTION)]
     pub connect_timeout: Option<u64>,
     /// Seconds to wait for the probe of a slow host [default: 120, but only while the probe makes progress].

@@ -53,7 +53,7 @@ pub struct PlayArgs {
     /// Check playbooks and inventory for mistakes and exit; no host is contacted.
     #[arg(long, group = "only")]
     pub syntax_check: bool,
-    /// Show the output of every task, not only of failed ones.
+    /// Show every step and warning, and the output of every task.
     #[arg(short, long, action = clap::ArgAction::Count)]
     pub verbose: u8,
     /// Output format.

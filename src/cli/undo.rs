@@ -45,7 +45,7 @@ pub(super) struct UndoArgs {
     target: TargetOptions,
     #[command(flatten)]
     shared: StateOption,
-    /// Show the output of every task, not only of failed ones.
+    /// Show every step and warning, and the output of every task.
     #[arg(short, long, action = clap::ArgAction::Count)]
     verbose: u8,
     /// Output format.
