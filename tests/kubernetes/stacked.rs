@@ -7,7 +7,8 @@ use rrecover::lab::{Fault, Kubernetes, Spec};
 
 slow!(
     control_planes_and_their_members_come_back_and_leave_together,
-    a_control_plane_whose_member_cannot_join_weakens_nobody
+    a_control_plane_whose_member_cannot_join_weakens_nobody,
+    a_survivor_whose_kubelet_has_reached_no_api_server_is_restored
 );
 
 /// Nothing of a control plane is left on the host but what was set aside.
@@ -49,11 +50,7 @@ const IMPATIENT: &str = "systemd-run --quiet --unit impatient sh -c 'until grep 
 
 /// kubeadm adds the member itself, and starts it later.
 async fn a_control_plane_whose_member_cannot_join_weakens_nobody() {
-    let whole = Spec::stacked("");
-    let two = |one| Kubernetes { control_plane: 2, workers: 0, ..one };
-    let kubernetes = whole.kubernetes.clone().map(two);
-    let mut cluster = Rehearsal::with("stacked-joining", Spec { kubernetes, ..whole }).await;
-    cluster.wait_ready(&["node1", "node2"]).await.unwrap();
+    let mut cluster = two_control_planes("stacked-joining").await;
     assert_eq!(cluster.add().await.unwrap(), "node3");
     planes(&mut cluster, &["node1", "node2", "node3"], &[]);
     let add = ["play", "add-control-plane", "--yes"];
@@ -79,6 +76,28 @@ async fn a_control_plane_whose_member_cannot_join_weakens_nobody() {
     cluster.rrecover(&add).exits(0).says("VERIFIED");
     assert_eq!(cluster.members_at("node3").await, 3);
     cluster.wait_healthy().await.unwrap();
+}
+
+/// Such a kubelet does not stop a static pod whose manifest is removed.
+async fn a_survivor_whose_kubelet_has_reached_no_api_server_is_restored() {
+    let mut cluster = two_control_planes("stacked-restarted").await;
+    cluster.kubectl("node1", "create configmap before").await.unwrap();
+    cluster.inflict("node2", Fault::Replace).await.unwrap();
+    cluster.on("node1", "pkill -KILL -x kube-apiserver; systemctl restart kubelet").await;
+
+    planes(&mut cluster, &["node1", "node2"], &["node2"]);
+    cluster.recover(&[]).exits(0).says("VERIFIED").says("2 of 2 API servers ready");
+    cluster.kubectl("node2", "get configmap before").await.unwrap();
+}
+
+/// Starts a cluster of two control planes and no worker.
+async fn two_control_planes(tag: &str) -> Rehearsal {
+    let whole = Spec::stacked("");
+    let two = |one| Kubernetes { control_plane: 2, workers: 0, ..one };
+    let kubernetes = whole.kubernetes.clone().map(two);
+    let cluster = Rehearsal::with(tag, Spec { kubernetes, ..whole }).await;
+    cluster.wait_ready(&["node1", "node2"]).await.unwrap();
+    cluster
 }
 
 impl Rehearsal {

@@ -15,7 +15,7 @@ use super::host_script::HostScript;
 use super::service::Service;
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter, SYNC_DISKS};
 use crate::clients::RELABEL;
-use crate::clients::etcdctl;
+use crate::clients::etcdctl::{self, LISTENER};
 use crate::cluster::paths::Deployment;
 use crate::cluster::unsafe_settings::FORCE;
 use crate::transport::quote;
@@ -137,8 +137,11 @@ async fn start_or_stop(
         return Ok(Outcome::changed(format!("would {verb} etcd's {what}")));
     }
     let did = format!("{done} etcd's {what}");
+    let grace = whole_number(args, "grace")?.map(|seconds| seconds.to_string());
     on_host
+        .set("grace", &grace.unwrap_or_default())
         .then("set -eu")
+        .then(LISTENER)
         .then(RELABEL)
         .then(SYNC_DISKS)
         .then(SERVICE)

@@ -1,11 +1,11 @@
 # shellcheck shell=sh
-# Stops and starts etcd, however it is deployed. Requires on_host.sh.
+# Stops and starts etcd, however it is deployed. Requires on_host.sh and listener.sh.
 #
 # A static pod runs while its manifest is in the kubelet's directory. While it is stopped, the manifest and the pod's
 # binaries are kept in /var/lib/rrecover, because the kubelet would run a copy in its own directory. Docker only starts
 # a container at boot if its restart policy says so.
 : inputs "${deployment-} ${kept_programs-} ${kubelet_unit-} ${manifest-} ${pod-} ${programs-} ${stopped_manifest-}"
-: inputs "${unit-}"
+: inputs "${grace-} ${unit-}"
 
 # The service's main process; empty or 0 when there is none.
 etcd_process() {
@@ -67,16 +67,29 @@ stop_etcd() {
 	fi
 	keep_programs
 	[ ! -f "$manifest" ] || move_manifest "$manifest" "$stopped_manifest"
-	tries=0
+	wait_for_pod_to_stop
+}
+
+# Waits until the pod's etcd has exited, and stops it if the kubelet does not. The first thing that a stopping etcd does
+# is to close its client port; it is killed $grace seconds later, by default after the kubelet's grace period.
+wait_for_pod_to_stop() {
+	tries=0 closed=0
 	while process=$(pod_process) && [ -n "$process" ]; do
-		# If the kubelet is not running, kill etcd directly; nothing will restart it.
-		systemctl is-active --quiet "$kubelet_unit" || kill "$process" 2>/dev/null || :
-		[ "$tries" -lt 120 ] || {
-			echo "the kubelet did not stop etcd's pod (process $process)" >&2
+		if nobody_listens; then
+			[ $((closed += 1)) -le "${grace:-30}" ] || kill -KILL "$process" 2>/dev/null || :
+		elif ! systemctl is-active --quiet "$kubelet_unit"; then
+			kill "$process" 2>/dev/null || :
+		elif [ "$tries" = 5 ]; then
+			# A kubelet stops no pod until it has reached an API server, as after a reboot without quorum. Once
+			# restarted, it does not know the pod, so it cannot start etcd again.
+			systemctl restart "$kubelet_unit" >&2 || :
+			kill "$process" 2>/dev/null || :
+		fi
+		[ $((tries += 1)) -le 120 ] || {
+			echo "etcd's pod did not stop (process $process)" >&2
 			return 1
 		}
 		sleep 1
-		tries=$((tries + 1))
 	done
 }
 
