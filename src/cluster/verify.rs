@@ -206,6 +206,7 @@ fn peers(view: &EtcdView<'_>, silent: bool, findings: &mut Vec<String>) {
     }
 }
 
+/// Checks that the removed members are gone, and that no host has joined again as a learner unless the plan says so.
 fn removed(decision: &Decision, view: &EtcdView<'_>, findings: &mut Vec<String>) {
     for dead in &decision.etcd.dead {
         let same = |node: &EtcdNode<'_>| {
@@ -213,7 +214,17 @@ fn removed(decision: &Decision, view: &EtcdView<'_>, findings: &mut Vec<String>)
         };
         if view.members().any(same) {
             findings.push(format!("the dead member {} is still in the member list", dead.id));
+            continue;
         }
+        let is_at = |url: &String| dead.peer_urls.iter().any(|own| same_url(own, url));
+        if view.operated() || decision.etcd.promised.iter().any(|one| is_at(&one.peer_url)) {
+            continue;
+        }
+        let is_back = |node: &&EtcdNode<'_>| {
+            node.member.as_ref().is_some_and(|it| it.learner && it.peer_urls.iter().any(is_at))
+        };
+        let back = view.members().filter(is_back);
+        findings.extend(back.map(|node| format!("{} has joined again as a learner", node.label())));
     }
 }
 

@@ -93,7 +93,21 @@ async fn all_servers_of_k3s_are_lost() {
         .unwrap();
 }
 
-/// The one that leaves counts for the quorum until it is no member any more.
+/// Makes the deletion of node2 take 45 s, which is time enough for its server to restart.
+const SLOW_DELETION: &str = r#"k3s kubectl patch node node2 --type=json \
+    -p '[{"op": "add", "path": "/metadata/finalizers/-", "value": "example.com/slow"}]'
+cat >/run/finalize <<'END'
+until k3s kubectl get node node2 -o yaml | grep -q deletionTimestamp; do sleep 1; done
+sleep 45
+k3s kubectl patch node node2 --type=merge -p '{"metadata": {"finalizers": null}}'
+END
+systemd-run --quiet sh /run/finalize"#;
+
+/// Ends the server once its member is removed, as the loss of a lease does.
+const EXIT: &str = "systemd-run --quiet sh -c 'until [ -e /var/lib/rancher/k3s/server/db/etcd/tombstone ]; \
+                    do sleep 0.2; done; systemctl kill --kill-whom=main --signal=KILL k3s'";
+
+/// The one that leaves counts for the quorum until it is no member any more, and must not join again.
 async fn of_two_servers_of_k3s_one_leaves() {
     let spec = Spec { etcd: 2, layout: Layout::K3s, ..Spec::new("") };
     let lab = Rehearsal::with("k3s-leaves", spec).await;
@@ -101,8 +115,11 @@ async fn of_two_servers_of_k3s_one_leaves() {
         "until [ \"$({KUBECTL} get nodes -o yaml | grep -c '{MEMBER}')\" = 2 ]; do sleep 1; done"
     );
     lab.exec("node1", &members).await.unwrap();
+    lab.exec("node1", SLOW_DELETION).await.unwrap();
+    lab.exec("node2", EXIT).await.unwrap();
     lab.rrecover(&["play", "remove-etcd", "--yes", "-e", "node=node2"]).exits(0).says("VERIFIED");
     assert_eq!(lab.members("node1").await.len(), 1);
     lab.assert_keys("node1").await;
     lab.exec("node2", "! systemctl is-active k3s && ! systemctl is-enabled k3s").await.unwrap();
+    lab.exec("node2", "systemctl show -p Restart k3s | grep -x Restart=always").await.unwrap();
 }

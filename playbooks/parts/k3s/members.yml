@@ -101,6 +101,27 @@
         enabled: true
       timeout: 600
 
+# A server may exit once its member is removed. Restarted by systemd, it would join again, and quorum might depend on it
+# when it is stopped.
+- name: Keep leaving servers from joining again
+  hosts: >-
+    {{ cluster.etcd.retire
+       if cluster.distribution in ['k3s', 'rke2'] and cluster.etcd.embedded and cluster.etcd.action == 'remove' else [] }}
+  gather_facts: false
+  become: true
+  any_errors_fatal: true
+  vars:
+    rr_phase: Remove etcd members
+    drop_in: /run/systemd/system/{{ cluster.layout[inventory_hostname].unit }}.service.d/rrecover.conf
+  tasks:
+    - name: Turn off automatic restarts of the server
+      shell: |
+        set -e
+        mkdir -p {{ drop_in | dirname | quote }}
+        printf '%s\n' '[Service]' Restart=no >{{ drop_in | quote }}
+        systemctl daemon-reload
+      vars: {rr_detail: true}
+
 # The server removes the member of a node that is deleted.
 - name: Remove members that are lost
   hosts: "{{ [cluster.etcd.coordinator] if cluster.distribution in ['k3s', 'rke2'] and cluster.etcd.embedded and cluster.etcd.dead else [] }}"

@@ -1,7 +1,7 @@
 //! Tests `--limit`, the choice of the coordinator, and the verification after a run.
 
 use super::cases;
-use super::lab::{Lab, five, three};
+use super::lab::{Lab, five, lab, three};
 use super::{decided, decision, refusal};
 use crate::cluster::decision::Verification;
 use crate::cluster::paths::Deployment;
@@ -130,6 +130,16 @@ fn a_healthy_cluster_is_what_was_promised() {
 fn a_dead_member_that_is_still_listed_is_found() {
     fails(&broken(), &broken(), "the dead member e3 is still in the member list");
     fails(&broken(), &broken(), "node3 is a voter, but not in the plan");
+}
+
+#[test]
+fn a_removed_member_that_has_joined_again_as_a_learner_is_found() {
+    let mut planned = decision(&broken());
+    // A member that joins again has a new ID.
+    planned.etcd.dead[0].id = "1".to_owned();
+    let after = lab(2).learner("node3");
+    let findings = verify(&planned, &after.status(), &broken().wanted()).findings;
+    assert_eq!(findings, ["node3 has joined again as a learner"]);
 }
 
 #[test]
