@@ -86,10 +86,10 @@
       destructive: true
       undo: systemctl enable --now {{ cluster.layout[inventory_hostname].unit }}, or put the manifest back from /var/lib/rrecover/stopped
 
-    # See `k3s/members.yml`.
+    # A server that would join again had its automatic restarts turned off until now.
     - name: Restore the server's restart policy
       shell: rm -f /run/systemd/system/{{ cluster.layout[inventory_hostname].unit | quote }}.service.d/rrecover.conf && systemctl daemon-reload
-      when: cluster.distribution in ['k3s', 'rke2']
+      when: cluster.etcd.embedded is not none
       vars: {rr_detail: true}
 
     - name: Move its data aside
