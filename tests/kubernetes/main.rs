@@ -42,6 +42,7 @@ mod lone_worker;
 mod moved;
 mod networked;
 mod openshift;
+mod other_port;
 mod owners;
 mod packaged;
 mod recovered;

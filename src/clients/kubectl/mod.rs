@@ -49,6 +49,24 @@ const SPARE: Duration = Duration::from_secs(30);
 /// The polling interval.
 pub(crate) const POLL: Duration = Duration::from_secs(3);
 
+/// Returns the API server's port: the task's argument `name`, else the variable `kube_apiserver_port`, else 6443.
+///
+/// # Errors
+/// The value is not a port.
+pub(crate) fn api_port(
+    context: &Context,
+    args: &Args,
+    name: &'static str,
+) -> Result<u64, ModuleError> {
+    let variable = context.templates.expression("kube_apiserver_port | default(0) | int");
+    let variable = variable.ok().and_then(|port| port.as_u64()).filter(|port| *port > 0);
+    let port = whole_number(args, name)?.or(variable).unwrap_or(DEFAULT_PORT);
+    if !(1..=65535).contains(&port) {
+        return Err(wrong(name, format!("must be a port, not `{port}`")));
+    }
+    Ok(port)
+}
+
 /// The client of one control-plane host, pointed at that host's API server.
 pub(crate) struct Kubectl<'a> {
     pub(crate) context: &'a Context,
@@ -70,12 +88,7 @@ impl<'a> Kubectl<'a> {
         let directory = path_or(context, args, config, config, "/etc/kubernetes")?;
         let kubeconfig = text_or(args, "kubeconfig", &format!("{directory}/admin.conf"))?;
         let kubeconfig = absolute("kubeconfig", &kubeconfig)?;
-        let variable = context.templates.expression("kube_apiserver_port | default(0) | int");
-        let variable = variable.ok().and_then(|port| port.as_u64()).filter(|port| *port > 0);
-        let port = whole_number(args, "kube_apiserver_port")?.or(variable).unwrap_or(DEFAULT_PORT);
-        if !(1..=65535).contains(&port) {
-            return Err(wrong("kube_apiserver_port", format!("must be a port, not `{port}`")));
-        }
+        let port = api_port(context, args, PORT.name)?;
         let client = HostScript::default()
             .set("kubeconfig", &kubeconfig)
             .set("port", &port.to_string())

@@ -161,7 +161,7 @@ impl Join {
             control_plane: args.boolean("control_plane", false)?,
             worker: args.boolean("worker", true)?,
             address,
-            port: whole_number(args, "kube_apiserver_port")?.unwrap_or(6443),
+            port: kubectl::api_port(context, args, kubectl::PORT.name)?,
             like: args.text("like")?,
             proxy_port: whole_number(args, "proxy_port")?,
             limit: whole_number(args, "deadline")?.unwrap_or(DEADLINE),

@@ -16,6 +16,7 @@ use super::host_script::{HostScript, absolute, given, path_or, run_directory, te
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter};
 use crate::clients::RELABEL;
 use crate::clients::etcdctl::bin_dir;
+use crate::clients::kubectl::api_port;
 use crate::transport::{Input, quote};
 use async_trait::async_trait;
 use serde_json::Value;
@@ -139,7 +140,7 @@ impl Pod {
             manifest_dir: path_or(context, args, "manifest_dir", "kube_manifest_dir", &manifests)?,
             config_dir: config,
             bin_dir: bin_dir(context, args)?,
-            port: whole_number(args, "port")?.unwrap_or(6443),
+            port: api_port(context, args, "port")?,
             wait: whole_number(args, "deadline")?.unwrap_or(WAIT),
             graceful: args.boolean("graceful", true)?,
             name,
