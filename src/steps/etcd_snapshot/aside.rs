@@ -1,7 +1,7 @@
 //! Takes a snapshot of a data directory that a run has moved aside.
 
 use super::super::host_script::HostScript;
-use super::{SAVE, SCRATCH, SERVICE, TAKE, commit_script};
+use super::{LISTENER, SAVE, SCRATCH, SERVICE, TAKE, commit_script};
 use crate::clients::data_dir;
 use crate::cluster::layout::Layout;
 use crate::cluster::paths::EtcdPaths;
@@ -26,6 +26,7 @@ pub(crate) async fn snapshot_of_aside<E, F: Future<Output = Result<Output, E>>>(
 ) -> Result<String, E> {
     let script = HostScript::default()
         .then(&layout.script(paths, host))
+        .then(LISTENER)
         .set("data_dir", &layout.data_dir)
         .set("run", run)
         .then(&data_dir::script())
