@@ -4,6 +4,7 @@
 
 use super::{Lookup, Members, WantedHost, address_of, text_of, truth, url_at, wanted};
 use crate::cluster::goal::{Goal, Removal};
+use crate::cluster::paths::env_file;
 use crate::error::Problem;
 use rrecover_playbook::inventory::{Inventory, Variable, Variables};
 use serde_json::{Map, Value, json};
@@ -46,6 +47,7 @@ pub fn variables(inventory: &Inventory, lookup: &Lookup<'_>) -> Result<Option<Va
     let data_dir = format!("{{{{ etcd_events_data_dir | default('/var/lib/{UNIT}') }}}}");
     let variables = [
         ("etcd_unit", json!(UNIT)),
+        ("etcd_env_file", json!(env_file(UNIT))),
         ("etcd_data_dir", json!(data_dir)),
         ("etcd_member_name", by_host(names)),
         ("etcd_peer_url", by_host(peers)),

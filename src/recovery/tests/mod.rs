@@ -386,6 +386,7 @@ fn the_second_etcd_is_on_the_hosts_of_the_first_with_ports_and_files_of_its_own(
     let case = || recover(Cluster::new().off(2)).broken(&[3]);
     assert!(case().session().for_events().unwrap().is_none());
     let first = case().extra("etcd_events_cluster_enabled=true").extra("etcd_data_dir=/data/etcd");
+    let first = first.extra("etcd_env_file=/etc/etcd/etcd.env");
     let second = first.session().for_events().unwrap().unwrap();
     assert!(second.for_events().unwrap().is_none(), "there is no third one");
     let wanted = second.wanted("recover-control-plane", None).unwrap().for_events().unwrap();
