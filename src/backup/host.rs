@@ -40,6 +40,7 @@ impl Host {
         let etcd_files: Vec<&str> = layout.files.iter().map(String::as_str).chain(named).collect();
         let settings = settings(&[
             ("config_dir", &kube.config_dir),
+            ("manifest_dir", &kube.manifest_dir),
             ("kube_cert_dir", &kube.cert_dir),
             ("cert_dir", &etcd.cert_dir),
             ("etcd_cert_dir", &layout.cert_dir),

@@ -1,10 +1,11 @@
 # shellcheck shell=sh
 # Writes this host's etcd and Kubernetes files to standard output as one tar, with their owners, modes,
 # ACLs and SELinux contexts. Missing files are skipped. Variables:
-#   config_dir kube_cert_dir cert_dir env_file
+#   config_dir manifest_dir kube_cert_dir cert_dir env_file
 #   etcd_cert_dir etcd_files    from etcd's configuration
 # The caller also defines node_extras, and adapt_backup, in which distributions add to `files`.
 : inputs "${cert_dir-} ${config_dir-} ${env_file-} ${etcd_cert_dir-} ${etcd_files-} ${kube_cert_dir-}"
+: inputs "${manifest_dir-}"
 
 # What services read beside it; it may name this host.
 environment() {
@@ -22,7 +23,7 @@ extras() {
 files='' temporary=''
 adapt_backup
 list() {
-	for path in "$config_dir" "$kube_cert_dir" "$cert_dir" "$etcd_cert_dir" "$env_file" \
+	for path in "$config_dir" "$manifest_dir" "$kube_cert_dir" "$cert_dir" "$etcd_cert_dir" "$env_file" \
 		/etc/ssl/etcd /etc/etcd /etc/etcd*.env \
 		/var/lib/kubelet/*.yaml /var/lib/kubelet/kubeadm-flags.env /var/lib/kubelet/pki \
 		/etc/systemd/system/kubelet* /etc/systemd/system/etcd* /etc/systemd/system/containerd* \

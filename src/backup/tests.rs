@@ -183,13 +183,17 @@ fn names(tar: &std::path::Path) -> Vec<String> {
 
 #[cfg(feature = "test-hosts")]
 #[tokio::test]
-async fn a_directory_behind_a_link_is_saved_with_it() {
+async fn a_directory_behind_a_link_and_manifests_elsewhere_are_saved() {
     let scratch = tempfile::tempdir().unwrap();
     let (data, link) = (scratch.path().join("data"), scratch.path().join("kubernetes"));
     std::fs::create_dir_all(data.join("ssl")).unwrap();
     std::fs::write(data.join("ssl/ca.key"), "secret").unwrap();
     symlink(&data, &link).unwrap();
+    let manifests = scratch.path().join("manifests");
+    std::fs::create_dir(&manifests).unwrap();
+    std::fs::write(manifests.join("etcd.yaml"), "kind: Pod").unwrap();
     let kube = KubePaths {
+        manifest_dir: manifests.display().to_string(),
         config_dir: link.display().to_string(),
         cert_dir: link.join("ssl").display().to_string(),
         ..KubePaths::default()
@@ -209,7 +213,7 @@ async fn a_directory_behind_a_link_is_saved_with_it() {
     let archive = scratch.path().join("files.tar");
     std::fs::write(&archive, tar).unwrap();
     let names = names(&archive);
-    for path in [link, data.join("ssl/ca.key")] {
+    for path in [link, data.join("ssl/ca.key"), manifests.join("etcd.yaml")] {
         let path = path.display().to_string();
         assert!(names.iter().any(|name| *name == path[1..]), "{path} is not in {names:?}");
     }
