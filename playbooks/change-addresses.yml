@@ -111,6 +111,7 @@
   become: true
   any_errors_fatal: true
   vars:
+    layout: "{{ cluster.layout[inventory_hostname] }}"
     is_member: "{{ inventory_hostname in cluster.etcd.promised | map(attribute='host') }}"
     is_control_plane: "{{ inventory_hostname in cluster.kube.control_plane }}"
   tasks:
@@ -139,10 +140,13 @@
       changed_when: routes.stdout != ''
 
     - name: Restart etcd
-      service:
-        name: "{{ item | basename | splitext | first }}"
+      systemd:
+        name: "{{ item }}"
         state: restarted
-      loop: "{{ rewritten.unread | select('match', '/etc/etcd[^/]*[.]env$') | list }}"
+        daemon_reload: true
+      loop: >-
+        {{ ([layout.unit] if is_member and rewritten.unread | intersect(layout.files + [layout.members_file]) else [])
+           + (['etcd-events'] if 'etcd-events' in rewritten.services else []) }}
 
     - name: Wait until kubeadm's etcd runs with its new address
       static_pod:
@@ -156,7 +160,7 @@
     - name: Change the peer URL
       etcd_member:
         state: readdressed
-        env_file: "/etc/{{ item }}.env"
+        env_file: "{{ '/etc/etcd-events.env' if item == 'etcd-events' else omit }}"
       loop: "{{ ['etcd'] + (['etcd-events'] if etcd_events_cluster_enabled | default(false) | bool else []) }}"
       when: is_member
       timeout: 300

@@ -15,7 +15,7 @@
     - name: Copy the key from a member
       peer_copy:
         from: "{{ cluster.etcd.ca_host }}"
-        path: "{{ cluster.layout[inventory_hostname].cert_dir }}/ca-key.pem"
+        path: "{{ cluster.layout[cluster.etcd.ca_host].ca_key }}"
       when: inventory_hostname != cluster.etcd.ca_host
       no_log: true
 - import_playbook: parts/kubeadm.yml

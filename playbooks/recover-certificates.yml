@@ -37,7 +37,7 @@
     - name: Copy the CA key
       peer_copy:
         from: "{{ cluster.kube.renew.etcd_ca_host }}"
-        path: "{{ cluster.layout[inventory_hostname].cert_dir }}/ca-key.pem"
+        path: "{{ cluster.layout[cluster.kube.renew.etcd_ca_host].ca_key }}"
       when: >-
         inventory_hostname in groups.etcd and inventory_hostname != cluster.kube.renew.etcd_ca_host
         and etcd_ca_files is not defined

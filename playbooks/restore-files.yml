@@ -58,7 +58,7 @@
       etcd_health:
         state: quorum
         deadline: 120
-      when: "'etcd' in restored.services | default([])"
+      when: restored.read_by_etcd | default(false)
 
     - name: Remove the restart mark
       file:

@@ -17,7 +17,8 @@
     release: "{{ etcd_programs | realpath }}"
     old: "{{ installed.stdout | regex_search('[0-9.]+') }}"
     new: "{{ given.stdout | regex_search('[0-9.]+') }}"
-    units: "{{ ['etcd', 'etcd-events'] if etcd_events_cluster_enabled | default(false) | bool else ['etcd'] }}"
+    units: >-
+      {{ [etcd_unit | default('etcd')] + (['etcd-events'] if etcd_events_cluster_enabled | default(false) | bool else []) }}
   tasks:
     - name: Stop if etcd is in an image
       fail:

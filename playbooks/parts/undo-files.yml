@@ -70,7 +70,9 @@
               static_pod:
                 name: "{{ item }}"
                 state: current
-                reads: "{{ put_back.unread | select('search', '^/etc/kubernetes/|[.](crt|key|pem|pub)$') | list }}"
+                reads: >-
+                  {{ put_back.unread | select('search', '^' ~ kube_config_dir | default('/etc/kubernetes') | regex_escape ~ '/|[.](crt|key|pem|pub)$')
+                     | list }}
               loop: [kube-apiserver, kube-controller-manager, kube-scheduler]
               when: healthy_before.api_server is not none
               ignore_errors: "{{ not healthy_before.api_server }}"

@@ -5,7 +5,7 @@ use super::keys::Keys;
 use super::rehearsal::{ALL, Rehearsal};
 use crate::{NEWEST, OLDEST};
 use futures_util::future::join_all;
-use rrecover::lab::EtcdVersion;
+use rrecover::lab::{EtcdVersion, etcd_programs};
 use std::process::Command;
 use std::time::{Duration, Instant};
 
@@ -19,6 +19,7 @@ slow!(
     an_allowed_common_name,
     a_ca_whose_key_is_elsewhere,
     an_exported_playbook_moves_the_data_that_the_host_has,
+    files_and_addresses_change_where_the_host_has_them,
 );
 crate::on_one_version!(slow: authentication);
 
@@ -295,4 +296,57 @@ async fn an_exported_playbook_moves_the_data_that_the_host_has() {
     lab.rrecover(&["play", playbook.to_str().unwrap(), "--yes"]).exits(0);
     assert_whole(&lab).await;
     on(&lab, "node3", "ls /srv/data.rrecover-*/member/wal").await;
+}
+
+/// No path and no name is the default, and the inventory does not say so. The peer certificates expire in nine days.
+async fn files_and_addresses_change_where_the_host_has_them() {
+    let script = r"mkdir /opt/store; variables >/opt/store/env
+        sed -i '/^ExecStart/i EnvironmentFile=/opt/store/env' $unit
+        name=store; mv $unit /etc/systemd/system/$name.service
+        cd /etc/etcd/pki; openssl x509 -in peer.crt -x509toreq -key peer.key -copy_extensions copy -out /run/request
+        printf '%s\n' [ca] default_ca=it [it] database=/run/issued rand_serial=yes policy=names copy_extensions=copy \
+            default_md=sha256 [names] commonName=supplied >/run/ca.conf; : >/run/issued
+        openssl ca -batch -notext -config /run/ca.conf -cert ca.crt -keyfile ca.key -outdir /run -in /run/request \
+            -startdate 20200101000000Z -days 9 -out peer.crt";
+    let lab =
+        staged("elsewhere", EtcdVersion::V3_4, &format!("{RENAME_CERTIFICATES}{script}")).await;
+    let process = async || on(&lab, "node2", "pgrep -x etcd").await;
+
+    let store = tempfile::tempdir().unwrap();
+    let backup = format!("backup={}", lab.back_up("etcd,control-plane", store.path()).display());
+    on(&lab, "node2", "echo ETCD_LOG_LEVEL=error >>/opt/store/env").await;
+    let before = process().await;
+    lab.rrecover(&["play", "restore-files", "--yes", "-e", &backup, "-efiles=/opt/store"]).exits(0);
+    assert_ne!(process().await, before, "etcd has not read the restored file");
+
+    let certificate = async || on(&lab, "node2", "cat /etc/etcd/pki/peer.crt").await;
+    let before = certificate().await;
+    lab.rrecover(&["play", "check-certificates"]).exits(2).says("peer.crt  expires soon");
+    lab.rrecover(&["play", "recover-certificates", "--yes"]).exits(0).says("VERIFIED");
+    assert_ne!(certificate().await, before);
+    lab.rrecover(&["undo", "--yes"]).exits(0);
+    assert_eq!(certificate().await, before);
+
+    let path = lab.inventory_path().join("inventory.ini");
+    let mut inventory = std::fs::read_to_string(&path).unwrap();
+    let mut peer_urls = Vec::new();
+    for host in ALL {
+        let old = &lab.host(host).unwrap().address;
+        let (network, number) = old.rsplit_once('.').unwrap();
+        let new = format!("{network}.1{number}");
+        on(&lab, host, &format!("ip address add {new}/24 dev eth0")).await;
+        inventory = inventory.replace(&format!("ip={old}"), &format!("ip={new}"));
+        peer_urls.push(format!("https://{new}:2380"));
+    }
+    std::fs::write(path, inventory).unwrap();
+    lab.rrecover(&["play", "change-addresses", "--yes"]).exits(0);
+    assert_whole(&lab).await;
+    let members = on(&lab, "node1", &format!("{ETCDCTL} member list")).await;
+    assert!(peer_urls.iter().all(|url| members.contains(url)), "{members}");
+
+    let programs = etcd_programs(EtcdVersion::V3_5).await.unwrap();
+    let programs = format!("etcd_programs={}", programs.display());
+    let before = process().await;
+    lab.rrecover(&["play", "update-etcd", "--yes", "-e", &programs, "-eetcd_unit=store"]).exits(0);
+    assert_ne!(process().await, before, "the old binary still runs");
 }

@@ -173,6 +173,11 @@ impl Layout {
         !self.settings.is_empty()
     }
 
+    /// The paths of the server and peer certificates in etcd's configuration.
+    pub(crate) fn certificates(&self) -> impl Iterator<Item = &str> {
+        ["ETCD_CERT_FILE", "ETCD_PEER_CERT_FILE"].into_iter().filter_map(|key| self.setting(key))
+    }
+
     pub(crate) fn setting(&self, key: &str) -> Option<&str> {
         self.settings.get(key).map(|setting| setting.value.as_str())
     }

@@ -1,7 +1,7 @@
 //! Undoes changes to certificates and configuration. Restores the files that a run saved, one host at a time.
 
 use super::history::{Change, Operation};
-use super::kept::{LISTING, send};
+use super::kept::{LISTING, layout, send};
 use super::{Preparation, Prepared, Undo, refused};
 use crate::cluster::assess;
 use crate::cluster::decision::{Diagnosis, Fix, HostRepair, MemberVerdict};
@@ -122,9 +122,13 @@ async fn survey(
             unseen.push(format!("`{name}` is no longer in the inventory"));
             continue;
         }
-        let script = kept_files_that_differ(&with.session.paths(name)?, runs);
-        let command = Command::new(script).deadline(LISTING);
-        surveys.push(async move { (name, send(with.pool, name, command).await) });
+        let paths = with.session.paths(name)?;
+        let answer = async move {
+            let layout = layout(with.pool, name, &paths).await?;
+            let script = kept_files_that_differ(&layout, &paths, runs);
+            send(with.pool, name, Command::new(script).deadline(LISTING)).await
+        };
+        surveys.push(async move { (name, answer.await) });
     }
     for (name, answer) in join_all(surveys).await {
         match answer {

@@ -23,6 +23,7 @@ use crate::transport::Input;
 use crate::units::RENEW_BEFORE_DAYS;
 use async_trait::async_trait;
 use serde_json::{Value, json};
+use std::collections::HashSet;
 
 pub(super) struct KubeCertificates;
 
@@ -69,17 +70,22 @@ impl Module for KubeCertificates {
 
     async fn run(&self, context: &Context, args: &Args) -> Result<Outcome, ModuleError> {
         let days = whole_number(args, "days")?.unwrap_or(RENEW_BEFORE_DAYS.into());
-        let host = Host {
+        let mut host = Host {
             context,
             args,
             script: places(context, args)?,
             seconds: i64::try_from(days).unwrap_or(i64::MAX).saturating_mul(86_400),
         };
-        let found = host.look().await?;
         if given(args, "state")?.as_deref() == Some("renewed") {
-            return host.renew(&found).await;
+            return host.renew(&host.look().await?).await;
         }
-        Ok(told(found, host.seconds))
+        let layout = etcdctl::layout(context, args).await?;
+        let of_etcd: Vec<&str> = layout.certificates().collect();
+        host.script = host.script.set("more_certificates", &of_etcd.join(" "));
+        let mut found = host.look().await?;
+        let mut paths = HashSet::new();
+        found.retain(|one| paths.insert(one.path.clone()));
+        Ok(told(found, &of_etcd, host.seconds))
     }
 }
 
@@ -187,8 +193,9 @@ impl Host<'_> {
     }
 }
 
-/// Returns an outcome that lists every certificate with its expiry date, earliest first.
-fn told(mut found: Vec<Certificate>, seconds: i64) -> Outcome {
+/// Returns an outcome that lists every certificate with its expiry date, earliest first. `of_etcd` has the paths in etcd's
+/// configuration.
+fn told(mut found: Vec<Certificate>, of_etcd: &[&str], seconds: i64) -> Outcome {
     let now = now();
     found.sort_by_key(|one| one.not_after);
     let ending: Vec<&Certificate> =
@@ -209,7 +216,7 @@ fn told(mut found: Vec<Certificate>, seconds: i64) -> Outcome {
         };
         // For certificates that recover-certificates does not renew, say why.
         let by = match one.issuer() {
-            _ if note.is_empty() || !one.counts() => "",
+            _ if note.is_empty() || !one.counts() || of_etcd.contains(&one.path.as_str()) => "",
             Issuer::Nobody => ": CA certificates are not renewed",
             Issuer::Other => ": must be renewed by its issuer",
             Issuer::Kubeadm | Issuer::Kubelet | Issuer::Etcd | Issuer::Installer => "",

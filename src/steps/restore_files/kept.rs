@@ -5,6 +5,7 @@ use super::super::{Args, Context, Module, ModuleError, Outcome, Parameter};
 use super::{FROM_INPUT, RESTORE, SYNC_DISKS, UNPACK, outcome, settings};
 use crate::clients::RELABEL;
 use crate::clients::etcdctl;
+use crate::cluster::layout::Layout;
 use crate::cluster::paths::EtcdPaths;
 use async_trait::async_trait;
 
@@ -33,27 +34,33 @@ impl Module for KeptFiles {
             let reason = format!("must be run IDs, not `{other}`");
             return Err(ModuleError::Argument { name: "runs".to_owned(), reason });
         }
-        let script = script(settings(context, args)?, &etcdctl::paths(context, args)?, &runs);
+        let (layout, paths) =
+            (etcdctl::layout(context, args).await?, etcdctl::paths(context, args)?);
+        let script = script(settings(context, args)?, &layout, &paths, &runs);
         let output = script.run(context, "restoring the saved files", "cp -a").await?;
-        Ok(outcome(&output.stdout_text(), context, ["restore", "restored"]))
+        Ok(outcome(&output.stdout_text(), context, &layout, ["restore", "restored"]))
     }
 }
 
 /// Returns a read-only script that prints `file PATH` for each file that `kept_files` would restore, and `before PATH`
 /// for each restored file whose services still need a restart after an interrupted run. To refuse, the script exits
 /// with code 3 and prints the reason and the remedy as the last lines of standard error.
-pub(crate) fn kept_files_that_differ(paths: &EtcdPaths, runs: &[String]) -> String {
+pub(crate) fn kept_files_that_differ(
+    layout: &Layout,
+    paths: &EtcdPaths,
+    runs: &[String],
+) -> String {
     let settings = HostScript::default()
         .set("directory", "/var/lib/rrecover/check")
         .set("check", "yes")
         .then("only='' except=''");
-    script(settings, paths, runs).text().to_owned()
+    script(settings, layout, paths, runs).text().to_owned()
 }
 
-fn script(settings: HostScript, paths: &EtcdPaths, runs: &[String]) -> HostScript {
+fn script(settings: HostScript, layout: &Layout, paths: &EtcdPaths, runs: &[String]) -> HostScript {
     settings
         .set("runs", &runs.join(" "))
-        .set("cert_dir", &paths.cert_dir)
+        .set("cert_dir", &layout.cert_dir)
         .set("env_file", &paths.env_file)
         .set("manifest_dir", paths.manifest.rsplit_once('/').map_or("", |(directory, _)| directory))
         .then(RELABEL)

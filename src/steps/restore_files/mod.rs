@@ -11,7 +11,8 @@ pub(super) use own::HostAddresses;
 use super::host_script::{HostScript, run_directory};
 use super::source::Source;
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter, SYNC_DISKS};
-use crate::clients::RELABEL;
+use crate::clients::{RELABEL, etcdctl};
+use crate::cluster::layout::Layout;
 use crate::distribution::Distribution;
 use crate::transport::Input;
 use async_trait::async_trait;
@@ -35,12 +36,13 @@ const UNPACK: &str = include_str!("unpack.sh");
 const RESTORE: &str =
     concat!(include_str!("../peer_copy/architecture.sh"), include_str!("restore.sh"));
 
-/// Paths, each with the service that must be restarted when a file there changes.
-const READ_BY: [(&str, &str); 14] = [
+/// The usual paths, each with the service that must be restarted when a file there changes.
+const READ_BY: [(&str, &str); 15] = [
     ("/etc/default/etcd", "etcd"),
     ("/etc/etcd", "etcd"),
     ("/etc/etcd.env", "etcd"),
     ("/etc/ssl/etcd", "etcd"),
+    ("/etc/etcd-events.env", "etcd-events"),
     ("/etc/containerd", "containerd"),
     ("/etc/crio", "crio"),
     ("/etc/docker", "docker"),
@@ -79,7 +81,9 @@ impl Module for RestoreFiles {
         whole(&src, args)?;
         let unpack = settings(context, args)?.then(FROM_INPUT).then(UNPACK);
         let output = restore(context, args, (unpack, Input::File(src)), Origin::Backup).await?;
-        Ok(outcome(&output, context, ["restore", "restored"]))
+        // Only now: etcd's configuration may have been missing.
+        let layout = etcdctl::layout(context, args).await?;
+        Ok(outcome(&output, context, &layout, ["restore", "restored"]))
     }
 }
 
@@ -102,7 +106,7 @@ async fn restore(
 }
 
 /// Builds the result from the output of `restore.sh`. `verb` holds the present and past tense for the message.
-fn outcome(text: &str, context: &Context, verb: [&str; 2]) -> Outcome {
+fn outcome(text: &str, context: &Context, layout: &Layout, verb: [&str; 2]) -> Outcome {
     let said = |word: &str| -> Vec<&str> {
         text.lines().filter_map(|line| line.strip_prefix(word)).collect()
     };
@@ -115,9 +119,11 @@ fn outcome(text: &str, context: &Context, verb: [&str; 2]) -> Outcome {
         (false, false) => format!("{} {count}", verb[1]),
     };
     let unread = [&files[..], &said("before ")].concat();
+    let services = readers(&unread, layout);
     Outcome { changed: !files.is_empty(), ..Outcome::ok(msg) }
         .with("units", said("unit "))
-        .with("services", readers(&unread))
+        .with("read_by_etcd", services.iter().any(|it| it == "etcd" || *it == layout.unit))
+        .with("services", services)
         .with("unread", unread)
         .with("files", files)
 }
@@ -143,7 +149,9 @@ fn settings(context: &Context, args: &Args) -> Result<HostScript, ModuleError> {
 }
 
 /// Returns the distinct services that read these files. Static pods are omitted, because the kubelet restarts them.
-fn readers(files: &[&str]) -> Vec<String> {
+fn readers(files: &[&str], layout: &Layout) -> Vec<String> {
+    let of_etcd = layout.files.iter().chain([&layout.cert_dir]).filter(|_| layout.has_member());
+    let of_etcd = of_etcd.map(|place| (place.as_str(), layout.unit.as_str()));
     let mut services: Vec<String> = Vec::new();
     for file in files {
         let below = |place: &str| {
@@ -151,13 +159,14 @@ fn readers(files: &[&str]) -> Vec<String> {
         };
         let readers = READ_BY.into_iter().chain(Distribution::all(|one| one.read_by));
         let readers = readers.filter(|(place, _)| below(place)).map(|(_, one)| one);
+        let etcd = of_etcd.clone().filter(|(place, _)| below(place)).map(|(_, unit)| unit);
         let unit = file.strip_prefix("/etc/systemd/system/");
         let unit = unit.and_then(|unit| unit.split_once(".service")).map(|(unit, _)| unit);
         let named = file.strip_prefix("/etc/sysconfig/");
         let named = named.filter(|file| {
             Distribution::all(|one| one.sysconfig).any(|name| file.starts_with(name))
         });
-        for service in readers.chain(unit).chain(named) {
+        for service in readers.map(|one| -> &str { one }).chain(etcd).chain(unit).chain(named) {
             if !services.iter().any(|known| known == service) {
                 services.push(service.to_owned());
             }

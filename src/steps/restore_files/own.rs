@@ -2,8 +2,9 @@
 
 use super::super::{Args, Context, Module, ModuleError, Outcome, Parameter};
 use super::{Origin, UNPACK, outcome, restore, settings};
-use crate::clients::etcdctl::{self, cert_dir};
+use crate::clients::etcdctl;
 use crate::clients::kube_paths::kubernetes_paths;
+use crate::cluster::layout::parent;
 use crate::transport::Input;
 use async_trait::async_trait;
 
@@ -27,13 +28,21 @@ impl Module for HostAddresses {
     }
 
     async fn run(&self, context: &Context, args: &Args) -> Result<Outcome, ModuleError> {
+        let (layout, paths) =
+            (etcdctl::layout(context, args).await?, etcdctl::paths(context, args)?);
         let unpack = kubernetes_paths(context, args)?
-            .set("cert_dir", &cert_dir(context, args)?)
+            .set("kube_cert_dir", parent(&paths.pod_cert_dir))
+            .set(
+                "etcd_paths",
+                &[&[paths.env_file, paths.cert_dir, layout.cert_dir.clone()][..], &layout.files]
+                    .concat()
+                    .join(" "),
+            )
             .then(settings(context, args)?.text())
             // Ignore tar's exit code, which is non-zero if a file changes while it is read.
             .then(&format!("archive() {{ (\n{}) || :; }}", include_str!("own.sh")))
             .then(UNPACK);
         let output = restore(context, args, (unpack, Input::Empty), Origin::Host).await?;
-        Ok(outcome(&output, context, ["change", "changed"]))
+        Ok(outcome(&output, context, &layout, ["change", "changed"]))
     }
 }

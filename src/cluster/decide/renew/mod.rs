@@ -116,6 +116,7 @@ impl<'a> Ending<'_, 'a> {
             };
             draft.confirm.push(format!("renew on {host}: {path}, which expires on {end}{more}"));
         }
+        self.configured(&mut renew, draft);
         self.refused(&mut renew, draft);
         self.unread(&mut renew, draft);
         self.signers(&mut renew)?;
@@ -133,6 +134,28 @@ impl<'a> Ending<'_, 'a> {
                 draft
                     .confirm
                     .push(format!("restart components on {host} that use old certificates"));
+            }
+        }
+    }
+
+    /// Plans to renew the other due certificates in a member's configuration, which may have any name. For one that
+    /// rrecover cannot sign it only warns, so that the rest is still renewed.
+    fn configured(&self, renew: &mut Renewal, draft: &mut DecisionBuilder) {
+        let has_key = grow::ca_host(self.view, None).is_some();
+        for node in self.view.members().filter(|node| node.is_run(Deployment::Host)) {
+            let Some((host, etcd)) = node.host.zip(node.etcd()) else { continue };
+            let mut due = etcd.certificates.iter().filter(|one| {
+                one.is_due(self.kube_view.now(), self.seconds)
+                    && etcd.layout.iter().flat_map(|it| it.certificates()).any(|it| it == one.path)
+                    && !renew.again.get(host).is_some_and(|paths| paths.contains(&one.path))
+            });
+            let Some(first) = due.next().filter(|_| self.within_limit(host)) else { continue };
+            let what =
+                format!("on {host}: {}, which expires on {}", first.path, day(first.not_after));
+            if !has_key || !etcd.certificates.iter().any(|ca| ca.common_name == first.issued_by) {
+                draft.warn(format!("without its CA key, rrecover cannot renew {what}"));
+            } else if renew.etcd.insert(host.to_owned(), self.addresses(host)).is_none() {
+                draft.confirm.push(format!("renew {what}"));
             }
         }
     }
