@@ -6,6 +6,6 @@
 # etcd 3.6 would load, mixed versions, kubelets that are too old for the next Kubernetes, certificates that expire
 # within 30 days, a database near its quota, nodes that are not ready.
 #
-# A rollback needs a backup. With `RRECOVER_BACKUP_STORE` and `RRECOVER_BACKUP_CLUSTER` set as for `rrecover backup`,
+# A rollback needs a backup. If a store is configured, by `rrecover backup init` or in the environment,
 # the newest one must be less than a day old, and `rrecover backup rehearse` must have verified it.
 - decide: check-upgrade

@@ -1,4 +1,4 @@
-# Removes etcd members permanently; their hosts stay in Kubernetes.
+# Removes etcd members permanently; their hosts stay in Kubernetes, except on k3s and RKE2.
 #
 #   rrecover play remove-etcd -i inventory/mycluster -e node=node4,node5
 #

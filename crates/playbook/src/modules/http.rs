@@ -28,7 +28,7 @@ pub(super) const HTTP: &[Parameter] = &[
     Parameter::off("use_gssapi", "use `command: curl --negotiate …`"),
     Parameter::refused(
         "unredirected_headers",
-        "set `follow_redirects: none`, or request the final URL directly",
+        "request the final URL directly; with `uri`, you can also set `follow_redirects: none`",
     ),
 ];
 
