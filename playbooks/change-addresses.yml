@@ -146,7 +146,7 @@
         daemon_reload: true
       loop: >-
         {{ ([layout.unit] if is_member and rewritten.unread | intersect(layout.files + [layout.members_file]) else [])
-           + (['etcd-events'] if 'etcd-events' in rewritten.services else []) }}
+           + (['etcd-events'] if 'etcd-events' in rewritten.etcd_units else []) }}
 
     - name: Wait until kubeadm's etcd runs with its new address
       static_pod:

@@ -30,6 +30,7 @@
         ca_host: "{{ cluster.kube.renew.etcd_ca_host }}"
         cert_dir: "{{ cluster.layout[inventory_hostname].cert_dir }}"
         days: "{{ certificates_duration | default(36500) }}"
+        renew_before: "{{ renew_before | default(30) }}"
         owner: "{{ etcd_owner | default(cluster.layout[inventory_hostname].user or 'etcd') }}"
       register: issued
 

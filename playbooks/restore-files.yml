@@ -13,6 +13,7 @@
   vars:
     archive: "{{ inventory_hostname }}.files.tar"
     manifest: "{{ backup }}/manifest.json"
+    services: "{{ (restored.services | default([]) + restored.etcd_units | default([])) | unique | list }}"
   tasks:
     - name: Check that the backup has a manifest
       fail:
@@ -47,18 +48,18 @@
     - name: Reload systemd
       systemd:
         daemon_reload: true
-      when: restored.changed or restored.services | default([]) | length > 0
+      when: restored.changed or services | length > 0
 
     # What did not run is not started by this.
     - name: Restart the services that use them
       shell: "! systemctl is-active --quiet {{ item | quote }} || systemctl restart {{ item | quote }}"
-      loop: "{{ restored.services | default([]) }}"
+      loop: "{{ services }}"
 
     - name: Wait until etcd has quorum
       etcd_health:
         state: quorum
         deadline: 120
-      when: restored.read_by_etcd | default(false)
+      when: "'etcd' in services or restored.etcd_units | default([]) | length > 0"
 
     - name: Remove the restart mark
       file:

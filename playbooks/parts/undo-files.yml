@@ -50,7 +50,7 @@
                 systemctl is-active --quiet "$unit" || systemctl is-enabled --quiet "$unit" || exit 0
                 systemctl reset-failed "$unit"
                 timeout 60 systemctl restart {{ '--no-block' if healthy_before.etcd is false else '' }} "$unit"
-              loop: "{{ put_back.services }}"
+              loop: "{{ (put_back.services + put_back.etcd_units) | unique | list }}"
               ignore_errors: "{{ healthy_before.repaired }}"
               timeout: 120
 
@@ -70,9 +70,9 @@
               static_pod:
                 name: "{{ item }}"
                 state: current
-                reads: >-
-                  {{ put_back.unread | select('search', '^' ~ kube_config_dir | default('/etc/kubernetes') | regex_escape ~ '/|[.](crt|key|pem|pub)$')
-                     | list }}
+                reads: "{{ put_back.unread | select('search', '^' ~ directory | regex_escape ~ '/|[.](crt|key|pem|pub)$') | list }}"
+              vars:
+                directory: "{{ kube_config_dir | default('/etc/kubernetes') | regex_replace('/+$', '') }}"
               loop: [kube-apiserver, kube-controller-manager, kube-scheduler]
               when: healthy_before.api_server is not none
               ignore_errors: "{{ not healthy_before.api_server }}"

@@ -298,7 +298,7 @@ async fn an_exported_playbook_moves_the_data_that_the_host_has() {
     on(&lab, "node3", "ls /srv/data.rrecover-*/member/wal").await;
 }
 
-/// No path and no name is the default, and the inventory does not say so. The peer certificates expire in nine days.
+/// No path and no name is the default, and the inventory does not say so. The peer certificates expire in 45 days.
 async fn files_and_addresses_change_where_the_host_has_them() {
     let script = r"mkdir /opt/store; variables >/opt/store/env
         sed -i '/^ExecStart/i EnvironmentFile=/opt/store/env' $unit
@@ -307,7 +307,7 @@ async fn files_and_addresses_change_where_the_host_has_them() {
         printf '%s\n' [ca] default_ca=it [it] database=/run/issued rand_serial=yes policy=names copy_extensions=copy \
             default_md=sha256 [names] commonName=supplied >/run/ca.conf; : >/run/issued
         openssl ca -batch -notext -config /run/ca.conf -cert ca.crt -keyfile ca.key -outdir /run -in /run/request \
-            -startdate 20200101000000Z -days 9 -out peer.crt";
+            -startdate 20200101000000Z -days 45 -out peer.crt";
     let lab =
         staged("elsewhere", EtcdVersion::V3_4, &format!("{RENAME_CERTIFICATES}{script}")).await;
     let process = async || on(&lab, "node2", "pgrep -x etcd").await;
@@ -321,8 +321,9 @@ async fn files_and_addresses_change_where_the_host_has_them() {
 
     let certificate = async || on(&lab, "node2", "cat /etc/etcd/pki/peer.crt").await;
     let before = certificate().await;
-    lab.rrecover(&["play", "check-certificates"]).exits(2).says("peer.crt  expires soon");
-    lab.rrecover(&["play", "recover-certificates", "--yes"]).exits(0).says("VERIFIED");
+    let soon = "-erenew_before=60";
+    lab.rrecover(&["play", "check-certificates", soon]).exits(2).says("peer.crt  expires soon");
+    lab.rrecover(&["play", "recover-certificates", "--yes", soon]).exits(0).says("VERIFIED");
     assert_ne!(certificate().await, before);
     lab.rrecover(&["undo", "--yes"]).exits(0);
     assert_eq!(certificate().await, before);

@@ -173,6 +173,12 @@ impl Layout {
         !self.settings.is_empty()
     }
 
+    /// Whether `file` is one of the member's configuration files, or in its certificate directory.
+    pub(crate) fn is_read_by_member(&self, file: &str) -> bool {
+        let is_certificate = file.starts_with(&format!("{}/", self.cert_dir));
+        self.has_member() && (is_certificate || self.files.iter().any(|own| own == file))
+    }
+
     /// The paths of the server and peer certificates in etcd's configuration.
     pub(crate) fn certificates(&self) -> impl Iterator<Item = &str> {
         ["ETCD_CERT_FILE", "ETCD_PEER_CERT_FILE"].into_iter().filter_map(|key| self.setting(key))

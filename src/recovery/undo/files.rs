@@ -5,6 +5,7 @@ use super::kept::{LISTING, layout, send};
 use super::{Preparation, Prepared, Undo, refused};
 use crate::cluster::assess;
 use crate::cluster::decision::{Diagnosis, Fix, HostRepair, MemberVerdict};
+use crate::cluster::layout::Layout;
 use crate::cluster::status::HostStatus;
 use crate::error::{Failure, Kind};
 use crate::playbook;
@@ -24,6 +25,9 @@ struct Host {
     name: String,
     #[serde(skip)]
     files: IndexSet<String>,
+    /// Whether etcd reads one of the files.
+    #[serde(skip)]
+    concerns_etcd: bool,
     /// Whether the host's etcd member is healthy; `None` if there is no member, or no etcd file is restored.
     etcd: Option<bool>,
     /// Whether the host's API server is ready; `None` if there is no API server.
@@ -126,14 +130,17 @@ async fn survey(
         let answer = async move {
             let layout = layout(with.pool, name, &paths).await?;
             let script = kept_files_that_differ(&layout, &paths, runs);
-            send(with.pool, name, Command::new(script).deadline(LISTING)).await
+            let output = send(with.pool, name, Command::new(script).deadline(LISTING)).await;
+            output.map(|output| (layout, output))
         };
         surveys.push(async move { (name, answer.await) });
     }
     for (name, answer) in join_all(surveys).await {
         match answer {
-            Ok(output) if output.success() => hosts.extend(Host::read(name, &output)),
-            Ok(output) => return Err(refusal(operation, name, &output)),
+            Ok((layout, output)) if output.success() => {
+                hosts.extend(Host::read(name, &layout, &output));
+            }
+            Ok((_, output)) => return Err(refusal(operation, name, &output)),
             Err(reason) => unseen.push(reason),
         }
     }
@@ -154,7 +161,7 @@ fn refusal(operation: &Operation, host: &str, output: &Output) -> Failure {
 
 impl Host {
     /// Parses the output of a host's file check; `None` if the host has no file to restore.
-    fn read(name: &str, survey: &Output) -> Option<Self> {
+    fn read(name: &str, layout: &Layout, survey: &Output) -> Option<Self> {
         let text = survey.stdout_text();
         let paths = text
             .lines()
@@ -163,6 +170,9 @@ impl Host {
         (!files.is_empty()).then(|| Self {
             repaired: false,
             name: name.to_owned(),
+            concerns_etcd: files
+                .iter()
+                .any(|file| file.contains("etcd") || layout.is_read_by_member(file)),
             files,
             etcd: None,
             api_server: None,
@@ -171,8 +181,8 @@ impl Host {
 
     fn note_health(&mut self, diagnosis: &Diagnosis, status: Option<&HostStatus>) {
         let own = diagnosis.findings.iter().find(|one| one.host.as_ref() == Some(&self.name));
-        let concerned = self.files.iter().any(|file| file.contains("etcd"));
-        let member = own.filter(|one| concerned && one.verdict != MemberVerdict::NotAMember);
+        let member =
+            own.filter(|one| self.concerns_etcd && one.verdict != MemberVerdict::NotAMember);
         self.etcd = member.map(|one| one.verdict == MemberVerdict::Healthy);
         self.api_server = status.and_then(api_server_is_ready);
     }

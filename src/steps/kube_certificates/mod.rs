@@ -83,8 +83,8 @@ impl Module for KubeCertificates {
         let of_etcd: Vec<&str> = layout.certificates().collect();
         host.script = host.script.set("more_certificates", &of_etcd.join(" "));
         let mut found = host.look().await?;
-        let mut paths = HashSet::new();
-        found.retain(|one| paths.insert(one.path.clone()));
+        let mut seen = HashSet::new();
+        found.retain(|one| seen.insert((one.path.clone(), one.not_after)));
         Ok(told(found, &of_etcd, host.seconds))
     }
 }

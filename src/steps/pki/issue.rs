@@ -149,11 +149,13 @@ impl Issue<'_> {
         let read =
             self.signer.context.must("reading etcd's CA certificate", read).await?.stdout_text();
         let (ca, peer) = read.split_once('\0').unwrap_or((&read, ""));
+        let days = whole_number(self.args, "renew_before")?.unwrap_or_default();
+        let seconds = days.saturating_mul(86_400).max(RENEW_BEFORE_SECONDS.unsigned_abs());
         let output = HostScript::default()
             .set("certificate", &files.certificate)
             .set("key", &files.key)
             .set("own_ca", &files.ca)
-            .set("check_seconds", &RENEW_BEFORE_SECONDS.to_string())
+            .set("check_seconds", &seconds.to_string())
             .then(include_str!("inspect.sh"))
             .run_with(self.own.context, "checking a certificate", "openssl verify", bytes(ca))
             .await?

@@ -31,6 +31,7 @@ const PARAMETERS: &[Parameter] = &[
     Parameter::optional("kinds"),
     Parameter::optional("alt_names"),
     Parameter::optional("days"),
+    Parameter::optional("renew_before"),
     Parameter::optional("key_size"),
     Parameter::optional("owner"),
     Parameter::optional("hosts"),

@@ -36,13 +36,12 @@ const UNPACK: &str = include_str!("unpack.sh");
 const RESTORE: &str =
     concat!(include_str!("../peer_copy/architecture.sh"), include_str!("restore.sh"));
 
-/// The usual paths, each with the service that must be restarted when a file there changes.
-const READ_BY: [(&str, &str); 15] = [
+/// Paths, each with the service that must be restarted when a file there changes.
+const READ_BY: [(&str, &str); 14] = [
     ("/etc/default/etcd", "etcd"),
     ("/etc/etcd", "etcd"),
     ("/etc/etcd.env", "etcd"),
     ("/etc/ssl/etcd", "etcd"),
-    ("/etc/etcd-events.env", "etcd-events"),
     ("/etc/containerd", "containerd"),
     ("/etc/crio", "crio"),
     ("/etc/docker", "docker"),
@@ -119,11 +118,14 @@ fn outcome(text: &str, context: &Context, layout: &Layout, verb: [&str; 2]) -> O
         (false, false) => format!("{} {count}", verb[1]),
     };
     let unread = [&files[..], &said("before ")].concat();
-    let services = readers(&unread, layout);
+    // Not among `services`: exported playbooks restart those, and wait for quorum only if one is called `etcd`.
+    let of_member = unread.iter().any(|file| layout.is_read_by_member(file));
+    let etcd_units = of_member.then_some(layout.unit.as_str()).into_iter();
+    let events = unread.contains(&"/etc/etcd-events.env").then_some("etcd-events");
     Outcome { changed: !files.is_empty(), ..Outcome::ok(msg) }
         .with("units", said("unit "))
-        .with("read_by_etcd", services.iter().any(|it| it == "etcd" || *it == layout.unit))
-        .with("services", services)
+        .with("services", readers(&unread))
+        .with("etcd_units", etcd_units.chain(events).collect::<Vec<_>>())
         .with("unread", unread)
         .with("files", files)
 }
@@ -149,9 +151,7 @@ fn settings(context: &Context, args: &Args) -> Result<HostScript, ModuleError> {
 }
 
 /// Returns the distinct services that read these files. Static pods are omitted, because the kubelet restarts them.
-fn readers(files: &[&str], layout: &Layout) -> Vec<String> {
-    let of_etcd = layout.files.iter().chain([&layout.cert_dir]).filter(|_| layout.has_member());
-    let of_etcd = of_etcd.map(|place| (place.as_str(), layout.unit.as_str()));
+fn readers(files: &[&str]) -> Vec<String> {
     let mut services: Vec<String> = Vec::new();
     for file in files {
         let below = |place: &str| {
@@ -159,14 +159,13 @@ fn readers(files: &[&str], layout: &Layout) -> Vec<String> {
         };
         let readers = READ_BY.into_iter().chain(Distribution::all(|one| one.read_by));
         let readers = readers.filter(|(place, _)| below(place)).map(|(_, one)| one);
-        let etcd = of_etcd.clone().filter(|(place, _)| below(place)).map(|(_, unit)| unit);
         let unit = file.strip_prefix("/etc/systemd/system/");
         let unit = unit.and_then(|unit| unit.split_once(".service")).map(|(unit, _)| unit);
         let named = file.strip_prefix("/etc/sysconfig/");
         let named = named.filter(|file| {
             Distribution::all(|one| one.sysconfig).any(|name| file.starts_with(name))
         });
-        for service in readers.map(|one| -> &str { one }).chain(etcd).chain(unit).chain(named) {
+        for service in readers.chain(unit).chain(named) {
             if !services.iter().any(|known| known == service) {
                 services.push(service.to_owned());
             }

@@ -1,6 +1,5 @@
 use super::readers;
 use crate::clients::etcdctl::testing::{context, task};
-use crate::cluster::layout::Layout;
 use serde_json::json;
 use std::fs;
 use std::os::unix::fs::{PermissionsExt as _, symlink};
@@ -234,7 +233,7 @@ fn who_reads_a_file_is_named_once() {
         "/etc/sysconfig/flanneld",
         "/etc/sysconfig/network",
     ];
-    assert_eq!(readers(&files, &Layout::default()), ["etcd", "kubelet", "flanneld"]);
+    assert_eq!(readers(&files), ["etcd", "kubelet", "flanneld"]);
 }
 
 #[tokio::test]

@@ -144,16 +144,25 @@ impl<'a> Ending<'_, 'a> {
         let has_key = grow::ca_host(self.view, None).is_some();
         for node in self.view.members().filter(|node| node.is_run(Deployment::Host)) {
             let Some((host, etcd)) = node.host.zip(node.etcd()) else { continue };
-            let mut due = etcd.certificates.iter().filter(|one| {
+            let Some(layout) = etcd.layout.as_ref().filter(|_| self.within_limit(host)) else {
+                continue;
+            };
+            let is_due = |one: &&Certificate| {
                 one.is_due(self.kube_view.now(), self.seconds)
-                    && etcd.layout.iter().flat_map(|it| it.certificates()).any(|it| it == one.path)
+                    && one.issuer() != Issuer::Etcd
+                    && layout.certificates().any(|path| path == one.path)
                     && !renew.again.get(host).is_some_and(|paths| paths.contains(&one.path))
-            });
-            let Some(first) = due.next().filter(|_| self.within_limit(host)) else { continue };
+            };
+            let due: Vec<&Certificate> = etcd.certificates.iter().filter(is_due).collect();
+            let Some(first) = due.first() else { continue };
+            // The key that the probe reports is that of the peer certificate's CA.
+            let path = layout.setting("ETCD_PEER_CERT_FILE");
+            let peer = etcd.certificates.iter().find(|one| Some(one.path.as_str()) == path);
+            let same_ca = due.iter().all(|one| peer.is_none_or(|it| it.issued_by == one.issued_by));
             let what =
                 format!("on {host}: {}, which expires on {}", first.path, day(first.not_after));
-            if !has_key || !etcd.certificates.iter().any(|ca| ca.common_name == first.issued_by) {
-                draft.warn(format!("without its CA key, rrecover cannot renew {what}"));
+            if !has_key || !same_ca || layout.in_container {
+                draft.warn(format!("have the issuer renew {what}"));
             } else if renew.etcd.insert(host.to_owned(), self.addresses(host)).is_none() {
                 draft.confirm.push(format!("renew {what}"));
             }
