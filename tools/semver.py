@@ -36,6 +36,8 @@ def install() -> Path:
     binary = root / "bin/cargo-semver-checks"
     if not binary.exists():
         command = ["cargo", "install", "--quiet", "--locked", "--debug", f"--root={root}"]
+        # Its manifest optimizes its dependencies even with `--debug`, which costs minutes and saves seconds.
+        command += ['--config=profile.dev.package."*".opt-level=0']
         unset = ["env", "-u", "CARGO_TARGET_DIR", "-u", "RUSTC_WORKSPACE_WRAPPER", "CARGO_PROFILE_DEV_DEBUG=0"]
         subprocess.run([*unset, *command, f"cargo-semver-checks@{VERSION}"], check=True, timeout=DEADLINE)
     return binary
