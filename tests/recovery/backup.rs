@@ -184,10 +184,13 @@ async fn killed_at_any_moment_no_half_backup_is_used() {
         ["backup", "create", "--recipient", &recipient, "--sign-with", &key, "-i", &inventory];
     let create = [&create[..], &["--store", place, "--cluster", "prod"]].concat();
     let signer = keys.file("ours.ssh.pub").display().to_string();
+    let mut delay = Duration::ZERO;
     for killed in 0.. {
         let mut run =
             lab.command(&create).stdout(Stdio::null()).stderr(Stdio::null()).spawn().unwrap();
-        std::thread::sleep(Duration::from_millis(100 * killed));
+        std::thread::sleep(delay);
+        // With equal steps, a machine that is five times slower would need 25 times as long.
+        delay += (delay / 10).max(Duration::from_millis(100));
         if let Some(status) = run.try_wait().unwrap() {
             assert!(
                 status.success() && killed > 5,
