@@ -31,6 +31,8 @@ LABS |= dict.fromkeys(["kube_lab", "kube_modules", "kubernetes"], "kubernetes")
 # The lanes of a stage run in parallel, each with this many jobs at a time. Two cores are too slow for the deadlines of
 # a Kubernetes next to other tests, or for those of hundreds of SSH servers. Speed is measured alone.
 STAGES = [{"hosts": 4, "other": 1}, {"kubernetes": 1, "lint": 1}, {"alone": 1}]
+# A lab test is one process with deadlines. At equal priority, it waits behind the dozens that the other tests start.
+NICE = {"other": 10}
 # Without systemd, the kernel gives each SSH login as much processor time as all hosts of all labs together. Binaries
 # with many logins would therefore starve the labs next to them.
 ALONE = ("scale ", "recovery selinux::", "playbook_differential ", "transport ")
@@ -143,7 +145,8 @@ def run(job: Job, results: Results) -> str:
     start = time.monotonic()
     log = LOGS / re.sub(r"[^\w.]+", "-", f"{job.title}.{job.tier}.log")
     with log.open("wb") as file:
-        command = ["timeout", "--foreground", str(DEADLINE), *job.command, *job.arguments()]
+        nice = ["nice", f"-n{NICE.get(job.lane, 0)}"]
+        command = ["timeout", "--foreground", str(DEADLINE), *nice, *job.command, *job.arguments()]
         status = subprocess.call(command, stdin=subprocess.DEVNULL, stdout=file, stderr=file)
     output = log.read_text(errors="replace")
     if status == 0 and (not job.listed or f" ok. {len(job.tests)} passed;" in output):
