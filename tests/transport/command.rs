@@ -227,6 +227,29 @@ async fn a_port_that_does_not_speak_ssh_is_unreachable_in_time() {
 }
 
 #[tokio::test]
+async fn a_server_that_has_answered_gets_more_time_for_the_key_exchange() {
+    let sshd = Sshd::start(&[]);
+    let mut slow = sshd.endpoint("root");
+    let server = (slow.address.clone(), slow.port);
+    slow.address = free_address();
+    let known = sshd.known_hosts_line("ed25519").replace(&server.0, &slow.address);
+    slow.trust.files = vec![sshd.known_hosts(&known)];
+    let listener = tokio::net::TcpListener::bind((slow.address.as_str(), slow.port)).await.unwrap();
+    slow.connect_timeout = Duration::from_secs(4);
+    // Passes the first byte of the server's identification on, and the rest only after the timeout.
+    let relay = tokio::spawn(async move {
+        let (mut client, _) = listener.accept().await.unwrap();
+        let mut server = tokio::net::TcpStream::connect(server).await.unwrap();
+        client.write_u8(server.read_u8().await.unwrap()).await.unwrap();
+        tokio::time::sleep(Duration::from_millis(4500)).await;
+        tokio::io::copy_bidirectional(&mut client, &mut server).await
+    });
+    let pool = Pool::new(vec![target(slow)]);
+    assert_eq!(stdout(&connect(&pool).await, "echo up").await, "up\n");
+    relay.abort();
+}
+
+#[tokio::test]
 async fn a_host_that_accepts_a_connection_and_closes_it_is_up() {
     let listener = tokio::net::TcpListener::bind((free_address(), 2222)).await.unwrap();
     let sshd = Sshd::start(&[]);

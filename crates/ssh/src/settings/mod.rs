@@ -81,7 +81,7 @@ pub struct Endpoint {
     pub algorithms: Algorithms,
     /// Whether commands on the host may use our agent.
     pub forward_agent: bool,
-    /// For TCP connect and key exchange together, as OpenSSH's `ConnectTimeout`.
+    /// For TCP connect and key exchange together, as OpenSSH's `ConnectTimeout`. It doubles once the server has answered.
     pub connect_timeout: Duration,
     /// How often a silent peer is asked whether it is there, and how often it may not answer.
     pub keepalive: (Duration, usize),

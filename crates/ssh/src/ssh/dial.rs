@@ -17,8 +17,10 @@ use russh::{AlgorithmKind, SshId};
 use std::borrow::Cow;
 use std::io;
 use std::net::{IpAddr, SocketAddr};
+use std::pin::pin;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
+use std::time::Duration;
 use tokio::net::{TcpSocket, TcpStream, lookup_host};
 use tokio::time::{Instant, timeout_at};
 
@@ -58,8 +60,8 @@ pub(crate) async fn dial(
         reason,
     };
     let (wire, child) = wire(host, endpoint, via.as_deref(), deadline).await?;
-    let handshake = client::connect_stream(config, Link::new(wire), client);
-    let mut handle = match timeout_at(deadline, handshake).await {
+    let mut handle = match handshake(config, wire, client, deadline, endpoint.connect_timeout).await
+    {
         Ok(Ok(handle)) => handle,
         Ok(Err(HandshakeError::HostKey(distrust))) => return Err(distrusted(distrust)),
         Ok(Err(HandshakeError::Ssh(error))) => {
@@ -75,9 +77,8 @@ pub(crate) async fn dial(
                 None => unreachable(with_last_words(describe(&error), child).await),
             });
         }
-        Err(_) => {
-            let seconds = endpoint.connect_timeout.as_secs_f32();
-            let reason = format!("no SSH key exchange within {seconds} s");
+        Err(waited) => {
+            let reason = format!("no SSH key exchange within {} s", waited.as_secs_f32());
             return Err(unreachable(with_last_words(reason, child).await));
         }
     };
@@ -87,6 +88,28 @@ pub(crate) async fn dial(
         connection.sessions.one_at_a_time();
     }
     Ok(connection)
+}
+
+/// Exchanges keys until `deadline`. A server that has answered by then is up, and it or this machine is only busy, so
+/// it gets the connection's `timeout` once more.
+///
+/// # Errors
+/// The total time that was allowed, if it has run out.
+async fn handshake(
+    config: Arc<Config>,
+    wire: Wire,
+    client: Client,
+    deadline: Instant,
+    timeout: Duration,
+) -> Result<Result<Handle<Client>, HandshakeError>, Duration> {
+    let answered = Arc::new(AtomicBool::new(false));
+    let mut handshake = pin!(client::connect_stream(config, Link::new(wire, &answered), client));
+    match timeout_at(deadline, &mut handshake).await {
+        Err(_) if answered.load(Ordering::Acquire) => {
+            timeout_at(deadline + timeout, handshake).await.map_err(|_| timeout * 2)
+        }
+        result => result.map_err(|_| timeout),
+    }
 }
 
 /// The reason, and what a `ProxyCommand` said before it ended.

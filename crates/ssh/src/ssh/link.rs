@@ -3,6 +3,8 @@
 use super::carried::Carried;
 use std::io::{Error, ErrorKind, Result};
 use std::pin::Pin;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::task::{Context, Poll, ready};
 use std::time::Duration;
 use tokio::io::{AsyncRead, AsyncWrite, Join, ReadBuf};
@@ -24,11 +26,13 @@ pub(super) enum Wire {
 pub(super) struct Link {
     wire: Wire,
     stalled: Option<Pin<Box<Sleep>>>,
+    /// Set when the peer's first bytes have arrived.
+    answered: Arc<AtomicBool>,
 }
 
 impl Link {
-    pub(super) fn new(wire: Wire) -> Self {
-        Self { wire, stalled: None }
+    pub(super) fn new(wire: Wire, answered: &Arc<AtomicBool>) -> Self {
+        Self { wire, stalled: None, answered: Arc::clone(answered) }
     }
 
     /// Passes a result on, or fails when nothing has moved for too long.
@@ -49,7 +53,8 @@ impl AsyncRead for Link {
         cx: &mut Context<'_>,
         buf: &mut ReadBuf<'_>,
     ) -> Poll<Result<()>> {
-        match &mut self.wire {
+        let before = buf.filled().len();
+        let poll = match &mut self.wire {
             Wire::Channel(stream) => Pin::new(stream).poll_read(cx, buf),
             Wire::Process(stream) => Pin::new(stream).poll_read(cx, buf),
             Wire::Tcp(stream) => {
@@ -63,7 +68,11 @@ impl AsyncRead for Link {
                 }
                 poll
             }
+        };
+        if buf.filled().len() > before {
+            self.answered.store(true, Ordering::Release);
         }
+        poll
     }
 }
 
