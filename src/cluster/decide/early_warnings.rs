@@ -2,7 +2,7 @@
 
 use super::super::decision::Remedy;
 use super::super::etcd_view::{EtcdNode, EtcdView, names};
-use super::super::kube::certificates::{Issuer, day};
+use super::super::kube::certificates::Issuer;
 use super::super::kube::status::Certificate;
 use super::super::kube_view::KubeView;
 use super::space;
@@ -16,12 +16,10 @@ pub(super) fn soon(view: &EtcdView<'_>) -> Vec<Remedy> {
 /// Warns of etcd certificates that expire soon. In a Kubernetes cluster, the Kubernetes diagnosis reports them instead.
 fn certificates(view: &EtcdView<'_>) -> Option<Remedy> {
     let due = certificates_due(view, RENEW_BEFORE_SECONDS);
-    let ends = due.iter().flat_map(|node| own_certificates(node)).map(|one| one.not_after);
-    let what = format!(
-        "renew the etcd certificates on {}, the first of which expires on {}",
-        names(&due),
-        day(ends.min()?)
-    );
+    let first =
+        due.iter().flat_map(|node| own_certificates(node)).min_by_key(|one| one.not_after)?;
+    let end = first.expiry(KubeView::new(view.wanted, view.status).now());
+    let what = format!("renew the etcd certificates on {}, the first of which {end}", names(&due));
     Some(Remedy::from(what).by("rrecover play recover-certificates"))
 }
 

@@ -80,6 +80,12 @@ impl Certificate {
         self.not_after.saturating_sub(now) < seconds.min(most)
     }
 
+    /// Returns "expires on DATE" for messages, or "expired on DATE" once the Unix time `now` is past it.
+    pub(crate) fn expiry(&self, now: i64) -> String {
+        let verb = if self.not_after < now { "expired" } else { "expires" };
+        format!("{verb} on {}", day(self.not_after))
+    }
+
     /// Whether the certificate's expiry matters. The kubelet's self-signed serving certificate is never renewed, but no
     /// client verifies it either.
     pub fn counts(&self) -> bool {

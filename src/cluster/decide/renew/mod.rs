@@ -4,7 +4,7 @@ mod doubts;
 
 use super::super::decision::{Action, MemberVerdict, Remedy, WantedNode};
 use super::super::etcd_view::{EtcdNode, EtcdView, names};
-use super::super::kube::certificates::{Issuer, day, due};
+use super::super::kube::certificates::{Issuer, due};
 use super::super::kube::decision::{CopiedCertificate, KubeDecision, Renewal};
 use super::super::kube::status::{Certificate, KubeHost};
 use super::super::kube_view::KubeView;
@@ -109,12 +109,12 @@ impl<'a> Ending<'_, 'a> {
             if let Some(kube) = kube {
                 self.of_kubernetes(host, kube, &due, &mut renew)?;
             }
-            let (path, end) = (&first.path, day(first.not_after));
+            let (path, end) = (&first.path, first.expiry(self.kube_view.now()));
             let more = match due.len() - 1 {
                 0 => String::new(),
                 more => format!(", and {more} more"),
             };
-            draft.confirm.push(format!("renew on {host}: {path}, which expires on {end}{more}"));
+            draft.confirm.push(format!("renew on {host}: {path}, which {end}{more}"));
         }
         self.configured(&mut renew, draft);
         self.refused(&mut renew, draft);
@@ -159,12 +159,19 @@ impl<'a> Ending<'_, 'a> {
             let path = layout.setting("ETCD_PEER_CERT_FILE");
             let peer = etcd.certificates.iter().find(|one| Some(one.path.as_str()) == path);
             let same_ca = due.iter().all(|one| peer.is_none_or(|it| it.issued_by == one.issued_by));
-            let what =
-                format!("on {host}: {}, which expires on {}", first.path, day(first.not_after));
-            if !has_key || !same_ca || layout.in_container {
-                draft.warn(format!("have the issuer renew {what}"));
+            let (path, end) = (&first.path, first.expiry(self.kube_view.now()));
+            let obstacles = [
+                (!has_key, "no etcd host has the key of etcd's CA"),
+                (!same_ca, "another CA than that of the peer certificate signed it"),
+                (layout.in_container, "etcd runs in a container"),
+            ];
+            if let Some((_, reason)) = obstacles.iter().find(|(applies, _)| *applies) {
+                draft.warn(format!(
+                    "{path} on {host} {end}, and rrecover cannot renew it: {reason}; renew it with the tool that \
+                     issued it, and restart etcd"
+                ));
             } else if renew.etcd.insert(host.to_owned(), self.addresses(host)).is_none() {
-                draft.confirm.push(format!("renew {what}"));
+                draft.confirm.push(format!("renew on {host}: {path}, which {end}"));
             }
         }
     }
@@ -246,7 +253,7 @@ impl<'a> Ending<'_, 'a> {
                     one.authority()
                 );
                 return Err(RefusalBuilder::new("P18", reason)
-                    .seen([format!("{} expires on {}", one.path, day(one.not_after))])
+                    .seen([format!("{} {}", one.path, one.expiry(self.kube_view.now()))])
                     .remedy("copy the CA key from another control plane or a backup")
                     .remedy(
                         "or have the certificates signed elsewhere: `kubeadm certs generate-csr`",

@@ -6,6 +6,7 @@ use crate::cluster::decision::Action;
 use crate::cluster::goal::Goal;
 use crate::cluster::kube::decision::KubeDecision;
 use crate::cluster::kube::status::{Certificate, KubeHost};
+use crate::cluster::layout::{Layout, Setting};
 use crate::cluster::paths::Deployment;
 use crate::cluster::status::LogSign;
 use crate::cluster::verify;
@@ -153,6 +154,29 @@ fn etcd_of_another_installer_keeps_its_certificates() {
 }
 
 #[test]
+fn a_configured_certificate_is_renewed_or_the_warning_says_why_not() {
+    let path = "/opt/tls/peer.crt";
+    let lab = three().etcd("node2", |etcd| {
+        let expiring = certificates("node2", 10).remove(0);
+        etcd.certificates = vec![Certificate { path: path.to_owned(), ..expiring }];
+        let setting = Setting { value: path.to_owned(), ..Setting::default() };
+        let settings = [("ETCD_PEER_CERT_FILE".to_owned(), setting)].into();
+        etcd.layout = Some(Box::new(Layout { settings, ..Layout::default() }));
+    });
+    let renewed = renewing(&lab).decided();
+    assert_eq!(renewed.confirm, [format!("renew on node2: {path}, which expires on 2026-12-27")]);
+
+    let without_key = lab.each(&PLANES, |lab, host| lab.etcd(host, |etcd| etcd.has_ca_key = false));
+    let warned = renewing(&without_key).decided();
+    assert_eq!(warned.action, Action::Nothing);
+    let warnings = format!("{:?}", warned.warnings);
+    assert!(
+        warnings.contains("cannot renew it: no etcd host has the key of etcd's CA"),
+        "{warnings}"
+    );
+}
+
+#[test]
 fn where_all_has_ended_all_is_renewed_and_started_anew() {
     let mut case = healthy().no_api();
     for host in ALL {
@@ -165,7 +189,7 @@ fn where_all_has_ended_all_is_renewed_and_started_anew() {
     assert_eq!(kube.renew.etcd.keys().collect::<Vec<_>>(), PLANES);
     assert_eq!(kube.coordinator.as_deref(), Some("node1"));
     assert_eq!(kube.nodes, ALL);
-    assert!(decision.confirm[0].contains("expires on 2026-12-16"), "{:?}", decision.confirm);
+    assert!(decision.confirm[0].contains("expired on 2026-12-16"), "{:?}", decision.confirm);
     let before = verify(&decision, &case.status, &case.wanted);
     assert!(before.findings.iter().any(|text| text.contains("renew on node1: ")));
     assert!(verify(&decision, &healthy().status, &case.wanted).holds);
