@@ -6,6 +6,7 @@ use super::upstreams::{Proxy, Server};
 use super::{Args, Context, ModuleError, Outcome, Pod, whole_number};
 use crate::clients::RELABEL;
 use crate::clients::kube_paths::{kubernetes_paths, manifest_dir};
+use crate::clients::kubectl::api_port;
 use crate::clients::templates::{API_PROXY, HAPROXY, HostFile, NGINX};
 use crate::cluster::url::host_of;
 use crate::transport::{Input, quote};
@@ -29,7 +30,7 @@ impl Created {
         Ok(Self {
             proxy,
             image: args.required_text("image")?,
-            port: whole_number(args, "port")?.unwrap_or(6443),
+            port: api_port(context, args, "port")?,
             healthcheck_port: whole_number(args, "healthcheck_port")?.unwrap_or(8081),
             manifest: format!("{manifests}/{}.yml", proxy.pod()),
         })
@@ -78,7 +79,7 @@ async fn asked_at(context: &Context, args: &Args, like: &str) -> Result<Option<u
     let paths = kubernetes_paths(context, args)?;
     let host = Host::look(&paths, &context.on(like).await?).await?;
     if host.asks_own_address() && args.boolean("declared", false)? {
-        return Ok(Some(whole_number(args, "port")?.unwrap_or(6443)));
+        return Ok(Some(api_port(context, args, "port")?));
     }
     let url = host.value("kubelet").trim_matches('"');
     let server = host_of(url);
