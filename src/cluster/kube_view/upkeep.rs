@@ -2,7 +2,7 @@
 
 use super::KubeView;
 use crate::cluster::decision::WantedNode;
-use crate::cluster::kube::certificates::{day, due};
+use crate::cluster::kube::certificates::due;
 use crate::cluster::kube::status::KubeHost;
 use crate::cluster::words::listed;
 use crate::units::RENEW_BEFORE_SECONDS;
@@ -62,7 +62,7 @@ impl KubeView<'_> {
         let ending =
             due(&kube.certificates, self.now, RENEW_BEFORE_SECONDS).min_by_key(|one| one.not_after);
         if let Some(one) = ending {
-            remarks.push(format!("{} expires on {}: {renew}", one.path, day(one.not_after)));
+            remarks.push(format!("{} {}: {renew}", one.path, one.expiry(self.now)));
         }
         for process in kube.outdated(self.now) {
             remarks.push(format!("`{process}` still runs with its old certificate: {renew}"));
