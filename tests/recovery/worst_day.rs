@@ -261,7 +261,11 @@ async fn a_mass_deletion_names_the_moment_before_it() {
         .exits(0);
     let log = log.says("30 objects (30 configmaps in shop); the state before: --at 32\n").stdout;
     let listed = site.lab.rrecover(&["backup", "list"]).exits(0).stdout;
-    assert!([log, listed].iter().all(|text| text.contains("+01:00") && !text.contains("Z ")));
+    // A backup's ID may end in `Z` too, but has no colon.
+    let in_utc = |word: &str| word.contains(':') && word.ends_with('Z');
+    for text in [log, listed] {
+        assert!(text.contains("+01:00") && !text.split_whitespace().any(in_utc), "{text}");
+    }
     site.lab
         .rrecover(&["backup", "log", "--identity", &key, "-n", "typo"])
         .exits(0)
