@@ -226,7 +226,9 @@ async fn openshift_3_has_etcd_in_static_pods() {
     let lab = Rehearsal::with("openshift3-pods", Spec { layout, ..Spec::new("") }).await;
     let hosts = ["node1", "node2", "node3"];
     futures_util::future::join_all(hosts.map(|host| lab.exec(host, PODS))).await;
-    lab.wait_for_quorum("node1").await;
+    for host in hosts {
+        lab.wait_for_quorum(host).await;
+    }
     lab.rrecover(&["diagnose"]).exits(0).says("3 of 3 voters healthy");
 
     // Two of three lose their data.
