@@ -162,7 +162,7 @@ impl<'a> Ending<'_, 'a> {
             let (path, end) = (&first.path, first.expiry(self.kube_view.now()));
             let obstacles = [
                 (!has_key, "no etcd host has the key of etcd's CA"),
-                (!same_ca, "another CA than that of the peer certificate signed it"),
+                (!same_ca, "this member's certificates have different CAs"),
                 (layout.in_container, "etcd runs in a container"),
             ];
             if let Some((_, reason)) = obstacles.iter().find(|(applies, _)| *applies) {

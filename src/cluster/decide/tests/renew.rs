@@ -166,14 +166,24 @@ fn a_configured_certificate_is_renewed_or_the_warning_says_why_not() {
     let renewed = renewing(&lab).decided();
     assert_eq!(renewed.confirm, [format!("renew on node2: {path}, which expires on 2026-12-27")]);
 
-    let without_key = lab.each(&PLANES, |lab, host| lab.etcd(host, |etcd| etcd.has_ca_key = false));
-    let warned = renewing(&without_key).decided();
-    assert_eq!(warned.action, Action::Nothing);
-    let warnings = format!("{:?}", warned.warnings);
-    assert!(
-        warnings.contains("cannot renew it: no etcd host has the key of etcd's CA"),
-        "{warnings}"
-    );
+    let without_key = |lab: Lab, host: &str| lab.etcd(host, |etcd| etcd.has_ca_key = false);
+    let two_cas = lab.clone().etcd("node2", |etcd| {
+        let (path, issued_by) = ("/opt/tls/server.crt".to_owned(), "another".to_owned());
+        let setting = Setting { value: path.clone(), ..Setting::default() };
+        etcd.layout.as_mut().unwrap().settings.insert("ETCD_CERT_FILE".to_owned(), setting);
+        etcd.certificates.push(Certificate { path, issued_by, ..etcd.certificates[0].clone() });
+    });
+    let in_container =
+        lab.clone().etcd("node2", |etcd| etcd.layout.as_mut().unwrap().in_container = true);
+    for (lab, reason) in [
+        (lab.each(&PLANES, without_key), "no etcd host has the key of etcd's CA"),
+        (two_cas, "certificates have different CAs"),
+        (in_container, "etcd runs in a container"),
+    ] {
+        let warned = renewing(&lab).decided();
+        assert_eq!(warned.action, Action::Nothing);
+        assert!(format!("{:?}", warned.warnings).contains(reason), "{:?}", warned.warnings);
+    }
 }
 
 #[test]
