@@ -76,6 +76,7 @@ nav:
       - docs/concepts/recovery.md
       - docs/concepts/quorum.md
       - docs/concepts/data-safety.md
+      - docs/concepts/repairs.md
   - Reference:
       - docs/reference/commands.md
       - docs/reference/built-in-playbooks.md

@@ -248,13 +248,22 @@ impl BackupCreator<'_> {
         let name = &host.name;
         let from = self.source(name, content).await?;
         let (etcd, kube) = (&host.paths, host.kube.clone().unwrap_or_default());
-        let source = async |into| match content {
+        let source = async |into: Sender<Bytes>| match content {
             Content::Packages => from.packages(into).await,
             Content::Containers => from.containers(into).await,
             Content::Programs => from.programs(etcd, &kube, into).await,
             Content::Images => from.images(etcd, &kube, into).await,
             Content::EtcdV2 => from.etcd_v2(etcd, into).await,
-            Content::Files => from.files(etcd, &kube, into).await,
+            Content::Files => {
+                if let Some(record) =
+                    self.status.hosts.get(name).and_then(|it| it.evidence()?.record.as_ref())
+                {
+                    let header = super::saved_files::record_header(record)
+                        .map_err(|error| error.to_string())?;
+                    into.send(header.into()).await.map_err(|error| error.to_string())?;
+                }
+                from.files(etcd, &kube, into).await
+            }
             Content::EtcdSnapshot => {
                 Err("a snapshot is read from an etcd member, not from its host".to_owned())
             }

@@ -2,14 +2,17 @@
 
 use super::{Backup, Content, Identities, Part, Store, Temporary, Trusted};
 use crate::cluster::kube::saved::{HostArchive, SavedFiles};
+use crate::cluster::last_ran::{Record, digest};
 use crate::error::{Failure, Kind};
-use crate::probe::manifest;
+use crate::probe::{describe, manifest};
 use std::io::{self, Read as _};
 use std::path::Path;
 use tokio::io::AsyncWriteExt as _;
 
-/// How much of a manifest is read, in bytes.
-const LARGEST_MANIFEST: u64 = 64 << 10;
+/// The size up to which a file is read, in bytes.
+const LARGEST_FILE: u64 = 128 << 10;
+/// What precedes a record in its header.
+const RECORD: &str = "comment=rrecover last ran ";
 
 /// The backup that repairs take files from. What is decrypted is deleted when this is dropped.
 pub(crate) struct RepairSource {
@@ -38,7 +41,10 @@ impl RepairSource {
                     saved.hosts.insert(part.host.clone(), archive);
                 }
                 Content::Programs if with_programs => {
-                    saved.programs.push(self.decrypt(&backup, part).await?);
+                    let record = saved.hosts.get(&part.host).and_then(|files| files.record.clone());
+                    saved
+                        .programs
+                        .push(HostArchive { record, ..self.decrypt(&backup, part).await? });
                 }
                 Content::Images if with_programs => {
                     saved.images = Some(self.decrypt(&backup, part).await?.path);
@@ -63,20 +69,85 @@ impl RepairSource {
     }
 }
 
+/// Returns the start of a host's archive of files: its record, as the comment of a pax global header. `tar` ignores such
+/// a comment, so the record is signed and encrypted with the files, but never restored as one.
+pub(super) fn record_header(record: &Record) -> io::Result<Vec<u8>> {
+    let field = format!(" {RECORD}{}\n", serde_json::to_string(record)?);
+    // The length in front of a field includes its own digits.
+    let digits = (field.len() + field.len().to_string().len()).to_string().len();
+    let field = format!("{}{field}", field.len() + digits);
+    let mut header = tar::Header::new_ustar();
+    header.set_entry_type(tar::EntryType::XGlobalHeader);
+    header.set_size(field.len() as u64);
+    header.set_mode(0o600);
+    header.set_uid(0);
+    header.set_gid(0);
+    let mut builder = tar::Builder::new(Vec::new());
+    builder.append_data(&mut header, "pax_global_header", field.as_bytes())?;
+    Ok(builder.get_ref().clone())
+}
+
 fn list(path: &Path) -> io::Result<HostArchive> {
     let mut found = HostArchive { path: path.display().to_string(), ..HostArchive::default() };
+    let mut links = Vec::new();
     for entry in tar::Archive::new(std::fs::File::open(path)?).entries_with_seek()? {
-        let entry = entry?;
-        let name = format!("/{}", entry.path()?.display());
-        if entry.size() == 0 && !entry.header().entry_type().is_symlink() {
+        let mut entry = entry?;
+        let (name, kind) = (format!("/{}", entry.path()?.display()), entry.header().entry_type());
+        if kind.is_pax_global_extensions() {
+            found.record = io::read_to_string(entry)?
+                .split_once(RECORD)
+                .and_then(|(_, it)| Record::parse(it.as_bytes()));
             continue;
         }
-        if name.rsplit('/').nth(1) == Some("manifests") {
+        if let Some(target) = entry.link_name()?.filter(|_| kind.is_symlink()) {
+            links.push((
+                name.clone(),
+                Path::new(&name).with_file_name(&*target).display().to_string(),
+            ));
+        } else if entry.size() == 0 {
+            continue;
+        } else if entry.size() <= LARGEST_FILE {
             let mut bytes = Vec::new();
-            entry.take(LARGEST_MANIFEST).read_to_end(&mut bytes)?;
-            found.manifests.push(manifest(&name, &String::from_utf8_lossy(&bytes)));
+            entry.read_to_end(&mut bytes)?;
+            let text = String::from_utf8_lossy(&bytes);
+            found.manifests.extend(
+                (name.rsplit('/').nth(1) == Some("manifests")).then(|| manifest(&name, &text)),
+            );
+            found.contents.insert(name.clone(), describe(digest(&bytes), &text));
         }
         found.files.push(name);
     }
+    for (name, target) in links {
+        found.contents.extend(found.contents.get(&target).cloned().map(|file| (name, file)));
+    }
     Ok(found)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_archive_has_its_record_and_tar_sees_only_the_files() {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        // Around these sizes, the field's length gets another digit.
+        for size in (880..910).chain([90_000]) {
+            let record = Record {
+                version: Record::VERSION,
+                data_dir: Some("a".repeat(size)),
+                ..Record::default()
+            };
+            let mut builder = tar::Builder::new(record_header(&record).unwrap());
+            builder.append_path("rustfmt.toml").unwrap();
+            std::fs::write(&file, builder.into_inner().unwrap()).unwrap();
+            let found = list(file.path()).unwrap();
+            assert_eq!(
+                (found.record, found.files),
+                (Some(record), vec!["/rustfmt.toml".to_owned()])
+            );
+            let listed =
+                std::process::Command::new("tar").arg("-tf").arg(file.path()).output().unwrap();
+            assert_eq!((&*listed.stdout, &*listed.stderr), (&b"rustfmt.toml\n"[..], &b""[..]));
+        }
+    }
 }

@@ -3,6 +3,8 @@
 use super::configuration::Configuration;
 use super::options::{OutputForm, TargetOptions};
 use super::screen::Screen;
+use crate::cluster::decision::REPAIR;
+use crate::cluster::wanted::names;
 use crate::distribution;
 use crate::error::Failure;
 use crate::inventory::{Inventory, Variable, Variables, extra_variables};
@@ -78,6 +80,7 @@ impl Session {
         playbook_dirs: Vec<PathBuf>,
     ) -> Result<Self, Failure> {
         let Opening { mut configuration, redactor, vault, only_looks, .. } = opening;
+        let confirmed_repairs = confirmed_repairs(&options.sources.extra_vars, &vault);
         let sources = options.sources.sources(playbook_dirs, &configuration, vault)?;
         let mut not_read = configuration.refused();
         let inventory = match distribution::kubespray::groups::load(&sources) {
@@ -125,10 +128,30 @@ impl Session {
             backups,
             survey: AssertUnwindSafe::default(),
             repair_source: AssertUnwindSafe(None),
+            past: Mutex::default(),
+            confirmed_repairs,
             patience: Patience::new(options.probe_timeout.map(Duration::from_secs), |text| {
                 Screen::new(OutputForm::Human, 0).talk(text);
             }),
             second: Duration::from_secs(1),
         })
+    }
+}
+
+/// Returns the names of `rr_repair` in each `-e` that is not a file: a pipe can be read only once.
+fn confirmed_repairs(options: &[String], vault: &Vault) -> Vec<String> {
+    let inline = options.chunks(1).filter(|option| !option[0].starts_with('@'));
+    let each = inline.filter_map(|option| extra_variables(option, vault.clone()).ok());
+    each.flat_map(|variables| names(variables.get(REPAIR).map(|it| &it.value))).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn confirmed_repairs_add_up() {
+        let options = ["rr_repair=a,b", "other=1", r#"{"rr_repair": ["c"]}"#].map(str::to_owned);
+        assert_eq!(confirmed_repairs(&options, &Vault::default()), ["a", "b", "c"]);
     }
 }

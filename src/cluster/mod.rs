@@ -17,6 +17,7 @@ pub mod groups;
 pub(crate) mod guard;
 pub mod kube;
 pub(crate) mod kube_view;
+pub(crate) mod last_ran;
 pub mod layout;
 pub mod paths;
 pub mod quorum;

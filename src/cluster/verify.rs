@@ -1,6 +1,6 @@
 //! Verifies the outcome of a decision, using only a new probe of the cluster.
 
-use super::chain::unrepaired;
+use super::chain::{does_not_work, unrepaired};
 use super::decide::{decide, diagnose, strangers};
 use super::decision::{
     Action, Decision, JoiningMember, MemberVerdict, Verification, WantedCluster,
@@ -45,8 +45,9 @@ pub fn verify(decision: &Decision, after: &ClusterStatus, wanted: &WantedCluster
     }
     nodes_listed(decision, &view, &mut findings);
     components(decision, &view, &mut findings);
-    if wanted.goal == Goal::Recover && decision.action != Action::Start && findings.is_empty() {
+    if decision.action != Action::Start && findings.is_empty() {
         findings.extend(unrepaired(&view));
+        findings.extend(does_not_work(wanted, after));
     }
     Verification { holds: findings.is_empty(), findings, diagnosis: diagnose(&view) }
 }

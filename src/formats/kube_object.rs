@@ -1,6 +1,7 @@
 //! Decodes Kubernetes objects from the protobuf encoding in which the API server stores them in etcd.
 
 use crate::cluster::kube::status::NodeView;
+use indexmap::IndexMap;
 use prost::Message;
 use std::collections::BTreeMap;
 
@@ -48,6 +49,29 @@ struct Lists {
     items: Vec<Pair>,
 }
 
+/// A Node, as far as it has versions.
+#[derive(Message)]
+struct NodeVersions {
+    #[prost(message, required, tag = "1")]
+    metadata: Metadata,
+    #[prost(message, required, tag = "3")]
+    status: NodeStatus,
+}
+
+#[derive(Message)]
+struct NodeStatus {
+    #[prost(message, required, tag = "7")]
+    info: NodeInfo,
+}
+
+#[derive(Message)]
+struct NodeInfo {
+    #[prost(string, tag = "6")]
+    runtime: String,
+    #[prost(string, tag = "7")]
+    kubelet: String,
+}
+
 /// A taint's key and value, or an address's type and value.
 #[derive(Message)]
 struct Pair {
@@ -72,5 +96,32 @@ pub(crate) fn node(value: &[u8]) -> Option<NodeView> {
 
 /// Decodes a stored value; `None` if it is encrypted, or has another encoding.
 pub(crate) fn decode<T: Message + Default>(value: &[u8]) -> Option<T> {
-    T::decode(&*Envelope::decode(value.strip_prefix(MAGIC)?).ok()?.object).ok()
+    T::decode(&*unwrapped(value)?).ok()
+}
+
+/// Returns the message in a stored value.
+pub(super) fn unwrapped(value: &[u8]) -> Option<Vec<u8>> {
+    Some(Envelope::decode(value.strip_prefix(MAGIC)?).ok()?.object)
+}
+
+/// Decodes the name of a stored Node, and its [`versions`].
+pub(crate) fn node_versions(value: &[u8]) -> Option<(String, IndexMap<String, String>)> {
+    let NodeVersions { metadata, status: NodeStatus { info } } = decode(value)?;
+    Some((metadata.name, versions(&info.kubelet, &info.runtime)))
+}
+
+/// Converts a Node's `v1.36.3` and `containerd://2.1.4` to versions by the binary's name.
+pub(crate) fn versions(kubelet: &str, runtime: &str) -> IndexMap<String, String> {
+    let all = [("kubelet", kubelet)]
+        .into_iter()
+        .chain(runtime.split_once("://").filter(|(_, it)| *it != "Unknown"));
+    all.map(|(name, version)| (name.to_owned(), version.trim_start_matches('v').to_owned()))
+        .collect()
+}
+
+/// Returns the key that a stored value is encrypted with, as `PROVIDER:NAME`.
+pub(crate) fn encryption_key(value: &[u8]) -> Option<String> {
+    let mut parts =
+        value.strip_prefix(b"k8s:enc:")?.split(|byte| *byte == b':').map(String::from_utf8_lossy);
+    Some(format!("{}:{}", parts.next()?, parts.nth(1)?))
 }

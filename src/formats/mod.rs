@@ -3,6 +3,7 @@
 pub(crate) mod env_file;
 pub(crate) mod etcd_json;
 pub(crate) mod kube_object;
+pub(crate) mod kube_pod;
 pub(crate) mod log;
 pub(crate) mod snapshot_file;
 pub(crate) mod wal;

@@ -53,7 +53,7 @@ version_of() {
 	file=$1:$(stat -L -c %i:%s:%Z "$(command -v "$1")" 2>/dev/null || echo $$)
 	case $known in
 	*"$file="*) version=${known#*"$file="} && version=${version%% *} ;;
-	*) version=$(timeout 2 "$@" 2>/dev/null | sed 's/.* v//; s/^v//') ;;
+	*) version=$(timeout 2 "$@" 2>/dev/null | sed 's/^containerd [^ ]* \([^ ]*\).*/\1/; s/.* v//; s/^v//') ;;
 	esac
 	[ -z "$version" ] || versions="$versions $file=$version"
 }
@@ -67,6 +67,7 @@ for one in kubelet kubeadm kubectl crictl nerdctl ctr docker; do
 	esac
 	printf '|%s %s\n' "$one" "$version"
 done
+! command -v containerd >/dev/null || version_of containerd --version
 section versions
 printf '|%s\n' "$versions"
 
@@ -187,6 +188,9 @@ if [ -n "$found" ] && [ -n "$kubeconfig" ] && command -v kubectl >/dev/null 2>&1
 	name=$(sed -n 's/^ *tls-server-name: *//p' "$kubeconfig")
 	server="--server https://127.0.0.1:$port --tls-server-name ${name:-kubernetes}" health=readyz
 	[ -z "$old_client" ] || server='' health=healthz
+	section kubectl
+	# shellcheck disable=SC2086 # several words
+	case $kubeconfig in "$config"/*admin.conf) printf '|%s\n' "$(command -v kubectl)" --kubeconfig "$kubeconfig" $server ;; esac
 	ask() {
 		# shellcheck disable=SC2086 # several words
 		command timeout "$patience" kubectl --kubeconfig "$kubeconfig" $server --request-timeout "$((patience - 1))s" "$@" 2>&1

@@ -3,6 +3,8 @@
 use super::host::LookError;
 use super::sections::Sections;
 use super::{ProbeLimits, script};
+use crate::cluster::kube::facts::PodManifest;
+use crate::cluster::last_ran::{PodSpec, damaged};
 use crate::cluster::layout::{
     BINARIES, Configuration, Facts, File, Layout, UnitFacts, files_needed,
 };
@@ -96,12 +98,21 @@ fn facts(sections: &Sections<'_>) -> Facts {
         address: route.nth(1).map(str::to_owned),
         binaries: sections.lines("binaries").iter().filter_map(binary).collect(),
         files: sections.all().filter_map(file).collect(),
-        pod: sections.text("pod").map(|text| super::manifest("", &text)),
+        pod: sections.text("pod").map(|text| pod(&text)),
         ..Facts::default()
     };
     let units = sections.lines("units").split(|line| line.is_empty());
     facts.units = units.filter_map(|properties| unit(properties, &facts)).collect();
     facts
+}
+
+/// Parses etcd's manifest. One with a misplaced line still tells where the data is.
+fn pod(text: &str) -> PodManifest {
+    let corrected = damaged::corrections(text).into_iter().find(|it| PodSpec::parse(it).is_some());
+    super::manifest(
+        "",
+        corrected.as_deref().filter(|_| PodSpec::parse(text).is_none()).unwrap_or(text),
+    )
 }
 
 /// Parses a unit from its `systemctl show` properties; `None` unless it is loaded.

@@ -6,10 +6,10 @@ use crate::cluster::kube::by_hand::added_by_hand;
 use crate::cluster::kube::facts::{
     DryRun, EMPTY, Exit, Listener, MISSING, NOT_EXECUTABLE, NodeFacts, PodManifest, Service,
 };
+use crate::cluster::last_ran::PodSpec;
 use crate::formats::log;
 use crate::scrubber::{redact_flag, redact_quote};
 use indexmap::IndexMap;
-use serde_json::Value;
 
 pub(super) const SERVICE: &str = include_str!("service.sh");
 pub(super) const NODE: &str = include_str!("node.sh");
@@ -78,6 +78,45 @@ pub(super) fn read(sections: &Sections<'_>, processes: &IndexMap<String, i64>) -
         lacks_kubeadm_config: sections.lines("super_admin").concat().contains("(NotFound)"),
         write: sections.get("write").map(dry_run),
         webhooks: webhooks.map(|(hook, of)| (hook.to_owned(), of.to_lowercase())).collect(),
+        ..for_repairs(sections)
+    }
+}
+
+/// Parses the facts with which repairs are planned and compared.
+fn for_repairs(sections: &Sections<'_>) -> NodeFacts {
+    let pair = |(a, b): (&str, &str)| (a.to_owned(), b.to_owned());
+    let versions = sections.lines("versions").iter().flat_map(|line| line.split(' '));
+    let versions = versions.filter_map(|it| Some((it.split_once(':')?.0, it.split_once('=')?.1)));
+    let times = sections
+        .all()
+        .filter(|(name, _)| *name == "times")
+        .flat_map(|(_, lines)| lines)
+        .filter_map(|line| {
+            let [changed, written, path] = line.splitn(3, ' ').collect::<Vec<_>>()[..] else {
+                return None;
+            };
+            Some((path.to_owned(), (changed.parse().ok()?, written.parse().ok()?)))
+        });
+    // The newest log comes first, in /var/log/pods/NAMESPACE_POD_UID/CONTAINER/.
+    let logged = sections.all().filter_map(|(name, _)| {
+        let pod = name.strip_prefix("container ")?;
+        Some((pod, value(sections.lines(name), "attempt")?.rsplit('/').nth(2)?.rsplit('_').next()?))
+    });
+    NodeFacts {
+        etcd_stopped: value(sections.lines("host"), "etcd_stopped").is_some(),
+        versions: versions.filter(|(name, _)| *name != "kubeadm").map(pair).collect(),
+        machine: all(sections.lines("host"), "machine").join(" "),
+        files: super::files::read(sections),
+        resolved: values(sections.lines("files"), "resolved")
+            .filter_map(|it| it.split_once(' '))
+            .map(pair)
+            .collect(),
+        containers: super::files::containers(sections),
+        logged_pods: logged.map(pair).collect(),
+        moved_manifests: manifests(sections, "moved "),
+        times: times.collect(),
+        kubectl: sections.lines("kubectl").iter().map(ToString::to_string).collect(),
+        ..NodeFacts::default()
     }
 }
 
@@ -98,6 +137,8 @@ fn service(lines: &[&str]) -> Service {
         exit: exits::of_unit(lines),
         needs: all(lines, "needs"),
         reads: all(lines, "reads"),
+        started: value(lines, "started").and_then(|at| at.parse().ok()),
+        unknown_flags: all(lines, "unknown_flag"),
     }
 }
 
@@ -149,8 +190,12 @@ fn manifests(sections: &Sections<'_>, prefix: &str) -> Vec<PodManifest> {
 
 /// Parses a static pod manifest.
 pub(crate) fn manifest(path: &str, text: &str) -> PodManifest {
-    let invalid =
-        |error| PodManifest { path: path.to_owned(), error: Some(error), ..PodManifest::default() };
+    let invalid = |error| PodManifest {
+        path: path.to_owned(),
+        error: Some(error),
+        text: text.to_owned(),
+        ..PodManifest::default()
+    };
     let pod = match crate::yaml::parse(path, text) {
         Ok(documents) => documents.first().map(crate::yaml::Node::value).unwrap_or_default(),
         Err(problem) => {
@@ -159,46 +204,24 @@ pub(crate) fn manifest(path: &str, text: &str) -> PodManifest {
             return invalid(format!("is not valid YAML{}", line.unwrap_or_default()));
         }
     };
-    let container = &pod["spec"]["containers"][0];
-    let (Some("Pod"), Some(name), Some(image)) =
-        (pod["kind"].as_str(), pod["metadata"]["name"].as_str(), container["image"].as_str())
-    else {
+    let Some(spec) = PodSpec::new(pod) else {
         let empty = text.trim().is_empty();
         return invalid(if empty { EMPTY } else { "does not define a pod" }.to_owned());
     };
-    let source = |mount: &Value| {
-        let volume = items(&pod["spec"]["volumes"]).find(|one| one["name"] == mount["name"])?;
-        let below = mount["subPath"].as_str().map(|path| format!("/{path}")).unwrap_or_default();
-        Some(format!("{}{below}", volume["hostPath"]["path"].as_str()?))
-    };
-    let mounts = items(&container["volumeMounts"])
-        .filter_map(|mount| Some((mount["mountPath"].as_str()?.to_owned(), source(mount))));
-    let is_ours = ["etcd", "kube-apiserver", "kube-controller-manager", "kube-scheduler"];
-    let words = items(&container["command"]).chain(items(&container["args"]));
-    let flags = words.filter(|_| is_ours.contains(&name)).filter_map(|word| {
-        let flag = word.as_str()?.strip_prefix("--")?;
-        let (flag, value) = flag.split_once(['=', ' ']).unwrap_or((flag, ""));
-        Some((flag.to_owned(), redact_flag(flag, value)))
-    });
-    let env = items(&container["env"]).filter(|_| is_ours.contains(&name)).filter_map(|one| {
-        let (name, value) = (one["name"].as_str()?, one["value"].as_str().unwrap_or_default());
-        // Only etcd's paths are needed; any other value may be a secret.
-        let is_path = name.starts_with("ETCD_") && value.starts_with('/');
-        Some((name.to_owned(), is_path.then(|| value.to_owned())))
-    });
-    PodManifest {
-        path: path.to_owned(),
-        name: name.to_owned(),
-        error: None,
-        image: image.to_owned(),
-        flags: flags.collect(),
-        env: env.collect(),
-        mounts: mounts.collect(),
+    let mut manifest = spec.summary();
+    if !["etcd", "kube-apiserver", "kube-controller-manager", "kube-scheduler"]
+        .contains(&spec.name())
+    {
+        (manifest.flags, manifest.env) = Default::default();
     }
-}
-
-fn items(list: &Value) -> impl Iterator<Item = &Value> {
-    list.as_array().into_iter().flatten()
+    for (flag, value) in &mut manifest.flags {
+        *value = redact_flag(flag, value);
+    }
+    for (name, value) in &mut manifest.env {
+        // Only etcd's paths are needed; any other value may be a secret.
+        value.take_if(|value| !name.starts_with("ETCD_") || !value.starts_with('/'));
+    }
+    PodManifest { path: path.to_owned(), text: text.to_owned(), spec: Some(spec), ..manifest }
 }
 
 /// Returns kubectl's error if it is about the kubeconfig, or if the API server answered another kubeconfig.

@@ -20,12 +20,23 @@ service() {
 	esac
 }
 
+# Prints the flags that the kubelet does not know: it exits at the first. Its help omits hidden flags, so each is tried.
+unknown_flags() {
+	command timeout "$command_seconds" journalctl -u kubelet -n 400 --no-pager -o cat 2>/dev/null | grep -qa 'unknown flag' &&
+		help=$(command timeout "$command_seconds" kubelet --help 2>&1) || return 0
+	for flag in $(printf '%s\n' "$arguments" | grep -oE "(^|[ \"'=])--[a-z][a-z0-9-]*" | sed 's/^[^-]*--//' | sort -u); do
+		case $help in *" --$flag "*) continue ;; esac
+		! command timeout "$command_seconds" kubelet --help "--$flag" 2>&1 | grep -q "unknown flag: --$flag" || printf '|unknown_flag %s\n' "$flag"
+	done
+}
+
 # shellcheck disable=SC2046 # lists of paths without spaces
 kubelet_service() {
 	section kubelet
 	service kubelet
 	arguments=$(property Environment && property ExecStart && cat $(property EnvironmentFiles | paths) </dev/null 2>/dev/null)
 	arguments=$(printf '%s\n' "$arguments" | sed '/^ *#/d')
+	[ -z "$failing" ] || unknown_flags
 	kubelet_config=$(option config) kubelet_kubeconfig=$(option kubeconfig)
 	uses needs $({
 		printf '%s\n' "$kubelet_config" "$kubelet_kubeconfig"
@@ -79,6 +90,37 @@ runtime_service() {
 	fi
 }
 
+# running_container POD: prints the OCI configuration of the pod's container, as containerd, Docker or CRI-O keeps it.
+running_container() {
+	for link in /var/log/containers/"$1"-*_kube-system_"$1"-*.log; do
+		id=${link##*-} && id=${id%.log}
+		for found in /run/containerd/io.containerd.runtime.v2.task/*/"$id"/init.pid \
+			/run/containers/storage/overlay-containers/"$id"/userdata/pidfile; do
+			[ -s "$found" ] || continue
+			read -r pid <"$found"
+			[ -d "/proc/$pid" ] || continue
+			section "running $1"
+			lines 2>/dev/null <"${found%/*}/config.json"
+		done
+	done
+}
+
+# moved_manifests POD: prints the copies of a pod's manifest in the places to which operators move it.
+moved_manifests() {
+	for directory in "$config" "$config"/* "$pod_path"/* /root /root/* /home/* /home/*/* /tmp /tmp/* /var/tmp \
+		/opt /opt/* /backup* /var/backups "$pod_path"; do
+		for found in "$directory/$1".y*ml* "$directory/.$1".y*ml*; do
+			# Any user can create a file in /tmp.
+			if [ ! -f "$found" ] || [ -L "$found" ] || [ "$(stat -c %u -- "$found")" != 0 ]; then continue; fi
+			case $found in *[![:print:]]*) continue ;; esac
+			section "moved $found"
+			{ head -c 65536 -- "$found" && echo; } | lines
+			section times
+			stat -L -c '|%Z %Y %n' -- "$found" "$directory" "${pod_path%/}" 2>/dev/null
+		done
+	done
+}
+
 static_pods() {
 	copies=
 	for found in "$config"/tmp/kubeadm-backup-manifests*; do copies=$found; done
@@ -91,6 +133,8 @@ static_pods() {
 	section configured
 	grep -ashoE '[A-Za-z][A-Za-z0-9_-]+' "$config"/kubeadm-config.yaml "$config"/patches/* | sort -u | lines
 	for pod in etcd kube-apiserver kube-controller-manager kube-scheduler; do
+		running_container "$pod"
+		[ -z "$pod_path" ] || [ -e "$pod_path/$pod.yaml" ] || [ ! -e "$config/scheduler.conf" ] || moved_manifests "$pod"
 		case $settled in *" ${pod%-manager} "*) continue ;; esac
 		[ ! -f "$pod_path/$pod.yaml" ] || failing=yes
 		# shellcheck disable=SC2012 # the kubelet's names contain no spaces or newlines
@@ -110,6 +154,7 @@ node_facts() {
 	for path in "$config"/tmp/kubeadm-upgraded-manifests*; do
 		[ ! -d "$path" ] || echo '|upgrading yes'
 	done
+	[ ! -e /var/lib/rrecover/stopped/etcd.yaml ] || echo '|etcd_stopped yes'
 	failing=
 	kubelet_service
 	runtime_service "$1"

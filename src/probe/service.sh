@@ -9,14 +9,17 @@ uses() {
 	word=$1
 	shift
 	for path; do printf '|%s %s\n' "$word" "$path"; done
-	inspected="$inspected $*"
+	inspected="$inspected $*" of_units="$of_units$* "
 }
-inspected=
+inspected='' of_units=' '
 
 # host_facts UPTIME: UPTIME is in seconds.
 host_facts() {
 	section host
 	printf '|name %s\n|now %s\n|up %s\n' "$(uname -n)" "$(date +%s)" "$1"
+	for path in /etc/machine-id /etc/ssh/ssh_host_ed25519_key.pub; do
+		! read -r line 2>/dev/null <"$path" || printf '|machine %s\n' "$line"
+	done
 	ip -o address 2>/dev/null | awk '{ sub(/\/.*/, "", $4); print "|address " $4 }'
 	tail -q -n 2000 /var/log/dpkg.log /var/log/dnf.rpm.log 2>/dev/null |
 		grep -aE ' (upgrade|Upgrade:) (kube|containerd|cri-|runc|docker|etcd)' | tail -n 3 | sed 's/^/|package /'
@@ -27,6 +30,10 @@ host_facts() {
 unit_files() {
 	properties=$(timeout 2 systemctl show "$1" 2>/dev/null \
 		-p ActiveState,MainPID,UnitFileState,NRestarts,FragmentPath,DropInPaths,EnvironmentFiles,Environment,ExecStart)
+	main=${properties#*MainPID=}
+	# The start time is the 22nd field, in 1/100 s since boot.
+	awk '$1 == "btime" { boot = $2 } FNR != NR { sub(/.*\) /, ""); printf "|started %.0f\n", boot + int($20 / 100) }' \
+		/proc/stat "/proc/${main%%[!0-9]*}/stat" 2>/dev/null
 	printf '|enabled %s\n' "$(property UnitFileState)"
 	uses needs $(property ExecStart | paths | head -n 1) $(property EnvironmentFiles | grep -F '=no)' | paths)
 	uses reads $({ property FragmentPath && property DropInPaths && property EnvironmentFiles; } | paths)
@@ -50,15 +57,43 @@ lacking() {
 	[ $# -eq 0 ] || grep -aLsE -e "$pattern" "$@" | sed "s/^/|$word /"
 }
 
+# describe_files PATH...: prints the permissions and digest of each file below 128 KiB. Also prints the text of a unit's
+# configuration, and the public parts of certificates and kubeconfigs.
+# shellcheck disable=SC2046,SC2086 # lists of paths without spaces
+describe_files() {
+	section described
+	[ $# -eq 0 ] || set -- $(find -H "$@" -prune -type f -size -256 2>/dev/null | sort -u)
+	[ $# -gt 0 ] || return 0
+	stat -L -c '|file %Y %a %U %G %n' "$@" 2>/dev/null
+	sha256sum "$@" 2>/dev/null | sed 's/^/|sha256 /'
+	whole='' public=''
+	for path; do
+		case " $pem $halves $kubeconfigs $executables /:$of_units" in
+		*" $path "*/:*) public="$public $path" ;;
+		*" $path "*) whole="$whole $path" ;;
+		esac
+	done
+	awk 'FNR == 1 { print "== text " FILENAME; block = 0; key = 0 }
+		/^-----BEGIN / { block = /CERTIFICATE|PUBLIC KEY/; key = !block }
+		{ sub(/\r$/, "\\r|") }
+		block || (whole && !key) || /^ *(clusters|server|client-certificate-data):/ { print "|" $0 }
+		/^-----END / { block = 0 }' $public whole=1 $whole /dev/null 2>/dev/null
+}
+
 # inspect_files [KUBECONFIG CONFIGURATION]: prints `STATE PATH` for each damaged file, and `changed SECONDS PATH` for
 # each that exists. The arguments are the kubelet's files. The content of a key never leaves the host.
 # shellcheck disable=SC2046,SC2086 # lists of paths without spaces
 inspect_files() {
 	section files
 	set -f
-	pem='' kubeconfigs='' objects='' assignments='' executables='' present=''
+	pem='' kubeconfigs='' objects='' assignments='' executables='' present='' halves='' mappings=''
 	for path in $(printf '%s\n' $inspected | sort -u); do
 		[ -e "$path" ] || printf '|missing %s\n' "$path"
+		if [ -d "$path" ] && cd -P "$path" 2>/dev/null; then printf '|resolved %s %s\n' "$path" "$PWD"; fi
+		case $path in
+		*.crt | *.pub) halves="$halves ${path%.*}.key" ;;
+		*.pem) halves="$halves ${path%.*}-key.pem" ;;
+		esac
 		[ -f "$path" ] || continue
 		present="$present $path"
 		[ -s "$path" ] || printf '|empty %s\n' "$path"
@@ -67,17 +102,21 @@ inspect_files() {
 		"${1-}" | */admin.conf | */controller-manager.conf | */scheduler.conf) kubeconfigs="$kubeconfigs $path" ;;
 		"${2-}") objects="$objects $path" ;;
 		*.service | *.service.d/*.conf | *.toml | *.env) assignments="$assignments $path" ;;
+		*.yaml | *.yml) mappings="$mappings $path" ;;
 		*bin/*)
 			executables="$executables $path"
 			[ -x "$path" ] || printf '|not_executable %s\n' "$path"
 			;;
 		esac
 	done
+	cd / || :
 	lacking not_pem '^-----END ' $pem
 	lacking not_kubeconfig clusters $kubeconfigs
 	lacking not_configuration '"?kind"? *:' $objects
 	lacking not_configuration '^[[:space:]]*([[#]|(export +)?[A-Za-z0-9_."-]+ *=)' $assignments
+	lacking not_configuration ':|^[{][}]|^#' $mappings
 	lacking not_program '^(.ELF|#!)' $executables
 	[ -z "$present" ] || stat -L -c '|changed %Z %n' $present 2>/dev/null
+	describe_files $present $halves
 	set +f
 }

@@ -115,6 +115,15 @@ pub(crate) async fn progress_of(
         .await
 }
 
+/// Reads when a database was last written to; `None` if the file is missing.
+pub(super) async fn time_of(
+    connection: &dyn Connection,
+    run_as: Option<RunAs>,
+    path: &str,
+) -> Option<DataTime> {
+    File { connection, run_as, path, bytes: UNKNOWN_SIZE }.time().await
+}
+
 struct File<'a> {
     connection: &'a dyn Connection,
     run_as: Option<RunAs>,

@@ -57,6 +57,8 @@ impl Session {
             backups: crate::backup::Settings::default(),
             survey: AssertUnwindSafe::default(),
             repair_source: AssertUnwindSafe(None),
+            past: std::sync::Mutex::default(),
+            confirmed_repairs: self.confirmed_repairs.clone(),
             patience: self.patience.clone(),
             second: self.second,
         }))

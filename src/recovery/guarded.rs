@@ -31,14 +31,13 @@ pub(super) fn guarded(
     let Some(guard) = guard else { return Ok(plan) };
     guard.observe(status);
     let decision = &mut plan.decision;
-    let allowed =
-        guard.check(wanted, status, &Change::from(&decision.etcd)).map_err(|veto| Refusal {
-            diagnosis: decision.diagnosis.clone(),
-            rule: "I-30".to_owned(),
-            reason: veto.reason,
-            evidence: veto.evidence,
-            way_out: veto.ways.iter().map(ToString::to_string).collect(),
-        })?;
+    let allowed = guard.check(wanted, status, &Change::of(decision)).map_err(|veto| Refusal {
+        diagnosis: decision.diagnosis.clone(),
+        rule: "I-30".to_owned(),
+        reason: veto.reason,
+        evidence: veto.evidence,
+        way_out: veto.ways.iter().map(ToString::to_string).collect(),
+    })?;
     // Avoids a duplicate warning: the restore's `expected_loss` already covers writes newer than the restored data.
     let said =
         decision.etcd.restore.as_ref().is_some_and(|restore| !restore.expected_loss.is_empty());

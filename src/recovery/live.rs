@@ -7,7 +7,7 @@ use super::rounds::{Acted, Environment, Rounds, succeed_unfinished};
 use super::run::Run;
 use super::wanted::agreed;
 use crate::cluster::assess;
-use crate::cluster::chain::judge;
+use crate::cluster::chain::{conclude, judge};
 use crate::cluster::decision::{Action, Decision, Refusal, Verdict, Verification, WantedCluster};
 use crate::cluster::kube_view::{KubeVerdict, baseline};
 use crate::cluster::status::ClusterStatus;
@@ -175,6 +175,7 @@ impl Environment for Live<'_> {
         let Some(active) = &mut self.active else {
             return Err(Failure::new(Kind::Usage, "the run did not start"));
         };
+        crate::steps::host_repair::provide_contents(&decision.repairs);
         active.decided(decision, &self.run.session)?;
         let outcome = active.run(&plan).await?;
         Ok(match outcome.failure() {
@@ -190,6 +191,14 @@ impl Environment for Live<'_> {
         if let Some(active) = &mut self.active {
             active.again();
         }
+    }
+
+    async fn try_api_servers(&self, status: &ClusterStatus) -> Vec<String> {
+        let (failures, forbidden) = super::evidence::try_api_servers(self.pool, status).await;
+        for reason in forbidden {
+            self.notice(&format!("not checked: {reason}"));
+        }
+        failures
     }
 
     fn verified(
@@ -212,10 +221,11 @@ impl Environment for Live<'_> {
             let kubernetes = judge(wanted, &status);
             findings.extend(kubernetes.iter().map(|kubernetes| kubernetes.sentence.clone()));
             // The cluster may still have problems that only the operator can fix.
-            if diagnosis.verdict != Verdict::Ok || !diagnosis.ways.is_empty() {
+            if kubernetes.is_some_and(|one| one.verdict != KubeVerdict::Ok) {
+                let next = conclude(wanted, &status, &diagnosis).next;
+                findings.extend(next.iter().map(|step| format!("next: {step}")));
+            } else if diagnosis.verdict != Verdict::Ok || !diagnosis.ways.is_empty() {
                 findings.push(format!("next: {}", diagnosis.next));
-            } else if let Some(left) = kubernetes.filter(|one| one.verdict != KubeVerdict::Ok) {
-                findings.extend((!left.next.is_empty()).then(|| format!("next: {}", left.next)));
             }
             findings.extend(decision.afterwards.iter().map(|what| format!("next: {what}")));
         } else {

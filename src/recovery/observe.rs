@@ -1,6 +1,7 @@
 //! Probes every host that should run etcd or Kubernetes, and repeats the probe until the cluster settles.
 
 use super::last_run::note_resumable;
+use super::records;
 use super::session::Session;
 use crate::cluster::decision::WantedCluster;
 use crate::cluster::goal::Goal;
@@ -20,6 +21,8 @@ use std::time::{Duration, Instant};
 
 /// Seconds between two probes of a cluster that has not settled yet.
 const BETWEEN_LOOKS: u32 = 1;
+/// The same after a repair. The pods are starting then, and a probe takes processor time from them.
+const WHILE_PODS_START: u32 = 5;
 /// How many seconds a cluster may take after a run to reach the planned state.
 pub(super) const SETTLING: u32 = 120;
 /// How many seconds Kubernetes may keep reporting a powered-off node as ready. The controller manager detects a missing
@@ -163,6 +166,7 @@ impl Session {
             let again = !patience.is_zero() && !enough;
             let slow = too_slow(&status);
             if !in_time || (!again && (looks > 1 || !slow)) {
+                Box::pin(self.add_past(pool, wanted, (hosts, &limits), &mut status)).await;
                 Box::pin(self.add_copies(wanted, &mut status)).await;
                 note_resumable(&mut status);
                 self.compare_layouts(&mut status);
@@ -173,6 +177,31 @@ impl Session {
             }
             tokio::time::sleep(self.second * BETWEEN_LOOKS).await;
         }
+    }
+
+    /// Adds what the hosts last ran, and records what the healthy ones run. If a host has lost etcd's configuration,
+    /// probes again with the data directory that it last used.
+    async fn add_past(
+        &self,
+        pool: &Pool,
+        wanted: &WantedCluster,
+        (mut hosts, limits): (Vec<ProbeHost>, &ProbeLimits),
+        status: &mut ClusterStatus,
+    ) {
+        records::load(status);
+        if wanted.goal == Goal::Recover {
+            let elsewhere = self.add_evidence(pool, wanted, status, limits.hash_bytes).await;
+            if !elsewhere.is_empty() {
+                for host in &mut hosts {
+                    host.paths.data_dir =
+                        elsewhere.get(&host.name).unwrap_or(&host.paths.data_dir).clone();
+                }
+                *status = observe_telling(pool, &hosts, limits, &|_| ()).await;
+                records::load(status);
+                self.add_evidence(pool, wanted, status, limits.hash_bytes).await;
+            }
+        }
+        records::save(wanted, status);
     }
 
     /// Records in `status` where the inventory differs from the layout found on each host.
@@ -212,7 +241,11 @@ impl Session {
             if holds(&status) || Instant::now() >= end {
                 return Ok(status);
             }
-            tokio::time::sleep(self.second * BETWEEN_LOOKS).await;
+            let has_pods = !wanted.repaired.is_empty() && !wanted.nodes.is_empty();
+            tokio::time::sleep(
+                self.second * if has_pods { WHILE_PODS_START } else { BETWEEN_LOOKS },
+            )
+            .await;
         }
     }
 

@@ -8,7 +8,7 @@ use super::consent::{ended, needs_a_yes, refused, same_way};
 use super::guarded::{Guarded, guarded};
 use super::observe::hashes_postponed;
 use super::run::RunOptions;
-use crate::cluster::chain::is_settling;
+use crate::cluster::chain::{Before, is_settling, is_stuck};
 use crate::cluster::decide::{decide, run_of_restore};
 use crate::cluster::decision::{
     Action, DeadMember, Decision, Refusal, Verification, WantedCluster,
@@ -60,6 +60,10 @@ pub(super) trait Environment {
     async fn act(&mut self, decision: &Decision) -> Result<Acted, Failure>;
     /// Clears the recorded step failures before the next round starts.
     fn forget_failure(&mut self);
+    /// Uses each ready API server as a workload would, and describes what fails.
+    async fn try_api_servers(&self, _status: &ClusterStatus) -> Vec<String> {
+        Vec::new()
+    }
     /// Reports the result of verifying the cluster to the operator and the journal.
     fn verified(
         &mut self,
@@ -86,6 +90,7 @@ pub(super) struct Rounds<'e, E> {
     options: RunOptions,
     wanted: WantedCluster,
     status: ClusterStatus,
+    before: Before,
     /// Checks decisions for data loss. `None` only in tests that simulate a recovery without this check.
     pub(super) guard: Option<Guard>,
 }
@@ -97,7 +102,8 @@ impl<'e, E: Environment> Rounds<'e, E> {
         wanted: WantedCluster,
         status: ClusterStatus,
     ) -> Self {
-        Self { environment, options, wanted, status, guard: Some(Guard::default()) }
+        let before = Before::new(&wanted, &status);
+        Self { environment, options, wanted, status, before, guard: Some(Guard::default()) }
     }
 
     /// Runs rounds until the cluster reaches the planned state or the run has to stop. Returns the exit code.
@@ -126,7 +132,7 @@ impl<'e, E: Environment> Rounds<'e, E> {
         let mut plan = decided.map_err(|refusal| refused(&refusal, begun))?;
         self.environment.show(&self.status, &plan.decision).await?;
         if plan.decision.action == Action::Nothing {
-            return self.end_as_it_is(&plan.decision).await.map(Some);
+            return self.end_as_it_is(&plan.decision).await;
         }
         let asked = needs_a_yes(&plan.decision)
             && self.environment.agree(&self.wanted, &self.status, &plan.decision).await?;
@@ -185,6 +191,7 @@ impl<'e, E: Environment> Rounds<'e, E> {
     }
 
     async fn act(&mut self, decision: &Decision) -> Result<Option<u8>, Failure> {
+        self.before.planned(decision, &self.status);
         match self.environment.act(decision).await? {
             Acted::Failed(_) if decision.is_at_once() && self.was_taken_back().await? => {
                 return Ok(None);
@@ -216,7 +223,7 @@ impl<'e, E: Environment> Rounds<'e, E> {
             return Ok(None);
         }
         self.settle(decision).await?;
-        Ok((!self.goes_on(decision)).then(|| self.verify(decision)))
+        Ok(if self.goes_on(decision) { None } else { Some(self.verify(decision).await) })
     }
 
     /// Whether a recovery that has reached its planned state can do more: repair a host, or add one that the plan had
@@ -254,16 +261,21 @@ impl<'e, E: Environment> Rounds<'e, E> {
         Ok(undone)
     }
 
-    /// Ends a run that has nothing left to do, after waiting for the cluster to settle if necessary.
-    async fn end_as_it_is(&mut self, decision: &Decision) -> Result<u8, Failure> {
-        let verification = verify(decision, &self.status, &self.wanted);
-        if !verification.holds {
+    /// Ends a run that has nothing left to do, after waiting for the cluster to settle if necessary. Returns
+    /// `None` if a fault has shown meanwhile that another round can repair.
+    async fn end_as_it_is(&mut self, decision: &Decision) -> Result<Option<u8>, Failure> {
+        let verification = self.verification(decision);
+        let may_settle = !verification.holds && !is_stuck(&self.wanted, &self.status);
+        if may_settle {
             let findings = verification.findings.join("; ");
             self.environment
                 .notice(&format!("{findings}: waiting up to 2 minutes for the cluster to settle"));
         }
-        if !verification.holds || hashes_postponed(&self.status) {
+        if may_settle || hashes_postponed(&self.status) {
             self.settle(decision).await?;
+            if needs_repair(&self.wanted, &self.status) {
+                return Ok(None);
+            }
         }
         // Takes and releases the lock to clear the dead run's lock and last-run mark, so nothing is left to resume.
         if !self.environment.has_begun()
@@ -276,31 +288,47 @@ impl<'e, E: Environment> Rounds<'e, E> {
             }
             self.environment.notice(&failure.message);
         }
-        Ok(self.verify(decision))
+        Ok(Some(self.verify(decision).await))
     }
 
     async fn settle(&mut self, decision: &Decision) -> Result<(), Failure> {
-        let holds = |status: &ClusterStatus| verify(decision, status, &self.wanted).holds;
+        let holds = |status: &ClusterStatus| {
+            let wanted = &self.wanted;
+            (verify(decision, status, wanted).holds
+                && self.before.findings(wanted, status).is_empty())
+                || (decision.action == Action::Nothing && needs_repair(wanted, status))
+        };
         self.status = self.environment.observe_result(&self.wanted, holds).await?;
         Ok(())
     }
 
-    /// Verifies that the cluster is in the planned state and has every write that a probe saw.
+    /// Verifies that the cluster is in the planned state, runs what it ran before, and has every write that a probe saw.
     fn verification(&self, decision: &Decision) -> Verification {
         let mut verification = verify(decision, &self.status, &self.wanted);
         let missing = |guard: &Guard| guard.missing_writes(&decision.etcd, &self.status);
         verification.findings.extend(self.guard.as_ref().and_then(missing));
+        verification.findings.extend(self.before.findings(&self.wanted, &self.status));
         verification.holds = verification.findings.is_empty();
         verification
     }
 
     /// Reports the verification, and returns the exit code.
-    fn verify(&mut self, decision: &Decision) -> u8 {
-        let verification = self.verification(decision);
+    async fn verify(&mut self, decision: &Decision) -> u8 {
+        let mut verification = self.verification(decision);
+        if verification.holds {
+            verification.findings = self.environment.try_api_servers(&self.status).await;
+            verification.holds = verification.findings.is_empty();
+        }
         let code = if verification.holds { 0 } else { Kind::Unverified.exit_code() };
         self.environment.verified(&self.wanted, &self.status, decision, verification);
         code
     }
+}
+
+/// Whether a repair is due that needs no further consent.
+fn needs_repair(wanted: &WantedCluster, status: &ClusterStatus) -> bool {
+    decide(wanted, status)
+        .is_ok_and(|next| next.repairs.iter().any(|it| it.is_confirmed(&wanted.confirmed_repairs)))
 }
 
 /// Returns the hosts that a decision adds to etcd or Kubernetes.

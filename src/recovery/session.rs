@@ -61,6 +61,10 @@ pub struct Session {
     pub(crate) survey: AssertUnwindSafe<OnceCell<Option<Result<Survey, String>>>>,
     /// The backup that repairs may use, if `--identity` was given.
     pub(crate) repair_source: AssertUnwindSafe<Option<Arc<RepairSource>>>,
+    /// What the cluster's objects have shown about the past of broken hosts.
+    pub(crate) past: Mutex<super::evidence::Past>,
+    /// The names of every `-e rr_repair=`. Unlike other variables, they add up.
+    pub(crate) confirmed_repairs: Vec<String>,
     pub(crate) patience: super::Patience,
     /// The duration that counts as one second while waiting for the cluster to settle. Tests shorten it to run faster.
     pub(crate) second: Duration,

@@ -27,11 +27,12 @@ impl Run {
         wanted: &mut WantedCluster,
     ) -> Result<ClusterStatus, Failure> {
         self.operator.busy("Probing the hosts");
-        let status = self.look_after_joins(pool, wanted).await?;
+        let mut status = self.look_after_joins(pool, wanted).await?;
         wanted.adopt_schemes(&status);
         self.check_origin(wanted, &status)?;
         if let Some(source) = &*self.session.repair_source {
             wanted.saved_files = Some(source.files(status.lacks_programs()).await?);
+            self.session.add_evidence(pool, wanted, &mut status, u64::MAX).await;
         }
         let mut plays = self.playbooks.iter().flat_map(Playbook::plays);
         wanted.without_repairs =

@@ -47,6 +47,7 @@ impl Session {
         let left = unsupported.into_iter().chain(marks);
         Problems(left.filter_map(|problem| self.go_on_without(problem).err()).collect()).or(())?;
         let mut wanted = wanted::wanted(inventory, &lookup, &self.run_id)?;
+        wanted.confirmed_repairs.extend(self.confirmed_repairs.clone());
         wanted.goal = wanted::goal(goal, &wanted, &lookup)?;
         if let Some(pattern) = limit {
             wanted.limit = Some(self.inventory.select(pattern)?);

@@ -14,7 +14,7 @@ mod etcd_service;
 mod etcd_snapshot;
 mod etcd_space;
 mod etcd_v2;
-mod host_repair;
+pub(crate) mod host_repair;
 mod kube_addresses;
 mod kube_certificates;
 mod kube_csr;

@@ -3,6 +3,8 @@
 mod bundle;
 mod metrics;
 #[cfg(test)]
+mod repair_tests;
+#[cfg(test)]
 mod sweep_tests;
 
 use super::backup::KeyArgs;
@@ -134,7 +136,10 @@ async fn diagnose(
             source.files(status.lacks_programs()).await
         };
         match files.await {
-            Ok(files) => wanted.saved_files = Some(files),
+            Ok(files) => {
+                wanted.saved_files = Some(files);
+                session.add_evidence(&pool, &wanted, &mut status, 0).await;
+            }
             // Every command that the diagnosis prints would have this key, and fail.
             Err(failure) if is_wrong_key(&failure) => return Err(failure),
             Err(failure) => session.go_on_without(Problem::new(failure.message))?,

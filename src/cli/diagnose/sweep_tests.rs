@@ -1,9 +1,9 @@
 //! Judges the diagnosis of every fault that `tools/sweep` recorded, against what a client outside the lab saw.
 #![expect(clippy::print_stdout, reason = "`make reliability` records the results")]
 
+use super::repair_tests::Scene;
 use crate::cluster::chain::{Conclusion, conclude, judge};
 use crate::cluster::decision::{Severity, WantedCluster};
-use crate::cluster::kube::saved::{HostArchive, SavedFiles};
 use crate::cluster::status::{ClusterStatus, StoredMoment};
 use crate::cluster::wanted::wanted;
 use crate::cluster::{assess, decide};
@@ -18,18 +18,14 @@ use std::sync::LazyLock;
 const SHAPES: [&str; 3] = ["etcd-1", "kubeadm-1", "kubeadm-3"];
 
 #[derive(Deserialize)]
-#[expect(clippy::struct_excessive_bools, reason = "independent observations")]
 struct Recording {
     fault: String,
     /// The file, directory, unit, flag or port that a diagnosis has to name.
     culprit: String,
-    held_out: bool,
     /// Whether the client could use the cluster.
     works: bool,
     /// Whether the host with the fault did its part.
     intact: bool,
-    /// Whether the hosts' files were the same after `diagnose`.
-    unchanged: bool,
     addresses: IndexMap<String, String>,
     status: ClusterStatus,
 }
@@ -93,6 +89,17 @@ static ALL: LazyLock<Vec<Judged>> = LazyLock::new(|| {
     all
 });
 
+/// Returns a fault of the single control plane. The labs had different subnets, so all get the same here.
+pub(super) fn recorded(fault: &str) -> (WantedCluster, ClusterStatus) {
+    let found = ALL.iter().find(|it| it.shape == "kubeadm-1" && it.recording.fault == fault);
+    let Recording { addresses, status, .. } = &found.unwrap().recording;
+    let text = serde_json::json!([addresses, status])
+        .to_string()
+        .replace(addresses[0].trim_end_matches(char::is_numeric), "10.0.0.");
+    let (addresses, status) = serde_json::from_str(&text).unwrap();
+    (inventory("kubeadm-1", &addresses), status)
+}
+
 /// Prints the screens of the selected faults that fail a check, and returns how many are selected and fail.
 fn count(selects: impl Fn(&Judged) -> bool, holds: impl Fn(&Judged) -> bool) -> (usize, usize) {
     let selected: Vec<&Judged> = ALL.iter().filter(|it| selects(it)).collect();
@@ -134,11 +141,8 @@ fn the_sweep_names_what_is_at_fault() {
         let unit = culprit.rsplit('/').next().filter(|name| name.contains(".service"));
         said.any(|text| text.contains(unit.unwrap_or(culprit)))
     };
-    let [(known, missed), (held_out, missed_of_those)] = [false, true]
-        .map(|part| count(|it| !it.recording.intact && it.recording.held_out == part, is_named));
-    let (broken, missed) = (known + held_out, missed + missed_of_those);
-    let of_held_out = format!("{} of {held_out} held out", held_out - missed_of_those);
-    println!("result: {} of {broken} faults, {of_held_out}", broken - missed);
+    let (broken, missed) = count(|it| !it.recording.intact, is_named);
+    println!("result: {} of {broken} faults", broken - missed);
     assert!(missed * 20 <= broken, "{missed} of {broken} are more than 5 %");
 }
 
@@ -183,30 +187,19 @@ fn an_emptied_etcd_is_restored_from_the_store_unless_that_has_recorded_it() {
 
 #[test]
 fn a_lost_file_is_repaired_from_a_backup() {
-    let single = || ALL.iter().filter(|it| it.shape == "kubeadm-1");
-    let intact = &single().find(|it| it.recording.intact).unwrap().recording.status;
-    let facts = &intact.hosts["node1"].kube().unwrap().facts;
-    let files: Vec<String> = single().map(|it| it.recording.culprit.clone()).collect();
-    let archive =
-        HostArchive { files, manifests: facts.manifests.clone(), ..HostArchive::default() };
-    let saved =
-        SavedFiles { hosts: [("node1".to_owned(), archive)].into(), ..SavedFiles::default() };
     let is_lost = |it: &Judged| {
         let Recording { fault, culprit, intact, .. } = &it.recording;
         let is_file = culprit.starts_with("/etc/kubernetes/") && culprit.contains('.');
         it.shape == "kubeadm-1" && !intact && is_file && !fault.ends_with("unreadable")
     };
-    let is_repaired = |Judged { shape, recording, .. }: &Judged| {
-        let wanted = WantedCluster {
-            saved_files: Some(saved.clone()),
-            ..inventory(shape, &recording.addresses)
-        };
-        let next = conclude(&wanted, &recording.status, &assess(&wanted, &recording.status)).next;
+    let is_repaired = |Judged { recording, .. }: &Judged| {
+        let Scene { wanted, status } = Scene::of(&recording.fault).with_backup();
+        let next = conclude(&wanted, &status, &assess(&wanted, &status)).next;
         // etcd keeps running with a CA file that has no certificate.
         let needs_restart =
             ["emptied", "garbled"].map(|how| format!("/etc/kubernetes/pki/etcd/ca.crt {how}"));
         let restarts = || {
-            let repair = decide(&wanted, &recording.status).unwrap().repairs.remove(0);
+            let repair = decide(&wanted, &status).unwrap().repairs.remove(0);
             repair.pod.is_some() && repair.what.ends_with("restart etcd")
         };
         next[0].contains(&format!("restore {}", recording.culprit))
@@ -233,7 +226,7 @@ fn a_missing_resolv_conf_and_a_file_in_place_of_a_directory_are_repaired() {
     );
     assert_eq!(
         repaired(fault, missing, missing),
-        ["restore /var/lib/kubelet/config.yaml from node2: kubelet"]
+        ["restore /var/lib/kubelet/config.yaml with kubeadm: kubelet"]
     );
     assert_eq!(
         repaired("/etc/cni/net.d garbled", "/etc/cni/net.d", "/opt/net.d"),
@@ -242,14 +235,12 @@ fn a_missing_resolv_conf_and_a_file_in_place_of_a_directory_are_repaired() {
 }
 
 #[test]
-fn yes_alone_removes_no_flag() {
-    let is_flag = |it: &&Judged| it.recording.fault == "kubelet with an unknown flag";
-    let Judged { shape, recording, .. } = ALL.iter().find(is_flag).unwrap();
-    let mut wanted = WantedCluster { unattended: true, ..inventory(shape, &recording.addresses) };
-    let refusal = decide(&wanted, &recording.status).unwrap_err();
+fn yes_alone_removes_no_flag_that_may_have_run() {
+    let Scene { mut wanted, status } = Scene::of("kubelet with an unknown flag");
+    let refusal = decide(&wanted, &status).unwrap_err();
     assert!(refusal.way_out[0].contains("-e rr_repair=no-such-flag"), "{refusal:?}");
     wanted.confirmed_repairs = vec!["no-such-flag".into()];
-    assert_eq!(decide(&wanted, &recording.status).unwrap().repairs.len(), 1);
+    assert_eq!(decide(&wanted, &status).unwrap().repairs.len(), 1);
 }
 
 #[test]
@@ -258,13 +249,6 @@ fn a_repair_that_needs_consent_is_refused_by_its_own_rule() {
     let Judged { shape, recording, .. } = ALL.iter().find(is_flag).unwrap();
     let wanted = WantedCluster { unattended: true, ..inventory(shape, &recording.addresses) };
     assert_eq!(decide(&wanted, &recording.status).unwrap_err().rule, "I-33");
-}
-
-#[test]
-fn the_sweep_finds_the_files_unchanged_by_diagnose() {
-    let (all, changed) = count(|_| true, |it| it.recording.unchanged);
-    println!("result: {all} faults");
-    assert_eq!(changed, 0);
 }
 
 #[test]

@@ -203,7 +203,17 @@ pub(super) fn node(node: &Node<'_>) -> Option<State> {
         )
         .seen([format!("the kubelet runs, but the API has no node `{}`", node.host.wanted?.node)])
         .verdict(NodeVerdict::NotJoined),
-        Some(object) if object.ready == "True" => return None,
+        Some(object) if object.ready == "True" => {
+            let (heartbeat, started) =
+                (node.kube.facts.evidence.heartbeat?, node.kube.facts.kubelet.started);
+            started.is_none_or(|at| heartbeat < at).then_some(())?;
+            Fault::new(
+                "WHO ARE not known to be ready",
+                on_hosts("read the kubelet's log", &super::services::log("kubelet")),
+            )
+            .seen(["the kubelet has sent no heartbeat since its repair".to_owned()])
+            .verdict(NodeVerdict::NotReady)
+        }
         Some(object) => {
             Fault::new("WHO ARE not ready", "see why with `kubectl describe node NODES`")
                 .seen([not_ready(object)])

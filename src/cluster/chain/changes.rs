@@ -1,11 +1,16 @@
 //! Lists what changed on a host that may have broken a link: a reboot, upgraded packages, newer files, other flags.
 
+use super::super::guard::repair::diff;
 use super::super::kube::adapt::adapted;
 use super::super::kube::facts::{NodeFacts, PodManifest, Service};
-use super::Node;
+use super::super::last_ran::secrets::is_masked;
 use super::copies::Peer;
 use super::finding::Pod;
+use super::reference::Origin;
+use super::{Host, Node};
+use crate::units::local_time;
 use indexmap::IndexMap;
+use std::borrow::Cow;
 
 const DAY: i64 = 86_400;
 /// How old a package upgrade may be to be listed, in seconds.
@@ -44,34 +49,71 @@ fn on_host(facts: &NodeFacts, files: &[String]) -> Vec<String> {
     newer.chain(upgrades).chain(boot).collect()
 }
 
-/// Like [`on_host`] for the files of a unit.
-pub(super) fn of_service(facts: &NodeFacts, service: &Service) -> Vec<String> {
-    on_host(facts, &[&service.needs[..], &service.reads].concat())
+/// Lists `differences`, and those of `files` that differ from the host's record; `None` if there are none.
+fn since_it_worked(
+    host: &Host<'_>,
+    files: &[String],
+    mut differences: Vec<String>,
+) -> Option<Vec<String>> {
+    let record = host.record()?;
+    differences.extend(files.iter().filter_map(|path| {
+        let now =
+            host.facts().find_map(|facts| facts.files.get(path)).map(|file| file.masked(path));
+        match (record.files.get(path)?, now) {
+            (_, None) => Some(format!("{path} was removed")),
+            (then, Some(now)) => (then.digest != now.digest).then(|| format!("{path} was changed")),
+        }
+    }));
+    differences.truncate(MOST);
+    let first = differences.first_mut()?;
+    *first = format!("since it last worked, at {}: {first}", local_time(record.at));
+    Some(differences)
 }
 
-/// Like [`on_host`] for a pod's files. Also compares its manifest with a copy that worked.
+/// Lists what changed in the files of a unit.
+pub(super) fn of_service(host: &Host<'_>, facts: &NodeFacts, service: &Service) -> Vec<String> {
+    let files = [&service.needs[..], &service.reads].concat();
+    since_it_worked(host, &files, Vec::new()).unwrap_or_else(|| on_host(facts, &files))
+}
+
+/// Lists what changed in a pod's manifest and files: since the host's record, or else compared with a copy that worked.
 pub(super) fn of_pod(node: &Node<'_>, pod: Pod) -> Vec<String> {
     let facts = &*node.kube.facts;
-    let Some(own) = facts.manifests_of(pod.name()).next() else { return on_host(facts, &[]) };
+    let recorded = node.host.record().and_then(|record| record.pods.get(pod.name()));
+    let Some(own) = facts.manifests_of(pod.name()).next() else {
+        let how = if node.manifest_text(pod).is_some() { "changed" } else { "removed" };
+        let lost = recorded.map(|_| format!("the manifest was {how}"));
+        return since_it_worked(node.host, &[], Vec::from_iter(lost))
+            .unwrap_or_else(|| on_host(facts, &[]));
+    };
     let inputs = own.inputs().filter_map(|(_, path)| own.on_host(path));
     let files: Vec<String> = inputs.chain([own.path.clone()]).collect();
-    let differences = model(node, pod).map(|model| model.differences(own)).unwrap_or_default();
-    differences.into_iter().take(MOST).chain(on_host(facts, &files)).collect()
+    let edits = recorded
+        .zip(own.spec.as_ref())
+        .map(|(then, now)| diff(&then.spec.settings(), &now.settings()));
+    since_it_worked(node.host, &files, edits.unwrap_or_default()).unwrap_or_else(|| {
+        let differences = model(node, pod).map(|model| model.differences(own)).unwrap_or_default();
+        differences.into_iter().take(MOST).chain(on_host(facts, &files)).collect()
+    })
 }
 
 /// A manifest that worked.
 pub(super) struct Model<'a> {
     /// Whose it is.
     who: &'a str,
-    pub(super) manifest: &'a PodManifest,
+    pub(super) manifest: Cow<'a, PodManifest>,
     /// Maps the names and addresses in the manifest to those of the host that it is compared with.
     replace: IndexMap<String, String>,
 }
 
-/// Returns the pod's manifest of a working peer, or else of the newest backup, or else kubeadm's copy.
+/// Returns what the pod last ran, or else its manifest of a working peer, of the newest backup, or kubeadm's copy.
 pub(super) fn model<'a>(node: &Node<'a>, pod: Pod) -> Option<Model<'a>> {
-    let named = |all: &'a [PodManifest]| all.iter().find(|it| it.name == pod.name());
+    let named =
+        |all: &'a [PodManifest]| all.iter().find(|it| it.name == pod.name()).map(Cow::Borrowed);
     let own = |who, manifest| Model { who, manifest, replace: IndexMap::new() };
+    if let Some(last) = node.last_ran(pod).filter(|last| last.origin != Origin::Container) {
+        return Some(own("the pod that last ran", Cow::Owned(last.spec.masked().summary())));
+    }
     let is_ready =
         |peer: &Peer<'_>| node.host.cluster.ready_apis().any(|host| host == peer.wanted.host);
     let peer = node.host.peers().filter(is_ready).find_map(|peer| {
@@ -93,6 +135,7 @@ impl Model<'_> {
             let theirs = self.manifest.flags.get(flag);
             let ours = theirs.map(|value| adapted(value, &self.replace));
             let is_same = OF_JOIN.contains(&flag.as_str())
+                || theirs.is_some_and(|value| is_masked(value))
                 || [theirs, ours.as_ref()].contains(&own.flags.get(flag));
             (!is_same).then(|| (flag.clone(), ours))
         };

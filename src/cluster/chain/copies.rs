@@ -1,6 +1,7 @@
 //! Finds the other copies of a host's files: on its peers, and in the newest backup.
 
 use super::super::decision::WantedNode;
+use super::super::kube::adapt::is_binary;
 use super::super::kube::facts::NodeFacts;
 use super::super::kube::saved::HostArchive;
 use super::super::kube::status::KubeHost;
@@ -23,14 +24,18 @@ impl Peer<'_> {
 
     /// Maps the peer's names and address to those of `node`.
     pub(super) fn renamed(self, node: &Node<'_>) -> IndexMap<String, String> {
-        let identity = |wanted: &WantedNode, kube: &KubeHost| {
-            let advertised =
-                kube.facts.manifests.iter().find_map(|it| it.flags.get("advertise-address"));
-            let address = advertised.or(wanted.address.as_ref()).cloned().unwrap_or_default();
+        let identity = |wanted: &WantedNode, kube: &KubeHost, advertised: Option<String>| {
+            let address = advertised.or(wanted.address.clone()).unwrap_or_default();
             [node.host.cluster.name(wanted), kube.facts.hostname.clone(), address]
         };
-        let own = node.host.wanted.map(|wanted| identity(wanted, node.kube)).unwrap_or_default();
-        let pairs = identity(self.wanted, self.kube).into_iter().zip(own);
+        let flag = "advertise-address";
+        let theirs = self.kube.facts.manifests.iter().find_map(|it| it.flags.get(flag).cloned());
+        let own = node
+            .host
+            .wanted
+            .map(|it| identity(it, node.kube, node.api_server_flag(flag)))
+            .unwrap_or_default();
+        let pairs = identity(self.wanted, self.kube, theirs).into_iter().zip(own);
         pairs.filter(|(theirs, own)| !theirs.is_empty() && !own.is_empty()).collect()
     }
 }
@@ -69,13 +74,15 @@ impl<'a> Host<'a> {
     /// Returns the archive of the newest backup that has this file of the host, or this binary.
     pub(super) fn archive_with(&self, path: &str) -> Option<&'a HostArchive> {
         let programs = self.cluster.wanted.saved_files.iter().flat_map(|saved| &saved.programs);
-        let mut archives =
-            self.archive().into_iter().chain(programs.filter(|_| path.contains("bin/")));
+        let mut archives = self.archive().into_iter().chain(programs.filter(|_| is_binary(path)));
         archives.find(|archive| archive.files.iter().any(|file| file == path))
     }
 
-    /// Whether a peer or the backup has this file.
+    /// Whether the host had this file when it last worked. Without a record, whether a peer or the backup has it.
     pub(super) fn has_copy(&self, path: &str) -> bool {
+        if let Some(record) = self.record() {
+            return record.files.contains_key(path);
+        }
         self.archive_with(path).is_some()
             || self.peers().any(|peer| peer.kube.facts.has_intact(path))
     }

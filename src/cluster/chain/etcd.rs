@@ -29,7 +29,7 @@ pub(super) fn unit(host: &Host<'_>) -> Option<State> {
         fault = services::absent(&fault.summary, name).seen(fault.evidence);
     }
     if !fault.repaired_by_start {
-        fault.changes = changes::of_service(facts, &facts.etcd);
+        fault.changes = changes::of_service(host, facts, &facts.etcd);
     }
     Some(fault.into())
 }

@@ -2,17 +2,20 @@
 //!
 //! [`CHAIN`] is that list. Each link holds, is broken, or was not checked. A broken link is a cause, unless a link that
 //! it depends on is broken too: then it is a consequence. `summary` turns the result into a verdict and advice, and
-//! `repair` finds the change that repairs a cause.
+//! `repair` finds the change that repairs a cause. Repairs go back to what `reference` says that the host last ran.
 
 mod api;
+mod before;
 mod changes;
 mod copies;
 mod etcd;
+mod evidence;
 mod finding;
 mod host;
 mod known_errors;
 mod pods;
 mod progress;
+mod reference;
 mod repair;
 mod services;
 mod summary;
@@ -21,11 +24,14 @@ mod templates;
 mod tests;
 
 pub(super) use self::api::original_data;
+pub(crate) use self::before::Before;
 pub(super) use self::etcd::{log_command, obstacles};
+pub(crate) use self::evidence::{Gap, gaps, records};
 pub(crate) use self::finding::Link;
-pub(crate) use self::progress::is_settling;
+pub(crate) use self::progress::{is_settling, is_stuck};
 pub(super) use self::progress::{repairs, unrepaired};
 pub(super) use self::repair::confirming;
+pub(super) use self::summary::does_not_work;
 pub(crate) use self::summary::{Cause, Conclusion, conclude};
 pub use self::summary::{judge, maybe_off};
 
@@ -108,6 +114,19 @@ impl<'a> Host<'a> {
         Self { status: cluster.status.hosts.get(&name), name, cluster, wanted: None, etcd: None }
     }
 
+    /// Returns the etcd hosts and the nodes, by name.
+    fn all(cluster: &'a KubeView<'a>, etcd: &'a EtcdView<'a>) -> IndexMap<String, Self> {
+        let mut hosts: IndexMap<String, Host<'_>> = IndexMap::new();
+        let new = |name: &String| Host::new(cluster, name.clone());
+        for node in &etcd.nodes {
+            hosts.entry(node.label()).or_insert_with_key(new).etcd = Some((etcd, node));
+        }
+        for node in &cluster.wanted.nodes {
+            hosts.entry(node.host.clone()).or_insert_with_key(new).wanted = Some(node);
+        }
+        hosts
+    }
+
     fn object(&self) -> Option<&'a NodeView> {
         self.cluster.node(&self.cluster.name(self.wanted?))
     }
@@ -166,14 +185,7 @@ struct Chain {
 impl Chain {
     /// Checks every link of every host and of the cluster.
     fn of(cluster: &KubeView<'_>, etcd: &EtcdView<'_>) -> Self {
-        let mut hosts: IndexMap<String, Host<'_>> = IndexMap::new();
-        let new = |name: &String| Host::new(cluster, name.clone());
-        for node in &etcd.nodes {
-            hosts.entry(node.label()).or_insert_with_key(new).etcd = Some((etcd, node));
-        }
-        for node in &cluster.wanted.nodes {
-            hosts.entry(node.host.clone()).or_insert_with_key(new).wanted = Some(node);
-        }
+        let hosts = Host::all(cluster, etcd);
         let mut chain = Self::default();
         for (link, check, needs) in CHAIN {
             if let Check::Cluster(check) = check {

@@ -55,7 +55,7 @@ pub(super) fn runs(node: &Node<'_>, pod: Pod) -> bool {
 }
 
 /// Returns when the pod's process started, in seconds since 1970.
-fn started(node: &Node<'_>, pod: Pod) -> Option<i64> {
+pub(super) fn started(node: &Node<'_>, pod: Pod) -> Option<i64> {
     node.kube.processes.get(pod.process()).copied()
 }
 
@@ -152,6 +152,22 @@ pub(super) fn failure(node: &Node<'_>, pod: Pod, summary: &str) -> Fault {
         fault.remedy.what = format!("find out why {name} does not work on WHO");
     }
     Fault { changes: changes::of_pod(node, pod), ..fault.seen(quote) }
+}
+
+/// Returns all errors of a pod that does not work: its last exit, its connection to etcd, and the kubelet's.
+pub(super) fn error(node: &Node<'_>, pod: Pod) -> Option<String> {
+    let facts = &node.kube.facts;
+    let exit = facts.exits.get(pod.name()).and_then(|exit| exit.error.as_ref());
+    let all = [
+        exit,
+        facts.etcd_error.as_ref().filter(|_| pod == Pod::ApiServer),
+        not_started(facts, pod.name()),
+    ];
+    all.into_iter()
+        .flatten()
+        .cloned()
+        .reduce(|all, next| all + "\n" + &next)
+        .filter(|_| !node.works(pod))
 }
 
 /// Returns the kubelet's latest error about a pod, unless the kubelet only waits before the next restart.

@@ -5,7 +5,6 @@ use super::super::etcd_view::EtcdView;
 use super::super::kube_view::KubeView;
 use super::super::status::{ClusterStatus, Unit};
 use super::finding::Link;
-use super::summary::does_not_work;
 use super::templates::summaries;
 use super::{Broken, Chain};
 
@@ -21,8 +20,11 @@ pub(in crate::cluster) fn repairs(view: &EtcdView<'_>) -> Vec<HostRepair> {
     all
 }
 
+/// Whether the run has repaired the host of this fault. What the operator has chosen, and not confirmed, does not count.
 fn was_repaired(wanted: &WantedCluster, broken: &Broken) -> bool {
-    wanted.repaired.iter().any(|repair| broken.host.as_ref() == Some(&repair.host))
+    let is_left = |it: &HostRepair| it.is_choice && !it.is_confirmed(&wanted.confirmed_repairs);
+    !broken.fault.repairs.iter().any(is_left)
+        && wanted.repaired.iter().any(|repair| broken.host.as_ref() == Some(&repair.host))
 }
 
 /// Whether what was just repaired may still be starting, and no further repair is certain to be needed.
@@ -46,12 +48,22 @@ pub(crate) fn is_settling(wanted: &WantedCluster, status: &ClusterStatus) -> boo
         _ => was_repaired(wanted, broken) && broken.fault.file.is_none() && !is_stopped(broken),
     };
     let is_due = |broken: &Broken| {
-        was_repaired(wanted, broken) && broken.fault.repairs.iter().any(|it| it.consent.is_none())
+        was_repaired(wanted, broken)
+            && broken.fault.repairs.iter().any(|it| it.is_confirmed(&wanted.confirmed_repairs))
     };
     chain.causes().any(may_heal) && !chain.causes().any(is_due)
 }
 
-/// Describes the causes that remain on repaired hosts, and a cluster that does not work although its API is ready.
+/// Whether a pod of the control plane is down for a cause that no waiting ends: a damaged file, or a disk.
+pub(crate) fn is_stuck(wanted: &WantedCluster, status: &ClusterStatus) -> bool {
+    let chain = Chain::of(&KubeView::new(wanted, status), &EtcdView::new(wanted, status));
+    let down =
+        chain.broken.iter().filter(|it| matches!(it.link, Link::ApiServer | Link::Controller(_)));
+    let mut causes = down.filter_map(|it| chain.broken.get(it.cause?));
+    causes.any(|it| it.link == Link::Disks || it.fault.file.is_some())
+}
+
+/// Describes the causes that remain on repaired hosts.
 pub(in crate::cluster) fn unrepaired(view: &EtcdView<'_>) -> Vec<String> {
     let cluster = KubeView::new(view.wanted, view.status);
     let chain = Chain::of(&cluster, view);
@@ -59,5 +71,5 @@ pub(in crate::cluster) fn unrepaired(view: &EtcdView<'_>) -> Vec<String> {
     let describe = |broken: &Broken| {
         format!("{}: {}", summaries([broken], &cluster).concat(), broken.fault.evidence.join("; "))
     };
-    left.map(describe).chain(does_not_work(view.wanted, view.status)).collect()
+    left.map(describe).collect()
 }

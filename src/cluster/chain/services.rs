@@ -140,7 +140,7 @@ pub(super) fn absent(summary: &str, unit: &str) -> Fault {
 }
 
 /// Returns the damaged files of a service, each with its damage. An optional file that is missing or empty counts only
-/// if the unit was started, and a peer or the backup shows that the file should have content.
+/// if the unit was started, and its record, a peer or the backup shows that the file should have content.
 pub(super) fn lost_files<'a>(
     host: &'a Host<'_>,
     facts: &'a NodeFacts,
@@ -161,7 +161,7 @@ pub(super) fn is_absent(damage: &str) -> bool {
 }
 
 fn with_changes(node: &Node<'_>, service: &Service, fault: Fault) -> State {
-    Fault { changes: changes::of_service(&node.kube.facts, service), ..fault }.into()
+    Fault { changes: changes::of_service(node.host, &node.kube.facts, service), ..fault }.into()
 }
 
 pub(super) fn log(unit: &str) -> String {

@@ -194,9 +194,15 @@ impl<'a> Summary<'a> {
         self.chain.causes()
     }
 
-    /// Returns why links were not checked. Without a ready API server the nodes never are, so that is left out.
+    /// Returns why links were not checked. Without a ready API server the nodes never are, so that is left out. So
+    /// are the manifests of a broken kubelet.
     fn unchecked(&self) -> impl Iterator<Item = String> {
-        let unchecked = self.chain.unchecked.iter().filter(|(_, link, _)| *link != Link::Node);
+        let unchecked = self.chain.unchecked.iter().filter(|(host, link, _)| match link {
+            Link::Manifest(_) => {
+                self.causes().all(|it| it.link != Link::Kubelet || it.host != *host)
+            }
+            link => *link != Link::Node,
+        });
         unchecked.map(|(host, _, why)| {
             host.as_ref().map_or_else(|| why.clone(), |host| format!("{host}: {why}"))
         })
@@ -316,7 +322,10 @@ fn finding(cluster: &KubeView<'_>, wanted: &WantedNode) -> KubeFinding {
 }
 
 /// Returns the verdict if an API server is ready, but a client would fail anyway.
-pub(super) fn does_not_work(wanted: &WantedCluster, status: &ClusterStatus) -> Option<String> {
+pub(in crate::cluster) fn does_not_work(
+    wanted: &WantedCluster,
+    status: &ClusterStatus,
+) -> Option<String> {
     let summary = Summary::new(wanted, status);
     (!wanted.nodes.is_empty() && summary.state() == Overall::Unusable)
         .then(|| summary.sentence(&summary.causes().collect::<Vec<_>>()))

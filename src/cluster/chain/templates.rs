@@ -16,17 +16,24 @@ pub(super) fn summaries<'b>(
     groups.map(|(fault, hosts)| fill(&fault.summary, &hosts, cluster)).collect()
 }
 
-/// Returns each remedy once.
+/// Returns each remedy once. One command confirms all repairs, except those that are the operator's choice: these come last.
 pub(super) fn remedies<'b>(
     broken: impl IntoIterator<Item = &'b Broken>,
     cluster: &KubeView<'_>,
 ) -> Vec<Remedy> {
-    let filled = |(Fault { remedy, .. }, hosts): (&Fault, Vec<String>)| {
-        let [what, command] =
-            [&remedy.what, &remedy.command].map(|text| fill(text, &hosts, cluster));
+    let is_choice = |fault: &Fault| fault.repairs.iter().any(|repair| repair.is_choice);
+    let (choices, others): (Vec<_>, Vec<_>) =
+        broken.into_iter().partition(|it| is_choice(&it.fault));
+    let for_all = super::repair::command(others.iter().flat_map(|it| &it.fault.repairs));
+    let filled = |(fault @ Fault { remedy, .. }, hosts): (&Fault, Vec<String>)| {
+        let command =
+            if fault.repairs.is_empty() || is_choice(fault) { &remedy.command } else { &for_all };
+        let [what, command] = [&remedy.what, command].map(|text| fill(text, &hosts, cluster));
         Remedy { what, command, loses: remedy.loses.clone() }
     };
-    grouped(broken, |fault| fault.remedy.to_string()).map(filled).collect()
+    grouped(others.into_iter().chain(choices), |fault| fault.remedy.to_string())
+        .map(filled)
+        .collect()
 }
 
 /// Groups broken links by `key`, and returns the first fault and all hosts of each group.

@@ -3,9 +3,11 @@
 use super::super::chain::{confirming, repairs};
 use super::super::decision::{Action, Fix, HostRepair, Remedy};
 use super::super::etcd_view::EtcdView;
+use super::super::kube_view::KubeView;
 use super::draft::{DecisionBuilder, Outcome, RefusalBuilder};
 
-/// Returns a round of repairs if any is due, and `way` otherwise. Workers wait until nothing else is left to do.
+/// Returns a round of repairs if any is due, and `way` otherwise. Workers wait until nothing else is left to do,
+/// and the API shows which of them are still nodes.
 pub(super) fn first(view: &EtcdView<'_>, way: Outcome) -> Outcome {
     let wanted = view.wanted;
     // Unsafe settings are removed before any repair can restart a member.
@@ -13,6 +15,7 @@ pub(super) fn first(view: &EtcdView<'_>, way: Outcome) -> Outcome {
         return way;
     }
     let action = way.as_ref().map(|draft| draft.action).ok();
+    let has_nodes = KubeView::new(wanted, view.status).lists_nodes();
     let is_due = |repair: &HostRepair| {
         let host = &repair.host;
         let is_worker = wanted.hosts.iter().all(|it| it.host != *host)
@@ -20,50 +23,81 @@ pub(super) fn first(view: &EtcdView<'_>, way: Outcome) -> Outcome {
         // Starting a stacked member starts its kubelet.
         let starts = repair.fix == Fix::Start { unit: "kubelet".to_owned() }
             && view.stacked()
+            && repair.consent.is_none()
             && way.as_ref().is_ok_and(|it| it.etcd.start.contains(host));
         wanted.limit.as_ref().is_none_or(|limit| limit.contains(host))
             && !starts
-            && (!is_worker || action == Some(Action::Nothing))
+            && (!is_worker || (action == Some(Action::Nothing) && has_nodes))
     };
-    let is_allowed = |repair: &HostRepair| {
-        !wanted.unattended || repair.consent.iter().all(|it| wanted.confirmed_repairs.contains(it))
-    };
+    let is_confirmed = |repair: &HostRepair| repair.is_confirmed(&wanted.confirmed_repairs);
+    // At the prompt, the operator's own decisions get a question of their own, after the other repairs.
+    let is_allowed =
+        |repair: &HostRepair| is_confirmed(repair) || (!wanted.unattended && !repair.is_choice);
     let (allowed, withheld): (Vec<_>, Vec<_>) =
         repairs(view).into_iter().filter(is_due).partition(is_allowed);
     if !allowed.is_empty() {
-        return Ok(planned(allowed));
+        Ok(planned(allowed))
+    } else if withheld.is_empty() {
+        way
+    } else {
+        let others = without(view, &withheld, way);
+        let has_work = others.as_ref().is_ok_and(|draft| draft.action != Action::Nothing);
+        if wanted.unattended || has_work { others } else { Ok(planned(withheld)) }
     }
-    let Some(option) = confirming(&withheld) else { return way };
-    let lines = withheld.iter().map(ToString::to_string);
-    let is_withheld = |host: &String| withheld.iter().any(|repair| repair.host == *host);
-    let helps = |draft: &DecisionBuilder| match draft.action {
-        Action::Nothing => false,
-        Action::Start => !draft.etcd.start.iter().all(is_withheld),
-        _ => true,
+}
+
+/// Returns what is left of `way` without the repairs that lack consent. It neither starts nor replaces what they would
+/// repair.
+fn without(view: &EtcdView<'_>, withheld: &[HostRepair], way: Outcome) -> Outcome {
+    let wanted = view.wanted;
+    let confirmed = wanted.confirmed_repairs.iter().map(String::as_str);
+    // The advice for a fault never includes the name of a decision.
+    let faults =
+        withheld.iter().filter(|it| !it.is_choice || withheld.iter().all(|it| it.is_choice));
+    let option =
+        confirming(confirmed.chain(faults.clone().flat_map(HostRepair::names))).unwrap_or_default();
+    let mut draft = way.map_err(|mut refusal| {
+        let first = faults.clone().map(ToString::to_string).collect::<Vec<_>>().join("; ");
+        refusal.way_out.insert(0, Remedy::from(first).by(option.clone()));
+        refusal.seen(faults.clone().flat_map(HostRepair::lines))
+    })?;
+    let is_member = |host: &String| withheld.iter().any(|it| it.host == *host && it.starts_etcd);
+    let is_node = |host: &String| withheld.iter().any(|it| it.host == *host);
+    draft.etcd.start.retain(|host| !is_member(host));
+    let etcd = &draft.etcd;
+    let goes_on = match draft.action {
+        Action::Nothing => {
+            let is_running = |it: &HostRepair| it.leaves.is_none() && !it.starts_etcd;
+            let has_acted = !wanted.repaired.is_empty() || !wanted.started.is_empty();
+            has_acted && withheld.iter().all(|it| it.is_choice && is_running(it))
+        }
+        Action::Start => !etcd.start.is_empty(),
+        _ if etcd.restore.is_some() => {
+            wanted.snapshot.is_some()
+                || wanted.restore_from.is_some()
+                || withheld.iter().all(|it| !it.starts_etcd)
+        }
+        _ => {
+            !etcd.joining.iter().map(|it| &it.host).chain(&etcd.retire).any(is_member)
+                && !draft.kube.iter().flat_map(|kube| &kube.joining).any(|it| is_node(&it.host))
+        }
     };
-    match way {
-        Err(mut refusal) => {
-            let first = withheld.iter().map(ToString::to_string).collect::<Vec<_>>().join("; ");
-            refusal.way_out.insert(0, Remedy::from(first).by(option));
-            Err(refusal)
-        }
-        Ok(mut draft) if helps(&draft) => {
-            draft.warnings.extend(lines.map(|line| format!("not without `{option}`: {line}")));
-            Ok(draft)
-        }
-        Ok(_) => {
-            let reason = "the repair overrides a setting that somebody chose, and `--yes` does not confirm that";
-            let refusal = RefusalBuilder::new("I-33", reason)
-                .seen(lines)
-                .remedy(Remedy::from("to confirm it").by(option));
-            Err(RefusalBuilder { only_unattended: true, ..refusal })
-        }
+    if goes_on {
+        let left =
+            |it: &HostRepair| Some(format!("not without `{}`: {it}", confirming(it.names())?));
+        draft.warnings.extend(withheld.iter().filter_map(left));
+        return Ok(draft);
     }
+    let reason = "`--yes` does not confirm a repair that may differ from what last ran, or that reverses a decision";
+    let refusal = RefusalBuilder::new("I-33", reason)
+        .seen(faults.flat_map(HostRepair::lines))
+        .remedy(Remedy::from("to confirm it").by(option));
+    Err(RefusalBuilder { only_unattended: true, ..refusal })
 }
 
 fn planned(repairs: Vec<HostRepair>) -> DecisionBuilder {
     let mut draft = DecisionBuilder::new(Action::Start);
-    draft.confirm = repairs.iter().map(ToString::to_string).collect();
+    draft.confirm = repairs.iter().flat_map(HostRepair::lines).collect();
     for repair in &repairs {
         if let Fix::IgnoreWebhook { webhook, .. } = &repair.fix {
             draft.warn(format!("once the server of {webhook} works again, `rrecover undo` restores its `failurePolicy`"));

@@ -15,7 +15,7 @@ pub struct HostRepair {
     pub(crate) what: String,
     /// What the change lacks or leaves to do; empty if nothing.
     pub(crate) caveat: String,
-    /// If the change overrides somebody's decision, the name that the operator has to confirm.
+    /// If `--yes` does not cover the change, the names that the operator has to confirm, separated by commas.
     pub(crate) consent: Option<String>,
     pub(crate) fix: Fix,
     /// The systemd units to restart afterwards.
@@ -23,6 +23,40 @@ pub struct HostRepair {
     /// The static pod to restart afterwards.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) pod: Option<String>,
+    /// How the result differs from what the host last ran, or may: the reasons for `consent`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) differences: Vec<String>,
+    /// Whether the change reverses a decision of the operator, or chooses among data.
+    #[serde(skip)]
+    pub(crate) is_choice: bool,
+    /// Whether the change may let etcd start.
+    #[serde(skip)]
+    pub(crate) starts_etcd: bool,
+    /// The static pod whose manifest changes, with its settings afterwards if those are known.
+    #[serde(skip)]
+    pub(crate) leaves: Option<(&'static str, Option<Vec<String>>)>,
+    /// The text of [`Fix::Write`]. It may contain secrets.
+    #[serde(skip)]
+    pub(crate) content: Option<String>,
+}
+
+impl HostRepair {
+    /// Returns the names in `consent`.
+    pub(crate) fn names(&self) -> impl Iterator<Item = &str> {
+        self.consent.iter().flat_map(|names| names.split(','))
+    }
+
+    /// Whether `confirmed` has every name that the repair needs.
+    pub(crate) fn is_confirmed(&self, confirmed: &[String]) -> bool {
+        self.names().all(|name| confirmed.iter().any(|it| it == name))
+    }
+
+    /// Returns the repair and its differences, as lines of a plan.
+    pub(crate) fn lines(&self) -> impl Iterator<Item = String> {
+        [self.to_string()]
+            .into_iter()
+            .chain(self.differences.iter().map(|line| format!("  {line}")))
+    }
 }
 
 /// `on node1, restore /etc/kubernetes/pki/sa.key from node2`
@@ -53,6 +87,18 @@ pub(crate) enum Fix {
     /// Moves a file out of the kubelet's sight.
     MoveAside {
         path: String,
+    },
+    /// Makes `from` the only manifest of its pod: moves it to `path`, and the others aside.
+    UseManifest {
+        path: String,
+        from: String,
+        aside: Vec<String>,
+    },
+    /// Writes the repair's `content`, which has this digest, with this octal mode, owner and group.
+    Write {
+        path: String,
+        sha256: String,
+        permissions: [String; 3],
     },
     /// Moves a file aside, and creates a directory in its place.
     Directory {
@@ -94,6 +140,20 @@ pub(crate) enum Fix {
     },
 }
 
+impl Fix {
+    /// Returns the one file whose content changes.
+    pub(crate) fn path(&self) -> Option<&String> {
+        match self {
+            Self::UseManifest { path, .. }
+            | Self::Write { path, .. }
+            | Self::SetFlags { path, .. }
+            | Self::Restore { path, .. }
+            | Self::MoveAside { path } => Some(path),
+            _ => None,
+        }
+    }
+}
+
 /// Where the copy of a file comes from.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
@@ -104,7 +164,7 @@ pub(crate) enum Source {
     /// A backup's tar file on this machine.
     Archive(String),
     /// kubeadm creates the file again.
-    Kubeadm(Regeneration),
+    Kubeadm(Box<Regeneration>),
 }
 
 impl Source {
@@ -116,19 +176,26 @@ impl Source {
 }
 
 /// The inputs with which kubeadm creates a file again.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Regeneration {
     /// The words after `kubeadm init phase`, or [`Self::KUBELET_CONFIG`].
     pub(crate) phase: String,
     pub(crate) node: String,
     /// The address and port of the host's API server.
     pub(crate) api_server: String,
-    /// For etcd's manifest, the data directory that kubeadm's configuration has to name.
+    /// For etcd's manifest, the host's data directory.
     pub(crate) data_dir: Option<String>,
     /// The host from which kubeadm's configuration is read.
     pub(crate) read_on: String,
     /// The etcd database on that host; `None` if its API server is ready.
     pub(crate) database: Option<String>,
+    /// For a manifest, the version of Kubernetes on this host, which differs from the cluster's during an upgrade.
+    pub(crate) version: Option<String>,
+    /// The DNS names and IP addresses that a certificate had.
+    #[serde(default)]
+    pub(crate) names: Vec<String>,
+    /// The URL that a kubeconfig had.
+    pub(crate) server: Option<String>,
 }
 
 impl Regeneration {

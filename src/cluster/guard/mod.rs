@@ -6,11 +6,12 @@
 
 mod compare;
 mod loss;
+pub(super) mod repair;
 
 pub(crate) use self::loss::Loss;
 
 use self::compare::{Relation, Remaining};
-use super::decision::{EtcdDecision, Remedy, WantedCluster};
+use super::decision::{Decision, EtcdDecision, Remedy, WantedCluster};
 use super::goal::Goal;
 use super::quorum::needed;
 use super::replica::Replica;
@@ -56,6 +57,15 @@ impl From<&EtcdDecision> for Change {
 }
 
 impl Change {
+    /// Returns the effect of a decision, including the members that its repairs let start.
+    pub(crate) fn of(decision: &Decision) -> Self {
+        let mut change = Self::from(&decision.etcd);
+        change
+            .starts
+            .extend(decision.repairs.iter().filter(|it| it.starts_etcd).map(|it| it.host.clone()));
+        change
+    }
+
     fn gives_up(&self, host: &str) -> bool {
         match &self.restores_on {
             Some(source) => self.from_snapshot || source != host,

@@ -1,6 +1,16 @@
-//! Adapts a peer's files to another host.
+//! Tells kinds of files apart by their paths, and adapts their text to a host.
 
 use indexmap::IndexMap;
+use regex::Regex;
+
+pub(crate) fn file_name(path: &str) -> &str {
+    path.rsplit('/').next().unwrap_or(path)
+}
+
+/// Whether the file is in a directory for binaries.
+pub(crate) fn is_binary(path: &str) -> bool {
+    path.contains("bin/")
+}
 
 /// Whether the file is named like a certificate or key.
 pub(crate) fn is_pem(path: &str) -> bool {
@@ -9,8 +19,30 @@ pub(crate) fn is_pem(path: &str) -> bool {
 
 /// Whether the file belongs to a CA or the service accounts, and so is the same on all hosts.
 pub(crate) fn is_authority(path: &str) -> bool {
-    let name = path.rsplit('/').next().unwrap_or(path);
-    is_pem(path) && name.split(['.', '-']).any(|word| ["ca", "sa"].contains(&word))
+    is_pem(path) && file_name(path).split(['.', '-']).any(|word| ["ca", "sa"].contains(&word))
+}
+
+/// Returns the key of a certificate, or the certificate of a key.
+pub(crate) fn other_half(path: &str) -> Option<String> {
+    let ends = [
+        ("-key.pem", ".pem"),
+        (".pem", "-key.pem"),
+        ("/sa.key", "/sa.pub"),
+        (".pub", ".key"),
+        (".key", ".crt"),
+        (".crt", ".key"),
+    ];
+    ends.iter().find_map(|(own, other)| Some(format!("{}{other}", path.strip_suffix(own)?)))
+}
+
+/// Removes a flag with its value from command lines and variables.
+pub(crate) fn without_flag(text: &str, flag: &str) -> Result<String, String> {
+    let flag = regex::escape(flag);
+    let value = r#"=[^\s"']*|[ \t]+[^\s"'$\\-][^\s"']*"#;
+    let pattern = Regex::new(&format!(
+        r#"(?m)(?:[ \t]+|(?<before>^|["'=]))--?{flag}(?:{value})?(?<after>[\s"']|$)"#
+    ));
+    Ok(pattern.map_err(|error| error.to_string())?.replace_all(text, "$before$after").into_owned())
 }
 
 /// Replaces the peer's names and addresses, the keys of `replace`, with the host's own.

@@ -1,7 +1,8 @@
 //! Defines what the probe reads about the things that a node's kubelet and static pods depend on.
 //!
-//! Text from logs and manifests is already redacted.
+//! Text from logs and manifests is already redacted, except in the fields that are never serialized.
 
+use crate::cluster::last_ran::{Container, Evidence, File, PodSpec};
 use indexmap::IndexMap;
 use serde::{Deserialize, Serialize};
 use std::fmt;
@@ -73,6 +74,37 @@ pub struct NodeFacts {
     pub(crate) write: Option<DryRun>,
     /// The webhooks that fail closed, each with its configuration as `KIND/NAME`. Listed only if the write failed.
     pub(crate) webhooks: IndexMap<String, String>,
+    /// Whether a run has stopped etcd by moving its manifest aside.
+    pub(crate) etcd_stopped: bool,
+    /// The versions of the kubelet and containerd, by file name.
+    pub(crate) versions: IndexMap<String, String>,
+    /// The machine ID and the public SSH host key, which identify the installation.
+    #[serde(skip)]
+    pub(crate) machine: String,
+    /// The small files that a service or manifest names, and the other halves of their key pairs, by path.
+    #[serde(skip)]
+    pub(crate) files: IndexMap<String, File>,
+    /// The real path of each directory that a manifest names.
+    #[serde(skip)]
+    pub(crate) resolved: IndexMap<String, String>,
+    /// The running container of each static pod, by the pod's name.
+    #[serde(skip)]
+    pub(crate) containers: IndexMap<String, Container>,
+    /// For each static pod that has not been running for long, the UID of the pod that logged last.
+    #[serde(skip)]
+    pub(crate) logged_pods: IndexMap<String, String>,
+    /// The copies, in other directories, of the manifests that are missing in `static_pod_path`.
+    #[serde(skip)]
+    pub(crate) moved_manifests: Vec<PodManifest>,
+    /// The change and modification times of those, their directories and `static_pod_path`, in seconds since 1970.
+    #[serde(skip)]
+    pub(crate) times: IndexMap<String, (i64, i64)>,
+    /// The command with which the probe has reached the host's own API server as kubeadm's administrator.
+    #[serde(skip)]
+    pub(crate) kubectl: Vec<String>,
+    /// What is known about the host's past.
+    #[serde(skip)]
+    pub(crate) evidence: Evidence,
 }
 
 impl NodeFacts {
@@ -102,6 +134,10 @@ pub(crate) struct Service {
     pub(crate) needs: Vec<String>,
     /// The unit files and the optional configuration files.
     pub(crate) reads: Vec<String>,
+    /// When the process started, in seconds since 1970.
+    pub(crate) started: Option<i64>,
+    /// All flags that the binary does not know. Its error names only the first.
+    pub(crate) unknown_flags: Vec<String>,
 }
 
 /// A process that listens on a TCP port.
@@ -159,6 +195,12 @@ pub(crate) struct PodManifest {
     pub(crate) env: IndexMap<String, Option<String>>,
     /// The host path of each mount point in the container; `None` for a volume that is not a `hostPath`.
     pub(crate) mounts: IndexMap<String, Option<String>>,
+    /// The file's content.
+    #[serde(skip)]
+    pub(crate) text: String,
+    /// The whole pod; `None` if the file does not define one.
+    #[serde(skip)]
+    pub(crate) spec: Option<PodSpec>,
 }
 
 impl PodManifest {

@@ -1,6 +1,7 @@
 //! Describes the hosts' files in the newest backup, which a diagnosis compares with and a repair restores from.
 
 use super::facts::PodManifest;
+use crate::cluster::last_ran::{File, Record};
 use indexmap::IndexMap;
 use serde::{Deserialize, Serialize};
 
@@ -28,4 +29,10 @@ pub(crate) struct HostArchive {
     pub(crate) files: Vec<String>,
     /// The static pod manifests among `files`.
     pub(crate) manifests: Vec<PodManifest>,
+    /// The small ones among `files`, by path. A link has the content of its target.
+    #[serde(skip)]
+    pub(crate) contents: IndexMap<String, File>,
+    /// What the host last ran before the backup.
+    #[serde(skip)]
+    pub(crate) record: Option<Record>,
 }

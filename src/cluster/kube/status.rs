@@ -64,7 +64,7 @@ pub struct KubeHost {
 }
 
 /// The tolerance for comparing a process start time with a file time, in seconds. Both times are rounded.
-pub(super) const ROUNDED: i64 = 2;
+pub(crate) const ROUNDED: i64 = 2;
 
 /// The processes that cache cluster state. Names are truncated to 15 characters, as in the kernel.
 const KEEP_STATE: [&str; 3] = ["kube-apiserver", "kube-controller", "kube-scheduler"];

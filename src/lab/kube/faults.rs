@@ -19,23 +19,24 @@ pub(in super::super) const START_ALL: &str = "
 for unit in etcd containerd crio cri-dockerd kubelet; do
     test ! -e /etc/systemd/system/$unit.service || systemctl start --no-block $unit
 done
-test ! -e /etc/kubernetes/etcd.yaml.stopped ||
-    mv /etc/kubernetes/etcd.yaml.stopped /etc/kubernetes/manifests/etcd.yaml
+test ! -e /var/lib/rrecover/stopped/etcd.yaml ||
+    mv /var/lib/rrecover/stopped/etcd.yaml /etc/kubernetes/manifests/etcd.yaml
 ";
 
 /// Stops the pod by taking its manifest away.
 pub(in super::super) const STOP_STACKED: &str = "set -e
-mv /etc/kubernetes/manifests/etcd.yaml /etc/kubernetes/etcd.yaml.stopped
+mkdir -p /var/lib/rrecover/stopped
+mv /etc/kubernetes/manifests/etcd.yaml /var/lib/rrecover/stopped/etcd.yaml
 while pgrep -x etcd >/dev/null; do sleep 0.2; done
 ";
 
 /// Follows a script that begins with [`STOP_STACKED`].
 pub(in super::super) const START_STACKED: &str =
-    "mv /etc/kubernetes/etcd.yaml.stopped /etc/kubernetes/manifests/etcd.yaml\n";
+    "mv /var/lib/rrecover/stopped/etcd.yaml /etc/kubernetes/manifests/etcd.yaml\n";
 
 /// Runs after [`STOP_STACKED`], and deletes etcd's certificates, manifest and data.
 pub(in super::super) const WIPE_STACKED: &str = "
-rm -rf /etc/kubernetes/etcd.yaml.stopped /etc/kubernetes/pki/etcd \\
+rm -rf /var/lib/rrecover/stopped/etcd.yaml /etc/kubernetes/pki/etcd \\
     /etc/kubernetes/pki/apiserver-etcd-client.crt /etc/kubernetes/pki/apiserver-etcd-client.key
 find /var/lib/etcd -mindepth 1 -delete
 ";

@@ -21,7 +21,7 @@ pub(in super::super) const ETCDCTL: &str = "etcdctl() {
 /// Prints `etcd STATE`, as systemd would say it of a unit, and `healthy` where it is.
 pub(in super::super) const STATUS: &str = "pki=/etc/kubernetes/pki/etcd
 if test ! -e /etc/kubernetes/manifests/etcd.yaml; then
-    if test -e /etc/kubernetes/etcd.yaml.stopped; then echo etcd inactive; else echo etcd absent; fi
+    if test -e /var/lib/rrecover/stopped/etcd.yaml; then echo etcd inactive; else echo etcd absent; fi
 elif pgrep -x etcd >/dev/null; then
     echo etcd active
 else

@@ -161,6 +161,8 @@ impl Case {
             backups: crate::backup::Settings::default(),
             survey: AssertUnwindSafe::default(),
             repair_source: AssertUnwindSafe(None),
+            past: std::sync::Mutex::default(),
+            confirmed_repairs: Vec::new(),
             patience: crate::recovery::Patience::new(None, |_| ()),
             second: Duration::from_millis(20),
         }

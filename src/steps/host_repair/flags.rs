@@ -4,8 +4,8 @@ use super::super::static_pod::set_arguments;
 use super::super::{ModuleError, Outcome, diff, peer_copy};
 use super::Task;
 use super::restore::install;
+use crate::cluster::kube::adapt::without_flag;
 use indexmap::IndexMap;
-use regex::Regex;
 
 pub(super) async fn set(
     task: Task<'_>,
@@ -24,7 +24,7 @@ pub(super) async fn remove(
     paths: &[String],
     flag: &str,
 ) -> Result<Outcome, ModuleError> {
-    let outcome = edit(task, paths, |text| without(text, flag)).await?;
+    let outcome = edit(task, paths, |text| without_flag(text, flag)).await?;
     if outcome.changed {
         return Ok(outcome);
     }
@@ -32,16 +32,6 @@ pub(super) async fn remove(
         "`--{flag}` is in none of {}; nothing was changed",
         paths.join(", ")
     )))
-}
-
-/// Removes a flag with its value from command lines and variables.
-pub(super) fn without(text: &str, flag: &str) -> Result<String, String> {
-    let flag = regex::escape(flag);
-    let value = r#"=[^\s"']*|[ \t]+[^\s"'$\\-][^\s"']*"#;
-    let pattern = Regex::new(&format!(
-        r#"(?m)(?:[ \t]+|(?<before>^|["'=]))--?{flag}(?:{value})?(?<after>[\s"']|$)"#
-    ));
-    Ok(pattern.map_err(|error| error.to_string())?.replace_all(text, "$before$after").into_owned())
 }
 
 async fn edit(

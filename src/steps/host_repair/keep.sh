@@ -40,6 +40,18 @@ keep() {
 	sync_disks "$directory"
 }
 
+# use_manifest PATH FROM [ASIDE...]: moves FROM to PATH, and the others aside. The kubelet never sees only one of those.
+use_manifest() {
+	keep "$@"
+	target=$1 from=$2
+	shift 2
+	for path; do [ "$path" = "$target" ] || rm -f -- "$path"; done
+	mkdir -p -- "${target%/*}"
+	[ "$from" = "$target" ] || mv -f -- "$from" "$target"
+	relabel "$target"
+	sync_disks "$target"
+}
+
 # enable_unit UNIT: a unit that is unmasked or started has to start at boot too.
 enable_unit() {
 	systemctl is-enabled --quiet "$1" 2>/dev/null || {

@@ -1,9 +1,13 @@
 //! `host_repair`: makes one repair of a host's units or files, and keeps what `rrecover undo` needs to revert it.
 
+mod content;
 mod flags;
+mod regenerate;
 mod restore;
 #[cfg(test)]
 mod tests;
+
+pub(crate) use content::provide_contents;
 
 use super::args::wrong;
 use super::host_script::{HostScript, absolute, run_directory};
@@ -48,6 +52,9 @@ impl Module for HostRepair {
             Fix::Restore { path, source } => {
                 return restore::restore(task, &absolute("fix", path)?, source).await;
             }
+            Fix::Write { path, sha256, permissions } => {
+                return content::write(task, &absolute("fix", path)?, sha256, permissions).await;
+            }
             Fix::Image { image, from } => {
                 return task
                     .delegate("container_images", json!({"from": from, "images": [image]}))
@@ -67,6 +74,16 @@ impl Module for HostRepair {
             Fix::Stop { unit } => format!("disable_unit {}", quote(unit)),
             Fix::Directory { path } => {
                 format!("keep {0}/; mkdir -p -m 0755 -- {0}", quote(&absolute("fix", path)?))
+            }
+            Fix::UseManifest { path, from, aside } => {
+                let paths = [path, from]
+                    .into_iter()
+                    .chain(aside)
+                    .map(|it| Ok(quote(&absolute("fix", it)?).to_string()));
+                format!(
+                    "use_manifest {}",
+                    paths.collect::<Result<Vec<_>, ModuleError>>()?.join(" ")
+                )
             }
             Fix::SwapOff => "swap_off".to_owned(),
             Fix::MoveAside { path } => {
@@ -103,6 +120,11 @@ fn command(fix: &Fix) -> String {
         Fix::MoveAside { path } => format!("mv {path} /var/lib/rrecover/RUN/replaced/"),
         Fix::Permissions { path, owner: Some(owner) } => format!("chown -R {owner} {path}"),
         Fix::Permissions { path, owner: None } => format!("chmod 0755 {path}"),
+        Fix::UseManifest { path, from, aside } if path == from => {
+            format!("mv {} /var/lib/rrecover/RUN/replaced/", aside.join(" "))
+        }
+        Fix::UseManifest { path, from, .. } => format!("mv {from} {path}"),
+        Fix::Write { path, .. } => format!("write {path}"),
         Fix::SetFlags { path, .. } => format!("edit {path}"),
         Fix::RemoveFlag { flag, .. } => format!("remove --{flag}"),
         Fix::Restore { source: Source::Host { host, path, .. }, .. } => {

@@ -2,7 +2,8 @@
 # Has kubeadm create a file again. Standard input: kubeadm's configuration. Runs after keep.sh. Inputs:
 #   phase      the words after `kubeadm init phase`
 #   target     the file; for a certificate, `companion` is its key or the reverse
-: inputs "${bin_dir-} ${companion-} ${config_dir-} ${directory-} ${phase-} ${target-}"
+#   server     the URL that a kubeconfig had; empty if it is unknown
+: inputs "${bin_dir-} ${companion-} ${config_dir-} ${directory-} ${phase-} ${server-} ${target-}"
 
 PATH=$bin_dir:$PATH
 # kubeadm would copy these into a manifest.
@@ -21,6 +22,11 @@ if ! kubeadm init phase $phase --config "$work/config.yaml" >"$work/log" 2>&1 </
 	for path; do ! exists "$work/${path##*/}" || mv -- "$work/${path##*/}" "$path"; done
 	grep -m 1 '^error' "$work/log" >&2 || tail -n 1 "$work/log" >&2
 	exit 1
+fi
+
+if [ -n "$server" ]; then
+	URL=$server awk '/^ *server: / { sub(/server: .*/, "server: "); $0 = $0 ENVIRON["URL"] } 1' "$target" >"$work/edited"
+	cat "$work/edited" >"$target"
 fi
 
 # kubeadm embeds the kubelet's first certificate, where it would never be rotated.

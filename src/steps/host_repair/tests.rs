@@ -1,7 +1,9 @@
 //! Tests repairs of files on this machine, and that `kept_files` reverts them.
 
-use super::flags::without;
+use super::regenerate::{for_host, for_node};
 use crate::clients::etcdctl::testing::{context, task};
+use crate::cluster::decision::Regeneration;
+use crate::cluster::kube::adapt::without_flag;
 use serde_json::{Value, json};
 use std::fs;
 use std::os::unix::fs::PermissionsExt as _;
@@ -30,6 +32,40 @@ async fn a_file_is_moved_aside_and_back() {
     let fix = json!({"kind": "move_aside", "path": path});
     repair_and_undo(scratch.path(), fix, || assert!(!path.exists())).await;
     assert_eq!(fs::read_to_string(&path).unwrap(), "copy");
+}
+
+#[tokio::test]
+async fn a_copy_becomes_the_manifest_until_the_undo() {
+    let scratch = tempfile::tempdir().unwrap();
+    let files = ["etcd.yaml", "etcd.yaml.bak", "etcd.yaml~"].map(|it| scratch.path().join(it));
+    for (file, text) in files.iter().zip(["edited", "running", "old"]) {
+        fs::write(file, text).unwrap();
+    }
+    let texts = || files.clone().map(|it| fs::read_to_string(it).unwrap_or_default());
+    let fix = json!({"kind": "use_manifest", "path": files[0], "from": files[1], "aside": [files[0], files[2]]});
+    repair_and_undo(scratch.path(), fix, || assert_eq!(texts(), ["running", "", ""])).await;
+    assert_eq!(texts(), ["edited", "running", "old"]);
+}
+
+#[test]
+fn a_kubelet_configuration_gets_the_nodes_own_endpoint_and_resolver() {
+    let own = |instance, resolved| {
+        for_node("containerRuntimeEndpoint: ''", instance, "unix:///a", resolved).unwrap()
+    };
+    assert_eq!(own("", false), "containerRuntimeEndpoint: unix:///a\n");
+    let crio = "containerRuntimeEndpoint: unix:///crio\n";
+    assert_eq!(own(crio, true), format!("{crio}resolvConf: /run/systemd/resolve/resolv.conf\n"));
+}
+
+#[test]
+fn kubeadm_gets_the_hosts_own_version_and_names() {
+    let how = Regeneration {
+        version: Some("v1.35.0".into()),
+        names: vec!["b".into()],
+        ..Regeneration::default()
+    };
+    let own = for_host("kubernetesVersion: v1.36.0\napiServer: {certSANs: [a]}", &how).unwrap();
+    assert_eq!(own, "apiServer:\n  certSANs:\n  - b\n  - a\nkubernetesVersion: v1.35.0\n");
 }
 
 #[tokio::test]
@@ -102,6 +138,6 @@ fn a_flag_is_removed_with_its_value_and_nothing_else() {
         ("ARGS=\"--new --old value --v=2\"", "ARGS=\"--new --v=2\""),
         ("ARGS=--not-old", "ARGS=--not-old"),
     ] {
-        assert_eq!(without(before, "old").unwrap(), after);
+        assert_eq!(without_flag(before, "old").unwrap(), after);
     }
 }

@@ -1,18 +1,21 @@
-//! Chooses where a lost file comes from: a peer, the newest backup, kubeadm's copy, or kubeadm itself.
+//! Lists where a lost file may come from: the host's record, the newest backup, a peer, kubeadm's copy, or kubeadm itself.
 //!
 //! A file with a host's own identity never comes from a peer. A CA or the service accounts' key is never created anew.
 
-use super::super::Host;
 use super::super::copies::Peer;
 use super::super::finding::Pod;
-use super::{new, was_tried};
+use super::super::reference::Origin;
+use super::super::{Host, Node};
+use super::contents::{encryption_configuration, replaced_by_kubeadm};
+use super::{best, new, was_changed, writing};
 use crate::cluster::decision::{Fix, HostRepair, Regeneration, Source};
-use crate::cluster::kube::adapt::{is_authority, is_pem};
+use crate::cluster::kube::adapt::{file_name, is_authority, is_binary, is_pem, other_half};
 use crate::cluster::kube::certificates::day;
 use crate::cluster::kube::facts::PodManifest;
 use crate::cluster::kube::status::KubeHost;
+use crate::cluster::last_ran::secrets::unmasked_text;
 use crate::cluster::paths::Deployment;
-use crate::cluster::status::EtcdHost;
+use crate::cluster::status::{EtcdHost, HostStatus};
 use crate::cluster::unsafe_settings::FORCE;
 use crate::cluster::url::host_of;
 use crate::cluster::version::Version;
@@ -38,26 +41,101 @@ const PHASES: &[(&str, &str, Option<&str>)] = &[
     ("/kube-scheduler.yaml", "control-plane scheduler", None),
     ("/kubelet/config.yaml", Regeneration::KUBELET_CONFIG, None),
 ];
-const KUBELET_CERTIFICATE: &str = "/kubelet-client-current.pem";
+/// How many peers are considered as the source of one file.
+const MOST_PEERS: usize = 5;
+pub(super) const KUBELET_CERTIFICATE: &str = "/kubelet-client-current.pem";
 
 /// Returns the best way to restore a file that this run has not tried.
 pub(super) fn restore(host: &Host<'_>, path: &str) -> Option<HostRepair> {
-    let ways: [fn(&Host<'_>, &str) -> Option<Way>; 5] =
-        [from_peer, from_member, from_backup, from_saved_copy, from_kubeadm];
-    let repairs =
-        ways.iter().filter_map(|way| way(host, path)).map(|Way { how, caveat, source }| {
-            let fix = Fix::Restore { path: path.to_owned(), source };
-            HostRepair { caveat, ..new(&host.name, format!("restore {path} {how}"), fix) }
-        });
-    repairs.into_iter().find(|repair| !was_tried(host.cluster, repair))
+    let mut all = candidates(host, path);
+    // If both halves of a key pair are damaged, they have to come from the same source.
+    let is_damaged = |it: &String| host.facts().any(|facts| facts.damaged.contains_key(it));
+    let key = other_half(path)
+        .filter(|it| is_damaged(it) && [".key", "-key.pem"].iter().any(|end| it.ends_with(end)));
+    if let Some(of_key) = key.and_then(|key| restore(host, &key)) {
+        let Some(origin) = origin_of(&of_key) else { return Some(of_key) };
+        all.retain(|repair| origin_of(repair) == Some(origin));
+    }
+    best(host, all)
+}
+
+/// Returns the host or archive that a repair copies from.
+fn origin_of(repair: &HostRepair) -> Option<&String> {
+    match &repair.fix {
+        Fix::Restore {
+            source: Source::Host { host: origin, .. } | Source::Archive(origin),
+            ..
+        } => Some(origin),
+        _ => None,
+    }
+}
+
+/// Like [`restore`] for an intact file that its process rejects. A run replaces it only once.
+pub(super) fn replace(host: &Host<'_>, path: &str) -> Option<HostRepair> {
+    let own = host.file(path).and_then(|file| file.text.as_ref());
+    let others =
+        candidates(host, path).into_iter().filter(|it| own.is_none() || it.content.as_ref() != own);
+    best(host, others).filter(|_| !was_changed(host, path))
+}
+
+/// Returns all ways to restore a file. The host's own copies come first, except for keys that control planes share.
+/// A peer with another role comes last.
+pub(super) fn candidates(host: &Host<'_>, path: &str) -> Vec<HostRepair> {
+    let repair = |Way { how, caveat, source }| {
+        let fix = Fix::Restore { path: path.to_owned(), source };
+        HostRepair { caveat, ..new(&host.name, format!("restore {path} {how}"), fix) }
+    };
+    let of_peers = |is_alike: bool| -> Vec<HostRepair> {
+        let role = host.wanted.is_some_and(|it| it.control_plane);
+        let peers = host.peers().filter(|peer| (peer.wanted.control_plane == role) == is_alike);
+        peers.filter_map(|peer| from_peer(host, peer, path)).take(MOST_PEERS).map(repair).collect()
+    };
+    let (recorded, saved) = (
+        Vec::from_iter(from_record(host, path)),
+        Vec::from_iter(from_backup(host, path).map(repair)),
+    );
+    let mut first = [recorded, saved, of_peers(true)];
+    if is_pem(path)
+        || host.node().and_then(|it| encryption_configuration(&it)).is_some_and(|it| it == path)
+    {
+        first.reverse();
+    }
+    let others = [from_member(host, path), from_saved_copy(host, path), from_kubeadm(host, path)];
+    first
+        .into_iter()
+        .flatten()
+        .chain(others.into_iter().flatten().map(repair))
+        .chain(of_peers(false))
+        .collect()
+}
+
+/// A record has no secrets, so another copy has to supply the lines that may be secret.
+fn from_record(host: &Host<'_>, path: &str) -> Option<HostRepair> {
+    let record = host.record()?;
+    let file = record.files.get(path)?;
+    let others =
+        host.cluster.status.hosts.values().flat_map(HostStatus::facts).map(|facts| &facts.files);
+    let others = others.chain(host.archive().map(|archive| &archive.contents));
+    let copies: Vec<&str> = others.filter_map(|files| files.get(path)?.text.as_deref()).collect();
+    let what = format!("restore {path} from {}", Origin::Record(record.at));
+    Some(writing(
+        &host.name,
+        what,
+        path,
+        unmasked_text(file.text.as_ref()?, &copies)?,
+        Some(file.permissions.clone()),
+    ))
 }
 
 /// Like [`restore`] for a unit's file that systemd no longer knows. The copies tell the whole path.
 pub(super) fn restore_named(host: &Host<'_>, end: &str) -> Option<HostRepair> {
     let of_peers = host.peers().flat_map(|peer| peer.kube.facts.changed.keys());
     let saved = host.archive().into_iter().flat_map(|archive| &archive.files);
-    let mut paths =
-        of_peers.chain(saved).filter(|path| path.ends_with(end) && !path.contains(".wants/"));
+    let recorded = host.record().into_iter().flat_map(|record| record.files.keys());
+    let mut paths = recorded
+        .chain(saved)
+        .chain(of_peers)
+        .filter(|path| path.ends_with(end) && !path.contains(".wants/"));
     paths.find_map(|path| restore(host, path))
 }
 
@@ -67,12 +145,8 @@ struct Way {
     source: Source,
 }
 
-fn name(path: &str) -> &str {
-    path.rsplit('/').next().unwrap_or(path)
-}
-
 fn pod_of(path: &str) -> Option<Pod> {
-    Pod::ALL.into_iter().find(|pod| name(path).strip_suffix(".yaml") == Some(pod.name()))
+    Pod::ALL.into_iter().find(|pod| file_name(path).strip_suffix(".yaml") == Some(pod.name()))
 }
 
 /// Whether a copy of a manifest has the host's version and, for etcd, the data directory that was probed.
@@ -93,9 +167,9 @@ fn fits(host: &Host<'_>, pod: Pod, copy: &PodManifest, beside: &[PodManifest]) -
             || (copy.etcd_paths().get("ETCD_DATA_DIR") == data && !copy.flags.contains_key(FORCE)))
 }
 
-fn from_peer(host: &Host<'_>, path: &str) -> Option<Way> {
+fn from_peer(host: &Host<'_>, peer: Peer<'_>, path: &str) -> Option<Way> {
     let (node, role) = (host.node()?, host.wanted?.control_plane);
-    let is_binary = path.contains("bin/");
+    let is_binary = is_binary(path);
     let has = |peer: &Peer<'_>| {
         let facts = &peer.kube.facts;
         facts.has_intact(path)
@@ -108,7 +182,7 @@ fn from_peer(host: &Host<'_>, path: &str) -> Option<Way> {
                 }
                 None if is_pem(path) => is_authority(path),
                 // A kubelet's kubeconfig has no identity of its own if it refers to the rotated certificate.
-                None if name(path) == "kubelet.conf" => {
+                None if file_name(path) == "kubelet.conf" => {
                     peer.wanted.control_plane == role
                         && facts.kubelet.needs.iter().any(|it| it.ends_with(KUBELET_CERTIFICATE))
                 }
@@ -118,7 +192,9 @@ fn from_peer(host: &Host<'_>, path: &str) -> Option<Way> {
                 }
             }
     };
-    let peer = host.peers().find(has)?;
+    let text =
+        peer.kube.facts.files.get(path).and_then(|it| it.text.as_deref()).unwrap_or_default();
+    (has(&peer) && !text.contains("providerID") && !text.contains("--provider-id")).then_some(())?;
     let (from, is_same) = (peer.wanted.host.clone(), is_binary || is_pem(path));
     let replace = if is_same { IndexMap::new() } else { peer.renamed(&node) };
     let caveat =
@@ -172,7 +248,8 @@ fn from_saved_copy(host: &Host<'_>, path: &str) -> Option<Way> {
 }
 
 fn from_kubeadm(host: &Host<'_>, path: &str) -> Option<Way> {
-    let (wanted, kube) = (host.wanted?, host.node()?.kube);
+    let (wanted, node) = (host.wanted?, host.node()?);
+    let kube = node.kube;
     let certificate =
         path.strip_suffix(".key").map_or(path.to_owned(), |stem| format!("{stem}.crt"));
     let (_, phase, authority) = PHASES.iter().find(|(end, ..)| certificate.ends_with(end))?;
@@ -184,23 +261,51 @@ fn from_kubeadm(host: &Host<'_>, path: &str) -> Option<Way> {
         && authority.is_none_or(|end| can_sign(kube, end))
         && (member.is_some() || !phase.contains("etcd"));
     let (read_on, database) = stored_objects(host).filter(|_| can)?;
-    // Others may reach the host at an address that it does not have.
-    let api_server = wanted.api_server.as_ref()?;
-    let own = wanted.node_ips.first().filter(|ip| ip.contains(':') == api_server.starts_with('['));
-    let api_server =
-        own.map_or(api_server.clone(), |ip| api_server.replacen(host_of(api_server), ip, 1));
+    let old = replaced_by_kubeadm(host, path);
+    let mut siblings = Pod::ALL[1..].iter().flat_map(|pod| kube.facts.manifests_of(pod.name()));
+    let version =
+        siblings.next().map(|it| it.tag().to_owned()).filter(|it| Version::parse(it).is_some());
     let regeneration = Regeneration {
         phase: (*phase).to_owned(),
         node: host.cluster.name(wanted),
-        api_server,
+        api_server: api_server(&node)?,
+        version: version.filter(|_| pod_of(path).is_some()),
+        names: old
+            .as_ref()
+            .and_then(|it| Some(it.identities.first()?.names.clone()))
+            .unwrap_or_default(),
+        server: old.and_then(|it| it.server),
         data_dir: member
             .filter(|_| pod_of(path) == Some(Pod::Etcd))
             .map(|etcd| etcd.data.path.clone()),
         read_on,
         database,
     };
-    let caveat = "without what was added by hand, and is not in `kubeadm-config`".to_owned();
-    Some(Way { how: "with kubeadm".to_owned(), caveat, source: Source::Kubeadm(regeneration) })
+    let caveat =
+        "without what was added by hand or by patches, and is not in `kubeadm-config`".to_owned();
+    Some(Way {
+        how: "with kubeadm".to_owned(),
+        caveat,
+        source: Source::Kubeadm(Box::new(regeneration)),
+    })
+}
+
+/// Returns the address and port that the host's API server advertises. SSH may reach the host at another address.
+fn api_server(node: &Node<'_>) -> Option<String> {
+    let wanted = node.host.wanted?;
+    let declared = wanted.api_server.as_ref()?;
+    let own = wanted.node_ips.first().filter(|ip| ip.contains(':') == declared.starts_with('['));
+    let address = node
+        .api_server_flag("advertise-address")
+        .or(own.cloned())
+        .unwrap_or(host_of(declared).to_owned());
+    let port =
+        node.api_server_flag("secure-port").or(declared.rsplit(':').next().map(str::to_owned))?;
+    Some(if address.contains(':') {
+        format!("[{address}]:{port}")
+    } else {
+        format!("{address}:{port}")
+    })
 }
 
 /// Whether the host has this CA with an intact key. Without one, kubeadm signs nothing.

@@ -1,18 +1,26 @@
 //! Chooses the smallest change that repairs a broken link.
 //!
-//! `units`, `pods` and `ports` tell from a host's facts what has to change, and `files` chooses where a lost file comes from.
-//! No repair touches etcd's data, or lets a member start whose data is lost or outdated.
+//! `units`, `pods`, `manifests` and `ports` tell from a host's facts what has to change, and `files` lists where a lost
+//! file may come from. None of them decides whether a repair needs consent: `effect` and `contents` derive what it would
+//! do, and `guard::repair` compares that with what the host last ran.
 
+mod contents;
+mod effect;
 mod files;
+mod manifests;
 mod pods;
 mod ports;
 #[cfg(test)]
 mod tests;
 mod units;
 
+pub(super) use self::contents::encryption_configuration;
+
 use super::super::decision::{Fix, HostRepair, MemberVerdict, REPAIR, Remedy};
+use super::super::guard::repair::{Objection, objections, only_in};
 use super::super::kube::facts::DryRun;
 use super::super::kube_view::KubeView;
+use super::super::last_ran::digest;
 use super::super::paths::Deployment;
 use super::super::replica::Replica;
 use super::super::words::{PLAY, shell_word};
@@ -35,7 +43,7 @@ pub(super) fn of_host(host: &Host<'_>, link: Link, fault: &mut Fault) {
         }
     } else if is_ours(host) {
         let repairs = listener.and_then(|listener| ports::free(host, link, listener));
-        offer(host.cluster, fault, repairs.or_else(|| planned(host, link)).unwrap_or_default());
+        offer(host, fault, repairs.or_else(|| planned(host, link)).unwrap_or_default());
     }
 }
 
@@ -55,14 +63,13 @@ pub(super) fn of_cluster(cluster: &KubeView<'_>, link: Link, fault: &mut Fault) 
     };
     let repair = HostRepair {
         caveat: "its policy is not enforced while its server is down".to_owned(),
-        consent: Some(webhook.clone()),
         ..new(
             host,
             format!("set `failurePolicy: Ignore` for the webhook {webhook}"),
             Fix::IgnoreWebhook { object: object.clone(), webhook: webhook.clone() },
         )
     };
-    offer(cluster, fault, vec![repair]);
+    offer(&Host::new(cluster, host.to_owned()), fault, vec![repair]);
 }
 
 fn planned(host: &Host<'_>, link: Link) -> Option<Vec<HostRepair>> {
@@ -86,8 +93,71 @@ fn planned(host: &Host<'_>, link: Link) -> Option<Vec<HostRepair>> {
     }
 }
 
-fn offer(cluster: &KubeView<'_>, fault: &mut Fault, mut repairs: Vec<HostRepair>) {
-    repairs.retain(|repair| !was_tried(cluster, repair));
+/// Passes a repair through the guard, and returns it with the names that it needs and the number of objections. Returns
+/// `None` if it is forbidden, or if the run has tried it.
+fn vetted(host: &Host<'_>, mut repair: HostRepair) -> Option<(HostRepair, usize)> {
+    (!was_tried(host.cluster, &repair)).then_some(())?;
+    let (effect, pod) = effect::of(host, &repair);
+    let (subjects, is_override) = subjects(&repair.fix);
+    let mut names: IndexSet<String> = subjects.iter().filter(|_| is_override).cloned().collect();
+    let objections = objections(&effect);
+    for objection in objections.iter().cloned() {
+        match objection {
+            Objection::Forbidden => return None,
+            Objection::Differs(lines) => {
+                names.extend(subjects.clone());
+                repair.differences.extend(lines);
+            }
+            Objection::Choice(name, why) => {
+                names.insert(name);
+                repair.differences.push(why);
+                repair.is_choice = true;
+            }
+        }
+    }
+    repair.consent = (!names.is_empty()).then(|| Vec::from_iter(names).join(","));
+    repair.starts_etcd = effect.start.is_some();
+    if let Some(settings) = effect.settings {
+        // A copy that equals what last ran lacks only the edits since then.
+        if objections.is_empty() && !matches!(repair.fix, Fix::SetFlags { .. }) {
+            let edits: Vec<_> =
+                only_in(&settings.present, settings.result.as_deref().unwrap_or_default())
+                    .collect();
+            repair.caveat = if edits.is_empty() {
+                String::new()
+            } else {
+                format!("without `{}`", edits.join("`, `"))
+            };
+        }
+        repair.leaves = pod.map(|pod| (pod.name(), settings.result));
+    }
+    Some((repair, objections.len()))
+}
+
+/// Returns the names of what a fix changes, and whether it overrides a setting that has no record.
+fn subjects(fix: &Fix) -> (Vec<String>, bool) {
+    match fix {
+        Fix::SwapOff => (vec!["swap".to_owned()], true),
+        Fix::Stop { unit: name } | Fix::IgnoreWebhook { webhook: name, .. } => {
+            (vec![name.clone()], true)
+        }
+        Fix::Start { unit } => (vec![unit.clone()], unit == pods::RESOLVED),
+        Fix::RemoveFlag { flag, .. } => (vec![flag.clone()], false),
+        Fix::SetFlags { flags, .. } => (flags.keys().cloned().collect(), false),
+        _ => (Vec::from_iter(fix.path().cloned()), false),
+    }
+}
+
+/// Returns the first of the alternatives to which the guard has the fewest objections.
+fn best(host: &Host<'_>, alternatives: impl IntoIterator<Item = HostRepair>) -> Option<HostRepair> {
+    let rated = alternatives.into_iter().filter_map(|it| Some((vetted(host, it.clone())?.1, it)));
+    rated.min_by_key(|(objections, _)| *objections).map(|(_, repair)| repair)
+}
+
+fn offer(host: &Host<'_>, fault: &mut Fault, planned: Vec<HostRepair>) {
+    let mut repairs: Vec<_> =
+        planned.into_iter().filter_map(|it| Some(vetted(host, it)?.0)).collect();
+    repairs.dedup_by(|one, other| one.fix == other.fix);
     if repairs.is_empty() {
         return;
     }
@@ -96,24 +166,33 @@ fn offer(cluster: &KubeView<'_>, fault: &mut Fault, mut repairs: Vec<HostRepair>
     named.extend(
         (repairs.len() > MOST_NAMED).then(|| format!("and {} more", repairs.len() - MOST_NAMED)),
     );
-    let command = confirming(&repairs).map_or(PLAY.to_owned(), |option| format!("{PLAY} {option}"));
     let of_host = !matches!(repairs[0].fix, Fix::IgnoreWebhook { .. });
     let place = if of_host { "on WHO, " } else { "" };
-    fault.remedy = Remedy::from(format!("{place}{}", named.join(", "))).by(command);
+    fault.remedy = Remedy::from(format!("{place}{}", named.join(", "))).by(command(&repairs));
+    fault.repaired_by_start &= repairs.iter().all(|repair| repair.consent.is_none());
     fault.repairs = repairs;
 }
 
-/// Returns the option that confirms these repairs by name; `None` if none of them needs it.
-pub(in crate::cluster) fn confirming<'r>(
-    repairs: impl IntoIterator<Item = &'r HostRepair>,
-) -> Option<String> {
-    let names: IndexSet<String> =
-        repairs.into_iter().flat_map(|it| &it.consent).map(|it| shell_word(it)).collect();
+/// Returns the command that makes these repairs.
+pub(super) fn command<'r>(repairs: impl IntoIterator<Item = &'r HostRepair>) -> String {
+    let option = confirming(repairs.into_iter().flat_map(HostRepair::names));
+    option.map_or(PLAY.to_owned(), |option| format!("{PLAY} {option}"))
+}
+
+/// Returns the option that confirms these names; `None` if there are none.
+pub(in crate::cluster) fn confirming<'n>(names: impl Iterator<Item = &'n str>) -> Option<String> {
+    let names: IndexSet<String> = names.map(shell_word).collect();
     (!names.is_empty()).then(|| format!("-e {REPAIR}={}", Vec::from_iter(names).join(",")))
 }
 
 fn was_tried(cluster: &KubeView<'_>, repair: &HostRepair) -> bool {
     cluster.wanted.repaired.iter().any(|tried| tried.host == repair.host && tried.fix == repair.fix)
+}
+
+/// Whether the run has repaired this file. A process's last error may then be from before the repair.
+fn was_changed(host: &Host<'_>, path: &str) -> bool {
+    let mut own = host.cluster.wanted.repaired.iter().filter(|tried| tried.host == host.name);
+    own.any(|tried| tried.fix.path().is_some_and(|it| it == path))
 }
 
 fn new(host: &str, what: String, fix: Fix) -> HostRepair {
@@ -125,11 +204,29 @@ fn new(host: &str, what: String, fix: Fix) -> HostRepair {
         fix,
         units: Vec::new(),
         pod: None,
+        differences: Vec::new(),
+        is_choice: false,
+        starts_etcd: false,
+        leaves: None,
+        content: None,
     }
 }
 
+/// Returns a repair that writes `text`. Without `permissions`, only root can read the file.
+fn writing(
+    host: &str,
+    what: String,
+    path: &str,
+    text: String,
+    permissions: Option<[String; 3]>,
+) -> HostRepair {
+    let permissions = permissions.unwrap_or_else(|| ["600", "root", "root"].map(str::to_owned));
+    let fix = Fix::Write { path: path.to_owned(), sha256: digest(&text), permissions };
+    HostRepair { content: Some(text), ..new(host, what, fix) }
+}
+
 /// Whether the host is left to repairs: not to another distribution, a replacement, a join, or somebody's maintenance.
-fn is_ours(host: &Host<'_>) -> bool {
+pub(super) fn is_ours(host: &Host<'_>) -> bool {
     let wanted = host.cluster.wanted;
     let is_marked = host.wanted.is_some_and(|it| it.declared_broken)
         || wanted.hosts.iter().any(|it| it.host == host.name && it.declared_broken);

@@ -2,10 +2,12 @@
 
 use super::super::finding::Pod;
 use super::super::known_errors::{missing_resolv_conf, rejected_flag};
-use super::super::pods::{not_started, runs};
+use super::super::pods::{error, not_started, runs};
 use super::super::{Node, changes};
-use super::{files, new, was_tried};
+use super::{files, manifests, new, was_changed, was_tried};
 use crate::cluster::decision::{Fix, HostRepair, Source};
+use crate::cluster::guard::repair::blames;
+use crate::cluster::kube::adapt::is_binary;
 use crate::cluster::kube::facts::{NodeFacts, PodManifest, REDACTED};
 use crate::cluster::status::Unit;
 use crate::cluster::status::{ClusterStatus, HostStatus};
@@ -15,22 +17,37 @@ use indexmap::IndexSet;
 const OF_DATA: [&str; 2] = ["data-dir", "wal-dir"];
 /// The most flags that are reverted if the error names none of them.
 const MOST_UNNAMED: usize = 3;
+/// Lower-case parts of the errors with which a new version rejects its host or configuration.
+const OF_VERSION: [&str; 3] = ["feature gate", "emulation version", "exec format error"];
+pub(super) const RESOLVED: &str = "systemd-resolved";
 
 pub(super) fn manifest(node: &Node<'_>, pod: Pod) -> Option<Vec<HostRepair>> {
     let (host, facts) = (node.host, &node.kube.facts);
-    let directory = facts.static_pod_path.as_ref()?.trim_end_matches('/');
-    let usual = format!("{directory}/{}.yaml", pod.name());
+    let usual = node.manifest_path(pod)?;
     let repairs = match facts.manifests_of(pod.name()).collect::<Vec<_>>()[..] {
-        // A manifest that exists in another place was moved there, or the kubelet looks in the wrong one.
+        // A manifest that exists in another place was moved there by a run, or the kubelet looks in the wrong one.
         [] if !facts.manifests.iter().any(|it| it.path == usual) && exists(node, pod) => {
             return None;
         }
-        [] => vec![files::restore(host, &usual)?],
+        [] => vec![manifests::restored(node, pod)?],
         [only] => {
             let inputs = only.inputs().filter_map(|(_, path)| only.on_host(path));
             let lost: IndexSet<String> =
                 inputs.filter(|path| facts.damaged.contains_key(path)).collect();
-            if lost.is_empty() {
+            // A file that the pod never read is not lost: its path is mistyped, or it was never created.
+            // A record cannot show that for a flag which was added since.
+            let last = node.last_ran(pod).map(|last| (last.is_latest(), last.spec.summary()));
+            let last = last
+                .filter(|(is_latest, it)| {
+                    *is_latest || only.inputs().all(|(flag, _)| it.flags.contains_key(flag))
+                })
+                .map(|(_, it)| it);
+            let is_new = |path: &String| {
+                last.as_ref().is_some_and(|last| {
+                    last.inputs().all(|(_, it)| last.on_host(it).as_ref() != Some(path))
+                }) && files::restore(host, path).is_none()
+            };
+            if lost.iter().all(is_new) {
                 return container(node, pod);
             }
             let mut repairs: Vec<_> =
@@ -41,12 +58,7 @@ pub(super) fn manifest(node: &Node<'_>, pod: Pod) -> Option<Vec<HostRepair>> {
             }
             repairs
         }
-        ref all => {
-            let strays = all.iter().map(|it| it.path.clone()).filter(|path| *path != usual);
-            let aside =
-                |path| new(&host.name, format!("move {path} aside"), Fix::MoveAside { path });
-            all.iter().any(|it| it.path == usual).then(|| strays.map(aside).collect())?
-        }
+        ref all => vec![manifests::deduplicated(node, pod, all)?],
     };
     Some(without_back_off(node, repairs))
 }
@@ -64,9 +76,7 @@ fn runs_in_vain(node: &Node<'_>, pod: Pod) -> bool {
 fn exists(node: &Node<'_>, pod: Pod) -> bool {
     let etcd = node.host.status.and_then(|status| status.etcd.as_ref());
     match pod {
-        Pod::Etcd => etcd.is_some_and(|etcd| {
-            etcd.enabled || etcd.config.as_ref().is_some_and(|it| !it.name.is_empty())
-        }),
+        Pod::Etcd => node.kube.facts.etcd_stopped || etcd.is_some_and(|etcd| etcd.enabled),
         _ => node.kube.manifests.contains_key(pod.name()),
     }
 }
@@ -77,14 +87,17 @@ pub(super) fn container(node: &Node<'_>, pod: Pod) -> Option<Vec<HostRepair>> {
     let repair = rolled_back(node, pod, own)
         .or_else(|| image(node, pod, own))
         .or_else(|| resolver(node, pod))
-        .or_else(|| reverted(node, pod, own))?;
+        .or_else(|| reverted(node, pod, own))
+        .or_else(|| edit_reverted(node, pod, own))?;
     Some(without_back_off(node, vec![repair]))
 }
 
 /// The kubelet waits up to five minutes before it restarts a failing pod. Its own restart ends that, and stops no pod.
+/// But it would register a deleted Node again.
 fn without_back_off(node: &Node<'_>, mut repairs: Vec<HostRepair>) -> Vec<HostRepair> {
     let facts = &node.kube.facts;
     let can_restart = node.kube.kubelet == Unit::Active
+        && (node.object.is_some() || !node.host.cluster.lists_nodes())
         && facts.kubelet.needs.iter().all(|path| !facts.damaged.contains_key(path));
     for repair in &mut repairs {
         repair.units.extend(can_restart.then(|| "kubelet".to_owned()));
@@ -92,25 +105,36 @@ fn without_back_off(node: &Node<'_>, mut repairs: Vec<HostRepair>) -> Vec<HostRe
     repairs
 }
 
-/// Rolls back a manifest of an upgrade that stopped half-way. etcd is never downgraded.
+/// Rolls back a manifest of an upgrade that stopped half-way. kubeadm leaves its directories behind for
+/// years, so the host itself has to show two versions. etcd is never downgraded.
 fn rolled_back(node: &Node<'_>, pod: Pod, own: &PodManifest) -> Option<HostRepair> {
     let facts = &node.kube.facts;
     let saved =
         facts.saved_manifests.iter().find(|it| it.name == own.name && it.image != own.image)?;
-    let is_half_way = facts.upgrading
-        || facts.manifests.iter().any(|it| it.name.starts_with("kube-") && it.tag() == saved.tag());
-    let fails = facts.exits.contains_key(pod.name()) || not_started(facts, pod.name()).is_some();
+    let last = node.last_ran(pod).map(|last| last.spec.image().to_owned());
+    let mut others = Pod::ALL[1..].iter().flat_map(|pod| facts.manifests_of(pod.name()));
+    let is_half_way = last.as_ref() != Some(&own.image)
+        && (others.any(|it| it.tag() == saved.tag())
+            || (facts.upgrading && last.as_ref() == Some(&saved.image)));
+    let error = error(node, pod)?;
+    let fails = lacks_image(facts, pod.name())
+        || rejected_flag(&error).is_some_and(|flag| saved.flags.contains_key(flag))
+        || OF_VERSION.iter().any(|part| error.to_lowercase().contains(part));
     let is_due = pod != Pod::Etcd
         && is_half_way
         && fails
         && !runs(node, pod)
         && !node.kube.processes.contains_key("kubeadm");
-    let (host, what) = (&node.host.name, format!("roll {} back to {}", own.name, saved.tag()));
+    let (host, what) = (
+        &node.host.name,
+        format!(
+            "roll {} back to {}; run `kubeadm upgrade` again afterwards",
+            own.name,
+            saved.tag()
+        ),
+    );
     let source = Source::copy(host, &saved.path);
-    is_due.then(|| HostRepair {
-        caveat: "`kubeadm upgrade` stopped half-way; run it again afterwards".to_owned(),
-        ..new(host, what, Fix::Restore { path: own.path.clone(), source })
-    })
+    is_due.then(|| new(host, what, Fix::Restore { path: own.path.clone(), source }))
 }
 
 fn image(node: &Node<'_>, pod: Pod, own: &PodManifest) -> Option<HostRepair> {
@@ -121,6 +145,7 @@ fn image(node: &Node<'_>, pod: Pod, own: &PodManifest) -> Option<HostRepair> {
     });
     let (host, image) = (&node.host.name, own.image.clone());
     let Some(from) = peer.map(|peer| peer.wanted.host.clone()) else {
+        node.last_ran(pod).is_none_or(|last| last.spec.image() == image).then_some(())?;
         let archive = node.host.cluster.wanted.saved_files.as_ref()?.images.clone()?;
         let what = format!("import the images of the newest backup, to get {image}");
         return Some(new(host, what, Fix::SavedImages { archive }));
@@ -135,11 +160,9 @@ fn lacks_image(facts: &NodeFacts, pod: &str) -> bool {
 
 /// Brings back the kubelet's `resolvConf`: by the service that writes it, or else by another copy of the setting.
 fn resolver(node: &Node<'_>, pod: Pod) -> Option<HostRepair> {
-    const RESOLVED: &str = "systemd-resolved";
     let (host, facts) = (node.host, &node.kube.facts);
     let path = missing_resolv_conf(not_started(facts, pod.name())?)?;
     let start = HostRepair {
-        consent: Some(RESOLVED.to_owned()),
         units: vec![RESOLVED.to_owned()],
         ..new(&host.name, format!("start {RESOLVED}"), Fix::Start { unit: RESOLVED.to_owned() })
     };
@@ -147,7 +170,7 @@ fn resolver(node: &Node<'_>, pod: Pod) -> Option<HostRepair> {
         return Some(start);
     }
     let config = facts.kubelet.needs.iter().find(|path| path.ends_with("config.yaml"))?;
-    Some(HostRepair { consent: Some(config.clone()), ..files::restore(host, config)? })
+    files::replace(host, config)
 }
 
 /// Reverts the flags that make the process exit: to the values of a copy that worked, or else by removing the flag.
@@ -159,14 +182,19 @@ fn reverted(node: &Node<'_>, pod: Pod, own: &PodManifest) -> Option<HostRepair> 
         !OF_DATA.contains(&flag.as_str()) && value.as_deref() != Some(REDACTED)
     });
     let is_named = |flag: &String| {
-        error.contains(flag)
-            || own.flags.get(flag).is_some_and(|value| value.len() > 4 && error.contains(value))
+        error.contains(flag) || own.flags.get(flag).is_some_and(|it| blames(error, it))
     };
-    if let Some(flag) = rejected_flag(error).filter(|flag| own.flags.contains_key(*flag)) {
-        flags = [(flag.to_owned(), None)].into();
+    if let Some(flag) = rejected_flag(error) {
+        // If the name of an existing flag was mistyped, the model has the same value under the right name.
+        let value = own.flags.get(flag)?;
+        flags.retain(|name, old| !own.flags.contains_key(name) && old.as_ref() == Some(value));
+        flags.insert_before(0, flag.to_owned(), None);
+    } else if was_changed(node.host, &own.path) || own.flags.values().any(|it| it.contains(" - --"))
+    {
+        return None;
     } else if flags.keys().any(is_named) {
         flags.retain(|flag, _| is_named(flag));
-    } else if flags.len() > MOST_UNNAMED {
+    } else if flags.is_empty() || flags.len() > MOST_UNNAMED {
         return None;
     }
     let said = flags.iter().map(|(flag, value)| match value {
@@ -174,11 +202,18 @@ fn reverted(node: &Node<'_>, pod: Pod, own: &PodManifest) -> Option<HostRepair> 
         None => format!("remove `--{flag}`"),
     });
     let what = format!("{} in {}", said.collect::<Vec<_>>().join(", "), own.path);
-    let consent = Some(flags.keys().next()?.clone());
-    Some(HostRepair {
-        consent,
-        ..new(&node.host.name, what, Fix::SetFlags { path: own.path.clone(), flags })
-    })
+    Some(new(&node.host.name, what, Fix::SetFlags { path: own.path.clone(), flags }))
+}
+
+/// Reverts all edits of a failing pod's manifest. Another image is reverted only if it cannot have run.
+fn edit_reverted(node: &Node<'_>, pod: Pod, own: &PodManifest) -> Option<HostRepair> {
+    let (last, error) = (node.last_ran(pod)?, error(node, pod)?);
+    let is_due = last.spec.settings() != own.spec.as_ref()?.settings()
+        && rejected_flag(&error).is_none()
+        && !was_changed(node.host, &own.path)
+        && (last.spec.image() == own.image
+            || (last.is_latest() && lacks_image(&node.kube.facts, pod.name())));
+    manifests::as_it_last_ran(node, pod, &own.path).filter(|_| is_due)
 }
 
 impl ClusterStatus {
@@ -188,7 +223,7 @@ impl ClusterStatus {
         let mut facts =
             self.hosts.values().filter_map(HostStatus::kube).map(|it| &*it.facts).chain(of_etcd);
         facts.any(|it| {
-            it.damaged.keys().any(|path| path.contains("bin/"))
+            it.damaged.keys().any(|path| is_binary(path))
                 || it.manifests.iter().any(|pod| lacks_image(it, &pod.name))
         })
     }

@@ -40,7 +40,6 @@ pub(super) fn free(host: &Host<'_>, link: Link, listener: &Listener) -> Option<V
     let what = format!("stop and disable {unit}, which uses port {port}");
     Some(vec![HostRepair {
         caveat: "whatever it serves is down afterwards".to_owned(),
-        consent: Some(unit.clone()),
         units: vec![restarted],
         ..new(&host.name, what, Fix::Stop { unit: unit.clone() })
     }])

@@ -1,12 +1,13 @@
 //! Plans the repairs of the systemd units: the container runtime, the kubelet and etcd.
 
 use super::super::known_errors::{SWAP, file_in_the_way, rejected_flag};
-use super::super::services::{is_absent, lost_files, unconfigured};
+use super::super::services::{lost_files, unconfigured};
 use super::super::{Host, Node};
 use super::{files, new};
-use crate::cluster::decision::{Fix, HostRepair, Source};
-use crate::cluster::kube::facts::{NOT_EXECUTABLE, NodeFacts, Service};
+use crate::cluster::decision::{Fix, HostRepair};
+use crate::cluster::kube::facts::{EMPTY, NOT_EXECUTABLE, NodeFacts, Service};
 use crate::cluster::status::Unit;
+use indexmap::IndexSet;
 
 /// Parts of errors that blame a configuration file without naming it.
 const OF_CONFIGURATION: [&str; 3] = ["toml", "kubelet configuration", "kubelet config file"];
@@ -60,6 +61,11 @@ pub(super) fn etcd(host: &Host<'_>) -> Option<Vec<HostRepair>> {
         let what = format!("give {path} to the user {owner}");
         Some(vec![new(&host.name, what, Fix::Permissions { path, owner: Some(owner.clone()) })])
     };
+    // A start on other data than etcd last ran on has to pass the guard.
+    let has_moved = host.last_data_dir().is_some_and(|last| last != etcd.data.path);
+    if let Some(start) = broken.start().filter(|_| has_moved && broken.repairs().is_none()) {
+        return Some(restarting(start, [broken.unit]));
+    }
     let repairs = broken.repairs().or_else(denied).or_else(|| broken.without_flag(error))?;
     let was_started = !matches!(etcd.unit, Unit::Inactive | Unit::Absent);
     Some(restarting(repairs, was_started.then_some(broken.unit)))
@@ -78,11 +84,18 @@ impl Broken<'_> {
     fn repairs(&self) -> Option<Vec<HostRepair>> {
         let Self { host, unit, .. } = *self;
         if self.service.enabled.starts_with("masked") {
-            return Some(vec![new(
-                &host.name,
-                format!("unmask {unit}"),
-                Fix::Unmask { unit: unit.to_owned() },
-            )]);
+            // systemd calls a unit masked if its file is empty, as after a crash or on a full disk.
+            let end = format!("/{unit}.service");
+            let emptied = self
+                .facts
+                .damaged
+                .iter()
+                .find(|(path, damage)| path.ends_with(&end) && *damage == EMPTY);
+            let unmask =
+                || new(&host.name, format!("unmask {unit}"), Fix::Unmask { unit: unit.to_owned() });
+            return Some(vec![
+                emptied.and_then(|(path, _)| files::restore(host, path)).unwrap_or_else(unmask),
+            ]);
         }
         if self.state == Unit::Absent {
             return Some(vec![files::restore_named(host, &format!("/{unit}.service"))?]);
@@ -92,7 +105,7 @@ impl Broken<'_> {
         if error.contains(SWAP) {
             let repair =
                 new(&host.name, "turn swap off, also in /etc/fstab".to_owned(), Fix::SwapOff);
-            return Some(vec![HostRepair { consent: Some("swap".to_owned()), ..repair }]);
+            return Some(vec![repair]);
         }
         let lost = lost_files(host, self.facts, (self.service, self.state));
         let lost = lost.filter_map(|(path, damage)| self.replaced(path, damage));
@@ -100,17 +113,13 @@ impl Broken<'_> {
         self.without_flag(error).or(lost).or_else(|| self.reconfigured(error))
     }
 
-    /// Returns the repair of a damaged file. The host may never have had an optional file that a peer has.
+    /// Returns the repair of a damaged file.
     fn replaced(&self, path: &String, damage: &str) -> Option<HostRepair> {
         if damage == NOT_EXECUTABLE {
             let fix = Fix::Permissions { path: path.clone(), owner: None };
             return Some(new(&self.host.name, format!("make {path} executable"), fix));
         }
-        let repair = files::restore(self.host, path)?;
-        let is_guess = is_absent(damage)
-            && !self.service.needs.contains(path)
-            && matches!(repair.fix, Fix::Restore { source: Source::Host { .. }, .. });
-        Some(HostRepair { consent: is_guess.then(|| path.clone()), ..repair })
+        files::restore(self.host, path)
     }
 
     fn start(&self) -> Option<Vec<HostRepair>> {
@@ -123,10 +132,17 @@ impl Broken<'_> {
     }
 
     fn without_flag(&self, error: &str) -> Option<Vec<HostRepair>> {
-        let flag = rejected_flag(error)?.to_owned();
-        let what = format!("remove `--{flag}` from the files of {}.service", self.unit);
-        let fix = Fix::RemoveFlag { paths: self.service.reads.clone(), flag: flag.clone() };
-        Some(vec![HostRepair { consent: Some(flag), ..new(&self.host.name, what, fix) }])
+        let others = self.service.unknown_flags.iter().map(String::as_str);
+        let flags: IndexSet<&str> = [rejected_flag(error)?].into_iter().chain(others).collect();
+        let removal = |flag: &str| {
+            let what = format!("remove `--{flag}` from the files of {}.service", self.unit);
+            new(
+                &self.host.name,
+                what,
+                Fix::RemoveFlag { paths: self.service.reads.clone(), flag: flag.to_owned() },
+            )
+        };
+        Some(flags.into_iter().map(removal).collect())
     }
 
     /// Lets the process create a directory in whose place it has found a file.
@@ -144,6 +160,6 @@ impl Broken<'_> {
             files.filter(|path| [".yaml", ".toml", ".json"].iter().any(|end| path.ends_with(end)));
         let is_blamed = OF_CONFIGURATION.iter().any(|part| error.to_lowercase().contains(part));
         let path = files.find(|path| is_blamed || error.contains(*path))?;
-        Some(vec![HostRepair { consent: Some(path.clone()), ..files::restore(self.host, path)? }])
+        Some(vec![files::replace(self.host, path)?])
     }
 }

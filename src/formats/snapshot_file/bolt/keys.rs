@@ -19,8 +19,23 @@ pub(super) struct KeyValue {
 impl Database<'_> {
     /// Returns the keys that contain `part` and are not deleted, each with its newest value.
     pub(crate) fn values(&mut self, part: &str) -> Result<BTreeMap<String, Vec<u8>>, BoltError> {
-        let keys = self.named("key")?.ok_or(BoltError::NoBucket("key"))?;
         let mut found = BTreeMap::new();
+        self.revisions(part, |key, value| {
+            match value {
+                Some(value) => found.insert(key, value),
+                None => found.remove(&key),
+            };
+        })?;
+        Ok(found)
+    }
+
+    /// Calls `visit` for each stored revision of the keys that contain `part`, oldest first. A deletion has no value.
+    pub(crate) fn revisions(
+        &mut self,
+        part: &str,
+        mut visit: impl FnMut(String, Option<Vec<u8>>),
+    ) -> Result<(), BoltError> {
+        let keys = self.named("key")?.ok_or(BoltError::NoBucket("key"))?;
         self.walk(keys, |window, entry| {
             let (start, end) = (entry.value.start, entry.value.end);
             let head = window.get(start, HEAD.min(end - start), &entry.value, entry.page)?;
@@ -41,13 +56,10 @@ impl Database<'_> {
             let record = KeyValue::decode(&*bytes).map_err(|_| BoltError::NotARevision)?;
             let key = String::from_utf8_lossy(&record.key).into_owned();
             // The revision of a deletion has one more byte.
-            if entry.key.len() > 17 {
-                found.remove(&key);
-            } else if key.contains(part) {
-                found.insert(key, record.value);
+            if key.contains(part) {
+                visit(key, (entry.key.len() <= 17).then_some(record.value));
             }
             Ok(())
-        })?;
-        Ok(found)
+        })
     }
 }

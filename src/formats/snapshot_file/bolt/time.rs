@@ -9,6 +9,8 @@ use prost::Message;
 
 /// How many pages are read at the most, from the root down and from the last key back.
 const MOST_PAGES: usize = 12;
+/// How many renewals are compared. Each has the time of its client, whose clock may be behind.
+const RENEWALS: usize = 3;
 const LEASES: &[u8] = b"/registry/leases/";
 
 #[derive(Message)]
@@ -33,7 +35,7 @@ impl Database<'_> {
     /// When the last Lease was renewed, in Unix seconds; `None` if there is none among the last keys.
     pub(crate) fn last_renewal(&mut self) -> Result<Option<i64>, BoltError> {
         let Some(keys) = self.named("key")? else { return Ok(None) };
-        let (mut next, mut pages) = (Some(keys), Vec::new());
+        let (mut next, mut pages, mut times) = (Some(keys), Vec::new(), Vec::new());
         for _ in 0..MOST_PAGES {
             let Some(node) = next else { break };
             let within = node.offset..node.end;
@@ -46,14 +48,15 @@ impl Database<'_> {
             } else {
                 for element in elements.rev() {
                     let entry = self.entry(element, &within, node.page)?;
-                    if let Some(time) = self.renewal(&entry)? {
-                        return Ok(Some(time));
+                    times.extend(self.renewal(&entry)?);
+                    if times.len() == RENEWALS {
+                        return Ok(times.into_iter().max());
                     }
                 }
             }
             next = pages.pop().map(|page| self.page(page)).transpose()?;
         }
-        Ok(None)
+        Ok(times.into_iter().max())
     }
 
     fn renewal(&mut self, entry: &Entry) -> Result<Option<i64>, BoltError> {

@@ -1,0 +1,125 @@
+//! Describes what a host last ran, which is the reference for every repair.
+//!
+//! A static pod is a [`PodSpec`]. A unit is the [`File`]s that it reads, and the version of its binary. The probe
+//! collects [`Evidence`] of both, and `chain::reference` chooses among its sources.
+
+pub(crate) mod damaged;
+mod file;
+mod pod;
+pub(crate) mod secrets;
+#[cfg(test)]
+mod tests;
+
+pub(crate) use self::file::{File, Identity, digest, settings_of};
+pub(crate) use self::pod::{Container, PodSpec};
+
+use super::kube::facts::NodeFacts;
+use super::status::{DataTime, HostStatus};
+use indexmap::IndexMap;
+use serde::{Deserialize, Serialize};
+
+/// What a healthy host ran, without secrets. It is stored in the state directory, and in each backup.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Record {
+    /// The version of the format.
+    pub(crate) version: u32,
+    /// When the host was probed, in seconds since 1970 by its clock.
+    pub(crate) at: i64,
+    /// The static pods of the control plane, by name.
+    pub(crate) pods: IndexMap<String, RanPod>,
+    /// The files that the units and pods read, by path.
+    pub(crate) files: IndexMap<String, File>,
+    /// The versions of the units' binaries, by file name.
+    pub(crate) versions: IndexMap<String, String>,
+    /// etcd's data directory.
+    pub(crate) data_dir: Option<String>,
+}
+
+impl Record {
+    pub(crate) const VERSION: u32 = 1;
+
+    /// Parses a stored record; `None` if it is damaged, or has another version.
+    pub(crate) fn parse(bytes: &[u8]) -> Option<Self> {
+        serde_json::from_slice(bytes).ok().filter(|it: &Self| it.version == Self::VERSION)
+    }
+}
+
+/// A static pod that the kubelet has run.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct RanPod {
+    pub(crate) spec: PodSpec,
+    /// The pod's UID, which the kubelet derives from the manifest.
+    pub(crate) uid: Option<String>,
+}
+
+/// The copy of a static pod that its kubelet has stored in the API.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub(crate) struct Mirror {
+    pub(crate) pod: RanPod,
+    pub(crate) node: String,
+    /// When the kubelet read the manifest, in seconds since 1970.
+    pub(crate) at: i64,
+    pub(crate) was_ready: bool,
+    /// Whether the stored pod has fields that could not be decoded.
+    pub(crate) is_partial: bool,
+}
+
+/// A directory with etcd's data, whether or not a member uses it.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub(crate) struct DataDirectory {
+    pub(crate) path: String,
+    /// `None` if the database is unreadable.
+    pub(crate) revision: Option<i64>,
+    pub(crate) written: Option<DataTime>,
+}
+
+impl DataDirectory {
+    /// Returns the readable directory that was written last.
+    pub(crate) fn newest(all: &[Self]) -> Option<&Self> {
+        let readable = all.iter().filter(|it| it.revision.is_some());
+        readable.max_by_key(|it| (it.written.map(|time| time.at), it.revision))
+    }
+}
+
+/// What the cluster's own objects show about its hosts.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub(crate) struct Objects {
+    /// The mirror pods of the control plane, newest first. etcd also has deleted ones until it is compacted.
+    pub(crate) mirrors: Vec<Mirror>,
+    /// The versions of the kubelet and the container runtime, by node and file name.
+    pub(crate) versions: IndexMap<String, IndexMap<String, String>>,
+    /// The keys with which stored objects are encrypted, as `PROVIDER:NAME`; `None` if etcd's data was not read.
+    pub(crate) encryption_keys: Option<Vec<String>>,
+}
+
+/// What is known about a host's past. All but the record is collected only for a host that needs a repair.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub(crate) struct Evidence {
+    /// The record in the state directory.
+    pub(crate) record: Option<Record>,
+    pub(crate) objects: std::sync::Arc<Objects>,
+    /// `None` if the host was not searched, or the search timed out.
+    pub(crate) data_directories: Option<Vec<DataDirectory>>,
+    /// When the kubelet last renewed its Lease, in seconds since 1970 by the host's clock; 0 if it has none.
+    pub(crate) heartbeat: Option<i64>,
+}
+
+impl HostStatus {
+    /// Returns the facts of the host's node, then those of its etcd unit.
+    pub(crate) fn facts(&self) -> impl Iterator<Item = &NodeFacts> + Clone {
+        let of_etcd = self.etcd.as_ref().map(|etcd| &*etcd.facts);
+        self.kube().map(|kube| &*kube.facts).into_iter().chain(of_etcd).filter(|it| !it.is_empty())
+    }
+
+    /// Returns the host's evidence; `None` if the probe has no facts of the host.
+    pub(crate) fn evidence(&self) -> Option<&Evidence> {
+        self.facts().next().map(|facts| &facts.evidence)
+    }
+
+    /// Like [`Self::evidence`], to add to it.
+    pub(crate) fn evidence_mut(&mut self) -> Option<&mut Evidence> {
+        let of_node = self.kube.iter_mut().flatten().map(|kube| &mut kube.facts);
+        let mut all = of_node.chain(self.etcd.iter_mut().map(|etcd| &mut etcd.facts));
+        all.find(|facts| !facts.is_empty()).map(|facts| &mut facts.evidence)
+    }
+}

@@ -1,0 +1,113 @@
+//! Replaces possible secrets in a configuration with their digests.
+//!
+//! Unlike a redacted log, a masked configuration can still be compared, and another copy can supply the masked values.
+
+use super::digest;
+use crate::cluster::kube::facts::REDACTED;
+
+/// How many hexadecimal digits of a digest are kept: enough to notice a change. They would also confirm a guessed
+/// password, so digests are never shown, and records are private.
+const DIGITS: usize = 8;
+/// The length from which a word of letters and digits counts as a key.
+const KEY_LENGTH: usize = 24;
+
+fn mask(text: &str) -> String {
+    if is_masked(text) { text.to_owned() } else { format!("{REDACTED}{}", &digest(text)[..DIGITS]) }
+}
+
+/// Whether the text ends with the digest of a secret.
+pub(crate) fn is_masked(text: &str) -> bool {
+    let end = text.rsplit_once(REDACTED).map(|(_, end)| end);
+    end.is_some_and(|end| end.len() == DIGITS && end.bytes().all(|it| it.is_ascii_hexdigit()))
+}
+
+/// Returns a masked line for display, without the digest.
+pub(crate) fn shown(line: &str) -> &str {
+    if is_masked(line) { &line[..line.len() - DIGITS] } else { line }.trim()
+}
+
+/// Like [`shown`] for a whole text.
+pub(crate) fn without_digests(text: &str) -> String {
+    let mut parts = text.split(REDACTED);
+    let first = parts.next().unwrap_or_default().to_owned();
+    parts.fold(first, |all, part| {
+        all + REDACTED + part.trim_start_matches(|it: char| it.is_ascii_hexdigit())
+    })
+}
+
+/// Masks the value of a field or flag, if its name or form suggests a secret.
+pub(super) fn masked_value(name: &str, value: &str) -> String {
+    if is_secret(name, value) || has_secret(value) { mask(value) } else { value.to_owned() }
+}
+
+/// Masks each line that may contain a secret. Such comments are left out, so that they need no other copy.
+pub(crate) fn masked_text(text: &str) -> String {
+    let mut in_value = false;
+    let line = |line: &str| {
+        if line.trim_start().starts_with('#') && !in_value {
+            return (!has_secret(line) && !suggests_secret(line)).then(|| line.to_owned());
+        }
+        let is_secret = in_value || has_secret(line);
+        // The end of a value of several lines depends on the format, so the rest of the file is masked.
+        let opens = ["|", "|-", ">", ">-", "[", "\"\"\"", "'''", "-----"];
+        in_value |= is_secret && opens.iter().any(|end| line.trim_end().ends_with(end));
+        Some(if is_secret && !line.is_empty() { mask(line) } else { line.to_owned() })
+    };
+    text.split('\n').filter_map(line).collect::<Vec<_>>().join("\n")
+}
+
+/// Fills the masked lines of `text` from other copies; `None` if none of them has one of the lines.
+pub(crate) fn unmasked_text(text: &str, copies: &[&str]) -> Option<String> {
+    let known = || copies.iter().flat_map(|copy| copy.split('\n'));
+    let line =
+        |line| if is_masked(line) { known().find(|it| mask(it) == line) } else { Some(line) };
+    Some(text.split('\n').map(line).collect::<Option<Vec<_>>>()?.join("\n"))
+}
+
+fn has_secret(line: &str) -> bool {
+    let in_name = |it: char| it.is_ascii_alphanumeric() || "_-".contains(it);
+    let assigns = line.match_indices(['=', ':', ' ']).any(|(at, sign)| {
+        let before = line[..at].trim_end_matches([' ', '"', '\'']);
+        let name = before.rsplit(|it| !in_name(it)).next().unwrap_or_default();
+        let value = line[at + 1..].split_whitespace().next().unwrap_or_default();
+        (sign != " " || (name.starts_with("--") && !value.starts_with('-')))
+            && is_secret(name, value)
+    });
+    let has_login = line.split([' ', ',']).filter_map(|word| word.split_once('@'));
+    let is_key = |word: &str| {
+        word.len() >= KEY_LENGTH
+            && word.contains(char::is_numeric)
+            && word.contains(char::is_uppercase)
+    };
+    assigns
+        || has_login
+            .into_iter()
+            .any(|(user, rest)| user.contains(':') && !rest.starts_with("sha256:"))
+        || ["Bearer ", "Basic ", "PRIVATE KEY"].iter().any(|word| line.contains(word))
+        || line.split(|it: char| !it.is_ascii_alphanumeric()).any(is_key)
+}
+
+fn suggests_secret(name: &str) -> bool {
+    let name = name.to_lowercase();
+    ["pass", "secret", "token", "credential"].iter().any(|word| name.contains(word))
+        || ["key", "auth", "authorization", "discovery"].iter().any(|end| name.ends_with(end))
+}
+
+/// Any environment variable may be a secret, except those of Kubernetes, etcd, Go and proxies.
+fn is_secret(name: &str, value: &str) -> bool {
+    let is_variable = name.starts_with(char::is_uppercase) && !name.contains(char::is_lowercase);
+    let is_known =
+        ["KUBE", "ETCD", "GOMAX", "GOMEM", "GOGC", "GODEBUG"].iter().any(|it| name.starts_with(it))
+            || name.ends_with("_PROXY");
+    let is_login = name.to_lowercase().ends_with("user") && value.contains(':');
+    (suggests_secret(name) || is_login || (is_variable && !is_known)) && !is_harmless(value)
+}
+
+/// Whether a value is empty, a switch, a duration or a path. Base64 can start with a slash, but has capitals.
+fn is_harmless(value: &str) -> bool {
+    let bare = value.trim_matches(['"', '\'', ',']);
+    (matches!(&*bare.to_lowercase(), "" | "true" | "false" | "{}")
+        && !["\"\"\"", "'''"].contains(&value))
+        || (bare.len() < 12 && bare.parse::<jiff::SignedDuration>().is_ok())
+        || (bare.starts_with('/') && !bare.contains(char::is_uppercase))
+}

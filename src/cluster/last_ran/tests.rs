@@ -1,0 +1,102 @@
+//! Tests that descriptions ignore spelling, keep secrets out, and survive damage.
+
+use super::secrets::{masked_text, unmasked_text};
+use super::*;
+
+const MANIFEST: &str = "kind: Pod
+metadata: {name: etcd}
+spec:
+  containers:
+  - command:
+    - etcd
+    - --data-dir=/var/lib/etcd
+    - --key-file=/pki/server.key
+    - --discovery-password=hunter2
+    - --auth-token
+    - hunter3
+    env: [{name: Site, value: hunter4}, {name: HTTPS_PROXY, value: 'http://me:hunter5@proxy'}, {name: GOGC, value: '50'}]
+    image: example/etcd:3.6.0
+    volumeMounts: [{name: data, mountPath: /var/lib/etcd}]
+  volumes: [{name: data, hostPath: {path: /data}}]
+";
+
+#[test]
+fn a_masked_pod_has_no_secret_and_another_copy_completes_it() {
+    let pod = PodSpec::parse(MANIFEST).unwrap();
+    let masked = pod.masked();
+    assert!(!format!("{} {pod:?}", masked.manifest()).contains("hunter"), "{}", masked.manifest());
+    assert_eq!(masked.settings(), pod.settings());
+    assert_eq!(masked.unmasked(PodSpec::parse(&MANIFEST.replace("hunter4", "other"))), None);
+    assert_eq!(masked.unmasked(PodSpec::parse(&MANIFEST.replace("/data", "/old"))), Some(pod));
+}
+
+#[test]
+fn a_masked_configuration_has_no_secret_and_another_copy_completes_it() {
+    for secret in [
+        "  password = \"hunter2\"",
+        "  auth = 'hunter2'",
+        "Environment=\"A=/b\" \"VAULT_ID=hunter2\"",
+        "KUBELET_ARGS=\"--v=2 --token hunter2\"",
+        "HTTP_PROXY=http://me:hunter2@proxy:3128",
+        "{\"identitytoken\":\"hunter2\"}",
+        "secret: |\n  hunter2",
+        "ETCDCTL_USER=root:hunter2",
+        "  - Bearer hunter2",
+    ] {
+        let text = format!("cacheTTL: 0s\nETCD_KEY_FILE=/pki/a.key\n{secret}\n");
+        let masked = masked_text(&text);
+        assert!(!masked.contains("hunter") && masked.starts_with(&text[..38]), "{masked}");
+        assert_eq!(unmasked_text(&masked, &[]), None);
+        assert_eq!(unmasked_text(&masked, &[secret]).as_ref(), Some(&text));
+        assert_eq!(settings_of(&masked), settings_of(&text));
+    }
+    assert_eq!(masked_text("# the password is hunter2\na = 1\n"), "a = 1\n");
+}
+
+#[test]
+fn a_misplaced_line_is_indented_or_removed() {
+    for indentation in ["\t", "   ", "      ", ""] {
+        let moved = MANIFEST.replace("    - --key", &format!("{indentation}- --key"));
+        assert_eq!(damaged::corrections(&moved)[0], MANIFEST);
+        let added =
+            MANIFEST.replace("    - --key", &format!("{indentation}- --new=1\n    - --key"));
+        assert_eq!(damaged::corrections(&added)[1], MANIFEST);
+        assert_eq!(damaged::legible(&added), damaged::legible(MANIFEST));
+    }
+    assert!(
+        damaged::corrections(&MANIFEST.replace("    image", "\timage"))
+            .contains(&MANIFEST.to_owned())
+    );
+}
+
+#[test]
+fn a_container_is_explained_only_by_the_manifest_with_its_data() {
+    let pod = |path: &str| {
+        let volume = format!("volumes: [{{name: a, hostPath: {{path: {path}}}}}]");
+        let container = "{image: b, command: [etcd], volumeMounts: [{name: a, mountPath: /a}]}";
+        PodSpec::parse(&format!(
+            "{{kind: Pod, metadata: {{name: etcd}}, spec: {{containers: [{container}], {volume}}}}}"
+        ))
+        .unwrap()
+    };
+    let mounts = [("/a".to_owned(), "/disk".to_owned())].into();
+    let container = Container { arguments: vec!["etcd".into()], mounts, ..Container::default() };
+    let resolved = [("/link", "/disk"), ("/old", "/old")].map(|(a, b)| (a.into(), b.into())).into();
+    assert_eq!(
+        ["/disk", "/link", "/old"].map(|it| pod(it).explains(&container, &resolved)),
+        [true, true, false]
+    );
+}
+
+#[test]
+fn a_record_of_version_1_is_read_and_a_later_one_is_ignored() {
+    let stored = r#"{"version":1,"at":7,"pods":{"etcd":{"spec":{"metadata":{"name":"etcd"}},"uid":"a"}},
+        "files":{"/a":{"digest":"b","permissions":["644","root","root"],"written":1,"text":"c","identities":[],"server":null}},
+        "versions":{"kubelet":"1.36.3"},"data_dir":"/data"}"#;
+    let record = Record::parse(stored.as_bytes()).unwrap();
+    assert_eq!(
+        (record.pods["etcd"].spec.name(), record.files["/a"].text.as_deref()),
+        ("etcd", Some("c"))
+    );
+    assert_eq!(Record::parse(stored.replace("\"version\":1", "\"version\":2").as_bytes()), None);
+}

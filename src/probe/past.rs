@@ -1,0 +1,83 @@
+//! Reads evidence of what a host last ran from etcd's data: its directories, and the objects in one of them.
+
+use super::read_copy;
+use super::stored::{progress_of, time_of};
+use crate::cluster::last_ran::{DataDirectory, Mirror, Objects};
+use crate::formats::snapshot_file::bolt::{BoltError, Database};
+use crate::formats::{kube_object, kube_pod};
+use crate::transport::{Command, Connection, RunAs, quote};
+use indexmap::{IndexMap, IndexSet};
+use std::time::Duration;
+
+/// The timeout for searching a host, and reading the revisions of what is found.
+const SEARCH: Duration = Duration::from_secs(60);
+
+/// Finds every directory with etcd's data on a host, starting with those that are `named`; `None` after a timeout.
+pub(crate) async fn data_directories(
+    connection: &dyn Connection,
+    run_as: Option<RunAs>,
+    named: &[String],
+) -> Option<Vec<DataDirectory>> {
+    let words: Vec<_> = named.iter().collect::<IndexSet<_>>().iter().map(|it| quote(it)).collect();
+    let script = format!("set -- {}\n{}", words.join(" "), include_str!("data_directories.sh"));
+    let search = async {
+        let output = connection.run(Command::new(script).run_as(run_as.clone())).await.ok()?;
+        let text = output.success().then(|| output.stdout_text())?;
+        let (mut known, mut found) = (IndexMap::new(), IndexMap::new());
+        for (file, path) in text.lines().filter_map(|line| line.split_once(' ')) {
+            if !known.contains_key(file) {
+                let database = format!("{path}/member/snap/db");
+                let (progress, written) = tokio::join!(
+                    progress_of(connection, run_as.clone(), &database),
+                    time_of(connection, run_as.clone(), &database)
+                );
+                known.insert(file, (progress.map(|it| it.revision), written));
+            }
+            let (revision, written) = *known.get(file)?;
+            found.insert(path, DataDirectory { path: path.to_owned(), revision, written });
+        }
+        Some(found.into_values().collect())
+    };
+    tokio::time::timeout(SEARCH, search).await.ok()?
+}
+
+/// Reads the mirror pods, the nodes' versions and the encryption keys in use from a copy of a data directory.
+///
+/// # Errors
+/// The reason why the database could not be copied or read.
+pub(crate) async fn stored_objects(
+    connection: &dyn Connection,
+    run_as: Option<RunAs>,
+    directory: &str,
+) -> Result<Objects, String> {
+    read_copy(connection, run_as, &format!("{directory}/member/snap/db"), objects).await
+}
+
+fn objects(database: &mut Database<'_>) -> Result<Objects, BoltError> {
+    let (mut mirrors, mut versions, mut keys) = (IndexMap::new(), IndexMap::new(), IndexMap::new());
+    database.revisions("/", |key, value| {
+        let value = value.unwrap_or_default();
+        if key.contains("/pods/kube-system/") {
+            let decoded = kube_pod::pod(&value);
+            if let Some(mut new) = decoded
+                .and_then(|(pod, is_partial)| Some(Mirror { is_partial, ..Mirror::of(&pod)? }))
+            {
+                new.was_ready |=
+                    mirrors.shift_remove(&new.pod.uid).is_some_and(|old: Mirror| old.was_ready);
+                mirrors.insert(new.pod.uid.clone(), new);
+            }
+        } else if key.contains("/minions/") {
+            versions.extend(kube_object::node_versions(&value));
+        }
+        match kube_object::encryption_key(&value) {
+            Some(name) => keys.insert(key, name),
+            None => keys.swap_remove(&key),
+        };
+    })?;
+    let keys: IndexSet<String> = keys.into_values().collect();
+    Ok(Objects {
+        mirrors: mirrors.into_values().rev().collect(),
+        versions,
+        encryption_keys: Some(Vec::from_iter(keys)),
+    })
+}
