@@ -1,8 +1,8 @@
 //! Decrypts the hosts' files of a backup, and lists them for a diagnosis or a repair.
 
 use super::{Backup, Content, Identities, Part, Store, Temporary, Trusted};
+use crate::cluster::kube::last_ran::{Record, digest};
 use crate::cluster::kube::saved::{HostArchive, SavedFiles};
-use crate::cluster::last_ran::{Record, digest};
 use crate::error::{Failure, Kind};
 use crate::probe::{describe, manifest};
 use std::io::{self, Read as _};

@@ -6,6 +6,7 @@
 pub mod assess;
 pub mod backup_source;
 pub(crate) mod chain;
+mod data_time;
 pub mod decide;
 pub mod decision;
 mod diagnosis;
@@ -17,7 +18,6 @@ pub mod groups;
 pub(crate) mod guard;
 pub mod kube;
 pub(crate) mod kube_view;
-pub(crate) mod last_ran;
 pub mod layout;
 pub mod paths;
 pub mod quorum;

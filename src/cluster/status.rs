@@ -7,14 +7,16 @@ use super::kube::status::{Certificate, KubeHost};
 use super::layout::Layout;
 use super::paths::Deployment;
 mod config;
+mod evidence;
 mod history;
 mod member;
 mod sample;
 
+pub use super::data_time::DataTime;
 pub use super::unit::Unit;
 #[doc(hidden)]
 pub use history::StoredMoment;
-pub use history::{DataCopy, DataTime, Progress, RunMark, RunState, UnsafeSetting};
+pub use history::{DataCopy, Progress, RunMark, RunState, UnsafeSetting};
 use indexmap::IndexMap;
 pub use member::{Alarm, Directory, Member, MemberView, PeerAnswer, PeerList};
 pub use sample::{DataSample, HashSample, RevisionSample};

@@ -107,7 +107,7 @@ fn message(mut bytes: &[u8], fields: &[(u32, &str, Type)], is_partial: &mut bool
         };
         match (kind, value(*kind, number, content, is_partial)?) {
             (List(_), item) => {
-                object.entry(*name).or_insert(Value::Array(Vec::new())).as_array_mut()?.push(item)
+                object.entry(*name).or_insert(Value::Array(Vec::new())).as_array_mut()?.push(item);
             }
             (Map(_), entry) => {
                 let value = entry["value"].as_str().unwrap_or_default();
@@ -137,4 +137,34 @@ fn value(kind: Type, number: u64, content: &[u8], is_partial: &mut bool) -> Opti
         Map(item) => message(content, &[(1, "key", Text), (2, "value", *item)], is_partial)?,
         Ignored => Value::Null,
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use serde_json::json;
+
+    fn field(tag: u32, content: impl AsRef<[u8]>) -> Vec<u8> {
+        let mut bytes = Vec::new();
+        prost::encoding::bytes::encode(tag, &content.as_ref().to_vec(), &mut bytes);
+        bytes
+    }
+
+    #[test]
+    fn a_pod_with_an_unknown_field_is_partial_and_a_truncated_one_is_refused() {
+        let stored = |unknown: &str| {
+            let request =
+                field(8, field(2, [field(1, "cpu"), field(2, field(1, "250m"))].concat()));
+            let container =
+                field(2, [field(3, "etcd"), field(3, "--a"), request, field(99, unknown)].concat());
+            let volume = field(1, field(2, field(1, field(1, "/data"))));
+            [b"k8s\0".to_vec(), field(2, field(2, [volume, container].concat()))].concat()
+        };
+        let container =
+            json!({"command": ["etcd", "--a"], "resources": {"requests": {"cpu": "250m"}}});
+        let expected = json!({"spec": {"volumes": [{"hostPath": {"path": "/data"}}], "containers": [container]}});
+        assert_eq!(pod(&stored("")), Some((expected.clone(), false)));
+        assert_eq!(pod(&stored("set")), Some((expected, true)));
+        assert_eq!(pod(&stored("")[..20]), None);
+    }
 }

@@ -1,7 +1,7 @@
 //! Sends single requests to a host's own API server, with that host's kubectl and administrator's kubeconfig.
 
+use crate::cluster::kube::last_ran::{Mirror, Objects};
 use crate::cluster::kube::status::KubeHost;
-use crate::cluster::last_ran::{Mirror, Objects};
 use crate::formats::kube_object::versions;
 use crate::scrubber::redact_quote;
 use crate::transport::{Command, Connection, Input, RunAs, files, quote};

@@ -2,7 +2,7 @@
 
 use super::exits::values;
 use super::sections::Sections;
-use crate::cluster::last_ran::{Container, File, Identity, digest};
+use crate::cluster::kube::last_ran::{Container, File, Identity, digest};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use indexmap::IndexMap;

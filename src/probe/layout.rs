@@ -4,7 +4,7 @@ use super::host::LookError;
 use super::sections::Sections;
 use super::{ProbeLimits, script};
 use crate::cluster::kube::facts::PodManifest;
-use crate::cluster::last_ran::{PodSpec, damaged};
+use crate::cluster::kube::last_ran::{PodSpec, damaged};
 use crate::cluster::layout::{
     BINARIES, Configuration, Facts, File, Layout, UnitFacts, files_needed,
 };

@@ -6,7 +6,7 @@ use crate::cluster::kube::by_hand::added_by_hand;
 use crate::cluster::kube::facts::{
     DryRun, EMPTY, Exit, Listener, MISSING, NOT_EXECUTABLE, NodeFacts, PodManifest, Service,
 };
-use crate::cluster::last_ran::PodSpec;
+use crate::cluster::kube::last_ran::PodSpec;
 use crate::formats::log;
 use crate::scrubber::{redact_flag, redact_quote};
 use indexmap::IndexMap;

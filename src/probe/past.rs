@@ -2,7 +2,7 @@
 
 use super::read_copy;
 use super::stored::{progress_of, time_of};
-use crate::cluster::last_ran::{DataDirectory, Mirror, Objects};
+use crate::cluster::kube::last_ran::{DataDirectory, Mirror, Objects};
 use crate::formats::snapshot_file::bolt::{BoltError, Database};
 use crate::formats::{kube_object, kube_pod};
 use crate::transport::{Command, Connection, RunAs, quote};

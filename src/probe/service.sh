@@ -34,6 +34,8 @@ unit_files() {
 	# The start time is the 22nd field, in 1/100 s since boot.
 	awk '$1 == "btime" { boot = $2 } FNR != NR { sub(/.*\) /, ""); printf "|started %.0f\n", boot + int($20 / 100) }' \
 		/proc/stat "/proc/${main%%[!0-9]*}/stat" 2>/dev/null
+	# A unit file in /etc overrides `systemctl mask --runtime`, but the operator's intent is the same.
+	[ ! -c "/run/systemd/system/$1.service" ] || [ "$(property ActiveState)" != inactive ] || echo '|enabled masked-runtime'
 	printf '|enabled %s\n' "$(property UnitFileState)"
 	uses needs $(property ExecStart | paths | head -n 1) $(property EnvironmentFiles | grep -F '=no)' | paths)
 	uses reads $({ property FragmentPath && property DropInPaths && property EnvironmentFiles; } | paths)

@@ -3,7 +3,7 @@
 use super::session::Session;
 use crate::cluster::chain::{Gap, gaps};
 use crate::cluster::decision::WantedCluster;
-use crate::cluster::last_ran::{DataDirectory, Objects};
+use crate::cluster::kube::last_ran::{DataDirectory, Objects};
 use crate::cluster::status::{ClusterStatus, DataContent, HostStatus};
 use crate::probe::{ApiServer, data_directories, stored_objects};
 use crate::transport::Pool;
@@ -160,11 +160,9 @@ pub(super) async fn try_api_servers(
         })
     };
     let errors = join_all(servers.iter().zip(servers.iter().cycle().skip(1)).map(check)).await;
-    errors
-        .into_iter()
-        .flatten()
-        .flatten()
-        .partition(|it| !it.contains("(Forbidden)") && !it.contains("denied the request"))
+    errors.into_iter().flatten().flatten().partition(|it| {
+        ["(Forbidden)", "(NotFound)", "denied the request"].iter().all(|why| !it.contains(why))
+    })
 }
 
 /// Returns the error of a request that fails at every attempt.

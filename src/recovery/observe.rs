@@ -21,8 +21,9 @@ use std::time::{Duration, Instant};
 
 /// Seconds between two probes of a cluster that has not settled yet.
 const BETWEEN_LOOKS: u32 = 1;
-/// The same after a repair. The pods are starting then, and a probe takes processor time from them.
-const WHILE_PODS_START: u32 = 5;
+/// The least and most seconds before each probe while repaired pods start. Probes take processor time from them, so
+/// they get only a third of the time.
+const WHILE_PODS_START: (u32, u32) = (4, 15);
 /// How many seconds a cluster may take after a run to reach the planned state.
 pub(super) const SETTLING: u32 = 120;
 /// How many seconds Kubernetes may keep reporting a powered-off node as ready. The controller manager detects a missing
@@ -236,16 +237,18 @@ impl Session {
         holds: impl Fn(&ClusterStatus) -> bool,
     ) -> Result<ClusterStatus, Failure> {
         let end = Instant::now() + self.second * seconds;
+        let has_pods = !wanted.repaired.is_empty() && !wanted.nodes.is_empty();
+        let (least, most) =
+            if has_pods { WHILE_PODS_START } else { (BETWEEN_LOOKS, BETWEEN_LOOKS) };
+        let mut pause = self.second * if has_pods { least } else { 0 };
         loop {
+            tokio::time::sleep(pause).await;
+            let begun = Instant::now();
             let status = self.look(pool, wanted, limits).await?;
             if holds(&status) || Instant::now() >= end {
                 return Ok(status);
             }
-            let has_pods = !wanted.repaired.is_empty() && !wanted.nodes.is_empty();
-            tokio::time::sleep(
-                self.second * if has_pods { WHILE_PODS_START } else { BETWEEN_LOOKS },
-            )
-            .await;
+            pause = (begun.elapsed() * 2).clamp(self.second * least, self.second * most);
         }
     }
 

@@ -3,7 +3,7 @@
 use super::journal::directory;
 use crate::cluster::chain::records;
 use crate::cluster::decision::WantedCluster;
-use crate::cluster::last_ran::{Record, digest};
+use crate::cluster::kube::last_ran::{Record, digest};
 use crate::cluster::status::{ClusterStatus, HostStatus};
 use std::io;
 use std::os::unix::fs::DirBuilderExt as _;

@@ -5,8 +5,8 @@ use super::super::etcd_view::EtcdView;
 use super::super::goal::Goal;
 use super::super::guard::Change;
 use super::super::guard::repair::diff;
+use super::super::kube::last_ran::DataDirectory;
 use super::super::kube_view::KubeView;
-use super::super::last_ran::DataDirectory;
 use super::super::replica::Replica;
 use super::super::status::ClusterStatus;
 use super::Host;
@@ -15,8 +15,8 @@ use super::repair::is_ours;
 use indexmap::{IndexMap, IndexSet};
 
 /// Parts of the names of the settings that plans other than repairs change: etcd's members, and the signing CA.
-const PLANNED: [&str; 4] =
-    ["initial-cluster", "etcd-servers", "force-new-cluster", "cluster-signing-"];
+const PLANNED: [&str; 5] =
+    ["initial-", "--name=", "etcd-servers", "force-new-cluster", "cluster-signing-"];
 
 /// What a run has to preserve.
 #[derive(Debug, Default)]
@@ -27,6 +27,8 @@ pub(crate) struct Before {
     has_other_plan: bool,
     /// The IDs of etcd's members. A restore creates new ones, so they identify a history.
     members: IndexSet<u64>,
+    /// The IDs of the clusters that answered. They outlast the replacement of all members.
+    clusters: Vec<u64>,
     /// The newest data directory of each host on which a repair has started etcd.
     data: IndexMap<String, DataDirectory>,
 }
@@ -34,14 +36,17 @@ pub(crate) struct Before {
 impl Before {
     /// Takes the state of a run's first probe.
     pub(crate) fn new(wanted: &WantedCluster, status: &ClusterStatus) -> Self {
+        // A change of addresses rewrites most flags, and a bootstrap replaces the hosts' files.
+        if matches!(wanted.goal, Goal::Move | Goal::Bootstrap) {
+            return Self::default();
+        }
         let members =
             Replica::all(status).map(|it| Some(it.members(true)).filter(|ids| !ids.is_empty()));
         let members = members.collect::<Option<Vec<_>>>().unwrap_or_default().concat();
-        let mut before = Self { members: members.into_iter().collect(), ..Self::default() };
-        // A change of addresses rewrites most flags, and a bootstrap replaces the hosts' files.
-        if !matches!(wanted.goal, Goal::Move | Goal::Bootstrap) {
-            each_pod(wanted, status, |key, settings, _| drop(before.pods.insert(key, settings)));
-        }
+        let clusters = Replica::all(status).filter_map(|it| Some(it.view()?.cluster_id)).collect();
+        let mut before =
+            Self { members: members.into_iter().collect(), clusters, ..Self::default() };
+        each_pod(wanted, status, |key, settings, _| drop(before.pods.insert(key, settings)));
         before
     }
 
@@ -100,6 +105,7 @@ impl Before {
         let Some(now) = serving.max_by_key(|it| it.revision()) else { return findings };
         let (members, revision) = (now.members(true), now.revision().unwrap_or_default());
         if !self.members.is_empty()
+            && now.view().is_some_and(|view| !self.clusters.contains(&view.cluster_id))
             && members.iter().map(|id| self.members.contains(id)).max() == Some(false)
         {
             findings

@@ -3,7 +3,7 @@
 use super::super::guard::repair::diff;
 use super::super::kube::adapt::adapted;
 use super::super::kube::facts::{NodeFacts, PodManifest, Service};
-use super::super::last_ran::secrets::is_masked;
+use super::super::kube::last_ran::secrets::is_masked;
 use super::copies::Peer;
 use super::finding::Pod;
 use super::reference::Origin;

@@ -54,13 +54,18 @@ pub(crate) fn is_settling(wanted: &WantedCluster, status: &ClusterStatus) -> boo
     chain.causes().any(may_heal) && !chain.causes().any(is_due)
 }
 
-/// Whether a pod of the control plane is down for a cause that no waiting ends: a damaged file, or a disk.
+/// Whether the control plane fails for a cause that no waiting ends: a damaged file, a disk, or an empty etcd.
 pub(crate) fn is_stuck(wanted: &WantedCluster, status: &ClusterStatus) -> bool {
     let chain = Chain::of(&KubeView::new(wanted, status), &EtcdView::new(wanted, status));
     let down =
         chain.broken.iter().filter(|it| matches!(it.link, Link::ApiServer | Link::Controller(_)));
     let mut causes = down.filter_map(|it| chain.broken.get(it.cause?));
     causes.any(|it| it.link == Link::Disks || it.fault.file.is_some())
+        || status
+            .hosts
+            .values()
+            .filter_map(|host| host.kube())
+            .any(|kube| kube.facts.lacks_kubeadm_config)
 }
 
 /// Describes the causes that remain on repaired hosts.

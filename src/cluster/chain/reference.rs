@@ -5,7 +5,7 @@
 
 use super::super::kube::adapt::is_authority;
 use super::super::kube::facts::NodeFacts;
-use super::super::last_ran::{Evidence, File, Mirror, PodSpec, Record, damaged};
+use super::super::kube::last_ran::{Evidence, File, Mirror, PodSpec, Record, damaged};
 use super::super::status::HostStatus;
 use super::finding::Pod;
 use super::pods::started;

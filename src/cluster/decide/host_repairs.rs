@@ -3,6 +3,7 @@
 use super::super::chain::{confirming, repairs};
 use super::super::decision::{Action, Fix, HostRepair, Remedy};
 use super::super::etcd_view::EtcdView;
+use super::super::guard::repair::{Effect, Objection, Start, objections};
 use super::super::kube_view::KubeView;
 use super::draft::{DecisionBuilder, Outcome, RefusalBuilder};
 
@@ -38,7 +39,7 @@ pub(super) fn first(view: &EtcdView<'_>, way: Outcome) -> Outcome {
     if !allowed.is_empty() {
         Ok(planned(allowed))
     } else if withheld.is_empty() {
-        way
+        way.and_then(|draft| on_newest_data(view, draft))
     } else {
         let others = without(view, &withheld, way);
         let has_work = others.as_ref().is_ok_and(|draft| draft.action != Action::Nothing);
@@ -93,6 +94,38 @@ fn without(view: &EtcdView<'_>, withheld: &[HostRepair], way: Outcome) -> Outcom
         .seen(faults.flat_map(HostRepair::lines))
         .remedy(Remedy::from("to confirm it").by(option));
     Err(RefusalBuilder { only_unattended: true, ..refusal })
+}
+
+/// If no repair is left for a host that has lost etcd's configuration, its data directory is only a guess. Refuses to
+/// start or restore that data if the host has newer.
+fn on_newest_data(view: &EtcdView<'_>, draft: DecisionBuilder) -> Outcome {
+    let restored = draft.etcd.restore.iter().filter(|it| it.snapshot.is_none()).map(|it| &it.host);
+    let refusal = draft.etcd.start.iter().chain(restored).find_map(|name| {
+        let host = view.status.hosts.get(name)?;
+        let (on, found) = (
+            vec![host.etcd.as_ref()?.data.path.clone()],
+            host.evidence()?.data_directories.clone()?,
+        );
+        let effect = Effect {
+            start: Some(Start { on, last: None, found: Some(found) }),
+            ..Effect::default()
+        };
+        let Objection::Choice(path, why) = objections(&effect).pop()? else { return None };
+        let option = confirming([&*path].into_iter())
+            .filter(|_| !view.wanted.confirmed_repairs.contains(&path))?;
+        let refusal =
+            RefusalBuilder::new("I-33", format!("{name} may have newer data than the plan uses"))
+                .seen([why]);
+        Some(
+            refusal.remedy(
+                Remedy::from(format!(
+                    "point etcd's configuration to the newer data; or, to use {path}"
+                ))
+                .by(option),
+            ),
+        )
+    });
+    refusal.map_or(Ok(draft), Err)
 }
 
 fn planned(repairs: Vec<HostRepair>) -> DecisionBuilder {

@@ -2,7 +2,7 @@
 //!
 //! Text from logs and manifests is already redacted, except in the fields that are never serialized.
 
-use crate::cluster::last_ran::{Container, Evidence, File, PodSpec};
+use crate::cluster::kube::last_ran::{Container, Evidence, File, PodSpec};
 use indexmap::IndexMap;
 use serde::{Deserialize, Serialize};
 use std::fmt;

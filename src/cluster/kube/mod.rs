@@ -7,6 +7,7 @@ pub(crate) mod by_hand;
 pub mod certificates;
 pub mod decision;
 pub(crate) mod facts;
+pub(crate) mod last_ran;
 pub mod paths;
 pub(crate) mod saved;
 pub mod status;

@@ -20,15 +20,6 @@ pub struct Progress {
     pub removed: Vec<u64>,
 }
 
-/// When etcd's data was last written to.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub struct DataTime {
-    /// The time in Unix seconds.
-    pub at: i64,
-    /// Whether `at` is a timestamp that Kubernetes stored in etcd. Otherwise it is the file's time, which may be later.
-    pub from_content: bool,
-}
-
 /// A copy of etcd's data that no member uses.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DataCopy {

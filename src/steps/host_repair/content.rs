@@ -7,7 +7,7 @@ use super::super::{ModuleError, Outcome};
 use super::Task;
 use super::restore::{install, shown_diff};
 use crate::cluster::decision::HostRepair;
-use crate::cluster::last_ran::digest;
+use crate::cluster::kube::last_ran::digest;
 use crate::cluster::layout::parent;
 use crate::transport::quote;
 use std::collections::BTreeMap;

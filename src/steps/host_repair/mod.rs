@@ -79,7 +79,7 @@ impl Module for HostRepair {
                 let paths = [path, from]
                     .into_iter()
                     .chain(aside)
-                    .map(|it| Ok(quote(&absolute("fix", it)?).to_string()));
+                    .map(|it| Ok(quote(&absolute("fix", it)?)));
                 format!(
                     "use_manifest {}",
                     paths.collect::<Result<Vec<_>, ModuleError>>()?.join(" ")

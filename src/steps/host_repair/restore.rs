@@ -7,8 +7,8 @@ use super::Task;
 use super::regenerate::regenerate;
 use crate::cluster::decision::Source;
 use crate::cluster::kube::adapt::{adapted, is_binary, is_pem, other_half};
-use crate::cluster::last_ran::PodSpec;
-use crate::cluster::last_ran::secrets::{masked_text, without_digests};
+use crate::cluster::kube::last_ran::PodSpec;
+use crate::cluster::kube::last_ran::secrets::{masked_text, without_digests};
 use indexmap::IndexMap;
 use serde_json::json;
 

@@ -219,3 +219,24 @@ fn a_serving_certificate_with_unknown_names_is_reissued_only_by_name() {
     let scene = Scene::of(&format!("{path} deleted"));
     assert_eq!((scene.confirming(&[]).len(), scene.confirming(&[path]).len()), (0, 1));
 }
+
+#[test]
+fn an_encryption_configuration_has_to_have_the_key_that_is_in_use() {
+    let path = "/etc/kubernetes/pki/enc.yaml";
+    let text = with_lines(API, &format!("    - --encryption-provider-config={path}"));
+    let mut scene = failing(&text, "no such file").with_backup();
+    scene.facts().damaged.insert(path.into(), "is missing".into());
+    scene.archive().files.push(path.into());
+    let scene =
+        scene.with_saved_text(path, "resources: [{providers: [{aescbc: {keys: [{name: old}]}}]}]");
+    assert_eq!(scene.clone().with_stored(b"k8s:enc:aescbc:v1:new:...").confirming(&[]), NOTHING);
+    assert_eq!(scene.with_stored(b"k8s:enc:aescbc:v1:old:...").confirming(&[]).len(), 1);
+}
+
+#[test]
+fn older_data_is_not_used_either_once_its_repair_has_failed() {
+    let mut scene = Scene::of("kubelet stopped").with_data("/restored", 200);
+    scene.wanted.repaired.extend(scene.offered());
+    assert_eq!(scene.confirming(&[]), NOTHING);
+    assert_eq!(scene.confirming(&["/var/lib/etcd"]), ["node1"]);
+}

@@ -5,10 +5,13 @@ use crate::cluster::chain::records;
 use crate::cluster::decide;
 use crate::cluster::decision::{HostRepair, WantedCluster};
 use crate::cluster::kube::facts::{Exit, NodeFacts, PodManifest};
+use crate::cluster::kube::last_ran::{
+    Container, DataDirectory, File, Identity, Mirror, PodSpec, RanPod,
+};
 use crate::cluster::kube::saved::{HostArchive, SavedFiles};
 use crate::cluster::kube::status::KubeHost;
-use crate::cluster::last_ran::{Container, DataDirectory, File, Identity, Mirror, PodSpec, RanPod};
 use crate::cluster::status::{ClusterStatus, DataTime};
+use crate::formats::kube_object::encryption_key;
 use crate::probe::manifest;
 use serde_json::json;
 use std::sync::Arc;
@@ -154,6 +157,21 @@ impl Scene {
         self.facts()
             .containers
             .insert(pod.into(), Container { arguments, mounts, ..Container::default() });
+        self
+    }
+
+    /// Adds the content of a file to the backup and its record.
+    pub(super) fn with_saved_text(mut self, path: &str, text: &str) -> Self {
+        let archive = self.archive();
+        archive.contents.insert(path.into(), File { text: Some(text.into()), ..File::default() });
+        archive.record.as_mut().unwrap().files.insert(path.into(), File::default());
+        self
+    }
+
+    /// Gives etcd an encrypted value.
+    pub(super) fn with_stored(mut self, value: &[u8]) -> Self {
+        Arc::make_mut(&mut self.facts().evidence.objects).encryption_keys =
+            Some(Vec::from_iter(encryption_key(value)));
         self
     }
 

@@ -36,6 +36,7 @@ fn etcd_has_to_keep_its_history_and_reach_the_newest_revision() {
     let mut other = Scene::of("nothing");
     let view = other.status.hosts[0].etcd.as_mut().unwrap().own_view.as_mut().unwrap();
     view.members.as_mut().unwrap()[0].id += 1;
+    view.cluster_id += 1;
     assert!(findings(&Scene::of("nothing"), &other).contains("another history"));
 }
 

@@ -7,7 +7,7 @@ use crate::cluster::guard::repair::{Effect, Settings};
 use crate::cluster::kube::adapt::{
     adapted, file_name, is_authority, is_binary, is_pem, other_half,
 };
-use crate::cluster::last_ran::{File, Identity, digest, settings_of};
+use crate::cluster::kube::last_ran::{File, Identity, digest, settings_of};
 
 /// The file that a repair would install.
 pub(super) struct Copy<'a> {

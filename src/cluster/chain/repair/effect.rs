@@ -8,7 +8,7 @@ use crate::cluster::decision::{Fix, HostRepair, Source};
 use crate::cluster::guard::repair::{Effect, Settings, Start};
 use crate::cluster::kube::adapt::{adapted, file_name, without_flag};
 use crate::cluster::kube::facts::MISSING;
-use crate::cluster::last_ran::{PodSpec, damaged, settings_of};
+use crate::cluster::kube::last_ran::{PodSpec, damaged, settings_of};
 use crate::cluster::paths::Deployment;
 use crate::cluster::status::Unit;
 use crate::formats::env_file::EnvFile;
@@ -156,8 +156,7 @@ fn data_directories(
         let flag = text
             .split_once("--data-dir")
             .and_then(|(_, rest)| rest.get(1..)?.split_whitespace().next());
-        flag.map(str::to_owned)
-            .or_else(|| Some(EnvFile::parse(&text).get("ETCD_DATA_DIR")?.to_owned()))
+        flag.map(str::to_owned).or_else(|| EnvFile::parse(&text).get("ETCD_DATA_DIR"))
     });
     let named = named.filter(|path| path.starts_with('/') && !path.contains(['$', '%']));
     Some(vec![named.as_ref().unwrap_or(&etcd.data.path).trim_end_matches('/').to_owned()])
@@ -171,7 +170,7 @@ fn decisions(host: &Host<'_>, repair: &HostRepair, pod: Option<Pod>) -> Vec<(Str
     let mut all = Vec::new();
     match (&repair.fix, repair.fix.path()) {
         (Fix::Unmask { unit }, _) => {
-            all.push((unit.clone(), format!("{unit} may have been masked on purpose")))
+            all.push((unit.clone(), format!("{unit} may have been masked on purpose")));
         }
         (_, Some(path)) if file_name(path) == "admin.conf" && is_missing(path) => {
             all.push((path.clone(), "it may have been removed on purpose".to_owned()));

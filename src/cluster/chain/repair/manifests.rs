@@ -6,7 +6,7 @@ use super::super::reference::Origin;
 use super::{best, files, new, writing};
 use crate::cluster::decision::{Fix, HostRepair};
 use crate::cluster::kube::facts::PodManifest;
-use crate::cluster::last_ran::{PodSpec, damaged};
+use crate::cluster::kube::last_ran::{PodSpec, damaged};
 use crate::cluster::layout::parent;
 
 /// Returns the repair of a pod that no valid manifest defines.

@@ -16,11 +16,11 @@ mod units;
 
 pub(super) use self::contents::encryption_configuration;
 
-use super::super::decision::{Fix, HostRepair, MemberVerdict, REPAIR, Remedy};
+use super::super::decision::{Fix, HostRepair, MemberVerdict, REPAIR, Remedy, Source};
 use super::super::guard::repair::{Objection, objections, only_in};
 use super::super::kube::facts::DryRun;
+use super::super::kube::last_ran::digest;
 use super::super::kube_view::KubeView;
-use super::super::last_ran::digest;
 use super::super::paths::Deployment;
 use super::super::replica::Replica;
 use super::super::words::{PLAY, shell_word};
@@ -118,8 +118,13 @@ fn vetted(host: &Host<'_>, mut repair: HostRepair) -> Option<(HostRepair, usize)
     repair.consent = (!names.is_empty()).then(|| Vec::from_iter(names).join(","));
     repair.starts_etcd = effect.start.is_some();
     if let Some(settings) = effect.settings {
-        // A copy that equals what last ran lacks only the edits since then.
-        if objections.is_empty() && !matches!(repair.fix, Fix::SetFlags { .. }) {
+        // A copy that equals what last ran lacks only the edits since then. A backup says that with its date.
+        if objections.is_empty()
+            && !matches!(
+                repair.fix,
+                Fix::SetFlags { .. } | Fix::Restore { source: Source::Archive(_), .. }
+            )
+        {
             let edits: Vec<_> =
                 only_in(&settings.present, settings.result.as_deref().unwrap_or_default())
                     .collect();

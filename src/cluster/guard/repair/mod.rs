@@ -6,8 +6,8 @@
 mod tests;
 
 use crate::cluster::kube::certificates::day;
-use crate::cluster::last_ran::secrets::shown;
-use crate::cluster::last_ran::{DataDirectory, Identity};
+use crate::cluster::kube::last_ran::secrets::shown;
+use crate::cluster::kube::last_ran::{DataDirectory, Identity};
 use crate::cluster::unsafe_settings::FORCE;
 use crate::cluster::version::Version;
 use crate::units::local_time;

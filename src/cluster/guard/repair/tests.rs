@@ -1,7 +1,7 @@
 //! Tests the guard with seeded records, and with candidates that have known flaws.
 
 use super::*;
-use crate::cluster::last_ran::PodSpec;
+use crate::cluster::kube::last_ran::PodSpec;
 use crate::cluster::status::DataTime;
 use fastrand::Rng;
 use serde_json::{Value, json};

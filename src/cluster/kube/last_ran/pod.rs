@@ -300,7 +300,9 @@ fn flatten(path: &str, value: &Value, lines: &mut Vec<String>) {
         Value::String(text) => lines.push(format!("{path} {text}")),
         Value::Array(items) => items.iter().for_each(|item| flatten(path, item, lines)),
         Value::Object(all) => {
-            all.iter().for_each(|(key, it)| flatten(&format!("{path}.{key}"), it, lines))
+            for (key, it) in all {
+                flatten(&format!("{path}.{key}"), it, lines);
+            }
         }
         other => lines.push(format!("{path} {other}")),
     }

@@ -13,8 +13,7 @@ mod tests;
 pub(crate) use self::file::{File, Identity, digest, settings_of};
 pub(crate) use self::pod::{Container, PodSpec};
 
-use super::kube::facts::NodeFacts;
-use super::status::{DataTime, HostStatus};
+use crate::cluster::data_time::DataTime;
 use indexmap::IndexMap;
 use serde::{Deserialize, Serialize};
 
@@ -102,24 +101,4 @@ pub(crate) struct Evidence {
     pub(crate) data_directories: Option<Vec<DataDirectory>>,
     /// When the kubelet last renewed its Lease, in seconds since 1970 by the host's clock; 0 if it has none.
     pub(crate) heartbeat: Option<i64>,
-}
-
-impl HostStatus {
-    /// Returns the facts of the host's node, then those of its etcd unit.
-    pub(crate) fn facts(&self) -> impl Iterator<Item = &NodeFacts> + Clone {
-        let of_etcd = self.etcd.as_ref().map(|etcd| &*etcd.facts);
-        self.kube().map(|kube| &*kube.facts).into_iter().chain(of_etcd).filter(|it| !it.is_empty())
-    }
-
-    /// Returns the host's evidence; `None` if the probe has no facts of the host.
-    pub(crate) fn evidence(&self) -> Option<&Evidence> {
-        self.facts().next().map(|facts| &facts.evidence)
-    }
-
-    /// Like [`Self::evidence`], to add to it.
-    pub(crate) fn evidence_mut(&mut self) -> Option<&mut Evidence> {
-        let of_node = self.kube.iter_mut().flatten().map(|kube| &mut kube.facts);
-        let mut all = of_node.chain(self.etcd.iter_mut().map(|etcd| &mut etcd.facts));
-        all.find(|facts| !facts.is_empty()).map(|facts| &mut facts.evidence)
-    }
 }
