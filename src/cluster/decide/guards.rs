@@ -10,7 +10,7 @@ use self::Stage::{
 };
 use super::super::etcd_view::EtcdView;
 use super::draft::{self, DecisionBuilder, RefusalBuilder};
-use super::{divergence, refuse, two_quorums, unsafe_settings};
+use super::{divergence, join_address, refuse, two_quorums, unsafe_settings};
 
 /// All guards, each with the stages at which it runs. `docs/reference/rules.md` explains their refusal codes.
 const GUARDS: &[(Check, &[Stage])] = &[
@@ -37,6 +37,7 @@ const GUARDS: &[(Check, &[Stage])] = &[
     (Plan(refuse::denied_in_repair), &[MembersPlanned]),
     (Plan(refuse::removed_unseen), &[EtcdRecovered]),
     (Plan(refuse::data_elsewhere), &[Decided]),
+    (Plan(join_address::certified), &[Decided]),
     (Plan(refuse::nothing_to_do_unseen), &[Decided]),
     (Plan(refuse::outside_limit), &[Decided]),
 ];

@@ -23,6 +23,7 @@ mod grow;
 mod guards;
 mod host_repairs;
 mod join;
+mod join_address;
 mod last_resort;
 mod moved;
 mod names;

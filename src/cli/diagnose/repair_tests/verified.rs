@@ -3,6 +3,7 @@
 use super::{API, Scene, failing, healthy, lost, with_lines};
 use crate::cluster::chain::{Before, Conclusion, conclude};
 use crate::cluster::goal::Goal;
+use crate::cluster::kube::last_ran::Identity;
 use crate::cluster::kube::status::Outage;
 use crate::cluster::{assess, decide, verify};
 
@@ -101,4 +102,23 @@ fn a_refusal_shows_the_diff_and_no_decision_has_a_secret() {
     let decision = decide(&wanted, &status).unwrap();
     assert!(decision.repairs[0].content.as_ref().unwrap().contains("hunter2"));
     assert!(!serde_json::json!([decision, status, scene.status]).to_string().contains("hunter2"));
+}
+
+#[test]
+fn no_host_is_reset_to_join_through_an_address_that_is_only_for_ssh() {
+    let mut scene = Scene::of("nothing");
+    scene.wanted.goal = Goal::Scale;
+    let worker = scene.host("node2");
+    (worker.node, worker.kubelet_server, worker.kubelet) = (None, None, super::Unit::Absent);
+    scene.host("node1").api.as_mut().unwrap().as_mut().unwrap().nodes.as_mut().unwrap().truncate(1);
+    scene.wanted.nodes[0].api_server = Some("192.0.2.1:6443".into());
+    for (name, is_refused) in [("192.0.2.1", false), ("10.0.0.11", true)] {
+        let identity = Identity { names: vec![name.into()], ..Identity::default() };
+        scene.facts().files["/etc/kubernetes/pki/apiserver.crt"].identities = vec![identity];
+        let refusal = decide(&scene.wanted, &scene.status).err();
+        assert_eq!(
+            refusal.map(|it| it.way_out[0].contains("`ip=10.0.0.11`")),
+            is_refused.then_some(true)
+        );
+    }
 }
