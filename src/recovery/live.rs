@@ -221,11 +221,11 @@ impl Environment for Live<'_> {
             let kubernetes = judge(wanted, &status);
             findings.extend(kubernetes.iter().map(|kubernetes| kubernetes.sentence.clone()));
             // The cluster may still have problems that only the operator can fix.
-            if kubernetes.is_some_and(|one| one.verdict != KubeVerdict::Ok) {
-                let next = conclude(wanted, &status, &diagnosis).next;
-                findings.extend(next.iter().map(|step| format!("next: {step}")));
-            } else if diagnosis.verdict != Verdict::Ok || !diagnosis.ways.is_empty() {
+            if diagnosis.verdict != Verdict::Ok || !diagnosis.ways.is_empty() {
                 findings.push(format!("next: {}", diagnosis.next));
+            } else if kubernetes.is_some_and(|one| one.verdict != KubeVerdict::Ok) {
+                let next = conclude(wanted, &status, &diagnosis).next.join("; ");
+                findings.extend((!next.is_empty()).then(|| format!("next: {next}")));
             }
             findings.extend(decision.afterwards.iter().map(|what| format!("next: {what}")));
         } else {
