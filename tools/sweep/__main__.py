@@ -2,6 +2,7 @@
 
 Each fault is staged on a stopped host, which is then started as after a reboot. `cargo test --lib sweep` judges the
 recordings in tests/faults. With `--repair`, the advice is followed, and the outcome goes to a table there.
+A lived-in lab is repaired with `--yes` alone, and compared with its state before the fault.
 """
 
 import argparse
@@ -16,9 +17,17 @@ from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from faults import Fault, derive
-from labs import SHAPES, Lab, Outcome
+from faults import Fault
+from labs import Kubeadm, Lab, Outcome, ThreeControlPlanes
+from lived_in import LivedIn, LivedInThree
 
+SHAPES = {
+    "etcd-1": Lab,
+    "kubeadm-1": Kubeadm,
+    "kubeadm-3": ThreeControlPlanes,
+    "lived-in-1": LivedIn,
+    "lived-in-3": LivedInThree,
+}
 RECORDINGS = Path(__file__).resolve().parent.parent.parent / "tests/faults"
 CHECKSUM = """find /etc/kubernetes /etc/containerd /etc/systemd/system /etc/etcd.env /etc/ssl/etcd /var/lib/rrecover \
 /var/lib/kubelet/config.yaml /var/lib/kubelet/kubeadm-flags.env -type f | sort | xargs cksum"""
@@ -39,7 +48,10 @@ def diagnosed(lab: Lab, fault: Fault) -> str:
         unchanged = before == [lab.on(CHECKSUM, host) for host in lab.addresses if host != "bastion"]
         after = lab.observe()
     print(fault.name, after, event["severity"], [cause["evidence"] for cause in event["causes"]], flush=True)
-    said = {"fault": fault.name, "culprit": fault.culprit, "held_out": fault.is_held_out(), "unchanged": unchanged}
+    if not unchanged:
+        message = f"{fault.name}: a file has changed while `diagnose` ran"
+        raise RuntimeError(message)
+    said = {"fault": fault.name, "culprit": fault.culprit}
     return json.dumps(said | after._asdict() | {"addresses": lab.addresses, "status": event["status"]})
 
 
@@ -87,13 +99,13 @@ class Sweep:
     """The results for one shape of lab, which several labs fill side by side."""
 
     def __init__(self, options: argparse.Namespace) -> None:
-        self.options, self.lock = options, threading.Lock()
+        self.options, self.lock, self.starting = options, threading.Lock(), threading.Lock()
         self.file = RECORDINGS / (options.shape + ("-repairs.tsv" if options.repair else ".jsonl.gz"))
         self.results = self.read()
         # A fault that a single host survives needs no repair on one of several.
-        single = RECORDINGS / f"{options.shape[:-1]}1.jsonl.gz"
+        single = RECORDINGS / ("etcd-1.jsonl.gz" if options.shape == "etcd-1" else "kubeadm-1.jsonl.gz")
         alone = gzip.decompress(single.read_bytes()) if options.repair else b""
-        self.harmless = {it["fault"] for it in map(json.loads, alone.splitlines()) if it["intact"]}
+        self.intact = {it["fault"]: it["intact"] for it in map(json.loads, alone.splitlines())}
         self.queue: Iterator[Fault] | None = None
         self.end = time.monotonic() + options.minutes * 60
 
@@ -117,26 +129,29 @@ class Sweep:
         """Whether the options select a fault."""
         words = self.options.words
         is_named = any(word in fault.name for word in words) if words else fault.name not in self.results
-        is_harmless = self.options.repair and fault.name in self.harmless
+        is_harmless = self.intact.get(fault.name, False)
         return is_named and not is_harmless and self.options.held_out in (None, fault.is_held_out())
 
     def work(self, directory: Path) -> None:
         """Stages faults from the shared queue in a lab of its own."""
         lab = SHAPES[self.options.shape](self.options.binary, directory)
         try:
-            with self.lock:
+            with self.starting:
                 lab.up()
+            if self.options.repair:
+                lab.back_up()
+            with self.lock:
                 if self.queue is None:
-                    faults = derive(lab.on, list(lab.units))
+                    faults = lab.faults()
                     print(f"{len(self.results)} of {len(faults)} faults have a result", flush=True)
                     self.queue = iter([fault for fault in faults if self.is_wanted(fault)])
-            if self.options.repair:
-                lab.run("backup", "init", str(directory / "store"), "--identity", str(directory / "backup.key"))
-                lab.run("backup", "create")
             lab.save()
             while time.monotonic() < self.end and (fault := next(self.queue, None)):
                 lab.stage(fault)
-                self.store(fault, (repaired if self.options.repair else diagnosed)(lab, fault))
+                if isinstance(lab, LivedIn) and self.options.repair:
+                    self.store(fault, lab.recovered(fault, is_known=fault.name in self.intact))
+                else:
+                    self.store(fault, (repaired if self.options.repair else diagnosed)(lab, fault))
         finally:
             lab.run("lab", "down", "--name", lab.name, check=False)
 

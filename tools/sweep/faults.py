@@ -41,7 +41,7 @@ class Fault:
         return int.from_bytes(hashlib.sha256(f"56 {self.name}".encode()).digest()[:4])
 
     def is_held_out(self) -> bool:
-        """Whether the fault is in the fifth that measures the diagnosis on faults it was not written for."""
+        """Whether the fault is in the seeded fifth that can be staged apart from the others."""
         return self.rank() % 5 == 0
 
 
@@ -67,6 +67,18 @@ def of_port(port: str) -> list[Fault]:
     listen = f"printf '{unit}' >/etc/systemd/system/{LISTENER}.service; systemctl enable --now {LISTENER}"
     block = f"iptables -A INPUT -p tcp --dport {port} -j REJECT"
     return [Fault(f"port {port} taken", listen, port), Fault(f"port {port} blocked", block, port)]
+
+
+def by_hand(pod: str) -> list[Fault]:
+    """Edits a manifest with an operator's mistakes: a wrong indentation, a mistyped flag, and an editor's copy."""
+    path, indent = f"{MANIFESTS}/{pod}.yaml", r"\t" if PODS.index(pod) % 2 else "   "
+    scripts = {
+        "a wrong indent": rf"sed -i 's/^    - {pod}$/&\n{indent}- --log-level=debug/' {path}",
+        "a mistyped flag": rf"sed -i '0,/^    - --a/s//    - --aa/' {path}",
+        # The kubelet goes on running the copy, so this edit, which selects etcd's old data, never takes effect.
+        "an editor's copy": f"sed -i.bak 's/etcd-restored$/etcd/; /--profiling/d' {path}",
+    }
+    return [Fault(f"{pod} with {name}", script, path) for name, script in scripts.items()]
 
 
 def derive(on: Callable[[str], str], units: list[str]) -> list[Fault]:

@@ -13,7 +13,7 @@ from datetime import UTC, datetime
 from pathlib import Path
 from typing import Any, NamedTuple
 
-from faults import DISKS, LISTENER, PODS, Fault
+from faults import DISKS, LISTENER, PODS, Fault, derive
 
 # Seconds for each command. The first Kubernetes has to be built.
 DEADLINE = 3600
@@ -29,14 +29,14 @@ STOP = """systemctl stop --no-block kubelet containerd etcd; all='etcd|kube|cont
 pkill -9 $all; systemctl stop kubelet containerd etcd; timeout 9 pidwait $all
 find /sys/fs/cgroup/ -depth -type d -path '*/kubepods/*' -delete
 cut -d' ' -f2 /proc/mounts | grep ^/run/containerd | xargs umount -l; rm -rf /run/containerd"""
-SAVE = f"""tar -C / -cf /opt/files.tar {FILES}; tar -C / -cSf /opt/data.tar {DATA}
+SAVE = f"""tar -C / -cf /opt/files.tar {FILES}; cd /; tar -cSf /opt/data.tar {DATA}*
 mkdir /opt/binaries; ln /usr/local/bin/* /opt/binaries"""
-RESET = f"""systemctl stop {LISTENER}; iptables -F INPUT; umount -l {" ".join(DISKS)}
+RESET = f"""systemctl stop {LISTENER}; iptables -F INPUT; umount -l {" ".join(DISKS)} /{DATA}-*
 cd /; rm -rf {FILES} var/lib/rrecover var/log/pods/*; tar -xf /opt/files.tar; ln -f /opt/binaries/* /usr/local/bin
 systemctl daemon-reload"""
-RESET_DATA = f"rm -rf /{DATA} /{DATA}.*; tar -C / -xf /opt/data.tar"
+RESET_DATA = f"rm -rf /{DATA}*; tar -C / -xf /opt/data.tar"
 # Changes when the member's data is replaced, hidden by a mount, or made unreadable.
-DATA_IDENTITY = f"stat -c '%d %i %w %a' /{DATA} /{DATA}/member"
+DATA_IDENTITY = f"stat -c '%d %i %w %a' /{DATA}* /{DATA}*/member"
 # Without the job mode, the kubelet's unit would start a runtime that a fault has stopped.
 START = """systemctl daemon-reload; systemctl reset-failed; for unit in {}; do [ "$unit" = "$stopped" ] ||
 timeout 3 systemctl start --job-mode=ignore-dependencies $unit; done"""
@@ -111,6 +111,15 @@ class Lab:
         ca, own = (base64.b64decode(data).decode() for data in encoded.split())
         return ca, own
 
+    def faults(self) -> list[Fault]:
+        """Returns all faults of the host that is broken."""
+        return derive(self.on, list(self.units))
+
+    def back_up(self) -> None:
+        """Takes a backup, whose key is `backup.key`."""
+        self.run("backup", "init", str(self.directory / "store"), "--identity", str(self.directory / "backup.key"))
+        self.run("backup", "create")
+
     def save(self) -> None:
         """Stops the hosts, and saves the state that every fault starts from."""
         for host in self.hosts:
@@ -125,6 +134,8 @@ class Lab:
         for host in self.hosts[:-1] if all_anew else []:
             self.on(start, host)
         shutil.rmtree(self.directory / "state", ignore_errors=True)
+        if (self.directory / "saved-state").exists():
+            shutil.copytree(self.directory / "saved-state", self.directory / "state")
         self.data = self.on(DATA_IDENTITY)
         self.on(f"{fault.script}\n{start}")
         self.begin()
@@ -219,6 +230,3 @@ class ThreeControlPlanes(Kubeadm):
     def is_held(self, lease: dict[str, str]) -> bool:
         """Whether a controller has renewed its lease recently. A peer holds it, so the host's start does not count."""
         return bool(lease.get("holderIdentity")) and seconds_since(lease["renewTime"]) < 2 * HELD
-
-
-SHAPES = {"etcd-1": Lab, "kubeadm-1": Kubeadm, "kubeadm-3": ThreeControlPlanes}

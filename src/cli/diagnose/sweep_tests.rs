@@ -263,3 +263,35 @@ fn the_sweep_shows_one_cause_on_one_screen() {
     println!("result: {single} faults");
     assert_eq!(longer, 0);
 }
+
+/// Checks the recorded outcomes of repairs, and that the manual quotes them.
+#[test]
+fn the_recorded_repairs_pass_their_comparisons_and_match_the_manual() {
+    let manual = std::fs::read_to_string("docs/evidence/reliability.md").unwrap();
+    for shape in ["kubeadm-1", "kubeadm-3", "lived-in-1", "lived-in-3"] {
+        let table = std::fs::read_to_string(format!("tests/faults/{shape}-repairs.tsv")).unwrap();
+        let (mut broken, mut repaired) = (0, 0);
+        for row in table.lines() {
+            let (breaks, works) = match row.split('\t').collect::<Vec<_>>()[..] {
+                [_, _, before, after, code, changes] => {
+                    assert!(
+                        changes == "same" || (changes == "not compared" && after == "broken"),
+                        "{row}"
+                    );
+                    assert!(after == "works" || (before == "breaks" && code != "0"), "{row}");
+                    (before == "breaks", after == "works")
+                }
+                [_, outcome, _] => (outcome != "harmless", outcome.starts_with("repaired")),
+                _ => panic!("{row}"),
+            };
+            broken += usize::from(breaks);
+            repaired += usize::from(breaks && works);
+        }
+        // Three lived-in control planes miss the target of 80 %, as the manual says.
+        assert_eq!(repaired * 5 >= broken * 4, shape != "lived-in-3", "{shape}");
+        assert!(
+            manual.contains(&format!("| {repaired} of {broken} |")),
+            "{shape}: {repaired} of {broken}"
+        );
+    }
+}
