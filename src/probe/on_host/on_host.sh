@@ -242,8 +242,10 @@ MainPID={{.State.Pid}}' etcd 2>/dev/null || echo LoadState=not-found
 		return
 		;;
 	*)
-		timeout 2 systemctl show "$unit" \
-			--property=LoadState,ActiveState,UnitFileState,MainPID 2>/dev/null
+		found=$(timeout 2 systemctl show "$unit" --property=LoadState,ActiveState,UnitFileState,MainPID,Job 2>/dev/null) || return
+		# Between two automatic restarts, a unit is inactive for as long as its start job waits for other units.
+		case $found in *Job=[1-9]*) found=$(printf '%s\n' "$found" | sed 's/=inactive$/=activating/') ;; esac
+		printf '%s\n' "$found"
 		return
 		;;
 	esac

@@ -226,3 +226,14 @@ fn a_grpc_proxy_is_not_taken_for_a_member() {
         assert_eq!(found, is_member, "{argument}");
     }
 }
+
+/// A script stands in for `systemctl`.
+#[test]
+fn a_unit_whose_start_job_waits_is_activating() {
+    let host = Host::new();
+    for (job, state) in [("Job=", "inactive"), ("Job=412", "activating")] {
+        let script = format!("#!/bin/sh\necho ActiveState=inactive; echo {job}");
+        write_script(&host.place("bin/systemctl"), &script);
+        assert!(host.says("service_state").starts_with(&format!("ActiveState={state}\n")));
+    }
+}
