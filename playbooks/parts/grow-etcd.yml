@@ -75,9 +75,9 @@
           destructive: true
           undo: systemctl enable --now {{ unit }}, or put the manifest back from /var/lib/rrecover/stopped
 
-        # RKE's container and certificates are there.
+        # RKE's container and kubeadm's manifest are there, with their certificates.
         - name: Install it
-          when: etcd_deployment_type | default('') != 'container'
+          when: etcd_deployment_type | default('') != 'container' and not cluster.etcd.stacked
           block:
             # A host of another architecture has its own.
             - name: Copy etcd from an existing member
@@ -171,7 +171,7 @@
             owner: "{{ owner }}"
             mode: "0700"
           when:
-            - etcd_deployment_type | default('') != 'container'
+            - etcd_deployment_type | default('') != 'container' and not cluster.etcd.stacked
             - not started and not ansible_check_mode | default(false)
           vars: {rr_detail: true}
 
@@ -343,6 +343,7 @@
         listen_address: "{{ ip | default(omit) }}"
         coordinator: "{{ cluster.etcd.coordinator }}"
         members: "{{ cluster.etcd.promised }}"
+        stacked: "{{ cluster.etcd.stacked or omit }}"
       when: not started
 
     - name: Join

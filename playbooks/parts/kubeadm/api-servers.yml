@@ -20,7 +20,7 @@
       kubeadm:
         state: supplied
         api_host: "{{ cluster.kube.coordinator }}"
-      when: anew and inventory_hostname != cluster.kube.coordinator
+      when: anew and inventory_hostname != cluster.kube.coordinator and not cluster.etcd.stacked
 
     # After repeated crashes it waits up to five minutes before it restarts a pod.
     - name: Restart the kubelet

@@ -2,7 +2,8 @@
 - name: Prepare the static pods of new etcd members
   hosts: >-
     {{ cluster.etcd.joining | map(attribute='host') | list
-       if (cluster.etcd.places[cluster.etcd.programs_from] | default({})).manifest_dir | default('', true) else [] }}
+       if not cluster.etcd.stacked
+          and (cluster.etcd.places[cluster.etcd.programs_from] | default({})).manifest_dir | default('', true) else [] }}
   gather_facts: false
   become: true
   vars:

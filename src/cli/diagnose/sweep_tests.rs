@@ -287,8 +287,7 @@ fn the_recorded_repairs_pass_their_comparisons_and_match_the_manual() {
             broken += usize::from(breaks);
             repaired += usize::from(breaks && works);
         }
-        // Three lived-in control planes miss the target of 80 %, as the manual says.
-        assert_eq!(repaired * 5 >= broken * 4, shape != "lived-in-3", "{shape}");
+        assert!(repaired * 5 >= broken * 4, "{shape}");
         assert!(
             manual.contains(&format!("| {repaired} of {broken} |")),
             "{shape}: {repaired} of {broken}"

@@ -58,7 +58,8 @@ impl Before {
             (self.members, self.data) = Default::default();
         }
         let nodes = decision.kube.iter().flat_map(|kube| &kube.joining).map(|node| &node.host);
-        for joining in decision.etcd.joining.iter().map(|member| &member.host).chain(nodes) {
+        let members = decision.etcd.joining.iter().filter(|_| !decision.etcd.stacked);
+        for joining in members.map(|member| &member.host).chain(nodes) {
             self.pods.retain(|(host, _), _| host != joining);
         }
         for repair in &decision.repairs {

@@ -28,6 +28,7 @@ pub(super) fn api_serves_first(view: &EtcdView<'_>, joining: &[JoiningMember]) -
 pub(super) fn begins_with_it(view: &EtcdView<'_>, restore: &Restore, host: &str) -> bool {
     let etcd = view.status.hosts.get(host).and_then(|host| host.etcd.as_ref());
     restore.tool_from.is_none()
+        && !view.stacked()
         && !is_second_attempt(view)
         && etcd.is_some_and(|etcd| etcd.data.free_bytes >= restore.needs_free_bytes)
 }

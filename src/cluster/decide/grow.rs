@@ -6,7 +6,7 @@ use super::super::paths::Deployment;
 use super::super::status::{DataContent, EtcdHost, HostStatus, Reach, Unit};
 use super::super::version::Version;
 use super::draft::{DecisionBuilder, RefusalBuilder};
-use super::{at_once, names as identities};
+use super::{at_once, in_place, names as identities};
 use crate::distribution::Topic;
 
 /// The maximum clock difference between hosts: a new certificate must be valid on all of them immediately.
@@ -30,7 +30,7 @@ impl Base {
 }
 
 /// Returns whether the node is a learner whose interrupted join can be continued. With stacked etcd, such a learner is
-/// removed instead, and its control plane joins again.
+/// removed instead, and added again.
 pub(super) fn is_adopted(node: &EtcdNode<'_>) -> bool {
     if node.etcd().is_some_and(|etcd| etcd.deployment == Some(Deployment::Kubeadm)) {
         return false;
@@ -51,9 +51,10 @@ pub(super) fn grow(
     let mut servers = view.embedded().then(|| draft.etcd.embedded.take().unwrap_or_default());
     let mut operator = view.operated().then(EtcdOperator::default);
     for node in &joiners {
-        let mut member = identities::identity(node, &members)?;
+        let own = in_place::member(view, node, &members);
+        let mut member = own.clone().map_or_else(|| identities::identity(node, &members), Ok)?;
         members.push(member.clone());
-        if view.stacked() {
+        if view.stacked() && own.is_none() {
             draft.with_planes.push(member);
             continue;
         }

@@ -137,7 +137,7 @@ impl<'p, 'a> Joining<'p, 'a> {
                 members => endpoints::etcd_servers(self.view.status, told.iter().copied(), members),
             },
             etcd_overrides: endpoints::etcd_overrides(self.view, told.iter().copied()),
-            gone: self.gone(&works),
+            gone: self.gone(&works, &restart),
             restart,
             serves_first: draft.etcd.restore.as_ref().is_some_and(|restore| !restore.at_once)
                 && at_once::api_serves_first(self.view, &draft.etcd.joining),
@@ -264,8 +264,9 @@ impl<'p, 'a> Joining<'p, 'a> {
     }
 
     fn stays(&self, node: &WantedNode, draft: &mut DecisionBuilder) {
-        // Without etcd, no node can be healthy.
-        if !self.view.quorum.present {
+        // Without etcd, no node can be healthy, nor can one whose stacked member the plan replaces.
+        let is_replaced = draft.etcd.joining.iter().any(|member| member.host == node.host);
+        if !self.view.quorum.present || (is_replaced && self.view.stacked()) {
             return;
         }
         let host = &node.host;
@@ -291,12 +292,12 @@ impl<'p, 'a> Joining<'p, 'a> {
         nodes.filter(|node| joins(node) || is_one(node)).collect()
     }
 
-    /// Returns the addresses of dead API servers. If none is ready, an API server that only waits for etcd is not dead.
-    fn gone(&self, works: &[&WantedNode]) -> Vec<String> {
+    /// Returns the addresses of dead API servers. One that only waits for etcd, or for its `restart`, is not dead.
+    fn gone(&self, works: &[&WantedNode], restart: &[String]) -> Vec<String> {
         let ready: Vec<&str> = self.kube_view.ready_apis().collect();
         let answers = |node: &WantedNode| match ready.as_slice() {
             [] => works.iter().any(|one| one.host == node.host),
-            ready => ready.contains(&node.host.as_str()),
+            ready => ready.contains(&node.host.as_str()) || restart.contains(&node.host),
         };
         let nodes = self.view.wanted.nodes.iter();
         let planes = nodes.filter(|node| node.control_plane || node.declared_broken);

@@ -22,6 +22,7 @@ mod forecast;
 mod grow;
 mod guards;
 mod host_repairs;
+mod in_place;
 mod join;
 mod join_address;
 mod last_resort;

@@ -5,8 +5,9 @@
 use super::{Change, Kept, NEVER, missing, outcome, write};
 use crate::cluster::layout::File;
 use crate::steps::host_script::{HostScript, absolute};
-use crate::steps::static_pod::set_arguments;
+use crate::steps::static_pod::{get_argument, set_arguments};
 use crate::steps::{Args, Context, ModuleError, Outcome};
+use std::collections::BTreeSet;
 
 /// A script that prints the manifest's state (`in-use` or `stopped`), path and text, if kubeadm runs etcd.
 const READ: &str = r#"[ "$deployment" = kubeadm ] || exit 0
@@ -49,7 +50,13 @@ impl Manifest {
         if file.text.is_empty() {
             return missing(context, path);
         }
-        let desired = settings.iter().map(|(key, value)| (argument(key), Some(value.clone())));
+        // The order of the members means nothing to etcd.
+        let members = |list: &str| list.split(',').map(str::to_owned).collect::<BTreeSet<_>>();
+        let listed = get_argument(&file.text, "initial-cluster").map(|list| members(&list));
+        let desired = settings
+            .iter()
+            .filter(|(key, value)| key != "ETCD_INITIAL_CLUSTER" || listed != Some(members(value)))
+            .map(|(key, value)| (argument(key), Some(value.clone())));
         let arguments: Vec<_> =
             desired.chain(NEVER.iter().map(|key| (argument(key), None))).collect();
         let mut after = file.clone();

@@ -49,8 +49,8 @@ fn variable(lines: &[String], flag: &str) -> Option<usize> {
     lines.get(place)?.trim_start().starts_with("value:").then_some(place)
 }
 
-#[cfg(test)]
-pub(super) fn get(text: &str, name: &str) -> Option<String> {
+/// Returns the value of an argument in a manifest.
+pub(in crate::steps) fn get(text: &str, name: &str) -> Option<String> {
     let line = text.lines().find(|line| argument(line).is_some_and(|(_, found)| found == name))?;
     let value = line.split_once('=')?.1;
     Some(value.trim_end_matches(['"', '\'']).to_owned())

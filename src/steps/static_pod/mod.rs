@@ -9,7 +9,7 @@ mod arguments;
 #[cfg(test)]
 mod tests;
 
-pub(super) use arguments::set as set_arguments;
+pub(super) use arguments::{get as get_argument, set as set_arguments};
 
 use super::args::whole_number;
 use super::host_script::{HostScript, absolute, given, path_or, run_directory, text_or};

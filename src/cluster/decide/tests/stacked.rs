@@ -6,7 +6,9 @@ use super::lab::{Lab, lab, three};
 use super::{cases, decision};
 use crate::cluster::decision::Action;
 use crate::cluster::goal::Goal;
+use crate::cluster::kube::status::Certificate;
 use crate::cluster::status::{EtcdHost, PeerList};
+use crate::cluster::url::host_of;
 
 cases! {
     whole: three().stacked() => "Ok: nothing = node1,node2,node3";
@@ -54,6 +56,30 @@ fn a_control_plane_that_lost_its_member_joins_anew() {
     // An API server of an external etcd has other members to ask.
     let decision = wanting(Goal::Recover, &three().wiped("node1")).decided();
     assert!(decision.kube.is_none_or(|kube| kube.joining.is_empty()));
+}
+
+#[test]
+fn a_control_plane_with_its_own_address_and_the_ca_keeps_its_node() {
+    for (ca, has_address, keeps) in
+        [("ours", true, true), ("other", true, false), ("ours", false, false)]
+    {
+        let mut case = wanting(Goal::Recover, &three().wiped("node1").stacked());
+        for (host, ca) in [("node1", ca), ("node2", "ours"), ("node3", "ours")] {
+            let leaf = Certificate { not_after: i64::from(u32::MAX), ..Certificate::default() };
+            let ca = Certificate { authority: Some(ca.to_owned()), ..leaf.clone() };
+            case.status.hosts[host].etcd.as_mut().unwrap().certificates = vec![leaf, ca];
+        }
+        // The inventory has only the address for SSH.
+        let own = std::mem::replace(
+            &mut case.wanted.hosts[0].peer_url,
+            "https://192.0.2.1:2380".to_owned(),
+        );
+        let addresses = Vec::from_iter(has_address.then(|| host_of(&own).to_owned()));
+        let decision = case.on("node1", |kube| kube.facts.addresses = addresses).decided();
+        let kube = decision.kube.unwrap();
+        assert_eq!(decision.etcd.joining.iter().any(|it| it.peer_url == own), keeps);
+        assert_eq!((kube.joining.is_empty(), kube.forget.is_empty()), (keeps, keeps));
+    }
 }
 
 #[test]
