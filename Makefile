@@ -18,15 +18,17 @@ check:
 test: setup
 	./tools/test.py $(WITH:%=--%) $(ONLY)
 
-# Every tier, which takes hours: it skips what has passed at this commit, starts no test after `MINUTES=`, and writes
-# tests/results.tsv. `PART=2/8` runs the second of eight parts.
+# Every tier, which takes hours. It continues from tests/results.tsv, and skips what has passed at this commit or `SINCE=COMMIT`.
+# `MINUTES=60` runs the next hour of it, and `PART=2/8` the second of eight parts.
+ALL = ./tools/test.py --all $(MINUTES:%=--minutes=%) $(PART:%=--part=%) $(SINCE:%=--since=%) $(ONLY)
+THEN_MATRIX = status=$$?; $(MAKE) --silent matrix FLAGS=--features=test-hosts && exit $$status
 test-all:
 	./tools/setup.sh --all
-	./tools/test.py --all $(MINUTES:%=--minutes=%) $(PART:%=--part=%) $(ONLY)
+	$(ALL); $(THEN_MATRIX)
 
 # The same for the tests on a real Kubernetes. The first time they build it, which takes a quarter of an hour.
 test-kube: setup
-	./tools/test.py --all --test=kube_lab --test=kube_modules --test=kubernetes $(MINUTES:%=--minutes=%) $(ONLY)
+	$(ALL) --test=kube_lab --test=kube_modules --test=kubernetes; $(THEN_MATRIX)
 
 # Accepts changed decisions, plans, help texts and the reference of playbooks; review them with `git diff`.
 snapshots:
@@ -58,12 +60,13 @@ bench: setup
 	./benches/speed.py $${CARGO_TARGET_DIR:-target}/release/rrecover $${CARGO_TARGET_DIR:-target}/release/examples/floor
 
 # Stages the fault sweep again, runs the tests that docs/evidence/reliability.md names, and writes their results there.
-# `ONLY=WORD` runs some tests, without the staging.
+# Then runs each scenario on both etcd versions. `ONLY=WORD` runs only some of the named tests.
 reliability: setup
 	cargo build --locked
 	[ -n "$(ONLY)" ] || for shape in etcd-1 kubeadm-1 kubeadm-3; do \
 		python3 tools/sweep $${CARGO_TARGET_DIR:-target}/debug/rrecover $$shape '' --labs 2 || exit; done
 	./tools/reliability.py $(ONLY)
+	[ -n "$(ONLY)" ] || ./tools/test.py --test=recovery --reliability
 
 # The manual as a site with search, in target/site; `tools/docs.sh serve` shows it. Checks links and spelling.
 docs: setup

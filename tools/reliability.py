@@ -13,6 +13,7 @@ import subprocess
 import sys
 import threading
 from concurrent.futures import ThreadPoolExecutor
+from functools import cache
 from pathlib import Path
 
 PAGE = Path("docs/evidence/reliability.md")
@@ -33,17 +34,26 @@ def target(file: Path) -> list[str]:
     return ["--lib", *(["--config=profile.test.package.rrecover.opt-level=2"] if "simulation" in file.parts else [])]
 
 
-def run(name: str, file: Path) -> bool:
-    """Whether the test passes."""
+@cache
+def cargo_test(name: str, *arguments: str) -> subprocess.CompletedProcess[str]:
+    """Runs a test once, however many of its steps the page names."""
     chosen = [name, "--skip=with_the_other_etcd", "--show-output"]
     cargo = ["cargo", "test", "--locked", "--features=test-hosts"]
-    command = ["timeout", str(DEADLINE), *cargo, *target(file), "--", *chosen]
-    done = subprocess.run(
+    command = ["timeout", str(DEADLINE), *cargo, *arguments, "--", *chosen]
+    return subprocess.run(
         command, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False
     )
+
+
+def run(name: str, file: Path) -> bool:
+    """Whether the test passes, or the story of which it is a step."""
+    stories = Path("tests/kubernetes/stories.rs").read_text()
+    story = re.search(rf"story!\(\w+ (\w+):[^;]*::{name},", stories)
+    done = cargo_test(story[1] if story else name, *target(file))
     (LOGS / f"{name}.log").write_text(done.stdout)
     passed = done.returncode == 0 and bool(re.search(r" ok\. [1-9]\d* passed", done.stdout))
-    figures = re.findall(r"^result: (.*)", done.stdout, re.MULTILINE)
+    output = done.stdout.partition(f"::{name}\n")[2].partition("\nstep ")[0] if story else done.stdout
+    figures = re.findall(r"^result: (.*)", output, re.MULTILINE)
     result = "; ".join(["passed" if passed else "**failed**", *figures])
     with writing:
         print(f"{name}: {result}", flush=True)

@@ -1,47 +1,52 @@
-"""Test results: each attempt is recorded outside the tree, and summarized in tests/results.tsv and docs/versions.md."""
+"""Reads and writes tests/results.tsv, from which a run continues, and its summary in docs/versions.md."""
 
 import csv
 import hashlib
-import json
 import os
+import re
 import subprocess
 import threading
 from collections import Counter
-from dataclasses import asdict, dataclass
+from dataclasses import astuple, dataclass, fields, replace
+from datetime import UTC, datetime
 from pathlib import Path
 
 DATA = Path("tests/results.tsv")
-COLUMNS = ["test", "tier", "result", "commit", "date", "etcd", "kubernetes", "operations"]
 PAGE = Path("docs/versions.md")
 # The line of the page after which it is generated.
 MARKER = "<!-- `make test-all` writes the rest of this page. -->\n"
 # Generated from the data by `make matrix`.
 MATRIX = ["docs/distributions/README.md", "src/distribution/support/caveats.tsv"]
-CACHE = Path(os.environ.get("RRECOVER_CACHE", Path.home() / ".cache/rrecover"))
-# In the cache, so that a run in another clone, such as CI's, counts too.
-RECORD = CACHE / "test-results.jsonl"
-
-
-@dataclass(frozen=True)
-class Result:
-    """One attempt of a test, with the versions and operations that it ran, each list separated by commas."""
-
-    test: str
-    passed: bool
-    commit: str
-    date: str
-    etcd: str = ""
-    kubernetes: str = ""
-    operations: str = ""
 
 
 @dataclass(frozen=True)
 class Row:
-    """A row of the data file: one test, or all tests of one binary in one tier."""
+    """The latest result of one test with a lab, or of a binary's tests in one tier. Lists are separated by commas."""
 
-    title: str
+    test: str
     tier: str
-    tests: list[str]
+    result: str = "not run"
+    commit: str = ""
+    # When that commit was made, in UTC.
+    date: str = ""
+    etcd: str = ""
+    kubernetes: str = ""
+    operations: str = ""
+    # The test's share of the elapsed time. An estimate begins with `~`.
+    seconds: str = "~60"
+
+    def has_passed(self) -> bool:
+        """Whether the latest attempt has passed."""
+        return self.result.startswith("passed")
+
+    def duration(self) -> int:
+        """The measured or estimated seconds."""
+        return int(self.seconds.removeprefix("~"))
+
+    def attempts(self) -> tuple[int, int]:
+        """How many attempts have passed at its commit, and how many there were."""
+        counted = re.search(r"(\d+) of (\d+)", self.result)
+        return (int(counted[1]), int(counted[2])) if counted else (int(self.has_passed()), 1)
 
 
 def git(*arguments: str) -> bytes:
@@ -59,76 +64,55 @@ def current_commit() -> str:
 
 
 class Results:
-    """The latest result of each test. One at the commit under test takes precedence over a later one at another."""
+    """The rows by test and tier. A pass counts at the commit under test, and at `since` and the commits after it."""
 
-    def __init__(self) -> None:
+    def __init__(self, since: str | None = None) -> None:
         self.commit = current_commit()
+        self.date = f"{datetime.fromtimestamp(int(git('log', '-1', '--format=%ct')), UTC):%Y-%m-%d %H:%M}"
+        earlier = git("rev-list", f"{since}^..HEAD").decode().split() if since else []
+        self.counting = {self.commit, *(commit[:7] for commit in earlier)}
         self.writing = threading.Lock()
-        lines = RECORD.read_text().splitlines() if RECORD.exists() else []
-        recorded = [Result(**json.loads(line)) for line in lines]
-        self.latest = {one.test: one for one in sorted(recorded, key=lambda one: one.commit == self.commit)}
-        self.attempts = Counter((one.test, one.commit, one.passed) for one in recorded)
-
-    def has_passed(self, test: str) -> bool:
-        """Whether the test has passed at the commit under test."""
-        result = self.latest.get(test)
-        return result is not None and result.passed and result.commit == self.commit
-
-    def add(self, results: list[Result]) -> None:
-        """Records results at once, so that an interrupted run keeps them."""
-        with self.writing, RECORD.open("ab", buffering=0) as record:
-            record.write("".join(json.dumps(asdict(one)) + "\n" for one in results).encode())
-            self.latest.update({one.test: one for one in results})
-            self.attempts.update((one.test, one.commit, one.passed) for one in results)
-
-    def outcome(self, test: str) -> str:
-        """The latest result of a test. If an attempt at that commit has failed, a pass says how many have passed."""
-        if not (result := self.latest.get(test)):
-            return "not run"
-        passed, failed = (self.attempts[test, result.commit, end] for end in (True, False))
-        if not result.passed:
-            return "failed"
-        return f"passed, {passed} of {passed + failed}" if failed else "passed"
-
-    def write(self, rows: list[Row], *, complete: bool) -> None:
-        """Rewrites the data file and the page. A row is kept as it is if this machine has no result for it.
-
-        Rows of tests that no longer exist are removed only if `rows` is `complete`.
-        """
         with DATA.open(newline="") as file:
-            old = {(line["test"], line["tier"]): line for line in csv.DictReader(file, delimiter="\t")}
-        new = {} if complete else dict(old)
-        for row in rows:
-            key = (row.title, row.tier)
-            known = any(test in self.latest for test in row.tests)
-            new[key] = self.line(row) if known or key not in old else old[key]
-        lines = [new[key] for key in sorted(new)]
-        with DATA.open("w", newline="") as file:
-            writer = csv.DictWriter(file, COLUMNS, delimiter="\t", lineterminator="\n")
-            writer.writeheader()
-            writer.writerows(lines)
-        PAGE.write_text(PAGE.read_text().partition(MARKER)[0] + MARKER + summary(lines))
+            self.rows = {(line["test"], line["tier"]): Row(**line) for line in csv.DictReader(file, delimiter="\t")}
 
-    def line(self, row: Row) -> dict[str, str]:
-        """The row's cells by column."""
-        ran = [self.latest[test] for test in row.tests if test in self.latest]
-        counts = sorted(Counter(map(self.outcome, row.tests)).items())
-        result = "; ".join(f"{n} {outcome}" if len(row.tests) > 1 else outcome for outcome, n in counts)
-        facts = [{value for one in ran for value in getattr(one, fact).split(", ")} for fact in COLUMNS[3:]]
-        cells = [row.title, row.tier, result, *(", ".join(sorted(values - {""})) for values in facts)]
-        return dict(zip(COLUMNS, cells, strict=True))
+    def row(self, test: str, tier: str) -> Row:
+        """A test's row, which is added if it is new."""
+        return self.rows.setdefault((test, tier), Row(test, tier))
+
+    def is_due(self, row: Row) -> bool:
+        """Whether the test has no pass that counts."""
+        return not (row.has_passed() and row.commit in self.counting)
+
+    def add(self, new: Row) -> None:
+        """Records an attempt at once, so that an interrupted run keeps it. A failure keeps the earlier duration."""
+        with self.writing:
+            old = self.row(new.test, new.tier)
+            passed, attempts = old.attempts() if old.commit == self.commit else (0, 0)
+            passed, attempts = passed + new.has_passed(), attempts + 1
+            result = new.result + (f", {passed} of {attempts}" if attempts > max(passed, 1) else "")
+            new = replace(new, result=result, seconds=new.seconds if new.has_passed() else old.seconds)
+            self.rows[new.test, new.tier] = replace(new, commit=self.commit, date=self.date)
+            self.write()
+
+    def write(self) -> None:
+        """Rewrites the data file and the page."""
+        rows = [self.rows[key] for key in sorted(self.rows)]
+        lines = [[column.name for column in fields(Row)], *map(astuple, rows)]
+        DATA.write_text("".join("\t".join(line) + "\n" for line in lines))
+        PAGE.write_text(PAGE.read_text().partition(MARKER)[0] + MARKER + summary(rows))
 
 
-def summary(lines: list[dict[str, str]]) -> str:
-    """The tables of the page in Markdown: passed rows for each version, then the rows that did not simply pass."""
-    passed = [line for line in lines if "failed" not in line["result"] and "not run" not in line["result"]]
+def summary(rows: list[Row]) -> str:
+    """The page in Markdown: passed rows for each version, the duration, and the rows that did not simply pass."""
     text = ["", "| software | version | passed rows |", "|---|---|---|"]
     for name in ("etcd", "Kubernetes"):
-        counts = Counter(version for line in passed for version in line[name.lower()].split(", ") if version)
-        text += [f"| {name} | {version} | {count} |" for version, count in sorted(counts.items())]
-    others = [line for line in lines if line not in passed or " of " in line["result"]]
-    text += ["", "## Failures and reruns", "", f"{len(lines) - len(others)} of {len(lines)} rows passed every attempt."]
+        counts = Counter(one for row in rows if row.has_passed() for one in getattr(row, name.lower()).split(", "))
+        text += [f"| {name} | {version} | {count} |" for version, count in sorted(counts.items()) if version]
+    total, estimated = (sum(row.duration() for row in rows if row.seconds.startswith(it)) // 60 for it in ("", "~"))
+    text += ["", f"On two cores, all rows take {total} minutes, of which {estimated} are estimated."]
+    others = [row for row in rows if row.result != "passed"]
+    text += ["", "## Failures and reruns", "", f"{len(rows) - len(others)} of {len(rows)} rows passed every attempt."]
     if others:
         text += ["", "| test | result | commit |", "|---|---|---|"]
-        text += [f"| {line['test']} | {line['result']} | {line['commit']} |" for line in others]
+        text += [f"| {row.test} | {row.result} | {row.commit} |" for row in others]
     return "\n".join(text) + "\n"

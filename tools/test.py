@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
-"""Builds the tests once, runs a tier of them, and records each result. A new test needs no change here.
+"""Builds the tests once, and runs a tier of them. A new test needs no change here.
 
 A test declares its tier by its path, as CONTRIBUTING.md describes. The exit status is 0 only if every selected test has
-passed at this commit. What the tests print is kept in target/test-logs/.
+passed. What the tests print is kept in target/test-logs/.
 """
 
 import argparse
@@ -13,18 +13,19 @@ import os
 import re
 import subprocess
 import sys
+import threading
 import time
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field
-from datetime import date
 from pathlib import Path
 
-from results import CACHE, Result, Results, Row
+from results import Results, Row
 
+CACHE = Path(os.environ.get("RRECOVER_CACHE", Path.home() / ".cache/rrecover"))
 LOGS = Path("target/test-logs")
 # Seconds after which a job is killed and has failed.
-DEADLINE = 7200
+DEADLINE = 3600
 # Binaries whose tests each start a lab or an API server, and their lanes. Each such test is a job and a table row.
 LABS = dict.fromkeys(["recovery", "system_modules"], "hosts")
 LABS |= dict.fromkeys(["kube_lab", "kube_modules", "kubernetes"], "kubernetes")
@@ -38,6 +39,8 @@ NICE = {"other": 10}
 ALONE = ("scale ", "recovery selinux::", "playbook_differential ", "transport ")
 # The tiers, each of which includes those before it.
 TEST, CI, SLOW = "test", "ci", "test-all"
+# The etcd versions that the seed has left out. These tests have no rows.
+RELIABILITY = "reliability"
 # The etcd versions that Debian has. Others need Go, which the tier `test` may not.
 DEBIAN_ETCD = {"3.4", "3.5"}
 NEWEST_ETCD = "RRECOVER_NEWEST_ETCD=3.7"
@@ -60,9 +63,13 @@ LINT = "{ echo 19 >/proc/self/autogroup; } 2>/dev/null; exec nice -n19 make --no
 # Ratios of the unoptimized build, which show what gets slower. No test depends on them.
 SPEED = f"""cargo build {" ".join(CARGO)} --example floor && built=${{CARGO_TARGET_DIR:-target}}/debug &&
     exec benches/speed.py --short "$built/rrecover" "$built/examples/floor" """
+# The million histories run optimized, in parts of this many seeds.
+SEEDS = 250_000
+SIMULATION = ["cargo", "test", *CARGO, "--lib", "--config=profile.test.package.rrecover.opt-level=2", "--"]
+HISTORIES = "recovery::tests::simulation::no_history_breaks_an_invariant"
 
 
-@dataclass
+@dataclass(eq=False)
 class Job:
     """One process: some tests of one binary, or a command that counts as one test."""
 
@@ -70,10 +77,14 @@ class Job:
     tier: str
     lane: str
     command: list[str]
-    # The tests to run by the names under which they are recorded, each with its name in the binary.
+    # The tests to run by the names that select them, each with its name in the binary.
     tests: dict[str, str]
     # All tests of the binary; none for another command.
     listed: list[str] = field(default_factory=list)
+    # Whether its result is written: that of only some of a row's tests is not.
+    records: bool = False
+    passed: int = 0
+    seconds: float = 0
 
     def arguments(self) -> list[str]:
         """Selects the tests. Some binaries accept only one name, but all accept many to skip."""
@@ -88,12 +99,28 @@ class Job:
         return self.tier.startswith("RRECOVER_") and not os.environ.get(self.tier)
 
 
+class Clock:
+    """Divides the elapsed time evenly among the running jobs, so that their durations add up to that of the run."""
+
+    def __init__(self) -> None:
+        self.lock, self.last = threading.Lock(), 0.0
+        self.running: set[Job] = set()
+
+    def toggle(self, job: Job) -> None:
+        """Starts or stops counting a job's time."""
+        with self.lock:
+            now = time.monotonic()
+            for one in self.running:
+                one.seconds += (now - self.last) / len(self.running)
+            self.last, self.running = now, self.running ^ {job}
+
+
 def tier(test: str) -> str:
     """The tier that a test's path declares: a name in CONTRIBUTING.md, or the variable that names its checkout."""
     if checkout := re.search(r"\bneeds_checkout_of_(\w+)::", test):
         return f"RRECOVER_{checkout[1].upper()}"
     parts = test.split("::")
-    return SLOW if "slow" in parts else CI if "ci" in parts else TEST
+    return SLOW if "slow" in parts else next((one for one in (CI, RELIABILITY) if one in parts), TEST)
 
 
 def build(targets: list[str]) -> dict[str, str]:
@@ -111,7 +138,7 @@ def build(targets: list[str]) -> dict[str, str]:
 def jobs_of(binary: str, path: str) -> Iterator[Job]:
     """The jobs that run all tests of a binary."""
     # Set for the tests alone: cargo would recompile everything that depends on it in each checkout.
-    command = ["env", f"CARGO_MANIFEST_DIR={Path.cwd()}", "TZ=UTC", path]
+    command = ["env", "--unset=RRECOVER_STEPS", f"CARGO_MANIFEST_DIR={Path.cwd()}", "TZ=UTC", path]
     listing = subprocess.check_output([*command, "--list"], text=True, timeout=600)
     listed = re.findall(r"^(.+): test$", listing, re.MULTILINE)
     if binary in LABS:
@@ -138,16 +165,22 @@ def checks(*, lint: bool) -> Iterator[Job]:
         ("speed", CI, "alone", ["sh", "-c", SPEED]),
     ]:
         yield Job(title, declared, lane, command, {title: title})
+    for first in range(0, 1_000_000, SEEDS):
+        title = f"histories from seed {first}"
+        command = ["env", f"RRECOVER_FIRST_SEED={first}", f"RRECOVER_HISTORIES={SEEDS}", *SIMULATION]
+        yield Job(title, SLOW, "alone", command, {title: HISTORIES}, [HISTORIES])
 
 
-def run(job: Job, results: Results) -> str:
+def run(job: Job, results: Results, clock: Clock) -> str:
     """Runs a job and records its results. Returns what its failures said first; nothing if it passed."""
     start = time.monotonic()
     log = LOGS / re.sub(r"[^\w.]+", "-", f"{job.title}.{job.tier}.log")
+    clock.toggle(job)
     with log.open("wb") as file:
         nice = ["nice", f"-n{NICE.get(job.lane, 0)}"]
         command = ["timeout", "--foreground", str(DEADLINE), *nice, *job.command, *job.arguments()]
         status = subprocess.call(command, stdin=subprocess.DEVNULL, stdout=file, stderr=file)
+    clock.toggle(job)
     output = log.read_text(errors="replace")
     if status == 0 and (not job.listed or f" ok. {len(job.tests)} passed;" in output):
         passed = set(job.tests.values())
@@ -160,24 +193,28 @@ def run(job: Job, results: Results) -> str:
     )
     if job.tier == TEST and (kubernetes or not DEBIAN_ETCD.issuperset(etcd)):
         passed, output = set(), f"`make test` may not need Go: declare what runs {etcd + kubernetes} as `ci`\n"
-    facts = (results.commit, date.today().isoformat(), ", ".join(etcd), ", ".join(kubernetes), ", ".join(operations))
-    results.add([Result(test, name in passed, *facts) for test, name in job.tests.items()])
     failed = [name for name in job.tests.values() if name not in passed]
+    job.passed = len(job.tests) - len(failed)
+    if job.records:
+        facts = (", ".join(etcd), ", ".join(kubernetes), ", ".join(operations), f"{job.seconds:.0f}")
+        results.add(Row(job.title, job.tier, "failed" if failed else "passed", "", "", *facts))
     count = f" ({len(job.tests)} tests)" if len(job.tests) > 1 else ""
     # The output of what has passed comes first, and is left out.
     shown = output[max(output.find("\nfailures:\n"), 0) :] if failed or job.title == "speed" else ""
     outcome = "FAILED" if failed else "passed"
     print(f"{shown}{time.monotonic() - start:5.0f} s  {outcome}  {job.title}{count}", flush=True)
     lines = [line for line in shown.splitlines() if line]
-    first = lines[:20] if job.listed else lines[-20:]
+    panic = next((number for number, line in enumerate(lines) if " panicked at " in line), 0)
+    first = lines[panic:][:20] if job.listed else lines[-20:]
     return "\n".join([f"----- {job.title}: {', '.join(failed[:10])} ({log})", *first]) if failed else ""
 
 
 def run_in_stages(jobs: list[Job], results: Results, end: float) -> list[str]:
     """Runs jobs, but starts none after the monotonic time `end`. Returns what the failed ones said first."""
+    clock = Clock()
 
     def in_time(job: Job) -> str:
-        return run(job, results) if time.monotonic() < end else ""
+        return run(job, results, clock) if time.monotonic() < end else ""
 
     failures: list[str] = []
     for stage in STAGES:
@@ -198,18 +235,46 @@ def parse_options() -> argparse.Namespace:
     parser.add_argument("--all", action="store_true", help="every tier: skip what has passed, and write the results")
     parser.add_argument("--ci", action="store_true", help="also the tier `ci`, with the lints")
     parser.add_argument("--lint", action="store_true", help="also run `make lint`")
-    parser.add_argument("--minutes", type=float, default=math.inf, help="start no test after this many minutes")
-    parser.add_argument("--part", default="1/1", metavar="I/N", help="run only the I-th of N parts of the jobs")
+    parser.add_argument("--minutes", type=float, default=math.inf, help="run only what fits into this many minutes")
+    parser.add_argument("--since", metavar="COMMIT", help="also skip what has passed at this commit or a later one")
+    parser.add_argument("--record", action="store_true", help="write the results, as --all does")
+    parser.add_argument("--reliability", action="store_true", help="both etcd versions of each scenario that rotates")
+    parser.add_argument("--part", default="1/1", metavar="I/N", help="run only the I-th of N parts of equal duration")
     parser.add_argument("--test", action="append", default=[], help="build and run only this binary; repeatable")
     return parser.parse_args()
 
 
-def select(jobs: list[Job], options: argparse.Namespace) -> list[Job]:
-    """The jobs in the tiers and the part that the options name."""
-    jobs = [job for job in jobs if options.all or job.tier == TEST or (options.ci and job.tier == CI)]
-    part, parts = map(int, options.part.split("/"))
+def select(jobs: list[Job], options: argparse.Namespace, results: Results) -> list[Job]:
+    """The jobs in the tiers and the part that the options name, with the tests that the words select."""
     # Cargo reports binaries in the order in which it finishes them.
-    return sorted(jobs, key=lambda job: (job.lane, job.title, job.tier))[part - 1 :: parts]
+    jobs = sorted(jobs, key=lambda job: (job.lane, job.title, job.tier))
+    if options.reliability:
+        return [job for job in jobs if job.tier == RELIABILITY or job.title.endswith("::with_etcd")]
+    jobs = [job for job in jobs if options.all or job.tier == TEST or (options.ci and job.tier == CI)]
+    durations = {job: results.row(job.title, job.tier).duration() for job in jobs if job.tier != RELIABILITY}
+    part, parts = map(int, options.part.split("/"))
+    loads, chosen = [0] * parts, set()
+    for job in sorted(durations, key=lambda job: -durations[job]):
+        shortest = loads.index(min(loads))
+        loads[shortest] += durations[job]
+        tests = {test: name for test, name in job.tests.items() if any(word in test for word in options.words or [""])}
+        job.records, job.tests = (options.all or options.record) and tests == job.tests, tests
+        chosen |= {job} if tests and shortest == part - 1 else set()
+    return [job for job in jobs if job in chosen]
+
+
+def due(jobs: list[Job], options: argparse.Namespace, results: Results) -> Iterator[Job]:
+    """The jobs that have to run and can, as far as their recorded durations fit into the time."""
+    seconds = options.minutes * 60
+    for job in jobs:
+        row = results.row(job.title, job.tier)
+        if options.all and not results.is_due(row):
+            job.passed = len(job.tests)
+        elif job.lacks_input():
+            print(f"         not run  {job.title}: set {job.tier} to a checkout")
+        elif row.duration() < seconds:
+            seconds -= row.duration()
+            yield job
 
 
 def main() -> bool:
@@ -224,40 +289,25 @@ def main() -> bool:
         fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
     except BlockingIOError:
         sys.exit("other tests are running on this machine; start these when they have finished")
-    results = Results()
+    results = Results(options.since)
     os.environ["RRECOVER_BUILT_AT"] = head = subprocess.check_output(HEAD, text=True, timeout=60).strip()
-    if options.all:
-        os.environ.setdefault("RRECOVER_KILL_SEED", str(int(head[:4], 16)))
-        print(f"         RRECOVER_KILL_SEED={os.environ['RRECOVER_KILL_SEED']}")
+    for seed in ("RRECOVER_KILL_SEED", "RRECOVER_ETCD_SEED") if options.all else ():
+        print(f"         {seed}={os.environ.setdefault(seed, str(int(results.commit[:4], 16)))}")
     jobs = [job for binary in build(options.test).items() for job in jobs_of(*binary)]
     jobs += [] if options.test else checks(lint=options.lint)
-    rows = [Row(job.title, job.tier, list(job.tests)) for job in jobs]
+    rows = {(job.title, job.tier): results.row(job.title, job.tier) for job in jobs if job.tier != RELIABILITY}
+    # Only with all binaries is it known which tests no longer exist.
+    results.rows = results.rows if options.test else rows
     print(f"{time.monotonic() - start:5.0f} s  built at {results.commit}", flush=True)
 
-    jobs = select(jobs, options)
-    selected = {test for job in jobs for test in job.tests if any(word in test for word in options.words or [""])}
-    due = {test for test in selected if not (options.all and results.has_passed(test))}
-    for job in jobs:
-        job.tests = {test: name for test, name in job.tests.items() if test in due}
-        if job.tests and job.lacks_input():
-            print(f"         not run  {job.title}: set {job.tier} to a checkout")
-    # With a time limit, tests that have never run come first.
-    jobs = [job for job in jobs if job.tests and not job.lacks_input()]
-    jobs.sort(key=lambda job: options.minutes < math.inf and job.tests.keys() <= results.latest.keys())
-    try:
-        failures = run_in_stages(jobs, results, start + options.minutes * 60)
-    finally:
-        if options.all:
-            results.write(rows, complete=not options.test)
-    if options.all:
-        subprocess.run(["make", "--silent", "matrix", f"FLAGS={CARGO[1]}"], check=True, timeout=DEADLINE)
-    passed = sum(map(results.has_passed, selected))
-    for test in sorted(selected):
-        if results.has_passed(test) and results.outcome(test) != "passed":
-            print(f"         {results.outcome(test)}  {test}")
+    jobs = select(jobs, options, results)
+    failures = run_in_stages(list(due(jobs, options, results)), results, time.monotonic() + options.minutes * 60)
+    if options.all or options.record:
+        results.write()
+    passed, selected = sum(job.passed for job in jobs), sum(len(job.tests) for job in jobs)
     # Last, where truncated output still has it.
-    print(*failures, f"{time.monotonic() - start:5.0f} s  {passed} of {len(selected)} tests have passed", sep="\n")
-    return 0 < passed == len(selected)
+    print(*failures, f"{time.monotonic() - start:5.0f} s  {passed} of {selected} tests have passed", sep="\n")
+    return 0 < passed == selected
 
 
 if __name__ == "__main__":

@@ -32,7 +32,7 @@ jobs:
           clone RRECOVER_KUBESPRAY kubernetes-sigs/kubespray 46dbdd39
           clone RRECOVER_ETCD_OPERATOR openshift/cluster-etcd-operator main
           clone RRECOVER_OPENSHIFT_ANSIBLE openshift/openshift-ansible release-3.11
-      - run: as-root make test-all PART=${{ matrix.part }}/${{ strategy.job-total }} MINUTES=230 # A test that has started may take 120 more.
+      - run: as-root make test-all PART=${{ matrix.part }}/${{ strategy.job-total }}
       - if: always()
         run: sudo chmod -R a+rX target/test-logs
       - if: always()

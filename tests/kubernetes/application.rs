@@ -1,12 +1,6 @@
 //! A deleted namespace comes back as a working application, with its data.
 
-use crate::cut_off::Operator as _;
-use crate::killed::spec;
 use crate::rehearsal::{Ran, Rehearsal};
-use rrecover::lab::Spec;
-use std::time::{Duration, Instant};
-
-slow!(a_deleted_application_reads_its_old_data);
 
 /// A database that has written to its volume, and what is easily lost with it. local-path-provisioner makes the volumes.
 /// No operator runs: the Secret has an owner and the custom resource a status, as one would leave them.
@@ -119,52 +113,23 @@ echo '{apiVersion: example.com/v1, kind: Queue, metadata: {name: orders}, size: 
 kubectl -n shop delete queues.v1.example.com orders
 ";
 
-/// Waits until the follower's file of metrics says that everything up to now can be restored.
-async fn recorded(metrics: &str) {
-    let (now, deadline) =
-        (jiff::Timestamp::now().as_second(), Instant::now() + Duration::from_secs(180));
-    let is_later = |line: &str| {
-        line.starts_with("rrecover_follow_restorable")
-            && line.rsplit(' ').next().unwrap().parse::<i64>().unwrap() > now
-    };
-    while !std::fs::read_to_string(metrics).unwrap_or_default().lines().any(is_later) {
-        assert!(Instant::now() < deadline, "the follower has not caught up");
-        tokio::time::sleep(Duration::from_secs(1)).await;
-    }
-}
-
-async fn a_deleted_application_reads_its_old_data() {
-    let cluster = Rehearsal::with("application", Spec { addons: true, ..spec(1, 0) }).await;
+pub(crate) async fn a_deleted_application_reads_its_old_data(cluster: &mut Rehearsal) {
     let directory = tempfile::tempdir().unwrap();
     let file = |name: &str| directory.path().join(name).display().to_string();
-    let (key, metrics) = (file("key"), file("metrics"));
+    let key = file("key");
     cluster.rrecover(&["backup", "init", &file("store"), "--identity", &key]).exits(0);
     let inventory = cluster.inventory_path().display().to_string();
-    let follow = [
-        "backup",
-        "follow",
-        "-i",
-        &inventory,
-        "--tags",
-        "etcd,control-plane",
-        "--metrics",
-        &metrics,
-    ];
-    let _follower =
-        tokio::process::Command::from(cluster.command(&follow)).kill_on_drop(true).spawn().unwrap();
-    // All of the application is newer than the backup.
-    recorded(&metrics).await;
+    // All of the application is newer than the backup, which has no binaries: a host replays the changes.
+    cluster.follow(&["-i", &inventory, "--tags", "etcd,control-plane"]).await;
     cluster.on("node1", SHOP).await;
     let before = cluster.on("node1", SEEN).await;
     assert!(before.starts_with("orders\nsesame\n"), "{before}");
     cluster.on("node1", "kubectl delete namespace shop").await;
-    recorded(&metrics).await;
+    cluster.wait_recorded().await;
 
-    let programs = rrecover::lab::etcd_programs(Spec::kubernetes("").etcd_version).await.unwrap();
-    let path = format!("{}:{}", programs.display(), std::env::var("PATH").unwrap());
     let backup = |arguments: &[&str]| {
         let common = ["--identity", &key, "-i", &inventory];
-        cluster.here_with(&[("PATH", &path)], &[&["backup"], arguments, &common].concat())
+        cluster.here(&[&["backup"], arguments, &common].concat())
     };
     backup(&["log", "--namespace=shop"]).exits(0).says("terminating").says("statefulsets");
     cluster.on("node1", WEBHOOK).await;
@@ -180,24 +145,26 @@ async fn a_deleted_application_reads_its_old_data() {
     );
 
     let at = format!("--at={}", jiff::Timestamp::now());
-    recorded(&metrics).await;
+    cluster.wait_recorded().await;
     backup(&["rehearse", &at]).exits(0).says("can restore the cluster");
-    no_restore_deletes_a_disk(&cluster, |arguments| restore(&[arguments, &[&at]].concat())).await;
+    no_restore_deletes_a_disk(cluster, |arguments| restore(&[arguments, &[&at]].concat())).await;
 
     let since = format!("--since={}", jiff::Timestamp::now());
     cluster.on("node1", CONVERTED).await;
-    recorded(&metrics).await;
+    cluster.wait_recorded().await;
     restore(&["--namespace=shop", "--kind=Queue", "--name=orders", "--before-deletion", &since])
         .exits(0);
     let size = "kubectl -n shop get queues.v1.example.com orders -o jsonpath={.size}";
     assert_eq!(cluster.on("node1", size).await, "7");
-    an_aggregated_api_is_named_and_restored(&cluster, &metrics, backup).await;
+    an_aggregated_api_is_named_and_restored(cluster, backup).await;
+    cluster.follower = None;
+    std::fs::remove_file(cluster.inventory_path().join("rrecover-backup.cfg")).unwrap();
 }
 
 /// An `APIService` of the namespace is created and deleted at once, so only the recorded changes have it.
 async fn an_aggregated_api_is_named_and_restored(
     cluster: &Rehearsal,
-    metrics: &str,
+
     backup: impl Fn(&[&str]) -> Ran,
 ) {
     let brief = "echo '{apiVersion: apiregistration.k8s.io/v1, kind: APIService, metadata: {name: v1.shop.example},
@@ -205,7 +172,7 @@ async fn an_aggregated_api_is_named_and_restored(
                  service: {namespace: shop, name: gone}}}' | kubectl create -f - -o jsonpath={.metadata.resourceVersion} &&
         kubectl delete apiservice v1.shop.example >&2";
     let at = format!("--at={}", cluster.on("node1", brief).await);
-    recorded(metrics).await;
+    cluster.wait_recorded().await;
     backup(&["diff", &at, "--output=json"])
         .exits(0)
         .says(r#""name":"v1.shop.example""#)
@@ -216,7 +183,7 @@ async fn an_aggregated_api_is_named_and_restored(
         .says("--kind APIService --name v1.shop.example");
     backup(&["restore-objects", &at, "--kind=APIService", "--name=v1.shop.example", "--yes"])
         .exits(0);
-    cluster.on("node1", "kubectl get apiservice v1.shop.example").await;
+    cluster.on("node1", "kubectl delete apiservice/v1.shop.example queues.v1.example.com/orders crd/queues.example.com -n shop --wait=false").await;
 }
 
 /// A volume with the policy `Delete` loses its object and its claim, but not its disk. Then it is restored without the

@@ -3,15 +3,7 @@
 
 use crate::cut_off::kill_at;
 use crate::rehearsal::Rehearsal;
-use rrecover::lab::{Kubernetes, Spec};
 
-slow!(
-    the_authority_is_replaced_and_pods_keep_running,
-    runs_that_die_finish_when_they_are_resumed,
-    a_cluster_comes_back_after_its_authority_expired
-);
-
-const ALL: [&str; 5] = ["node1", "node2", "node3", "node4", "node5"];
 const SMALL: [&str; 3] = ["node1", "node2", "node3"];
 
 /// A pod on every node, a token that never expires, and what an administrator had before.
@@ -39,14 +31,14 @@ END
 kubectl rollout status daemonset/everywhere --timeout=120s
 until kubectl get secret lasting -o jsonpath='{.data.token}' | grep .; do sleep 1; done | base64 -d >/root/old-token
 cp /etc/kubernetes/admin.conf /root/old.conf
-cp /etc/kubernetes/ssl/ca.crt /root/old-ca.crt"#;
+cp /etc/kubernetes/pki/ca.crt /root/old-ca.crt"#;
 
 /// Each pod's container with its starts.
 const CONTAINERS: &str = "get pods -o jsonpath='{range .items[*]}{.metadata.name} {.spec.nodeName} \
     {.status.containerStatuses[0].containerID} {.status.containerStatuses[0].restartCount}{\"\\n\"}{end}'";
 
 /// The authority that signs accepts every certificate that others are shown, without any other.
-const VERIFY: &str = r#"cd /etc/kubernetes/ssl
+const VERIFY: &str = r#"cd /etc/kubernetes/pki
 openssl x509 -in ca.crt -out /tmp/signs.crt
 for one in apiserver.crt apiserver-kubelet-client.crt /var/lib/kubelet/pki/kubelet-client-current.pem; do
     [ ! -f "$one" ] || openssl verify -CAfile /tmp/signs.crt "$one" || exit 1
@@ -65,20 +57,10 @@ curl --silent --show-error --output /dev/null --write-out '%{http_code}' --cacer
     --header "Authorization: Bearer $(cat /root/old-token)" "$server/api""#;
 
 impl Rehearsal {
-    async fn with_workloads(tag: &str) -> Self {
-        let whole = Spec::kubernetes("");
-        let kubernetes = whole.kubernetes.clone().map(|one| Kubernetes { workers: 2, ..one });
-        let cluster = Self::with(tag, Spec { kubernetes, ..whole }).await;
-        cluster.wait_ready(&ALL).await.unwrap();
-        cluster.apply_workload("node1").await.unwrap();
-        cluster.on("node1", BEFORE).await;
-        cluster
-    }
-
     /// Everything is signed by the new authority, and a new pod on each node reaches the API.
     async fn trusts_the_new_one(&self, pods: &str) {
-        self.wait_ready(&ALL).await.unwrap();
-        for host in ALL {
+        self.wait_ready(&self.node_names()).await.unwrap();
+        for host in self.node_names() {
             self.on(host, VERIFY).await;
             let pod = format!("{pods}-{host}");
             self.runs_pod("node1", &pod, host).await;
@@ -87,10 +69,13 @@ impl Rehearsal {
     }
 }
 
-async fn the_authority_is_replaced_and_pods_keep_running() {
-    let cluster = Rehearsal::with_workloads("authority").await;
+pub(crate) async fn the_authority_is_replaced_and_pods_keep_running(cluster: &Rehearsal) {
+    cluster.clear().await;
+    cluster.apply_workload("node1").await.unwrap();
+    cluster.on("node1", BEFORE).await;
+    let pods = cluster.node_names().len() + 2;
     let before = cluster.kubectl("node1", CONTAINERS).await.unwrap();
-    assert_eq!(before.lines().count(), 7, "{before}");
+    assert_eq!(before.lines().count(), pods, "{before}");
 
     let replace = ["play", "replace-ca", "--yes"];
     cluster.rrecover(&replace).exits(0).says("VERIFIED");
@@ -117,19 +102,9 @@ async fn the_authority_is_replaced_and_pods_keep_running() {
     assert_eq!(cluster.on("node1", AS_BEFORE).await, "401");
     let after = cluster.kubectl("node1", CONTAINERS).await.unwrap();
     let kept = after.lines().filter(|line| before.contains(line)).count();
-    assert_eq!(kept, 7, "{before}\n{after}");
+    assert_eq!(kept, pods, "{before}\n{after}");
     cluster.rrecover(&retire).exits(0).says("no changes needed");
     cluster.rrecover(&["diagnose"]).exits(0);
-}
-
-/// Two control planes, a worker and the workload.
-async fn small(tag: &str) -> Rehearsal {
-    let whole = Spec::kubernetes("");
-    let kubernetes = whole.kubernetes.clone().map(|one| Kubernetes { control_plane: 2, ..one });
-    let cluster = Rehearsal::with(tag, Spec { etcd: 1, kubernetes, ..whole }).await;
-    cluster.wait_ready(&SMALL).await.unwrap();
-    cluster.apply_workload("node1").await.unwrap();
-    cluster
 }
 
 /// Steps at which runs die, each later than the one before.
@@ -148,14 +123,15 @@ const RETIRING: [&str; 3] = [
     "restart-the-kubelet",
 ];
 
-async fn runs_that_die_finish_when_they_are_resumed() {
-    let cluster = small("authority-killed").await;
+pub(crate) async fn runs_that_die_finish_when_they_are_resumed(cluster: &Rehearsal) {
+    cluster.clear().await;
+    cluster.apply_workload("node1").await.unwrap();
     let before = cluster.kubectl("node1", CONTAINERS).await.unwrap();
     for (play, points) in [("replace-ca", REPLACING.as_slice()), ("retire-ca", &RETIRING)] {
         cluster.rrecover(&["play", play, "--check"]).exits(0);
         let mut what = play;
         for point in points {
-            assert!(kill_at(&cluster, &[what], point), "{play} ended before {point}");
+            assert!(kill_at(cluster, &[what], point), "{play} ended before {point}");
             what = "resume";
         }
         cluster.here(&["resume"]).exits(0).says("VERIFIED");
@@ -171,19 +147,20 @@ async fn runs_that_die_finish_when_they_are_resumed() {
 
 /// Prints the authority's certificate as one that has just expired, with the same key and name.
 const EXPIRED: &str =
-    "cd /etc/kubernetes/ssl && openssl x509 -in ca.crt -signkey ca.key -days 0 | base64 -w 0";
+    "cd /etc/kubernetes/pki && openssl x509 -in ca.crt -signkey ca.key -days 0 | base64 -w 0";
 
 /// Puts it ($1) in place, and lets everything that has read the other one start anew.
-const EXPIRE: &str = r#"old=$(base64 -w 0 /etc/kubernetes/ssl/ca.crt)
+const EXPIRE: &str = r#"old=$(base64 -w 0 /etc/kubernetes/pki/ca.crt)
 for one in /etc/kubernetes/*.conf /root/.kube/config; do
     [ ! -f "$one" ] || sed -i "s#$old#$1#" "$one"
 done
-echo "$1" | base64 -d >/etc/kubernetes/ssl/ca.crt
+echo "$1" | base64 -d >/etc/kubernetes/pki/ca.crt
 systemctl restart kubelet
 pkill 'kube-(api|con|sch)' || true"#;
 
-async fn a_cluster_comes_back_after_its_authority_expired() {
-    let cluster = small("authority-expired").await;
+pub(crate) async fn a_cluster_comes_back_after_its_authority_expired(cluster: &Rehearsal) {
+    cluster.clear().await;
+    cluster.apply_workload("node1").await.unwrap();
     let before = cluster.kubectl("node1", CONTAINERS).await.unwrap();
     let expired = cluster.on("node1", EXPIRED).await;
     for host in SMALL {
@@ -192,8 +169,8 @@ async fn a_cluster_comes_back_after_its_authority_expired() {
     let renew = cluster.rrecover(&["play", "recover-certificates", "--yes"]).exits(3);
     renew.says("rrecover play replace-ca");
     // Between these, a host has the new key and certificates of the old authority.
-    assert!(kill_at(&cluster, &["replace-ca"], "put-the-new-keys-in-place"));
-    assert!(kill_at(&cluster, &["resume"], "reissue-the-certificates"));
+    assert!(kill_at(cluster, &["replace-ca"], "put-the-new-keys-in-place"));
+    assert!(kill_at(cluster, &["resume"], "reissue-the-certificates"));
     cluster.here(&["resume"]).exits(0).says("VERIFIED");
     cluster.wait_ready(&SMALL).await.unwrap();
     assert_eq!(cluster.kubectl("node1", CONTAINERS).await.unwrap(), before);

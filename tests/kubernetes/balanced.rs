@@ -2,18 +2,14 @@
 
 use crate::keys::said;
 use crate::rehearsal::Rehearsal;
-use rrecover::lab::{Fault, Kubernetes, Spec};
+use rrecover::lab::Fault;
 use std::process::Command;
-
-slow!(the_virtual_address_serves_the_old_secret_after_all_are_replaced);
 
 const ALL: [&str; 3] = ["node1", "node2", "node3"];
 
-async fn the_virtual_address_serves_the_old_secret_after_all_are_replaced() {
-    let whole = Spec::stacked("");
-    let kubernetes = whole.kubernetes.clone().map(|one| Kubernetes { workers: 0, ..one });
-    let mut cluster =
-        Rehearsal::with("balanced", Spec { kubernetes, plain_kubeadm: true, ..whole }).await;
+pub(crate) async fn the_virtual_address_serves_the_old_secret_after_all_are_replaced(
+    cluster: &mut Rehearsal,
+) {
     let addresses = ALL.map(|host| cluster.host(host).unwrap().address.clone());
     let shared = format!("{}.200", addresses[0].rsplit_once('.').unwrap().0);
 

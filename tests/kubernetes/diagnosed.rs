@@ -1,10 +1,8 @@
 //! What `diagnose` names: one cluster, broken in one way after another, beside hosts that hang.
 
 use crate::rehearsal::Rehearsal;
-use rrecover::lab::{DataDirectory, Fault, Groups, Kubernetes, Spec};
+use rrecover::lab::{Fault, Groups};
 use std::time::{Duration, Instant};
-
-slow!(each_failure_of_a_cluster_is_named, hosts_that_hang_hide_no_failure);
 
 /// Kubelets are missed after 40 s, and a container that ends is started again after a pause.
 const PATIENCE: Duration = Duration::from_secs(180);
@@ -33,43 +31,38 @@ async fn cut_off(cluster: &Rehearsal, host: &str) {
     }
 }
 
-async fn each_failure_of_a_cluster_is_named() {
-    let mut cluster = Rehearsal::with("diagnosed", Spec::kubernetes("")).await;
-    cluster.wait_ready(&["node1", "node2", "node3", "node4"]).await.unwrap();
+pub(crate) async fn each_failure_of_a_cluster_is_named(cluster: &mut Rehearsal) {
     let whole = cluster.rrecover(&["diagnose"]).exits(0);
     let whole = whole.says("Kubernetes is healthy: 3 of 3 API servers ready");
     whole.says("etcd is healthy: 3 of 3 voters healthy");
 
     cluster.inflict("node3", Fault::CrashApiserver).await.unwrap();
     // It has no log before its first start.
-    let said = until_said(&cluster, "node3", "kube-apiserver exited: ");
+    let said = until_said(cluster, "node3", "kube-apiserver exited: ");
     assert!(said.contains("API server crashes"), "{said}");
     assert!(said.contains("unknown flag"), "{said}");
     assert!(said.contains("2 of 3 API servers ready"), "{said}");
 
     cluster.inflict("node4", Fault::StopKubelet).await.unwrap();
-    until_said(&cluster, "node4", "kubelet is down");
+    until_said(cluster, "node4", "kubelet is down");
     cluster.inflict("node4", Fault::Start).await.unwrap();
 
-    cut_off(&cluster, "node4").await;
-    let said = until_said(&cluster, "node4", "partitioned");
+    cut_off(cluster, "node4").await;
+    let said = until_said(cluster, "node4", "partitioned");
     assert!(said.contains("node4: cannot reach "), "{said}");
     cluster.on("node4", "iptables -F OUTPUT").await;
     cluster.wait_ready(&["node4"]).await.unwrap();
 
     cluster.inflict("node4", Fault::Kill).await.unwrap();
-    let said = until_said(&cluster, "node4", "unreachable");
+    let said = until_said(cluster, "node4", "unreachable");
     assert!(said.contains("node4 is unreachable"), "{said}");
+
+    cluster.inflict("node4", Fault::Start).await.unwrap();
+    cluster.recover(&[]).exits(0).says("3 of 3 API servers ready");
 }
 
 /// All at once, while half of the hosts accept connections and never answer.
-async fn hosts_that_hang_hide_no_failure() {
-    let whole = Spec::kubernetes("");
-    let kubernetes = whole.kubernetes.clone().map(|one| Kubernetes { workers: 2, ..one });
-    let data = DataDirectory::Sized("256m".to_owned());
-    let spec = Spec { kubernetes, spare: 5, data, ..whole };
-    let mut cluster = Rehearsal::with("hanging", spec).await;
-    cluster.wait_ready(&["node1", "node2", "node3", "node4", "node5"]).await.unwrap();
+pub(crate) async fn hosts_that_hang_hide_no_failure(cluster: &mut Rehearsal) {
     let spares = ["node6", "node7", "node8", "node9", "node10"];
     let groups = cluster.groups().clone();
     let kube_node = groups.kube_node.iter().cloned().chain(spares.map(str::to_owned)).collect();
@@ -82,13 +75,13 @@ async fn hosts_that_hang_hide_no_failure() {
     cluster.inflict("node3", Fault::WipeData).await.unwrap();
     cluster.inflict("node4", Fault::FillDisk).await.unwrap();
     cluster.inflict("node5", Fault::Kill).await.unwrap();
-    until_said(&cluster, "node2", "API server crashes");
-    let said = until_said(&cluster, "node5", "unreachable");
+    until_said(cluster, "node2", "API server crashes");
+    let said = until_said(cluster, "node5", "unreachable");
     for (host, words) in [("node3", "storage lost"), ("node4", "disk full")] {
         let named = |line: &str| line.starts_with(host) && line.contains(words);
         assert!(said.lines().any(named), "no `{words}` of {host} in\n{said}");
     }
     cluster.inflict("node5", Fault::Start).await.unwrap();
-    cut_off(&cluster, "node5").await;
-    until_said(&cluster, "node5", "partitioned");
+    cut_off(cluster, "node5").await;
+    until_said(cluster, "node5", "partitioned");
 }

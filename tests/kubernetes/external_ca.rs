@@ -3,10 +3,7 @@
 use crate::keys::said;
 use crate::recovered::planes;
 use crate::rehearsal::Rehearsal;
-use rrecover::lab::{Kubernetes, Spec};
 use std::process::Command;
-
-slow!(a_control_plane_joins_with_certificates_that_were_signed_elsewhere);
 
 /// The CAs below kubeadm's certificate directory.
 const CAS: [&str; 3] = ["ca", "front-proxy-ca", "etcd/ca"];
@@ -14,19 +11,17 @@ const SIGN: &str = r#"set -e; for request in *.csr; do
     case $request in *etcd*) ca=etcd-ca ;; *front-proxy*) ca=front-proxy-ca ;; *) ca=ca ;; esac
     openssl x509 -req -in "$request" -CA $ca.pem -days 365 -copy_extensions copy -out "${request%.csr}.crt"; done"#;
 
-async fn a_control_plane_joins_with_certificates_that_were_signed_elsewhere() {
-    let whole = Spec::stacked("");
-    let kubernetes =
-        whole.kubernetes.clone().map(|one| Kubernetes { control_plane: 1, workers: 0, ..one });
-    let spec = Spec { kubernetes, plain_kubeadm: true, spare: 1, ..whole };
-    let mut cluster = Rehearsal::with("external-ca", spec).await;
+pub(crate) async fn a_control_plane_joins_with_certificates_that_were_signed_elsewhere(
+    cluster: &mut Rehearsal,
+) {
+    assert_eq!(cluster.add().await.unwrap(), "node2");
     let requests = tempfile::tempdir().unwrap();
     for ca in CAS {
         let pair = format!("cd /etc/kubernetes/pki; cat {ca}.crt {ca}.key; rm {ca}.key");
         let file = requests.path().join(format!("{}.pem", ca.replace('/', "-")));
         std::fs::write(file, cluster.on("node1", &pair).await).unwrap();
     }
-    planes(&mut cluster, &["node1", "node2"], &[]);
+    planes(cluster, &["node1", "node2"], &[]);
     let directory = format!("kube_signing_dir={}", requests.path().display());
     let add = ["play", "add-control-plane", "--yes", "-e", &directory];
     cluster.rrecover(&add[..3]).exits(3).says("-e kube_signing_dir=DIRECTORY");

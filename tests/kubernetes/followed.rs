@@ -1,11 +1,10 @@
 //! etcd's members come and go by themselves, and whoever counts on them and on API servers follows.
 
 use crate::rehearsal::{Ran, Rehearsal};
-use rrecover::lab::{Groups, Kubernetes, Spec};
-
-slow!(whoever_counts_on_others_follows_them);
+use rrecover::lab::Groups;
 
 const NOTHING: &str = "no changes needed";
+const UIDS: &str = "get nodes -o jsonpath='{.items[*].metadata.uid}'";
 
 impl Rehearsal {
     /// Plays twice: the first run changes and verifies, the second finds nothing to do.
@@ -50,13 +49,8 @@ impl Rehearsal {
     }
 }
 
-async fn whoever_counts_on_others_follows_them() {
-    let whole = Spec::kubernetes("");
-    let kubernetes = whole.kubernetes.clone().map(|one| Kubernetes { control_plane: 2, ..one });
-    let mut cluster = Rehearsal::with("followed", Spec { kubernetes, spare: 1, ..whole }).await;
-    cluster.wait_ready(&["node1", "node2", "node3"]).await.unwrap();
-    let uids = "get nodes -o jsonpath='{.items[*].metadata.uid}'";
-    let nodes = cluster.kubectl("node1", uids).await.unwrap();
+pub(crate) async fn whoever_counts_on_others_follows_them(cluster: &mut Rehearsal) {
+    let nodes = cluster.kubectl("node1", UIDS).await.unwrap();
     cluster.rrecover(&["play", "facts"]).exits(0).says("Debian 12");
 
     // Somebody wrote old servers into the files of a worker and of a control plane.
@@ -102,20 +96,22 @@ async fn whoever_counts_on_others_follows_them() {
     cluster.etcdctl("node1", &update).await.unwrap();
     cluster.play_twice(&["repair-peer-urls"]);
     cluster.assert_members(&["node1", "node2", "node4"]).await;
+    assert_eq!(cluster.kubectl("node1", UIDS).await.unwrap(), nodes);
+}
 
+pub(crate) async fn the_second_control_plane_becomes_the_first(cluster: &Rehearsal) {
+    let nodes = cluster.kubectl("node1", UIDS).await.unwrap();
     let first = ["play", "promote-first-control-plane", "-v", "--yes", "-e", "node=node2"];
     cluster.rrecover(&first).exits(0).says("move node2 to the top");
     let info = "get configmap cluster-info -n kube-public -o yaml";
     let info = cluster.kubectl("node1", info).await.unwrap();
     assert!(info.contains(&cluster.host("node2").unwrap().address), "{info}");
     cluster.rrecover(&first).exits(0).says("changed=0");
-    assert_eq!(cluster.kubectl("node1", uids).await.unwrap(), nodes);
-
-    install_next_worker(&mut cluster).await;
+    assert_eq!(cluster.kubectl("node1", UIDS).await.unwrap(), nodes);
 }
 
-/// A playbook of the operator's does it, and touches nobody else.
-async fn install_next_worker(cluster: &mut Rehearsal) {
+/// It touches no other host.
+pub(crate) async fn a_playbook_of_the_operator_installs_a_worker(cluster: &mut Rehearsal) {
     let worker = cluster.add().await.unwrap();
     let groups = cluster.groups().clone();
     let kube_node = [groups.kube_node.clone(), vec![worker.clone()]].concat();

@@ -5,26 +5,9 @@ use crate::crash_matrix::{CrashMatrix, kill_at_every_record};
 use crate::cut_off::start_until_step;
 use crate::escalation::Become;
 use crate::rehearsal::Rehearsal;
-use rrecover::lab::{Fault, Kubernetes, Spec};
+use rrecover::lab::Fault;
 
-slow!(
-    killed_while_a_worker_leaves_and_joins,
-    a_join_is_finished_that_was_cut_off_within_its_task,
-    killed_while_a_control_plane_leaves_and_is_recovered,
-    killed_while_the_survivor_serves_first,
-    killed_while_a_cluster_comes_back_from_its_backup_alone
-);
-
-/// A cluster with so many control planes, each with a member, and so many workers.
-pub(crate) fn spec(control_plane: usize, workers: usize) -> Spec {
-    let whole = Spec::kubernetes("");
-    let kubernetes =
-        whole.kubernetes.clone().map(|one| Kubernetes { control_plane, workers, ..one });
-    Spec { etcd: control_plane, kubernetes, ..whole }
-}
-
-async fn killed_while_a_worker_leaves_and_joins() {
-    let mut cluster = Rehearsal::with("killed", spec(1, 2)).await;
+pub(crate) async fn killed_while_a_worker_leaves_and_joins(cluster: &mut Rehearsal) {
     let all = ["node1", "node2", "node3"];
     cluster.wait_ready(&all).await.unwrap();
     cluster.kubectl("node1", "create secret generic before --from-literal=a=b").await.unwrap();
@@ -33,11 +16,11 @@ async fn killed_while_a_worker_leaves_and_joins() {
     let (mut joins, mut leaves) = (CrashMatrix::default(), CrashMatrix::default());
     while !(joins.is_done() && leaves.is_done()) {
         cluster.inflict("node3", Fault::Replace).await.unwrap();
-        joins.pass(&cluster, &cluster, &["scale", "--limit=node3", "-enode_images=all"]).await;
+        joins.pass(cluster, cluster, &["scale", "--limit=node3", "-enode_images=all"]).await;
         cluster.wait_ready(&all).await.unwrap();
         cluster.runs_pod("node1", "joined", "node3").await;
         leaves
-            .pass(&cluster, &cluster, &["remove-node", "-enode=node3", "-edrain_grace_period=1"])
+            .pass(cluster, cluster, &["remove-node", "-enode=node3", "-edrain_grace_period=1"])
             .await;
         assert_eq!(cluster.nodes("node1").await, all[..2]);
     }
@@ -45,9 +28,7 @@ async fn killed_while_a_worker_leaves_and_joins() {
 }
 
 /// These moments lie within one task, where the matrix meets them only by chance.
-async fn a_join_is_finished_that_was_cut_off_within_its_task() {
-    let mut cluster = Rehearsal::with("killed-join", spec(1, 2)).await;
-    cluster.wait_ready(&["node1", "node2", "node3"]).await.unwrap();
+pub(crate) async fn a_join_is_finished_that_was_cut_off_within_its_task(cluster: &mut Rehearsal) {
     let scale = ["play", "scale", "--yes", "--limit=node3"];
 
     // The kubelet was stopped to be led to its API proxy, and is not started yet.
@@ -61,7 +42,7 @@ async fn a_join_is_finished_that_was_cut_off_within_its_task() {
     // kubeadm outlives the run that started it.
     cluster.remove("node3").exits(0);
     cluster.inflict("node3", Fault::Replace).await.unwrap();
-    let mut run = start_until_step(&cluster, &["scale", "--limit=node3"], "run-kubeadm-join");
+    let mut run = start_until_step(cluster, &["scale", "--limit=node3"], "run-kubeadm-join");
     cluster.on("node3", "until pkill -STOP -f '^kubeadm join'; do :; done").await;
     run.kill().unwrap();
     run.wait().unwrap();
@@ -71,28 +52,26 @@ async fn a_join_is_finished_that_was_cut_off_within_its_task() {
     cluster.on("node3", "! pgrep -x kubeadm && systemctl is-active kubelet").await;
 }
 
-async fn killed_while_a_control_plane_leaves_and_is_recovered() {
-    let mut cluster = Rehearsal::with("killed-plane", spec(2, 1)).await;
+pub(crate) async fn killed_while_a_control_plane_leaves_and_is_recovered(cluster: &mut Rehearsal) {
     let all = ["node1", "node2", "node3"];
     cluster.wait_ready(&all).await.unwrap();
     cluster.kubectl("node1", "create secret generic before --from-literal=a=b").await.unwrap();
     let members = async |cluster: &Rehearsal| {
         cluster.etcdctl("node1", "member list").await.unwrap().lines().count()
     };
-    kill_at_every_record(&cluster, &["remove-node", "-enode=node2", "-edrain_grace_period=1"]);
+    kill_at_every_record(cluster, &["remove-node", "-enode=node2", "-edrain_grace_period=1"]);
     assert_eq!(cluster.nodes("node1").await, ["node1", "node3"]);
-    assert_eq!(members(&cluster).await, 1);
+    assert_eq!(members(cluster).await, 1);
 
     cluster.inflict("node2", Fault::Replace).await.unwrap();
-    kill_at_every_record(&cluster, &["recover-control-plane"]);
+    kill_at_every_record(cluster, &["recover-control-plane"]);
     cluster.wait_ready(&all).await.unwrap();
-    assert_eq!(members(&cluster).await, 2);
+    assert_eq!(members(cluster).await, 2);
     cluster.kubectl("node2", "get secret before").await.unwrap();
 }
 
 /// Two of three control planes are new. Each host has another way to become root.
-async fn killed_while_the_survivor_serves_first() {
-    let mut cluster = Rehearsal::with("killed-quorum", spec(3, 0)).await;
+pub(crate) async fn killed_while_the_survivor_serves_first(cluster: &mut Rehearsal) {
     let all = ["node1", "node2", "node3"];
     cluster.wait_ready(&all).await.unwrap();
     cluster.kubectl("node1", "create secret generic before --from-literal=a=b").await.unwrap();
@@ -100,9 +79,9 @@ async fn killed_while_the_survivor_serves_first() {
         cluster.inflict(host, Fault::Replace).await.unwrap();
     }
     for (host, method) in all.into_iter().zip([Become::Requiretty, Become::Su, Become::Doas]) {
-        method.set_up(&cluster, host).await;
+        method.set_up(cluster, host).await;
     }
-    kill_at_every_record(&cluster, &["recover-control-plane"]);
+    kill_at_every_record(cluster, &["recover-control-plane"]);
     cluster.wait_ready(&all).await.unwrap();
     let members = cluster.etcdctl("node1", "member list").await.unwrap();
     assert_eq!(members.lines().filter(|line| line.ends_with("false")).count(), 3, "{members}");
@@ -112,9 +91,11 @@ async fn killed_while_the_survivor_serves_first() {
     cluster.recover(&[]).exits(0).says("no changes needed");
 }
 
-async fn killed_while_a_cluster_comes_back_from_its_backup_alone() {
+pub(crate) async fn killed_while_a_cluster_comes_back_from_its_backup_alone(
+    cluster: &mut Rehearsal,
+) {
     let bootstrap = |cluster: &Rehearsal, backup: &str| {
         kill_at_every_record(cluster, &["bootstrap-from-backup", "-e", backup]);
     };
-    lose_all("killed-bootstrap", Spec::kubernetes(""), bootstrap).await;
+    lose_all(cluster, bootstrap).await;
 }

@@ -61,7 +61,7 @@ async fn story(number: u8, spec: Spec, hardened: bool) {
     cluster.remove("node4").exits(0).says("VERIFIED");
     cluster.forget(&["node4"]);
 
-    let (_store, backup) = back_up(&cluster);
+    let (_store, backup) = back_up(&cluster, "etcd,control-plane,programs");
     for host in CONTROL_PLANES {
         cluster.replace(host).await.unwrap();
     }

@@ -2,11 +2,8 @@
 //! applications need. The hardening, the timer and the DNS pods are stand-ins, laid out as Kubespray lays them out.
 
 use crate::cut_off::{last_words, start_until_step};
-use crate::killed::spec;
 use crate::rehearsal::Rehearsal;
 use rrecover::lab::Groups;
-
-slow!(a_new_control_plane_is_like_its_hardened_peer_and_broken_dns_is_not_verified);
 
 /// The admission configuration is mounted over `/etc/kubernetes`, and names another file there.
 const HARDEN: &str = r#"set -e
@@ -66,9 +63,9 @@ END
 kubectl -n kube-system rollout status deployment/coredns --timeout=120s
 kubectl -n kube-system create configmap kube-proxy --from-literal="kubeconfig.conf=    server: https://$1:6443""#;
 
-async fn a_new_control_plane_is_like_its_hardened_peer_and_broken_dns_is_not_verified() {
-    let mut cluster = Rehearsal::with("peers", spec(1, 1)).await;
-    cluster.wait_ready(&["node1", "node2"]).await.unwrap();
+pub(crate) async fn a_new_control_plane_is_like_its_hardened_peer_and_broken_dns_is_not_verified(
+    cluster: &mut Rehearsal,
+) {
     cluster.on("node1", HARDEN).await;
     let first = cluster.host("node1").unwrap().address.clone();
     cluster.on("node1", &format!("set -e -- {first}\n{COMPONENTS}")).await;
@@ -89,12 +86,12 @@ async fn a_new_control_plane_is_like_its_hardened_peer_and_broken_dns_is_not_ver
     cluster.rrecover(&["diagnose"]).says("node3: lacks k8s-certs-renew.timer, which node1 has");
 
     // DNS breaks while the first control plane is removed.
-    let mut run = start_until_step(&cluster, &["remove-node", "-enode=node1"], "drain");
+    let mut run = start_until_step(cluster, &["remove-node", "-enode=node1"], "drain");
     let scale = "--namespace kube-system scale deployment/coredns --replicas=0";
     cluster.kubectl("node3", scale).await.unwrap();
-    assert_eq!(run.wait().unwrap().code(), Some(6), "{}", last_words(&cluster));
+    assert_eq!(run.wait().unwrap().code(), Some(6), "{}", last_words(cluster));
     let outage = "Deployment kube-system/coredns has 0 of 1 pods ready";
-    assert!(last_words(&cluster).contains(outage), "{}", last_words(&cluster));
+    assert!(last_words(cluster).contains(outage), "{}", last_words(cluster));
     let proxy = "--namespace kube-system get configmap kube-proxy -o jsonpath='{.data}'";
     let successor = format!("https://{}:6443", cluster.host("node3").unwrap().address);
     assert!(cluster.kubectl("node3", proxy).await.unwrap().contains(&successor));

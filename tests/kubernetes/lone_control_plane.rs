@@ -1,16 +1,8 @@
 //! The only API server has lost its etcd, and its kubelet has no other to ask.
 
 use crate::rehearsal::Rehearsal;
-use rrecover::lab::{Kubernetes, Spec};
 
-slow!(its_api_server_gets_another_etcd);
-
-async fn its_api_server_gets_another_etcd() {
-    let kubernetes =
-        Kubernetes { control_plane: 1, workers: 0, stacked_etcd: false, haproxy: false };
-    let spec = Spec { kubernetes: Some(kubernetes), etcd: 1, ..Spec::kubernetes("") };
-    let cluster = Rehearsal::with("lone-plane", spec).await;
-    cluster.wait_ready(&["node1"]).await.unwrap();
+pub(crate) async fn its_api_server_gets_another_etcd(cluster: &Rehearsal) {
     let manifest = "/etc/kubernetes/manifests/kube-apiserver.yaml";
     let old = cluster.on("node1", "pgrep -x kube-apiserver").await;
     cluster.on("node1", &format!("sed -i '/--etcd-servers=/s/2379/9999/' {manifest}")).await;

@@ -2,15 +2,12 @@
 
 use crate::cut_off::kill_at;
 use crate::rehearsal::Rehearsal;
-use rrecover::lab::{Fault, Groups, Kubernetes, Spec};
+use rrecover::lab::{Fault, Groups};
 
-slow!(a_worker_gets_an_api_proxy_although_no_other_worker_is_left);
-
-async fn a_worker_gets_an_api_proxy_although_no_other_worker_is_left() {
-    let whole = Spec::kubernetes("");
-    let kubernetes = whole.kubernetes.clone().map(|one| Kubernetes { control_plane: 1, ..one });
-    let mut cluster = Rehearsal::with("lone", Spec { kubernetes, etcd: 1, ..whole }).await;
-    cluster.wait_ready(&["node1", "node2"]).await.unwrap();
+pub(crate) async fn a_worker_gets_an_api_proxy_although_no_other_worker_is_left(
+    cluster: &mut Rehearsal,
+) {
+    cluster.clear().await;
     let image = cluster.keep_proxy_image("node1", "node2");
     cluster.inflict("node2", Fault::Kill).await.unwrap();
     cluster.remove("node2").exits(0).says("VERIFIED");
@@ -28,7 +25,7 @@ async fn a_worker_gets_an_api_proxy_although_no_other_worker_is_left() {
     ]
     .concat();
     // The proxy runs by then, and nobody asks it yet.
-    assert!(kill_at(&cluster, &scale, "let-its-kubelet-ask-the-proxy"));
+    assert!(kill_at(cluster, &scale, "let-its-kubelet-ask-the-proxy"));
     cluster.here(&["resume"]).exits(0).says("VERIFIED");
 
     cluster

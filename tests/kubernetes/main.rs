@@ -1,4 +1,6 @@
 //! Real Kubernetes clusters, really broken, looked at and changed by the real binary.
+//!
+//! `stories.rs` lists the tests; most other files have their steps.
 #![expect(clippy::unwrap_used, clippy::panic, reason = "a test says what failed by failing")]
 
 #[macro_use]
@@ -26,6 +28,9 @@ mod crash_matrix;
 #[path = "../support/witness.rs"]
 mod witness;
 
+#[macro_use]
+mod story;
+
 mod application;
 mod authority;
 mod balanced;
@@ -34,11 +39,13 @@ mod diagnosed;
 mod external_ca;
 mod faults;
 mod followed;
+mod grown;
 mod killed;
 mod kubespray;
 mod like_peers;
 mod lone_control_plane;
 mod lone_worker;
+mod maintained;
 mod moved;
 mod networked;
 mod openshift;
@@ -54,5 +61,7 @@ mod sandbox;
 mod scaled;
 mod scheduled;
 mod stacked;
+mod stories;
 mod tidied;
 mod undone;
+mod worst_day;

@@ -2,17 +2,8 @@
 
 use crate::cut_off::{Operator, kill_at};
 use crate::rehearsal::{Ran, Rehearsal};
-use rrecover::lab::Spec;
 use std::path::PathBuf;
 use std::process::Command;
-
-slow!(
-    three_control_planes_move_to_new_addresses,
-    control_planes_move_with_the_etcd_of_kubeadm,
-    a_cluster_comes_back_that_was_moved_already
-);
-
-const HOSTS: [&str; 4] = ["node1", "node2", "node3", "node4"];
 
 /// What may name an address on a host, of Kubernetes and of etcd. Certificates are printed.
 const NAMED: &str = r"cd /etc && grep -rIhE 'https?://|[0-9]+[.][0-9]' kubernetes etcd.env nginx /var/lib/kubelet/*.yaml \
@@ -22,7 +13,7 @@ find kubernetes ssl/etcd /var/lib/kubelet/pki \( -name '*.crt' -o -name '*.pem' 
 done";
 
 /// A stand-in for a network plugin: each pod keeps the address that its node had when it started.
-const AGENT: &str = r#"kubectl -n kube-system apply -f - <<'END'
+const AGENT: &str = r#"kubectl -n kube-system apply -f - <<END
 apiVersion: apps/v1
 kind: DaemonSet
 metadata: {name: agent}
@@ -32,7 +23,7 @@ spec:
     metadata: {labels: {app: agent}}
     spec:
       hostNetwork: true
-      nodeSelector: {kubernetes.io/hostname: node4}
+      nodeSelector: {kubernetes.io/hostname: $worker}
       terminationGracePeriodSeconds: 1
       containers:
       - name: agent
@@ -44,12 +35,12 @@ END
 kubectl -n kube-system rollout status daemonset/agent --timeout=120s"#;
 
 /// The cluster with an inventory of its new addresses.
-pub(crate) struct Moving {
-    pub(crate) cluster: Rehearsal,
+pub(crate) struct Moving<'a> {
+    cluster: &'a Rehearsal,
     directory: tempfile::TempDir,
 }
 
-impl Operator for Moving {
+impl Operator for Moving<'_> {
     fn command(&self, arguments: &[&str]) -> Command {
         self.cluster.command(arguments)
     }
@@ -63,17 +54,17 @@ impl Operator for Moving {
     }
 }
 
-impl Moving {
+impl<'a> Moving<'a> {
     /// Gives each host a second address, and writes all of them into a copy of the inventory.
-    pub(crate) async fn new(cluster: Rehearsal) -> Self {
+    pub(crate) async fn new(cluster: &'a Rehearsal) -> Self {
         let directory = tempfile::tempdir().unwrap();
         let (from, to) = (cluster.directory().display(), directory.path().display());
         let mut script = format!(
             "cp -r {from}/inventory {from}/known_hosts {to}/\n\
              sed -i 's#{from}/known_hosts#{to}/known_hosts#' {to}/inventory/group_vars/all/all.yml\n"
         );
-        for host in nodes(&cluster) {
-            let (old, new) = addresses(&cluster, host);
+        for host in cluster.node_names() {
+            let (old, new) = addresses(cluster, host);
             cluster.on(host, &format!("ip address add {new}/24 dev eth0")).await;
             script += &format!(
                 "sed -i 's/{}\\b/{new}/g' {to}/inventory/inventory.ini {to}/known_hosts\n",
@@ -94,8 +85,8 @@ impl Moving {
 
     /// Takes the old addresses off the hosts. The kernel drops the second address of a network with the first.
     pub(crate) async fn take_off(&self) {
-        for host in nodes(&self.cluster) {
-            let (old, new) = addresses(&self.cluster, host);
+        for host in self.cluster.node_names() {
+            let (old, new) = addresses(self.cluster, host);
             let script = format!(
                 "gateway=$(ip route | sed -n 's/^default via //p')
                  ip address del {old}/24 dev eth0
@@ -108,7 +99,7 @@ impl Moving {
 
     /// Fails where a host or the cluster still names an old address.
     async fn assert_moved(&self) {
-        let cluster = &self.cluster;
+        let cluster = self.cluster;
         let members = cluster.etcdctl("node1", "member list").await.unwrap();
         let nodes = cluster.kubectl("node1", "get nodes -o wide").await.unwrap();
         let maps = "get configmaps,endpoints -A -o yaml";
@@ -116,10 +107,10 @@ impl Moving {
         let agent = "-n kube-system exec daemonset/agent -- /bin/busybox env";
         let agent = cluster.kubectl("node1", agent).await.unwrap();
         let mut named = vec![members.clone(), nodes.clone(), maps, agent];
-        for host in HOSTS {
+        for host in cluster.node_names() {
             named.push(cluster.on(host, NAMED).await);
         }
-        for host in HOSTS {
+        for host in cluster.node_names() {
             let (old, new) = addresses(cluster, host);
             for text in &named {
                 let is_old = |line: &&str| {
@@ -130,7 +121,7 @@ impl Moving {
             }
             assert!(nodes.contains(&new), "{nodes}");
             assert!(
-                host == "node4" || members.contains(&format!("https://{new}:2380")),
+                host == cluster.worker() || members.contains(&format!("https://{new}:2380")),
                 "{members}"
             );
         }
@@ -138,15 +129,18 @@ impl Moving {
 
     /// Fails unless all are well, and a new pod reaches an API server, which reaches its kubelet.
     async fn assert_works(&self) {
-        let cluster = &self.cluster;
-        cluster.wait_ready(&HOSTS).await.unwrap();
-        for host in &HOSTS[..3] {
+        let cluster = self.cluster;
+        let control_planes = &cluster.groups().kube_control_plane;
+        let [middle, last] =
+            [&control_planes[control_planes.len() / 2], control_planes.last().unwrap()];
+        cluster.wait_ready(&cluster.node_names()).await.unwrap();
+        for host in control_planes {
             cluster.etcdctl(host, "endpoint health").await.unwrap();
             cluster.on(host, "kubectl get --raw /readyz").await;
         }
         let word = "get secret kept -o jsonpath='{.data.word}'";
-        assert_eq!(cluster.kubectl("node2", word).await.unwrap(), "c3dvcmRmaXNo");
-        let (_, api) = addresses(cluster, "node2");
+        assert_eq!(cluster.kubectl(middle, word).await.unwrap(), "c3dvcmRmaXNo");
+        let (_, api) = addresses(cluster, middle);
         let run = format!(
             "run caller --image=docker.io/library/busybox:1.35.0 --image-pull-policy=IfNotPresent --restart=Never \
              --command -- /bin/busybox sh -c 'busybox nc -w 5 {api} 6443 </dev/null && busybox echo reached'"
@@ -154,12 +148,8 @@ impl Moving {
         cluster.kubectl("node1", &run).await.unwrap();
         let wait = "wait pod/caller --for=jsonpath='{.status.phase}'=Succeeded --timeout=120s";
         cluster.kubectl("node1", wait).await.unwrap();
-        assert_eq!(cluster.kubectl("node3", "logs caller").await.unwrap().trim(), "reached");
+        assert_eq!(cluster.kubectl(last, "logs caller").await.unwrap().trim(), "reached");
     }
-}
-
-fn nodes(cluster: &Rehearsal) -> Vec<&'static str> {
-    HOSTS.into_iter().filter(|host| cluster.host(host).is_ok()).collect()
 }
 
 /// The address that a host has in the lab, and another one that Docker gives to nobody.
@@ -170,24 +160,21 @@ fn addresses(cluster: &Rehearsal, host: &str) -> (String, String) {
     (old, new)
 }
 
-async fn three_control_planes_move_to_new_addresses() {
-    moves(Rehearsal::with("moved", Spec::kubernetes("")).await).await;
-}
-
-async fn control_planes_move_with_the_etcd_of_kubeadm() {
-    moves(Rehearsal::with("moved-stacked", Spec::stacked("")).await).await;
+/// Creates what has to survive the move, and gives the hosts their new addresses.
+async fn prepare(cluster: &Rehearsal) -> Moving<'_> {
+    cluster
+        .kubectl("node1", "create secret generic kept --from-literal=word=swordfish")
+        .await
+        .unwrap();
+    cluster.on("node1", &format!("worker={}\n{AGENT}", cluster.worker())).await;
+    Moving::new(cluster).await
 }
 
 /// Nobody was asked: the machines came up in another network, and etcd's members don't find each other.
-async fn a_cluster_comes_back_that_was_moved_already() {
-    let cluster = Rehearsal::with("stranded", Spec::kubernetes("")).await;
-    cluster.wait_ready(&HOSTS).await.unwrap();
-    let secret = "create secret generic kept --from-literal=word=swordfish";
-    cluster.kubectl("node1", secret).await.unwrap();
-    cluster.on("node1", AGENT).await;
-    let moving = Moving::new(cluster).await;
+pub(crate) async fn a_cluster_comes_back_that_was_moved_already(cluster: &Rehearsal) {
+    let moving = prepare(cluster).await;
     moving.take_off().await;
-    for host in HOSTS {
+    for host in cluster.node_names() {
         let restart = "systemctl --no-block restart kubelet etcd; pkill kube-apiserver; true";
         moving.cluster.on(host, restart).await;
     }
@@ -198,13 +185,8 @@ async fn a_cluster_comes_back_that_was_moved_already() {
 }
 
 /// The first run is killed when a member listens at its new address, and nobody knows.
-async fn moves(cluster: Rehearsal) {
-    cluster.wait_ready(&HOSTS).await.unwrap();
-    let secret = "create secret generic kept --from-literal=word=swordfish";
-    cluster.kubectl("node1", secret).await.unwrap();
-    cluster.on("node1", AGENT).await;
-    let moving = Moving::new(cluster).await;
-
+pub(crate) async fn all_hosts_move_to_new_addresses(cluster: &Rehearsal) {
+    let moving = prepare(cluster).await;
     assert!(kill_at(&moving, &["change-addresses"], "change-the-peer-url"));
     moving.play(&[]).exits(0).says("VERIFIED").says("can be taken off the hosts now");
     moving.take_off().await;

@@ -1,18 +1,9 @@
 //! Applications keep working, on a cluster with kube-proxy, Flannel, CoreDNS and metrics-server.
 
-use crate::killed::spec;
 use crate::moved::Moving;
 use crate::recovered::planes;
 use crate::rehearsal::Rehearsal;
-use rrecover::lab::{Fault, Spec};
-
-slow!(
-    calls_continue_while_a_control_plane_is_replaced,
-    calls_recover_when_a_dns_pod_is_lost_with_a_control_plane,
-    calls_continue_while_the_ca_is_replaced,
-    calls_continue_while_addresses_change,
-    a_run_that_breaks_dns_is_not_verified
-);
+use rrecover::lab::Fault;
 
 /// Starts a server on the node $1, and on the node $2 a client that calls it by name and logs each result.
 const START: &str = r#"set -e
@@ -29,14 +20,13 @@ kubectl create -f - <<END
 END
 timeout 180 sh -c 'until kubectl logs client | grep answered; do sleep 1; done'"#;
 
-/// Runs one DNS pod on the node $1, and the other on node3.
+/// Runs one DNS pod on node2, and the other on node3.
 const PLACE_DNS: &str = r#"set -e
-kubectl label node "$1" node3 dns=here
+kubectl label node node2 node3 dns=here
 kubectl -n kube-system patch deployment coredns --patch 'spec: {template: {spec: {nodeSelector: {dns: here}, affinity:
   {podAntiAffinity: {requiredDuringSchedulingIgnoredDuringExecution: [{topologyKey: kubernetes.io/hostname,
    labelSelector: {}, matchLabelKeys: [pod-template-hash]}]}}}}}'
-kubectl -n kube-system rollout status deployment coredns --timeout=180s
-kubectl label node node2 dns=here"#;
+kubectl -n kube-system rollout status deployment coredns --timeout=180s"#;
 
 /// A Service that is created now answers only if kube-proxy and CoreDNS still watch the API.
 const NEW_SERVICE: &str = r#"set -e
@@ -77,12 +67,12 @@ struct Client {
 }
 
 impl Client {
-    /// Boots a cluster with one worker, which gets the client. The last control plane gets the server.
-    async fn boot(tag: &str, control_planes: usize) -> (Rehearsal, Self) {
-        let cluster = Rehearsal::with(tag, Spec { addons: true, ..spec(control_planes, 1) }).await;
-        let host = format!("node{control_planes}");
-        cluster.on(&host, &format!("set -- {host} node{}\n{START}", control_planes + 1)).await;
-        (cluster, Self { host, reported: 0 })
+    /// Begins to count the calls, as the control plane `host` shows them.
+    async fn watch(cluster: &Rehearsal, host: &str) -> Self {
+        Self {
+            host: host.to_owned(),
+            reported: cluster.on(host, "kubectl logs client").await.lines().count(),
+        }
     }
 
     /// Asserts that Services and metrics work. Prints the calls since the last report, and returns how many failed.
@@ -98,70 +88,85 @@ impl Client {
     }
 }
 
-async fn calls_continue_while_a_control_plane_is_replaced() {
-    assert_eq!(Box::pin(replace_first_control_plane("node2")).await, 0);
+/// The worker gets the client, and the last control plane the server.
+pub(crate) async fn a_client_calls_a_service(cluster: &Rehearsal) {
+    let host = cluster.groups().kube_control_plane.last().unwrap();
+    cluster.on(host, &format!("set -- {host} {}\n{START}", cluster.worker())).await;
+}
+
+pub(crate) async fn calls_continue_while_a_control_plane_is_replaced(cluster: &mut Rehearsal) {
+    cluster.on("node3", PLACE_DNS).await;
+    assert_eq!(replace_first_control_plane(cluster).await, 0);
 }
 
 /// Without an API server, kube-proxy keeps sending queries to that pod.
-async fn calls_recover_when_a_dns_pod_is_lost_with_a_control_plane() {
-    Box::pin(replace_first_control_plane("node1")).await;
+pub(crate) async fn calls_recover_when_a_dns_pod_is_lost_with_a_control_plane(
+    cluster: &mut Rehearsal,
+) {
+    cluster.on("node2", "pgrep -x coredns && kubectl label node node5 dns=here").await;
+    replace_first_control_plane(cluster).await;
 }
 
-/// kubeadm has given kube-proxy the address of that host. Returns how many calls failed.
-async fn replace_first_control_plane(dns_node: &str) -> usize {
-    let (mut cluster, mut client) = Client::boot(&format!("net-lost-{dns_node}"), 3).await;
-    cluster.on("node3", &format!("set -- {dns_node}\n{PLACE_DNS}")).await;
-    client.report(&cluster, "before").await;
-    cluster.inflict("node1", Fault::Kill).await.unwrap();
+/// kube-proxy has the address of that host. Returns how many calls failed.
+async fn replace_first_control_plane(cluster: &mut Rehearsal) -> usize {
+    let [first, second, third]: &[String; 3] =
+        &cluster.groups().kube_control_plane.clone().try_into().unwrap();
+    let mut client = Client::watch(cluster, "node3").await;
+    client.report(cluster, "before").await;
+    cluster.inflict(first, Fault::Kill).await.unwrap();
     cluster
-        .on("node3", "kubectl wait node/node1 --for=condition=Ready=Unknown --timeout=180s")
+        .on(
+            "node3",
+            &format!("kubectl wait node/{first} --for=condition=Ready=Unknown --timeout=180s"),
+        )
         .await;
     cluster.rrecover(&["diagnose"]).says("ConfigMap kube-system/kube-proxy still points");
-    assert_eq!(cluster.add().await.unwrap(), "node5");
-    planes(&mut cluster, &["node2", "node3", "node5"], &["node1"]);
+    let new = &cluster.add().await.unwrap();
+    planes(cluster, &[second, third, new], &[first]);
     cluster.recover(&["-enode_images=all"]).exits(0).says("VERIFIED");
-    let failed = client.report(&cluster, "recover-control-plane").await;
+    let failed = client.report(cluster, "recover-control-plane").await;
     let call =
         "curl --silent --max-time 20 $(kubectl get service server -o jsonpath='{.spec.clusterIP}')";
-    assert_eq!(cluster.on("node5", call).await, "answered\n");
+    assert_eq!(cluster.on(new, call).await, "answered\n");
+    planes(cluster, &[second, third, new], &[]);
     failed
 }
 
-async fn calls_continue_while_the_ca_is_replaced() {
-    let (cluster, mut client) = Client::boot("net-ca", 1).await;
+pub(crate) async fn calls_continue_while_the_ca_is_replaced(cluster: &Rehearsal) {
+    let mut client = Client::watch(cluster, "node1").await;
     cluster.on("node1", KEEP_CERTIFICATES).await;
     cluster.on("node1", CALICO).await;
     for (playbook, statuses) in [("replace-ca", "200 200 "), ("retire-ca", "401 401 ")] {
         cluster.rrecover(&["play", playbook, "--yes"]).exits(0).says("VERIFIED");
         // At once: VERIFIED has to be true when it is printed.
         assert_eq!(cluster.on("node1", USE_CERTIFICATES).await, statuses, "{playbook}");
-        assert_eq!(client.report(&cluster, playbook).await, 0);
+        assert_eq!(client.report(cluster, playbook).await, 0);
     }
     let call = r#"curl --fail --insecure --header "Authorization: Bearer $(cat /etc/cni/net.d/token)" https://localhost:6443/api"#;
     cluster.on("node2", call).await;
 }
 
-async fn calls_continue_while_addresses_change() {
-    let (cluster, mut client) = Client::boot("net-moved", 1).await;
+pub(crate) async fn calls_continue_while_addresses_change(cluster: &Rehearsal) {
+    let mut client = Client::watch(cluster, "node1").await;
     let moving = Moving::new(cluster).await;
     moving.play(&[]).exits(0).says("VERIFIED").says("can be taken off the hosts now");
-    client.report(&moving.cluster, "change-addresses").await;
+    client.report(cluster, "change-addresses").await;
     moving.take_off().await;
     moving.play(&[]).exits(0).says("VERIFIED");
-    client.report(&moving.cluster, "without the old addresses").await;
+    client.report(cluster, "without the old addresses").await;
 }
 
-async fn a_run_that_breaks_dns_is_not_verified() {
-    let cluster = Rehearsal::with("net-dns", Spec { addons: true, ..spec(1, 1) }).await;
+pub(crate) async fn a_run_that_breaks_dns_is_not_verified(cluster: &Rehearsal) {
+    cluster.clear().await;
     let only_on_the_worker = "kubectl --namespace kube-system patch deployment coredns \
-            --patch 'spec: {template: {spec: {nodeSelector: {kubernetes.io/hostname: node2}}}}' &&
+            --patch 'spec: {template: {spec: {affinity: null, nodeSelector: {dns: null, kubernetes.io/hostname: node4}}}}' &&
         kubectl --namespace kube-system rollout status deployment coredns --timeout=180s";
-    cluster.on("node1", only_on_the_worker).await;
+    cluster.on("node3", only_on_the_worker).await;
     let never_scheduled = "echo '{apiVersion: apps/v1, kind: DaemonSet, metadata: {name: stuck}, spec: {
           selector: {matchLabels: {app: stuck}}, template: {metadata: {labels: {app: stuck}},
           spec: {schedulerName: nobody, containers: [{name: main, image: none}]}}}}' | kubectl -n kube-system create -f - &&
         kubectl -n kube-system wait daemonset/stuck --for=jsonpath={.status.updatedNumberScheduled} --timeout=120s";
-    cluster.on("node1", never_scheduled).await;
+    cluster.on("node3", never_scheduled).await;
     cluster.rrecover(&["diagnose"]).exits(0).says("DaemonSet kube-system/stuck has 0 of");
-    cluster.remove("node2").exits(6).says("Deployment kube-system/coredns has 0 of 2 pods ready");
+    cluster.remove("node4").exits(6).says("Deployment kube-system/coredns has 0 of 2 pods ready");
 }

@@ -1,10 +1,7 @@
 //! The API servers do not listen on 6443, and the inventory says so.
 
-use crate::killed::spec;
 use crate::rehearsal::Rehearsal;
 use rrecover::lab::Fault;
-
-slow!(a_lost_quorum_is_recovered_with_the_port_of_the_inventory);
 
 /// Sets up a control plane as if the cluster had been built with port 8443.
 const MOVE: &str = r"set -e
@@ -17,8 +14,9 @@ systemctl restart kubelet
 pkill -f '^kube-(scheduler|controller-manager)' || :
 until kubectl get --raw /readyz; do sleep 1; done";
 
-async fn a_lost_quorum_is_recovered_with_the_port_of_the_inventory() {
-    let mut cluster = Rehearsal::with("port", spec(2, 0)).await;
+pub(crate) async fn a_lost_quorum_is_recovered_with_the_port_of_the_inventory(
+    cluster: &mut Rehearsal,
+) {
     let all = ["node1", "node2"];
     cluster.wait_ready(&all).await.unwrap();
     cluster.kubectl("node1", "create secret generic before --from-literal=a=b").await.unwrap();

@@ -1,9 +1,6 @@
 //! Restored objects belong to their owners again, whatever the API server had stored.
 
 use crate::rehearsal::Rehearsal;
-use rrecover::lab::{Kubernetes, Spec};
-
-slow!(the_next_apply_does_what_it_would_have_done_without_the_restore);
 
 /// Defines `settings DATA`, which applies a ConfigMap server-side, and `legacy DATA`, which applies one client-side.
 const APPLY: &str = r#"set -e
@@ -13,6 +10,7 @@ legacy() { map legacy "$1" | kubectl apply -f -; }
 "#;
 
 const SHOP: &str = r#"
+kubectl delete namespace shop --ignore-not-found
 kubectl create namespace shop
 settings 'a: one, b: two'; legacy 'a: one, b: two'; map forbidden 'a: one' | kubectl create -f -
 kubectl -n shop create serviceaccount default || :
@@ -67,15 +65,12 @@ END"#;
 const MANAGERS: &str = "kubectl -n shop get configmap/settings configmap/legacy deployment/web -o \
     jsonpath='{range .items[*].metadata.managedFields[*]}{.manager} {.operation} {.subresource} {.fieldsV1}{\"\\n\"}{end}' | grep -v ' status '";
 
-async fn the_next_apply_does_what_it_would_have_done_without_the_restore() {
-    let whole = Spec::stacked("");
-    let kubernetes =
-        whole.kubernetes.clone().map(|one| Kubernetes { control_plane: 1, workers: 0, ..one });
-    let cluster = Rehearsal::with("owners", Spec { kubernetes, ..whole }).await;
+pub(crate) async fn the_next_apply_does_what_it_would_have_done_without_the_restore(
+    cluster: &Rehearsal,
+) {
     let on = async |script: &str| cluster.on("node1", &format!("{APPLY}{script}")).await;
-    let directory = tempfile::tempdir().unwrap();
     let [store, key] =
-        ["store", "key"].map(|name| directory.path().join(name).display().to_string());
+        ["store", "backup.key"].map(|name| cluster.directory().join(name).display().to_string());
     on(SHOP).await;
     let managers = on(MANAGERS).await;
     cluster.rrecover(&["backup", "init", &store, "--identity", &key, "--cluster=prod"]).exits(0);
@@ -131,4 +126,5 @@ async fn the_next_apply_does_what_it_would_have_done_without_the_restore() {
     );
     assert_eq!(on(&MANAGERS.replace("shop", "copy")).await, managers);
     assert_eq!(on(&others.replace("shop", "copy")).await, r#"{"a":"one"} settings shop"#);
+    on("mv /root/curl /usr/bin").await;
 }

@@ -2,10 +2,8 @@
 //! `bin_dir`, and without a group `k8s_cluster`.
 
 use crate::rehearsal::Rehearsal;
-use rrecover::lab::{Fault, Groups, Kubernetes, Spec};
+use rrecover::lab::{Fault, Groups};
 use std::process::Command;
-
-slow!(it_is_recovered_scaled_shrunk_and_gets_a_new_ca);
 
 const MOVE: &str = "set -e; cd /usr/local/bin; mv kubelet kubeadm kubectl /usr/bin/
     grep -rl /usr/local/bin/kubelet /etc/systemd/system | xargs sed -i s,/usr/local/bin/kubelet,/usr/bin/kubelet,
@@ -22,17 +20,14 @@ fn write(cluster: &mut Rehearsal, groups: Groups) {
     assert!(written.unwrap().success());
 }
 
-async fn it_is_recovered_scaled_shrunk_and_gets_a_new_ca() {
-    let whole = Spec::kubernetes("");
-    let kubernetes = whole.kubernetes.clone().map(|one| Kubernetes { control_plane: 2, ..one });
-    let mut cluster = Rehearsal::with("packaged", Spec { kubernetes, ..whole }).await;
+pub(crate) async fn it_is_recovered_scaled_shrunk_and_gets_a_new_ca(cluster: &mut Rehearsal) {
     for host in ["node1", "node2", "node3"] {
         cluster.on(host, MOVE).await;
     }
     let (groups, lost) = (cluster.groups().clone(), vec!["node2".to_owned()]);
     cluster.inflict("node2", Fault::Replace).await.unwrap();
     write(
-        &mut cluster,
+        cluster,
         Groups { broken_etcd: lost.clone(), broken_kube_control_plane: lost, ..groups.clone() },
     );
     cluster.on("node1", "mv /etc/kubernetes/ssl/front-proxy-ca.key /root/").await;
@@ -44,7 +39,7 @@ async fn it_is_recovered_scaled_shrunk_and_gets_a_new_ca() {
 
     let worker = cluster.add().await.unwrap();
     let kube_node = [groups.kube_node.clone(), vec![worker.clone()]].concat();
-    write(&mut cluster, Groups { kube_node, ..groups.clone() });
+    write(cluster, Groups { kube_node, ..groups.clone() });
     let scale = ["play", "scale", "--limit", &worker];
     cluster.on(&worker, "mv /usr/sbin/conntrack /root/").await;
     cluster.rrecover(&scale).exits(3).says(&format!("{worker}: `conntrack` is not installed"));
@@ -55,7 +50,7 @@ async fn it_is_recovered_scaled_shrunk_and_gets_a_new_ca() {
 
     cluster.remove(&worker).exits(0);
     assert_eq!(cluster.nodes("node1").await, ["node1", "node2", "node3"]);
-    write(&mut cluster, groups);
+    write(cluster, groups);
     let ca = "sha256sum /etc/kubernetes/ssl/ca.key";
     let before = cluster.on("node2", ca).await;
     cluster.rrecover(&["play", "replace-ca", "--yes"]).exits(0);

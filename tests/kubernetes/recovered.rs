@@ -2,10 +2,7 @@
 //! one command brings back three that are ready, and nothing that the cluster knew is lost.
 
 use crate::rehearsal::Rehearsal;
-use rrecover::lab::{Fault, Groups, Spec};
-
-ci!(quorum_is_lost_and_two_control_planes_are_new);
-slow!(control_planes_come_back_whichever_and_however_many_are_lost);
+use rrecover::lab::{Fault, Groups};
 
 /// What must be the same afterwards, through the API server of `host`: namespaces, the nodes that
 /// survive, pods that run, and what was written.
@@ -42,41 +39,42 @@ pub(crate) fn planes(cluster: &mut Rehearsal, wanted: &[&str], broken: &[&str]) 
 }
 
 /// The main job: two of three control planes are reinstalled, so etcd has lost its quorum.
-async fn quorum_is_lost_and_two_control_planes_are_new() {
-    let mut cluster = Rehearsal::with("main-job", Spec::kubernetes("")).await;
+pub(crate) async fn quorum_is_lost_and_two_control_planes_are_new(cluster: &mut Rehearsal) {
     let all = ["node1", "node2", "node3", "node4"];
     cluster.wait_ready(&all).await.unwrap();
     cluster.kubectl("node3", "create configmap before --from-literal=a=b").await.unwrap();
     cluster.runs_pod("node3", "before", "node4").await;
-    let before = known(&cluster, "node3", &all[2..]).await;
+    let before = known(cluster, "node3", &all[2..]).await;
 
     for host in &all[..2] {
         cluster.inflict(host, Fault::Replace).await.unwrap();
     }
-    planes(&mut cluster, &["node3", "node1", "node2"], &all[..2]);
+    planes(cluster, &["node3", "node1", "node2"], &all[..2]);
     let limit = ["--limit", "etcd,kube_control_plane", "-e", "etcd_retries=10"];
     let ran = cluster.recover(&limit).exits(0).says("VERIFIED").says("3 of 3 API servers ready");
     let said = ran.says(" ago)").says("outage: the API was already down").said;
     let (before_members, _) = said.split_once("as a learner").unwrap();
     assert!(before_members.contains("restarted kube-apiserver"), "{said}");
     // How often a step or a host is reported as slow depends on the machine.
-    let is_wait = |line: &str| line.contains("still running") || line.contains("slow to answer");
+    let is_wait =
+        |line: &str| ["still running", "`--probe-timeout`"].iter().any(|it| line.contains(it));
     assert!(said.lines().filter(|line| !is_wait(line)).count() <= 50, "{said}");
 
     for host in &all[..3] {
-        assert_eq!(known(&cluster, host, &all[2..]).await, before, "{host}");
+        assert_eq!(known(cluster, host, &all[2..]).await, before, "{host}");
     }
     cluster.wait_ready(&all).await.unwrap();
     cluster.runs_pod("node1", "after", "node4").await;
     cluster.recover(&[]).exits(0).says("no changes needed");
-    planes(&mut cluster, &all[..3], &[]);
+    planes(cluster, &all[..3], &[]);
     cluster.rrecover(&["play", "check-upgrade"]).exits(0);
 }
 
-async fn control_planes_come_back_whichever_and_however_many_are_lost() {
-    let mut cluster = Rehearsal::with("recovered", Spec::kubernetes("")).await;
-    cluster.wait_ready(&["node1", "node2", "node3", "node4"]).await.unwrap();
-    lose_control_planes(&mut cluster, &["node2", "node3", "node4", "node5"]).await;
+pub(crate) async fn control_planes_come_back_whichever_and_however_many_are_lost(
+    cluster: &mut Rehearsal,
+) {
+    cluster.clear().await;
+    lose_control_planes(cluster, &["node2", "node3", "node4", "node5"]).await;
 }
 
 /// What holds the API servers' virtual address in Kubespray's clusters: here a pod that only waits.

@@ -7,9 +7,16 @@ use rrecover::lab::{Groups, Spec};
 use std::ops::{Deref, DerefMut};
 use std::path::PathBuf;
 use std::process::Command;
+use std::time::{Duration, Instant};
+
+/// Links the binaries of `PATH` into `bin`, except those of etcd and Kubernetes, which an operator need not have.
+const BINARIES: &str =
+    "mkdir bin; IFS=:; for one in $PATH; do cp -sn \"$one\"/* bin; done; rm -f bin/etcd* bin/kube*";
 
 /// A cluster to break.
 pub(crate) struct Rehearsal {
+    /// `backup follow`, which is killed when this is dropped.
+    pub(crate) follower: Option<tokio::process::Child>,
     lab: TestLab,
     home: tempfile::TempDir,
     pub(crate) evidence: Evidence,
@@ -24,12 +31,14 @@ pub(crate) struct Ran {
 
 impl Ran {
     /// Fails with everything that was printed when the exit code is another.
+    #[track_caller]
     pub(crate) fn exits(self, code: i32) -> Self {
         assert_eq!(self.code, code, "{}", self.said);
         self
     }
 
     /// Fails unless it says so.
+    #[track_caller]
     pub(crate) fn says(self, text: &str) -> Self {
         assert!(self.said.contains(text), "no `{text}` in\n{}", self.said);
         self
@@ -38,8 +47,66 @@ impl Ran {
 
 impl Rehearsal {
     pub(crate) async fn with(tag: &str, spec: Spec) -> Self {
-        let evidence = Evidence::of(&spec);
-        Self { lab: boot(tag, spec).await, home: tempfile::tempdir().unwrap(), evidence }
+        let (evidence, home) = (Evidence::of(&spec), tempfile::tempdir().unwrap());
+        Command::new("sh").args(["-c", BINARIES]).current_dir(&home).output().unwrap();
+        Self { follower: None, lab: boot(tag, spec).await, home, evidence }
+    }
+
+    /// The inventory's control planes, then its workers.
+    pub(crate) fn node_names(&self) -> Vec<&str> {
+        let groups = self.groups();
+        groups.kube_control_plane.iter().chain(&groups.kube_node).map(String::as_str).collect()
+    }
+
+    /// The inventory's first worker.
+    pub(crate) fn worker(&self) -> String {
+        self.groups().kube_node[0].clone()
+    }
+
+    /// Deletes what earlier steps have left in the namespace `default`.
+    pub(crate) async fn clear(&self) {
+        let delete = "kubectl delete daemonsets,deployments,pdb,configmaps,secrets --all &&
+            while kubectl delete pods --all --grace-period=1 | grep deleted; do :; done";
+        self.on(self.node_names()[0], delete).await;
+    }
+
+    /// Writes `inventory.ini` from the address of `node1`.
+    pub(crate) fn discover(&self) -> Ran {
+        let lab = self.directory().display();
+        let key = format!("--private-key={lab}/key");
+        let known = format!("-eansible_ssh_common_args='-o UserKnownHostsFile={lab}/known_hosts'");
+        let login = format!("rrecover@{}", self.host("node1").unwrap().address);
+        self.here(&["inventory", "discover", &login, "--into", "inventory.ini", &key, &known])
+            .exits(0)
+    }
+
+    /// Starts the follower with these options, and waits until it records.
+    pub(crate) async fn follow(&mut self, options: &[&str]) {
+        let command =
+            self.command(&[&["backup", "follow", "--metrics", "follow.prom"], options].concat());
+        self.follower =
+            Some(tokio::process::Command::from(command).kill_on_drop(true).spawn().unwrap());
+        self.wait_recorded().await;
+    }
+
+    /// Waits until the follower's metrics say that everything up to now can be restored.
+    pub(crate) async fn wait_recorded(&self) {
+        let (now, deadline) =
+            (jiff::Timestamp::now().as_second(), Instant::now() + Duration::from_secs(300));
+        let is_later = |line: &str| {
+            line.starts_with("rrecover_follow_restorable")
+                && line.rsplit(' ').next().unwrap().parse::<i64>().unwrap() > now
+        };
+        let metrics = self.home.path().join("follow.prom");
+        while !std::fs::read_to_string(&metrics).unwrap_or_default().lines().any(is_later) {
+            assert!(Instant::now() < deadline, "the follower has not caught up");
+            tokio::time::sleep(Duration::from_secs(1)).await;
+        }
+    }
+
+    /// Runs the binary with the words of a command line.
+    pub(crate) fn typed(&self, line: &str) -> Ran {
+        self.here(&line.split(' ').collect::<Vec<_>>())
     }
 
     /// Runs the binary with the lab's inventory.
@@ -54,12 +121,15 @@ impl Rehearsal {
     }
 
     /// The same with these variables in its environment.
+    #[expect(clippy::print_stdout, reason = "the log shows what led to a failure")]
     pub(crate) fn here_with(&self, variables: &[(&str, &str)], arguments: &[&str]) -> Ran {
+        let began = Instant::now();
         let output = self
             .evidence
             .run(self.command(arguments).envs(variables.iter().copied()), &self.state());
         let said =
             [output.stdout, output.stderr].map(|text| String::from_utf8_lossy(&text).into_owned());
+        println!("$ rrecover {} ({:.0?})\n{}", arguments.join(" "), began.elapsed(), said.concat());
         Ran { code: output.status.code().unwrap_or(-1), said: said.concat() }
     }
 
@@ -103,7 +173,9 @@ impl Rehearsal {
 
 impl Operator for Rehearsal {
     fn command(&self, arguments: &[&str]) -> Command {
-        rrecover(self.home.path(), arguments)
+        let mut command = rrecover(self.home.path(), arguments);
+        command.env("PATH", self.home.path().join("bin"));
+        command
     }
 
     fn state(&self) -> PathBuf {

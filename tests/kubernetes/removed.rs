@@ -2,9 +2,7 @@
 //! balancer.
 
 use crate::rehearsal::Rehearsal;
-use rrecover::lab::{Fault, Kubernetes, Spec};
-
-slow!(nodes_leave_one_after_the_other_until_one_control_plane_is_left);
+use rrecover::lab::Fault;
 
 /// No proxy, manifest, etcd or API of those that stay knows the address any more.
 async fn no_trace(cluster: &Rehearsal, node: &str, stays: &[&str]) {
@@ -29,12 +27,10 @@ async fn members(cluster: &Rehearsal, host: &str) -> Vec<String> {
     list.lines().filter_map(|line| line.split(", ").nth(2)).map(str::to_owned).collect()
 }
 
-async fn nodes_leave_one_after_the_other_until_one_control_plane_is_left() {
-    let whole = Spec::kubernetes("");
-    let kubernetes =
-        whole.kubernetes.clone().map(|one| Kubernetes { workers: 2, haproxy: true, ..one });
-    let spec = Spec { kubernetes, ..whole };
-    let mut cluster = Rehearsal::with("removed", spec).await;
+pub(crate) async fn nodes_leave_one_after_the_other_until_one_control_plane_is_left(
+    cluster: &mut Rehearsal,
+) {
+    cluster.clear().await;
     let all = ["node1", "node2", "node3", "node4", "node5"];
     cluster.wait_ready(&all).await.unwrap();
     cluster.apply_workload("node1").await.unwrap();
@@ -50,7 +46,7 @@ async fn nodes_leave_one_after_the_other_until_one_control_plane_is_left() {
     // An online worker whose pods a budget keeps until others are there.
     let uids = "get nodes -o jsonpath='{.items[*].metadata.uid}'";
     cluster.remove("node4").exits(0).says("VERIFIED");
-    no_trace(&cluster, "node4", &["node1", "node2", "node3", "node5"]).await;
+    no_trace(cluster, "node4", &["node1", "node2", "node3", "node5"]).await;
     cluster.wait_workload("node1").await.unwrap();
     cluster.on("node4", "! systemctl is-active kubelet && ! test -e /etc/kubernetes").await;
     cluster.on("node4", "! pgrep -x busybox && ! pgrep -x nginx").await;
@@ -63,17 +59,17 @@ async fn nodes_leave_one_after_the_other_until_one_control_plane_is_left() {
     // A control plane with its etcd member that is off: nothing waits for it.
     cluster.inflict("node3", Fault::Kill).await.unwrap();
     cluster.remove("node3").exits(0).says("VERIFIED").says("node3 is unreachable");
-    no_trace(&cluster, "node3", &["node1", "node2", "node5"]).await;
-    assert_eq!(members(&cluster, "node2").await.len(), 2);
+    no_trace(cluster, "node3", &["node1", "node2", "node5"]).await;
+    assert_eq!(members(cluster, "node2").await.len(), 2);
     cluster.forget(&["node3"]);
 
     // The first control plane, online, and a worker that is off, in one go.
     cluster.inflict("node5", Fault::Kill).await.unwrap();
     cluster.remove("node1,node5").exits(0).says("VERIFIED");
     for node in ["node1", "node5"] {
-        no_trace(&cluster, node, &["node2"]).await;
+        no_trace(cluster, node, &["node2"]).await;
     }
-    assert_eq!(members(&cluster, "node2").await.len(), 1);
+    assert_eq!(members(cluster, "node2").await.len(), 1);
     cluster.on("node1", "! systemctl is-active etcd && ! test -e /etc/kubernetes").await;
     cluster.on("node1", "ls -d /var/lib/etcd.rrecover-*").await;
     cluster.on("lb", "[ $(grep -c '^ *server ' /etc/haproxy/haproxy.cfg) = 1 ]").await;

@@ -1,15 +1,12 @@
 //! `recover-certificates`: all certificates of Kubernetes ended, on every node.
 
 use crate::rehearsal::Rehearsal;
-use rrecover::lab::{Fault, Kubernetes, Spec};
+use rrecover::lab::Fault;
 
-slow!(
-    a_cluster_comes_back_after_all_its_certificates_ended,
-    a_stacked_etcd_comes_back_with_its_certificates
-);
-
-/// Asks for the certificate of node $2 as a new node does; the request is called $1.
-const ASK: &str = r#"request=$(openssl req -new -nodes -newkey rsa:2048 -keyout /dev/null \
+/// Asks for the certificate of node $2 as a new node does; the request is called $1. kubeadm lets no other group
+/// ask, and approves the requests of its own at once.
+const ASK: &str = r#"kubectl create clusterrolebinding "$1" --clusterrole=system:node-bootstrapper --group=system:bootstrappers
+request=$(openssl req -new -nodes -newkey rsa:2048 -keyout /dev/null \
     -subj "/O=system:nodes/CN=system:node:$2" 2>/dev/null | base64 -w 0)
 kubectl --as=system:bootstrap:abcdef --as-group=system:bootstrappers --as-group=system:authenticated \
     create -f - <<END
@@ -43,18 +40,11 @@ impl Rehearsal {
     }
 }
 
-async fn a_cluster_comes_back_after_all_its_certificates_ended() {
-    let whole = Spec::kubernetes("");
-    let kubernetes = whole.kubernetes.clone().map(|one| Kubernetes { control_plane: 2, ..one });
-    let mut cluster = Rehearsal::with("renewed", Spec { etcd: 1, kubernetes, ..whole }).await;
+pub(crate) async fn a_cluster_comes_back_after_all_its_certificates_ended(cluster: &mut Rehearsal) {
     let all = ["node1", "node2", "node3"];
     cluster.wait_ready(&all).await.unwrap();
     cluster.rrecover(&["play", "check-certificates"]).exits(0);
 
-    // kubeadm lets no other group ask, and has what its own asks for approved at once.
-    let binding = "create clusterrolebinding ask --clusterrole=system:node-bootstrapper \
-                   --group=system:bootstrappers";
-    cluster.kubectl("node1", binding).await.unwrap();
     cluster.ask("known", "node3").await;
     cluster.ask("foreign", "stranger").await;
     let workers_pods = "cat /proc/$(pgrep -xo nginx)/stat | cut -d ' ' -f 22";
@@ -84,21 +74,24 @@ async fn a_cluster_comes_back_after_all_its_certificates_ended() {
     cluster.rrecover(&renew).exits(0).says("VERIFIED");
     assert_eq!(cluster.on("node1", SINCE).await, since);
     cluster.on("node2", "kubectl get --raw /readyz").await;
+}
 
+pub(crate) async fn only_a_known_node_gets_its_certificate(cluster: &Rehearsal) {
+    cluster.ask("unknown", "stranger").await;
     cluster.ask("late", "node2").await;
     let approve = ["play", "approve-csrs", "--yes"];
     cluster.rrecover(&approve).exits(0).says("approved: client certificate of node2");
     let again = cluster.rrecover(&approve).exits(0).says("there is nothing to approve");
     again.says("`stranger` is not one of the expected nodes");
-    assert_eq!(cluster.condition("foreign").await, "");
+    assert_eq!(
+        [cluster.condition("late").await, cluster.condition("unknown").await],
+        ["Approved", ""]
+    );
+    cluster.on("node1", "kubectl delete csr --all").await;
 }
 
 /// etcd refuses its own members and the API servers: nothing answers any more.
-async fn a_stacked_etcd_comes_back_with_its_certificates() {
-    let whole = Spec::stacked("");
-    let planes = |one| Kubernetes { control_plane: 2, workers: 0, ..one };
-    let kubernetes = whole.kubernetes.clone().map(planes);
-    let mut cluster = Rehearsal::with("renewed-stacked", Spec { kubernetes, ..whole }).await;
+pub(crate) async fn a_stacked_etcd_comes_back_with_its_certificates(cluster: &mut Rehearsal) {
     let all = ["node1", "node2"];
     cluster.wait_ready(&all).await.unwrap();
     cluster.expire(&all).await;

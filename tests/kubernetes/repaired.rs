@@ -1,18 +1,14 @@
 //! A cluster as kubeadm's documentation leaves it: a host is repaired, and two are lost by someone without an inventory.
 
 use crate::rehearsal::Rehearsal;
-use rrecover::lab::{Fault, Kubernetes, Spec};
-
-slow!(a_host_is_repaired_and_then_one_address_brings_two_control_planes_back);
+use rrecover::lab::Fault;
 
 const BREAK: &str = "systemctl disable --now kubelet
 cd /etc/kubernetes; rm manifests/kube-apiserver.yaml pki/sa.key pki/apiserver.crt; pkill -9 -x kube-apiserver";
 
-async fn a_host_is_repaired_and_then_one_address_brings_two_control_planes_back() {
-    let whole = Spec::stacked("");
-    let kubernetes = whole.kubernetes.clone().map(|one| Kubernetes { workers: 0, ..one });
-    let spec = Spec { kubernetes, plain_kubeadm: true, ..whole };
-    let mut cluster = Rehearsal::with("repaired", spec).await;
+pub(crate) async fn a_host_is_repaired_and_then_one_address_brings_two_control_planes_back(
+    cluster: &mut Rehearsal,
+) {
     cluster.kubectl("node1", "create configmap old").await.unwrap();
 
     let peer = "pgrep -x kube-apiserver; cksum /etc/kubernetes/pki/sa.key";
@@ -27,13 +23,8 @@ async fn a_host_is_repaired_and_then_one_address_brings_two_control_planes_back(
     for host in ["node2", "node3"] {
         cluster.inflict(host, Fault::Replace).await.unwrap();
     }
-    let lab = cluster.inventory_path().parent().unwrap().display().to_string();
-    let (inventory, key) = (format!("{lab}/discovered.ini"), format!("--private-key={lab}/key"));
-    let known = format!("-eansible_ssh_common_args='-o UserKnownHostsFile={lab}/known_hosts'");
-    let login = format!("rrecover@{}", cluster.host("node1").unwrap().address);
-    let discover = ["inventory", "discover", &login, "--into", &inventory, &key, &known];
-    cluster.here(&discover).exits(0).says("3 nodes, 3 etcd members");
-    let recover = ["play", "recover-control-plane", "--yes", "-i", &inventory];
+    cluster.discover().says("3 nodes, 3 etcd members");
+    let recover = ["play", "recover-control-plane", "--yes", "-i", "inventory.ini"];
     cluster.here(&recover).exits(0).says("VERIFIED").says("3 of 3 API servers ready");
     cluster.kubectl("node3", "get configmap old").await.unwrap();
 }

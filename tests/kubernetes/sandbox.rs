@@ -2,21 +2,13 @@
 
 use crate::keys::Keys;
 use crate::rehearsal::{Ran, Rehearsal};
-use rrecover::lab::{Kubernetes, Spec};
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
-slow!(
-    a_backup_is_read_like_a_cluster_and_leaves_nothing_behind,
-    a_deleted_namespace_comes_back_and_nothing_else_changes,
-    a_rehearsal_says_whether_a_backup_would_save_the_cluster
-);
-
-/// Has the API server encrypt Secrets with a key of its own.
+/// Has the API server encrypt Secrets. Its key is outside of kubeadm's directories, and mounted through a link.
 const ENCRYPT: &str = r#"
-keys=/etc/kubernetes/ssl
-[ -d $keys ] || keys=/etc/kubernetes/pki
-keys=$keys/encryption.yaml
+mkdir -p /srv/keys; ln -s /srv/keys /etc/encryption
+keys=/etc/encryption/keys.yaml
 cat >$keys <<END
 apiVersion: apiserver.config.k8s.io/v1
 kind: EncryptionConfiguration
@@ -27,7 +19,9 @@ resources:
   - identity: {}
 END
 manifest=/etc/kubernetes/manifests/kube-apiserver.yaml
-sed "s,^    - kube-apiserver\$,&\n    - --encryption-provider-config=$keys," $manifest >/root/manifest
+sed "s,^    - kube-apiserver\$,&\n    - --encryption-provider-config=/keys/keys.yaml,
+    s,^    volumeMounts:,&\n    - mountPath: /keys\n      name: keys,
+    s,^  volumes:,&\n  - hostPath:\n      path: /etc/encryption\n    name: keys," $manifest >/root/manifest
 mv /root/manifest $manifest
 timeout 180 sh -c 'until grep -qs encryption-provider /proc/$(pgrep -xn kube-apiserver)/cmdline &&
     kubectl get --raw /readyz; do sleep 1; done'
@@ -92,22 +86,14 @@ const TWO: &str =
     "timeout 120 sh -c 'until [ $(pgrep -c -x kube-apiserver) = 2 ]; do sleep 1; done'";
 
 /// One control plane, and backups of it.
-struct Site {
-    cluster: Rehearsal,
+struct Site<'a> {
+    cluster: &'a Rehearsal,
     keys: Keys,
     store: tempfile::TempDir,
 }
 
-impl Site {
-    /// With kubeadm's etcd, or one under systemd as Kubespray has it.
-    async fn new(tag: &str, stacked_etcd: bool) -> Self {
-        let kubernetes = Kubernetes { control_plane: 1, workers: 0, stacked_etcd, haproxy: false };
-        let etcd = usize::from(!stacked_etcd);
-        let spec = Spec { kubernetes: Some(kubernetes), etcd, ..Spec::kubernetes("") };
-        let cluster = Rehearsal::with(tag, spec).await;
-        cluster.wait_ready(&["node1"]).await.unwrap();
-        cluster.on("node1", ENCRYPT).await;
-        cluster.on("node1", SHOP).await;
+impl<'a> Site<'a> {
+    fn new(cluster: &'a Rehearsal) -> Self {
         Self { cluster, keys: Keys::new(), store: tempfile::tempdir().unwrap() }
     }
 
@@ -154,9 +140,13 @@ impl Site {
     }
 }
 
-async fn a_backup_is_read_like_a_cluster_and_leaves_nothing_behind() {
-    let site = Site::new("twin", true).await;
-    let cluster = &site.cluster;
+pub(crate) async fn the_cluster_gets_encryption_and_a_shop(cluster: &Rehearsal) {
+    cluster.on("node1", ENCRYPT).await;
+    cluster.on("node1", SHOP).await;
+}
+
+pub(crate) async fn a_backup_is_read_like_a_cluster_and_leaves_nothing_behind(cluster: &Rehearsal) {
+    let site = Site::new(cluster);
     site.take("etcd,control-plane");
     let before = cluster.on("node1", TRACES).await;
 
@@ -197,6 +187,8 @@ async fn a_backup_is_read_like_a_cluster_and_leaves_nothing_behind() {
         timeout 60 sh -c 'while pgrep -x kube-apiserver; do sleep 1; done'";
     cluster.on("node1", stop).await;
     assert!(site.backup(&secret).exits(0).said.contains("c2VzYW1lLW9wZW4="));
+    let start = "mv /root/kube-apiserver.yaml /etc/kubernetes/manifests; until kubectl get --raw /readyz; do sleep 1; done";
+    cluster.on("node1", start).await;
 }
 
 /// Every object outside of the namespaces, with its version: no write escapes it. Kubernetes itself writes all the time
@@ -209,9 +201,8 @@ for kind in $(kubectl api-resources --verbs=list,create -o name | grep -v -E "$o
 done | grep -v shop
 "#;
 
-async fn a_deleted_namespace_comes_back_and_nothing_else_changes() {
-    let site = Site::new("returned", true).await;
-    let cluster = &site.cluster;
+pub(crate) async fn a_deleted_namespace_comes_back_and_nothing_else_changes(cluster: &Rehearsal) {
+    let site = Site::new(cluster);
     site.take("etcd,control-plane");
     site.backup(&["diff"]).exits(0).says("A restore would change no objects.");
 
@@ -249,8 +240,8 @@ async fn a_deleted_namespace_comes_back_and_nothing_else_changes() {
     cluster.on("node1", "kubectl -n shop2 get secret/till widget/gear deployment/web").await;
 }
 
-async fn a_rehearsal_says_whether_a_backup_would_save_the_cluster() {
-    let site = Site::new("rehearsed", false).await;
+pub(crate) async fn a_rehearsal_says_whether_a_backup_would_save_the_cluster(cluster: &Rehearsal) {
+    let (site, before) = (Site::new(cluster), cluster.on("node1", TRACES).await);
     site.take("etcd,control-plane");
     let file = |name: &str| site.store.path().join(name).display().to_string();
     let (report, metrics) = (file("report.json"), file("rrecover.prom"));
@@ -271,4 +262,5 @@ async fn a_rehearsal_says_whether_a_backup_would_save_the_cluster() {
         .says("cannot restore the cluster")
         .says("Secret objects cannot be read");
     assert!(read(&metrics).contains("rrecover_rehearsal_success{cluster=\"lab\"} 0\n"));
+    clean(cluster, &before).await;
 }

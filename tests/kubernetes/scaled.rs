@@ -3,9 +3,7 @@
 //! worker.
 
 use crate::rehearsal::Rehearsal;
-use rrecover::lab::{Fault, Groups, Kubernetes, Spec};
-
-slow!(a_cluster_recovers_grows_and_exchanges_a_control_plane);
+use rrecover::lab::{Fault, Groups};
 
 /// How a host is set up, and since when it runs so: nothing of it changes when it is left alone.
 const STATE: &str = "systemctl show kubelet containerd --property=ExecMainStartTimestamp; \
@@ -15,11 +13,7 @@ fn names(hosts: &[&str]) -> Vec<String> {
     hosts.iter().map(ToString::to_string).collect()
 }
 
-async fn a_cluster_recovers_grows_and_exchanges_a_control_plane() {
-    let whole = Spec::kubernetes("");
-    let kubernetes = whole.kubernetes.clone().map(|one| Kubernetes { control_plane: 2, ..one });
-    let mut cluster = Rehearsal::with("scaled", Spec { kubernetes, ..whole }).await;
-    cluster.wait_ready(&["node1", "node2", "node3"]).await.unwrap();
+pub(crate) async fn a_control_plane_recovers_and_a_worker_joins(cluster: &mut Rehearsal) {
     cluster.wait_healthy().await.unwrap();
 
     // The second control plane is installed anew, under its old name.
@@ -53,8 +47,10 @@ async fn a_cluster_recovers_grows_and_exchanges_a_control_plane() {
     let tokens = "get secrets -n kube-system -o name | grep -c bootstrap-token || true";
     let tokens = cluster.kubectl("node1", tokens).await.unwrap();
     assert_eq!(tokens.trim(), "2", "only those of the lab's own boot are left");
+}
 
-    // A control plane is exchanged, and the proxies send to the new one.
+/// The proxies send to the new one.
+pub(crate) async fn a_control_plane_is_exchanged(cluster: &mut Rehearsal) {
     let plane = cluster.add().await.unwrap();
     let groups = cluster.groups().clone();
     let more = |group: &Vec<String>| [group.clone(), vec![plane.clone()]].concat();

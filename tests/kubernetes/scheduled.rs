@@ -2,11 +2,8 @@
 
 use crate::keys::Keys;
 use crate::rehearsal::Rehearsal;
-use rrecover::lab::{Kubernetes, Spec};
 use std::path::Path;
 use std::process::Command;
-
-slow!(a_cronjob_takes_a_backup);
 
 const IMAGE: &str = "registry.example.com/rrecover:latest";
 
@@ -48,12 +45,7 @@ fn example(name: &str) -> String {
         .replace("persistentVolumeClaim: { claimName: clusters }", "hostPath: { path: /clusters }")
 }
 
-async fn a_cronjob_takes_a_backup() {
-    let kubernetes =
-        Kubernetes { control_plane: 1, workers: 1, stacked_etcd: false, haproxy: false };
-    let spec = Spec { kubernetes: Some(kubernetes), etcd: 1, ..Spec::kubernetes("") };
-    let cluster = Rehearsal::with("scheduled", spec).await;
-    cluster.wait_ready(&["node1", "node2"]).await.unwrap();
+pub(crate) async fn a_cronjob_takes_a_backup(cluster: &Rehearsal) {
     let (keys, scratch) = (Keys::new(), tempfile::tempdir().unwrap());
     let archive = format!("archive={}", image(scratch.path()));
     let direct = cluster.direct_inventory_path().display().to_string();
@@ -106,7 +98,7 @@ async fn a_cronjob_takes_a_backup() {
         .await;
     cluster.kubectl("node1", "-n rrecover delete deployment follow").await.unwrap();
 
-    a_job_backs_up_two_clusters(&cluster, &files).await;
+    a_job_backs_up_two_clusters(cluster, &files).await;
 }
 
 /// The lab stands for both clusters, with the inventory in `files`.

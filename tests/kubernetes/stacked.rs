@@ -1,23 +1,18 @@
 //! kubeadm's own etcd, a member on every control plane: one cluster that lives through all that the
 //! others live through one by one.
 
+use crate::bootstrapped::back_up;
 use crate::recovered::{lose_control_planes, planes};
 use crate::rehearsal::Rehearsal;
-use rrecover::lab::{Fault, Kubernetes, Spec};
-
-slow!(
-    control_planes_and_their_members_come_back_and_leave_together,
-    a_control_plane_whose_member_cannot_join_weakens_nobody,
-    a_survivor_whose_kubelet_has_reached_no_api_server_is_restored
-);
+use rrecover::lab::Fault;
 
 /// Nothing of a control plane is left on the host but what was set aside.
 const LEFT: &str = "! pgrep -x etcd && ! systemctl is-active kubelet && ! test -e /etc/kubernetes && \
                     ls -d /var/lib/etcd.rrecover-*";
 
-async fn control_planes_and_their_members_come_back_and_leave_together() {
-    let mut cluster = Rehearsal::with("stacked", Spec::stacked("")).await;
-    cluster.wait_ready(&["node1", "node2", "node3", "node4"]).await.unwrap();
+pub(crate) async fn control_planes_and_their_members_come_back_and_leave_together(
+    cluster: &mut Rehearsal,
+) {
     cluster.rrecover(&["diagnose"]).exits(0).says("etcd is healthy: 3 of 3 voters healthy");
 
     // A member that is merely stopped is started, and nothing else happens.
@@ -29,13 +24,13 @@ async fn control_planes_and_their_members_come_back_and_leave_together() {
     cluster.wait_ready(&["node2"]).await.unwrap();
 
     // A node that lost its etcd joins anew.
-    lose_control_planes(&mut cluster, &["node2", "node4"]).await;
+    lose_control_planes(cluster, &["node2", "node4"]).await;
 
     // One leaves that is off, one that is on, and a worker.
-    planes(&mut cluster, &["node2", "node3", "node5"], &[]);
+    planes(cluster, &["node2", "node3", "node5"], &[]);
     cluster.inflict("node2", Fault::Kill).await.unwrap();
     cluster.remove("node2").exits(0).says("VERIFIED").says("node2 is unreachable");
-    planes(&mut cluster, &["node3", "node5"], &[]);
+    planes(cluster, &["node3", "node5"], &[]);
     cluster.remove("node3,node4").exits(0).says("VERIFIED");
     cluster.on("node3", LEFT).await;
     assert_eq!(cluster.nodes("node5").await, ["node5"]);
@@ -49,10 +44,11 @@ const IMPATIENT: &str = "systemd-run --quiet --unit impatient sh -c 'until grep 
                          /var/log/pods/*_etcd-*/etcd/*.log; do sleep 1; done; pkill -x kubeadm'";
 
 /// kubeadm adds the member itself, and starts it later.
-async fn a_control_plane_whose_member_cannot_join_weakens_nobody() {
-    let mut cluster = two_control_planes("stacked-joining").await;
+pub(crate) async fn a_control_plane_whose_member_cannot_join_weakens_nobody(
+    cluster: &mut Rehearsal,
+) {
     assert_eq!(cluster.add().await.unwrap(), "node3");
-    planes(&mut cluster, &["node1", "node2", "node3"], &[]);
+    planes(cluster, &["node1", "node2", "node3"], &[]);
     let add = ["play", "add-control-plane", "--yes"];
 
     // The address is its own, and nobody reaches it.
@@ -79,25 +75,38 @@ async fn a_control_plane_whose_member_cannot_join_weakens_nobody() {
 }
 
 /// Such a kubelet does not stop a static pod whose manifest is removed.
-async fn a_survivor_whose_kubelet_has_reached_no_api_server_is_restored() {
-    let mut cluster = two_control_planes("stacked-restarted").await;
+pub(crate) async fn a_survivor_whose_kubelet_has_reached_no_api_server_is_restored(
+    cluster: &mut Rehearsal,
+) {
     cluster.kubectl("node1", "create configmap before").await.unwrap();
     cluster.inflict("node2", Fault::Replace).await.unwrap();
     cluster.on("node1", "pkill -KILL -x kube-apiserver; systemctl restart kubelet").await;
 
-    planes(&mut cluster, &["node1", "node2"], &["node2"]);
+    planes(cluster, &["node1", "node2"], &["node2"]);
     cluster.recover(&[]).exits(0).says("VERIFIED").says("2 of 2 API servers ready");
     cluster.kubectl("node2", "get configmap before").await.unwrap();
 }
 
-/// Starts a cluster of two control planes and no worker.
-async fn two_control_planes(tag: &str) -> Rehearsal {
-    let whole = Spec::stacked("");
-    let two = |one| Kubernetes { control_plane: 2, workers: 0, ..one };
-    let kubernetes = whole.kubernetes.clone().map(two);
-    let cluster = Rehearsal::with(tag, Spec { kubernetes, ..whole }).await;
-    cluster.wait_ready(&["node1", "node2"]).await.unwrap();
+/// One member loses its data; then a rollback replaces the data of all. No host is reset.
+pub(crate) async fn members_are_replaced_without_their_control_planes(cluster: &mut Rehearsal) {
+    let kept = "kubectl get nodes -o jsonpath={..uid}; cd /etc/kubernetes; cksum pki/etcd/*; grep -hv initial-cluster manifests/*";
+    let before = cluster.on("node3", kept).await;
+    cluster.inflict("node3", Fault::WipeData).await.unwrap();
+    cluster.recover(&[]).exits(0).says("VERIFIED").says("3 of 3 API servers ready");
+
+    let (_store, backup) = back_up(cluster, "etcd");
+    cluster.kubectl("node1", "create configmap later").await.unwrap();
     cluster
+        .rrecover(&["play", "restore-cluster-state", "--yes", "-e", &backup])
+        .exits(0)
+        .says("VERIFIED");
+    for host in cluster.node_names() {
+        let maps =
+            format!("--server https://{}:6443 get configmaps", cluster.host(host).unwrap().address);
+        assert!(!cluster.kubectl(host, &maps).await.unwrap().contains("later"), "{host}");
+        assert_eq!(cluster.members_at(host).await, 3);
+    }
+    assert_eq!(cluster.on("node3", kept).await, before);
 }
 
 impl Rehearsal {

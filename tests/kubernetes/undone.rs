@@ -1,11 +1,9 @@
 //! `rrecover undo` on a real Kubernetes: objects and certificates are as they were before the run.
 
+use crate::bootstrapped::back_up;
 use crate::rehearsal::Rehearsal;
-use rrecover::lab::{Kubernetes, Spec};
 use serde_json::Value;
 use std::collections::BTreeMap;
-
-slow!(after_the_undo_of_a_rollback_every_object_is_as_before);
 
 /// Kinds that the cluster rewrites by itself whenever its control plane restarts.
 const VOLATILE: &str = "^(events|leases|componentstatuses|endpoints|endpointslices)([.]|$)";
@@ -32,49 +30,41 @@ async fn revision(cluster: &Rehearsal) -> u64 {
     list["metadata"]["resourceVersion"].as_str().unwrap().parse().unwrap()
 }
 
-async fn after_the_undo_of_a_rollback_every_object_is_as_before() {
-    let kubernetes =
-        Kubernetes { control_plane: 1, workers: 0, stacked_etcd: false, haproxy: false };
-    let spec = Spec { kubernetes: Some(kubernetes), etcd: 1, ..Spec::kubernetes("") };
-    let cluster = Rehearsal::with("undone", spec).await;
-    cluster.wait_ready(&["node1"]).await.unwrap();
+pub(crate) async fn after_the_undo_of_a_rollback_every_object_is_as_before(cluster: &Rehearsal) {
     cluster
         .on("node1", "kubectl create configmap deleted && kubectl create configmap changed")
         .await;
-    cluster.etcdctl("node1", "snapshot save /root/saved.db").await.unwrap();
-    let saved = cluster.directory().join("saved.db").display().to_string();
-    let arguments = format!("src=/root/saved.db dest={saved} flat=true");
-    cluster.rrecover(&["exec", "node1", "-b", "-m", "fetch", "-a", &arguments]).exits(0);
+    let (store, _) = back_up(cluster, "etcd");
     let changes = "kubectl delete configmap deleted && kubectl label configmap changed a=b && \
                    kubectl create secret generic added --from-literal=a=b";
     cluster.on("node1", changes).await;
-    let before = objects(&cluster).await;
+    let before = objects(cluster).await;
     assert!(before.len() > 100, "{}", before.len());
 
-    let snapshot = format!("etcd_snapshot={saved}");
+    let snapshot = format!("etcd_snapshot={}/opened/node1.etcd.db", store.path().display());
     cluster.rrecover(&["play", "restore-cluster-state", "--yes", "-e", &snapshot]).exits(0);
     cluster.on("node1", "kubectl get configmap deleted && ! kubectl get secret added").await;
     cluster.on("node1", "kubectl create configmap since").await;
-    let seen = revision(&cluster).await;
+    let seen = revision(cluster).await;
 
     cluster.here(&["undo", "--yes"]).exits(0).says("VERIFIED");
-    let after = objects(&cluster).await;
+    let after = objects(cluster).await;
     let differs = |uid: &&String| before.get(*uid) != after.get(*uid);
     let uids = before.keys().chain(after.keys()).filter(differs);
     let different: Vec<_> = uids.map(|uid| (before.get(uid), after.get(uid))).collect();
     assert!(different.is_empty(), "{different:#?}");
-    assert!(revision(&cluster).await > seen);
+    assert!(revision(cluster).await > seen);
 
-    certificates_go_back(&cluster).await;
+    certificates_go_back(cluster).await;
 }
 
 /// After a renewal and its undo, the control plane runs with its old certificates.
 async fn certificates_go_back(cluster: &Rehearsal) {
-    const FILES: &str = "cd /etc/kubernetes && sha256sum *.conf ssl/*.*";
+    const FILES: &str = "cd /etc/kubernetes && sha256sum *.conf pki/*.*";
     const PROCESSES: &str = "pgrep -x 'kube-(apiserver|controller|scheduler)'";
     let age = include_str!("../support/age.sh");
     let age = format!(
-        "{age}cd /etc/kubernetes/ssl && age apiserver.crt apiserver.key ca.crt ca.key '5 days'"
+        "{age}cd /etc/kubernetes/pki && age apiserver.crt apiserver.key ca.crt ca.key '5 days'"
     );
     cluster.on("node1", &age).await;
     let before = cluster.on("node1", FILES).await;
@@ -88,4 +78,5 @@ async fn certificates_go_back(cluster: &Rehearsal) {
     let restarted = running.lines().filter(|pid| renewed.lines().all(|old| old != *pid));
     assert_eq!(restarted.count(), 3, "{renewed}\n{running}");
     cluster.wait_ready(&["node1"]).await.unwrap();
+    cluster.rrecover(&["play", "recover-certificates", "--yes"]).exits(0);
 }

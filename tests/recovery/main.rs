@@ -4,7 +4,7 @@
 //! were acknowledged, the cluster's id, the files on the hosts.
 //!
 //! Scenarios in which etcd's versions behave differently run on the oldest and on the newest, the others on
-//! one of the two. `make test-all` runs every scenario on both.
+//! one of the two. `make test-all` rotates that one by seed, and `make reliability` runs both.
 #![expect(clippy::unwrap_used, reason = "a test says what failed by failing")]
 
 #[macro_use]
@@ -110,27 +110,20 @@ macro_rules! on_both_versions {
 }
 
 /// Makes two tests of each scenario, which takes the etcd version. `.ci/run` runs the one on the scenario's usual
-/// version, unless the list begins with `slow:`. The one on the other version is always slow.
+/// version, unless the list begins with `slow:`. Only `make reliability` runs the one on the other version.
 macro_rules! on_one_version {
-    (slow: $($scenario:ident),+ $(,)?) => {
+    ($tier:ident: $($scenario:ident),+ $(,)?) => {
         $(mod $scenario {
-            mod slow {
-                crate::on_one_version!(@0 with_etcd, super::super::$scenario, $scenario);
-                crate::on_one_version!(@1 with_the_other_etcd, super::super::$scenario, $scenario);
-            }
-        })+
-    };
-    ($($scenario:ident),+ $(,)?) => {
-        $(mod $scenario {
-            mod ci {
+            mod $tier {
                 crate::on_one_version!(@0 with_etcd, super::super::$scenario, $scenario);
             }
 
-            mod slow {
+            mod reliability {
                 crate::on_one_version!(@1 with_the_other_etcd, super::super::$scenario, $scenario);
             }
         })+
     };
+    ($($scenario:ident),+ $(,)?) => { crate::on_one_version!(ci: $($scenario),+); };
     (@$index:literal $name:ident, $function:path, $scenario:ident) => {
         crate::on_version!($name, $function, crate::versions(stringify!($scenario))[$index]);
     };
@@ -148,10 +141,12 @@ macro_rules! on_version {
 
 pub(crate) use {on_both_versions, on_one_version, on_version};
 
-/// A scenario's usual version, then the other one. Each version is the usual one for about half of the scenarios.
+/// A scenario's usual version, then the other one. Each version is the usual one for about half of the scenarios;
+/// an odd `RRECOVER_ETCD_SEED` exchanges them.
 fn versions(scenario: &str) -> [EtcdVersion; 2] {
     let sum: usize = scenario.bytes().map(usize::from).sum();
-    if sum.is_multiple_of(2) { [OLDEST, NEWEST] } else { [NEWEST, OLDEST] }
+    let seed: usize = std::env::var("RRECOVER_ETCD_SEED").map_or(0, |seed| seed.parse().unwrap());
+    if (sum + seed).is_multiple_of(2) { [OLDEST, NEWEST] } else { [NEWEST, OLDEST] }
 }
 
 /// For whoever reads the output of a test that fails, or asks for all with `--show-output`.

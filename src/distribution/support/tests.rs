@@ -120,10 +120,20 @@ fn rows() -> Vec<Row> {
     ]
 }
 
-/// The operations that passed tests have run, each as `COLUMN/OPERATION`.
-fn evidence(results: &str) -> impl Iterator<Item = &str> {
+/// The date and the ID of the newest commit at which a passed test has run the operation.
+fn evidence<'a>(row: &Row, column: &Column, results: &'a str) -> Option<(&'a str, &'a str)> {
+    let name = format!("{}/{}", column.distribution.column(column.stacked), row.name);
     let rows = results.lines().map(|line| line.split('\t').collect::<Vec<_>>());
-    rows.filter(|cells| cells[2].starts_with("passed")).flat_map(|cells| cells[7].split(", "))
+    let ran = rows.filter(|cells| {
+        cells[2].starts_with("passed") && cells[7].split(", ").any(|it| it == name)
+    });
+    ran.map(|cells| (cells[4], cells[3])).max()
+}
+
+/// The commit that the column's oldest "real" is from.
+fn oldest<'a>(column: &Column, table: &'a str) -> &'a str {
+    let real = rows().into_iter().filter(|row| cell(row, column, table) == Cell::Real);
+    real.filter_map(|row| evidence(&row, column, table)).min().map_or("", |(_, commit)| commit)
 }
 
 fn cell(row: &Row, column: &Column, table: &str) -> Cell {
@@ -131,8 +141,7 @@ fn cell(row: &Row, column: &Column, table: &str) -> Cell {
     if refused.is_some() || !(row.need)(column) {
         return Cell::No;
     }
-    let name = format!("{}/{}", column.distribution.column(column.stacked), row.name);
-    match (evidence(table).any(|ran| ran == name), column.real) {
+    match (evidence(row, column, table).is_some(), column.real) {
         (true, true) => Cell::Real,
         (true, false) => Cell::StandIn,
         (false, _) => Cell::Untested,
@@ -163,6 +172,8 @@ fn generate(table: &str) -> (String, String) {
         });
         matrix.push(format!("| `{}` | {} |\n", row.name, words.join(" | ")));
     }
+    let commits = COLUMNS.each_ref().map(|column| oldest(column, table));
+    matrix.push(format!("| the oldest \"real\" is from commit | {} |\n", commits.join(" | ")));
     (matrix.concat(), caveats.concat())
 }
 

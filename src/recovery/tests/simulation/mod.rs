@@ -3,7 +3,8 @@
 //! In every history: no acknowledged write is lost unless that was announced and agreed to; no step makes a second
 //! cluster serve; "nothing is lost" is true; and the advice leads to a healthy cluster within a few commands.
 //!
-//! `RRECOVER_HISTORIES` says how many are run. One that fails is shrunk and printed; add it to `found.rs`.
+//! `RRECOVER_HISTORIES` says how many are run, from `RRECOVER_FIRST_SEED`.
+//! One that fails is shrunk and printed; add it to `found.rs`.
 
 mod etcd;
 mod found;
@@ -18,14 +19,15 @@ mod world;
 use self::history::History;
 use self::world::Protections;
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
 
 const ALL: Protections = Protections { unsafe_settings: true, guard: true };
 
-/// The seeds among the first `count` whose histories break an invariant, by that invariant.
-fn failing(count: u64, protections: Protections) -> BTreeMap<String, Vec<u64>> {
+/// The `seeds` whose histories break an invariant, by that invariant.
+fn failing(seeds: &Range<u64>, protections: Protections) -> BTreeMap<String, Vec<u64>> {
     let threads = std::thread::available_parallelism().map_or(1, usize::from);
     let search = |first: usize| -> Vec<(String, u64)> {
-        let seeds = (first as u64..count).step_by(threads);
+        let seeds = seeds.clone().skip(first).step_by(threads);
         seeds.filter_map(|seed| Some((History::of(seed).violation(protections)?, seed))).collect()
     };
     let mut failing: BTreeMap<String, Vec<u64>> = BTreeMap::new();
@@ -53,9 +55,10 @@ fn story(history: &History, protections: Protections) -> String {
 #[test]
 #[expect(clippy::print_stdout, reason = "`make reliability` records the line")]
 fn no_history_breaks_an_invariant() {
-    let count = std::env::var("RRECOVER_HISTORIES").map_or(3000, |count| count.parse().unwrap());
+    let number = |name, default: u64| std::env::var(name).map_or(default, |it| it.parse().unwrap());
+    let (first, count) = (number("RRECOVER_FIRST_SEED", 0), number("RRECOVER_HISTORIES", 3000));
     let mut report = String::new();
-    for (violation, seeds) in failing(count, ALL) {
+    for (violation, seeds) in failing(&(first..first + count), ALL) {
         let mut shrunk: Vec<History> =
             seeds.iter().take(30).map(|seed| History::of(*seed).shrunk(ALL)).collect();
         shrunk.sort_by_key(|history| history.events.len());
@@ -75,7 +78,7 @@ fn no_history_breaks_an_invariant() {
 fn without_the_guard_and_the_check_for_unsafe_settings_the_simulation_finds_the_loss() {
     let none = Protections { unsafe_settings: false, guard: false };
     let lost = "acknowledged writes were lost without an announcement";
-    let seeds = failing(1000, none).remove(lost).unwrap();
+    let seeds = failing(&(0..1000), none).remove(lost).unwrap();
     let mut shrunk = seeds.into_iter().map(|seed| History::of(seed).shrunk(none));
     let forced =
         |history: &History| format!("{history:?}").contains("Force") && history.events.len() <= 3;

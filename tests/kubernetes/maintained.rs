@@ -1,0 +1,89 @@
+//! The upkeep of a single control plane: upgrades, files, images and etcd's quota.
+
+use crate::rehearsal::Rehearsal;
+
+const MANIFEST: &str = "cat /etc/kubernetes/manifests/kube-scheduler.yaml";
+
+/// A stand-in for `kubeadm upgrade`, as there is no second release: what it leaves behind when it is interrupted while
+/// the scheduler's new image cannot be pulled. From here on, the registry refuses connections.
+const UPGRADE: &str = r"set -e; cd /etc/kubernetes
+echo 127.0.0.1 $(sed -n 's,^ *image: \([^/]*\).*,\1,p' manifests/kube-scheduler.yaml) >>/etc/hosts
+saved=tmp/kubeadm-backup-manifests-$(date +%F-%H-%M-%S)
+mkdir -p $saved tmp/kubeadm-upgraded-manifests1
+cp manifests/kube-scheduler.yaml $saved
+sed 's/\(image: .*\):v.*/\1:v1.37.0/' $saved/kube-scheduler.yaml >tmp/next; mv tmp/next manifests/kube-scheduler.yaml";
+
+const DELETE_IMAGE: &str = r"set -e
+digest=$(ctr -n k8s.io images list | awk '/kube-controller-manager/ { print $3; exit }')
+ctr -n k8s.io images remove $(ctr -n k8s.io images list | grep $digest | cut -d ' ' -f 1)
+pkill -9 -x kube-controller";
+
+/// Gives etcd a quota of 8 MiB, and fills that with keys that no compaction frees.
+const FILL: &str = r"cd /etc/kubernetes
+sed 's/^    - etcd$/&\n    - --quota-backend-bytes=8388608/' manifests/etcd.yaml >next; mv next manifests/etcd.yaml
+until pgrep -af etcd | grep -q '^[0-9]* etcd .*quota-backend' && kubectl get --raw /readyz; do sleep 1; done
+head -c 600000 /dev/urandom >/tmp/large
+number=0
+until kubectl create secret generic large-$((number += 1)) --from-file /tmp/large 2>&1 | grep 'space exceeded'; do :; done";
+
+/// Waits until the kubelet has failed to pull an image.
+async fn pull_fails(cluster: &Rehearsal, pod: &str) {
+    let logged = format!("journalctl -u kubelet | grep -q '{pod}.*ErrImage'");
+    cluster.on("node1", &format!("until {logged}; do sleep 1; done")).await;
+}
+
+pub(crate) async fn the_cluster_is_ready_for_an_upgrade(cluster: &Rehearsal) {
+    cluster.wait_healthy().await.unwrap();
+    cluster
+        .rrecover(&["play", "check-upgrade"])
+        .exits(0)
+        .says("the cluster is ready for an upgrade");
+}
+
+pub(crate) async fn a_half_way_upgrade_is_rolled_back(cluster: &Rehearsal) {
+    let before = cluster.on("node1", MANIFEST).await;
+    cluster.on("node1", UPGRADE).await;
+    pull_fails(cluster, "kube-scheduler").await;
+    cluster.recover(&[]).exits(0).says("roll kube-scheduler back to v1.36").says("VERIFIED");
+    assert_eq!(cluster.on("node1", MANIFEST).await, before);
+    cluster.on("node1", "pgrep -x kube-scheduler && rm -r /etc/kubernetes/tmp").await;
+}
+
+pub(crate) async fn a_file_and_a_missing_image_come_from_the_backup(cluster: &Rehearsal) {
+    let (store, key) = (cluster.directory().join("store"), "--identity=backup.key");
+    cluster.rrecover(&["backup", "init", store.to_str().unwrap(), key]).exits(0);
+    cluster.rrecover(&["backup", "create"]).exits(0);
+
+    let file = "/var/lib/kubelet/config.yaml";
+    let before = cluster.on("node1", &format!("cat {file}; echo 'maxPods: 5' >>{file}")).await;
+    let files = format!("-efiles={file}");
+    cluster.rrecover(&["play", "restore-files", "--yes", "-ebackup=latest", key, &files]).exits(0);
+    assert_eq!(cluster.on("node1", &format!("cat {file}")).await, before);
+
+    cluster.on("node1", DELETE_IMAGE).await;
+    pull_fails(cluster, "kube-controller-manager").await;
+    cluster
+        .recover(&[key])
+        .exits(0)
+        .says("import the images of the newest backup")
+        .says("VERIFIED");
+    cluster.on("node1", "pgrep -x kube-controller").await;
+}
+
+pub(crate) async fn a_raised_quota_reaches_kubeadms_configuration(cluster: &Rehearsal) {
+    cluster.on("node1", FILL).await;
+    let said = cluster
+        .rrecover(&["play", "maintain-etcd", "--yes"])
+        .exits(0)
+        .says("cleared the alarm")
+        .said;
+    assert!(!said.contains("no host matches") && !said.contains("OpenShift"), "{said}");
+    cluster.on("node1", "kubectl create configmap writable && kubectl get secret large-1").await;
+    let quota = "ps -o args= -C etcd | sed 's/.*quota-backend-bytes=//; s/ .*//'";
+    let quota: u64 = cluster.on("node1", quota).await.trim().parse().unwrap();
+    let stored = cluster
+        .kubectl("node1", "-n kube-system get configmap kubeadm-config -o yaml")
+        .await
+        .unwrap();
+    assert!(quota > 8 << 20 && stored.contains(&quota.to_string()), "{quota}: {stored}");
+}
