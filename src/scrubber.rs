@@ -146,7 +146,7 @@ pub(crate) fn redact_quote(text: &str) -> String {
     }
     // Go wraps errors from the outside in: the start names the operation, and the end the cause.
     let (start, end) =
-        (&letters[..LONGEST_QUOTE / 2], &letters[letters.len() - LONGEST_QUOTE / 2..]);
+        (&letters[..LONGEST_QUOTE / 4], &letters[letters.len() - LONGEST_QUOTE * 3 / 4..]);
     format!("{} … {}", String::from_iter(start), String::from_iter(end))
 }
 
@@ -220,5 +220,18 @@ mod tests {
         let clean =
             json!({"log": ["someone *** true"], "A_TOKEN": {"value": "***", "source": "f:1"}});
         assert_eq!(scrubber.json("", value), clean);
+    }
+
+    #[test]
+    fn a_long_quotation_keeps_its_last_operation_with_the_reason() {
+        let pod = format!("kube-scheduler-cp1.prod.example.org_kube-system({})", "a1".repeat(16));
+        let cause = format!(
+            "generate sandbox config for pod \"{pod}\": open /run/systemd/resolve/resolv.conf: no such file or directory"
+        );
+        let cause = format!("CreatePodSandboxError: \"Failed to {cause}");
+        let quote = redact_quote(&format!(
+            "Error syncing pod, skipping: {pod}: failed to CreatePodSandbox for {pod} with {cause}"
+        ));
+        assert!(quote.contains('…') && quote.ends_with(&cause), "{quote}");
     }
 }

@@ -36,7 +36,7 @@ impl KeyFile {
         read.map_err(|error| wrong(error.to_string()))?;
         let text =
             crate::transport::text::decode(bytes).map_err(|error| wrong(error.to_string()))?;
-        let lines: Vec<&str> = text.lines().map(str::trim).collect();
+        let lines: Vec<String> = text.lines().map(as_written).collect();
         Ok(Self::new(path, Secret::new(lines.join("\n") + "\n")))
     }
 
@@ -119,6 +119,18 @@ impl KeyFile {
     }
 }
 
+/// Undoes what a document does to a line: typographic quotes and dashes, and a label before a key. Any other text, such
+/// as a title, becomes a comment.
+fn as_written(line: &str) -> String {
+    let line = line.trim().replace(['“', '”', '„'], "\"").replace(['‘', '’', '‚'], "'");
+    let line = line.replace('\u{2011}', "-").replace('\u{a0}', " ");
+    if line.is_empty() || line.starts_with('#') {
+        return line;
+    }
+    let mut words = line.split(|it: char| !it.is_alphanumeric() && it != '-');
+    words.find(|word| word.starts_with("AGE-")).map_or_else(|| format!("# {line}"), str::to_owned)
+}
+
 fn setting(line: &str) -> Option<&str> {
     Some(line.strip_prefix('#')?.trim_start())
         .filter(|rest| SETTINGS.iter().any(|name| rest.starts_with(name)))
@@ -147,7 +159,7 @@ mod tests {
     }
 
     #[test]
-    fn a_file_that_windows_saved_has_its_settings_and_its_key() {
+    fn a_file_that_windows_or_a_document_saved_has_its_settings_and_its_key() {
         let file = tempfile::NamedTempFile::new().unwrap();
         let settings = Settings::default()
             .with(STORE, Some("s3://a b"))
@@ -156,7 +168,13 @@ mod tests {
         let text = KeyFile::new(file.path(), NewKeys::generate().unwrap().identity)
             .completed(&settings)
             .unwrap();
-        std::fs::write(&file, format!("\u{feff}{}", text.expose().replace('\n', " \r\n"))).unwrap();
+        let text = text
+            .expose()
+            .replace('\n', " \r\n")
+            .replace('"', "”")
+            .replace('\'', "’")
+            .replace("AGE-", "Key: AGE-");
+        std::fs::write(&file, format!("\u{feff}Backups of prod\n{text}")).unwrap();
         let read = KeyFile::read(file.path()).unwrap();
         assert!(read.identities().is_ok() && read.completed(&settings).is_none());
         assert_eq!(Settings::default().with_key(&read).get(STORE).unwrap(), "s3://a b");

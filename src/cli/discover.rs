@@ -124,11 +124,14 @@ fn login(
         .private_key
         .as_ref()
         .map(|path| json!(std::path::absolute(path).unwrap_or_else(|_| path.clone())));
+    let jump = target.jump.iter().map(|hosts| format!("-J {hosts}"));
+    let extra: Vec<String> = jump.chain(target.ssh_extra_args.clone()).collect();
     let options = [
         ("ansible_user", target.user.as_ref().map(|user| json!(user))),
         ("ansible_port", session.lookup(host, "ansible_port")?),
         ("ansible_ssh_private_key_file", key),
-        ("ansible_ssh_extra_args", target.jump.as_ref().map(|hosts| json!(format!("-J {hosts}")))),
+        ("ansible_ssh_common_args", target.ssh_common_args.clone().map(Value::from)),
+        ("ansible_ssh_extra_args", (!extra.is_empty()).then(|| json!(extra.join(" ")))),
         ("ansible_become", Some(json!(true))),
     ];
     let mut variables: Map<String, Value> =

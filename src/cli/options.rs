@@ -1,6 +1,6 @@
 //! Defines the options that several subcommands share.
 
-use super::secret::ask_secret;
+use super::secret::{ask_secret, once};
 use super::sources::SourceArgs;
 use crate::error::{Failure, Problem};
 use crate::redact::Secret;
@@ -29,6 +29,12 @@ pub struct TargetOptions {
     /// Connect through these jump hosts: `[user@]host[:port]`, separated by commas.
     #[arg(short = 'J', long, value_name = "HOSTS", help_heading = CONNECTION)]
     pub jump: Option<String>,
+    /// Options for SSH, such as `-o ProxyJump=gate`, for hosts without `ansible_ssh_common_args`.
+    #[arg(long, value_name = "OPTIONS", allow_hyphen_values = true, help_heading = CONNECTION)]
+    pub ssh_common_args: Option<String>,
+    /// The same for `ansible_ssh_extra_args`.
+    #[arg(long, value_name = "OPTIONS", allow_hyphen_values = true, help_heading = CONNECTION)]
+    pub ssh_extra_args: Option<String>,
     /// Run commands as root, or as `--become-user`. Recoveries always do.
     #[arg(short, long, help_heading = CONNECTION)]
     pub r#become: bool,
@@ -59,6 +65,17 @@ pub struct TargetOptions {
     /// How many hosts to work on at the same time [default: 50].
     #[arg(short, long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..), help_heading = CONNECTION)]
     pub forks: Option<u16>,
+}
+
+impl TargetOptions {
+    /// The connection variables that `--ssh-common-args` and `--ssh-extra-args` stand for.
+    pub(super) fn ssh_args(&self) -> impl Iterator<Item = (String, serde_json::Value)> {
+        let given =
+            [("common", &self.ssh_common_args), ("extra", &self.ssh_extra_args)].into_iter();
+        given.filter_map(|(kind, args)| {
+            Some((format!("ansible_ssh_{kind}_args"), args.as_deref()?.into()))
+        })
+    }
 }
 
 /// What of the playbooks is run, and where.
@@ -126,7 +143,7 @@ pub enum OutputForm {
 
 /// Asks on the terminal without showing what is typed.
 pub fn ask(prompt: &str) -> Result<Secret, Failure> {
-    ask_secret(prompt).map_err(|error| {
+    once(prompt, ask_secret).map_err(|error| {
         Problem::new(format!("cannot ask for a password: {error}"))
             .hint("use `--become-password-file FILE`, or run on a terminal")
             .into()

@@ -3,12 +3,26 @@
 use crate::redact::Secret;
 use crate::report::without_spinner;
 use rustix::termios::{LocalModes, OptionalActions, tcgetattr, tcsetattr};
+use std::collections::BTreeMap;
 use std::fs::{File, OpenOptions};
 use std::io::{BufRead, BufReader, Write};
+use std::sync::{Mutex, PoisonError};
 
 /// Asks on the controlling terminal without showing what is typed.
 pub fn ask_secret(prompt: &str) -> std::io::Result<Secret> {
     without_spinner(|| ask(prompt))
+}
+
+/// Reads a password only the first time that its prompt or path is given. A replay on a host loads the inventory too.
+pub(super) fn once(
+    source: &str,
+    read: impl FnOnce(&str) -> std::io::Result<Secret>,
+) -> std::io::Result<Secret> {
+    static KNOWN: Mutex<BTreeMap<String, Secret>> = Mutex::new(BTreeMap::new());
+    let mut known = KNOWN.lock().unwrap_or_else(PoisonError::into_inner);
+    let secret = known.get(source).cloned().map_or_else(|| read(source), Ok)?;
+    known.insert(source.to_owned(), secret.clone());
+    Ok(secret)
 }
 
 fn ask(prompt: &str) -> std::io::Result<Secret> {

@@ -112,7 +112,11 @@ impl Session {
             redactor,
             forks: configuration.forks(options)?,
             roles_path: configuration.roles_path(),
-            configured: configuration.connection_vars(),
+            configured: configuration
+                .connection_vars()
+                .into_iter()
+                .chain(options.ssh_args())
+                .collect(),
             given: Given {
                 user: options.user.clone(),
                 private_key: options.private_key.clone(),

@@ -70,11 +70,19 @@ impl Rehearsal {
         self.on(self.node_names()[0], delete).await;
     }
 
+    /// Waits up to two minutes until `diagnose` calls Kubernetes healthy, and returns whether it does. After a restart,
+    /// controllers first wait for their leases.
+    pub(crate) fn becomes_healthy(&self) -> bool {
+        let deadline = Instant::now() + Duration::from_secs(120);
+        let mut attempts = (0..).take_while(|_| Instant::now() < deadline);
+        attempts.any(|_| self.rrecover(&["diagnose"]).said.contains("Kubernetes is healthy"))
+    }
+
     /// Writes `inventory.ini` from the address of `node1`.
     pub(crate) fn discover(&self) -> Ran {
         let lab = self.directory().display();
         let key = format!("--private-key={lab}/key");
-        let known = format!("-eansible_ssh_common_args='-o UserKnownHostsFile={lab}/known_hosts'");
+        let known = format!("--ssh-common-args=-o UserKnownHostsFile={lab}/known_hosts");
         let login = format!("rrecover@{}", self.host("node1").unwrap().address);
         self.here(&["inventory", "discover", &login, "--into", "inventory.ini", &key, &known])
             .exits(0)

@@ -2,6 +2,7 @@
 
 use super::Configuration;
 use crate::cli::options::{BecomeMethod, HostKeys, TargetOptions, ask};
+use crate::cli::secret::once;
 use crate::error::{Failure, Kind, Problem};
 use crate::redact::Secret;
 use crate::transport::{Defaults, HostKeyPolicy, Jump, RunAsMethod};
@@ -114,8 +115,9 @@ impl Configuration {
 }
 
 fn first_line(path: &Path) -> Result<Secret, Failure> {
-    let text = std::fs::read_to_string(path).map_err(|error| {
-        Failure::new(Kind::Usage, format!("cannot read `{}`", path.display())).cause(error)
-    })?;
-    Ok(Secret::new(text.lines().next().unwrap_or_default()))
+    let text = once(&path.to_string_lossy(), |_| std::fs::read_to_string(path).map(Secret::new))
+        .map_err(|error| {
+            Failure::new(Kind::Usage, format!("cannot read `{}`", path.display())).cause(error)
+        })?;
+    Ok(Secret::new(text.expose().lines().next().unwrap_or_default()))
 }

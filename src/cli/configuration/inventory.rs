@@ -1,7 +1,7 @@
 //! Resolves the default inventory, the files to ignore in inventory directories, and the vault passwords.
 
 use super::Configuration;
-use crate::cli::secret::ask_secret;
+use crate::cli::secret::{ask_secret, once};
 use crate::cli::sources::{SourceArgs, VaultArgs};
 use crate::distribution::kubespray::groups::NOT_INVENTORIES;
 use crate::error::{Failure, Problem};
@@ -105,7 +105,7 @@ impl Configuration {
         }
         let only_own_id = self.truth("defaults", "vault_id_match")? == Some(true);
         let ask = |prompt: &str| {
-            ask_secret(prompt).map_err(|error| {
+            once(prompt, ask_secret).map_err(|error| {
                 Problem::new(format!("cannot ask for the vault password: {error}"))
                     .hint("use `--vault-password-file FILE`, or run on a terminal")
             })

@@ -9,11 +9,12 @@ use crate::cluster::status::HostStatus;
 use crate::error::{Failure, Kind};
 use crate::journal::Run;
 use crate::monitoring::Bundle;
+use crate::playbook::built_in_text;
 use crate::report::Style;
 use crate::transport::{Command, Pool};
 use futures_util::future::join_all;
 use std::fmt::Display;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 /// How many runs a bundle has at most.
@@ -48,7 +49,13 @@ pub(super) async fn write(
     }
 
     let runs = Runs::here().and_then(|runs| runs.list()).unwrap_or_default();
-    for run in runs.iter().filter(|run| is_recovery_of(run, session)).take(RUNS) {
+    // A run that the hosts remember shows that its inventory is of this cluster too.
+    let marks = status.hosts.values().filter_map(|host| host.etcd.as_ref()?.last_run.as_ref());
+    let marked = runs.iter().filter(|run| marks.clone().any(|mark| mark.run == run.id));
+    let ours = session.inventory.sources().first().and_then(|file| file.canonicalize().ok());
+    let inventories: Vec<PathBuf> = marked.filter_map(inventory_of).chain(ours).collect();
+    let is_ours = |run: &&Run| inventory_of(run).is_some_and(|it| inventories.contains(&it));
+    for run in runs.iter().filter(is_ours).filter(|run| is_recovery(run)).take(RUNS) {
         bundle.run(run);
     }
     let archive =
@@ -91,13 +98,19 @@ async fn output(pool: &Pool, host: &str, script: &str) -> Result<String, String>
     Ok(format!("{}{}", output.stdout_text(), output.stderr_text()))
 }
 
-/// Whether a run decided something about this cluster. Other playbooks may have printed anything.
-fn is_recovery_of(run: &Run, session: &Session) -> bool {
-    let inventory =
-        |directory: &str, file: &Path| Path::new(directory).join(file).canonicalize().ok();
-    let ours = session.inventory.sources().first().and_then(|file| inventory(".", file));
-    let call = run.invocation.as_ref();
-    let its =
-        call.and_then(|call| inventory(&call.directory, Path::new(call.inventories.first()?)));
-    its.is_some() && its == ours && run.state.as_ref().is_ok_and(|state| state.decision.is_some())
+fn inventory_of(run: &Run) -> Option<PathBuf> {
+    let call = run.invocation.as_ref()?;
+    let path = Path::new(&call.directory).join(call.inventories.first()?);
+    Some(path.canonicalize().unwrap_or(path))
+}
+
+/// Whether a run made a decision, or is one of rrecover's own. Other playbooks may have printed anything.
+fn is_recovery(run: &Run) -> bool {
+    let is_own = |name: &String| {
+        !name.contains(['.', '/']) && (name == "restore-objects" || built_in_text(name).is_some())
+    };
+    run.invocation
+        .as_ref()
+        .is_some_and(|call| call.playbooks.iter().map(is_own).min() == Some(true))
+        || run.state.as_ref().is_ok_and(|state| state.decision.is_some())
 }

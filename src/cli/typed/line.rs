@@ -7,7 +7,7 @@ use clap::{Arg, ArgAction, ArgMatches, Command};
 use std::collections::BTreeMap;
 
 /// What says which cluster is reached, how, and with which variables; and which backups.
-const REACH: [&str; 23] = [
+const REACH: [&str; 25] = [
     "inventory",
     EXTRA_VARS,
     "vault_id",
@@ -17,6 +17,8 @@ const REACH: [&str; 23] = [
     "private_key",
     "ask_pass",
     "jump",
+    "ssh_common_args",
+    "ssh_extra_args",
     "become",
     "become_user",
     "become_method",

@@ -1,7 +1,7 @@
 //! Puts the repairs of hosts before a recovery: a member that can run again needs no replacement or restore.
 
 use super::super::chain::{confirming, repairs};
-use super::super::decision::{Action, Fix, HostRepair, Remedy};
+use super::super::decision::{Action, Fix, HostRepair, REPAIR, Remedy};
 use super::super::etcd_view::EtcdView;
 use super::super::guard::repair::{Effect, Objection, Start, objections};
 use super::super::kube_view::KubeView;
@@ -59,6 +59,8 @@ fn without(view: &EtcdView<'_>, withheld: &[HostRepair], way: Outcome) -> Outcom
         confirming(confirmed.chain(faults.clone().flat_map(HostRepair::names))).unwrap_or_default();
     let mut draft = way.map_err(|mut refusal| {
         let first = faults.clone().map(ToString::to_string).collect::<Vec<_>>().join("; ");
+        // The refusal may advise the same repair, as a whole command.
+        refusal.way_out.retain(|way| !way.command.contains(&format!("{REPAIR}=")));
         refusal.way_out.insert(0, Remedy::from(first).by(option.clone()));
         refusal.seen(faults.clone().flat_map(HostRepair::lines))
     })?;

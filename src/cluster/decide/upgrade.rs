@@ -31,10 +31,15 @@ pub(super) fn decide(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuil
             "no backup was checked: `RRECOVER_BACKUP_STORE` and `RRECOVER_BACKUP_CLUSTER` must be set to find backups",
         );
     }
-    draft.warn(
+    let from = if view.status.backup.is_some() {
+        "-e backup=ID --identity FILE"
+    } else {
+        "-e etcd_snapshot=FILE"
+    };
+    draft.afterwards.push(format!(
         "the cluster is ready for an upgrade; take a backup right before you upgrade: to roll back, install \
-         the old version, then run `rrecover play restore-cluster-state -e etcd_snapshot=FILE`",
-    );
+         the old version, then run `rrecover play restore-cluster-state {from}`"
+    ));
     Ok(draft)
 }
 

@@ -112,12 +112,15 @@ impl Space<'_> {
                 fills,
             )));
         }
-        if full && raise == 0 {
+        let cleared = if full && raise == 0 {
             self.clear_the_alarm().await?;
-        }
+            "; cleared the alarm, so etcd accepts writes again"
+        } else {
+            ""
+        };
         let before = largest(view, |view| view.db_size);
         let text = format!(
-            "defragmented {done} members: the largest database is now {} (was {}), the quota is {}",
+            "defragmented {done} members: the largest database is now {} (was {}), the quota is {}{cleared}",
             mebibytes(after),
             mebibytes(before),
             mebibytes(quota)

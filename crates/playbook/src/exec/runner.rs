@@ -70,8 +70,8 @@ impl Runner {
             Ok(hosts) => hosts,
             Err(why) => return self.run.stop(&format!("play `{}`: {why}", play.name)),
         };
-        // The playbooks of a recovery are for groups that many clusters do not have.
-        if all.is_empty() && !self.run.options.stop_on_failure {
+        // Built-in playbooks and those of a recovery are for groups that many clusters do not have.
+        if all.is_empty() && !self.run.options.stop_on_failure && play.play.directory.is_some() {
             self.run.notice(&format!("play `{}`: no host matches, nothing to do", play.name));
         }
         for (number, batch) in batches.iter().enumerate() {

@@ -15,7 +15,9 @@ fn in_the_way(lab: &Lab) -> String {
 fn a_cluster_that_is_well_is_told_how_to_get_back() {
     let decision = wanting(Goal::CheckUpgrade, &three()).decided();
     assert_eq!(decision.action, Action::Nothing);
-    let [backup, ready] = decision.warnings.as_slice() else { panic!("{:?}", decision.warnings) };
+    let ([backup], [ready]) = (&*decision.warnings, &*decision.afterwards) else {
+        panic!("{decision:?}")
+    };
     assert!(backup.contains("no backup was checked") && ready.contains("ready for an upgrade"));
 }
 
