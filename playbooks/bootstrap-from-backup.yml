@@ -29,6 +29,12 @@
         dest: /var/lib/rrecover/rebuilding
         mode: "0600"
 
+    # The kubelet of a package retries until it has a configuration, and would then start an empty etcd.
+    - name: Stop a kubelet that is installed
+      shell: "! systemctl cat kubelet >/dev/null 2>&1 || systemctl stop kubelet"
+      when: cluster.etcd.stacked
+      vars: {rr_detail: true}
+
     # OpenShift 4's machines have an image for a system: nobody can write there, and nobody needs to.
     - name: Check whether its system is an image
       stat:

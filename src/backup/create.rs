@@ -262,7 +262,13 @@ impl BackupCreator<'_> {
                         .map_err(|error| error.to_string())?;
                     into.send(header.into()).await.map_err(|error| error.to_string())?;
                 }
-                from.files(etcd, &kube, into).await
+                let seen = self.status.hosts.get(name).and_then(HostStatus::kube);
+                let pods = seen.map_or(&[][..], |kube| &kube.facts.manifests);
+                for what in from.files_of_pods(etcd, &kube, pods, into).await? {
+                    self.console
+                        .talk(&format!("warning: {name}: the backup cannot include {what}"));
+                }
+                Ok(())
             }
             Content::EtcdSnapshot => {
                 Err("a snapshot is read from an etcd member, not from its host".to_owned())

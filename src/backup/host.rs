@@ -1,6 +1,7 @@
 //! Collects the parts of a backup other than the etcd snapshot from a host: files, binaries, images and packages.
 
 use crate::clients::IMAGES;
+use crate::cluster::kube::facts::PodManifest;
 use crate::cluster::kube::paths::KubePaths;
 use crate::cluster::layout::{ETCD_BINARIES, Layout};
 use crate::cluster::paths::EtcdPaths;
@@ -10,6 +11,7 @@ use crate::probe::{NODE_EXTRAS, NODE_PARTS, SYSCTLS};
 use crate::transport::files::words;
 use crate::transport::{Command, Connection, RunAs, Sink, quote};
 use bytes::Bytes;
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::mpsc::Sender;
@@ -34,6 +36,21 @@ impl Host {
         kube: &KubePaths,
         into: Sender<Bytes>,
     ) -> Result<(), String> {
+        self.files_of_pods(etcd, kube, &[], into).await.map(drop)
+    }
+
+    /// The same with the files that these static pods read. Returns what the host needs, but cannot be saved.
+    pub(super) async fn files_of_pods(
+        &self,
+        etcd: &EtcdPaths,
+        kube: &KubePaths,
+        pods: &[PodManifest],
+        into: Sender<Bytes>,
+    ) -> Result<BTreeSet<String>, String> {
+        let inputs = pods.iter().flat_map(|pod| pod.inputs_on_host().chain([pod.path.clone()]));
+        let logs = pods.iter().filter_map(|pod| pod.on_host(pod.flags.get("audit-log-path")?));
+        let [inputs, logs] =
+            [inputs.collect(), logs.collect()].map(|paths: Vec<_>| paths.join("\n"));
         let layout = self.layout(etcd).await?;
         let named = layout.settings.iter().filter(|(key, _)| key.ends_with("_FILE"));
         let named = named.map(|(_, setting)| setting.value.as_str());
@@ -41,6 +58,8 @@ impl Host {
         let settings = settings(&[
             ("config_dir", &kube.config_dir),
             ("manifest_dir", &kube.manifest_dir),
+            ("inputs", &inputs),
+            ("logs", &logs),
             ("kube_cert_dir", &kube.cert_dir),
             ("cert_dir", &etcd.cert_dir),
             ("etcd_cert_dir", &layout.cert_dir),
@@ -50,7 +69,13 @@ impl Host {
             ("proxy", "no"),
         ]);
         let extras = format!("node_extras() (\n{SYSCTLS}{NODE_EXTRAS})\n");
-        self.send(settings + &extras + &shell::backup() + include_str!("host_files.sh"), into).await
+        let script = concat!(include_str!("host_inputs.sh"), include_str!("host_files.sh"));
+        let remarks =
+            self.send_with_remarks(settings + &extras + &shell::backup() + script, into).await?;
+        Ok(remarks
+            .lines()
+            .filter_map(|line| Some(line.strip_prefix("unsaved ")?.to_owned()))
+            .collect())
     }
 
     /// Sends what etcd holds for its old API, where that is on.
@@ -120,12 +145,21 @@ impl Host {
 
     /// Sends what a script prints.
     pub(crate) async fn send(&self, script: String, into: Sender<Bytes>) -> Result<(), String> {
+        self.send_with_remarks(script, into).await.map(drop)
+    }
+
+    /// The same, and returns its standard error.
+    async fn send_with_remarks(
+        &self,
+        script: String,
+        into: Sender<Bytes>,
+    ) -> Result<String, String> {
         let command = Command::new(script)
             .run_as(self.run_as.clone())
             .stdout(Sink::Pieces(into))
             .deadline(DEADLINE);
         match self.connection.run(command).await {
-            Ok(output) if output.success() => Ok(()),
+            Ok(output) if output.success() => Ok(output.stderr_text()),
             Ok(output) => Err(words(&output)),
             Err(error) => Err(error.to_string()),
         }
@@ -135,4 +169,66 @@ impl Host {
 /// Variables of a script.
 fn settings(of: &[(&str, &str)]) -> String {
     of.iter().map(|(name, value)| format!("{name}={}\n", quote(value))).collect::<Vec<_>>().concat()
+}
+
+#[cfg(test)]
+#[cfg(feature = "test-hosts")]
+mod tests {
+    use super::*;
+    use crate::backup::saved_files::list;
+    use crate::transport::LocalConnection;
+
+    /// A site in the current directory. The key is behind two links, and one configuration names another.
+    const SITE: &str = r#"mkdir -p k/manifests srv/keys admission far audit data/member; chmod 700 far
+        printf 'kind: EncryptionConfiguration\n- kms: {}\n' >srv/keys/2.yaml; ln -s 2.yaml srv/keys/keys.yaml; ln -s srv/keys enc
+        printf '%s\n' "kubeConfigFile: $PWD/far/webhook" " # $PWD/far/old" /etc/shadow "$PWD//enc/./2.yaml" >admission/main
+        for file in far/webhook far/old far/linked audit/policy audit/events data/member/db; do echo x >$file; done
+        ln -s far hop; ln -s ../hop/linked k/linked
+        cat >k/manifests/api.yaml <<END
+{"kind": "Pod", "apiVersion": "v1", "metadata": {"name": "kube-apiserver"}, "spec": {"containers": [{"name": "a", "image": "a",
+ "command": ["kube-apiserver", "--encryption-provider-config=/keys/keys.yaml", "--audit-log-path=/audit/events", "--other=$PWD/admission/main"],
+ "volumeMounts": [{"name": "e", "mountPath": "/keys"}, {"name": "a", "mountPath": "/audit"}]}],
+ "volumes": [{"name": "e", "hostPath": {"path": "$PWD/enc"}}, {"name": "a", "hostPath": {"path": "$PWD/audit"}}, {"hostPath": {"path": "$PWD/data"}}]}}
+END"#;
+
+    #[tokio::test]
+    async fn what_a_pod_reads_is_saved_through_links_but_no_log_or_data() {
+        let directory = tempfile::tempdir().unwrap();
+        let at = |path: &str| directory.path().join(path).display().to_string();
+        let shell = |script| {
+            std::process::Command::new("sh")
+                .args(["-ec", script])
+                .current_dir(&directory)
+                .status()
+                .unwrap()
+        };
+        assert!(shell(SITE).success());
+        let path = at("k/manifests/api.yaml");
+        let pods = [probe::manifest(&path, &std::fs::read_to_string(&path).unwrap())];
+        let kube = KubePaths {
+            config_dir: at("k"),
+            manifest_dir: at("k/manifests"),
+            ..KubePaths::default()
+        };
+        let host = Host { connection: Arc::new(LocalConnection::new("here")), run_as: None };
+        let (into, mut pieces) = tokio::sync::mpsc::channel(100_000);
+        let unsaved = host.files_of_pods(&EtcdPaths::default(), &kube, &pods, into).await.unwrap();
+        assert!(unsaved.first().unwrap().starts_with("the KMS that"), "{unsaved:?}");
+        let pieces: Vec<Bytes> = std::iter::from_fn(|| pieces.try_recv().ok()).collect();
+        std::fs::write(at("saved.tar"), pieces.concat()).unwrap();
+
+        let archive = list(at("saved.tar").as_ref()).unwrap();
+        for path in ["enc/keys.yaml", "far/webhook", "k/linked", "audit/policy"] {
+            assert!(archive.has(&at(path)), "{path}: {:#?}", archive.files);
+        }
+        for path in ["far/old", "audit/events", "data/member/db", "/etc/shadow", "enc/other.yaml"] {
+            assert!(!archive.has(&at(path)), "{path}");
+        }
+        assert!(
+            shell(
+                r#"mkdir new; tar -C new -xpf saved.tar; [ "$(stat -c %a "new$PWD/far")" = 700 ]"#
+            )
+            .success()
+        );
+    }
 }

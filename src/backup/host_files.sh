@@ -3,9 +3,9 @@
 # ACLs and SELinux contexts. Missing files are skipped. Variables:
 #   config_dir manifest_dir kube_cert_dir cert_dir env_file
 #   etcd_cert_dir etcd_files    from etcd's configuration
-# The caller also defines node_extras, and adapt_backup, in which distributions add to `files`.
+# The caller also defines node_extras, and adapt_backup, in which distributions add to `files`. Follows host_inputs.sh.
 : inputs "${cert_dir-} ${config_dir-} ${env_file-} ${etcd_cert_dir-} ${etcd_files-} ${kube_cert_dir-}"
-: inputs "${manifest_dir-}"
+: inputs "${inputs-} ${manifest_dir-}"
 
 # What services read beside it; it may name this host.
 environment() {
@@ -35,20 +35,35 @@ list() {
 		/etc/hosts /etc/resolv.conf /etc/sysctl.conf /etc/sysctl.d /etc/modules-load.d \
 		/usr/local/share/ca-certificates /etc/pki/ca-trust/source/anchors \
 		/etc/crio /etc/containers $files $temporary $(environment) $etcd_files $(extras); do
-		[ ! -e "$path" ] && [ ! -L "$path" ] || printf '%s\n' "${path#/}"
+		[ -e "$path" ] || [ -L "$path" ] || continue
+		find "${path%/}"
 		# A link is saved as one: the directory that it leads to comes, too.
-		[ ! -L "$path" ] || [ ! -d "$path" ] || readlink -f "$path" | sed 's,^/,,'
-	done | awk '{
-		# A directory has all that is below it already.
-		for (saved in all) if (index($0 "/", saved "/") == 1) next
-		all[$0]
-		print
-	}'
+		[ ! -L "$path" ] || [ ! -d "$path" ] || find "$(readlink -f "$path")"
+	done
 }
+links() { while IFS= read -r path; do [ ! -L "$path" ] || printf '%s\n' "$path"; done; }
+
+usual=$(list)
+named=$({ starting_points && printf '%s\n' "$usual" | links; } | with_references)
+# The mode of a directory may be all that protects a key in it. `/.` takes that from the target of a link.
+parents=$(printf '%s\n' "$named" | awk '{ while (sub("/[^/]*$", "") && $0) print $0 "/." }')
+all=$(printf '%s\n' "$usual" "$named" "$parents" | normalized | LC_ALL=C sort -u)
+# What is below a saved link cannot be unpacked, and is saved below the link's target.
+entries() {
+	{ printf '%s\n' "$all" | links | sed 's/^/@/' && printf '%s\n' "$all"; } | awk '
+		sub(/^@/, "") { link[$0]; next }
+		{ for (above = $0; sub("/[^/]*$", "", above); ) if (above in link) next }
+		sub("^/", "") && $0' | while IFS= read -r path; do
+		# A temporary file may be gone by now.
+		[ ! -e "/$path" ] && [ ! -L "/$path" ] || printf '%s\n' "$path"
+	done
+}
+[ ! -f "$kube_cert_dir/ca.crt" ] && ca=$config_dir/pki/ca || ca=$kube_cert_dir/ca
+[ -z "$inputs" ] || [ ! -f "$ca.crt" ] || [ -f "$ca.key" ] || echo "unsaved the key of $ca.crt, which is not on the host" >&2
 
 [ -z "$temporary" ] || trap 'rm -rf "$temporary"' EXIT
 # Other programs of that name know less than GNU tar, and still say owner and mode.
 attributes=
-case $(tar --version 2>/dev/null) in *GNU*) attributes='--acls --xattrs --selinux' ;; esac
+case $(tar --version 2>/dev/null) in *GNU*) attributes='--acls --xattrs --selinux --hard-dereference' ;; esac
 # shellcheck disable=SC2086 # several words
-list | tar $attributes -C / -T - -cf -
+entries | tar $attributes --no-recursion -C / -T - -cf -

@@ -30,6 +30,7 @@ pub(crate) mod settings;
 mod signature;
 mod store;
 mod stored;
+mod sufficiency;
 mod survey;
 mod temporary;
 mod trial;
@@ -38,7 +39,9 @@ mod verify;
 
 pub use self::object_store::Access;
 pub use archive::Archive;
-pub(crate) use changes::{Burst, Entry, Follower, Log, Point, Replay, Shown, recorded, time, utc};
+pub(crate) use changes::{
+    Burst, Entry, EtcdHosts, Follower, Log, Point, Replay, Shown, recorded, time, utc,
+};
 pub(crate) use console::{Console, newest};
 pub use containers::commands;
 pub(crate) use create::{BackupCreator, Tag};

@@ -1,5 +1,6 @@
 //! Reads and verifies a fetched backup: a local directory with the decrypted parts and their manifest.
 
+use super::saved_files::list;
 use super::seal::Passed;
 use super::{BackupError, Content, MANIFEST, Manifest, Part};
 use crate::cluster::decision::{OpenedBackup, OpenedHost, SnapshotFile};
@@ -34,6 +35,7 @@ pub fn opened(directory: &Path) -> Result<OpenedBackup, BackupError> {
             Content::Images => backup.images.push(path),
             Content::EtcdV2 | Content::Packages | Content::Containers => {}
             Content::Files => {
+                backup.stacked |= list(Path::new(&path)).is_ok_and(|it| it.has_stacked_etcd());
                 let known = manifest.hosts.iter().find(|host| host.host == part.host);
                 backup.hosts.push(OpenedHost {
                     host: part.host.clone(),

@@ -5,6 +5,7 @@ use crate::cluster::kube::last_ran::{Record, digest};
 use crate::cluster::kube::saved::{HostArchive, SavedFiles};
 use crate::error::{Failure, Kind};
 use crate::probe::{describe, manifest};
+use std::borrow::Cow;
 use std::io::{self, Read as _};
 use std::path::Path;
 use tokio::io::AsyncWriteExt as _;
@@ -87,7 +88,8 @@ pub(super) fn record_header(record: &Record) -> io::Result<Vec<u8>> {
     Ok(builder.get_ref().clone())
 }
 
-fn list(path: &Path) -> io::Result<HostArchive> {
+/// Reads a host's archive of files.
+pub(super) fn list(path: &Path) -> io::Result<HostArchive> {
     let mut found = HostArchive { path: path.display().to_string(), ..HostArchive::default() };
     let mut links = Vec::new();
     for entry in tar::Archive::new(std::fs::File::open(path)?).entries_with_seek()? {
@@ -99,7 +101,9 @@ fn list(path: &Path) -> io::Result<HostArchive> {
                 .and_then(|(_, it)| Record::parse(it.as_bytes()));
             continue;
         }
-        if let Some(target) = entry.link_name()?.filter(|_| kind.is_symlink()) {
+        let target = entry.link_name()?.filter(|_| kind.is_symlink()).map(Cow::into_owned);
+        found.entries.insert(name.clone().into(), target.clone());
+        if let Some(target) = target {
             links.push((
                 name.clone(),
                 Path::new(&name).with_file_name(&*target).display().to_string(),

@@ -2,12 +2,11 @@
 
 use super::console::{Console, Transfer, fetch};
 use super::trial::TrialError;
-use super::{Backup, BackupError, Content, Host, Identities, Part};
+use super::{Backup, BackupError, Content, Host, Identities, Part, Temporary};
 use crate::cluster::paths::EtcdPaths;
 use crate::error::{Failure, Kind};
 use crate::formats::snapshot_file;
-use std::os::fd::AsRawFd as _;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 /// Compares every stored part with its checksum. Needs no key.
 pub(crate) async fn check_parts(
@@ -56,10 +55,9 @@ impl Verification<'_> {
         part: &Part,
         place: impl AsyncFn() -> Result<(Host, EtcdPaths), Failure>,
     ) -> Result<(i64, u64), Failure> {
-        // The snapshot holds every Secret. A file without a name cannot be opened by others, and ends with the process.
-        let copy = tempfile::tempfile().map_err(|error| no_copy(&error))?;
-        let path = PathBuf::from(format!("/proc/self/fd/{}", copy.as_raw_fd()));
-        let mut file = tokio::fs::File::from_std(copy);
+        let directory = Temporary::new()?;
+        let path = directory.path().join("snapshot.db");
+        let mut file = super::download::create(&path).await.map_err(|error| no_copy(&error))?;
         fetch(self.backup, part, self.identities, &mut file, self.console).await?;
         let damaged = |reason: String| BackupError::Part { name: part.name.clone(), reason };
         let found = inspect(&path).await.map_err(damaged)?;

@@ -123,7 +123,9 @@ impl<'a> EtcdView<'a> {
 
     /// Whether etcd is kubeadm's stacked etcd, whose members are added and removed with their control planes.
     pub(super) fn stacked(&self) -> bool {
-        is_stacked(self.status)
+        let mut hosts = self.status.hosts.values().filter_map(|host| host.etcd.as_ref());
+        let was_stacked = self.wanted.backup.as_ref().is_some_and(|backup| backup.stacked);
+        is_stacked(self.status) || (was_stacked && hosts.all(|etcd| etcd.deployment.is_none()))
     }
 
     pub(super) fn strategy(&self) -> &'static Strategy {

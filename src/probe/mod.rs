@@ -28,6 +28,7 @@ pub(crate) mod on_host;
 mod past;
 mod peer;
 mod peer_port;
+pub(crate) mod relay;
 mod sample;
 mod script;
 mod sections;
@@ -54,7 +55,7 @@ pub(crate) use node::manifest;
 pub(crate) use past::{data_directories, stored_objects};
 pub use sections::FrameError;
 pub(crate) use stored::progress_of;
-pub(crate) use tunnel::with_causes;
+pub(crate) use tunnel::{one_connection, with_causes};
 
 use crate::cluster::kube::paths::KubePaths;
 use crate::cluster::kube::status::KubeHost;
@@ -65,11 +66,13 @@ use crate::cluster::status::{
 };
 use crate::cluster::url::same_url;
 use crate::transport::{Connection, Pool, RunAs, TransportError};
+use futures_util::FutureExt as _;
 use futures_util::future::{join, join_all};
 use futures_util::stream::{self, StreamExt as _};
 use indexmap::IndexMap;
 use std::collections::BTreeMap;
 use std::pin::pin;
+use std::sync::OnceLock;
 use std::time::Duration;
 
 /// A shell script that lists a Kubernetes node's files and services. The script's header documents inputs and output.
@@ -153,17 +156,25 @@ const SLOW_MEMBERS: u32 = 3;
 /// How many hosts are probed concurrently. A cluster may have thousands of workers.
 const MOST_AT_ONCE: usize = 100;
 
-/// Probes `targets`, up to 100 at a time, and returns their state in the same order. Changes nothing.
-pub async fn observe(pool: &Pool, targets: &[ProbeHost], limits: &ProbeLimits) -> ClusterStatus {
-    observe_telling(pool, targets, limits, &|_| ()).await
+/// What a long probe waits for.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Awaited {
+    Host,
+    /// The host has answered the probe of etcd, so it is not slow itself.
+    Kubernetes,
 }
 
-/// Like [`observe`], and calls `slow` with the name of each host that is slow to answer.
+/// Probes `targets`, up to 100 at a time, and returns their state in the same order. Changes nothing.
+pub async fn observe(pool: &Pool, targets: &[ProbeHost], limits: &ProbeLimits) -> ClusterStatus {
+    observe_telling(pool, targets, limits, &|_, _| ()).await
+}
+
+/// Like [`observe`], and calls `slow` with the name of each host whose probe takes long.
 pub(crate) async fn observe_telling(
     pool: &Pool,
     targets: &[ProbeHost],
     limits: &ProbeLimits,
-    slow: &(dyn Fn(&str) + Sync),
+    slow: &(dyn Fn(&str, Awaited) + Sync),
 ) -> ClusterStatus {
     let observed_at = jiff::Timestamp::now().to_string();
     let look = async |(at, target)| (at, Box::pin(observe_host(pool, target, limits, slow)).await);
@@ -243,7 +254,7 @@ async fn observe_host(
     pool: &Pool,
     target: &ProbeHost,
     limits: &ProbeLimits,
-    slow: &(dyn Fn(&str) + Sync),
+    slow: &(dyn Fn(&str, Awaited) + Sync),
 ) -> (HostStatus, Option<EtcdAccess>) {
     let not_seen = |reach| (HostStatus::unseen(reach), None);
     let failed = |error: &TransportError| match error {
@@ -316,17 +327,20 @@ async fn scripts(
     run_as: Option<RunAs>,
     target: &ProbeHost,
     limits: &ProbeLimits,
-    slow: &(dyn Fn(&str) + Sync),
+    slow: &(dyn Fn(&str, Awaited) + Sync),
 ) -> (Result<host::Look, host::LookError>, Option<Result<KubeHost, String>>, bool) {
     let kube = async {
         let paths = (target.kube.as_ref()?, &target.paths);
         Some(kube::look(connection, run_as.clone(), paths, &target.api_servers, limits).await)
     };
-    let mut both = pin!(join(host::look(connection, run_as.clone(), target, limits), kube));
+    let answered = OnceLock::new();
+    let look = host::look(connection, run_as.clone(), target, limits)
+        .inspect(|_| *answered.get_or_init(|| ()));
+    let mut both = pin!(join(look, kube));
     if let Ok((look, kube)) = tokio::time::timeout(SLOW, &mut both).await {
         return (look, kube, false);
     }
-    slow(&target.name);
+    slow(&target.name, answered.get().map_or(Awaited::Host, |()| Awaited::Kubernetes));
     let (look, kube) = both.await;
     (look, kube, true)
 }

@@ -65,6 +65,8 @@ find "$@" -type f -exec sed 's/#.*//' {} + 2>/dev/null | grep -o '"/[^"]*"' | tr
 	while IFS= read -r one; do
 		[ ! -f "$one" ] || [ ! -x "$one" ] || say program "$one"
 	done
+providers=$([ "$docker" = yes ] || argument image-credential-provider-bin-dir)
+[ -z "$providers" ] || files "$providers" | sed 's/^/program	/'
 # The CNI plugin directory; containerd 2 takes a list of directories.
 plugins=$(sed -n 's/ *#.*//; s/^ *bin_dirs\{0,1\} *= *//p' /etc/containerd/config.toml 2>/dev/null |
 	tr -d "[]\"' \t" | tr , '\n')

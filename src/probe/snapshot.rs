@@ -2,7 +2,7 @@
 
 use super::access::{EtcdAccess, is_denied};
 use super::error::AccessError;
-use super::tunnel;
+use super::{relay, tunnel};
 use crate::etcd_api::{Client, RangeRequest};
 use crate::formats::snapshot_file::PassingDigest;
 use bytes::Bytes;
@@ -32,8 +32,7 @@ impl EtcdAccess {
     /// Returns a client with permission to read every key from the member at `url`. A linearizable read verifies this.
     pub(crate) async fn client(&self, url: &str) -> Result<Client, AccessError> {
         let connect = async |access: &Self| {
-            let client =
-                tunnel::connect(&*access.connection, url, access.credentials.as_ref()).await?;
+            let client = access.connect(url).await?;
             let all =
                 RangeRequest { keys_only: true, ..RangeRequest::page([0], "\0".to_owned(), 1) };
             client.range(all).await.map_err(|error| tunnel::refused(url, &error))?;
@@ -48,6 +47,14 @@ impl EtcdAccess {
         client
     }
 
+    /// etcdctl cannot replace these streams, so a relay does where sshd forbids forwarding.
+    async fn connect(&self, url: &str) -> Result<Client, AccessError> {
+        let open = |address: String, port| async move {
+            relay::open(&self.connection, &address, port).await
+        };
+        tunnel::connect_through(open, url, self.credentials.as_ref()).await
+    }
+
     async fn stream(
         &self,
         url: &str,
@@ -56,7 +63,7 @@ impl EtcdAccess {
     ) -> Result<(), AccessError> {
         let late = |_| AccessError::Deadline { url: url.to_owned(), deadline: silence };
         let refused = |error| tunnel::refused(url, &error);
-        let connecting = tunnel::connect(&*self.connection, url, self.credentials.as_ref());
+        let connecting = self.connect(url);
         let client = timeout(silence, connecting).await.map_err(late)??;
         let mut pieces =
             timeout(silence, client.snapshot()).await.map_err(late)?.map_err(refused)?;

@@ -5,7 +5,7 @@ use super::error::AccessError;
 use crate::cluster::status::{Member, MemberView};
 use crate::etcd_api::{self, Client, RangeRequest, StatusResponse};
 use crate::formats::etcd_json::alarm_in_error;
-use crate::transport::{BoxStream, Connection};
+use crate::transport::{BoxStream, Connection, TransportError};
 use hyper_util::rt::TokioIo;
 use std::error::Error;
 use std::sync::{Arc, Mutex};
@@ -107,6 +107,20 @@ pub(super) async fn connect(
     url: &str,
     credentials: Option<&Credentials>,
 ) -> Result<Client, AccessError> {
+    connect_through(
+        |address, port| async move { connection.open_tcp(&address, port).await },
+        url,
+        credentials,
+    )
+    .await
+}
+
+/// The same over the stream that `open` returns for the member's address and port.
+pub(super) async fn connect_through<Opening: Future<Output = Result<BoxStream, TransportError>>>(
+    open: impl FnOnce(String, u16) -> Opening,
+    url: &str,
+    credentials: Option<&Credentials>,
+) -> Result<Client, AccessError> {
     let no_url = || AccessError::Url { url: url.to_owned() };
     let uri: Uri = url.parse().map_err(|_| no_url())?;
     let address = uri.host().ok_or_else(no_url)?.trim_matches(['[', ']']).to_owned();
@@ -125,7 +139,7 @@ pub(super) async fn connect(
         let tls = tls(credentials, &address);
         endpoint = endpoint.tls_config(tls).map_err(|error| handshake(&error))?;
     }
-    let stream = connection.open_tcp(&address, port).await?;
+    let stream = open(address, port).await?;
     let channel = endpoint
         .connect_with_connector(tower::service_fn(one_connection(stream)))
         .await
@@ -141,7 +155,7 @@ fn tls(credentials: &Credentials, address: &str) -> ClientTlsConfig {
 }
 
 /// Returns a connector that hands out the stream once, so that a lost connection is never silently reopened.
-fn one_connection(
+pub(crate) fn one_connection(
     stream: BoxStream,
 ) -> impl FnMut(Uri) -> std::future::Ready<Result<TokioIo<BoxStream>, std::io::Error>> {
     let slot = Arc::new(Mutex::new(Some(stream)));

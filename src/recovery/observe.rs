@@ -11,7 +11,7 @@ use crate::cluster::paths::EtcdPaths;
 use crate::cluster::quorum::unsettled_for;
 use crate::cluster::status::{ClusterStatus, EtcdHost, HostStatus};
 use crate::error::{Failure, Problem};
-use crate::probe::{ProbeHost, ProbeLimits, observe_telling};
+use crate::probe::{Awaited, ProbeHost, ProbeLimits, observe_telling};
 use crate::transport::Pool;
 use indexmap::IndexSet;
 use serde_json::{Map, Value};
@@ -69,14 +69,15 @@ impl Patience {
         }
     }
 
-    /// Tells the operator, only once, that the probe is waiting for a slow host.
-    fn waits_for(&self, host: &str, total: Duration) {
+    /// Tells the operator, only once, that the probe is waiting, and for what.
+    fn waits_for(&self, host: &str, awaited: Awaited, total: Duration) {
         self.said.call_once(|| {
             let how = if self.timeout.is_some() { "" } else { ", while output keeps arriving," };
-            (self.say)(&format!(
-                "{host} is slow to answer: waiting{how} for up to {} s (`--probe-timeout`)",
-                total.as_secs()
-            ));
+            let what = match awaited {
+                Awaited::Host => format!("{host} is slow to answer: waiting{how}"),
+                Awaited::Kubernetes => format!("waiting for Kubernetes on {host}"),
+            };
+            (self.say)(&format!("{what} for up to {} s (`--probe-timeout`)", total.as_secs()));
         });
     }
 }
@@ -146,9 +147,9 @@ impl Session {
         let hosts = self.probe_hosts(wanted)?;
         let start = Instant::now();
         let (mut looks, total, waited) = (0, limits.total, AtomicBool::new(false));
-        let waits_for = |host: &str| {
+        let waits_for = |host: &str, awaited| {
             waited.store(true, Ordering::Relaxed);
-            self.patience.waits_for(host, total);
+            self.patience.waits_for(host, awaited, total);
         };
         loop {
             let begun = Instant::now();
@@ -197,7 +198,7 @@ impl Session {
                     host.paths.data_dir =
                         elsewhere.get(&host.name).unwrap_or(&host.paths.data_dir).clone();
                 }
-                *status = observe_telling(pool, &hosts, limits, &|_| ()).await;
+                *status = observe_telling(pool, &hosts, limits, &|_, _| ()).await;
                 records::load(status);
                 self.add_evidence(pool, wanted, status, limits.hash_bytes).await;
             }

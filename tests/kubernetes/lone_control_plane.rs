@@ -24,4 +24,5 @@ pub(crate) async fn its_api_server_gets_another_etcd(cluster: &Rehearsal) {
     std::fs::write(&path, playbook).unwrap();
     cluster.rrecover(&["play", path.to_str().unwrap(), "--yes"]).exits(0);
     cluster.on("node1", "kubectl get --raw /readyz").await;
+    assert!(cluster.becomes_healthy());
 }

@@ -40,6 +40,17 @@ pub(crate) async fn the_cluster_is_ready_for_an_upgrade(cluster: &Rehearsal) {
         .says("the cluster is ready for an upgrade");
 }
 
+pub(crate) async fn a_wait_for_the_api_server_does_not_blame_its_host(cluster: &Rehearsal) {
+    let hang = "pkill -STOP -x kube-apiserver; systemd-run --quiet sh -c 'sleep 12; pkill -CONT -x kube-apiserver'";
+    cluster.on("node1", hang).await;
+    let said = cluster
+        .rrecover(&["diagnose", "--probe-timeout=120"])
+        .says("waiting for Kubernetes on node")
+        .said;
+    assert!(!said.contains("slow to answer"), "{said}");
+    cluster.recover(&[]).exits(0);
+}
+
 pub(crate) async fn a_half_way_upgrade_is_rolled_back(cluster: &Rehearsal) {
     let before = cluster.on("node1", MANIFEST).await;
     cluster.on("node1", UPGRADE).await;

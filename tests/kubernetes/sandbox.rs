@@ -23,6 +23,7 @@ sed "s,^    - kube-apiserver\$,&\n    - --encryption-provider-config=/keys/keys.
     s,^    volumeMounts:,&\n    - mountPath: /keys\n      name: keys,
     s,^  volumes:,&\n  - hostPath:\n      path: /etc/encryption\n    name: keys," $manifest >/root/manifest
 mv /root/manifest $manifest
+pkill -KILL -x kube-apiserver
 timeout 180 sh -c 'until grep -qs encryption-provider /proc/$(pgrep -xn kube-apiserver)/cmdline &&
     kubectl get --raw /readyz; do sleep 1; done'
 "#;
@@ -143,6 +144,7 @@ impl<'a> Site<'a> {
 pub(crate) async fn the_cluster_gets_encryption_and_a_shop(cluster: &Rehearsal) {
     cluster.on("node1", ENCRYPT).await;
     cluster.on("node1", SHOP).await;
+    assert!(cluster.becomes_healthy());
 }
 
 pub(crate) async fn a_backup_is_read_like_a_cluster_and_leaves_nothing_behind(cluster: &Rehearsal) {
@@ -189,6 +191,7 @@ pub(crate) async fn a_backup_is_read_like_a_cluster_and_leaves_nothing_behind(cl
     assert!(site.backup(&secret).exits(0).said.contains("c2VzYW1lLW9wZW4="));
     let start = "mv /root/kube-apiserver.yaml /etc/kubernetes/manifests; until kubectl get --raw /readyz; do sleep 1; done";
     cluster.on("node1", start).await;
+    assert!(cluster.becomes_healthy());
 }
 
 /// Every object outside of the namespaces, with its version: no write escapes it. Kubernetes itself writes all the time
@@ -242,7 +245,14 @@ pub(crate) async fn a_deleted_namespace_comes_back_and_nothing_else_changes(clus
 
 pub(crate) async fn a_rehearsal_says_whether_a_backup_would_save_the_cluster(cluster: &Rehearsal) {
     let (site, before) = (Site::new(cluster), cluster.on("node1", TRACES).await);
+    site.take("etcd");
+    site.backup(&["verify"]).exits(6).says("no backup has the certificates");
+    cluster.on("node1", "mv /srv/keys/keys.yaml /root").await;
     site.take("etcd,control-plane");
+    cluster.on("node1", "mv /root/keys.yaml /srv/keys").await;
+    site.backup(&["verify"]).exits(6).says("the backup lacks `/etc/encryption/keys.yaml`");
+    site.take("etcd,control-plane");
+    site.backup(&["verify"]).exits(0);
     let file = |name: &str| site.store.path().join(name).display().to_string();
     let (report, metrics) = (file("report.json"), file("rrecover.prom"));
     let rehearse = ["rehearse", "--report", &report, "--metrics", &metrics];

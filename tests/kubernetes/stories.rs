@@ -34,6 +34,7 @@ story!(ci kubeadm_has_its_worst_day: kubeadm(1, 1) =>
     worst_day::changes_are_followed,
     worst_day::a_deleted_namespace_is_restored,
     worst_day::a_lost_manifest_is_repaired,
+    worst_day::the_bundle_has_both_runs,
     worst_day::the_lost_control_plane_returns_to_the_last_write,
 );
 
@@ -49,6 +50,7 @@ story!(slow kubeadm_gets_objects_back: kubeadm(1, 0) =>
 
 story!(slow kubeadm_is_maintained: kubeadm(1, 1) =>
     maintained::the_cluster_is_ready_for_an_upgrade,
+    maintained::a_wait_for_the_api_server_does_not_blame_its_host,
     maintained::a_half_way_upgrade_is_rolled_back,
     maintained::a_file_and_a_missing_image_come_from_the_backup,
     maintained::a_raised_quota_reaches_kubeadms_configuration,
@@ -90,12 +92,18 @@ story!(slow kubespray_with_stacked_etcd_is_rebuilt_and_moves: Spec::stacked("") 
     moved::all_hosts_move_to_new_addresses,
 );
 
-story!(slow kubespray_has_one_control_plane: kubespray(1, 1) =>
+story!(slow kubespray_is_rolled_back_and_moves: kubespray(1, 1) =>
     maintained::the_cluster_is_ready_for_an_upgrade,
     undone::after_the_undo_of_a_rollback_every_object_is_as_before,
     tidied::what_a_restored_snapshot_does_not_know_is_found_and_cleared,
+    authority::the_authority_is_replaced_and_pods_keep_running,
+    moved::all_hosts_move_to_new_addresses,
+);
+
+story!(slow kubespray_has_one_control_plane: kubespray(1, 1) =>
     sandbox::the_cluster_gets_encryption_and_a_shop,
     sandbox::a_rehearsal_says_whether_a_backup_would_save_the_cluster,
+    sandbox::a_deleted_namespace_comes_back_and_nothing_else_changes,
     scheduled::a_cronjob_takes_a_backup,
     lone_control_plane::its_api_server_gets_another_etcd,
     lone_worker::a_worker_gets_an_api_proxy_although_no_other_worker_is_left,

@@ -30,6 +30,7 @@ impl Story {
     pub(crate) async fn begin(spec: Spec) -> Self {
         let cluster = Rehearsal::with("story", spec).await;
         cluster.wait_ready(&cluster.node_names()).await.unwrap();
+        assert!(cluster.becomes_healthy(), "the lab does not work");
         Self { cluster, failed: Vec::new() }
     }
 
@@ -55,12 +56,7 @@ impl Story {
         );
         if !passed {
             self.failed.push(name);
-            let said = self.cluster.rrecover(&["diagnose"]).said;
-            assert!(
-                said.contains("Kubernetes is healthy"),
-                "failed steps: {:?}\n{said}",
-                self.failed
-            );
+            assert!(self.cluster.becomes_healthy(), "failed steps: {:?}", self.failed);
         }
     }
 

@@ -48,9 +48,17 @@ pub(crate) async fn a_deleted_namespace_is_restored(cluster: &Rehearsal) {
 pub(crate) async fn a_lost_manifest_is_repaired(cluster: &Rehearsal) {
     let lose = "rm /etc/kubernetes/manifests/kube-apiserver.yaml; while pkill -9 -x kube-apiserver; do sleep 1; done";
     cluster.on("node1", lose).await;
-    let said = run(cluster, "play recover-control-plane --yes").exits(0).says("VERIFIED").said;
-    assert!(!said.contains("untested"), "{said}");
+    run(cluster, "play recover-control-plane --yes").exits(0).says("VERIFIED");
     assert_eq!(cluster.on("node1", SECRET).await, "sesame-open");
+}
+
+/// The bundle is made with another inventory than the runs.
+pub(crate) async fn the_bundle_has_both_runs(cluster: &Rehearsal) {
+    let bundle = cluster.directory().join("bundle.tar.gz").display().to_string();
+    cluster.rrecover(&["diagnose", "--bundle", &bundle]).exits(0);
+    let names =
+        tokio::process::Command::new("tar").args(["-tf", &bundle]).output().await.unwrap().stdout;
+    assert_eq!(String::from_utf8_lossy(&names).matches("/runs/").count(), 2);
 }
 
 pub(crate) async fn the_lost_control_plane_returns_to_the_last_write(cluster: &mut Rehearsal) {

@@ -11,8 +11,13 @@ use std::process::{Command, Stdio};
 use std::time::Duration;
 use tokio::time::sleep;
 
-ci!(the_advice_and_the_key_file_bring_every_write_back, another_clusters_backup_is_refused);
+ci!(
+    a_host_without_forwarding_is_followed_and_replays_the_changes,
+    another_clusters_backup_is_refused
+);
 slow!(
+    the_advice_and_the_key_file_bring_every_write_back,
+    during_the_first_backup_the_advice_is_to_wait,
     a_dead_follower_is_a_warning,
     a_mass_deletion_names_the_moment_before_it,
     a_phase_names_the_member_that_is_removed,
@@ -366,4 +371,41 @@ async fn hints_fit_the_store_and_the_command() {
     );
     fs::rename(&store, Path::new(&store).with_file_name("moved")).unwrap();
     site.fetch("latest").exits(1).says("`--store PLACE`");
+}
+
+/// A `timeout` that fails stands in for a machine on which etcd cannot run, such as a Mac.
+async fn a_host_without_forwarding_is_followed_and_replays_the_changes() {
+    let mut site = Site::new("relayed", 1, crate::NEWEST).await;
+    let harden =
+        "echo 'DisableForwarding yes' >/etc/ssh/sshd_config.d/00.conf; systemctl reload ssh";
+    site.lab.exec("node1", harden).await.unwrap();
+    let follower = site.follow(&[]);
+    site.stored(1).await;
+    site.lab.etcdctl("node1", "put /last write").await.unwrap();
+    site.stored(site.lab.revision("node1").await.cast_signed()).await;
+    drop(follower);
+
+    site.lab.replace("node1").await.unwrap();
+    site.lab.exec("node1", harden).await.unwrap();
+    crate::testing::write_script(site.file("timeout"), "#!/bin/sh\nexit 127");
+    site.lab.environment = vec![("PATH", format!("{}:/usr/bin:/bin", site.file("")))];
+    let bootstrap =
+        ["play", "bootstrap-from-backup", "--at=latest", "--yes", "--identity", &site.file("key")];
+    site.lab.rrecover(&bootstrap).exits(0).says("a temporary one starts on node1");
+    assert_eq!(site.lab.keys("node1", "/last").await.unwrap()["/last"], "write");
+    site.lab
+        .exec("node1", "! ls -d /var/lib/rrecover-replay.* && [ $(pgrep -cx etcd) = 1 ]")
+        .await
+        .unwrap();
+}
+
+async fn during_the_first_backup_the_advice_is_to_wait() {
+    let site = Site::new("first-backup", 1, crate::NEWEST).await;
+    let hang = "printf '#!/bin/sh\\nsleep 600' >/usr/local/bin/tar; chmod +x /usr/local/bin/tar";
+    site.lab.exec("node1", hang).await.unwrap();
+    let _follower = site.follow(&[]);
+    site.until(|| site.metric("stored_revision") > 0).await;
+    for at in [site.metric("stored_revision").to_string(), "latest".to_owned()] {
+        site.fetch(&at).exits(3).says("wait until `rrecover backup list");
+    }
 }

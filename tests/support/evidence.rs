@@ -39,12 +39,13 @@ impl Evidence {
     pub(crate) fn run(&self, command: &mut Command, state: &Path) -> Output {
         let earlier = run_directories(state);
         let output = command.output().unwrap();
-        let changed = || {
+        let has = |text: &str| {
             run_directories(state).iter().filter(|run| !earlier.contains(run)).any(|run| {
                 let journal = std::fs::read_to_string(run.join("journal.jsonl"));
-                journal.is_ok_and(|journal| journal.contains(r#""status":"changed""#))
+                journal.is_ok_and(|journal| journal.contains(text))
             })
         };
+        let changed = || has(r#""status":"changed""#);
         let arguments: Vec<_> = command.get_args().filter_map(|one| one.to_str()).collect();
         let is_preview = |one: &&str| ["--check", "-C", "--help"].contains(one);
         let operation = match arguments[..] {
@@ -56,7 +57,9 @@ impl Evidence {
                 "remove-node".to_owned()
             }
             ["play", "recover-single-node", ..] if changed() => "recover-control-plane".to_owned(),
-            [name @ "undo", ..] | ["play", name, ..] if changed() => name.to_owned(),
+            // The row is about undoing a restore.
+            ["undo", ..] if has(r#""action":"restore""#) => "undo".to_owned(),
+            ["play", name, ..] if changed() => name.to_owned(),
             ["backup", name @ ("create" | "rehearse" | "restore-objects"), ..] => {
                 format!("backup {name}")
             }

@@ -5,6 +5,7 @@
 //! history is interrupted, because etcd was restored or has compacted revisions not yet recorded, a new timeline
 //! starts (`docs/decisions/0037-changes.md`).
 
+mod binaries;
 mod deletions;
 mod follow;
 mod log;
@@ -14,6 +15,7 @@ mod period;
 mod point;
 mod reader;
 mod recorder;
+mod remote;
 mod replay;
 mod scratch;
 mod segment;
@@ -27,5 +29,6 @@ pub(crate) use log::{Entry, Log};
 pub(crate) use mass_deletion::{Burst, Shown};
 pub(crate) use period::{Period, recorded};
 pub(crate) use point::{Point, time, utc};
+pub(crate) use remote::EtcdHosts;
 pub(crate) use replay::Replay;
 pub(super) use timeline::Timeline;

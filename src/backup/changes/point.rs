@@ -15,6 +15,8 @@ use std::str::FromStr;
 
 /// A time is known well enough to within so many milliseconds.
 const PRECISE: i64 = 5000;
+/// A follower counts as running for so many milliseconds after its last segment.
+const RUNNING: i64 = 30_000;
 
 /// What `--at` names.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -118,6 +120,14 @@ impl Point {
         if let Some(target) = found {
             return Ok(target);
         }
+        Err(self.not_recorded(store).await?)
+    }
+
+    /// Names what was recorded instead. Fails if the follower has just started.
+    async fn not_recorded(self, store: &Store) -> Result<Failure, Failure> {
+        if let (Self::Latest, Some((_, end))) = (self, Timeline::by_end(store).await?.pop()) {
+            first_backup_is_due(end)?;
+        }
         let what = match self {
             Self::Latest => "the store has no restorable changes".to_owned(),
             Self::Revision(revision) => format!("revision {revision} is not recorded"),
@@ -130,8 +140,17 @@ impl Point {
         } else {
             "nothing was changed; name a moment that can be restored, or leave out `--at` and name a backup from `rrecover backup list` (in a playbook: -e backup=ID)"
         };
-        Err(failure.hint(hint))
+        Ok(failure.hint(hint))
     }
+}
+
+/// For a timeline without a backup: fails with the advice to wait if its last segment shows that the follower runs.
+pub(super) fn first_backup_is_due(end: Name) -> Result<(), Failure> {
+    if Timestamp::now().as_millisecond() - end.closed > RUNNING {
+        return Ok(());
+    }
+    Err(Failure::new(Kind::Refused, "the follower has not completed its first backup, on which changes are replayed")
+        .hint("nothing was changed; wait until `rrecover backup list` shows that backup, then run this command again"))
 }
 
 /// The last revision before a time, in a timeline that has that time.

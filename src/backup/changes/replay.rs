@@ -1,12 +1,14 @@
 //! Fetches a backup as of any recorded point in time: a real etcd replays the changes on the preceding backup.
 
-use super::point::{Point, Target, utc};
+use super::point::{Point, Target, first_backup_is_due, utc};
 use super::reader::Reader;
-use super::scratch::{Scratch, provide_etcd};
+use super::remote::EtcdHosts;
+use super::scratch::{Scratch, has_etcd};
 use super::segment::Revision;
 use super::timeline::Object;
 use crate::backup::download::{download, rewrite};
-use crate::backup::{Backup, Console, Content, Identities, Store, Trusted, inspect};
+use crate::backup::{Backup, Console, Content, Identities, Part, Store, Trusted, inspect};
+use crate::cluster::version::Version;
 use crate::error::{Failure, Kind};
 use crate::etcd_api::{Client, RangeRequest, RequestOp};
 use crate::units::exact_time;
@@ -23,7 +25,7 @@ use tokio::time::{Instant, timeout};
 const REQUEST: Duration = Duration::from_secs(300);
 /// After so many revisions the older ones are compacted, so that the database stays as large as the cluster's was.
 const HISTORY: i64 = 5000;
-/// The least time to live, in seconds, that `scratch.sh` lets a lease have.
+/// The least time to live, in seconds, that `prepare.sh` lets a lease have.
 const LEAST_TTL: i64 = 7;
 
 /// A request for the cluster as it was at some point.
@@ -33,6 +35,8 @@ pub(crate) struct Replay<'a> {
     pub(crate) trusted: &'a Trusted,
     pub(crate) identities: &'a Identities,
     pub(crate) console: &'a dyn Console,
+    /// Where etcd runs if it cannot run on this machine.
+    pub(crate) hosts: &'a dyn EtcdHosts,
     pub(crate) at: Point,
     /// The backup to start from; by default the newest one before the point that has the most of `contents`.
     pub(crate) base: Option<&'a str>,
@@ -50,6 +54,9 @@ impl Replay<'_> {
             .timeline
             .bases(self.store, self.trusted, (target.end.closed, usize::MAX))
             .await?;
+        if all.is_empty() {
+            first_backup_is_due(target.end)?;
+        }
         let is_before = |backup: &&Backup<'_>| {
             let manifest = &backup.manifest;
             manifest.etcd.as_ref().is_some_and(|etcd| etcd.revision <= target.revision)
@@ -65,17 +72,9 @@ impl Replay<'_> {
         let has_files =
             |it: &&Backup<'_>| it.manifest.parts.iter().any(|part| part.content == Content::Files);
         let newest_files = bases.iter().find(has_files).map(|backup| backup.manifest.id.clone());
-        bases.sort_by_key(|backup| {
-            Reverse(
-                backup
-                    .manifest
-                    .parts
-                    .iter()
-                    .map(|part| part.content)
-                    .collect::<BTreeSet<_>>()
-                    .len(),
-            )
-        });
+        let contents =
+            |it: &Backup<'_>| it.manifest.parts.iter().map(|part| part.content).collect();
+        bases.sort_by_key(|backup| Reverse(BTreeSet::len(&contents(backup))));
         if let Some(id) = bases.first().map(|backup| &backup.manifest.id)
             && let Some(newer) = newest_files.filter(|newer| newer > id)
         {
@@ -86,7 +85,7 @@ impl Replay<'_> {
         }
         for backup in &bases {
             let said = download(backup, self.identities, into, self.console).await?;
-            let replayed = self.replay(backup, &all, target, into).await;
+            let replayed = self.replay(backup, target, into).await;
             if let Ok(Some(reached)) = replayed {
                 return Ok(format!("{said}\n{reached}"));
             }
@@ -103,7 +102,6 @@ impl Replay<'_> {
     async fn replay(
         &self,
         backup: &Backup<'_>,
-        all: &[Backup<'_>],
         target: Target,
         into: &Path,
     ) -> Result<Option<String>, Failure> {
@@ -125,18 +123,17 @@ impl Replay<'_> {
         must_be_complete(target, from, &objects)?;
         let directory = snapshot.with_file_name(".replay");
         std::fs::create_dir(&directory).map_err(io)?;
-        provide_etcd(&directory, &etcd.version, all, self.identities).await.map_err(|reason| {
-            failed(&reason).hint("install `etcd` and `etcdutl` of that version on this machine")
-        })?;
-        self.console.talk(&format!("replaying {} revisions", target.revision - from));
         let scratch =
-            Scratch::start(&directory, &snapshot).await.map_err(|reason| failed(&reason))?;
+            Box::pin(self.start_etcd(&directory, &snapshot, &etcd.version, &backup.manifest.parts))
+                .await?;
+        self.console.talk(&format!("replaying {} revisions", target.revision - from));
         let replayed = async {
             let at = self.apply(&scratch.client, target, objects).await?;
             save(&scratch.client, &snapshot).await.map(|()| at)
         };
         let replayed = replayed.await;
         scratch.stop().await;
+        std::fs::remove_dir_all(&directory).map_err(io)?;
         let (at, saved) = (replayed?, inspect(&snapshot).await.map_err(|reason| failed(&reason))?);
         if saved.revision != target.revision {
             return Err(failed(&format!(
@@ -152,6 +149,45 @@ impl Replay<'_> {
             saved.revision,
             exact_time(at)
         )))
+    }
+
+    /// Starts etcd on the snapshot: on this machine, from `PATH` or else from a backup, or else on a host.
+    async fn start_etcd(
+        &self,
+        directory: &Path,
+        snapshot: &Path,
+        version: &str,
+        fetched: &[Part],
+    ) -> Result<Scratch, Failure> {
+        let mut reasons = Vec::new();
+        for from_backup in [false, true] {
+            if from_backup && let Err(failure) = self.fetch_etcd(directory, version, fetched).await
+            {
+                reasons.push(failure.message);
+            }
+            if has_etcd(directory, Version::parse(version)).await {
+                match Scratch::start(directory, snapshot).await {
+                    Ok(scratch) => return Ok(scratch),
+                    Err(reason) => reasons.push(format!("this machine: {reason}")),
+                }
+            }
+        }
+        let hosts = self.hosts.reached().await.map_err(|failure| reasons.push(failure.message));
+        for host in hosts.unwrap_or_default() {
+            let name = host.0.connection.host();
+            self.console.talk(&format!(
+                "etcd {version} does not run on this machine, so a temporary one starts on {name}"
+            ));
+            match Scratch::start_on(&host, directory, snapshot, version).await {
+                Ok(scratch) => return Ok(scratch),
+                Err(reason) => reasons.push(format!("{name}: {reason}")),
+            }
+        }
+        reasons.dedup();
+        let failure = failed(&format!("no etcd {version} runs on this machine or on a host"));
+        Err(Failure { causes: reasons, ..failure }.hint(
+        "give an inventory with a reachable host, or install `etcd` and `etcdutl` of that version here; backups with the tag `programs` have them",
+    ))
     }
 
     /// Writes the revisions that etcd lacks, and returns when the last one was recorded.

@@ -1,13 +1,12 @@
 //! Runs a temporary etcd on this machine, on a copy of a snapshot. Only the operator's account can connect.
 
-use crate::backup::{Backup, Content, Identities};
 use crate::clients::SCRATCH_ETCD;
 use crate::cluster::version::Version;
 use crate::etcd_api::{Client, RangeRequest};
 use crate::probe::on_host::CA;
+use crate::probe::relay::Piped;
 use hyper_util::rt::TokioIo;
 use std::fs::File;
-use std::io::Seek as _;
 use std::os::fd::AsRawFd as _;
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
@@ -19,16 +18,24 @@ use tokio::time::timeout;
 use tonic::transport::{Certificate, ClientTlsConfig, Endpoint, Identity};
 
 /// For restoring and starting; large databases take their time.
-const START: Duration = Duration::from_secs(1800);
+pub(super) const START: Duration = Duration::from_secs(1800);
 /// etcd is stopped after this time, even if the script that would stop it was killed.
-const LIFETIME: Duration = Duration::from_secs(24 * 3600);
+pub(super) const LIFETIME: Duration = Duration::from_secs(24 * 3600);
 /// For printing a version, and for ending.
 const PROMPT: Duration = Duration::from_secs(30);
+/// Defines the shell function `prepare_replay`.
+pub(super) const PREPARE: &str = include_str!("prepare.sh");
 
 /// A running etcd. It ends when this is dropped, and also when the process is killed.
 pub(super) struct Scratch {
     pub client: Client,
-    script: Child,
+    pub script: Script,
+}
+
+/// The script that runs etcd until its standard input ends.
+pub(super) enum Script {
+    Here(Child),
+    OnHost(Piped),
 }
 
 /// A shell that runs `script` in `directory`, and looks for programs there first.
@@ -41,7 +48,7 @@ fn shell(directory: &Path, script: &str) -> Command {
 }
 
 /// Whether `directory` or `PATH` has an etcd of this minor version, which runs here.
-async fn has_etcd(directory: &Path, version: Option<Version>) -> bool {
+pub(super) async fn has_etcd(directory: &Path, version: Option<Version>) -> bool {
     let output = shell(directory, "exec etcd --version").kill_on_drop(true).output();
     let Ok(Ok(output)) = timeout(PROMPT, output).await else { return false };
     let text = String::from_utf8_lossy(&output.stdout);
@@ -49,75 +56,18 @@ async fn has_etcd(directory: &Path, version: Option<Version>) -> bool {
     found.is_some_and(|found| version.is_none_or(|version| version.same_minor(found)))
 }
 
-/// Sees to it that `directory` or `PATH` has the binaries of this etcd version: they are taken from the first of the
-/// `backups` that has them. After a total loss there are no others.
-pub(super) async fn provide_etcd(
-    directory: &Path,
-    version: &str,
-    backups: &[Backup<'_>],
-    identities: &Identities,
-) -> Result<(), String> {
-    let wanted = Version::parse(version);
-    if has_etcd(directory, wanted).await {
-        return Ok(());
-    }
-    let same = |backup: &&Backup<'_>| {
-        backup.manifest.etcd.as_ref().is_some_and(|etcd| etcd.version == version)
-    };
-    let programs = |backup: &Backup<'_>| {
-        backup
-            .manifest
-            .parts
-            .iter()
-            .filter(|part| part.content == Content::Programs)
-            .cloned()
-            .collect::<Vec<_>>()
-    };
-    let backup = backups.iter().filter(same).find(|backup| !programs(backup).is_empty());
-    for (backup, part) in backup
-        .iter()
-        .flat_map(|backup| programs(backup).into_iter().map(move |part| (backup, part)))
-    {
-        let mut file = tokio::fs::File::from_std(
-            tempfile::tempfile_in(directory).map_err(|error| error.to_string())?,
-        );
-        backup.fetch(&part, identities, &mut file).await.map_err(|error| error.to_string())?;
-        unpack(file.into_std().await, directory)
-            .map_err(|error| format!("cannot unpack `{}`: {error}", part.name))?;
-        if has_etcd(directory, wanted).await {
-            return Ok(());
-        }
-    }
-    Err(format!(
-        "there is no etcd {version} in `PATH`, and no backup contains an etcd binary that runs on this machine"
-    ))
-}
-
-fn unpack(mut archive: File, directory: &Path) -> std::io::Result<()> {
-    archive.rewind()?;
-    for entry in tar::Archive::new(archive).entries_with_seek()? {
-        let mut entry = entry?;
-        let name = ["etcd", "etcdctl", "etcdutl"]
-            .into_iter()
-            .find(|name| entry.path().is_ok_and(|path| path.ends_with(name)));
-        if let Some(name) = name.filter(|_| entry.header().entry_type().is_file()) {
-            entry.unpack(directory.join(name))?;
-        }
-    }
-    Ok(())
-}
-
 impl Scratch {
-    /// Starts etcd on `snapshot` in `directory`, which may have its binaries, and is removed at the end.
+    /// Starts etcd on `snapshot` in `directory`, which may have its binaries.
     pub(super) async fn start(directory: &Path, snapshot: &Path) -> Result<Self, String> {
         let starting = async {
             let mut shell =
-                shell(directory, &[CA, SCRATCH_ETCD, include_str!("scratch.sh")].concat());
+                shell(directory, &[CA, SCRATCH_ETCD, PREPARE, include_str!("scratch.sh")].concat());
             shell.env("snapshot", snapshot).env("seconds", LIFETIME.as_secs().to_string());
             let script =
                 shell.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn();
             let mut script =
                 listening(script.map_err(|error| format!("cannot run `sh`: {error}"))?).await?;
+            let directory = &directory.join("running");
             let mut client = connect(directory, None).await?;
             // With authentication on, it answers only a user.
             if client
@@ -132,14 +82,10 @@ impl Scratch {
                 let read = |name: &str| {
                     std::fs::read(directory.join(name)).map_err(|error| error.to_string())
                 };
-                let (certificate, key) = (read("root.crt")?, read("root.key")?);
-                let tls =
-                    ClientTlsConfig::new().ca_certificate(Certificate::from_pem(&certificate));
                 client =
-                    connect(directory, Some(tls.identity(Identity::from_pem(certificate, key))))
-                        .await?;
+                    connect(directory, Some(tls(&read("root.crt")?, &read("root.key")?))).await?;
             }
-            Ok(Self { client, script })
+            Ok(Self { client, script: Script::Here(script) })
         };
         timeout(START, starting)
             .await
@@ -147,10 +93,20 @@ impl Scratch {
     }
 
     /// Ends etcd, and waits until its directory is gone.
-    pub(super) async fn stop(mut self) {
+    pub(super) async fn stop(self) {
         // It ends by itself if it takes longer.
-        let _ = timeout(PROMPT, self.script.wait()).await;
+        match self.script {
+            Script::Here(mut child) => drop(timeout(PROMPT, child.wait()).await),
+            Script::OnHost(piped) => drop(timeout(PROMPT, piped.end()).await),
+        }
     }
+}
+
+/// The configuration for an etcd that serves with the client's own self-signed certificate. Both are PEM.
+pub(super) fn tls(certificate: &[u8], key: &[u8]) -> ClientTlsConfig {
+    ClientTlsConfig::new()
+        .ca_certificate(Certificate::from_pem(certificate))
+        .identity(Identity::from_pem(certificate, key))
 }
 
 /// Waits until the script says that etcd listens; the error is what it said instead.
@@ -203,7 +159,7 @@ mod tests {
             let scratch = Scratch::start(&directory, &file).await.unwrap();
             scratch.client.range(RangeRequest::key("key")).await.unwrap();
             scratch.stop().await;
-            assert!(!directory.exists());
+            assert!(!directory.join("running").exists());
         }
     }
 }

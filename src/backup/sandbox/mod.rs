@@ -16,16 +16,14 @@ use crate::clients::SCRATCH_ETCD;
 use crate::cluster::kube::paths::KubePaths;
 use crate::cluster::paths::EtcdPaths;
 use crate::probe::on_host::CA;
+use crate::probe::relay::Piped;
 use crate::transport::files::words;
 use crate::transport::{Command, Input, Output, Sink, TransportError, quote};
 use bytes::{Bytes, BytesMut};
-use std::io;
-use std::os::fd::AsRawFd as _;
-use std::sync::Arc;
 use std::time::Duration;
 use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::unix::pipe::Sender;
-use tokio::sync::mpsc::{Receiver, channel};
+use tokio::sync::mpsc::Receiver;
 use tokio::task::{JoinError, JoinHandle};
 use tokio::time::{MissedTickBehavior, interval, timeout};
 
@@ -93,21 +91,10 @@ impl Twin {
         material: Material,
         mut from: impl AsyncRead + Unpin,
     ) -> Result<Self, TwinError> {
-        let carried = |error: io::Error| TwinError::Cut(error.to_string());
-        let (mut input, reads) = pipe().map_err(carried)?;
-        let (output, mut said) = channel(1);
-        let command = Command::new(script(&host, etcd, kube, material))
-            .run_as(host.run_as.clone())
-            .stdin(Input::File(format!("/proc/self/fd/{}", reads.as_raw_fd()).into()))
-            .stdout(Sink::Pieces(output))
-            .deadline(LIFETIME);
-        let connection = Arc::clone(&host.connection);
-        let running = tokio::spawn(async move {
-            let output = connection.run(command).await;
-            // Until here it can be opened; from here on, nobody takes what is sent.
-            drop(reads);
-            output
-        });
+        let command = Command::new(script(&host, etcd, kube, material)).run_as(host.run_as.clone());
+        let Piped { mut input, output: mut said, running } =
+            Piped::start(&host.connection, command.deadline(LIFETIME))
+                .map_err(|error| TwinError::Cut(error.to_string()))?;
         let length = material.files + material.snapshot;
         let sent = send(&mut from, length, &mut input).await;
         // From here on, the end of its input ends it.
@@ -195,12 +182,6 @@ fn script(host: &Host, etcd: &EtcdPaths, kube: &KubePaths, material: Material) -
     ];
     let settings = settings.map(|(name, value)| format!("{name}={}\n", quote(&value)));
     etcd.script(host.connection.host()) + &settings.concat() + HOST
-}
-
-/// A pipe: what is written to it, for as long as that takes, and the end that a command reads.
-fn pipe() -> io::Result<(Sender, io::PipeReader)> {
-    let (reads, writes) = io::pipe()?;
-    Ok((Sender::from_owned_fd(writes.into())?, reads))
 }
 
 /// Sends exactly `length` bytes: heartbeats must never be read as data. A host that stops reading reports why itself.

@@ -33,16 +33,18 @@ ip link set lo up
 # As the host counts it: /proc is still the host's.
 read -r process _ </proc/self/stat
 
-# The keys that were saved with the snapshot. A directory may be saved by another name, when it is a link.
+# The keys that were saved with the snapshot. Mounts and links may give the file another directory or name on the host.
 saved_keys() {
-	head -c "$files_bytes" >files.tar
-	path=$(tar -xOf files.tar "${manifest_dir#/}/kube-apiserver.yaml" 2>/dev/null |
-		sed -n "s/.*--encryption-provider-config=\([^\"' ]*\).*/\1/p")
+	mkdir files
+	head -c "$files_bytes" | { tar -C files -xf - && cat >/dev/null; }
+	path=$(sed -n "s/^[^#]*--encryption-provider-config=\([^\"' ]*\).*/\1/p" "files$manifest_dir"/kube-apiserver.y*ml 2>/dev/null || :)
 	if [ -n "$path" ]; then
-		found=$(tar -tf files.tar | grep "/${path##*/}\$" | head -n 1)
-		if [ -n "$found" ]; then tar -xOf files.tar "$found" >keys.yaml; else echo "lacks $path"; fi
+		find files -type f -exec grep -l 'kind.*EncryptionConfig' {} + >candidates || :
+		target=$(find files -type l -name "${path##*/}" -exec readlink {} + | head -n 1)
+		found=$({ grep -xF "files$path" candidates || grep -e "/${path##*/}\$" -e "/${target##*/}\$" candidates || cat candidates; } | head -n 1)
+		if [ -n "$found" ]; then cp "$found" keys.yaml; else echo "lacks $path"; fi
 	fi
-	rm files.tar
+	rm -rf files
 }
 if [ "$files_bytes" != 0 ]; then
 	saved_keys

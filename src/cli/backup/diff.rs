@@ -36,15 +36,12 @@ pub(super) struct DiffArgs {
 
 /// Lists both sides and names what differs.
 pub(super) async fn run(args: DiffArgs, screen: &Screen) -> Result<String, Failure> {
-    let source = args
-        .stored
-        .source(args.from.as_deref(), &args.place.target.sources.inventory, screen)
-        .await?;
+    let source = args.stored.source(args.from.as_deref(), &args.place, screen).await?;
     let other = match args.against.as_str() {
         "live" => None,
         other => {
             let stored = StoredArgs { at: None, ..args.stored.clone() };
-            Some(stored.source(Some(other), &args.place.target.sources.inventory, screen).await?)
+            Some(stored.source(Some(other), &args.place, screen).await?)
         }
     };
     let place = args.place.reach().await?;

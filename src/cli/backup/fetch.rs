@@ -1,8 +1,8 @@
 //! `rrecover backup fetch`: downloads and decrypts a backup into files to restore from.
 
 use super::source::StoredArgs;
-use super::store::InventoryArg;
 use crate::backup::Remover;
+use crate::cli::options::TargetOptions;
 use crate::cli::screen::Screen;
 use crate::error::Failure;
 use clap::Args;
@@ -17,18 +17,20 @@ pub(super) struct FetchArgs {
     #[arg(long, value_name = "DIRECTORY")]
     into: PathBuf,
     #[command(flatten)]
-    of: InventoryArg,
+    target: TargetOptions,
     #[command(flatten)]
     stored: StoredArgs,
 }
 
 /// Decrypts each part into its own file, and returns a list of the files.
 pub(super) async fn run(args: &FetchArgs, screen: &Screen) -> Result<String, Failure> {
-    let unlocked = args.stored.keys.unlock(&args.of.inventory, screen).await?;
+    let unlocked = args.stored.keys.unlock(&args.target.sources.inventory, screen).await?;
     // An existing directory is refused, and must stay.
     let remover =
         args.into.symlink_metadata().is_err().then(|| Remover::of(&args.into)).transpose()?;
-    let said = unlocked.fetch(args.id.as_deref(), args.stored.at, &args.into, screen).await?;
+    let said = unlocked
+        .fetch(args.id.as_deref(), args.stored.at, &args.into, &(&args.target).into(), screen)
+        .await?;
     remover.iter().for_each(Remover::keep);
     Ok(said)
 }

@@ -51,7 +51,7 @@ enum BackupCommand {
     /// Check a backup: signature, checksums, and a test restore that etcd starts from.
     Verify(Box<verify::VerifyArgs>),
     /// Download and decrypt a backup, to restore from.
-    Fetch(fetch::FetchArgs),
+    Fetch(Box<fetch::FetchArgs>),
     /// Read a snapshot or backup with `kubectl`: an isolated, read-only API server opens it on a control plane.
     Open(Box<open::OpenArgs>),
     /// Show what a restore of a snapshot or backup would bring back, and what it would lose.

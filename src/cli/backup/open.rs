@@ -34,10 +34,7 @@ pub(super) struct OpenArgs {
 
 /// Runs the command against the sandbox API server, and returns the command's exit code.
 pub(super) async fn run(args: OpenArgs, screen: &Screen) -> Result<ExitCode, Failure> {
-    let source = args
-        .stored
-        .source(args.from.as_deref(), &args.place.target.sources.inventory, screen)
-        .await?;
+    let source = args.stored.source(args.from.as_deref(), &args.place, screen).await?;
     let place = args.place.reach().await?;
     let twin = place.open(&source, screen).await?;
     let ended = if args.shell {

@@ -1,12 +1,17 @@
-//! `--on`: selects the control plane on which a snapshot or backup is opened.
+//! `--on`: selects the control plane on which a snapshot or backup is opened, or the host of a temporary etcd.
 
 use super::session;
-use crate::backup::{ControlPlane, Host};
+use crate::backup::{ControlPlane, EtcdHosts, Host};
 use crate::cli::options::TargetOptions;
-use crate::cluster::groups::CONTROL_PLANE;
+use crate::cli::session::Opening;
+use crate::cluster::groups::{CONTROL_PLANE, ETCD};
+use crate::cluster::paths::EtcdPaths;
 use crate::error::{Failure, Kind};
 use crate::recovery::Session;
+use async_trait::async_trait;
 use clap::Args;
+use futures_util::future::join_all;
+use indexmap::IndexSet;
 use std::sync::Arc;
 
 /// The error for a cluster without Kubernetes.
@@ -17,7 +22,7 @@ pub(super) const NO_CONTROL_PLANE: &str = "the inventory has no control plane";
 pub(super) struct PlaceArgs {
     /// Open the snapshot or backup on this control plane [default: the first one that answers].
     #[arg(long, value_name = "HOST")]
-    on: Option<String>,
+    pub(super) on: Option<String>,
     #[command(flatten)]
     pub(super) target: TargetOptions,
 }
@@ -51,5 +56,42 @@ impl PlaceArgs {
         } else {
             "`--on HOST` must name a control-plane host in the inventory"
         }))
+    }
+}
+
+impl From<&TargetOptions> for PlaceArgs {
+    fn from(target: &TargetOptions) -> Self {
+        Self { on: None, target: target.clone() }
+    }
+}
+
+#[async_trait]
+impl EtcdHosts for PlaceArgs {
+    /// The host that is named, or the etcd hosts and then the control planes: with stacked etcd, there is no group `etcd`.
+    async fn reached(&self) -> Result<Vec<(Host, EtcdPaths)>, Failure> {
+        let mut session = Session::load(Opening::of(&self.target)?, &self.target, Vec::new())?;
+        session.for_its_cluster()?;
+        let pool = session.pool()?;
+        let all = || {
+            [ETCD]
+                .iter()
+                .chain(&CONTROL_PLANE)
+                .flat_map(|it| session.inventory.group_hosts(it))
+                .collect()
+        };
+        let names: IndexSet<String> = self.on.clone().map_or_else(all, |name| [name].into());
+        let mut failure =
+            Failure::new(Kind::Usage, "the inventory has no etcd host and no control plane");
+        let mut reached = Vec::new();
+        for (name, connection) in
+            names.iter().zip(join_all(names.iter().map(|name| pool.connect(name))).await)
+        {
+            match connection {
+                Ok(connection) => reached
+                    .push((Host { connection, run_as: pool.run_as(name) }, session.paths(name)?)),
+                Err(error) => failure = Failure::new(Kind::Unreachable, error.to_string()),
+            }
+        }
+        if reached.is_empty() { Err(failure) } else { Ok(reached) }
     }
 }

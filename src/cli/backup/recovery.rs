@@ -90,13 +90,7 @@ impl StoredArgs {
                 (unzip(opening, changes, target).await?, directory.into())
             }
             id => {
-                self.fetch(
-                    (id, runs(&["bootstrap-from-backup"])),
-                    changes,
-                    &target.sources.inventory,
-                    screen,
-                )
-                .await?
+                self.fetch((id, runs(&["bootstrap-from-backup"])), changes, target, screen).await?
             }
         };
         if runs(&OF_SNAPSHOT) {
@@ -115,15 +109,15 @@ impl StoredArgs {
         &self,
         (id, rebuilds): (Option<&str>, bool),
         resumable: bool,
-        inventory: &[String],
+        target: &TargetOptions,
         screen: &Screen,
     ) -> Result<(Fetched, PathBuf), Failure> {
-        let unlocked = self.keys.unlock(inventory, screen).await?;
+        let unlocked = self.keys.unlock(&target.sources.inventory, screen).await?;
         let fetch = async |into: &Path| {
             let said = if rebuilds {
-                unlocked.fetch_whole(id, self.at, into, screen).await?
+                unlocked.fetch_whole(id, self.at, into, &target.into(), screen).await?
             } else {
-                unlocked.fetch(id, self.at, into, screen).await?
+                unlocked.fetch(id, self.at, into, &target.into(), screen).await?
             };
             let summary = said
                 .lines()

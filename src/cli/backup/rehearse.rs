@@ -3,7 +3,7 @@
 use super::place::{NO_CONTROL_PLANE, PlaceArgs};
 use super::source::StoredArgs;
 use super::store::backup;
-use crate::backup::{Rehearsal, Source};
+use crate::backup::{Point, Rehearsal, Source};
 use crate::cli::files;
 use crate::cli::screen::Screen;
 use crate::error::{Failure, Kind};
@@ -38,19 +38,22 @@ pub(super) async fn run(args: RehearseArgs, screen: &Screen) -> Result<ExitCode,
         let plane = || {
             place.as_ref().map_err(|failure| Failure::new(failure.kind, failure.message.clone()))
         };
-        if let Some(at) = args.stored.at {
-            if let Source::Replayed(fetched, kept) =
-                Source::replayed(unlocked.replay(at, id, screen)).await?
-            {
+        let replay =
+            unlocked.replay(args.stored.at.unwrap_or(Point::Latest), id, &args.place, screen);
+        if args.stored.at.is_some() {
+            if let Source::Replayed(fetched, kept) = Source::replayed(replay).await? {
                 rehearsal
                     .of(&kept.0, async { plane()?.open_fetched(&fetched, false).await })
                     .await?;
+                rehearsal.problems.extend(replay.lacks(&kept.0).await?);
             }
         } else {
             let backup = backup(&unlocked.store, &unlocked.trusted, id, screen).await?;
             let open =
                 async { plane()?.open_backup(&backup, &unlocked.identities, false, screen).await };
             rehearsal.of(&backup.manifest, open).await?;
+            rehearsal.problems.extend(replay.lacks(&backup.manifest).await?);
+            replay.trial().await?;
         }
         Ok::<_, Failure>(unlocked.store)
     };

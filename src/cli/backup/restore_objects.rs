@@ -172,7 +172,7 @@ impl RestoreArgs {
             stored =
                 StoredArgs { at: Some(Point::Revision(began.revision - 1)), ..self.stored.clone() };
         }
-        stored.source(self.from.as_deref(), inventory, screen).await
+        stored.source(self.from.as_deref(), &self.place, screen).await
     }
 
     /// Asks the questions that no option has answered.

@@ -1,5 +1,6 @@
 //! Resolves a command's input to a snapshot file, a backup, or a recorded point in time.
 
+use super::place::PlaceArgs;
 use super::store::{HEADING, SignerArgs, StoreArgs, backup, named};
 use crate::backup::{
     Identities, KeyFile, Log, Manifest, Point, RepairSource, Replay, Settings, Source, Store,
@@ -91,10 +92,20 @@ impl Unlocked {
         &'a self,
         at: Point,
         id: Option<&'a str>,
+        hosts: &'a PlaceArgs,
         screen: &'a Screen,
     ) -> Replay<'a> {
         let Self { store, trusted, identities } = self;
-        Replay { store, trusted, identities, console: screen, at, base: named(id), contents: &[] }
+        Replay {
+            store,
+            trusted,
+            identities,
+            console: screen,
+            hosts,
+            at,
+            base: named(id),
+            contents: &[],
+        }
     }
 
     /// Decrypts a backup or a moment into the new directory `into`, and names its files.
@@ -103,10 +114,11 @@ impl Unlocked {
         id: Option<&str>,
         at: Option<Point>,
         into: &Path,
+        hosts: &PlaceArgs,
         screen: &Screen,
     ) -> Result<String, Failure> {
         let said = if let Some(at) = self.moment(at).await? {
-            Box::pin(self.replay(at, id, screen).fetch(into)).await?
+            Box::pin(self.replay(at, id, hosts, screen).fetch(into)).await?
         } else {
             download(
                 &backup(&self.store, &self.trusted, id, screen).await?,
@@ -128,10 +140,11 @@ impl Unlocked {
         id: Option<&str>,
         at: Option<Point>,
         into: &Path,
+        hosts: &PlaceArgs,
         screen: &Screen,
     ) -> Result<String, Failure> {
-        let said = self.fetch(id, at, into, screen).await?;
-        if named(id).is_none() && self.moment(at).await?.is_none() {
+        let said = self.fetch(id, at, into, hosts, screen).await?;
+        if named(id).is_none() && at.is_none_or(|at| at == Point::Latest) {
             complete(&self.store, (&self.trusted, &self.identities), into, screen).await?;
         }
         Ok(said)
@@ -167,7 +180,7 @@ impl StoredArgs {
     pub(super) async fn source(
         &self,
         from: Option<&str>,
-        inventory: &[String],
+        hosts: &PlaceArgs,
         screen: &Screen,
     ) -> Result<Source, Failure> {
         match from.map(Path::new).filter(|path| path.exists()) {
@@ -188,16 +201,17 @@ impl StoredArgs {
                 let message = format!("`{}` is not a snapshot: {message}", path.display());
                 Err(Failure::new(Kind::Refused, message).hint("nothing was contacted"))
             }
-            None => self.stored(from, inventory, screen).await,
+            None => self.stored(from, hosts, screen).await,
         }
     }
 
     async fn stored(
         &self,
         id: Option<&str>,
-        inventory: &[String],
+        hosts: &PlaceArgs,
         screen: &Screen,
     ) -> Result<Source, Failure> {
+        let inventory = &hosts.target.sources.inventory;
         if let Some(id) = named(id).filter(|_| self.keys.store.locate(inventory).is_err()) {
             return Err(Failure::new(Kind::Usage, format!("there is no file `{id}`")).hint(
                 "give the path of a snapshot file or, for a backup, `--store PLACE --cluster NAME`",
@@ -205,7 +219,7 @@ impl StoredArgs {
         }
         let unlocked = self.keys.unlock(inventory, screen).await?;
         if let Some(at) = unlocked.moment(self.at).await? {
-            let source = Box::pin(Source::replayed(unlocked.replay(at, id, screen))).await?;
+            let source = Box::pin(Source::replayed(unlocked.replay(at, id, hosts, screen))).await?;
             if let Source::Replayed(_, kept) = &source
                 && at != Point::Latest
             {

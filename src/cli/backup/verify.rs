@@ -1,14 +1,16 @@
 //! `rrecover backup verify`: checks a backup, and restores it as a test.
 
+use super::complete;
+use super::place::PlaceArgs;
+use super::source::Unlocked;
 use super::store::{SignerArgs, StoreArgs, backup, inventories};
-use super::{complete, session};
-use crate::backup::{Host, KeyFile, Verification, check_parts};
+use crate::backup::{EtcdHosts as _, Host, KeyFile, Point, Verification, check_parts};
 use crate::cli::options::TargetOptions;
 use crate::cli::screen::Screen;
-use crate::cluster::groups::ETCD;
 use crate::cluster::paths::EtcdPaths;
 use crate::error::{Failure, Kind};
 use crate::transport::LocalConnection;
+use crate::units::exact_time;
 use clap::Args;
 use std::process::ExitCode;
 use std::sync::Arc;
@@ -29,14 +31,14 @@ pub(super) struct VerifyArgs {
     target: TargetOptions,
 }
 
-/// Verifies a backup as far as the keys that are given allow. Exits with 6 if it is incomplete.
+/// Verifies a backup as far as the keys that are given allow. Exits with 6 if it is incomplete, or cannot
+/// bring the cluster back.
 pub(super) async fn run(args: VerifyArgs, screen: &Screen) -> Result<ExitCode, Failure> {
     let located = args.store.locate(&args.target.sources.inventory)?;
     let store = located.open(screen)?;
     let identities = located.key.as_ref().map(KeyFile::identities).transpose()?;
-    let backup =
-        backup(&store, &located.trusted(&args.signer, &store).await?, args.id.as_deref(), screen)
-            .await?;
+    let trusted = located.trusted(&args.signer, &store).await?;
+    let backup = backup(&store, &trusted, args.id.as_deref(), screen).await?;
     let id = &backup.manifest.id;
     let every = if backup.manifest.missing.is_empty() { "every part" } else { "every saved part" };
     let Some(identities) = identities else {
@@ -52,38 +54,48 @@ pub(super) async fn run(args: VerifyArgs, screen: &Screen) -> Result<ExitCode, F
     );
     let verification =
         Verification { backup: &backup, identities: &identities, console: screen, elsewhere };
-    let restored = verification.run(async || place(&args).await).await.map_err(|mut failure| {
-        let gaps = backup.manifest.gaps();
-        failure.causes.extend(gaps.map(|gaps| format!("the backup is also incomplete: {gaps}")));
-        failure
-    })?;
+    let hosts = PlaceArgs { on: args.on.clone(), target: args.target.clone() };
+    let restored =
+        verification.run(async || place(&hosts).await).await.map_err(|mut failure| {
+            let gaps = backup.manifest.gaps();
+            failure
+                .causes
+                .extend(gaps.map(|gaps| format!("the backup is also incomplete: {gaps}")));
+            failure
+        })?;
     let said = restored.map_or_else(String::new, |(revision, keys)| {
         let noun = if keys == 1 { "key" } else { "keys" };
         format!("; etcd starts on the snapshot at revision {revision} with {keys} {noun}")
     });
     screen.result(&format!("backup {id}: {every} can be decrypted and is intact{said}"));
-    complete([&backup.manifest])
+    complete([&backup.manifest])?;
+    let manifest = backup.manifest;
+    let unlocked = Unlocked { store, trusted, identities };
+    let replay = unlocked.replay(Point::Latest, args.id.as_deref(), &hosts, screen);
+    let causes = replay.lacks(&manifest).await?;
+    if !causes.is_empty() {
+        let failure = Failure::new(
+            Kind::Unverified,
+            format!("backup {} cannot bring the cluster back", manifest.id),
+        );
+        return Err(
+            Failure { causes, ..failure }.hint("take a new backup with `rrecover backup create`")
+        );
+    }
+    if let Some(until) = replay.trial().await? {
+        screen.result(&format!("the recorded changes can be replayed up to {}", exact_time(until)));
+    }
+    Ok(ExitCode::SUCCESS)
 }
 
 /// Where the restore is tried.
-async fn place(args: &VerifyArgs) -> Result<(Host, EtcdPaths), Failure> {
+async fn place(args: &PlaceArgs) -> Result<(Host, EtcdPaths), Failure> {
     let path = std::env::var_os("PATH").unwrap_or_default();
     let has_etcd = std::env::split_paths(&path).any(|directory| directory.join("etcd").is_file());
     if args.on.is_none() && (has_etcd || inventories(&args.target.sources.inventory).is_empty()) {
         let connection = Arc::new(LocalConnection::new("localhost"));
         return Ok((Host { connection, run_as: None }, EtcdPaths::default()));
     }
-    let mut session = session(&args.target)?;
-    let pool = session.pool()?;
-    let mut failure = Failure::new(Kind::Usage, "the inventory has no etcd host");
-    for name in
-        args.on.clone().map_or_else(|| session.inventory.group_hosts(ETCD), |name| vec![name])
-    {
-        let paths = session.paths(&name)?;
-        match pool.connect(&name).await {
-            Ok(connection) => return Ok((Host { connection, run_as: pool.run_as(&name) }, paths)),
-            Err(error) => failure = Failure::new(Kind::Unreachable, error.to_string()),
-        }
-    }
-    Err(failure.hint("`--on` accepts any host that has etcd's binaries"))
+    let hint = |failure: Failure| failure.hint("`--on` accepts any host that has etcd's binaries");
+    Ok(args.reached().await.map_err(hint)?.swap_remove(0))
 }

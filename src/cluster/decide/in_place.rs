@@ -33,7 +33,9 @@ pub(super) fn member(
     let name = cluster.name(view.wanted.nodes.iter().find(|it| it.host == host)?);
     let is_node = !kube.joining && (!cluster.lists_nodes() || cluster.node(&name).is_some());
     let peer = view.status.hosts.get(&members.first()?.host)?.etcd.as_ref()?;
-    let is_trusted = !node.is_refused() && etcd.certificates.len() > 1 && ca(etcd)? == ca(peer)?;
+    let is_valid = etcd.certificates.len() > 1
+        && etcd.certificates.iter().all(|it| it.not_after > cluster.now());
+    let is_trusted = is_valid && !node.is_refused() && ca(etcd)? == ca(peer)?;
     let is_own = kube.facts.addresses.iter().any(|it| it == host_of(&member.peer_url))
         && members.iter().all(|other| other.name != member.name);
     (is_node && runs_api_server(view.status, host) && is_trusted && is_own).then_some(member)

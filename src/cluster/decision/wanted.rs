@@ -253,6 +253,9 @@ pub struct OpenedBackup {
     pub images: Vec<String>,
     /// The path of the etcd snapshot, if the backup has one.
     pub snapshot: Option<String>,
+    /// Whether kubeadm ran etcd. Empty hosts do not show that.
+    #[serde(default)]
+    pub stacked: bool,
 }
 
 /// The part of a backup that belongs to one host.

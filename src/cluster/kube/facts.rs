@@ -229,6 +229,11 @@ impl PodManifest {
         paths.filter_map(|(name, path)| Some((name, self.on_host(path)?))).collect()
     }
 
+    /// Returns the host's path of each file that a flag tells the process to read.
+    pub(crate) fn inputs_on_host(&self) -> impl Iterator<Item = String> {
+        self.inputs().filter_map(|(_, path)| self.on_host(path))
+    }
+
     /// Returns each flag that names a file for the process to read, with the path in the container.
     pub(crate) fn inputs(&self) -> impl Iterator<Item = (&str, &str)> {
         let is_input = |flag: &str| {
@@ -236,7 +241,13 @@ impl PodManifest {
                 && flag != "log-file"
         };
         let flags = self.flags.iter().map(|(flag, value)| (flag.as_str(), value.as_str()));
-        flags.filter(move |(flag, value)| is_input(flag) && value.starts_with('/'))
+        // `--tls-sni-cert-key` takes `CERTIFICATE,KEY:NAMES`.
+        let paths = flags.flat_map(|(flag, value)| {
+            value
+                .split(move |it| flag == "tls-sni-cert-key" && ",:".contains(it))
+                .map(move |path| (flag, path))
+        });
+        paths.filter(move |(flag, path)| is_input(flag) && path.starts_with('/'))
     }
 }
 

@@ -229,3 +229,13 @@ fn a_goal_has_a_caveat_unless_it_ran_on_the_real_distribution() {
         }
     }
 }
+
+/// The undo of a restore is a rollback, and has that goal's caveat.
+#[test]
+fn a_real_undo_has_no_caveat() {
+    let (table, undo) =
+        (fs::read_to_string(RESULTS).unwrap(), Row { name: "undo", goal: None, need: UNDO });
+    for column in COLUMNS.iter().filter(|column| cell(&undo, column, &table) == Cell::Real) {
+        assert_eq!(column.distribution.caveat(column.stacked, &Goal::RollBack), None);
+    }
+}

@@ -233,7 +233,7 @@ fn a_unit_whose_start_job_waits_is_activating() {
     let host = Host::new();
     for (job, state) in [("Job=", "inactive"), ("Job=412", "activating")] {
         let script = format!("#!/bin/sh\necho ActiveState=inactive; echo {job}");
-        write_script(&host.place("bin/systemctl"), &script);
+        write_script(host.place("bin/systemctl"), &script);
         assert!(host.says("service_state").starts_with(&format!("ActiveState={state}\n")));
     }
 }

@@ -31,9 +31,8 @@ pub(super) fn manifest(node: &Node<'_>, pod: Pod) -> Option<Vec<HostRepair>> {
         }
         [] => vec![manifests::restored(node, pod)?],
         [only] => {
-            let inputs = only.inputs().filter_map(|(_, path)| only.on_host(path));
             let lost: IndexSet<String> =
-                inputs.filter(|path| facts.damaged.contains_key(path)).collect();
+                only.inputs_on_host().filter(|path| facts.damaged.contains_key(path)).collect();
             // A file that the pod never read is not lost: its path is mistyped, or it was never created.
             // A record cannot show that for a flag which was added since.
             let last = node.last_ran(pod).map(|last| (last.is_latest(), last.spec.summary()));

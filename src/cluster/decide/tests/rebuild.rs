@@ -27,6 +27,7 @@ fn backup(hosts: &[&str]) -> OpenedBackup {
         programs: vec!["opened/node2.programs.tar".to_owned()],
         images: vec!["opened/node2.images.tar".to_owned()],
         snapshot: Some("backup.db".to_owned()),
+        stacked: false,
     }
 }
 
@@ -275,4 +276,18 @@ fn a_server_that_runs_etcd_itself_comes_from_the_backup() {
     assert_eq!(case.decided().action, Action::Rebuild);
     case.wanted.backup.as_mut().unwrap().programs.clear();
     assert!(case.refused().way_out[0].contains("`programs`"));
+}
+
+#[test]
+fn the_backup_says_whether_etcd_on_empty_hosts_is_stacked() {
+    for stacked in [false, true] {
+        let mut case = lost();
+        case.status
+            .hosts
+            .values_mut()
+            .flat_map(|host| &mut host.etcd)
+            .for_each(|etcd| etcd.deployment = None);
+        case.wanted.backup = Some(OpenedBackup { stacked, ..backup(&PLANES) });
+        assert_eq!(case.decided().etcd.stacked, stacked);
+    }
 }

@@ -9,6 +9,7 @@ use crate::cluster::goal::Goal;
 use crate::cluster::kube::status::Certificate;
 use crate::cluster::status::{EtcdHost, PeerList};
 use crate::cluster::url::host_of;
+use serde_json::json;
 
 cases! {
     whole: three().stacked() => "Ok: nothing = node1,node2,node3";
@@ -65,7 +66,8 @@ fn a_control_plane_with_its_own_address_and_the_ca_keeps_its_node() {
     {
         let mut case = wanting(Goal::Recover, &three().wiped("node1").stacked());
         for (host, ca) in [("node1", ca), ("node2", "ours"), ("node3", "ours")] {
-            let leaf = Certificate { not_after: i64::from(u32::MAX), ..Certificate::default() };
+            let leaf = json!({"path": "", "common_name": "", "not_before": 0, "not_after": u32::MAX, "written": 0, "has_key": true});
+            let leaf: Certificate = serde_json::from_value(leaf).unwrap();
             let ca = Certificate { authority: Some(ca.to_owned()), ..leaf.clone() };
             case.status.hosts[host].etcd.as_mut().unwrap().certificates = vec![leaf, ca];
         }
