@@ -5,7 +5,7 @@
 #   etcd_cert_dir etcd_files    from etcd's configuration
 # The caller also defines node_extras, and adapt_backup, in which distributions add to `files`. Follows host_inputs.sh.
 : inputs "${cert_dir-} ${config_dir-} ${env_file-} ${etcd_cert_dir-} ${etcd_files-} ${kube_cert_dir-}"
-: inputs "${inputs-} ${manifest_dir-}"
+: inputs "${manifest_dir-}"
 
 # What services read beside it; it may name this host.
 environment() {
@@ -59,7 +59,7 @@ entries() {
 	done
 }
 [ ! -f "$kube_cert_dir/ca.crt" ] && ca=$config_dir/pki/ca || ca=$kube_cert_dir/ca
-[ -z "$inputs" ] || [ ! -f "$ca.crt" ] || [ -f "$ca.key" ] || echo "unsaved the key of $ca.crt, which is not on the host" >&2
+[ ! -f "$manifest_dir/kube-apiserver.yaml" ] || [ ! -f "$ca.crt" ] || [ -f "$ca.key" ] || echo "unsaved the key of $ca.crt, which is not on the host" >&2
 
 [ -z "$temporary" ] || trap 'rm -rf "$temporary"' EXIT
 # Other programs of that name know less than GNU tar, and still say owner and mode.

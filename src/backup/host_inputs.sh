@@ -16,7 +16,7 @@ normalized() { sed 's|/\(\.\{0,1\}/\)*|/|g'; }
 # Whether a path is the site's configuration. The rest belongs to the operating system or the machine, or is in the
 # archive of binaries, and must not be restored onto another host.
 is_configuration() {
-	case $newline$inputs$newline in *"$newline$1$newline"*) return ;; esac
+	case $newline$inputs$newline in *"$newline$1$newline"*) return 0 ;; esac
 	case $1/ in
 	/proc/* | /sys/* | /dev/* | /run/* | /var/run/* | /boot/* | /var/log/* | *.log/ | */../* | /var/lib/rrecover*) return 1 ;;
 	/lib*/* | /bin/* | /sbin/* | /usr/lib*/* | /usr/bin/* | /usr/sbin/* | /etc/ssh/* | */.ssh/*) return 1 ;;
