@@ -99,7 +99,6 @@ nav:
       - docs/evidence/security.md
       - docs/evidence/performance.md
       - docs/evidence/comparison.md
-      - docs/evidence/procedures.md
       - docs/versions.md
       - docs/decisions/README.md
   - Project:

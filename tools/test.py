@@ -290,7 +290,7 @@ def main() -> bool:
     except BlockingIOError:
         sys.exit("other tests are running on this machine; start these when they have finished")
     results = Results(options.since)
-    os.environ["RRECOVER_BUILT_AT"] = head = subprocess.check_output(HEAD, text=True, timeout=60).strip()
+    os.environ["RRECOVER_BUILT_AT"] = subprocess.check_output(HEAD, text=True, timeout=60).strip()
     for seed in ("RRECOVER_KILL_SEED", "RRECOVER_ETCD_SEED") if options.all else ():
         print(f"         {seed}={os.environ.setdefault(seed, str(int(results.commit[:4], 16)))}")
     jobs = [job for binary in build(options.test).items() for job in jobs_of(*binary)]

@@ -122,3 +122,10 @@ fn no_host_is_reset_to_join_through_an_address_that_is_only_for_ssh() {
         );
     }
 }
+
+#[test]
+fn a_refusal_advises_a_repair_once() {
+    let Scene { wanted, status } = lost("etcd");
+    let ways = decide(&wanted, &status).unwrap_err().way_out;
+    assert_eq!(ways.iter().filter(|way| way.contains("rr_repair=")).count(), 1, "{ways:?}");
+}

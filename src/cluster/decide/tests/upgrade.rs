@@ -87,7 +87,7 @@ fn there_has_to_be_a_way_back() {
     let backup = |hours: i64, rehearsed| {
         Ok(SeenBackup { id: "B1".to_owned(), taken_at: (48 - hours) * 3600, rehearsed })
     };
-    assert_eq!(with(backup(5, true)).decided().warnings.len(), 1);
+    assert_eq!(with(backup(5, true)).decided().warnings.len(), 0);
     let way = |backup| with(backup).refused().way_out.join("\n");
     assert!(way(backup(30, true)).contains("`backup create`: the newest backup is 30 hours old"));
     assert!(way(backup(5, false)).contains("backup B1 was never rehearsed"));
