@@ -13,5 +13,12 @@
     - name: Approve requests from nodes in the inventory
       kube_csr:
         nodes: "{{ cluster.kube.nodes }}"
+      register: requests
+
+    # A task that changes nothing prints nothing.
+    - name: List the other requests
+      debug:
+        msg: "{{ requests.msg }}"
+      when: requests is not changed
 
 - import_playbook: parts/openshift4/nodes.yml

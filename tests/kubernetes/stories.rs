@@ -71,15 +71,15 @@ story!(slow kubeadm_grows_behind_a_load_balancer: with_load_balancer(kubeadm(1, 
     grown::the_worker_leaves,
 );
 
-story!(slow kubeadm_loses_members: kubeadm(2, 0) =>
+story!(slow kubeadm_has_two_control_planes: kubeadm(2, 0) =>
     renewed::a_stacked_etcd_comes_back_with_its_certificates,
     stacked::a_survivor_whose_kubelet_has_reached_no_api_server_is_restored,
     stacked::a_control_plane_whose_member_cannot_join_weakens_nobody,
-    stacked::members_are_replaced_without_their_control_planes,
-    repaired::a_host_is_repaired_and_then_one_address_brings_two_control_planes_back,
 );
 
-story!(slow kubeadm_has_a_virtual_address: kubeadm(3, 0) =>
+story!(slow kubeadm_has_three_control_planes: kubeadm(3, 0) =>
+    stacked::members_are_replaced_without_their_control_planes,
+    repaired::a_host_is_repaired_and_then_one_address_brings_two_control_planes_back,
     balanced::the_virtual_address_serves_the_old_secret_after_all_are_replaced,
 );
 
@@ -104,10 +104,14 @@ story!(slow kubespray_has_one_control_plane: kubespray(1, 1) =>
     sandbox::the_cluster_gets_encryption_and_a_shop,
     sandbox::a_rehearsal_says_whether_a_backup_would_save_the_cluster,
     sandbox::a_deleted_namespace_comes_back_and_nothing_else_changes,
+    renewed::only_a_known_node_gets_its_certificate,
+    faults::all_certificates_expire_and_then_a_worker_goes_off,
+);
+
+story!(slow kubespray_has_one_worker: kubespray(1, 1) =>
     scheduled::a_cronjob_takes_a_backup,
     lone_control_plane::its_api_server_gets_another_etcd,
     lone_worker::a_worker_gets_an_api_proxy_although_no_other_worker_is_left,
-    faults::all_certificates_expire_and_then_a_worker_goes_off,
 );
 
 story!(slow kubespray_is_rebuilt_and_hardened: kubespray(1, 1) =>
@@ -116,8 +120,6 @@ story!(slow kubespray_is_rebuilt_and_hardened: kubespray(1, 1) =>
 );
 
 story!(slow kubespray_grows: Spec { etcd: 3, ..kubespray(2, 1) } =>
-    renewed::a_cluster_comes_back_after_all_its_certificates_ended,
-    renewed::only_a_known_node_gets_its_certificate,
     scaled::a_control_plane_recovers_and_a_worker_joins,
     followed::whoever_counts_on_others_follows_them,
     followed::the_second_control_plane_becomes_the_first,
@@ -137,6 +139,7 @@ story!(slow kubespray_gets_a_new_ca_and_shrinks: with_load_balancer(kubespray(3,
 );
 
 story!(slow kubespray_has_packaged_binaries: Spec { etcd: 3, ..kubespray(2, 1) } =>
+    renewed::a_cluster_comes_back_after_all_its_certificates_ended,
     packaged::it_is_recovered_scaled_shrunk_and_gets_a_new_ca,
 );
 
