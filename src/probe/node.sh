@@ -30,6 +30,10 @@ unknown_flags() {
 	done
 }
 
+kubelet_log() {
+	command timeout "$command_seconds" journalctl _SYSTEMD_UNIT=kubelet.service "_PID=$(property MainPID)" "$@" -n 600 --no-pager -o cat 2>/dev/null
+}
+
 # shellcheck disable=SC2046 # lists of paths without spaces
 kubelet_service() {
 	section kubelet
@@ -50,9 +54,18 @@ kubelet_service() {
 	# The running kubelet's latest error from each place in its code, for each pod or manifest. Errors that
 	# print a whole container are left out, because its environment may contain secrets.
 	section kubelet_errors
-	command timeout "$command_seconds" journalctl _SYSTEMD_UNIT=kubelet.service "_PID=$(property MainPID)" --since=-3min -n 600 \
-		--no-pager -o cat 2>/dev/null | awk '/^[EF][0-9]/ && !/&Container[{]/ {
+	# A pod that has run before waits for up to five minutes after a failed pull, as after a crash. That back-off does not
+	# replace the pull's error; the next longer one does, because the container has then started again.
+	{
+		kubelet_log --since=-6min --until=-3min | grep -a 'Error syncing pod'
+		kubelet_log --since=-3min
+	} | awk '/^[EF][0-9]/ && !/&Container[{]/ {
 			key = $4 (match($0, /pod="[^"]*"|[a-z-]*\.yaml/) ? substr($0, RSTART, RLENGTH) : "")
+			if (!match($0, /CrashLoopBackOff: ..back-off [^ ]*/)) wait[key] = ""
+			else if (last[key] ~ /ImagePull|ErrImage/) {
+				if (wait[key] == "") wait[key] = substr($0, RSTART, RLENGTH)
+				if (wait[key] == substr($0, RSTART, RLENGTH)) next
+			}
 			last[key] = NR " " substr($0, 1, 1200)
 		}
 		END { for (key in last) print last[key] }' | sort -n | tail -n 25 | sed 's/^[0-9]* /|/'
