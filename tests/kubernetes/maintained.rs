@@ -21,10 +21,13 @@ pkill -9 -x kube-controller";
 /// Gives etcd a quota of 8 MiB, and fills that with keys that no compaction frees.
 const FILL: &str = r"cd /etc/kubernetes
 sed 's/^    - etcd$/&\n    - --quota-backend-bytes=8388608/' manifests/etcd.yaml >next; mv next manifests/etcd.yaml
+pkill -KILL -x etcd
 until pgrep -af etcd | grep -q '^[0-9]* etcd .*quota-backend' && kubectl get --raw /readyz; do sleep 1; done
 head -c 600000 /dev/urandom >/tmp/large
-number=0
-until kubectl create secret generic large-$((number += 1)) --from-file /tmp/large 2>&1 | grep 'space exceeded'; do :; done";
+number=1
+until kubectl create secret generic large-$number --from-file /tmp/large 2>&1 | grep 'space exceeded'; do
+    number=$((number + 1))
+done";
 
 /// Waits until the kubelet has failed to pull an image.
 async fn pull_fails(cluster: &Rehearsal, pod: &str) {
