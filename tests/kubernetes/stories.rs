@@ -64,10 +64,10 @@ story!(slow kubeadm_is_rolled_back_and_moves: kubeadm(1, 1) =>
     moved::all_hosts_move_to_new_addresses,
 );
 
-story!(slow kubeadm_grows_behind_a_load_balancer: with_load_balancer(kubeadm(1, 0)) =>
+story!(slow kubeadm_grows_behind_a_load_balancer: with_load_balancer(kubeadm(2, 0)) =>
     grown::a_worker_joins,
     grown::the_load_balancer_forgets_an_old_server,
-    grown::the_control_plane_is_replaced,
+    grown::a_control_plane_is_replaced,
     grown::the_worker_leaves,
 );
 

@@ -228,7 +228,8 @@ impl Task<'_> {
         if !look.refused.is_empty() {
             msg.push_str(&format!("; not approved: {}", left(&look.refused)));
         }
-        Outcome { changed: !self.approved.is_empty(), ..Outcome::ok(msg) }
+        Outcome { changed: !self.approved.is_empty(), ..Outcome::ok(msg.clone()) }
+            .with("msg", msg)
             .with("approved", self.approved.clone())
             .with("refused", look.refused)
     }
