@@ -21,12 +21,12 @@ END
 timeout 180 sh -c 'until kubectl logs client | grep answered; do sleep 1; done'"#;
 
 /// Runs one DNS pod on node2, and the other on node3.
-const PLACE_DNS: &str = r#"set -e
+const PLACE_DNS: &str = r"set -e
 kubectl label node node2 node3 dns=here
 kubectl -n kube-system patch deployment coredns --patch 'spec: {template: {spec: {nodeSelector: {dns: here}, affinity:
   {podAntiAffinity: {requiredDuringSchedulingIgnoredDuringExecution: [{topologyKey: kubernetes.io/hostname,
    labelSelector: {}, matchLabelKeys: [pod-template-hash]}]}}}}}'
-kubectl -n kube-system rollout status deployment coredns --timeout=180s"#;
+kubectl -n kube-system rollout status deployment coredns --timeout=180s";
 
 /// A Service that is created now answers only if kube-proxy and CoreDNS still watch the API.
 const NEW_SERVICE: &str = r#"set -e
