@@ -18,16 +18,12 @@ digest=$(ctr -n k8s.io images list | awk '/kube-controller-manager/ { print $3; 
 ctr -n k8s.io images remove $(ctr -n k8s.io images list | grep $digest | cut -d ' ' -f 1)
 pkill -9 -x kube-controller";
 
-/// Gives etcd a quota of 8 MiB, and fills that with keys that no compaction frees.
+/// Writes 9 MB that no compaction frees, and then gives etcd a quota of 8 MiB.
 const FILL: &str = r"cd /etc/kubernetes
+head -c 900000 /dev/urandom >/tmp/large
+for number in $(seq 10); do kubectl create secret generic large-$number --from-file /tmp/large; done
 sed 's/^    - etcd$/&\n    - --quota-backend-bytes=8388608/' manifests/etcd.yaml >next; mv next manifests/etcd.yaml
-pkill -KILL -x etcd
-until pgrep -af etcd | grep -q '^[0-9]* etcd .*quota-backend' && kubectl get --raw /readyz; do sleep 1; done
-head -c 600000 /dev/urandom >/tmp/large
-number=1
-until kubectl create secret generic large-$number --from-file /tmp/large 2>&1 | grep 'space exceeded'; do
-    number=$((number + 1))
-done";
+until kubectl --request-timeout=5s create configmap at-$(date +%s) 2>&1 | grep 'space exceeded'; do sleep 1; done";
 
 /// Waits until the kubelet has failed to pull an image.
 async fn pull_fails(cluster: &Rehearsal, pod: &str) {

@@ -53,8 +53,8 @@ story!(slow kubeadm_is_maintained: kubeadm(1, 1) =>
     maintained::a_wait_for_the_api_server_does_not_blame_its_host,
     maintained::a_half_way_upgrade_is_rolled_back,
     maintained::a_file_and_a_missing_image_come_from_the_backup,
-    maintained::a_raised_quota_reaches_kubeadms_configuration,
     renewed::only_a_known_node_gets_its_certificate,
+    maintained::a_raised_quota_reaches_kubeadms_configuration,
 );
 
 story!(slow kubeadm_is_rolled_back_and_moves: kubeadm(1, 1) =>
