@@ -16,6 +16,7 @@ pub(crate) async fn a_worker_joins(cluster: &mut Rehearsal) {
     cluster.set_groups(groups).unwrap();
     cluster.rrecover(&["play", "scale", "--yes", "-enode_images=all"]).exits(0).says("VERIFIED");
     cluster.runs_pod("node1", "scaled", "node3").await;
+    cluster.on("node3", "grep 'server: https://lb-' /etc/kubernetes/kubelet.conf").await;
 }
 
 pub(crate) async fn the_load_balancer_forgets_an_old_server(cluster: &Rehearsal) {

@@ -65,9 +65,8 @@ impl Host {
     ) -> Option<String> {
         let theirs = other.value(conf);
         let at = host_of(theirs);
-        let local = at == "localhost" || at.starts_with("127.") || at == "::1";
         let own = other.is_at(at);
-        let server = match (local, own) {
+        let server = match (is_local(theirs), own) {
             (true, _) if self.is("control-plane") || self.is("proxied") => theirs.to_owned(),
             (false, true) if self.is("control-plane") && !address.is_empty() => {
                 theirs.replace(at, address)
@@ -95,6 +94,12 @@ impl Host {
         let wanted = self.is("proxied") && other.asks_own_address();
         (wanted && self.value("kubelet") != server).then_some(server)
     }
+}
+
+/// Whether a URL has a loopback address.
+pub(super) fn is_local(url: &str) -> bool {
+    let at = host_of(url);
+    at == "localhost" || at.starts_with("127.") || at == "::1"
 }
 
 #[cfg(test)]
@@ -147,7 +152,7 @@ mod tests {
         assert_eq!(worker.server_like(&own, "kubelet", "10.0.0.9"), None);
         assert_eq!(worker.own_proxy(&own, 6443), local);
         assert_eq!(bare.own_proxy(&own, 6443), None);
-        // A load balancer is what kubeadm wrote down already.
+        // A load balancer comes from `cluster-info`.
         let balanced = host("kubelet https://lb:6443\nown 10.0.0.7\n");
         assert_eq!(plane.server_like(&balanced, "kubelet", "10.0.0.9"), None);
         let holder = host(

@@ -274,11 +274,8 @@ impl Join {
     /// Adds the API server's name from `cluster-info` to this host's /etc/hosts if the name does not resolve. kubeadm
     /// connects to that name during the join, and a load balancer's name may only exist in other hosts' /etc/hosts.
     async fn resolve(&self, kubectl: &Kubectl<'_>, to: &Context) -> Result<(), ModuleError> {
-        let path = "/api/v1/namespaces/kube-public/configmaps/cluster-info";
-        let Ok(seen) = kubectl.get(path).await? else { return Ok(()) };
-        let text = seen.value["data"]["kubeconfig"].as_str().unwrap_or_default();
-        let server = text.lines().find_map(|line| line.trim().strip_prefix("server: "));
-        let Some(name) = server.map(host_of) else { return Ok(()) };
+        let server = endpoint(kubectl).await?;
+        let Some(name) = server.as_deref().map(host_of) else { return Ok(()) };
         if name.parse::<std::net::IpAddr>().is_ok() || name == "localhost" {
             return Ok(());
         }
@@ -344,7 +341,7 @@ impl Join {
         joined: bool,
     ) -> Result<Outcome, ModuleError> {
         let host = Host::look(&self.script, context).await?;
-        let led = self.lead(context, &host).await?;
+        let led = self.lead(context, args, &host).await?;
         // An interrupted run may have stopped the kubelet without restarting it.
         let stopped = host.is("stopped");
         if (led || stopped) && !context.check {
@@ -363,12 +360,22 @@ impl Join {
     }
 
     /// Points the kubeconfigs at other API servers if needed, and returns whether they changed. May stop the kubelet.
-    async fn lead(&self, context: &Context, host: &Host) -> Result<bool, ModuleError> {
-        let Some(like) = &self.like else { return Ok(false) };
-        let other = Host::look(&self.script, &context.on(like).await?).await?;
-        let server = |conf| host.server_like(&other, conf, &self.address);
-        let proxy = self.proxy_port.and_then(|port| host.own_proxy(&other, port));
-        let (kubelet, admin) = (server("kubelet").or(proxy), server("admin"));
+    async fn lead(&self, context: &Context, args: &Args, host: &Host) -> Result<bool, ModuleError> {
+        let (mut kubelet, mut admin) = (None, None);
+        if let Some(like) = &self.like {
+            let other = Host::look(&self.script, &context.on(like).await?).await?;
+            let server = |conf| host.server_like(&other, conf, &self.address);
+            let proxy = self.proxy_port.and_then(|port| host.own_proxy(&other, port));
+            (kubelet, admin) = (server("kubelet").or(proxy), server("admin"));
+        }
+        // kubeadm leaves the kubelet with the one API server through which it has joined.
+        let joined_through = format!("https://{}", self.api_server);
+        if kubelet.is_none() && host.value("kubelet") == joined_through && !host.asks_own_address()
+        {
+            let endpoint =
+                endpoint(&Kubectl::new(&context.on(&self.api_host).await?, args)?).await?;
+            kubelet = endpoint.filter(|url| *url != joined_through && !host::is_local(url));
+        }
         let differs = kubelet.is_some() || admin.is_some();
         if differs && !context.check {
             let script = self.script.clone().set("kubelet", &kubelet.unwrap_or_default());
@@ -408,4 +415,15 @@ impl Join {
             |answer: kubectl::Answer| answer.error(&format!("cannot inspect node `{}`", self.node));
         Ok(node.map_err(failed)?.and_then(|node| node.heartbeat))
     }
+}
+
+/// Returns the URL that the cluster gives to joining nodes, in `cluster-info`: usually that of a load balancer.
+async fn endpoint(kubectl: &Kubectl<'_>) -> Result<Option<String>, ModuleError> {
+    let path = "/api/v1/namespaces/kube-public/configmaps/cluster-info";
+    let Ok(seen) = kubectl.get(path).await? else { return Ok(None) };
+    let text = seen.value["data"]["kubeconfig"].as_str().unwrap_or_default();
+    let server = text.lines().find_map(|line| line.trim().strip_prefix("server: "));
+    let is_plain =
+        |url: &&str| url.chars().all(|it| it.is_ascii_alphanumeric() || ".-:/[]".contains(it));
+    Ok(server.filter(is_plain).map(str::to_owned))
 }
