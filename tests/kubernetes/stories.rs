@@ -57,9 +57,12 @@ story!(slow kubeadm_is_maintained: kubeadm(1, 1) =>
     maintained::a_raised_quota_reaches_kubeadms_configuration,
 );
 
-story!(slow kubeadm_is_rolled_back_and_moves: kubeadm(1, 1) =>
+story!(slow kubeadm_is_rolled_back: kubeadm(1, 1) =>
     undone::after_the_undo_of_a_rollback_every_object_is_as_before,
     tidied::what_a_restored_snapshot_does_not_know_is_found_and_cleared,
+);
+
+story!(slow kubeadm_gets_a_new_ca_and_moves: kubeadm(1, 1) =>
     authority::the_authority_is_replaced_and_pods_keep_running,
     moved::all_hosts_move_to_new_addresses,
 );

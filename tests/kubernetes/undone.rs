@@ -20,7 +20,9 @@ async fn objects(cluster: &Rehearsal) -> BTreeMap<String, Value> {
         }
         (item["metadata"]["uid"].to_string(), item.take())
     };
-    list["items"].as_array_mut().unwrap().iter_mut().map(object).collect()
+    // The kubelet creates the mirror pod of stacked etcd again when that starts.
+    let all = list["items"].as_array_mut().unwrap().iter_mut();
+    all.filter(|item| item["metadata"]["name"] != "etcd-node1").map(object).collect()
 }
 
 /// The revision of etcd, as the API server shows it to clients.
