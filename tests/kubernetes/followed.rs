@@ -9,7 +9,7 @@ const UIDS: &str = "get nodes -o jsonpath='{.items[*].metadata.uid}'";
 impl Rehearsal {
     /// Plays twice: the first run changes and verifies, the second finds nothing to do.
     fn play_twice(&self, arguments: &[&str]) -> Ran {
-        let play = [&["play", "--yes"], arguments].concat();
+        let play = [&["play"], arguments, &["--yes"]].concat();
         let first = self.rrecover(&play).exits(0).says("VERIFIED");
         self.rrecover(&play).exits(0).says(NOTHING);
         first
