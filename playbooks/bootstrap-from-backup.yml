@@ -45,7 +45,7 @@
     - name: Restore the binaries
       restore_files:
         src: "{{ item }}"
-        except: "{{ ['/var/lib/kubelet', '/etc/kubernetes'] + (['/usr/bin', '/usr/lib', '/usr/libexec', '/usr/sbin'] if image.stat.exists else []) }}"
+        except: "{{ ['/var/lib/kubelet', cluster.layout[inventory_hostname].kubernetes.config_dir.value] + (['/usr/bin', '/usr/lib', '/usr/libexec', '/usr/sbin'] if image.stat.exists else []) }}"
       loop: "{{ me.programs }}"
       register: brought
       timeout: 1800

@@ -75,16 +75,20 @@
       run_once: true
       timeout: 3600
 
+    - name: Read the layout
+      host_layout:
+      register: this_host
+
     - name: Find out whether kubeadm runs etcd
       stat:
-        path: "{{ kube_manifest_dir | default(kube_config_dir | default('/etc/kubernetes') ~ '/manifests') }}/etcd.yaml"
+        path: "{{ this_host.layout.kubernetes.manifest_dir.value }}/etcd.yaml"
       register: etcd_manifest
 
     # At a join or an upgrade, kubeadm writes etcd's manifest from its configuration.
     - name: Write the quota to kubeadm's configuration
       kubeadm_config:
         etcd_quota: "{{ space.raise_quota }}"
-        file: "{{ kube_config_dir | default('/etc/kubernetes') }}/kubeadm-config.yaml"
+        file: "{{ this_host.layout.kubernetes.config_dir.value }}/kubeadm-config.yaml"
       when: etcd_manifest.stat.exists and 'kube_control_plane' in group_names
       throttle: 1
       register: quota_written

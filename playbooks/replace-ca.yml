@@ -16,14 +16,14 @@
   any_errors_fatal: true
   vars:
     kept: "/var/lib/rrecover/{{ run_id }}/authority"
-    config: "{{ kube_config_dir | default('/etc/kubernetes') }}"
+    config: "{{ cluster.layout[inventory_hostname].kubernetes.config_dir.value }}"
     directory: "{{ cluster.kube.authority.nodes[inventory_hostname].directory }}"
   tasks:
     - name: Copy them
       shell: >-
         umask 077 && mkdir -p {{ kept }} &&
-        cp -a {{ config }} {{ '' if directory.startswith(config ~ '/') else directory }} {{ kept }} &&
-        cp -a /var/lib/kubelet/pki {{ kept }}/kubelet-pki
+        cp -aH {{ config }} {{ '' if directory.startswith(config ~ '/') else directory }} {{ kept }} &&
+        cp -a {{ cluster.layout[inventory_hostname].kubernetes.kubelet_cert_dir.value }} {{ kept }}/kubelet-pki
       args:
         creates: "{{ kept }}/kubelet-pki"
 

@@ -46,7 +46,7 @@
     - name: Search for old tokens of pods and network plugins
       shell: &find_old |
         for pattern in {{ hostvars[cluster.kube.coordinator].old_keys.patterns | join(' ') }}; do
-          grep -rlF -e "$pattern" /var/lib/kubelet/pods/*/volumes/kubernetes.io~[ps]* /etc/cni/net.d || true
+          grep -rlF -e "$pattern" {{ cluster.layout[inventory_hostname].kubernetes.kubelet_root.value }}/pods/*/volumes/kubernetes.io~[ps]* /etc/cni/net.d || true
         done
       register: tokens
       changed_when: false

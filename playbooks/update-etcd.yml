@@ -13,7 +13,7 @@
   become: true
   any_errors_fatal: true
   vars:
-    programs: "{{ bin_dir | default('/usr/local/bin') }}"
+    programs: "{{ this_host.layout.binaries.etcd | dirname }}"
     release: "{{ etcd_programs | realpath }}"
     old: "{{ installed.stdout | regex_search('[0-9.]+') }}"
     new: "{{ given.stdout | regex_search('[0-9.]+') }}"
@@ -31,6 +31,10 @@
     - name: Wait until all members are healthy
       etcd_health:
         deadline: 60
+
+    - name: Read the layout
+      host_layout:
+      register: this_host
 
     - name: Check the installed version
       command: "{{ programs }}/etcd --version"

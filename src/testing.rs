@@ -1,5 +1,6 @@
 //! Provides tests with ports and executables that no other test uses.
 
+use rrecover_ssh::fake::FakeConnection;
 use std::net::TcpListener;
 use std::path::Path;
 use std::process::Command;
@@ -38,4 +39,9 @@ pub(crate) fn newest_etcd() -> &'static str {
 pub(crate) fn completed<T: Send + 'static>(work: impl Future<Output = T> + Send + 'static) -> T {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
     std::thread::spawn(move || runtime.block_on(work)).join().unwrap()
+}
+
+/// Returns a stand-in for a host on which the probe of the layout finds nothing.
+pub(crate) fn fake_host(name: &str) -> FakeConnection {
+    FakeConnection::new(name).on("print_files", FakeConnection::says("== end\n"))
 }

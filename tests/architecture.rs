@@ -210,31 +210,63 @@ fn judgement_is_pure() {
 #[test]
 fn no_distribution_is_named_outside_its_folder() {
     let mut wrong = Vec::new();
-    for file in ["src", "playbooks"].into_iter().flat_map(|top| files(Path::new(top))) {
+    for (file, number, line) in product_lines() {
         let has = |name: &str| file.iter().any(|part| part == name);
-        let is_test =
-            has("tests") || has("snapshots") || file.to_string_lossy().ends_with("tests.rs");
-        if is_test || REGISTRIES.iter().any(|place| file.starts_with(place)) {
+        if REGISTRIES.iter().any(|place| file.starts_with(place))
+            || line.starts_with("- import_playbook:")
+        {
             continue;
         }
         let foreign = FAMILIES.iter().filter(|(_, homes)| !homes.iter().any(|home| has(home)));
         let names: Vec<&str> = foreign.flat_map(|(names, _)| *names).copied().collect();
-        let text = std::fs::read_to_string(&file).unwrap_or_default().to_lowercase();
-        let code = text.split("#[cfg(test)]\nmod tests {").next().unwrap();
-        for (number, line) in code.lines().enumerate() {
-            if ["//", "# ", "- import_playbook:"]
-                .iter()
-                .any(|start| line.trim_start().starts_with(start))
-            {
-                continue;
-            }
-            let mut words = line.split(|letter: char| !letter.is_ascii_alphanumeric());
-            if let Some(name) = words.find(|word| names.contains(word)) {
-                wrong.push(format!("{}:{}: {name}", file.display(), number + 1));
-            }
+        let line = line.to_lowercase();
+        let mut words = line.split(|letter: char| !letter.is_ascii_alphanumeric());
+        if let Some(name) = words.find(|word| names.contains(word)) {
+            wrong.push(format!("{}:{number}: {name}", file.display()));
         }
     }
     assert!(wrong.is_empty(), "ask the distribution instead:\n{}", wrong.join("\n"));
+}
+
+/// `PATH="$PATH"` only passes the preamble's value on to an empty environment.
+#[test]
+fn paths_and_ports_come_from_the_layout() {
+    let assumed =
+        regex::Regex::new(r"/etc/kubernetes|/usr/local/bin|/var/lib/etcd|\b(6443|2379)\b|\bPATH=")
+            .unwrap();
+    let places =
+        ["src/distribution", "src/probe/preamble.sh", "src/lab", "src/playbook/variables.yml"]
+            .map(PathBuf::from);
+    let plays = FAMILIES
+        .iter()
+        .flat_map(|(_, homes)| *homes)
+        .map(|home| Path::new("playbooks/parts").join(home));
+    let allowed: Vec<PathBuf> = plays.chain(places).collect();
+    let mut wrong = product_lines();
+    wrong.retain(|(_, _, line)| assumed.is_match(&line.replace(r#"PATH="$PATH""#, "")));
+    assert!(wrong.iter().any(|(file, ..)| file.ends_with("kubespray/defaults.rs")));
+    wrong.retain(|(file, ..)| !allowed.iter().any(|place| file.starts_with(place)));
+    assert!(wrong.is_empty(), "take these from the host's layout: {wrong:#?}");
+}
+
+/// The lines of `src` and `playbooks` without tests and comments, trimmed, each with its file and number.
+fn product_lines() -> Vec<(PathBuf, usize, String)> {
+    let mut all = Vec::new();
+    for file in ["src", "playbooks"].into_iter().flat_map(|top| files(Path::new(top))) {
+        let is_test = |part: &str| {
+            ["tests", "testing", "snapshots"].iter().any(|end| part.ends_with(end))
+                || part == "recorded"
+        };
+        if file.with_extension("").iter().any(|part| is_test(&part.to_string_lossy())) {
+            continue;
+        }
+        let text = std::fs::read_to_string(&file).unwrap_or_default();
+        let lines =
+            (1..).zip(text.lines().take_while(|line| *line != "mod tests {").map(str::trim));
+        let code = lines.filter(|(_, line)| !line.starts_with("//") && !line.starts_with("# "));
+        all.extend(code.map(|(number, line)| (file.clone(), number, line.to_owned())));
+    }
+    all
 }
 
 #[test]

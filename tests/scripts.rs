@@ -115,7 +115,7 @@ fn each_input_is_supplied_and_each_declared_name_is_read() {
     let rust: Vec<_> = sources(Path::new("src"), "rs").into_iter().map(|(_, text)| text).collect();
     let rust = rust.join("\n");
     let (set_by_rust, read_by_rust) =
-        (names(r#"\(\s*"(\w+)",|(?:\\n|\b)(\w+)="#, &rust), read(&rust));
+        (names(r#"\(\s*"(\w+)",|(?:\\n|\b)(\w+)=|(\w+): Located,"#, &rust), read(&rust));
     let scripts = scripts();
     let codes: Vec<_> = scripts.iter().map(|(_, script)| code(script)).collect();
     let uses: Vec<_> = codes.iter().map(|code| (assigned(code), read(code))).collect();

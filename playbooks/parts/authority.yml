@@ -7,7 +7,7 @@
   any_errors_fatal: true
   vars:
     me: "{{ cluster.kube.authority.nodes[inventory_hostname] }}"
-    config: "{{ kube_config_dir | default('/etc/kubernetes') }}"
+    config: "{{ cluster.layout[inventory_hostname].kubernetes.config_dir.value }}"
     files: >-
       {{ ['ca.crt'] + (['front-proxy-ca.crt', 'sa.pub'] if me.control_plane else [])
          + (['apiserver.crt'] if me.control_plane and trust == 'old and new' else []) }}
@@ -127,12 +127,13 @@
   any_errors_fatal: true
   vars:
     me: "{{ cluster.kube.authority.nodes[inventory_hostname] }}"
+    layout: "{{ cluster.layout[inventory_hostname].kubernetes }}"
   tasks:
     - name: Restart the kubelet if it has read other files
       shell: |
         since=$(systemctl show kubelet --property=ActiveEnterTimestamp | cut -d = -f 2)
-        find -L {{ me.directory }}/ca.crt {{ kube_config_dir | default('/etc/kubernetes') }}/kubelet.conf \
-          /var/lib/kubelet/pki/*.pem -newermt "$since" | grep -q . || exit 0
+        find -L {{ me.directory }}/ca.crt {{ layout.kubelet_kubeconfig.value }} \
+          {{ layout.kubelet_cert_dir.value }}/*.pem -newermt "$since" | grep -q . || exit 0
         systemctl restart kubelet && echo restarted
       environment:
         TZ: UTC

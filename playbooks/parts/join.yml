@@ -75,16 +75,16 @@
     rr_phase: Join the nodes
     me: "{{ cluster.kube.joining | selectattr('host', 'equalto', inventory_hostname) | first }}"
     coordinator: "{{ cluster.kube.api_servers | selectattr('name', 'equalto', cluster.kube.coordinator) | first }}"
+    layout: "{{ cluster.layout[coordinator.name].kubernetes }}"
     default_address: "{{ (ansible_default_ipv4 | default({})).address | default('') }}"
     address: "{{ me.node_ips | join(',') or me.address or default_address }}"
-    proxy_port: "{{ loadbalancer_apiserver_port | default(kube_apiserver_port | default(6443)) }}"
+    proxy_port: "{{ loadbalancer_apiserver_port | default(layout.api_port.value | int) }}"
     # kubeadm adds an etcd member along with the control plane, and has it listen at the same address.
     adds_member: "{{ cluster.etcd.stacked and me.control_plane and not me.joined }}"
     host_in_url: "{{ address.split(',') | first }}"
     peer_url: "https://{{ '[' ~ host_in_url ~ ']' if ':' in host_in_url else host_in_url }}:2380"
     # What became of the member when the join failed; a worker has none.
     taken: "{{ {'changed': false, 'withdrawn': true} | combine(back | default({})) }}"
-    manifests: "{{ kube_manifest_dir | default(kube_config_dir | default('/etc/kubernetes') ~ '/manifests') }}"
     # In a static pod's settings, such as kube-vip's.
     own_name: '(?m)(value: "?){{ coordinator.name | regex_escape }}("?)$'
     labels: "{{ node_labels | default({}) }}"
@@ -221,7 +221,7 @@
       block:
         - name: Find them
           find:
-            paths: "{{ manifests }}"
+            paths: "{{ layout.manifest_dir.value }}"
             patterns: ["*.yml", "*.yaml"]
             excludes: ["kube-apiserver.*", "kube-controller-manager.*", "kube-scheduler.*", "etcd.*", "nginx-proxy.*", "haproxy.yml"]
           delegate_to: "{{ coordinator.name }}"
@@ -312,7 +312,7 @@
     - name: Give root a kubeconfig
       shell: >-
         [ -e /root/.kube/config ] || { (umask 077 && mkdir -p /root/.kube) &&
-        install -v -m 0600 {{ kube_config_dir | default('/etc/kubernetes') }}/admin.conf /root/.kube/config &&
+        install -v -m 0600 {{ layout.config_dir.value }}/admin.conf /root/.kube/config &&
         { restorecon -R /root/.kube 2>/dev/null || :; }; }
       register: installed_kubeconfig
       changed_when: installed_kubeconfig.stdout != ''

@@ -6,7 +6,7 @@
   any_errors_fatal: true
   vars:
     rr_phase: Update the control planes
-    config: "{{ kube_config_dir | default('/etc/kubernetes') }}"
+    config: "{{ cluster.layout[inventory_hostname].kubernetes.config_dir.value }}"
     successor: >-
       {{ (cluster.kube.api_servers | selectattr('name', 'equalto', cluster.kube.coordinator) | first).address }}
     left: "{{ cluster.kube.remove | selectattr('control_plane') | map(attribute='node') | list }}"
@@ -70,7 +70,7 @@
   tasks:
     - name: Find those that lead to an API server that is gone
       find:
-        paths: ["{{ kube_config_dir | default('/etc/kubernetes') }}", /root/.kube]
+        paths: ["{{ cluster.layout[inventory_hostname].kubernetes.config_dir.value }}", /root/.kube]
         patterns: ["*.conf", config]
         contains: ' *server: "?https://({{ gone }})/?"? *$'
       register: astray

@@ -66,13 +66,17 @@
                 deadline: 60
               when: healthy_before.etcd is true
 
+            - name: Read the layout
+              host_layout:
+              register: this_host
+
             - name: Restart the control plane where it read older files
               static_pod:
                 name: "{{ item }}"
                 state: current
                 reads: "{{ put_back.unread | select('search', '^' ~ directory | regex_escape ~ '/|[.](crt|key|pem|pub)$') | list }}"
               vars:
-                directory: "{{ kube_config_dir | default('/etc/kubernetes') | regex_replace('/+$', '') }}"
+                directory: "{{ this_host.layout.kubernetes.config_dir.value }}"
               loop: [kube-apiserver, kube-controller-manager, kube-scheduler]
               when: healthy_before.api_server is not none
               ignore_errors: "{{ not healthy_before.api_server }}"

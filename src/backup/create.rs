@@ -262,9 +262,7 @@ impl BackupCreator<'_> {
                         .map_err(|error| error.to_string())?;
                     into.send(header.into()).await.map_err(|error| error.to_string())?;
                 }
-                let seen = self.status.hosts.get(name).and_then(HostStatus::kube);
-                let pods = seen.map_or(&[][..], |kube| &kube.facts.manifests);
-                for what in from.files_of_pods(etcd, &kube, pods, into).await? {
+                for what in from.files_and_gaps(etcd, &kube, into).await? {
                     self.console
                         .talk(&format!("warning: {name}: the backup cannot include {what}"));
                 }

@@ -1,15 +1,14 @@
 //! Collects the parts of a backup other than the etcd snapshot from a host: files, binaries, images and packages.
 
 use crate::clients::IMAGES;
-use crate::cluster::kube::facts::PodManifest;
 use crate::cluster::kube::paths::KubePaths;
-use crate::cluster::layout::{ETCD_BINARIES, Layout};
+use crate::cluster::layout::{ETCD_BINARIES, KubeLayout, Layout};
 use crate::cluster::paths::EtcdPaths;
 use crate::distribution::shell;
 use crate::probe;
-use crate::probe::{NODE_EXTRAS, NODE_PARTS, SYSCTLS};
+use crate::probe::{NODE_EXTRAS, NODE_PARTS, ProbeLimits, SYSCTLS, variables};
 use crate::transport::files::words;
-use crate::transport::{Command, Connection, RunAs, Sink, quote};
+use crate::transport::{Command, Connection, RunAs, Sink};
 use bytes::Bytes;
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -36,17 +35,18 @@ impl Host {
         kube: &KubePaths,
         into: Sender<Bytes>,
     ) -> Result<(), String> {
-        self.files_of_pods(etcd, kube, &[], into).await.map(drop)
+        self.files_and_gaps(etcd, kube, into).await.map(drop)
     }
 
-    /// The same with the files that these static pods read. Returns what the host needs, but cannot be saved.
-    pub(super) async fn files_of_pods(
+    /// The same, and returns what the host needs, but cannot be saved.
+    pub(super) async fn files_and_gaps(
         &self,
         etcd: &EtcdPaths,
         kube: &KubePaths,
-        pods: &[PodManifest],
         into: Sender<Bytes>,
     ) -> Result<BTreeSet<String>, String> {
+        let kube = self.kube_layout(etcd, kube).await?;
+        let pods = &kube.pods;
         let inputs = pods.iter().flat_map(|pod| pod.inputs_on_host().chain([pod.path.clone()]));
         let logs = pods.iter().filter_map(|pod| pod.on_host(pod.flags.get("audit-log-path")?));
         let [inputs, logs] =
@@ -55,23 +55,23 @@ impl Host {
         let named = layout.settings.iter().filter(|(key, _)| key.ends_with("_FILE"));
         let named = named.map(|(_, setting)| setting.value.as_str());
         let etcd_files: Vec<&str> = layout.files.iter().map(String::as_str).chain(named).collect();
-        let settings = settings(&[
-            ("config_dir", &kube.config_dir),
-            ("manifest_dir", &kube.manifest_dir),
+        let settings = variables(&[
             ("inputs", &inputs),
             ("logs", &logs),
-            ("kube_cert_dir", &kube.cert_dir),
             ("cert_dir", &etcd.cert_dir),
             ("etcd_cert_dir", &layout.cert_dir),
             ("env_file", &etcd.env_file),
             ("etcd_files", &etcd_files.join(" ")),
-            ("bin_dir", &etcd.bin_dir),
-            ("proxy", "no"),
+            ("proxy", &"no".to_owned()),
         ]);
         let extras = format!("node_extras() (\n{SYSCTLS}{NODE_EXTRAS})\n");
         let script = concat!(include_str!("host_inputs.sh"), include_str!("host_files.sh"));
-        let remarks =
-            self.send_with_remarks(settings + &extras + &shell::backup() + script, into).await?;
+        let remarks = self
+            .send_with_remarks(
+                kube.script() + &settings + &extras + &shell::backup() + script,
+                into,
+            )
+            .await?;
         Ok(remarks
             .lines()
             .filter_map(|line| Some(line.strip_prefix("unsaved ")?.to_owned()))
@@ -81,7 +81,7 @@ impl Host {
     /// Sends what etcd holds for its old API, where that is on.
     pub async fn etcd_v2(&self, etcd: &EtcdPaths, into: Sender<Bytes>) -> Result<(), String> {
         let layout = self.layout(etcd).await?;
-        let data = settings(&[("data", &layout.data_dir)]);
+        let data = variables(&[("data", &layout.data_dir)]);
         let paths = layout.script(etcd, self.connection.host());
         self.send(data + &paths + include_str!("host_v2.sh"), into).await
     }
@@ -100,18 +100,15 @@ impl Host {
     ) -> Result<(), String> {
         let layout = self.layout(etcd).await?;
         let binaries = ETCD_BINARIES.iter().filter_map(|name| layout.binaries.get(*name));
-        let settings = settings(&[
-            ("config_dir", &kube.config_dir),
-            ("manifest_dir", &kube.manifest_dir),
-            ("bin_dir", &etcd.bin_dir),
+        let settings = variables(&[
             ("etcd_binaries", &binaries.cloned().collect::<Vec<_>>().join("\n")),
-            ("proxy", "no"),
+            ("proxy", &"no".to_owned()),
         ]);
         // It ends where no kubelet runs.
         let parts = format!("node_parts() (\n{NODE_PARTS})\n");
-        let path = "PATH=$bin_dir:/usr/local/bin:/usr/bin:/bin:$PATH:/opt/bin\n";
+        let start = self.kube_layout(etcd, kube).await?.script();
         self.send(
-            settings + &parts + path + &shell::backup() + include_str!("host_programs.sh"),
+            start + &settings + &parts + &shell::backup() + include_str!("host_programs.sh"),
             into,
         )
         .await
@@ -124,11 +121,7 @@ impl Host {
         kube: &KubePaths,
         into: Sender<Bytes>,
     ) -> Result<(), String> {
-        let settings = settings(&[
-            ("manifest_dir", &kube.manifest_dir),
-            ("bin_dir", &etcd.bin_dir),
-            ("client", ""),
-        ]);
+        let settings = self.kube_layout(etcd, kube).await?.script() + "client=\n";
         self.send(settings + IMAGES + include_str!("host_images.sh"), into).await
     }
 
@@ -141,6 +134,18 @@ impl Host {
     pub(super) async fn layout(&self, declared: &EtcdPaths) -> Result<Layout, String> {
         let layout = probe::layout(&*self.connection, self.run_as.clone(), declared).await;
         layout.map_err(|error| error.to_string())
+    }
+
+    /// The layout of Kubernetes, starting from the inventory's paths.
+    pub(super) async fn kube_layout(
+        &self,
+        etcd: &EtcdPaths,
+        kube: &KubePaths,
+    ) -> Result<Box<KubeLayout>, String> {
+        let (declared, limits) =
+            (Box::new(KubeLayout::declared(kube, &etcd.bin_dir)), ProbeLimits::patient());
+        let layout = probe::kube_layout(&*self.connection, self.run_as.clone(), &declared, &limits);
+        Box::pin(layout).await.map_err(|error| error.to_string())
     }
 
     /// Sends what a script prints.
@@ -164,11 +169,6 @@ impl Host {
             Err(error) => Err(error.to_string()),
         }
     }
-}
-
-/// Variables of a script.
-fn settings(of: &[(&str, &str)]) -> String {
-    of.iter().map(|(name, value)| format!("{name}={}\n", quote(value))).collect::<Vec<_>>().concat()
 }
 
 #[cfg(test)]
@@ -203,8 +203,6 @@ END"#;
                 .unwrap()
         };
         assert!(shell(SITE).success());
-        let path = at("k/manifests/api.yaml");
-        let pods = [probe::manifest(&path, &std::fs::read_to_string(&path).unwrap())];
         let kube = KubePaths {
             config_dir: at("k"),
             manifest_dir: at("k/manifests"),
@@ -212,7 +210,7 @@ END"#;
         };
         let host = Host { connection: Arc::new(LocalConnection::new("here")), run_as: None };
         let (into, mut pieces) = tokio::sync::mpsc::channel(100_000);
-        let unsaved = host.files_of_pods(&EtcdPaths::default(), &kube, &pods, into).await.unwrap();
+        let unsaved = host.files_and_gaps(&EtcdPaths::default(), &kube, into).await.unwrap();
         assert!(unsaved.first().unwrap().starts_with("the KMS that"), "{unsaved:?}");
         let pieces: Vec<Bytes> = std::iter::from_fn(|| pieces.try_recv().ok()).collect();
         std::fs::write(at("saved.tar"), pieces.concat()).unwrap();

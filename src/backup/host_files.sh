@@ -1,11 +1,11 @@
 # shellcheck shell=sh
 # Writes this host's etcd and Kubernetes files to standard output as one tar, with their owners, modes,
 # ACLs and SELinux contexts. Missing files are skipped. Variables:
-#   config_dir manifest_dir kube_cert_dir cert_dir env_file
+#   cert_dir env_file           from the inventory; and those of the layout
 #   etcd_cert_dir etcd_files    from etcd's configuration
 # The caller also defines node_extras, and adapt_backup, in which distributions add to `files`. Follows host_inputs.sh.
-: inputs "${cert_dir-} ${config_dir-} ${env_file-} ${etcd_cert_dir-} ${etcd_files-} ${kube_cert_dir-}"
-: inputs "${manifest_dir-}"
+: inputs "${api_manifest-} ${cert_dir-} ${config_dir-} ${env_file-} ${etcd_cert_dir-} ${etcd_files-} ${kube_cert_dir-}"
+: inputs "${kubelet_cert_dir-} ${kubelet_config_dir-} ${manifest_dir-}"
 
 # What services read beside it; it may name this host.
 environment() {
@@ -25,7 +25,7 @@ adapt_backup
 list() {
 	for path in "$config_dir" "$manifest_dir" "$kube_cert_dir" "$cert_dir" "$etcd_cert_dir" "$env_file" \
 		/etc/ssl/etcd /etc/etcd /etc/etcd*.env \
-		/var/lib/kubelet/*.yaml /var/lib/kubelet/kubeadm-flags.env /var/lib/kubelet/pki \
+		/var/lib/kubelet/*.yaml /var/lib/kubelet/kubeadm-flags.env "$kubelet_cert_dir" "$kubelet_config_dir" \
 		/etc/systemd/system/kubelet* /etc/systemd/system/etcd* /etc/systemd/system/containerd* \
 		/etc/systemd/system/crio* /etc/systemd/system/docker* /etc/systemd/system/k8s-certs-renew* \
 		/etc/systemd/system/*.wants/k8s-certs-renew* "$(renewal_script)" /etc/calico/certs /etc/cilium/certs \
@@ -59,7 +59,7 @@ entries() {
 	done
 }
 [ ! -f "$kube_cert_dir/ca.crt" ] && ca=$config_dir/pki/ca || ca=$kube_cert_dir/ca
-[ ! -f "$manifest_dir/kube-apiserver.yaml" ] || [ ! -f "$ca.crt" ] || [ -f "$ca.key" ] || echo "unsaved the key of $ca.crt, which is not on the host" >&2
+[ -z "$api_manifest" ] || [ ! -f "$ca.crt" ] || [ -f "$ca.key" ] || echo "unsaved the key of $ca.crt, which is not on the host" >&2
 
 [ -z "$temporary" ] || trap 'rm -rf "$temporary"' EXIT
 # Other programs of that name know less than GNU tar, and still say owner and mode.

@@ -3,7 +3,7 @@
 # a manifest or unit names, those that these name in turn, and the targets of links. Lists have one path per line.
 #   inputs  the files that the control plane's flags name, as the host has them
 #   logs    the logs that it writes
-: inputs "${config_dir-} ${inputs-} ${logs-} ${manifest_dir-}"
+: inputs "${config_dir-} ${inputs-} ${kubelet_config-} ${kubelet_kubeconfig-} ${logs-} ${manifest_dir-} ${runtime_config-}"
 
 newline='
 '
@@ -51,7 +51,8 @@ link_targets() {
 # Prints the paths at which the search starts, on a node.
 starting_points() {
 	[ -d "$manifest_dir" ] || return 0
-	printf '%s\n' "$inputs" "$manifest_dir" "$config_dir/kubeadm-config.yaml" /etc/containerd /etc/crio /etc/containers /etc/docker/daemon.json
+	printf '%s\n' "$inputs" "$manifest_dir" "$config_dir/kubeadm-config.yaml" /etc/containerd /etc/crio /etc/containers /etc/docker/daemon.json \
+		"$kubelet_config" "$kubelet_kubeconfig" "$runtime_config"
 	systemctl show kubelet containerd crio docker cri-docker -p FragmentPath,DropInPaths,EnvironmentFiles,Environment,ExecStart 2>/dev/null | mentioned
 }
 

@@ -1,6 +1,7 @@
 //! Decrypts the hosts' files of a backup, and lists them for a diagnosis or a repair.
 
 use super::{Backup, Content, Identities, Part, Store, Temporary, Trusted};
+use crate::cluster::kube::facts::PodManifest;
 use crate::cluster::kube::last_ran::{Record, digest};
 use crate::cluster::kube::saved::{HostArchive, SavedFiles};
 use crate::error::{Failure, Kind};
@@ -114,13 +115,15 @@ pub(super) fn list(path: &Path) -> io::Result<HostArchive> {
             let mut bytes = Vec::new();
             entry.read_to_end(&mut bytes)?;
             let text = String::from_utf8_lossy(&bytes);
-            found.manifests.extend(
-                (name.rsplit('/').nth(1) == Some("manifests")).then(|| manifest(&name, &text)),
-            );
+            found.manifests.extend(text.contains("containers").then(|| manifest(&name, &text)));
             found.contents.insert(name.clone(), describe(digest(&bytes), &text));
         }
         found.files.push(name);
     }
+    // The kubelet may read any directory, but next to one with the usual name the others have old copies.
+    let is_usual = |pod: &PodManifest| pod.path.rsplit('/').nth(1) == Some("manifests");
+    let has_usual = found.manifests.iter().any(is_usual);
+    found.manifests.retain(|pod| if has_usual { is_usual(pod) } else { pod.error.is_none() });
     for (name, target) in links {
         found.contents.extend(found.contents.get(&target).cloned().map(|file| (name, file)));
     }

@@ -119,6 +119,9 @@ pub struct KubeArgs {
     /// Leave the cluster as kubeadm's documentation does: stacked etcd, and nothing that Kubespray adds
     #[arg(long, default_value_if("flavour", "kubeadm", "true"), conflicts_with_all = ["etcd", "kubespray"])]
     pub plain_kubeadm: bool,
+    /// Configure the cluster as these sites do, with `--flavour kubeadm`
+    #[arg(long, value_name = "NAME,…", value_delimiter = ',', value_parser = crate::lab::site, conflicts_with_all = ["ipv6", "runtime"])]
+    pub site: Vec<String>,
     /// Add a host with haproxy in front of the API servers, with `--flavour kube`
     #[arg(long)]
     pub haproxy: bool,
@@ -275,9 +278,18 @@ pub async fn run(args: LabArgs) -> Result<String, Failure> {
     match args.command {
         LabCommand::Up(up) => {
             let chosen = up.etcd_version.is_some() || up.kube.kubernetes.is_some();
+            let sites = up.kube.site.clone();
+            if !sites.is_empty() && !up.kube.plain_kubeadm {
+                return Err(Failure::new(Kind::Usage, "`--site` needs `--flavour kubeadm`"));
+            }
             let spec = up.spec()?;
             let spec = if chosen { spec } else { spec.as_can_be_had().await };
-            Ok(booted(&Lab::up(spec).await?).await?)
+            let mut lab = Lab::up(spec).await?;
+            let text = booted(&lab).await?;
+            if !sites.is_empty() {
+                lab.apply_sites(&sites.iter().map(String::as_str).collect::<Vec<_>>()).await?;
+            }
+            Ok(text)
         }
         LabCommand::Break { which, host, how } => {
             let mut lab = Lab::open(&which.name).await?;

@@ -1,11 +1,7 @@
 # shellcheck shell=sh
-# Lists, saves and loads a host's images with the client of its kubelet's container runtime. Variables: bin_dir,
-# manifest_dir and client (empty: detect it). Call `look`, or, if the client is known, `used`, `save NAME…` and `load`.
-: inputs "${bin_dir-} ${manifest_dir-}"
-
-PATH=$bin_dir:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
-export PATH LC_ALL=C
-unset DOCKER_HOST CONTAINERD_ADDRESS CONTAINERD_NAMESPACE
+# Lists, saves and loads a host's images with the client of its kubelet's container runtime. Variables: the layout's,
+# and client (empty: detect it). Call `look`, or, if the client is known, `used`, `save NAME…` and `load`.
+: inputs "${pod_images-}"
 
 # Under docker there is a containerd too, which knows nothing of Kubernetes.
 find_client() {
@@ -25,7 +21,7 @@ find_client() {
 
 # CRI-O shows its images to crictl, and skopeo copies them from the storage that they share.
 crio_images() {
-	timeout 20 crictl --runtime-endpoint unix:///run/crio/crio.sock images |
+	timeout 20 crictl --runtime-endpoint "${CONTAINER_RUNTIME_ENDPOINT:-unix:///run/crio/crio.sock}" images |
 		awk 'NR > 1 && $1 != "<none>" && $2 != "<none>" { print $1 ":" $2 }'
 }
 
@@ -34,7 +30,7 @@ crio_images() {
 look() {
 	[ -n "$client" ] || find_client
 	echo "client $client"
-	sed -n 's/^ *\(- \)\{0,1\}image: */needs /p' "$manifest_dir"/*.y*ml 2>/dev/null | tr -d "\"'"
+	for one in ${pod_images-}; do echo "needs $one"; done
 	case $client in
 	ctr)
 		ctr -n k8s.io images list -q | sed 's/^/image /'

@@ -4,7 +4,7 @@
 
 pub(crate) mod data_dir;
 pub(crate) mod etcdctl;
-pub(crate) mod kube_paths;
+pub(crate) mod kube_layout;
 pub(crate) mod kubectl;
 pub(crate) mod signer;
 pub(crate) mod templates;
@@ -16,7 +16,7 @@ use crate::modules::ModuleError;
 use crate::transport::files::FileError;
 
 /// Shell functions for the images of a host's container runtime.
-pub const IMAGES: &str = include_str!("images.sh");
+pub const IMAGES: &str = concat!(include_str!("../probe/preamble.sh"), include_str!("images.sh"));
 
 /// The shell function `relabel`.
 pub(crate) const RELABEL: &str = include_str!("relabel.sh");

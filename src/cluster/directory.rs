@@ -20,3 +20,12 @@ pub(super) fn checked(variable: &'static str, text: &str) -> Result<String, Path
         && !path.contains(|c: char| "*?[".contains(c) || c.is_control());
     if usable { Ok(path.to_owned()) } else { Err(PathError { variable, value: text.to_owned() }) }
 }
+
+/// Returns the path if files can safely be read and moved there.
+pub(super) fn usable(path: Option<String>) -> Option<String> {
+    checked("", &path?).ok()
+}
+
+pub(crate) fn parent(path: &str) -> &str {
+    path.rsplit_once('/').map_or("", |(directory, _)| directory)
+}

@@ -3,10 +3,11 @@
 //! The host is not trusted. Only plain names and addresses are taken from it, so it cannot add variables or templates.
 
 use super::groups::{CONTROL_PLANE, ETCD, WORKERS};
-use super::kube::status::NodeView;
-use super::status::Member;
-use super::url::host_of;
-use super::wanted::{CLIENT_PORT, PEER_PORT, url_at};
+use super::kube::status::{KubeHost, NodeView};
+use super::status::{EtcdHost, Member};
+use super::url::{host_of, is_local};
+use super::wanted::url_at;
+use crate::distribution::kubespray::defaults::{ETCD_CLIENT_PORT, ETCD_PEER_PORT};
 use indexmap::IndexMap;
 use std::net::IpAddr;
 
@@ -111,13 +112,23 @@ impl Discovered {
         }
         host.variables.extend(member.started().then(|| ("etcd_member_name", member.name.clone())));
         for (variable, urls, port) in [
-            ("etcd_peer_url", &member.peer_urls, PEER_PORT),
-            ("etcd_client_url", &member.client_urls, CLIENT_PORT),
+            ("etcd_peer_url", &member.peer_urls, ETCD_PEER_PORT),
+            ("etcd_client_url", &member.client_urls, ETCD_CLIENT_PORT),
         ] {
             let usual = host.address.parse::<IpAddr>().ok().map(|_| url_at(&host.address, port));
             let unusual = urls.first().filter(|url| Some(*url) != usual.as_ref());
             host.variables.extend(unusual.map(|url| (variable, url.clone())));
         }
+    }
+}
+
+/// Whether a host with kubeadm's etcd certificates is a control plane with its own member. With kubeadm's external etcd,
+/// the members' hosts are not nodes, and the control planes have only the CA.
+pub(crate) fn is_stacked(kube: &KubeHost, etcd: &EtcdHost) -> bool {
+    let has_member = etcd.config.is_some() || etcd.has_data();
+    match kube.manifests.get("kube-apiserver") {
+        Some(server) => has_member || server.etcd_servers.iter().all(|url| is_local(url)),
+        None => kube.is_node(),
     }
 }
 
@@ -172,6 +183,20 @@ mod tests {
             "[all]\na ansible_host=alias ip=10.0.0.1\nb ansible_host=10.0.0.2\nw ansible_host=10.0.0.9\n\n\
              [kube_control_plane]\na\nb\n\n[kube_node]\nw\n"
         );
+    }
+
+    #[test]
+    fn kubeadms_external_etcd_is_not_stacked_from_either_side() {
+        use crate::cluster::kube_view::tests::{bare, kube};
+        let member = EtcdHost {
+            config: Some(crate::cluster::status::EtcdConfig::default()),
+            ..EtcdHost::default()
+        };
+        let mut plane = kube("a", true);
+        plane.manifests["kube-apiserver"].etcd_servers = vec!["https://10.0.0.7:2379".into()];
+        assert!(is_stacked(&plane, &member));
+        assert!(!is_stacked(&bare(), &member));
+        assert!(!is_stacked(&plane, &EtcdHost::default()));
     }
 
     #[test]

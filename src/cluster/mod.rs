@@ -24,12 +24,14 @@ pub mod quorum;
 mod quorum_options;
 mod replica;
 pub mod status;
+mod syntax;
 mod unit;
 pub(crate) mod unsafe_settings;
 pub mod url;
 pub mod verify;
 pub mod version;
 pub mod wanted;
+mod warning;
 mod words;
 
 pub use crate::old_paths::cluster::*;

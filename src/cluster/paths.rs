@@ -4,6 +4,7 @@ pub use super::directory::PathError;
 use super::directory::checked;
 use super::kube::paths::KubePaths;
 use crate::distribution::Distribution;
+use crate::distribution::kubespray::defaults;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
@@ -92,7 +93,7 @@ impl EtcdPaths {
             data_dir: format!("/var/lib/{unit}"),
             env_file: env_file(unit),
             cert_dir: "/etc/ssl/etcd/ssl".to_owned(),
-            bin_dir: "/usr/local/bin".to_owned(),
+            bin_dir: defaults::BIN_DIR.to_owned(),
             unit: unit.to_owned(),
             manifest: format!("{}/etcd.yaml", kube.manifest_dir),
             pod_cert_dir: format!("{}/etcd", kube.cert_dir),

@@ -4,7 +4,7 @@
 
 use super::kube::facts::NodeFacts;
 use super::kube::status::{Certificate, KubeHost};
-use super::layout::Layout;
+use super::layout::{Layout, Origin};
 use super::paths::Deployment;
 mod config;
 mod evidence;
@@ -56,13 +56,21 @@ impl ClusterStatus {
         kubes.find_map(|kube| kube.api.as_ref()?.as_ref().ok()?.cluster_uid.clone())
     }
 
-    /// The layouts of the etcd hosts and control planes that were probed.
-    pub(crate) fn layouts(&self) -> IndexMap<String, Layout> {
+    /// The layouts of the etcd hosts and control planes that were probed, of new hosts, and on request of all nodes.
+    pub(crate) fn layouts(&self, with_workers: bool) -> IndexMap<String, Layout> {
         let of = |(name, host): (&String, &HostStatus)| {
             let etcd = host.etcd.as_ref().and_then(|etcd| etcd.layout.as_deref()).cloned();
-            let kube = host.kube().filter(|kube| kube.manifests.contains_key("kube-apiserver"));
+            let kube = host.kube().filter(|kube| {
+                with_workers
+                    || kube.manifests.contains_key("kube-apiserver")
+                    || kube.layout.api_port.origin == Origin::Peer
+            });
             let mut layout = etcd.or_else(|| kube.map(|_| Layout::default()))?;
             layout.binaries.extend(kube.into_iter().flat_map(|kube| kube.binaries.clone()));
+            if let Some(kube) = host.kube().filter(|kube| !kube.layout.is_usual()) {
+                layout.disagreements.extend(kube.layout.disagreements());
+                layout.kubernetes = Some(kube.layout.clone());
+            }
             Some((name.clone(), layout))
         };
         self.hosts.iter().filter_map(of).collect()

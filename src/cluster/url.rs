@@ -67,9 +67,26 @@ pub(crate) fn host_of(url: &str) -> &str {
     }
 }
 
+/// Whether a URL has a loopback address.
+pub(crate) fn is_local(url: &str) -> bool {
+    let at = host_of(url);
+    at == "localhost" || at.starts_with("127.") || at == "::1"
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_url_has_a_host() {
+        let urls = [
+            "https://10.0.0.1:6443",
+            "https://[fd00::1]:6443/",
+            "\"https://lb.example:443\"",
+            "https://lb",
+        ];
+        assert_eq!(urls.map(host_of), ["10.0.0.1", "fd00::1", "lb.example", "lb"]);
+    }
 
     #[test]
     fn the_same_place_written_differently_is_the_same() {

@@ -3,6 +3,7 @@
 //! Kubespray's old and new group names both work. A host in `broken_etcd` may also be in `etcd`. A host's
 //! position in a group affects only its default member name. With stacked etcd, every control plane has a member.
 
+mod adopt;
 pub mod events;
 mod purpose;
 #[cfg(test)]
@@ -14,8 +15,10 @@ use super::decision::{REPAIR, WantedCluster, WantedHost, WantedNode};
 use super::groups::{BROKEN_CONTROL_PLANE, BROKEN_ETCD, CONTROL_PLANE, ETCD, WORKERS};
 use super::paths::Deployment;
 use super::url::bracketed;
+use super::warning::{ACKNOWLEDGED, Warning};
 use super::words::shell_word;
 use crate::distribution::inventory as distribution;
+use crate::distribution::kubespray::defaults::{API_PORT, ETCD_CLIENT_PORT, ETCD_PEER_PORT};
 use crate::error::{Problem, did_you_mean, near_matches};
 use crate::units::RENEW_BEFORE_DAYS;
 use indexmap::IndexSet;
@@ -23,9 +26,6 @@ use rrecover_playbook::inventory::Inventory;
 use serde_json::Value;
 use std::net::IpAddr;
 
-pub(super) const CLIENT_PORT: u16 = 2379;
-pub(super) const PEER_PORT: u16 = 2380;
-const API_PORT: u16 = 6443;
 /// The default revision bump of a restore: about 11 days of writes at 1000 per second.
 const BUMP_REVISION: u64 = 1_000_000_000;
 
@@ -162,6 +162,7 @@ pub fn wanted(
         bootstrap: option("node_bootstrap")?.is_some(),
         run_id: run_id.to_owned(),
         bump_revision: bump(option("rr_bump_revision")?.as_ref())?,
+        acknowledged: names(option(ACKNOWLEDGED)?.as_ref()),
         confirmed_repairs: names(option(REPAIR)?.as_ref()),
         nodes: {
             let [planes, broken] =
@@ -309,8 +310,8 @@ fn wanted_host(
     Ok(WantedHost {
         host: host.to_owned(),
         member_name,
-        peer_url: given("etcd_peer_url", PEER_PORT)?,
-        client_url: given("etcd_client_url", CLIENT_PORT)?,
+        peer_url: given("etcd_peer_url", ETCD_PEER_PORT)?,
+        client_url: given("etcd_client_url", ETCD_CLIENT_PORT)?,
         ..WantedHost::default()
     })
 }
@@ -370,6 +371,7 @@ fn text_of(value: &Value) -> Option<String> {
 pub fn check_option(name: &str, value: Option<&Value>) -> Result<(), Problem> {
     match name {
         "trust_declared" | WITHOUT_DIGEST => truth(name, value).map(|_| ()),
+        ACKNOWLEDGED => Warning::check(&names(value)),
         "rr_bump_revision" => bump(value).map(|_| ()),
         _ => Ok(()),
     }

@@ -48,6 +48,9 @@ pub use faults::Fault;
 pub use host::{Power, RIGHTS};
 pub use image::need as host_image;
 pub use kube::programs as kubernetes_programs;
+pub(crate) use kube::sites::site;
+#[cfg(test)]
+pub(crate) use kube::sites::sites;
 pub use lab::Lab;
 pub use process::Finished;
 pub use programs::need as etcd_programs;

@@ -53,7 +53,7 @@ impl Bundle {
         status: &ClusterStatus,
     ) -> Result<Self, regex::Error> {
         let scrubber = Scrubber::new(redactor)?;
-        for (name, setting) in status.layouts().values().flat_map(|layout| &layout.settings) {
+        for (name, setting) in status.layouts(false).values().flat_map(|layout| &layout.settings) {
             scrubber.learn(name, &json!(setting.value));
         }
         let (mut hosts, mut omitted) = (Map::new(), BTreeSet::new());

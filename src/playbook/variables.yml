@@ -273,6 +273,12 @@
     - {name: etcd_client_url, value: URL, default: "`https://ADDRESS:2379`", about: The member's client URL.}
     - {name: etcd_peer_url, value: URL, default: "`https://ADDRESS:2380`", about: The member's peer URL.}
 
+- title: Warnings
+  inventory: true
+  playbooks: [probing]
+  variables:
+    - {name: rr_acknowledged, value: "CODE,…", about: The warnings that `diagnose` no longer counts. It prints each code in brackets.}
+
 - title: Host layout
   inventory: true
   playbooks: [probing, check-certificates, maintain-etcd, restore-etcd-v2, restore-files, update-etcd]

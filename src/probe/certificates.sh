@@ -1,7 +1,7 @@
 # shellcheck shell=sh
 # Prints this host's certificates, without keys, with `|` before each line. Inputs: the directories config, certs,
 # etcd_certs and kubelet (Kubernetes' configuration, its certificates, etcd's certificates, the kubelet's files).
-: inputs "${config-} ${etcd_certs-} ${kubelet-} ${more_certificates-}"
+: inputs "${config-} ${etcd_certs-} ${kubelet-} ${kubelet_cert_dir-} ${kubelet_kubeconfig-} ${more_certificates-}"
 
 certificate() {
 	[ -f "$1" ] || return
@@ -19,9 +19,10 @@ certificate() {
 
 certificates() {
 	[ -d "$certs" ] || certs=$config/pki
-	set -- "$certs"/*.crt "$certs"/etcd/*.crt "$etcd_certs"/*.pem "$kubelet"/pki/*.crt \
-		"$kubelet/pki/kubelet-client-current.pem" "$kubelet/pki/kubelet-server-current.pem" \
-		"$certs/certificates/kubelet-client-current.pem"
+	pki=${kubelet_cert_dir:-$kubelet/pki} elsewhere=${kubelet_kubeconfig-}
+	case $elsewhere in "$config"/*.conf) elsewhere= ;; esac
+	set -- "$certs"/*.crt "$certs"/etcd/*.crt "$etcd_certs"/*.pem "$pki"/*.crt "$pki/kubelet-client-current.pem" \
+		"$pki/kubelet-server-current.pem" "$certs/certificates/kubelet-client-current.pem"
 	# shellcheck disable=SC2086 # a distribution's patterns
 	set -- "$@" ${more_certificates-}
 	for one; do
@@ -35,7 +36,7 @@ certificates() {
 		sed -n 's/^ *client-certificate-data: */|data /p' "$one"
 		echo
 	done
-	for one in "$config"/*.conf /root/.kube/config; do
+	for one in "$config"/*.conf "$elsewhere" /root/.kube/config; do
 		[ -f "$one" ] || continue
 		set -- "$@" "$one"
 		printf '|kubeconfig %s\n' "$one"

@@ -1,19 +1,19 @@
 //! Reads from one host what it knows about the members and nodes of its cluster. No other host is contacted.
 
 use super::{EtcdAccess, ProbeHost, ProbeLimits, host, kube, read_copy};
-use crate::cluster::discovered::Discovered;
+use crate::cluster::discovered::{Discovered, is_stacked};
 use crate::cluster::kube::status::{KubeHost, NodeView};
 use crate::cluster::paths::Deployment;
 use crate::cluster::status::{EtcdHost, Member};
 use crate::cluster::url::host_of;
 use crate::distribution::Distribution;
+use crate::distribution::kubespray::defaults;
 use crate::formats::kube_object;
 use crate::transport::{Connection, RunAs};
 use std::sync::Arc;
 
 /// Part of the etcd keys of Node objects.
 const NODES: &str = "/minions/";
-const USUAL_PORT: u16 = 6443;
 
 /// Asks the host's own API server and member. What they do not tell comes from a copy of the host's etcd database, or
 /// else from its configuration.
@@ -34,7 +34,8 @@ pub(crate) async fn discover(
     let (etcd, other) = (&look.etcd, Distribution::recognized(&look.etcd));
     let kube =
         kube.map_err(|why| found.gaps.push(format!("Kubernetes was not probed: {why}"))).ok();
-    found.stacked = etcd.deployment == Some(Deployment::Kubeadm);
+    found.stacked = etcd.deployment == Some(Deployment::Kubeadm)
+        && kube.as_ref().is_none_or(|it| is_stacked(it, etcd));
     if let Some(url) = etcd
         .config
         .iter()
@@ -98,8 +99,7 @@ fn add_configured(found: &mut Discovered, etcd: &EtcdHost, kube: Option<&KubeHos
     found.own.extend(kube.and_then(|kube| kube.node.clone()));
     let server = kube.and_then(|kube| kube.facts.manifests_of("kube-apiserver").next());
     let flag = |name: &str| server.and_then(|server| server.flags.get(name));
-    found.api_port =
-        flag("secure-port").and_then(|port| port.parse().ok()).filter(|port| *port != USUAL_PORT);
+    found.api_port = kube.map(|it| it.layout.port()).filter(|port| *port != defaults::API_PORT);
     if found.members.is_empty() {
         found.members.extend(
             config

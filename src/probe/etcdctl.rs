@@ -9,7 +9,7 @@ use crate::transport::{Command, Connection, RunAs, TransportError, quote};
 use serde_json::Value;
 use std::time::Duration;
 
-const SCRIPT: &str = include_str!("etcdctl.sh");
+const SCRIPT: &str = concat!(include_str!("preamble.sh"), include_str!("etcdctl.sh"));
 
 /// Extra time for starting one process per request, which is slow on a loaded host.
 const FOR_PROCESSES: Duration = Duration::from_secs(2);

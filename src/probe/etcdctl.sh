@@ -4,12 +4,10 @@
 #
 # For each request, prints "== NUMBER KIND", then standard output with "|" before each line, then standard error with
 # "|!" before each line. Ends with "== end".
-PATH=$1:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin:$PATH
+prepend_path "$1"
 ca=$2 certificate=$3 key=$4 seconds=$5
 shift 5
-ETCDCTL_API=3
-export PATH ETCDCTL_API
-unset http_proxy https_proxy all_proxy HTTP_PROXY HTTPS_PROXY ALL_PROXY
+export ETCDCTL_API=3
 
 ctl() {
 	endpoint=$1

@@ -1,6 +1,6 @@
 # shellcheck shell=sh
 # Prints the logs that show why a unit or container exited, and writes nothing. Log lines are prefixed with `|-`.
-: inputs "${command_seconds-}"
+: inputs "${command_seconds-} ${runtime_root-}"
 
 # Drops the runtime's prefix, stack traces and usage texts: they can be so long that they would displace the error.
 log_lines() {
@@ -19,12 +19,12 @@ unit_log() {
 # container_log FILE: prints a container's log with its age in seconds, and the exit status if the runtime has one.
 container_log() {
 	written=$(stat -L -c %Y -- "$1" 2>/dev/null) || return 0
-	printf '|attempt %s\n|age %s\n' "$1" $(($(date +%s) - written))
+	printf '|attempt %s\n|written %s\n|age %s\n' "$1" "$written" $(($(date +%s) - written))
 	directory=${1%/*}
 	for link in /var/log/containers/*_"${directory##*/}"-*.log; do
 		[ "$(readlink "$link")" = "$1" ] || continue
 		id=${link##*-}
-		status=/var/lib/containerd/io.containerd.grpc.v1.cri/containers/${id%.log}/status
+		status=${runtime_root-}/io.containerd.grpc.v1.cri/containers/${id%.log}/status
 		printf '|status %s\n' "$(head -n 1 "$status" 2>/dev/null || command timeout "${command_seconds:-5}" crictl inspect -o go-template \
 			--template '{"ExitCode":{{.status.exitCode}},"Reason":"{{.status.reason}}"}' "${id%.log}" 2>/dev/null | head -n 1)"
 	done

@@ -5,12 +5,9 @@
 #
 # Prints sections: a line "== NAME", then lines that begin with "|". The last section is "end":
 # without it the output is incomplete.
-: inputs "${bin_dir-} ${client_ca-} ${client_certificate-} ${client_key-} ${configured-} ${data-} ${deployment-}"
-: inputs "${env_file-} ${etcd_bin_dir-} ${image-} ${instance-} ${manifest-} ${pod-} ${profile-} ${programs-} ${unit-}"
-: inputs "${wal_dir-}"
-
-LC_ALL=C
-export LC_ALL
+: inputs "${bin_dir-} ${client_ca-} ${client_certificate-} ${client_key-} ${config_dir-} ${configured-} ${data-}"
+: inputs "${deployment-} ${env_file-} ${etcd_bin_dir-} ${image-} ${instance-} ${manifest-} ${pod-} ${profile-} ${programs-}"
+: inputs "${unit-} ${wal_dir-} ${binary-}"
 
 file() { { cat -- "$1" && echo; } 2>/dev/null | lines; }
 
@@ -205,7 +202,7 @@ if [ ! -s "$db" ] || [ "${pid:-0}" -eq 0 ]; then
 	section copies
 	{
 		left_rrecover | sed 's|$|/member/snap/db|'
-		printf '%s\n' /var/lib/rrecover/*/etcd-snapshot*.db /etc/kubernetes/tmp/kubeadm-backup-etcd*/*/member/snap/db
+		printf '%s\n' /var/lib/rrecover/*/etcd-snapshot*.db "$config_dir"/tmp/kubeadm-backup-etcd*/*/member/snap/db
 	} | while IFS= read -r kept; do
 		[ -s "$kept" ] && stat -c '|%Y %n' "$kept"
 	done
@@ -236,7 +233,7 @@ if [ "${deployment:-host}$pod$profile" = host ]; then
 	section etcd_unit
 	unit_files "$unit"
 	# shellcheck disable=SC2046 # paths without spaces
-	[ -n "$image" ] || uses needs $(settings 2>/dev/null | grep '^ETCD_[A-Z_]*_FILE=' | paths)
+	[ -n "$image" ] || [ -z "$binary" ] || uses needs $(settings 2>/dev/null | grep '^ETCD_[A-Z_]*_FILE=' | paths)
 	inspect_files
 	[ "$(property ActiveState)" = active ] || listeners
 	# Whether etcd served clients on this host before its present data was created.

@@ -3,16 +3,18 @@
 use super::certificates::{self, CERTIFICATES};
 use super::components::{self, COMPONENTS};
 use super::exits::{EXITS, value};
+use super::host::LookError;
 use super::node::{self, NODE, SERVICE};
-use super::sections::{FrameError, Sections};
-use super::{ProbeLimits, script, too_slow};
+use super::sections::Sections;
+use super::{ProbeLimits, kube_layout, script, variables};
 use crate::cluster::kube::paths::KubePaths;
 use crate::cluster::kube::status::{ApiView, Disk, KubeHost, Manifest, NodeView, PodLog};
+use crate::cluster::layout::KubeLayout;
 use crate::cluster::paths::EtcdPaths;
 use crate::cluster::status::Unit;
 use crate::distribution::shell;
 use crate::formats::kube_object::CONTROL_PLANE_ROLES;
-use crate::transport::{Connection, RunAs, TransportError, quote};
+use crate::transport::{Connection, RunAs, TransportError};
 use futures_util::future::join_all;
 use indexmap::IndexMap;
 use std::collections::BTreeMap;
@@ -41,7 +43,7 @@ pub(super) async fn look(
         local(connection, run_as, paths, limits),
         reaches(connection, api_servers, limits.host / 2)
     );
-    let mut host = KubeHost { reaches, ..host? };
+    let mut host = KubeHost { reaches, ..host.map_err(|error| error.to_string())? };
     host.facts.unreachable = unreachable(connection, &host, limits.host / 4).await;
     Ok(host)
 }
@@ -52,39 +54,28 @@ pub(super) async fn local(
     run_as: Option<RunAs>,
     (kube, etcd): (&KubePaths, &EtcdPaths),
     limits: &ProbeLimits,
-) -> Result<KubeHost, String> {
-    let port = kube.port.to_string();
-    let patience = (limits.host.as_secs() / 2).max(2).to_string();
+) -> Result<KubeHost, LookError> {
+    let declared = Box::new(KubeLayout::declared(kube, &etcd.bin_dir));
+    let layout = kube_layout(connection, run_as.clone(), &declared, limits).await?;
     let versions = || VERSIONS.lock().unwrap_or_else(PoisonError::into_inner);
-    let known = versions().remove(connection.host()).unwrap_or_default();
-    let parameters = [
-        &kube.config_dir,
-        &kube.manifest_dir,
-        &kube.cert_dir,
-        &etcd.bin_dir,
-        &port,
-        &etcd.cert_dir,
-        &etcd.data_dir,
-        &patience,
-        &known,
-    ];
-    let words = parameters.map(|text| quote(text)).join(" ");
-    let text = format!(
-        "set -- {words}\n{}{}{CERTIFICATES}{COMPONENTS}{EXITS}{SERVICE}{NODE}{SCRIPT}",
-        script::prelude(limits),
-        shell::kubernetes()
-    );
-    let answer =
-        script::run(connection, run_as, text, limits).await.map_err(|error| error.to_string())?;
-    // Rejects partial output: with sections missing, a control plane node would be mistaken for a worker.
-    if !answer.unanswered.is_empty() {
-        return Err(too_slow(&answer.unanswered));
-    }
-    let host = read(&answer.text).map_err(|error| error.to_string())?;
-    if let Ok(sections) = Sections::parse(&answer.text) {
-        versions().insert(connection.host().to_owned(), sections.lines("versions").concat());
-    }
-    Ok(host)
+    let data = layout.etcd_pod.as_ref().and_then(|pod| pod.spec.as_ref()?.data_dir());
+    let inputs = variables(&[
+        ("etcd_certs", etcd.cert_dir.clone()),
+        ("data", data.unwrap_or_else(|| etcd.data_dir.clone())),
+        ("patience", (limits.host.as_secs() / 2).max(2).to_string()),
+        ("known", versions().remove(connection.host()).unwrap_or_default()),
+        ("pod_path", layout.static_pod_path.clone().unwrap_or_default()),
+        ("of_pods", layout.paths_of_pods().join(" ")),
+        ("kubelet_needs", layout.kubelet_needs().join(" ")),
+        ("kubelet_flags", layout.kubelet_flags.join(" ")),
+    ]);
+    let start = script::prelude(limits) + &layout.script() + &inputs + &shell::kubernetes();
+    let text = format!("{start}{CERTIFICATES}{COMPONENTS}{EXITS}{SERVICE}{NODE}{SCRIPT}");
+    // With sections missing, a control plane node would be mistaken for a worker.
+    let answer = script::run(connection, run_as, text, limits).await?.complete()?;
+    let sections = Sections::parse(&answer)?;
+    versions().insert(connection.host().to_owned(), sections.lines("versions").concat());
+    Ok(read(&sections, layout))
 }
 
 /// Returns the servers in the kubelet's and the administrator's kubeconfig that this host cannot connect to, by URL.
@@ -93,7 +84,8 @@ async fn unreachable(
     host: &KubeHost,
     deadline: Duration,
 ) -> IndexMap<String, String> {
-    let is_used = |path: &str| path.ends_with("/kubelet.conf") || path.ends_with("/admin.conf");
+    let is_used =
+        |path: &str| [&*host.layout.kubelet_kubeconfig, &host.layout.admin_conf()].contains(&path);
     let urls = host.kubeconfigs.iter().filter(|(path, _)| is_used(path));
     let servers: IndexMap<&String, String> = urls.map(|(_, url)| (url, address(url))).collect();
     let untried = servers.values().filter(|address| !host.reaches.contains_key(*address));
@@ -131,8 +123,7 @@ async fn reaches(
 }
 
 /// Parses the script's output. Leaves `reaches` empty: connectivity is checked separately.
-pub(super) fn read(text: &str) -> Result<KubeHost, FrameError> {
-    let sections = Sections::parse(text)?;
+pub(super) fn read(sections: &Sections<'_>, layout: Box<KubeLayout>) -> KubeHost {
     let pairs = |name: &str| -> Vec<(&str, &str)> {
         sections.lines(name).iter().filter_map(|line| line.split_once(' ')).collect()
     };
@@ -144,8 +135,14 @@ pub(super) fn read(text: &str) -> Result<KubeHost, FrameError> {
     let node = certificates.iter().find_map(|one| one.common_name.strip_prefix("system:node:"));
     let tools = pairs("tools");
     let processes = processes(&pairs("processes"));
-    Ok(KubeHost {
-        facts: Box::new(node::read(&sections, &processes)),
+    let kubeconfigs = IndexMap::<_, _>::from_iter(kubeconfigs);
+    let server = layout.pod("kube-apiserver");
+    let flags = server
+        .iter()
+        .flat_map(|it| it.flags.keys())
+        .map(|flag| format!("the API server argument --{flag}"));
+    KubeHost {
+        facts: Box::new(node::with_pods(node::read(sections, &processes), sections, &layout)),
         node: node.map(str::to_owned),
         rebuilding: !sections.lines("rebuilding").is_empty(),
         joining: !sections.lines("joining").is_empty(),
@@ -153,28 +150,15 @@ pub(super) fn read(text: &str) -> Result<KubeHost, FrameError> {
         kubelet: units.get("kubelet").copied().unwrap_or(Unit::Absent),
         runtime: runtime.and_then(|name| Some((name.to_owned(), *units.get(name)?))),
         disks: disks(sections.lines("disks")),
-        manifests: pairs("manifests")
-            .into_iter()
-            .map(|(name, servers)| {
-                let etcd_servers =
-                    servers.split(',').filter(|url| !url.is_empty()).map(str::to_owned).collect();
-                let overrides = sections.lines("overrides").concat();
-                let is_server = name == "kube-apiserver";
-                let etcd_overrides = if is_server { overrides } else { String::new() };
-                (name.to_owned(), Manifest { etcd_servers, etcd_overrides })
-            })
-            .collect(),
+        manifests: layout.distinct_pods().filter_map(Manifest::of).collect(),
         processes,
         logs: logs(sections.lines("logs")),
         certificates,
-        api: sections.get("api").map(|lines| api(lines, &sections)),
+        api: sections.get("api").map(|lines| api(lines, sections, &layout)),
         reaches: IndexMap::new(),
         proxy_upstreams: upstreams(sections.lines("proxy")),
-        kubelet_server: kubeconfigs
-            .iter()
-            .find(|(path, _)| path.ends_with("/kubelet.conf"))
-            .map(|(_, server)| server.clone()),
-        kubeconfigs: kubeconfigs.into_iter().collect(),
+        kubelet_server: kubeconfigs.get(&*layout.kubelet_kubeconfig).cloned(),
+        kubeconfigs,
         tools: tools
             .iter()
             .filter(|(name, _)| !CLIENTS.contains(name))
@@ -184,14 +168,15 @@ pub(super) fn read(text: &str) -> Result<KubeHost, FrameError> {
             .into_iter()
             .map(|(name, path)| (name.into(), path.into()))
             .collect(),
-        features: sections.lines("features").iter().map(ToString::to_string).collect(),
-        api_server_version: sections.lines("version").concat(),
+        features: flags.chain(sections.lines("features").iter().map(ToString::to_string)).collect(),
+        api_server_version: server.and_then(|it| it.version()).unwrap_or_default().to_owned(),
         runtime_clients: tools
             .iter()
             .filter(|(name, _)| CLIENTS.contains(name))
             .map(|(name, _)| (*name).to_owned())
             .collect(),
-    })
+        layout,
+    }
 }
 
 /// Parses systemd's `ActiveState`. `absent` or an empty state means that the unit does not exist.
@@ -278,7 +263,7 @@ fn upstreams(lines: &[&str]) -> Option<Vec<String>> {
 }
 
 /// Parses the exit code and output of the `/readyz` request, and the results of the API queries after that request.
-fn api(lines: &[&str], sections: &Sections<'_>) -> Result<ApiView, String> {
+fn api(lines: &[&str], sections: &Sections<'_>, layout: &KubeLayout) -> Result<ApiView, String> {
     let said = lines.get(1..).unwrap_or_default();
     let checks = |mark: &str| -> Vec<String> {
         let text = said.join("\n");
@@ -291,10 +276,15 @@ fn api(lines: &[&str], sections: &Sections<'_>) -> Result<ApiView, String> {
     let listed = |name: &str| sections.get(name).and_then(|lines| lines.split_first());
     let nodes: Option<Vec<NodeView>> =
         listed("nodes").map(|(_, lines)| lines.iter().filter_map(|line| node(line)).collect());
+    let mut components = components::read(sections.lines("components"), nodes.as_deref());
+    // A controller without leader election may have left a Lease behind.
+    if let Some(all) = &mut components {
+        all.outages.retain(|it| !layout.without_lease.contains(&it.name));
+    }
     Ok(ApiView {
         failing: checks("[-]"),
         cluster_uid: sections.lines("uid").first().map(ToString::to_string),
-        components: components::read(sections.lines("components"), nodes.as_deref()),
+        components,
         nodes,
         pending_csrs: listed("csrs")
             .map(|(_, lines)| lines.iter().filter(|line| **line == "pending").count()),

@@ -1,16 +1,14 @@
 #!/bin/sh
 # Probes Kubernetes on this host and writes nothing, not even a temporary file.
-# Parameters: CONFIG_DIR MANIFEST_DIR CERT_DIR BIN_DIR PORT ETCD_CERT_DIR DATA_DIR SECONDS VERSIONS
-# SECONDS is the timeout of each API request; VERSIONS is the section `versions` of an earlier probe.
+# Inputs: the layout's variables; `data` and `etcd_certs`, etcd's directories; `patience`, the timeout of each API request
+# in seconds; `known`, the section `versions` of an earlier probe.
 #
 # Runs after script.sh and request.sh, and prints sections as host.sh does. Prints certificates, but never their keys.
-: outputs "${certs-} ${etcd_certs-} ${kubelet-} ${settled-}"
+: inputs "${api_host-} ${api_manifest-} ${api_port-} ${config_dir-} ${data-} ${known-} ${kube_cert_dir-} ${kubeconfig-}"
+: inputs "${kubelet_kubeconfig-} ${kubelet_root-} ${manifest_dir-} ${patience-} ${pod_log_dir-} ${runtime_root-}"
+: outputs "${certs-} ${settled-}"
 
-config=$1 manifests=$2 certs=$3 port=$5 etcd_certs=$6 data=$7 patience=$8 known=${9-} kubelet=/var/lib/kubelet
-PATH=$4:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin:$PATH:/opt/bin
-LC_ALL=C
-export PATH LC_ALL
-unset http_proxy https_proxy all_proxy HTTP_PROXY HTTPS_PROXY ALL_PROXY
+config=$config_dir manifests=$manifest_dir certs=$kube_cert_dir
 # Variables that a distribution's `kubernetes.sh` may set.
 own_kubeconfig='' other_kubeconfig='' old_client='' api_server_file='' api_server_process='' namespace_prefix=''
 shared_balancer='' other_kubelet_units=''
@@ -32,14 +30,14 @@ for one in rebuilding joining; do
 done
 
 section units
-has_kubelet='' runtime=''
+has_kubelet='' installed=''
 for one in kubelet containerd crio docker; do
 	state=$(unit "$one")
 	printf '|%s %s\n' "$one" "$state"
 	case $one:${state:-absent} in
 	*:absent) ;;
 	kubelet:*) has_kubelet=yes ;;
-	*) runtime=${runtime:-$one} ;;
+	*) installed=${installed:-$one} ;;
 	esac
 done
 for one in $other_kubelet_units; do
@@ -77,7 +75,7 @@ for one in kubelet kubeadm kubectl; do
 done
 
 section disks
-for path in / "$data" /var/lib/kubelet /var/lib/containerd /var/lib/docker /var/log /var/log/pods; do
+for path in / "$data" "$kubelet_root" "$runtime_root" /var/lib/docker /var/log "$pod_log_dir"; do
 	[ -d "$path" ] || continue
 	printf '|%s\t%s\n' "$(df -Pk "$path" 2>/dev/null | sed -n 2p)" \
 		"$(df -Pi "$path" 2>/dev/null | sed -n 2p)"
@@ -109,33 +107,17 @@ for process in /proc/[0-9]*; do
 	esac
 done
 
-section manifests
-for manifest in "$manifests"/*.yaml "$manifests"/*.yml "$manifests"/*.json; do
-	[ -f "$manifest" ] || continue
-	name=${manifest##*/}
-	name=${name%.*}
-	# Some distributions append `-pod` to the name.
-	printf '|%s %s\n' "${name%-pod}" "$(sed -n 's/.*--etcd-servers=\([^"]*\).*/\1/p' "$manifest" | head -n 1)"
-done
-
 # Features that should be the same on every control plane.
 section features
-sed -n 's/^[ "'\''-]*\(--[a-z-]*\)=.*/|the API server argument \1/p' "$manifests"/kube-apiserver.y*ml 2>/dev/null
 [ ! -e /etc/systemd/system/timers.target.wants/k8s-certs-renew.timer ] &&
 	[ ! -e /etc/systemd/system/multi-user.target.wants/k8s-certs-renew.timer ] || echo '|k8s-certs-renew.timer'
-
-section overrides
-sed -n "s/.*--etcd-servers-overrides=\([^\"']*\).*/|\1/p" "$manifests"/kube-apiserver.y*ml 2>/dev/null | head -n 1
-
-section version
-sed -n 's/^ *image: .*:v\([0-9.]*\).*/|\1/p' "$manifests"/kube-apiserver.y*ml 2>/dev/null | head -n 1
 
 # With every runtime, a container's log file is named after its restart count.
 section logs
 api_log=
 for pod in kube-apiserver kube-controller-manager kube-scheduler etcd nginx-proxy haproxy; do
 	# shellcheck disable=SC2012 # the kubelet's names contain no spaces or newlines
-	last=$(ls -t /var/log/pods/kube-system_"$pod"-*/*/*.log "/var/log/pods/$namespace_prefix${pod}_$pod"-*/"$pod"/*.log \
+	last=$(ls -t "$pod_log_dir"/kube-system_"$pod"-*/*/*.log "$pod_log_dir/$namespace_prefix${pod}_$pod"-*/"$pod"/*.log \
 		2>/dev/null | head -n 1)
 	[ -n "$last" ] || continue
 	number=${last##*/}
@@ -152,7 +134,7 @@ if [ -n "$api_log" ] && ! grep -qa 'Serving securely' "$api_log"; then
 	[ -z "$error" ] || { printf '|%s\n' "${error#transport: }" && patience=2; }
 fi
 
-if [ -n "$has_kubelet" ] || [ -e "$config/kubelet.conf" ]; then node_facts "$runtime"; fi
+if [ -n "$has_kubelet" ] || [ -e "$kubelet_kubeconfig" ]; then node_facts "$installed"; fi
 
 section certificates
 certificates
@@ -169,28 +151,30 @@ for one in nginx-proxy:/etc/nginx/nginx.conf haproxy:/etc/haproxy/haproxy.cfg; d
 	done
 done
 # A load balancer may have other backends too: only those on the API server port count.
-servers=$(sed -n "s/^[[:space:]]*server[[:space:]]\{1,\}\([^[:space:]]*[[:space:]]*[^[:space:]]*:$port\)\([[:space:]].*\)\{0,1\}\$/|\1/p" \
+servers=$(sed -n "s/^[[:space:]]*server[[:space:]]\{1,\}\([^[:space:]]*[[:space:]]*[^[:space:]]*:$api_port\)\([[:space:]].*\)\{0,1\}\$/|\1/p" \
 	/etc/haproxy/haproxy.cfg 2>/dev/null)
 if [ -z "$proxy$shared_balancer" ] && [ -n "$servers" ] && [ "$(unit haproxy)" = active ]; then
 	printf '%s\n' '|is there' "$servers"
 fi
 
 found=
-for manifest in "$manifests"/kube-apiserver.* "$manifests"/kube-apiserver-pod.yaml "$api_server_file"; do
+for manifest in "$api_manifest" "$manifests"/kube-apiserver.* "$manifests"/kube-apiserver-pod.yaml "$api_server_file"; do
 	[ -f "$manifest" ] && found=1
 done
-kubeconfig=
-for one in "$config/admin.conf" "$config/super-admin.conf" "$own_kubeconfig" "$other_kubeconfig"; do
-	if [ -z "$kubeconfig" ] && [ -f "$one" ]; then kubeconfig=$one; fi
+for kubeconfig in "$own_kubeconfig" "$kubeconfig" "$other_kubeconfig" ''; do
+	[ ! -f "$kubeconfig" ] || break
 done
+# The controller manager may create ServiceAccounts, but no ConfigMaps.
+kind=ConfigMap resource=configmaps
+[ "$kubeconfig" != "$config/controller-manager.conf" ] || kind=ServiceAccount resource=serviceaccounts
 if [ -n "$found" ] && [ -n "$kubeconfig" ] && command -v kubectl >/dev/null 2>&1; then
 	# The serving certificate does not name 127.0.0.1, but always `kubernetes`. A kubeconfig may name another.
 	name=$(sed -n 's/^ *tls-server-name: *//p' "$kubeconfig")
-	server="--server https://127.0.0.1:$port --tls-server-name ${name:-kubernetes}" health=readyz
+	server="--server https://$api_host:$api_port --tls-server-name ${name:-kubernetes}" health=readyz
 	[ -z "$old_client" ] || server='' health=healthz
 	section kubectl
 	# shellcheck disable=SC2086 # several words
-	case $kubeconfig in "$config"/*admin.conf) printf '|%s\n' "$(command -v kubectl)" --kubeconfig "$kubeconfig" $server ;; esac
+	case $kubeconfig in "$config"/*admin.conf | /root/*) printf '|%s\n' "$(command -v kubectl)" --kubeconfig "$kubeconfig" $server ;; esac
 	ask() {
 		# shellcheck disable=SC2086 # several words
 		command timeout "$patience" kubectl --kubeconfig "$kubeconfig" $server --request-timeout "$((patience - 1))s" "$@" 2>&1
@@ -230,7 +214,7 @@ if [ -n "$found" ] && [ -n "$kubeconfig" ] && command -v kubectl >/dev/null 2>&1
 	# Many webhooks see only pods, and many policies deny this one, so of a pod only a failed webhook call counts.
 	dry_run() {
 		section write
-		if written=$(admit configmaps '"kind":"ConfigMap"'); then
+		if written=$(admit $resource "\"kind\":\"$kind\""); then
 			written=$(admit pods '"kind":"Pod","spec":{"containers":[{"name":"probe","image":"probe"}]}')
 			case $written in *'failed calling webhook'*) ;; *) echo '|0' && return ;; esac
 		fi

@@ -1,11 +1,23 @@
 //! Tests the parsing of `kube.sh` output, with samples from lab hosts.
 
-use super::kube::{look, read};
+use super::kube::look;
+use super::sections::Sections;
 use crate::cluster::kube::paths::KubePaths;
+use crate::cluster::kube::status::KubeHost;
+use crate::cluster::layout::KubeLayout;
 use crate::cluster::paths::EtcdPaths;
 use crate::cluster::status::Unit;
 use crate::transport::LocalConnection;
 use std::time::Duration;
+
+const SERVER: &str = "{kind: Pod, metadata: {name: kube-apiserver}, spec: {containers: [
+    {image: 'kube-apiserver:v1.20.2@sha256:0', args: [--etcd-servers, 'https://a:2379,https://b:2379']}]}}";
+
+fn read(text: &str) -> KubeHost {
+    let mut layout = KubeLayout::usual();
+    layout.pods.push(super::manifest("/api.json", SERVER));
+    super::kube::read(&Sections::parse(text).unwrap(), layout)
+}
 
 #[cfg(feature = "test-hosts")]
 #[test]
@@ -25,7 +37,6 @@ fn a_control_plane_is_read_whole() {
          |/dev/vda 264129536 12000000 84000000 13% /\t/dev/vda 100 10 90 10% /\n\
          |tmpfs 1024 1024 0 100% /var/lib/my disk\ttmpfs 100 100 0 - /var/lib/my disk\n\
          == processes\n|kubelet 1700000000\n|kube-apiserver 1700000009\n|kube-apiserver 1700000005\n\
-         == manifests\n|kube-apiserver https://10.0.0.1:2379,https://10.0.0.2:2379\n|kube-scheduler \n\
          == logs\n|kube-apiserver 3\n|-T stderr F one\n|-T stderr F two\n|kube-scheduler 0\n\
          == certificates\n|file /var/lib/kubelet/pki/kubelet-client-current.pem\n{pem}\
          |kubeconfig /etc/kubernetes/kubelet.conf\n|server https://localhost:6443\n\
@@ -39,7 +50,7 @@ fn a_control_plane_is_read_whole() {
          |node2\tu-3\tUnknown\tgone\ttrue\t\t10.0.0.2 \n|\n\
          == csrs\n|listed\n|pending\n|\n== end\n"
     );
-    let host = read(&text).unwrap();
+    let host = read(&text);
     assert_eq!(host.node.as_deref(), Some("node1"));
     assert_eq!((host.machine.as_str(), host.kubelet), ("x86_64", Unit::Active));
     assert_eq!(host.runtime, Some(("containerd".to_owned(), Unit::Active)));
@@ -73,9 +84,9 @@ fn a_control_plane_is_read_whole() {
 
 #[test]
 fn versions_are_read() {
-    let text = "== units\n== version\n|1.20.2\n== api\n|0\n|[+]ping ok\n== nodes\n|listed\n\
+    let text = "== units\n== api\n|0\n|[+]ping ok\n== nodes\n|listed\n\
                 |node1\tu-1\tTrue\t\t\t\t\tv1.19.1\n== end\n";
-    let host = read(text).unwrap();
+    let host = read(text);
     let nodes = host.api.unwrap().unwrap().nodes.unwrap();
     assert_eq!((&*host.api_server_version, &*nodes[0].kubelet_version), ("1.20.2", "v1.19.1"));
 }
@@ -83,17 +94,17 @@ fn versions_are_read() {
 #[test]
 fn an_api_server_that_does_not_answer_says_why() {
     let text = "== units\n== api\n|1\n|The connection to the server was refused\n|\n== end\n";
-    let api = read(text).unwrap().api.unwrap();
+    let api = read(text).api.unwrap();
     assert_eq!(api.unwrap_err(), "The connection to the server was refused");
     // `timeout` ends kubectl without a word.
     let text = "== units\n== api\n|124\n|\n== end\n";
-    assert!(read(text).unwrap().api.unwrap().unwrap_err().contains("no answer"));
-    assert!(read("== units\n== end\n").unwrap().api.is_none());
+    assert!(read(text).api.unwrap().unwrap_err().contains("no answer"));
+    assert!(read("== units\n== end\n").api.is_none());
 }
 
 #[test]
 fn a_host_without_kubernetes_shows_nothing_of_it() {
-    let host = read("== units\n|kubelet absent\n|containerd absent\n== proxy\n== end\n").unwrap();
+    let host = read("== units\n|kubelet absent\n|containerd absent\n== proxy\n== end\n");
     assert_eq!(host.kubelet, Unit::Absent);
     assert!(host.runtime.is_none() && host.proxy_upstreams.is_none() && host.node.is_none());
 }
@@ -112,15 +123,15 @@ async fn a_file_that_ends_in_the_middle_of_a_line_hides_no_other() {
     for name in ["admin.conf", "kubelet.conf"] {
         std::fs::write(path(name), "    server: https://localhost:6443").unwrap();
     }
-    std::fs::write(path("kube-apiserver.yaml"), "    image: kube-apiserver:v1.36.3").unwrap();
-    let (config_dir, manifest_dir, cert_dir) = (path(""), path(""), path(""));
+    std::fs::write(path("kube-apiserver.yaml"), SERVER).unwrap();
+    let (config_dir, manifest_dir, cert_dir) = (path("."), path("."), path("."));
     let kube = KubePaths { config_dir, manifest_dir, cert_dir, ..KubePaths::default() };
     let (here, paths) = (LocalConnection::new("node1"), (&kube, &EtcdPaths::default()));
     let limits = super::ProbeLimits { host: Duration::from_secs(60), ..Default::default() };
     let host = look(&here, None, paths, &[], &limits).await.unwrap();
     assert!(host.certificates.iter().any(|one| one.path.ends_with("b.crt")));
     assert_eq!(host.kubelet_server.as_deref(), Some("https://localhost:6443"));
-    assert_eq!(host.api_server_version, "1.36.3");
+    assert_eq!(host.api_server_version, "1.20.2");
 }
 
 /// The kubelet is a stand-in that counts its starts.

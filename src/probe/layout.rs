@@ -2,20 +2,18 @@
 
 use super::host::LookError;
 use super::sections::Sections;
-use super::{ProbeLimits, script};
-use crate::cluster::kube::facts::PodManifest;
-use crate::cluster::kube::last_ran::{PodSpec, damaged};
+use super::{PREAMBLE, ProbeLimits, kube_layout, script, variables};
 use crate::cluster::layout::{
     BINARIES, Configuration, Facts, File, Layout, UnitFacts, files_needed,
 };
 use crate::cluster::paths::{Deployment, EtcdPaths};
-use crate::transport::{Connection, RunAs, quote};
+use crate::transport::{Connection, RunAs};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use indexmap::IndexSet;
 
 /// The maximum number of round trips to a host. Each fetches the files that the previously fetched files refer to.
-const MOST_ROUND_TRIPS: usize = 6;
+pub(super) const MOST_ROUND_TRIPS: usize = 6;
 
 /// Reads etcd's configuration on a host. `declared` holds the inventory's unit name and paths. Changes nothing.
 ///
@@ -31,32 +29,34 @@ pub(crate) async fn configuration(
     let mut round_trips = 0;
     loop {
         let list = files.iter().map(String::as_str).collect::<Vec<_>>().join("\n");
-        let variables = [
+        let inputs = [
             ("unit", &declared.unit),
             ("env_file", &declared.env_file),
             ("bin_dir", &declared.bin_dir),
             ("binaries", &BINARIES.join(" ")),
-            ("manifest", &declared.manifest),
             ("files", &list),
         ];
-        let variables = variables.map(|(name, value)| format!("{name}={}\n", quote(value)));
-        let text = script::prelude(limits) + &variables.concat() + include_str!("layout.sh");
-        let answer = script::run(connection, run_as.clone(), text, limits).await?;
-        if !answer.unanswered.is_empty() {
-            return Err(LookError::Unanswered(answer.unanswered));
-        }
-        let mut facts = facts(&Sections::parse(&answer.text)?);
+        let text =
+            script::prelude(limits) + &variables(&inputs) + PREAMBLE + include_str!("layout.sh");
+        let answer = script::run(connection, run_as.clone(), text, limits).await?.complete()?;
+        let mut facts = facts(&Sections::parse(&answer)?);
         if declared.deployment.is_some_and(|how| how != Deployment::Host) {
             // etcd is not a systemd service here. Any unit that was found runs a Kubernetes server, so it is ignored.
             (facts.units, facts.files) = Default::default();
         }
-        facts.pod.take_if(|_| declared.deployment.is_some_and(|how| how != Deployment::Kubeadm));
         let configuration = Configuration::find(&facts, declared);
         let mut needed = files_needed(&configuration);
         needed.retain(|path| *path != declared.env_file && !files.contains(path));
         round_trips += 1;
         if needed.is_empty() || round_trips == MOST_ROUND_TRIPS {
-            return Ok(configuration);
+            let may_be_pod = declared.unit == "etcd"
+                && declared.deployment.is_none_or(|how| how == Deployment::Kubeadm);
+            if configuration.is_member() || !may_be_pod {
+                return Ok(configuration);
+            }
+            facts.kubernetes =
+                Some(kube_layout(connection, run_as, &Box::new(declared.into()), limits).await?);
+            return Ok(Configuration::find(&facts, declared));
         }
         files.extend(needed);
     }
@@ -98,21 +98,11 @@ fn facts(sections: &Sections<'_>) -> Facts {
         address: route.nth(1).map(str::to_owned),
         binaries: sections.lines("binaries").iter().filter_map(binary).collect(),
         files: sections.all().filter_map(file).collect(),
-        pod: sections.text("pod").map(|text| pod(&text)),
         ..Facts::default()
     };
     let units = sections.lines("units").split(|line| line.is_empty());
     facts.units = units.filter_map(|properties| unit(properties, &facts)).collect();
     facts
-}
-
-/// Parses etcd's manifest. One with a misplaced line still tells where the data is.
-fn pod(text: &str) -> PodManifest {
-    let corrected = damaged::corrections(text).into_iter().find(|it| PodSpec::parse(it).is_some());
-    super::manifest(
-        "",
-        corrected.as_deref().filter(|_| PodSpec::parse(text).is_none()).unwrap_or(text),
-    )
 }
 
 /// Parses a unit from its `systemctl show` properties; `None` unless it is loaded.

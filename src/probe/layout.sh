@@ -1,11 +1,7 @@
 # shellcheck shell=sh
 # Prints the facts from which a host's layout is derived, and writes nothing. Runs after script.sh.
-: inputs "${bin_dir-} ${binaries-} ${env_file-} ${files-} ${manifest-} ${unit-}"
-
-: "${unit?}" "${env_file?}" "${bin_dir?}" "${binaries?}"
-# More files to print, a path or a pattern per line.
-: "${files?}"
-PATH=$bin_dir:$PATH:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin:/opt/bin
+# `files` has more files to print, a path or a pattern per line.
+: inputs "${binaries-} ${env_file-} ${files-} ${unit-}"
 
 # Prints a file in base64, unless the file is a binary.
 print_file() {
@@ -30,14 +26,6 @@ printf '|%s\n' "$(uname -nm)" "${id:-}" "$route"
 section binaries
 for name in $binaries; do
 	! command -v "$name" >/dev/null || { printf '|' && command -v "$name"; }
-done
-
-# A run or an operator may have moved the manifest of etcd's static pod aside.
-for path in "$manifest" /var/lib/rrecover/stopped/etcd.yaml "${manifest%/*/*}"/etcd.yaml*; do
-	if [ "$unit" != etcd ] || [ ! -f "$path" ]; then continue; fi
-	section pod
-	{ head -c 65536 -- "$path" && echo; } | lines
-	break
 done
 
 # etcd's unit may have any name. The etcd for events has a separate unit.

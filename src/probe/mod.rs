@@ -21,6 +21,7 @@ mod fullest;
 mod history;
 mod host;
 mod kube;
+mod kube_layout;
 mod layout;
 mod log;
 mod node;
@@ -50,16 +51,17 @@ pub(crate) use discover::discover;
 pub use error::AccessError;
 pub(crate) use files::describe;
 pub(crate) use host::LookError;
+pub(crate) use kube_layout::kube_layout;
 pub(crate) use layout::{configuration, layout};
 pub(crate) use node::manifest;
 pub(crate) use past::{data_directories, stored_objects};
+pub(crate) use script::{PREAMBLE, variables};
 pub use sections::FrameError;
 pub(crate) use stored::progress_of;
 pub(crate) use tunnel::{one_connection, with_causes};
 
 use crate::cluster::kube::paths::KubePaths;
 use crate::cluster::kube::status::KubeHost;
-use crate::cluster::layout::Layout;
 use crate::cluster::paths::EtcdPaths;
 use crate::cluster::status::{
     ClusterStatus, DataContent, EtcdConfig, EtcdHost, HostStatus, Member, MemberView, Reach, Unit,
@@ -76,7 +78,7 @@ use std::sync::OnceLock;
 use std::time::Duration;
 
 /// A shell script that lists a Kubernetes node's files and services. The script's header documents inputs and output.
-pub const NODE_PARTS: &str = include_str!("node_parts.sh");
+pub const NODE_PARTS: &str = concat!(include_str!("preamble.sh"), include_str!("node_parts.sh"));
 /// A shell script that lists a node's extra files that belong to no package. It must run after [`SYSCTLS`].
 pub(crate) const NODE_EXTRAS: &str = include_str!("node_extras.sh");
 /// Defines the shell function `configured_sysctls`, which prints the sysctls that the host applies at boot.
@@ -190,25 +192,29 @@ pub(crate) async fn observe_telling(
     }
     ask_the_unasked(&mut hosts, &ways, targets).await;
     Box::pin(sample::add(&mut hosts, &ways, targets, limits.hash_bytes)).await;
-    ClusterStatus { observed_at, hosts, ..ClusterStatus::default() }
+    ClusterStatus { observed_at, hosts, ..ClusterStatus::default() }.with_inherited_layouts()
 }
 
 /// Returns the hosts without an etcd member, and their indexes, for a second probe. That probe inspects the data
 /// directory path that the peers use, because a new member will use that path, and old data may still be there.
 fn like_their_peers<'a>(
     targets: &[ProbeHost],
-    seen: impl Iterator<Item = &'a HostStatus>,
+    seen: impl Iterator<Item = &'a HostStatus> + Clone,
 ) -> Vec<(usize, ProbeHost)> {
-    let layouts: Vec<_> = seen.map(|host| host.etcd.as_ref()?.layout.as_deref()).collect();
-    let Some(peer) = layouts.iter().flatten().find(|layout| layout.has_member()) else {
+    let layout = |host: &'a HostStatus| host.etcd.as_ref()?.layout.as_deref();
+    let Some(peer) =
+        seen.clone().filter_map(layout).find(|it| it.has_member() || it.pod().is_some())
+    else {
         return Vec::new();
     };
-    let again = |(at, (target, layout)): (usize, (&ProbeHost, Option<&Layout>))| {
-        layout.filter(|layout| !layout.has_member() && layout.data_dir != peer.data_dir)?;
+    let again = |(at, (target, host)): (usize, (&ProbeHost, &'a HostStatus))| {
+        // A node that has only lost etcd's manifest may have had another directory.
+        let is_new = peer.has_member() || host.kube().is_some_and(KubeHost::is_fresh);
+        layout(host).filter(|it| is_new && !it.has_member() && it.data_dir != peer.data_dir)?;
         let paths = EtcdPaths { data_dir: peer.data_dir.clone(), ..target.paths.clone() };
         Some((at, ProbeHost { paths, ..target.clone() }))
     };
-    targets.iter().zip(layouts.iter().copied()).enumerate().filter_map(again).collect()
+    targets.iter().zip(seen).enumerate().filter_map(again).collect()
 }
 
 /// Queries, from every host, the members that are in a member list but not in the inventory. Without this query, such

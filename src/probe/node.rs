@@ -7,6 +7,7 @@ use crate::cluster::kube::facts::{
     DryRun, EMPTY, Exit, Listener, MISSING, NOT_EXECUTABLE, NodeFacts, PodManifest, Service,
 };
 use crate::cluster::kube::last_ran::PodSpec;
+use crate::cluster::layout::KubeLayout;
 use crate::formats::log;
 use crate::scrubber::{redact_flag, redact_quote};
 use indexmap::IndexMap;
@@ -43,15 +44,7 @@ pub(super) fn read(sections: &Sections<'_>, processes: &IndexMap<String, i64>) -
     });
     let errors = sections.lines("kubelet_errors").iter().filter_map(|line| log::message(line));
     let webhooks = sections.lines("webhooks").iter().filter_map(|line| line.split_once('\t'));
-    let stored =
-        sections.lines("components").iter().find_map(|line| line.strip_prefix("configured\t"));
-    let words =
-        stored.unwrap_or_default().split(|it: char| !it.is_alphanumeric() && !"-_".contains(it));
-    let configured: Vec<&str> = words.chain(sections.lines("configured").iter().copied()).collect();
-    let own = manifests(sections, "manifest ");
     NodeFacts {
-        added_by_hand: added_by_hand(&own, &configured),
-        has_kubeadm_config: stored.is_some(),
         hostname: value(host, "name").unwrap_or_default().to_lowercase(),
         now: value(host, "now").and_then(|now| now.parse().ok()).unwrap_or_default(),
         uptime: value(host, "up").and_then(|seconds| seconds.parse().ok()),
@@ -66,8 +59,6 @@ pub(super) fn read(sections: &Sections<'_>, processes: &IndexMap<String, i64>) -
         upgrading: value(host, "upgrading").is_some(),
         kubelet: service(sections.lines("kubelet")),
         kubelet_errors: errors.map(|error| redact_quote(&error)).collect(),
-        static_pod_path: value(sections.lines("kubelet"), "static_pods").map(str::to_owned),
-        manifests: own,
         saved_manifests: manifests(sections, "copy "),
         exits: container_exits(sections, processes),
         damaged,
@@ -79,6 +70,26 @@ pub(super) fn read(sections: &Sections<'_>, processes: &IndexMap<String, i64>) -
         write: sections.get("write").map(dry_run),
         webhooks: webhooks.map(|(hook, of)| (hook.to_owned(), of.to_lowercase())).collect(),
         ..for_repairs(sections)
+    }
+}
+
+/// Adds the manifests that the kubelet reads, and compares them with kubeadm's configuration.
+pub(super) fn with_pods(
+    facts: NodeFacts,
+    sections: &Sections<'_>,
+    layout: &KubeLayout,
+) -> NodeFacts {
+    let stored =
+        sections.lines("components").iter().find_map(|line| line.strip_prefix("configured\t"));
+    let words =
+        stored.unwrap_or_default().split(|it: char| !it.is_alphanumeric() && !"-_".contains(it));
+    let configured: Vec<&str> = words.chain(sections.lines("configured").iter().copied()).collect();
+    NodeFacts {
+        added_by_hand: added_by_hand(layout.read_pods(), &configured),
+        has_kubeadm_config: stored.is_some(),
+        static_pod_path: layout.static_pod_path.clone(),
+        manifests: layout.read_pods().to_vec(),
+        ..facts
     }
 }
 
@@ -100,7 +111,11 @@ fn for_repairs(sections: &Sections<'_>) -> NodeFacts {
     // The newest log comes first, in /var/log/pods/NAMESPACE_POD_UID/CONTAINER/.
     let logged = sections.all().filter_map(|(name, _)| {
         let pod = name.strip_prefix("container ")?;
-        Some((pod, value(sections.lines(name), "attempt")?.rsplit('/').nth(2)?.rsplit('_').next()?))
+        let uid = value(sections.lines(name), "attempt")?.rsplit('/').nth(2)?.rsplit('_').next()?;
+        Some((
+            pod.to_owned(),
+            (uid.to_owned(), value(sections.lines(name), "written")?.parse().ok()?),
+        ))
     });
     NodeFacts {
         etcd_stopped: value(sections.lines("host"), "etcd_stopped").is_some(),
@@ -112,7 +127,7 @@ fn for_repairs(sections: &Sections<'_>) -> NodeFacts {
             .map(pair)
             .collect(),
         containers: super::files::containers(sections),
-        logged_pods: logged.map(pair).collect(),
+        logged_pods: logged.collect(),
         moved_manifests: manifests(sections, "moved "),
         times: times.collect(),
         kubectl: sections.lines("kubectl").iter().map(ToString::to_string).collect(),

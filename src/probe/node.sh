@@ -1,12 +1,10 @@
 # shellcheck shell=sh
 # Prints what the kubelet and the static pods depend on, and writes nothing. Requires exits.sh and service.sh.
 # `settled` lists the processes that have been running for a while: their logs are not needed.
-: inputs "${command_seconds-} ${config-} ${inspected-} ${settled-}"
-
-# option NAME: prints the last value of a kubelet flag.
-option() { printf '%s\n' "$arguments" | sed -n "s|.*--$1[= ]\([^ \"';]*\).*|\1|p" | tail -n 1; }
-# field NAME: prints a top-level value of the kubelet's configuration file, which is YAML or JSON.
-field() { sed -n "s|^ *\"\{0,1\}$1\"\{0,1\}: *[\"']\{0,1\}\([^ \"',]*\).*|\1|p" "${kubelet_config:-/dev/null}" 2>/dev/null | head -n 1; }
+# `kubelet_needs` and `of_pods` list the paths in the kubelet's configuration, and in the manifests in its `pod_path`.
+: inputs "${binary-} ${command_seconds-} ${config-} ${inspected-} ${kubelet_config-} ${kubelet_config_dir-} ${kubelet_flags-}"
+: inputs "${kubelet_kubeconfig-} ${kubelet_needs-} ${kubelet_root-} ${of_pods-} ${patch_dir-} ${pod_log_dir-} ${pod_path-}"
+: inputs "${runtime-} ${runtime_config-} ${runtime_root-} ${runtime_socket-} ${runtime_state-} ${settled-}"
 
 # service UNIT: prints the unit's state and files, and its log if it has failed. Sets `properties`, and `failing` if so.
 service() {
@@ -24,7 +22,7 @@ service() {
 unknown_flags() {
 	command timeout "$command_seconds" journalctl -u kubelet -n 400 --no-pager -o cat 2>/dev/null | grep -qa 'unknown flag' &&
 		help=$(command timeout "$command_seconds" kubelet --help 2>&1) || return 0
-	for flag in $(printf '%s\n' "$arguments" | grep -oE "(^|[ \"'=])--[a-z][a-z0-9-]*" | sed 's/^[^-]*--//' | sort -u); do
+	for flag in $kubelet_flags; do
 		case $help in *" --$flag "*) continue ;; esac
 		! command timeout "$command_seconds" kubelet --help "--$flag" 2>&1 | grep -q "unknown flag: --$flag" || printf '|unknown_flag %s\n' "$flag"
 	done
@@ -34,22 +32,14 @@ kubelet_log() {
 	command timeout "$command_seconds" journalctl _SYSTEMD_UNIT=kubelet.service "_PID=$(property MainPID)" "$@" -n 600 --no-pager -o cat 2>/dev/null
 }
 
-# shellcheck disable=SC2046 # lists of paths without spaces
+# shellcheck disable=SC2046,SC2086 # lists of paths without spaces
 kubelet_service() {
 	section kubelet
 	service kubelet
-	arguments=$(property Environment && property ExecStart && cat $(property EnvironmentFiles | paths) </dev/null 2>/dev/null)
-	arguments=$(printf '%s\n' "$arguments" | sed '/^ *#/d')
 	[ -z "$failing" ] || unknown_flags
-	kubelet_config=$(option config) kubelet_kubeconfig=$(option kubeconfig)
-	uses needs $({
-		printf '%s\n' "$kubelet_config" "$kubelet_kubeconfig"
-		grep -ahE '^ *(clientCAFile|client-certificate|client-key|certificate-authority):' \
-			"${kubelet_config:-/dev/null}" "${kubelet_kubeconfig:-/dev/null}" 2>/dev/null
-	} | paths)
-	pod_path=$(option pod-manifest-path)
-	pod_path=${pod_path:-$(field staticPodPath)}
-	[ -z "$pod_path" ] && [ -z "$(field kind)" ] || printf '|static_pods %s\n' "$pod_path"
+	[ -z "$binary" ] || [ -z "$kubelet_needs" ] || uses needs $kubelet_needs \
+		$(grep -ashE '^ *(client-certificate|client-key|certificate-authority):' "$kubelet_kubeconfig" | paths)
+	[ -z "$kubelet_config_dir" ] || uses reads $(find "$kubelet_config_dir/" -name '*.conf' 2>/dev/null)
 
 	# The running kubelet's latest error from each place in its code, for each pod or manifest. Errors that
 	# print a whole container are left out, because its environment may contain secrets.
@@ -74,28 +64,18 @@ kubelet_service() {
 # runtime_service UNIT: UNIT counts unless the kubelet's endpoint names another runtime. If the endpoint's socket exists,
 # but not the usual unit, some other unit serves it.
 runtime_service() {
-	socket=$(option container-runtime-endpoint)
-	socket=${socket:-$(field containerRuntimeEndpoint)}
-	case $socket in
-	*/run/containerd/*) named=containerd ;;
-	*/run/crio/*) named=crio ;;
-	*/cri-dockerd.sock) named=docker ;;
-	*) named=$1 ;;
-	esac
-	[ "$named" = "$1" ] || [ ! -S "${socket#unix://}" ] || [ "$(unit "$named")" != absent ] || named=$1
+	named=${runtime:-$1}
+	[ "$named" = "$1" ] || [ ! -S "$runtime_socket" ] || [ "$(unit "$named")" != absent ] || named=$1
 	[ -n "$named" ] || return 0
 	section runtime
 	printf '|unit %s\n' "$named"
 	service "$named"
-	case $named in
-	containerd) uses reads /etc/containerd/config.toml ;;
-	crio) uses reads /etc/crio/crio.conf /etc/crio/crio.conf.d/*.conf ;;
-	docker) uses reads /etc/docker/daemon.json ;;
-	esac
+	uses reads ${runtime_config:+"$runtime_config"}
+	[ "$named" != crio ] || uses reads /etc/crio/crio.conf.d/*.conf
 	[ "$(property ActiveState)" = active ] || return 0
-	if [ -z "$socket" ] || ! command -v crictl >/dev/null; then
+	if [ -z "$runtime_socket" ] || ! command -v crictl >/dev/null; then
 		echo '|unasked yes'
-	elif ! answer=$(command timeout "$command_seconds" crictl --runtime-endpoint "$socket" version 2>&1); then
+	elif ! answer=$(command timeout "$command_seconds" crictl --runtime-endpoint "unix://$runtime_socket" version 2>&1); then
 		# containerd keeps running without its CRI plugin, and only its own log says why.
 		own=$(command timeout "$command_seconds" journalctl "_PID=$(property MainPID)" -b --no-pager -o cat 2>/dev/null |
 			head -n 500 | grep -aim 1 'failed to load plugin.*cri')
@@ -107,8 +87,7 @@ runtime_service() {
 running_container() {
 	for link in /var/log/containers/"$1"-*_kube-system_"$1"-*.log; do
 		id=${link##*-} && id=${id%.log}
-		for found in /run/containerd/io.containerd.runtime.v2.task/*/"$id"/init.pid \
-			/run/containers/storage/overlay-containers/"$id"/userdata/pidfile; do
+		for found in "$runtime_state"/io.containerd.runtime.v2.task/*/"$id"/init.pid "$runtime_state"/overlay-containers/"$id"/userdata/pidfile; do
 			[ -s "$found" ] || continue
 			read -r pid <"$found"
 			[ -d "/proc/$pid" ] || continue
@@ -137,21 +116,21 @@ moved_manifests() {
 static_pods() {
 	copies=
 	for found in "$config"/tmp/kubeadm-backup-manifests*; do copies=$found; done
-	for found in "${pod_path:-/nonexistent}"/* "$copies"/*.yaml; do
+	for found in "$copies"/*.yaml; do
 		[ -f "$found" ] || continue
-		case $found in "$copies"/*) section "copy $found" ;; *) section "manifest $found" ;; esac
+		section "copy $found"
 		{ head -c 65536 -- "$found" && echo; } | lines
 		inspected="$inspected $(head -c 65536 -- "$found" | paths) $found"
 	done
 	section configured
-	grep -ashoE '[A-Za-z][A-Za-z0-9_-]+' "$config"/kubeadm-config.yaml "$config"/patches/* | sort -u | lines
+	grep -ashoE '[A-Za-z][A-Za-z0-9_-]+' "$config"/kubeadm-config.yaml "$patch_dir"/* | sort -u | lines
 	for pod in etcd kube-apiserver kube-controller-manager kube-scheduler; do
 		running_container "$pod"
 		[ -z "$pod_path" ] || [ -e "$pod_path/$pod.yaml" ] || [ ! -e "$config/scheduler.conf" ] || moved_manifests "$pod"
 		case $settled in *" ${pod%-manager} "*) continue ;; esac
 		[ ! -f "$pod_path/$pod.yaml" ] || failing=yes
 		# shellcheck disable=SC2012 # the kubelet's names contain no spaces or newlines
-		ls -t /var/log/pods/kube-system_"$pod"-*/"$pod"/*.log 2>/dev/null | head -n 2 | while read -r found; do
+		ls -t "$pod_log_dir"/kube-system_"$pod"-*/"$pod"/*.log 2>/dev/null | head -n 2 | while read -r found; do
 			section "container $pod"
 			container_log "$found"
 		done
@@ -161,7 +140,7 @@ static_pods() {
 # node_facts RUNTIME: RUNTIME is the unit of the first installed container runtime, or empty.
 node_facts() {
 	host_facts "$(age /proc/1)"
-	for path in /var/lib/kubelet /var/lib/containerd /var/log/pods; do
+	for path in "$kubelet_root" "$runtime_root" "$pod_log_dir"; do
 		[ ! -d "$path" ] || [ -w "$path" ] || printf '|read_only %s\n' "$path"
 	done
 	for path in "$config"/tmp/kubeadm-upgraded-manifests*; do
@@ -173,6 +152,6 @@ node_facts() {
 	runtime_service "$1"
 	static_pods
 	[ -z "$failing" ] || listeners
-	inspected="$inspected $config/admin.conf"
+	inspected="$inspected $of_pods $config/admin.conf"
 	inspect_files "$kubelet_kubeconfig" "$kubelet_config"
 }

@@ -6,10 +6,8 @@
 #   other       a file that no package has installed, and that does not seem to belong to the cluster
 #
 # Runs after sysctls.sh. `proxy` is `yes` if the list is for a worker.
-: inputs "${bin_dir-} ${config_dir-} ${proxy-}"
+: inputs "${bin_dir-} ${config_dir-} ${manifest_dir-} ${proxy-}"
 
-PATH=$bin_dir:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
-export PATH LC_ALL=C
 cluster='kube|k8s|etcd|calico|cilium|flannel|containerd|crictl|nerdctl'
 
 say() { printf '%s\t%s\n' "$1" "$2"; }
@@ -31,7 +29,7 @@ find "$bin_dir" /etc/modules-load.d /etc/modprobe.d /etc/bash_completion.d /etc/
 		case $proxy:${path##*/} in
 		# A member gets these files when it joins, and a worker needs none of them.
 		*:etcd | *:etcd-events | yes:etcd* | yes:k8s-certs-renew*) continue ;;
-		*:etcdctl | *:etcdutl) [ -e "$config_dir/manifests/etcd.yaml" ] || continue ;;
+		*:etcdctl | *:etcdutl) [ -e "$manifest_dir/etcd.yaml" ] || continue ;;
 		esac
 		if [ "$proxy" = yes ] && [ "${path%/*}" = "$bin_dir" ] && [ -e "$config_dir/admin.conf" ] && grep -Iq . "$path"; then
 			# A control plane's script may hold credentials.

@@ -1,15 +1,13 @@
 # shellcheck shell=sh
-# Lists what makes this host a running node, as lines of `KEYWORD<TAB>VALUE`. Inputs: config_dir manifest_dir bin_dir
+# Lists what makes this host a running node, as lines of `KEYWORD<TAB>VALUE`. Inputs: the layout's variables,
 # proxy, and docker=yes to list only Docker, which may run etcd without a kubelet.
 #
 #   program, file  a path that another node needs unchanged
 #   own            a file whose content names this host
 #   link           a symbolic link and its target
 #   service, group, user, tool, module, sysctl, address, name, swap  other properties of this host
-: inputs "${bin_dir-} ${config_dir-} ${manifest_dir-} ${proxy-}"
-
-PATH=$bin_dir:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
-export PATH LC_ALL=C
+: inputs "${cni_path-} ${config_dir-} ${kubelet_config-} ${kubelet_config_dir-} ${manifest_dir-} ${proxy-} ${runtime-}"
+: inputs "${runtime_binary-} ${runtime_files-}"
 
 say() { printf '%s\t%s\n' "$1" "$2"; }
 property() { systemctl show "$1" --property="$2" 2>/dev/null | sed -n "s/^$2=//p"; }
@@ -25,24 +23,22 @@ fi
 argument() {
 	tr '\0' '\n' <"/proc/$pid/cmdline" | sed -n "s/^--$1=//p" | tail -n 1
 }
-settings='' endpoint=docker
-if [ "$docker" = no ]; then
-	settings=$(argument config)
-	endpoint=$(argument container-runtime-endpoint)
-	[ -n "$endpoint" ] ||
-		endpoint=$(sed -n "s/^containerRuntimeEndpoint *: *//p" "$settings" 2>/dev/null | tr -d "\"' ")
-fi
+[ "$docker" = no ] || runtime=docker
+# Without a layout, the runtime is the first that has a socket.
+for one in docker:cri-dockerd crio:crio/crio containerd:containerd/containerd; do
+	[ ! -S "/run/${one#*:}.sock" ] || runtime=${runtime:-${one%:*}}
+done
 
 containerd='containerd containerd-shim containerd-shim-runc-v1 containerd-shim-runc-v2 ctr nerdctl runc'
-case $endpoint in
-*crio*)
+case ${runtime-} in
+crio)
 	services=crio
 	programs='crio crio-status conmon conmonrs pinns crun runc skopeo'
 	# The CRI-O bundle keeps its helper binaries in a separate directory.
 	files /usr/libexec/crio | sed 's/^/program	/'
 	set -- /etc/crio /etc/containers
 	;;
-*containerd*)
+containerd)
 	services=containerd
 	programs=$containerd
 	set -- /etc/containerd /etc/nerdctl
@@ -57,21 +53,19 @@ case $endpoint in
 	;;
 esac
 
-for one in kubelet kubeadm kubectl crictl $programs; do
+for one in kubelet kubeadm kubectl crictl $programs "${runtime_binary-}"; do
 	found "$one" | sed 's/^/program	/'
 done
-# The runtime's configuration may name more binaries, such as a GPU vendor's runtime.
-find "$@" -type f -exec sed 's/#.*//' {} + 2>/dev/null | grep -o '"/[^"]*"' | tr -d '"' | sort -u |
-	while IFS= read -r one; do
-		[ ! -f "$one" ] || [ ! -x "$one" ] || say program "$one"
-	done
+# The runtime's configuration may name more files, such as a GPU vendor's runtime.
+# shellcheck disable=SC2013 # paths without spaces
+for one in ${runtime_files-} $(grep -rhso '^[^#]*' "$@" | grep -o '"/[^"]*"' | tr -d '"'); do
+	[ -f "$one" ] || continue
+	case $one in *.toml | *.json | *.conf) say file "$one" ;; *) [ ! -x "$one" ] || say program "$one" ;; esac
+done
 providers=$([ "$docker" = yes ] || argument image-credential-provider-bin-dir)
 [ -z "$providers" ] || files "$providers" | sed 's/^/program	/'
-# The CNI plugin directory; containerd 2 takes a list of directories.
-plugins=$(sed -n 's/ *#.*//; s/^ *bin_dirs\{0,1\} *= *//p' /etc/containerd/config.toml 2>/dev/null |
-	tr -d "[]\"' \t" | tr , '\n')
-# shellcheck disable=SC2086 # several words
-files ${plugins:-/opt/cni/bin} | sort -u | sed 's/^/program	/'
+# shellcheck disable=SC2086 # several directories
+(IFS=: && files ${cni_path:-/opt/cni/bin}) | sort -u | sed 's/^/program	/'
 
 for one in $services; do
 	[ "$(property "$one.service" LoadState)" = loaded ] || continue
@@ -97,10 +91,9 @@ done | while IFS= read -r line; do
 	/*) [ ! -f "$line" ] || say own "$line" ;;
 	esac
 done
-case $settings in
-/var/lib/kubelet/* | '') ;;
-*) say own "$settings" ;;
-esac
+[ "$docker" = yes ] || for one in ${kubelet_config-$(argument config)} ${kubelet_config_dir:+"$kubelet_config_dir"/*.conf}; do
+	case $one in /var/lib/kubelet/config.yaml | *'*'*) ;; *) say own "$one" ;; esac
+done
 files /etc/crictl.yaml "$@" | sed 's/^/file	/'
 [ "$docker" = no ] || exit 0
 

@@ -2,7 +2,7 @@
 
 use super::ProbeLimits;
 use super::host::LookError;
-use crate::transport::{Command, Connection, Output, RunAs, Sink, TransportError};
+use crate::transport::{Command, Connection, Output, RunAs, Sink, TransportError, quote};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use tokio::time::{Instant, sleep_until};
 use zeroize::Zeroizing;
@@ -19,6 +19,27 @@ pub(super) struct Answer {
     pub(super) our_ms: i64,
     /// The sections that timed out. If the script was aborted, the sections after the aborted one are missing.
     pub(super) unanswered: Vec<String>,
+}
+
+impl Answer {
+    /// Returns the text, unless a section has timed out.
+    pub(super) fn complete(self) -> Result<Zeroizing<String>, LookError> {
+        if self.unanswered.is_empty() {
+            Ok(self.text)
+        } else {
+            Err(LookError::Unanswered(self.unanswered))
+        }
+    }
+}
+
+/// Sets `PATH` and the runtime's socket from the layout's variables, as far as these are set.
+pub(crate) const PREAMBLE: &str = include_str!("preamble.sh");
+
+/// Returns the shell code that sets these variables.
+pub(crate) fn variables(all: &[(impl AsRef<str>, impl AsRef<str>)]) -> String {
+    all.iter()
+        .flat_map(|(name, value)| [format!("{}=", name.as_ref()), quote(value.as_ref()) + "\n"])
+        .collect()
 }
 
 /// Returns the shell code that every probe script starts with.

@@ -1,7 +1,7 @@
 //! Parses probe output. A section is a line `== NAME` and lines prefixed with `|`. The last section is `end`.
 
 /// The sections of a probe script's output, in order.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(super) struct Sections<'a>(Vec<(&'a str, Vec<&'a str>)>);
 
 /// The output does not have the format that probe scripts print.

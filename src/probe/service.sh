@@ -11,7 +11,7 @@ uses() {
 	for path; do printf '|%s %s\n' "$word" "$path"; done
 	inspected="$inspected $*" of_units="$of_units$* "
 }
-inspected='' of_units=' '
+inspected='' of_units=' ' binaries=' '
 
 # host_facts UPTIME: UPTIME is in seconds.
 host_facts() {
@@ -37,7 +37,8 @@ unit_files() {
 	# A unit file in /etc overrides `systemctl mask --runtime`, but the operator's intent is the same.
 	[ ! -c "/run/systemd/system/$1.service" ] || [ "$(property ActiveState)" != inactive ] || echo '|enabled masked-runtime'
 	printf '|enabled %s\n' "$(property UnitFileState)"
-	uses needs $(property ExecStart | paths | head -n 1) $(property EnvironmentFiles | grep -F '=no)' | paths)
+	binary=$(property ExecStart | paths | head -n 1) && binaries="$binaries$binary "
+	[ -z "$binary" ] || uses needs "$binary" $(property EnvironmentFiles | grep -F '=no)' | paths)
 	uses reads $({ property FragmentPath && property DropInPaths && property EnvironmentFiles; } | paths)
 }
 
@@ -105,7 +106,8 @@ inspect_files() {
 		"${2-}") objects="$objects $path" ;;
 		*.service | *.service.d/*.conf | *.toml | *.env) assignments="$assignments $path" ;;
 		*.yaml | *.yml) mappings="$mappings $path" ;;
-		*bin/*)
+		*)
+			case $binaries in *" $path "*) ;; *) continue ;; esac
 			executables="$executables $path"
 			[ -x "$path" ] || printf '|not_executable %s\n' "$path"
 			;;

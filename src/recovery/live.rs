@@ -123,6 +123,10 @@ impl Environment for Live<'_> {
         self.run.session.observe_result(self.pool, wanted, holds).await
     }
 
+    fn adopt_layouts(&self, wanted: &mut WantedCluster, status: &ClusterStatus) {
+        self.run.session.adopt_layouts(wanted, status);
+    }
+
     async fn wait_for_api(
         &mut self,
         wanted: &WantedCluster,

@@ -7,6 +7,7 @@ use crate::cluster::decision::WantedCluster;
 use crate::cluster::goal::Goal;
 use crate::cluster::kube::paths::KubePaths;
 use crate::cluster::kube::status::KubeHost;
+use crate::cluster::layout::KubeLayout;
 use crate::cluster::paths::EtcdPaths;
 use crate::cluster::quorum::unsettled_for;
 use crate::cluster::status::{ClusterStatus, EtcdHost, HostStatus};
@@ -144,7 +145,7 @@ impl Session {
         wanted: &WantedCluster,
         mut limits: ProbeLimits,
     ) -> Result<ClusterStatus, Failure> {
-        let hosts = self.probe_hosts(wanted)?;
+        let (mut hosts, wanted) = (self.probe_hosts(wanted)?, &mut wanted.clone());
         let start = Instant::now();
         let (mut looks, total, waited) = (0, limits.total, AtomicBool::new(false));
         let waits_for = |host: &str, awaited| {
@@ -158,6 +159,11 @@ impl Session {
             let in_time = start.elapsed() + begun.elapsed() < total;
             if in_time && limits.busy_host.is_zero() && all_too_busy(&status) {
                 limits.busy_host = limits.host * MORE_TIME;
+                continue;
+            }
+            // The hosts have tried to reach each other at the inventory's addresses.
+            if in_time && self.adopt_layouts(wanted, &status) {
+                hosts = self.probe_hosts(wanted)?;
                 continue;
             }
             looks += 1;
@@ -179,6 +185,20 @@ impl Session {
             }
             tokio::time::sleep(self.second * BETWEEN_LOOKS).await;
         }
+    }
+
+    /// Corrects the ports and addresses in `wanted` by the hosts' layouts. Returns whether any has changed.
+    pub(crate) fn adopt_layouts(&self, wanted: &mut WantedCluster, status: &ClusterStatus) -> bool {
+        let names = [
+            "ip",
+            "ip6",
+            "access_ip",
+            "access_ip6",
+            "etcd_access_address",
+            "etcd_peer_url",
+            "etcd_client_url",
+        ];
+        wanted.adopt_layouts(status, |host| names.iter().any(|name| self.scope(host).has(name)))
     }
 
     /// Adds what the hosts last ran, and records what the healthy ones run. If a host has lost etcd's configuration,
@@ -311,6 +331,11 @@ impl Session {
         let found = self.rendered(host, &KubePaths::VARIABLES)?;
         KubePaths::from_variables(|name| found.get(name).cloned())
             .or_else(|error| self.usual(Problem::new(format!("host `{host}`: {error}"))))
+    }
+
+    /// Returns the layout of Kubernetes that the inventory declares for a host.
+    pub(super) fn declared_layout(&self, host: &str) -> Result<Box<KubeLayout>, Problem> {
+        Ok(Box::new(KubeLayout::declared(&self.kube_paths(host)?, &self.paths(host)?.bin_dir)))
     }
 
     /// Records `problem` and returns the default value if the command is read-only. Otherwise fails with `problem`.

@@ -7,8 +7,9 @@ use crate::cluster::layout::{Layout, parent};
 use crate::cluster::status::{ClusterStatus, Reach};
 use crate::error::Failure;
 use crate::plan::{Plan, PlannedPlay, Settled};
+use crate::probe::variables;
 use crate::steps::needs::{CHECKS, NOTE, Need, needs};
-use crate::transport::{Command, Output, Pool, quote};
+use crate::transport::{Command, Output, Pool};
 use futures_util::future::join_all;
 use futures_util::stream::{self, StreamExt as _};
 use indexmap::IndexSet;
@@ -89,7 +90,11 @@ impl Run {
         let declared = self.session.paths(host)?;
         let etcd = status.hosts.get(host).and_then(|host| host.etcd.as_ref());
         let layout = etcd.and_then(|etcd| etcd.layout.as_deref().cloned());
-        let layout = layout.unwrap_or_else(|| Layout::declared(&declared));
+        let mut layout = layout.unwrap_or_else(|| Layout::declared(&declared));
+        layout.kubernetes = Some(match status.hosts.get(host).and_then(|it| it.kube()) {
+            Some(kube) => kube.layout.clone(),
+            None => layout.kubernetes.map_or_else(|| self.session.declared_layout(host), Ok)?,
+        });
         let is_rebuilt = decision.rebuild.iter().any(|one| one.host == host);
         let joins = is_rebuilt || decision.etcd.joining.iter().any(|member| member.host == host);
         let is_restored =
@@ -99,16 +104,8 @@ impl Run {
         let data_parent = moved.map_or("", |data| {
             if data.mount_point { data.directory() } else { parent(data.directory()) }
         });
-        let kube = self.session.kube_paths(host)?;
-        let variables = [
-            ("data_parent", data_parent),
-            ("joins", if joins { "yes" } else { "no" }),
-            ("config_dir", &kube.config_dir),
-            ("manifest_dir", &kube.manifest_dir),
-            ("kube_cert_dir", &kube.cert_dir),
-        ];
         let variables =
-            variables.map(|(name, value)| format!("{name}={}\n", quote(value))).concat();
+            variables(&[("data_parent", data_parent), ("joins", if joins { "yes" } else { "no" })]);
         Ok(layout.script(&declared, host) + &variables + CHECKS)
     }
 }

@@ -37,6 +37,8 @@ pub(super) trait Environment {
         wanted: &WantedCluster,
         holds: impl Fn(&ClusterStatus) -> bool,
     ) -> Result<ClusterStatus, Failure>;
+    /// Corrects the ports and addresses in `wanted`: an earlier round may have given a host its layout.
+    fn adopt_layouts(&self, _wanted: &mut WantedCluster, _status: &ClusterStatus) {}
     /// Waits for an API server that may still be starting, if no decision is possible without one.
     async fn wait_for_api(
         &mut self,
@@ -124,6 +126,7 @@ impl<'e, E: Environment> Rounds<'e, E> {
 
     /// Runs one round. Returns the exit code, or `None` if another round follows.
     async fn round(&mut self) -> Result<Option<u8>, Failure> {
+        self.environment.adopt_layouts(&mut self.wanted, &self.status);
         self.environment.wait_for_api(&self.wanted, &mut self.status).await?;
         let begun = self.environment.has_begun();
         let decided = guarded(self.guard.as_mut(), &self.wanted, &self.status);

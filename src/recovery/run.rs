@@ -161,7 +161,8 @@ pub(super) fn cluster(decision: &Decision, session: &Session) -> Value {
     let hosts = hosts.chain(renewed.chain(rebuilt).chain(decision.layout.keys()).cloned());
     let layout = |host: String| {
         let declared = session.paths(&host).unwrap_or_default();
-        let found = decision.layout.get(&host).cloned().unwrap_or_default();
+        let mut found = decision.layout.get(&host).cloned().unwrap_or_default();
+        found.kubernetes = found.kubernetes.or_else(|| session.declared_layout(&host).ok());
         (host, json!(found.or_declared(&declared)))
     };
     json!({

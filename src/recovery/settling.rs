@@ -29,6 +29,7 @@ impl Run {
         self.operator.busy("Probing the hosts");
         let mut status = self.look_after_joins(pool, wanted).await?;
         wanted.adopt_schemes(&status);
+        self.session.adopt_layouts(wanted, &status);
         self.check_origin(wanted, &status)?;
         if let Some(source) = &*self.session.repair_source {
             wanted.saved_files = Some(source.files(status.lacks_programs()).await?);

@@ -14,7 +14,7 @@ pub(crate) fn layouts(status: &ClusterStatus) -> String {
         let lines = lines.lines().map(harmless).collect::<Vec<_>>().join("\n");
         format!("{host}\n{lines}\n\n")
     };
-    status.layouts().iter().map(of).collect::<Vec<_>>().concat()
+    status.layouts(true).iter().map(of).collect::<Vec<_>>().concat()
 }
 
 /// A line for each disagreement between the inventory and a host.
@@ -22,7 +22,7 @@ pub(crate) fn disagreements(status: &ClusterStatus) -> Vec<String> {
     let of = |(host, layout): (String, Layout)| {
         layout.disagreements.into_iter().map(move |it| harmless(&format!("note: {host}: {it}")))
     };
-    status.layouts().into_iter().flat_map(of).collect()
+    status.layouts(true).into_iter().flat_map(of).collect()
 }
 
 /// A name and its value; for a setting, its source comes before the value, which may be long.
@@ -49,5 +49,10 @@ fn rows(layout: &Layout) -> Vec<[String; 3]> {
     rows.extend(
         layout.settings.iter().map(|(key, it)| [key.clone(), it.source.clone(), it.value.clone()]),
     );
+    let fields =
+        layout.kubernetes.iter().flat_map(|it| it.fields()).filter(|(_, it)| !it.is_empty());
+    rows.extend(fields.map(|(name, it)| {
+        [name, if it.source.is_empty() { "default".to_owned() } else { it.source }, it.value]
+    }));
     rows
 }

@@ -38,7 +38,7 @@ impl Module for KubectlCommand {
     async fn run(&self, context: &Context, args: &Args) -> Result<Outcome, ModuleError> {
         let script = script(args)?;
         let body = format!("kubectl() {{ client \"$@\"; }}\n{script}");
-        let whole = Kubectl::new(context, args)?.with_client(&body, context.deadline);
+        let whole = Kubectl::new(context, args).await?.with_client(&body, context.deadline);
         // Delegate to the `shell` module, so that check mode and results behave the same.
         let shell = find("shell").ok_or_else(|| ModuleError::Failed("no `shell` module".into()))?;
         let args = Args(Map::from_iter([("cmd".to_owned(), whole.text().into())]));

@@ -14,6 +14,7 @@ mod etcd_service;
 mod etcd_snapshot;
 mod etcd_space;
 mod etcd_v2;
+mod host_layout;
 pub(crate) mod host_repair;
 mod kube_addresses;
 mod kube_certificates;
@@ -62,6 +63,7 @@ pub(crate) static STEPS: &[&dyn Module] = &[
     &etcd_space::EtcdSpace,
     &etcd_v2::EtcdV2,
     &restore_files::HostAddresses,
+    &host_layout::HostLayout,
     &host_repair::HostRepair,
     &restore_files::KeptFiles,
     &kube_addresses::KubeAddresses,

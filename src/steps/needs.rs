@@ -30,6 +30,8 @@ pub(crate) enum Need {
     Unit,
     /// Permission to write the Kubernetes and kubelet configuration.
     NodeDirectories,
+    /// An administrator's kubeconfig, on a control plane that has only the controller manager's.
+    Administrator,
     /// kubeadm and a writable certificate directory, required only if certificates expire within this many days.
     KubeadmRenewal(u64),
     /// This host must have the peer node's tools, no swap if the peer has none, and permission to create copied files.
@@ -103,6 +105,7 @@ pub(crate) fn needs(module: &str, args: &Map<String, Value>) -> Vec<(Option<Stri
         _ => Vec::new(),
     };
     let mut needs: Vec<_> = own.into_iter().map(|need| (None, need)).collect();
+    needs.extend(administrator(module, args));
     let signers = keys("authorities").into_iter().chain(text("ca_host"));
     needs.extend(signers.map(|host| (Some(host.to_owned()), Binary("openssl"))));
     if let ("peer_copy", Some(from), None) = (module, text("from"), text("src")) {
@@ -113,6 +116,15 @@ pub(crate) fn needs(module: &str, args: &Map<String, Value>) -> Vec<(Option<Stri
         }
     }
     needs
+}
+
+/// Returns the need of a step that adds or deletes a node, on the host that runs kubectl for it.
+fn administrator(module: &str, args: &Map<String, Value>) -> Option<(Option<String>, Need)> {
+    let text = |name: &str| args.get(name).and_then(Value::as_str);
+    let writes =
+        matches!((module, text("state")?), ("kubeadm", "joined") | ("kube_node", "absent"));
+    (writes && text("kubeconfig").is_none())
+        .then(|| (text("api_host").map(str::to_owned), Need::Administrator))
 }
 
 impl Need {
@@ -153,6 +165,7 @@ impl Need {
             Self::MovableData => "need_movable_data".to_owned(),
             Self::CertificateDirectory => "need_writable \"$cert_dir\"".to_owned(),
             Self::Configuration => "need_configuration".to_owned(),
+            Self::Administrator => "need_administrator".to_owned(),
             Self::Unit => "need_unit".to_owned(),
             Self::NodeDirectories => "need_node_directories".to_owned(),
             Self::KubeadmRenewal(days) => {

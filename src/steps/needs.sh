@@ -1,15 +1,13 @@
 # shellcheck shell=sh
 # Prints a line for each need of a plan that this host does not meet. Read-only. Requires on_host.sh.
-: inputs "${configured_by-} ${data_parent-} ${deployment-} ${env_file-} ${joins-} ${pod-} ${unit-} ${wal_dir-}"
-: inputs "${config_dir-} ${kube_cert_dir-}"
+: inputs "${config_dir-} ${configured_by-} ${data_parent-} ${deployment-} ${env_file-} ${joins-} ${kube_cert_dir-}"
+: inputs "${kubeconfig-} ${pod-} ${unit-} ${wal_dir-}"
 
 : "${deployment?}" "${pod?}" "${unit?}" "${env_file?}" "${configured_by?}" "${wal_dir?}"
 # The directory that the data is renamed in; empty if there is no data to move.
 : "${data_parent?}"
 # "yes" on a host that gets its configuration from a peer.
 : "${joins?}"
-# The directories of Kubernetes' configuration and certificates.
-: "${config_dir?}" "${kube_cert_dir?}"
 
 need_binary() { command -v "$1" >/dev/null || echo "\`$1\` is not installed"; }
 
@@ -52,6 +50,10 @@ need_unit() {
 	*LoadState=masked*) echo "the unit \`$unit\` is masked" ;;
 	*LoadState=not-found*) echo "there is no unit \`$unit\`" ;;
 	esac
+}
+
+need_administrator() {
+	[ "$kubeconfig" != "$config_dir/controller-manager.conf" ] || echo "the plan needs an administrator: copy admin.conf to $config_dir"
 }
 
 need_node_directories() {

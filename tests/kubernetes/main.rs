@@ -60,6 +60,7 @@ mod repaired;
 mod sandbox;
 mod scaled;
 mod scheduled;
+mod sites;
 mod stacked;
 mod stories;
 mod tidied;

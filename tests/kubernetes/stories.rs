@@ -4,7 +4,7 @@ use crate::{
     application, authority, balanced, bootstrapped, diagnosed, external_ca, faults, followed,
     grown, killed, like_peers, lone_control_plane, lone_worker, maintained, moved, networked,
     other_port, owners, packaged, recovered, removed, renewed, repaired, sandbox, scaled,
-    scheduled, stacked, tidied, undone, worst_day,
+    scheduled, sites, stacked, tidied, undone, worst_day,
 };
 use rrecover::lab::{DataDirectory, Kubernetes, Runtime, Spec};
 
@@ -78,6 +78,7 @@ story!(slow kubeadm_has_two_control_planes: kubeadm(2, 0) =>
     renewed::a_stacked_etcd_comes_back_with_its_certificates,
     stacked::a_survivor_whose_kubelet_has_reached_no_api_server_is_restored,
     stacked::a_control_plane_whose_member_cannot_join_weakens_nobody,
+    moved::all_hosts_move_to_new_addresses,
 );
 
 story!(slow kubeadm_has_three_control_planes: kubeadm(3, 0) =>
@@ -86,13 +87,15 @@ story!(slow kubeadm_has_three_control_planes: kubeadm(3, 0) =>
     balanced::the_virtual_address_serves_the_old_secret_after_all_are_replaced,
 );
 
-story!(slow kubespray_with_stacked_etcd_shrinks: Spec::stacked("") =>
-    stacked::control_planes_and_their_members_come_back_and_leave_together,
+story!(slow kubeadm_was_configured_by_others: kubeadm(3, 0) =>
+    sites::it_is_healthy,
+    sites::two_control_planes_are_replaced,
+    sites::its_certificates_are_renewed,
+    sites::it_comes_back_from_its_backup,
 );
 
-story!(slow kubespray_with_stacked_etcd_is_rebuilt_and_moves: Spec::stacked("") =>
-    bootstrapped::a_cluster_comes_back_from_its_backup_alone,
-    moved::all_hosts_move_to_new_addresses,
+story!(slow kubespray_with_stacked_etcd_shrinks: Spec::stacked("") =>
+    stacked::control_planes_and_their_members_come_back_and_leave_together,
 );
 
 story!(slow kubespray_is_rolled_back_and_moves: kubespray(1, 1) =>
@@ -155,11 +158,11 @@ story!(slow kubespray_has_hosts_that_hang:
     diagnosed::hosts_that_hang_hide_no_failure,
 );
 
-story!(slow cri_o_on_ipv6_is_rebuilt: Spec { runtime: Runtime::Crio, ipv6: true, ..kubespray(3, 1) } =>
+story!(slow cri_o_on_ipv6_is_rebuilt: Spec { runtime: Runtime::Crio, ipv6: true, ..kubespray(2, 1) } =>
     bootstrapped::a_cluster_comes_back_from_its_backup_alone,
 );
 
-story!(slow docker_with_an_etcd_for_events_is_rebuilt: Spec { runtime: Runtime::Docker, events: true, ..kubespray(3, 1) } =>
+story!(slow docker_with_an_etcd_for_events_is_rebuilt: Spec { runtime: Runtime::Docker, events: true, ..kubespray(2, 1) } =>
     bootstrapped::a_cluster_comes_back_from_its_backup_alone,
 );
 

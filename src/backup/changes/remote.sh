@@ -23,7 +23,7 @@ for file in $files; do
 	chmod u+x "${file%:*}"
 done
 if ./etcd --version >/dev/null 2>&1; then
-	PATH=$scratch:$PATH
+	prepend_path "$scratch"
 elif ! has_etcd || ! etcd --version | grep -qF "etcd Version: $minor."; then
 	refuse "there is no etcd $minor, and no backup has one that runs there"
 fi

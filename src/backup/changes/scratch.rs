@@ -60,8 +60,11 @@ impl Scratch {
     /// Starts etcd on `snapshot` in `directory`, which may have its binaries.
     pub(super) async fn start(directory: &Path, snapshot: &Path) -> Result<Self, String> {
         let starting = async {
-            let mut shell =
-                shell(directory, &[CA, SCRATCH_ETCD, PREPARE, include_str!("scratch.sh")].concat());
+            let mut shell = shell(
+                directory,
+                &[crate::probe::PREAMBLE, CA, SCRATCH_ETCD, PREPARE, include_str!("scratch.sh")]
+                    .concat(),
+            );
             shell.env("snapshot", snapshot).env("seconds", LIFETIME.as_secs().to_string());
             let script =
                 shell.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn();

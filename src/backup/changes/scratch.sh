@@ -10,7 +10,7 @@ umask 077
 scratch=$PWD/running
 mkdir "$scratch"
 # The binaries are one directory up, and stay there for another attempt on a host.
-PATH=..:$PATH
+prepend_path ..
 enter_scratch
 prepare_replay "$snapshot"
 run_scratch_etcd "$scratch_flags"

@@ -25,6 +25,7 @@ pub(crate) use restore::ObjectRestore;
 use super::{Host, Twin, TwinError};
 use crate::clients::kubectl::CLIENT;
 use crate::cluster::kube::paths::KubePaths;
+use crate::cluster::layout::KubeLayout;
 use crate::cluster::paths::EtcdPaths;
 use crate::transport::files::words;
 use crate::transport::{Command, Input, Output, Sink, TransportError, quote};
@@ -128,13 +129,11 @@ impl Living<'_> {
         stdin: Input,
         stdout: Sink,
     ) -> Result<Output, TransportError> {
-        let settings = [
-            ("kubeconfig", format!("{}/admin.conf", self.kube.config_dir)),
-            ("port", self.kube.port.to_string()),
-            ("bin_dir", self.etcd.bin_dir.clone()),
-            ("limit", DEADLINE.as_secs().to_string()),
-        ];
-        let settings = settings.map(|(name, value)| format!("{name}={}\n", quote(&value))).concat();
+        // If the host does not answer, the command fails too, and says why.
+        let layout = self.host.kube_layout(self.etcd, self.kube).await;
+        let layout = layout
+            .unwrap_or_else(|_| Box::new(KubeLayout::declared(self.kube, &self.etcd.bin_dir)));
+        let settings = format!("{}limit={}\n", layout.script(), DEADLINE.as_secs());
         let inside = quote(&format!("{settings}{CLIENT}{script}"));
         let command = Command::new(format!("exec unshare --mount --pid --fork sh -c {inside}"))
             .run_as(self.host.run_as.clone())

@@ -1,13 +1,13 @@
 # shellcheck shell=sh
 # Checks that this host has the binaries and the memory for a sandbox, and starts it. Follows on_host.sh, which finds
 # etcd's binaries. Variables:
-#   manifest_dir   the directory of the API server's manifest
+#   written        the flags in the API server's manifest, one a line; `server_version` is that of its image
 #   files_bytes    the size of the `tar` of a control plane's files that comes first on standard input; 0 if none does
 #   host_keys      `yes`: without that `tar`, decrypt with this host's own keys
 #   bytes          the size of the snapshot, which comes next
 #   lifetime       the seconds after which the sandbox stops by itself
 #   sealed         the script that runs in the sandbox's namespaces
-: inputs "${bin_dir-} ${host_keys-} ${manifest_dir-} ${sealed-} ${unpacked-}"
+: inputs "${bin_dir-} ${host_keys-} ${sealed-} ${server_version-} ${unpacked-} ${written-}"
 
 set -eu
 umask 077
@@ -22,9 +22,6 @@ for program in unshare nsenter ip mount timeout kubectl etcdctl; do
 done
 has_etcd || refuse "there is no etcd on this host"
 
-# The API server's options as its manifest has them, one a line.
-written() { sed -n "s/^ *- *[\"']\{0,1\}\(--[^\"']*\).*/\1/p" "$manifest_dir"/kube-apiserver.y*ml 2>/dev/null; }
-
 # Whether a process is the API server of this host: others in its containers belong to other clusters.
 is_ours() {
 	if [ -z "$ours" ]; then
@@ -36,7 +33,7 @@ is_ours() {
 		tr '\0' '\n' <"$1/cmdline" 2>/dev/null | grep -qxF -e "$option" || return 1
 	done
 }
-ours=$(written | grep -E '^--(advertise-address|etcd-servers)=' || :)
+ours=$(printf %s "$written" | grep -E '^--(advertise-address|etcd-servers)=' || :)
 server=
 for found in /proc/[0-9]*; do
 	{ read -r name <"$found/comm"; } 2>/dev/null || continue
@@ -47,7 +44,7 @@ for found in /proc/[0-9]*; do
 done
 
 # Its options as it runs, else as they are written.
-options() { if [ -n "$server" ]; then tr '\0' '\n' <"$server/cmdline"; else written; fi; }
+options() { if [ -n "$server" ]; then tr '\0' '\n' <"$server/cmdline"; else printf %s "$written"; fi; }
 
 # The program itself: in its container while that runs, else where a runtime has unpacked its image.
 server_program() {
@@ -56,7 +53,7 @@ server_program() {
 		return
 	fi
 	# An operator may have moved the manifest away to stop it.
-	version=$(sed -n 's/^ *image: .*:\(v[0-9.]*\).*/\1/p' "$manifest_dir"/kube-apiserver.y*ml 2>/dev/null || :)
+	version=${server_version:+v$server_version}
 	# shellcheck disable=SC2086 # patterns
 	for found in "$bin_dir" $unpacked; do
 		[ -x "$found/kube-apiserver" ] || continue
@@ -103,6 +100,6 @@ for property in MemoryMax MemoryLimit; do
 done
 kill=
 if unshare --help | grep -q -e --kill-child; then kill=--kill-child; fi
-export program same keys manifest_dir files_bytes bytes room disk lifetime
+export program same keys manifest_dir files_bytes bytes room disk lifetime etcd_port server_port
 # shellcheck disable=SC2086 # one word or none
 exec "$@" unshare --mount --net --ipc --pid --fork $kill sh -c "$sealed"

@@ -14,11 +14,14 @@ pub(crate) use control_plane::{ControlPlane, Source};
 use super::Host;
 use crate::clients::SCRATCH_ETCD;
 use crate::cluster::kube::paths::KubePaths;
+use crate::cluster::layout::{KubeLayout, Layout};
 use crate::cluster::paths::EtcdPaths;
+use crate::distribution::kubespray::defaults;
 use crate::probe::on_host::CA;
 use crate::probe::relay::Piped;
+use crate::probe::variables;
 use crate::transport::files::words;
-use crate::transport::{Command, Input, Output, Sink, TransportError, quote};
+use crate::transport::{Command, Input, Output, Sink, TransportError};
 use bytes::{Bytes, BytesMut};
 use std::time::Duration;
 use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWriteExt as _};
@@ -74,7 +77,8 @@ pub enum TwinError {
 #[derive(Debug)]
 pub struct Twin {
     host: Host,
-    bin_dir: String,
+    /// The layout's variables and the preamble.
+    preamble: String,
     /// Its first process, as the host counts it.
     process: String,
     /// The keys that the API server had and the files that came don't have.
@@ -91,7 +95,14 @@ impl Twin {
         material: Material,
         mut from: impl AsyncRead + Unpin,
     ) -> Result<Self, TwinError> {
-        let command = Command::new(script(&host, etcd, kube, material)).run_as(host.run_as.clone());
+        let name = host.connection.host();
+        let layout = host
+            .kube_layout(etcd, kube)
+            .await
+            .map_err(|reason| TwinError::Host { host: name.to_owned(), reason })?;
+        let preamble = layout.script();
+        let command =
+            Command::new(script(name, etcd, layout, material)).run_as(host.run_as.clone());
         let Piped { mut input, output: mut said, running } =
             Piped::start(&host.connection, command.deadline(LIFETIME))
                 .map_err(|error| TwinError::Cut(error.to_string()))?;
@@ -99,8 +110,8 @@ impl Twin {
         let sent = send(&mut from, length, &mut input).await;
         // From here on, the end of its input ends it.
         let beats = tokio::spawn(beat(input));
-        let bin_dir = etcd.bin_dir.clone();
-        let mut twin = Self { host, bin_dir, process: String::new(), lacks: None, beats, running };
+
+        let mut twin = Self { host, preamble, process: String::new(), lacks: None, beats, running };
         sent?;
         twin.wait_ready(&mut said).await?;
         Ok(twin)
@@ -129,10 +140,8 @@ impl Twin {
 
     /// Runs a shell command inside the sandbox: `kubectl` there uses its API server, and may only read.
     pub async fn run(&self, inside: &str, stdin: Input, stdout: Sink) -> Result<Output, TwinError> {
-        let settings =
-            [("process", self.process.as_str()), ("bin_dir", &self.bin_dir), ("inside", inside)];
-        let settings = settings.map(|(name, value)| format!("{name}={}\n", quote(value)));
-        let command = Command::new(settings.concat() + ENTER)
+        let settings = variables(&[("process", self.process.as_str()), ("inside", inside)]);
+        let command = Command::new(settings + &self.preamble + ENTER)
             .run_as(self.host.run_as.clone())
             .stdin(stdin)
             .stdout(stdout)
@@ -171,17 +180,24 @@ impl Drop for Twin {
     }
 }
 
-fn script(host: &Host, etcd: &EtcdPaths, kube: &KubePaths, material: Material) -> String {
+fn script(host: &str, etcd: &EtcdPaths, kube: Box<KubeLayout>, material: Material) -> String {
+    let server = kube.pod("kube-apiserver").cloned().unwrap_or_default();
+    let flags = server.flags.iter().flat_map(|(name, value)| ["--", name, "=", value, "\n"]);
     let settings = [
-        ("manifest_dir", kube.manifest_dir.clone()),
+        ("written", flags.collect()),
+        ("server_version", server.version().unwrap_or_default().to_owned()),
+        // The sandbox has a network of its own, in which clients need no options.
+        ("etcd_port", defaults::ETCD_CLIENT_PORT.to_string()),
+        ("server_port", defaults::API_PORT.to_string()),
         ("files_bytes", material.files.to_string()),
         ("bytes", material.snapshot.to_string()),
         ("host_keys", if material.host_keys { "yes" } else { "no" }.to_owned()),
         ("lifetime", LIFETIME.as_secs().to_string()),
         ("sealed", [CA, SCRATCH_ETCD, SEALED].concat()),
     ];
-    let settings = settings.map(|(name, value)| format!("{name}={}\n", quote(&value)));
-    etcd.script(host.connection.host()) + &settings.concat() + HOST
+    Layout { kubernetes: Some(kube), ..Layout::declared(etcd) }.script(etcd, host)
+        + &variables(&settings)
+        + HOST
 }
 
 /// Sends exactly `length` bytes: heartbeats must never be read as data. A host that stops reading reports why itself.

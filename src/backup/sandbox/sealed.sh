@@ -5,7 +5,7 @@
 # Prints `lacks FILE` if the received files lack the encryption keys, and `ready PROCESS` when the API server answers.
 # After the snapshot, each byte on standard input is a heartbeat of the client.
 : inputs "${bytes-} ${disk-} ${files_bytes-} ${keys-} ${lifetime-} ${manifest_dir-} ${program-} ${room-} ${same-}"
-: inputs "${etcd_pid-} ${root_flags-}"
+: inputs "${etcd_pid-} ${etcd_port-} ${root_flags-} ${server_port-}"
 : outputs "${extra_url-} ${scratch-} ${seconds-}"
 
 set -eu
@@ -37,7 +37,11 @@ read -r process _ </proc/self/stat
 saved_keys() {
 	mkdir files
 	head -c "$files_bytes" | { tar -C files -xf - && cat >/dev/null; }
-	path=$(sed -n "s/^[^#]*--encryption-provider-config=\([^\"' ]*\).*/\1/p" "files$manifest_dir"/kube-apiserver.y*ml 2>/dev/null || :)
+	# The flag may be spelt in any way, and its directory may be a link that leads out of `files`.
+	manifests=$({ [ -n "$(find files -path "files$manifest_dir" -type d)" ] && cat "files$manifest_dir"/kube-apiserver.y*ml; } 2>/dev/null ||
+		find files -type f -path "*/${manifest_dir##*/}/*" ! -name '.*' -exec cat {} +)
+	path=$(printf '%s\n' "$manifests" | grep -A 1 -m 1 '^[^#]*--encryption-provider-config\([^-]\|$\)' || :)
+	path=$(printf '%s\n' "${path#*--encryption-provider-config}" | grep -o "/[^\"', ]*" | head -n 1)
 	if [ -n "$path" ]; then
 		find files -type f -exec grep -l 'kind.*EncryptionConfig' {} + >candidates || :
 		target=$(find files -type l -name "${path##*/}" -exec readlink {} + | head -n 1)
@@ -58,8 +62,8 @@ head -c "$bytes" >snapshot.db
 }
 
 # Nobody else reaches these addresses: the network has no other end.
-extra_url=http://127.0.0.1:2379
-api=https://127.0.0.1:6443
+extra_url=http://127.0.0.1:$etcd_port
+api=https://127.0.0.1:$server_port
 cat >policy <<-END
 	{"apiVersion": "abac.authorization.kubernetes.io/v1beta1", "kind": "Policy", "spec": {"user": "reader", "readonly": true, "apiGroup": "*", "namespace": "*", "resource": "*", "nonResourcePath": "*"}}
 END
@@ -93,7 +97,7 @@ start_server() {
 	set -- $same
 	[ ! -e keys.yaml ] || set -- "$@" --encryption-provider-config=keys.yaml
 	env -i PATH="$PATH" GOMEMLIMIT=768MiB "$program" "$@" --etcd-servers="$extra_url" --etcd-compaction-interval=0 \
-		--bind-address=127.0.0.1 --advertise-address=127.0.0.1 --secure-port=6443 --cert-dir=certificates \
+		--bind-address=127.0.0.1 --advertise-address=127.0.0.1 --secure-port="$server_port" --cert-dir=certificates \
 		--service-account-issuer=https://rrecover-twin --service-account-key-file=certificates/apiserver.key \
 		--service-account-signing-key-file=certificates/apiserver.key \
 		--anonymous-auth=false --token-auth-file=tokens \
@@ -107,8 +111,8 @@ start_server() {
 # Runs the API server, and returns when it or etcd has exited. $log is then the log that explains why.
 serve() {
 	start_server
-	# A client that connects before port 6443 (192B) is open waits a second before it retries.
-	until grep -q ':192B 00000000:0000 0A ' /proc/self/net/tcp; do
+	# A client that connects before the port is open waits a second before it retries.
+	until grep -q ":$(printf %04X "$server_port") 00000000:0000 0A " /proc/self/net/tcp; do
 		alive || return
 		sleep 0.1 2>/dev/null || sleep 1
 	done

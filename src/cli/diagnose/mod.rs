@@ -5,6 +5,8 @@ mod metrics;
 #[cfg(test)]
 mod repair_tests;
 #[cfg(test)]
+mod sites_tests;
+#[cfg(test)]
 mod sweep_tests;
 
 use super::backup::KeyArgs;
@@ -130,6 +132,7 @@ async fn diagnose(
         status.key_file = session.backups.key_file().map(|path| path.display().to_string());
     }
     wanted.adopt_schemes(&status);
+    session.adopt_layouts(&mut wanted, &status);
     if args.identity.is_some() {
         let files = async {
             let source = keys.repair_source(&session.sources, screen).await?;

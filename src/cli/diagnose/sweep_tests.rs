@@ -49,6 +49,11 @@ fn inventory(shape: &str, addresses: &IndexMap<String, String>) -> WantedCluster
         let group = if at < members.parse().unwrap() { group } else { "kube_node" };
         writeln!(text, "[{group}]\n{host} ansible_host={address}").unwrap();
     }
+    wanted_by(&text)
+}
+
+/// Returns the desired state that an INI inventory describes.
+pub(super) fn wanted_by(text: &str) -> WantedCluster {
     let file = tempfile::NamedTempFile::with_suffix(".ini").unwrap();
     std::fs::write(&file, text).unwrap();
     let sources =

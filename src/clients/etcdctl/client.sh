@@ -1,13 +1,12 @@
 # shellcheck shell=sh
 # Defines `client`, which runs etcdctl with this host's certificate and without proxies. Requires on_host.sh.
 : inputs "${cert_dir-} ${client_ca-} ${client_certificate-} ${client_key-} ${deployment-} ${endpoint-} ${host-}"
-: inputs "${pod_cert_dir-}"
+: inputs "${pod_cert_dir-} ${usual_url-}"
 
-unset http_proxy https_proxy all_proxy no_proxy HTTP_PROXY HTTPS_PROXY ALL_PROXY NO_PROXY
 unset ETCDCTL_CACERT ETCDCTL_CERT ETCDCTL_KEY
 
 [ -n "$endpoint" ] || endpoint=$(setting ETCD_ADVERTISE_CLIENT_URLS)
-[ -n "$endpoint" ] || endpoint=https://127.0.0.1:2379
+[ -n "$endpoint" ] || endpoint=$usual_url
 ETCDCTL_ENDPOINTS=${endpoint%%,*}
 export ETCDCTL_ENDPOINTS
 

@@ -1,11 +1,11 @@
 # shellcheck shell=sh
 # Defines `nobody_listens`, which succeeds if no process listens on the port of this host's own etcd. It needs neither
 # certificates nor etcdctl, so it works on a reinstalled host. Fails for another host's endpoint. Requires on_host.sh.
-: inputs "${endpoint-}"
+: inputs "${endpoint-} ${usual_url-}"
 
 nobody_listens() {
 	own=$(setting ETCD_ADVERTISE_CLIENT_URLS)
-	port=${endpoint:-${own:-https://127.0.0.1:2379}}
+	port=${endpoint:-${own:-$usual_url}}
 	case $port in
 	*://127.0.0.1:* | *://localhost:* | "$own") ;;
 	*) return 1 ;;

@@ -56,15 +56,9 @@ pub(crate) const DEFAULT_CERT_DIR: &str = "/etc/ssl/etcd/ssl";
 /// The systemd unit; by default, that of the etcd cluster being recovered.
 pub(crate) const UNIT: Parameter = Parameter::optional("unit");
 
-/// Where Kubespray puts binaries.
-const DEFAULT_BIN_DIR: &str = "/usr/local/bin";
-
 /// Where etcd is on the task's host: by its arguments, else by the host's variables.
 pub(crate) fn paths(context: &Context, args: &Args) -> Result<EtcdPaths, ModuleError> {
-    let of_kube = |name, variable, default: &str| path_or(context, args, name, variable, default);
-    let config = of_kube("kube_config_dir", "kube_config_dir", "/etc/kubernetes")?;
-    let manifests = of_kube("manifest_dir", "kube_manifest_dir", &format!("{config}/manifests"))?;
-    let certificates = of_kube("kube_cert_dir", "kube_cert_dir", &format!("{config}/ssl"))?;
+    let kube = super::kube_layout::declared(context, args)?;
     let variable = context.templates.expression("etcd_deployment_type | default('')").ok();
     let variable = variable.and_then(|value| value.as_str().and_then(Deployment::named));
     let deployment = match given(args, "stacked")? {
@@ -76,10 +70,10 @@ pub(crate) fn paths(context: &Context, args: &Args) -> Result<EtcdPaths, ModuleE
     Ok(EtcdPaths {
         cert_dir: cert_dir(context, args)?,
         env_file: path_or(context, args, "env_file", "etcd_env_file", &env_file(&unit))?,
-        bin_dir: bin_dir(context, args)?,
+        bin_dir: kube.bin_dir.to_string(),
         unit: args.text("unit")?.unwrap_or(unit),
-        manifest: format!("{manifests}/etcd.yaml"),
-        pod_cert_dir: format!("{certificates}/etcd"),
+        manifest: format!("{}/etcd.yaml", kube.manifest_dir),
+        pod_cert_dir: format!("{}/etcd", kube.kube_cert_dir),
         deployment,
         ..EtcdPaths::default()
     })
@@ -116,7 +110,7 @@ impl From<LookError> for ModuleError {
     fn from(error: LookError) -> Self {
         match error {
             LookError::Transport(error) => error.into(),
-            other => Self::Failed(format!("cannot read etcd's configuration: {other}")),
+            other => Self::Failed(format!("cannot read the host's layout: {other}")),
         }
     }
 }
@@ -124,11 +118,6 @@ impl From<LookError> for ModuleError {
 /// The directory of the host's certificates.
 pub(crate) fn cert_dir(context: &Context, args: &Args) -> Result<String, ModuleError> {
     path_or(context, args, "cert_dir", "etcd_cert_dir", DEFAULT_CERT_DIR)
-}
-
-/// The directory of the host's binaries.
-pub(crate) fn bin_dir(context: &Context, args: &Args) -> Result<String, ModuleError> {
-    path_or(context, args, "bin_dir", "bin_dir", DEFAULT_BIN_DIR)
 }
 
 /// The client of one host, pointed at one endpoint.

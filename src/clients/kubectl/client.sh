@@ -1,12 +1,11 @@
 # shellcheck shell=sh
-# Defines `client`, which runs kubectl on a control plane. The caller sets kubeconfig, port, bin_dir and limit.
-: inputs "${bin_dir-} ${limit-} ${old_client-} ${other_kubeconfig-} ${own_kubeconfig-} ${port-}"
+# Defines `client`, which runs kubectl on a control plane. The caller sets limit and the layout's variables.
+: inputs "${api_host-} ${api_port-} ${bin_dir-} ${kubeconfig-} ${limit-} ${old_client-} ${other_kubeconfig-}"
+: inputs "${own_kubeconfig-}"
 
-unset http_proxy https_proxy all_proxy no_proxy HTTP_PROXY HTTPS_PROXY ALL_PROXY NO_PROXY
 unset KUBECONFIG
-PATH=$bin_dir:$PATH:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin:/opt/bin
 # The operator's kuberc preferences must not change the meaning of these commands.
-export PATH KUBERC=off
+export KUBERC=off
 
 # The `kubernetes.sh` of a distribution may have set own_kubeconfig, other_kubeconfig and old_client.
 kubeconfig=${own_kubeconfig:-$kubeconfig}
@@ -30,6 +29,6 @@ client() {
 		HOME=/proc timeout "$limit" kubectl --kubeconfig "$kubeconfig" --request-timeout 20s "$@"
 		return
 	fi
-	timeout "$limit" kubectl --kubeconfig "$kubeconfig" --server "https://127.0.0.1:$port" \
+	timeout "$limit" kubectl --kubeconfig "$kubeconfig" --server "https://$api_host:$api_port" \
 		--tls-server-name "${tls_server_name:-kubernetes}" --cache-dir /dev/null/none --request-timeout 20s "$@"
 }

@@ -15,9 +15,10 @@ pub(crate) use node::{Node, Taint};
 pub(crate) use pod::{Pod, labels};
 
 use crate::clients::etcdctl;
+use crate::clients::kube_layout::kube_script;
 use crate::distribution::shell;
-use crate::modules::args::{whole_number, wrong};
-use crate::modules::host_script::{HostScript, absolute, path_or, text_or};
+use crate::modules::args::wrong;
+use crate::modules::host_script::HostScript;
 use crate::modules::{Args, Context, ModuleError, Parameter};
 use crate::transport::{Input, Output, quote};
 use jiff::Timestamp;
@@ -37,9 +38,6 @@ pub(crate) const PORT: Parameter = Parameter::optional("kube_apiserver_port");
 /// The directory that is searched first for binaries.
 pub(crate) const BIN_DIR: Parameter = etcdctl::BIN_DIR;
 
-/// kubeadm's default.
-const DEFAULT_PORT: u64 = 6443;
-
 /// The time limit for one kubectl call, a little longer than its `--request-timeout`.
 const LIMIT: Duration = Duration::from_secs(30);
 
@@ -48,24 +46,6 @@ const SPARE: Duration = Duration::from_secs(30);
 
 /// The polling interval.
 pub(crate) const POLL: Duration = Duration::from_secs(3);
-
-/// Returns the API server's port: the task's argument `name`, else the variable `kube_apiserver_port`, else 6443.
-///
-/// # Errors
-/// The value is not a port.
-pub(crate) fn api_port(
-    context: &Context,
-    args: &Args,
-    name: &'static str,
-) -> Result<u64, ModuleError> {
-    let variable = context.templates.expression("kube_apiserver_port | default(0) | int");
-    let variable = variable.ok().and_then(|port| port.as_u64()).filter(|port| *port > 0);
-    let port = whole_number(args, name)?.or(variable).unwrap_or(DEFAULT_PORT);
-    if !(1..=65535).contains(&port) {
-        return Err(wrong(name, format!("must be a port, not `{port}`")));
-    }
-    Ok(port)
-}
 
 /// The client of one control-plane host, pointed at that host's API server.
 pub(crate) struct Kubectl<'a> {
@@ -82,18 +62,9 @@ pub(crate) struct Seen {
 }
 
 impl<'a> Kubectl<'a> {
-    /// Creates a client from the task's arguments and the host's variables.
-    pub(crate) fn new(context: &'a Context, args: &Args) -> Result<Self, ModuleError> {
-        let config = "kube_config_dir";
-        let directory = path_or(context, args, config, config, "/etc/kubernetes")?;
-        let kubeconfig = text_or(args, "kubeconfig", &format!("{directory}/admin.conf"))?;
-        let kubeconfig = absolute("kubeconfig", &kubeconfig)?;
-        let port = api_port(context, args, PORT.name)?;
-        let client = HostScript::default()
-            .set("kubeconfig", &kubeconfig)
-            .set("port", &port.to_string())
-            .set("bin_dir", &etcdctl::bin_dir(context, args)?);
-        Ok(Self { context, client })
+    /// Creates a client from the task's arguments and the host's layout.
+    pub(crate) async fn new(context: &'a Context, args: &Args) -> Result<Self, ModuleError> {
+        Ok(Self { context, client: kube_script(context, args).await? })
     }
 
     /// Returns a script in which `body` can call the shell function `client`. Each call may take `limit`.

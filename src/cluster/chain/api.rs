@@ -2,10 +2,11 @@
 
 use super::super::decision::Remedy;
 use super::super::etcd_view::EtcdView;
-use super::super::kube::facts::{DryRun, NodeFacts};
+use super::super::kube::facts::{DryRun, MISSING, NodeFacts};
 use super::super::kube::status::{KubeHost, NodeView, Outage};
 use super::super::kube_view::{KubeView, NodeVerdict};
 use super::super::url::host_of;
+use super::super::warning::Warning;
 use super::super::words::{listed, shell_word};
 use super::finding::{Fault, Pod, State, on_hosts};
 use super::{Node, known_errors};
@@ -67,12 +68,20 @@ pub(super) fn admin_kubeconfig(node: &Node<'_>) -> Option<State> {
         .api
         .as_ref()
         .filter(|_| kube.tools.contains_key("kubeadm") || facts.admin_error.is_some())?;
-    let is_admin = |path: &String| path.ends_with("/admin.conf");
-    let damaged = facts.damaged.iter().find(|(path, _)| is_admin(path));
-    let fault = match (damaged, &facts.admin_error) {
-        (Some((path, damage)), _) => {
-            Some(known_errors::damaged_file("admin.conf on WHO is damaged", path, damage))
+    let path = &kube.layout.admin_conf();
+    let damaged = facts.damaged.get(path).and_then(|damage| {
+        let mut fault = known_errors::damaged_file("admin.conf on WHO is damaged", path, damage);
+        if damage == MISSING && kube.layout.kubeconfig.is_found() {
+            was_lost(node, path).then_some(())?;
+            fault.evidence = vec![
+                Warning::ADMIN_CONF
+                    .raise(&node.host.cluster.wanted.acknowledged, &fault.evidence.concat())?,
+            ];
         }
+        Some(fault)
+    });
+    let fault = match (damaged, &facts.admin_error) {
+        (Some(fault), _) => Some(fault),
         (None, Some(error)) => {
             let remedy = if error.contains("(Forbidden)") {
                 "use super-admin.conf to restore the ClusterRoleBinding `kubeadm:cluster-admins`"
@@ -91,17 +100,27 @@ pub(super) fn admin_kubeconfig(node: &Node<'_>) -> Option<State> {
             Fault { verdict: api.is_err().then_some(NodeVerdict::ApiServerDown), ..fault }.into(),
         );
     }
-    let (path, url) = kube.kubeconfigs.iter().find(|(path, _)| is_admin(path))?;
+    let url = kube.kubeconfigs.get(path)?;
     let fault = unreachable(node, path, url)?;
     // Some load balancers do not serve their own backends, so the endpoint is down only if no host reaches it.
     let hosts = || node.host.cluster.status.hosts.values().filter_map(|host| host.kube());
     let reaches = |other: &KubeHost| {
         let mut used = other.kubeconfigs.iter().filter(|(path, server)| {
-            is_admin(path) || (*server == url && path.ends_with("/kubelet.conf"))
+            **path == other.layout.admin_conf()
+                || (*server == url && **path == other.layout.kubelet_kubeconfig.value)
         });
         used.any(|(_, server)| !other.facts.unreachable.contains_key(server))
     };
     Some(Fault { fatal: !hosts().any(reaches), ..fault }.into())
+}
+
+/// Whether a missing `admin.conf` was lost. A site that keeps it elsewhere does so on every host, and leaves no more
+/// privileged kubeconfig behind.
+fn was_lost(node: &Node<'_>, path: &str) -> bool {
+    let super_admin = format!("{}/super-admin.conf", node.kube.layout.config_dir);
+    node.host.archive_with(path).is_some()
+        || node.host.peers().any(|peer| peer.kube.facts.has_intact(path))
+        || node.kube.kubeconfigs.contains_key(&super_admin)
 }
 
 pub(super) fn endpoint(node: &Node<'_>) -> Option<State> {
@@ -116,7 +135,7 @@ pub(super) fn endpoint(node: &Node<'_>) -> Option<State> {
         let seen = errors.map(|(at, error)| format!("cannot reach {at}: {error}"));
         return Some(fault.seen(seen).verdict(NodeVerdict::CutOff).into());
     }
-    let (path, url) = kube.kubeconfigs.iter().find(|(path, _)| path.ends_with("/kubelet.conf"))?;
+    let (path, url) = kube.kubeconfigs.get_key_value(&*kube.layout.kubelet_kubeconfig)?;
     unreachable(node, path, url).map(State::from)
 }
 

@@ -1,7 +1,6 @@
 //! Finds the other copies of a host's files: on its peers, and in the newest backup.
 
 use super::super::decision::WantedNode;
-use super::super::kube::adapt::is_binary;
 use super::super::kube::facts::NodeFacts;
 use super::super::kube::saved::HostArchive;
 use super::super::kube::status::KubeHost;
@@ -61,20 +60,28 @@ impl<'a> Host<'a> {
         })
     }
 
+    /// Whether one of the host's units executes this file.
+    pub(super) fn is_binary(&self, path: &str) -> bool {
+        self.status.is_some_and(|status| status.facts().any(|facts| facts.is_binary(path)))
+    }
+
     /// Returns the host's files in the newest backup, unless the host had another address then.
     pub(super) fn archive(&self) -> Option<&'a HostArchive> {
         let archive = self.cluster.wanted.saved_files.as_ref()?.hosts.get(&self.name)?;
         let address = self.wanted.and_then(|wanted| wanted.address.as_ref());
+        // A backup has the inventory's address, which may be only that of SSH.
+        let advertised = archive.pods().find_map(|pod| pod.flags.get("advertise-address"));
         address
             .zip(archive.address.as_ref())
-            .is_none_or(|(now, then)| now == then)
+            .is_none_or(|(now, then)| now == then || Some(now) == advertised)
             .then_some(archive)
     }
 
     /// Returns the archive of the newest backup that has this file of the host, or this binary.
     pub(super) fn archive_with(&self, path: &str) -> Option<&'a HostArchive> {
         let programs = self.cluster.wanted.saved_files.iter().flat_map(|saved| &saved.programs);
-        let mut archives = self.archive().into_iter().chain(programs.filter(|_| is_binary(path)));
+        let mut archives =
+            self.archive().into_iter().chain(programs.filter(|_| self.is_binary(path)));
         archives.find(|archive| archive.files.iter().any(|file| file == path))
     }
 

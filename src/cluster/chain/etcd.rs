@@ -8,6 +8,7 @@ use super::super::status::Unit;
 use super::finding::{Fault, Link, Pod, State};
 use super::templates::{remedies, summaries};
 use super::{Broken, Chain, Host, Node, changes, known_errors, pods, services};
+use crate::distribution::kubespray::defaults;
 
 pub(super) fn unit(host: &Host<'_>) -> Option<State> {
     let (view, node) = host.etcd.filter(|(_, node)| !node.is_run(Deployment::Kubeadm))?;
@@ -148,7 +149,10 @@ fn log(view: &EtcdView<'_>, node: &EtcdNode<'_>) -> String {
     let found =
         node.etcd().and_then(|etcd| etcd.layout.as_ref()).map(|layout| layout.unit.as_str());
     match node.etcd().and_then(|etcd| etcd.deployment) {
-        Some(Deployment::Kubeadm) => pods::log(Pod::Etcd),
+        Some(Deployment::Kubeadm) => {
+            let kube = node.etcd().and_then(|etcd| etcd.layout.as_ref()?.kubernetes.as_ref());
+            pods::log(kube.map_or(defaults::POD_LOG_DIR, |it| &it.pod_log_dir), Pod::Etcd)
+        }
         Some(Deployment::Container) => "docker logs --tail 50 etcd".to_owned(),
         _ => services::log(server.or(found).unwrap_or("etcd")),
     }

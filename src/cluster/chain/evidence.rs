@@ -2,7 +2,7 @@
 
 use super::super::decision::WantedCluster;
 use super::super::etcd_view::EtcdView;
-use super::super::kube::adapt::{is_binary, is_pem, other_half};
+use super::super::kube::adapt::{is_pem, other_half};
 use super::super::kube::facts::NodeFacts;
 use super::super::kube::last_ran::{File, RanPod, Record};
 use super::super::kube::status::ROUNDED;
@@ -82,7 +82,7 @@ fn needs_objects(node: &Node<'_>, link: Link) -> bool {
         Link::Runtime | Link::Kubelet => {
             let mut needed = facts.kubelet.needs.iter().chain(&facts.runtime.needs);
             return objects.versions.is_empty()
-                && needed.any(|it| is_binary(it) && facts.damaged.contains_key(it));
+                && needed.any(|it| facts.is_binary(it) && facts.damaged.contains_key(it));
         }
         Link::Manifest(Pod::Etcd) | Link::EtcdPod if facts.etcd_stopped => return false,
         Link::Manifest(pod) | Link::Controller(pod) => pod,

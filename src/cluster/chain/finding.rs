@@ -136,6 +136,8 @@ pub(super) struct Fault {
     pub(super) repairs: Vec<HostRepair>,
     /// The damaged file. Other links of the host that need the same file are consequences.
     pub(super) file: Option<String>,
+    /// The address and port that the process cannot bind; no address stands for all.
+    pub(super) socket: Option<(Option<std::net::IpAddr>, u16)>,
     /// Another host that the link depends on.
     pub(super) via: Option<String>,
 }

@@ -18,6 +18,9 @@ enum Origin {
 pub(super) const SWAP: &str = "with swap on";
 /// What precedes the name of a flag that a process does not know.
 const UNKNOWN_FLAG: [&str; 2] = ["unknown flag", "flag provided but not defined"];
+/// The kubelet's reasons for not having an image, in lower case.
+const NO_IMAGE: [&str; 5] =
+    ["errimagepull", "imagepullbackoff", "errimageneverpull", "invalidimagename", "failed to pull"];
 
 /// Lower-case parts of error messages, the most specific first, each with the advice and an optional command.
 #[rustfmt::skip]
@@ -36,7 +39,7 @@ const KNOWN: &[(&[&str], Origin, &str, &str)] = &[
     (&["read-only file system"], Origin::Any,
         "check the disk of WHO for errors, then remount it read-write", "rrecover exec -b HOSTS -- dmesg --level err"),
     (&["certificate has expired"], Origin::Any, "renew the certificates", "rrecover play recover-certificates"),
-    (&["errimagepull", "imagepullbackoff", "errimageneverpull", "failed to pull"], Origin::Own,
+    (&NO_IMAGE, Origin::Own,
         "correct the name of that image, or make the image available on WHO", ""),
     (&["(out of memory)"], Origin::Own, "free up memory on WHO, or raise the memory limit of the process", ""),
     (&["dial unix"], Origin::Any, "check that the container runtime on WHO listens on that socket", ""),
@@ -52,7 +55,12 @@ pub(super) fn fault(summary: &str, error: &str, log: &str) -> Fault {
         None => on_hosts("fix that error on WHO; this shows the log", log),
     };
     let independent = known.is_some_and(|(_, origin, ..)| *origin == Origin::Own);
-    Fault { independent, ..Fault::new(summary, remedy) }
+    Fault { independent, socket: taken_socket(&error), ..Fault::new(summary, remedy) }
+}
+
+/// Whether the kubelet cannot get the image of a container. The sandbox's image is the runtime's own.
+pub(super) fn is_missing_image(error: &str) -> bool {
+    NO_IMAGE[..4].iter().any(|reason| error.to_lowercase().contains(reason))
 }
 
 /// Returns the name of the flag that `error` calls unknown, without dashes.
@@ -65,7 +73,7 @@ pub(super) fn rejected_flag(error: &str) -> Option<&str> {
 }
 
 /// Returns the address and port that `error` calls in use. See [`Listener::socket`].
-pub(super) fn taken_socket(error: &str) -> Option<(Option<IpAddr>, u16)> {
+fn taken_socket(error: &str) -> Option<(Option<IpAddr>, u16)> {
     Listener::socket(error.split_once(": bind: address already in use")?.0.rsplit(' ').next()?)
 }
 

@@ -71,7 +71,7 @@ fn absent(node: &Node<'_>, pod: Pod, directory: &str) -> Option<Fault> {
         Pod::Etcd => etcd.is_some_and(|etcd| etcd.enabled),
         _ => node.kube.manifests.contains_key(name),
     };
-    let path = format!("{}/{name}.yaml", directory.trim_end_matches('/'));
+    let path = node.manifest_path(pod)?;
     let error = facts.manifests.iter().find(|it| it.path == path).and_then(|it| it.error.as_ref());
     let mut fault = known_errors::damaged_file(&summary, &path, error.map_or(MISSING, |it| it));
     if error.is_none() && (elsewhere || directory.is_empty()) {
@@ -130,10 +130,17 @@ pub(super) fn failure(node: &Node<'_>, pod: Pod, summary: &str) -> Fault {
     let (facts, name) = (&node.kube.facts, pod.name());
     let exit = facts.exits.get(name).map(|exit| format!("{name} exited: {exit}"));
     let (quote, log) = match (not_started(facts, name).filter(|_| !runs(node, pod)), exit) {
-        (None, Some(exit)) => (Some(exit), log(pod)),
+        (None, Some(exit)) => (Some(exit), log(&node.kube.layout.pod_log_dir, pod)),
         (error, _) => {
             let error = error.map(|error| format!("the kubelet cannot start {name}: {error}"));
-            (error, if runs(node, pod) { log(pod) } else { super::services::log("kubelet") })
+            (
+                error,
+                if runs(node, pod) {
+                    log(&node.kube.layout.pod_log_dir, pod)
+                } else {
+                    super::services::log("kubelet")
+                },
+            )
         }
     };
     let mut fault = known_errors::fault(summary, quote.as_deref().unwrap_or_default(), &log);
@@ -180,8 +187,8 @@ pub(super) fn not_started<'a>(facts: &'a NodeFacts, name: &str) -> Option<&'a St
     facts.kubelet_errors.iter().rfind(is_about).filter(|error| !error.contains("CrashLoopBackOff"))
 }
 
-pub(super) fn log(pod: Pod) -> String {
-    format!("tail -n 50 /var/log/pods/kube-system_{0}-*/{0}/*.log", pod.name())
+pub(super) fn log(directory: &str, pod: Pod) -> String {
+    format!("tail -n 50 {directory}/kube-system_{0}-*/{0}/*.log", pod.name())
 }
 
 pub(super) fn api_server(node: &Node<'_>) -> Option<State> {

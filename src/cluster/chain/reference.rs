@@ -3,7 +3,7 @@
 //! For a static pod, the first of these sources counts: the container that works now, the mirror pod, the record of the
 //! last healthy probe, and the text of the damaged manifest. For a unit's files, only the record does.
 
-use super::super::kube::adapt::is_authority;
+use super::super::kube::adapt::{EXTENSIONS, is_authority};
 use super::super::kube::facts::NodeFacts;
 use super::super::kube::last_ran::{Evidence, File, Mirror, PodSpec, Record, damaged};
 use super::super::status::HostStatus;
@@ -167,10 +167,12 @@ impl Node<'_> {
         }
     }
 
-    /// Returns the path that kubeadm gives the pod's manifest.
+    /// Returns the path of the pod's manifest: with the extension that it has, or else with kubeadm's.
     pub(super) fn manifest_path(&self, pod: Pod) -> Option<String> {
         let directory = self.kube.facts.static_pod_path.as_ref()?.trim_end_matches('/');
-        Some(format!("{directory}/{}.yaml", pod.name()))
+        let paths = EXTENSIONS.map(|extension| format!("{directory}/{}.{extension}", pod.name()));
+        let is_known = |path: &&String| self.kube.facts.changed.contains_key(*path);
+        paths.iter().find(is_known).or(paths.first()).cloned()
     }
 
     /// Returns the text of the file at [`Self::manifest_path`], whether or not it is valid.
@@ -243,7 +245,9 @@ impl Node<'_> {
         let all = mirror.into_iter().chain(record.map(|(ran, at)| (ran, Origin::Record(at), None)));
         let logged = facts.logged_pods.get(pod.name()).filter(|_| self.specs(pod).next().is_none());
         all.map(|(ran, origin, doubt)| {
-            let is_older = logged.zip(ran.uid.as_ref()).is_some_and(|(logged, own)| logged != own)
+            // The kubelet deletes the logs of a removed pod, and may still have those of its predecessor.
+let is_later = |written| matches!(origin, Origin::Mirror(at) | Origin::Record(at) if written >= at);
+let is_older = logged.zip(ran.uid.as_ref()).is_some_and(|((uid, written), own)| uid != own && is_later(*written))
                 || (self.works(pod) && !self.may_run(pod, &ran.spec));
             let doubt = is_older
                 .then_some("the kubelet has run a later manifest, which is unknown")

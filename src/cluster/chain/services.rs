@@ -72,7 +72,7 @@ fn is_in_crash_loop(node: &Node<'_>) -> bool {
 /// Finds a kubelet that has lost kubeadm's flags. It then runs on its own, without static pods, or exits.
 pub(super) fn unconfigured(node: &Node<'_>) -> Option<Fault> {
     let (kube, service) = (node.kube, &node.kube.facts.kubelet);
-    let kubeconfig = kube.kubeconfigs.keys().find(|path| path.ends_with("/kubelet.conf"))?;
+    let (kubeconfig, _) = kube.kubeconfigs.get_key_value(&*kube.layout.kubelet_kubeconfig)?;
     // A ready node shows that the kubelet gets its flags in some other way, for example from a wrapper script.
     let is_ready = kube.kubelet == Unit::Active
         && !is_in_crash_loop(node)

@@ -175,7 +175,8 @@ impl<'a> Summary<'a> {
         let mut chain = Chain::of(&cluster, &EtcdView::new(wanted, status));
         let mut findings: Vec<KubeFinding> =
             wanted.nodes.iter().map(|node| finding(&cluster, node)).collect();
-        for unlisted in cluster.unlisted() {
+        // Workers may come and go without the inventory, for example with an autoscaler.
+        for unlisted in cluster.unlisted().filter(|it| it.control_plane) {
             let remedy =
                 "add WHO to the inventory, or delete the node: `kubectl delete node NODES`";
             let fault = Fault::new("WHO ARE in the cluster, but not in the inventory", remedy);
@@ -185,8 +186,8 @@ impl<'a> Summary<'a> {
                 &[],
                 Some(fault.seen(unlisted.reasons.clone()).into()),
             );
-            findings.push(unlisted);
         }
+        findings.extend(cluster.unlisted());
         Self { cluster, chain, findings }
     }
 
@@ -222,8 +223,10 @@ impl<'a> Summary<'a> {
             chain.broken.iter().filter(|it| it.link == Link::Controller(pod)).count()
                 == planes().count()
         };
-        let is_well =
-            |one: &KubeFinding| one.verdict == NodeVerdict::Healthy && !one.declared_broken;
+        let is_well = |one: &KubeFinding| {
+            matches!(one.verdict, NodeVerdict::Healthy | NodeVerdict::Unlisted)
+                && !one.declared_broken
+        };
         let runs_pods = |one: &KubeFinding| cluster.is_ready(&one.node);
         if seen().next().is_none() && cluster.ready_apis().next().is_none() {
             Overall::Unseen
@@ -257,7 +260,9 @@ impl<'a> Summary<'a> {
         let marked: Vec<String> = self.marked().cloned().collect();
         let state = match self.state() {
             Overall::Healthy => {
-                return format!("Kubernetes is healthy: {count}, every node is ready");
+                let which =
+                    if cluster.unready_unlisted().is_empty() { "" } else { " of the inventory" };
+                return format!("Kubernetes is healthy: {count}, every node{which} is ready");
             }
             Overall::Degraded
                 if self.causes().all(|it| it.link.is_etcd()) && !marked.is_empty() =>

@@ -5,12 +5,22 @@ use super::super::etcd_view::{EtcdNode, EtcdView, names};
 use super::super::kube::certificates::Issuer;
 use super::super::kube::status::Certificate;
 use super::super::kube_view::KubeView;
+use super::super::warning::Warning;
 use super::space;
 use crate::units::RENEW_BEFORE_SECONDS;
 
 pub(super) fn soon(view: &EtcdView<'_>) -> Vec<Remedy> {
-    let ways = [certificates(view), quota(view), disks(view)];
-    ways.into_iter().flatten().collect()
+    let raise = |warning: Warning, remedy: Option<Remedy>| {
+        Some(Remedy {
+            what: warning.raise(&view.wanted.acknowledged, &remedy.as_ref()?.what)?,
+            ..remedy?
+        })
+    };
+    let disks = full_disks(view).or_else(|| raise(Warning::DISK, disks(view)));
+    [raise(Warning::CERTIFICATES, certificates(view)), raise(Warning::QUOTA, quota(view)), disks]
+        .into_iter()
+        .flatten()
+        .collect()
 }
 
 /// Warns of etcd certificates that expire soon. In a Kubernetes cluster, the Kubernetes diagnosis reports them instead.
@@ -56,18 +66,20 @@ fn quota(view: &EtcdView<'_>) -> Option<Remedy> {
     })
 }
 
+fn full_disks(view: &EtcdView<'_>) -> Option<Remedy> {
+    let list = names(&Some(view.full_disks()).filter(|full| !full.is_empty())?);
+    Some(
+        format!(
+            "free up disk space on {list}: etcd has no space for its next WAL file, and will stop"
+        )
+        .into(),
+    )
+}
+
 fn disks(view: &EtcdView<'_>) -> Option<Remedy> {
     let short = |node: &&EtcdNode<'_>| {
         node.etcd().is_some_and(|etcd| etcd.data.free_bytes < etcd.data.size_bytes / 10)
     };
-    let full = view.full_disks();
-    if !full.is_empty() {
-        let list = names(&full);
-        let what = format!(
-            "free up disk space on {list}: etcd has no space for its next WAL file, and will stop"
-        );
-        return Some(what.into());
-    }
     let short: Vec<&EtcdNode<'_>> = view.members().filter(short).collect();
     let list = names(&short);
     (!short.is_empty()).then(|| {

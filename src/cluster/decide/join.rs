@@ -324,7 +324,7 @@ impl<'p, 'a> Joining<'p, 'a> {
             let reason = format!("no working control plane is left for {names} to join");
             return Err(RefusalBuilder::new("P12", reason)
                 .remedy("recover a control plane first; `rrecover diagnose` shows what is wrong")
-                .remedy("or restore /etc/kubernetes on a control plane from a backup"));
+                .remedy("or restore the configuration of a control plane from a backup"));
         };
         if coordinator.api_server.is_none() {
             let host = &coordinator.host;

@@ -97,7 +97,8 @@ pub fn decide(wanted: &WantedCluster, status: &ClusterStatus) -> Result<Decision
             if view.operated() {
                 operator::leave_to_operators(&mut draft);
             }
-            let mut layout = status.layouts();
+            let mut layout = status
+                .layouts(matches!(wanted.goal, Goal::ReplaceAuthority | Goal::RetireAuthority));
             for (host, layout) in &mut layout {
                 // Earlier tasks of the run change these settings, so the probed values would be stale.
                 layout.settings.clear();

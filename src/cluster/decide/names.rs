@@ -2,8 +2,9 @@
 
 use super::super::decision::JoiningMember;
 use super::super::etcd_view::{EtcdNode, EtcdView};
-use super::super::wanted::{CLIENT_PORT, PEER_PORT, url_at};
+use super::super::wanted::url_at;
 use super::draft::RefusalBuilder;
+use crate::distribution::kubespray::defaults::{ETCD_CLIENT_PORT, ETCD_PEER_PORT};
 
 /// Returns the name and URLs for a member on this host. The name comes from the member list, else the host's
 /// configuration, else the inventory. The inventory's URLs take precedence, as the host's address may have changed. A
@@ -31,14 +32,14 @@ pub(super) fn identity(
         .filter(|url| !url.is_empty())
         .or_else(|| config.and_then(|config| first(&config.peer_urls)))
         .or_else(|| node.member.as_ref().and_then(|member| first(&member.peer_urls)))
-        .or_else(|| Some(url_at(address?, PEER_PORT)));
+        .or_else(|| Some(url_at(address?, ETCD_PEER_PORT)));
     let client_url = node
         .wanted
         .map(|wanted| wanted.client_url.clone())
         .filter(|url| !url.is_empty())
         .or_else(|| config.and_then(|config| first(&config.client_urls)))
         .or_else(|| node.member.as_ref().and_then(|member| first(&member.client_urls)))
-        .or_else(|| Some(url_at(address?, CLIENT_PORT)));
+        .or_else(|| Some(url_at(address?, ETCD_CLIENT_PORT)));
     let (Some(peer_url), Some(client_url)) = (peer_url, client_url) else {
         let host = node.label();
         return Err(RefusalBuilder::new(

@@ -80,7 +80,7 @@ pub(super) fn partition(view: &EtcdView<'_>) -> Result<(), RefusalBuilder> {
     let list = names(&cut);
     Err(RefusalBuilder::new("I-05", format!("{list} can't reach the members that have quorum"))
         .seen(seen(&cut))
-        .remedy("restore the network between the etcd hosts (ports 2379 and 2380), then try again"))
+        .remedy("restore the network between the etcd hosts (their client and peer ports), then try again"))
 }
 
 fn no_access(denied: &[&EtcdNode<'_>]) -> RefusalBuilder {

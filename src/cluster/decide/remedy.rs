@@ -7,6 +7,7 @@ use super::super::paths::Deployment;
 use super::super::words::{PLAY, are, listed};
 use super::draft::LastResort;
 use super::space;
+use crate::distribution::kubespray::defaults;
 
 /// Returns a remediation for each unhealthy member. None of them replaces a member; `last_resort` offers that.
 pub(super) fn remedies(view: &EtcdView<'_>, unwell: &[&EtcdNode<'_>]) -> Vec<Remedy> {
@@ -44,7 +45,7 @@ fn remedy(view: &EtcdView<'_>, node: &EtcdNode<'_>) -> Remedy {
     let host = node.label();
     match node.verdict {
         MemberVerdict::NoSpace => {
-            let path = node.etcd().map_or("/var/lib/etcd", |etcd| etcd.data.path.as_str());
+            let path = node.etcd().map_or(defaults::ETCD_DATA_DIR, |etcd| etcd.data.path.as_str());
             format!("free up disk space on {host} (`{path}`), then `{PLAY}` starts etcd there")
                 .into()
         }

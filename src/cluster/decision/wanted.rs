@@ -61,6 +61,10 @@ pub struct WantedCluster {
     #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub confirmed_repairs: Vec<String>,
+    /// `rr_acknowledged`: the codes of the warnings that the operator has acknowledged.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub acknowledged: Vec<String>,
     /// Whether the run's playbooks have no play for repairs, like those that earlier releases exported.
     #[doc(hidden)]
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]

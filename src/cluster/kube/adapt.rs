@@ -7,9 +7,13 @@ pub(crate) fn file_name(path: &str) -> &str {
     path.rsplit('/').next().unwrap_or(path)
 }
 
-/// Whether the file is in a directory for binaries.
-pub(crate) fn is_binary(path: &str) -> bool {
-    path.contains("bin/")
+/// The extensions of manifests, kubeadm's first.
+pub(crate) const EXTENSIONS: [&str; 4] = ["yaml", "yml", "json", "manifest"];
+
+/// Returns a file's name without its extension, if that is one of [`EXTENSIONS`].
+pub(crate) fn manifest_stem(path: &str) -> Option<&str> {
+    let (stem, extension) = file_name(path).rsplit_once('.')?;
+    EXTENSIONS.contains(&extension).then_some(stem)
 }
 
 /// Whether the file is named like a certificate or key.

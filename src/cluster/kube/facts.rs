@@ -90,9 +90,10 @@ pub struct NodeFacts {
     /// The running container of each static pod, by the pod's name.
     #[serde(skip)]
     pub(crate) containers: IndexMap<String, Container>,
-    /// For each static pod that has not been running for long, the UID of the pod that logged last.
+    /// For each static pod that has not been running for long, the UID of the pod that logged last, and when, in seconds
+    /// since 1970.
     #[serde(skip)]
-    pub(crate) logged_pods: IndexMap<String, String>,
+    pub(crate) logged_pods: IndexMap<String, (String, i64)>,
     /// The copies, in other directories, of the manifests that are missing in `static_pod_path`.
     #[serde(skip)]
     pub(crate) moved_manifests: Vec<PodManifest>,
@@ -110,6 +111,13 @@ pub struct NodeFacts {
 impl NodeFacts {
     pub(crate) fn is_empty(&self) -> bool {
         *self == Self::default()
+    }
+
+    /// Whether the unit of the kubelet, the runtime or etcd executes this file.
+    pub(crate) fn is_binary(&self, path: &str) -> bool {
+        [&self.kubelet, &self.runtime, &self.etcd]
+            .iter()
+            .any(|it| it.needs.first().is_some_and(|first| first == path))
     }
 
     /// Returns the manifests that define the pod `name`.
@@ -130,7 +138,7 @@ pub(crate) struct Service {
     /// How often systemd has restarted the unit since it was last started by hand.
     pub(crate) restarts: u32,
     pub(crate) exit: Option<Exit>,
-    /// The files without which the service cannot work.
+    /// The files without which the service cannot work, its binary first.
     pub(crate) needs: Vec<String>,
     /// The unit files and the optional configuration files.
     pub(crate) reads: Vec<String>,
@@ -206,7 +214,14 @@ pub(crate) struct PodManifest {
 impl PodManifest {
     /// Returns the image's tag, such as `v1.36.3`.
     pub(crate) fn tag(&self) -> &str {
-        self.image.rsplit(':').next().unwrap_or_default()
+        // A digest may follow the tag, or replace it.
+        let name = super::adapt::file_name(&self.image);
+        name.split(':').nth(1).and_then(|it| it.split('@').next()).unwrap_or(&self.image)
+    }
+
+    /// Returns the version in the image's tag, such as `1.36.3`.
+    pub(crate) fn version(&self) -> Option<&str> {
+        self.tag().strip_prefix('v')?.split(|it: char| it != '.' && !it.is_ascii_digit()).next()
     }
 
     /// Translates a path in the container to the host; `None` if the path is not on a `hostPath` volume.
@@ -219,13 +234,23 @@ impl PodManifest {
         Some(format!("{}{rest}", source.as_ref()?.trim_end_matches('/')))
     }
 
+    /// Returns the file's name without its extension; `None` if that is not the extension of a manifest.
+    pub(crate) fn stem(&self) -> Option<&str> {
+        super::adapt::manifest_stem(&self.path)
+    }
+
+    /// Returns the environment and then the flags, by the names of etcd's variables.
+    pub(crate) fn etcd_settings(&self) -> impl Iterator<Item = (String, &String)> {
+        let variable = |flag: &str| format!("ETCD_{}", flag.to_uppercase().replace('-', "_"));
+        let env = self.env.iter().filter_map(|(name, value)| Some((name.clone(), value.as_ref()?)));
+        env.chain(self.flags.iter().map(move |(flag, value)| (variable(flag), value)))
+    }
+
     /// Returns each of etcd's path settings that is on a `hostPath` volume: the variable's name, and the host's path.
     pub(crate) fn etcd_paths(&self) -> IndexMap<String, String> {
-        let variable = |flag: &str| format!("ETCD_{}", flag.to_uppercase().replace('-', "_"));
-        let flags = self.flags.iter().map(|(flag, value)| (variable(flag), value));
-        let env = self.env.iter().filter_map(|(name, value)| Some((name.clone(), value.as_ref()?)));
-        let paths =
-            env.chain(flags).filter(|(name, _)| name.ends_with("_DIR") || name.ends_with("_FILE"));
+        let paths = self
+            .etcd_settings()
+            .filter(|(name, _)| name.ends_with("_DIR") || name.ends_with("_FILE"));
         paths.filter_map(|(name, path)| Some((name, self.on_host(path)?))).collect()
     }
 

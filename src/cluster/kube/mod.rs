@@ -8,6 +8,7 @@ pub mod certificates;
 pub mod decision;
 pub(crate) mod facts;
 pub(crate) mod last_ran;
+pub(super) mod layout;
 pub mod paths;
 pub(crate) mod saved;
 pub mod status;

@@ -1,10 +1,11 @@
 //! Resolves the paths and the API port of Kubernetes on a host from inventory variables.
 
 use super::super::directory::{PathError, checked};
+use crate::distribution::kubespray::defaults;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-/// The directories and the API server port of Kubernetes on one host.
+/// The directories and the API server port that the inventory declares for one host. The host's layout overrides them.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct KubePaths {
     /// The Kubernetes configuration directory, `kube_config_dir`.
@@ -30,17 +31,18 @@ pub enum KubePathError {
 
 impl Default for KubePaths {
     fn default() -> Self {
-        Self::below("/etc/kubernetes")
+        Self::below(defaults::CONFIG_DIR)
     }
 }
 
 impl KubePaths {
-    fn below(config_dir: &str) -> Self {
+    /// Returns the defaults for a configuration directory.
+    pub(crate) fn below(config_dir: &str) -> Self {
         Self {
             config_dir: config_dir.to_owned(),
             manifest_dir: format!("{config_dir}/manifests"),
             cert_dir: format!("{config_dir}/ssl"),
-            port: 6443,
+            port: defaults::API_PORT,
         }
     }
 

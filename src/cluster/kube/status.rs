@@ -1,7 +1,8 @@
 //! Defines the raw Kubernetes probe results of one host. `kube_view` draws the conclusions.
 
 use super::super::unit::Unit;
-use super::facts::NodeFacts;
+use super::facts::{NodeFacts, PodManifest};
+use super::layout::KubeLayout;
 use indexmap::IndexMap;
 use serde::{Deserialize, Serialize};
 
@@ -61,6 +62,10 @@ pub struct KubeHost {
     #[doc(hidden)]
     #[serde(default, skip_serializing_if = "NodeFacts::is_empty")]
     pub facts: Box<NodeFacts>,
+    /// Where Kubernetes is on the host.
+    #[doc(hidden)]
+    #[serde(default = "KubeLayout::usual", skip_serializing_if = "KubeLayout::is_usual")]
+    pub layout: Box<KubeLayout>,
 }
 
 /// The tolerance for comparing a process start time with a file time, in seconds. Both times are rounded.
@@ -109,6 +114,21 @@ pub struct Manifest {
     /// The unparsed value of the API server's `--etcd-servers-overrides` flag: `/events#URL;URL`.
     #[serde(default)]
     pub etcd_overrides: String,
+}
+
+impl Manifest {
+    /// Returns the name and summary of a file in the manifest directory; `None` if it is not named like a manifest.
+    pub(crate) fn of(pod: &PodManifest) -> Option<(String, Self)> {
+        // Some distributions append `-pod` to the name.
+        let stem = pod.stem()?.trim_end_matches("-pod");
+        let flag = |name: &str| pod.flags.get(name).cloned().unwrap_or_default();
+        let etcd_servers = flag("etcd-servers").split_terminator(',').map(str::to_owned).collect();
+        let name = if pod.flags.is_empty() { stem } else { &pod.name };
+        Some((
+            name.to_owned(),
+            Self { etcd_servers, etcd_overrides: flag("etcd-servers-overrides") },
+        ))
+    }
 }
 
 /// The log of a static pod's container.

@@ -148,8 +148,10 @@ impl<'a> KubeView<'a> {
                 apis.push((name, api));
             }
         }
-        // Prefer the answers of ready API servers.
-        apis.sort_by_key(|(_, api)| !api.failing.is_empty());
+        // Prefer the answers of ready API servers, and then hosts that can also change the cluster.
+        let only_reads =
+            |host: &str| status.hosts[host].kube().is_some_and(|it| !it.layout.has_administrator());
+        apis.sort_by_key(|(host, api)| (!api.failing.is_empty(), only_reads(host)));
         let nodes = apis.iter().find_map(|(_, api)| api.nodes.as_deref());
         let now =
             status.observed_at.parse::<jiff::Timestamp>().map_or(0, jiff::Timestamp::as_second);

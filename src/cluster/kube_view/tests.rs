@@ -68,6 +68,7 @@ pub(in crate::cluster) fn kube(name: &str, control_plane: bool) -> KubeHost {
     };
     let servers = (1..=3).map(|number| (format!("10.0.0.{number}:6443"), Ok(())));
     KubeHost {
+        layout: crate::cluster::layout::KubeLayout::usual(),
         node: Some(name.to_owned()),
         machine: "x86_64".to_owned(),
         rebuilding: false,

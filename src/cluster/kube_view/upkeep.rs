@@ -4,6 +4,7 @@ use super::KubeView;
 use crate::cluster::decision::WantedNode;
 use crate::cluster::kube::certificates::due;
 use crate::cluster::kube::status::KubeHost;
+use crate::cluster::warning::Warning;
 use crate::cluster::words::listed;
 use crate::units::RENEW_BEFORE_SECONDS;
 
@@ -11,7 +12,10 @@ use crate::units::RENEW_BEFORE_SECONDS;
 fn dropped_by_upgrade(kube: &KubeHost) -> Option<String> {
     let added = Some(&kube.facts.added_by_hand)
         .filter(|all| kube.facts.has_kubeadm_config && !all.is_empty())?;
-    Some(format!("the next `kubeadm upgrade` will drop {}", listed(added, "and")))
+    Some(format!(
+        "the next `kubeadm upgrade` will drop {}, unless it is given patches for that",
+        listed(added, "and")
+    ))
 }
 
 impl KubeView<'_> {
@@ -19,8 +23,13 @@ impl KubeView<'_> {
         self.status.hosts.get(&wanted.host)?.kube()
     }
 
+    /// Returns the nodes outside the inventory that are not ready.
+    pub(in crate::cluster) fn unready_unlisted(&self) -> Vec<String> {
+        self.unlisted().map(|it| it.node).filter(|node| !self.is_ready(node)).collect()
+    }
+
     /// Returns the advice for a healthy cluster, each with the hosts that `WHO` stands for.
-    pub(in crate::cluster) fn upkeep(&self) -> Vec<(&'static str, Vec<String>)> {
+    pub(in crate::cluster) fn upkeep(&self) -> Vec<(String, Vec<String>)> {
         let hosts = |test: &dyn Fn(&KubeHost) -> bool| -> Vec<String> {
             let nodes = self.wanted.nodes.iter().filter(|node| self.kube(node).is_some_and(test));
             nodes.map(|node| node.host.clone()).collect()
@@ -32,16 +41,32 @@ impl KubeView<'_> {
         });
         let steps = [
             (
+                Warning::DIFFERENCES,
                 "configure WHO like the other control planes, for example by running the installer again",
                 differ,
             ),
             (
+                Warning::UPGRADE,
                 "put what was added by hand on WHO into kubeadm's configuration: `kubectl -n kube-system edit configmap kubeadm-config`",
                 hosts(&|kube| dropped_by_upgrade(kube).is_some()),
             ),
-            ("renew the certificates on WHO: `rrecover play recover-certificates`", are_due),
+            (
+                Warning::CERTIFICATES,
+                "renew the certificates on WHO: `rrecover play recover-certificates`",
+                are_due,
+            ),
+            (
+                Warning::UNLISTED,
+                "add WHO to the inventory, or delete the node: `kubectl delete node NODES`",
+                self.unready_unlisted(),
+            ),
         ];
-        steps.into_iter().filter(|(_, hosts)| !hosts.is_empty()).collect()
+        let steps = steps.into_iter().filter(|(_, _, hosts)| !hosts.is_empty());
+        steps
+            .filter_map(|(warning, advice, hosts)| {
+                Some((warning.raise(&self.wanted.acknowledged, advice)?, hosts))
+            })
+            .collect()
     }
 
     /// Returns the warnings for a node that is ready.

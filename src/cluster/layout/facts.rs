@@ -1,6 +1,6 @@
 //! Defines the raw data that the layout probe reports about a host's units and files.
 
-use crate::cluster::kube::facts::PodManifest;
+use super::KubeLayout;
 use indexmap::IndexMap;
 
 /// The raw results of the layout probe on one host.
@@ -20,8 +20,8 @@ pub(crate) struct Facts {
     pub(crate) units: IndexMap<String, UnitFacts>,
     /// The files that were read, by path.
     pub(crate) files: IndexMap<String, File>,
-    /// The manifest of etcd's static pod.
-    pub(crate) pod: Option<PodManifest>,
+    /// The layout of Kubernetes, if etcd may be a static pod.
+    pub(crate) kubernetes: Option<Box<KubeLayout>>,
 }
 
 #[derive(Debug, Clone, Default)]

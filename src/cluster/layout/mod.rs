@@ -1,17 +1,21 @@
 //! Determines how etcd and Kubernetes are set up on one host.
 //!
 //! [`Layout::of`] combines the facts from `probe::layout` with the inventory. The host's values take precedence.
+//! The part for Kubernetes is in `cluster::kube::layout`.
 
 mod configuration;
 mod facts;
 
+pub(crate) use super::directory::parent;
+pub(crate) use super::kube::layout::{KubeLayout, Located, Origin, Sources};
 pub(crate) use configuration::Configuration;
 #[cfg(test)]
 pub(crate) use configuration::tests as testing;
 pub(crate) use facts::{Facts, File, UnitFacts};
 
-use super::directory::checked;
+use super::directory::usable;
 use super::kube::facts::PodManifest;
+use super::kube::paths::KubePaths;
 use super::paths::EtcdPaths;
 use indexmap::IndexMap;
 use serde::{Deserialize, Serialize};
@@ -55,9 +59,9 @@ pub struct Layout {
     pub settings: IndexMap<String, Setting>,
     /// One message for each value on which the inventory and the host disagree.
     pub disagreements: Vec<String>,
-    /// The path settings of etcd's static pod by variable name, translated from the container to the host.
-    #[serde(skip)]
-    pub(crate) pod_paths: IndexMap<String, String>,
+    /// Where Kubernetes is; `None` if it was not probed.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) kubernetes: Option<Box<KubeLayout>>,
 }
 
 /// One value of etcd's configuration.
@@ -92,8 +96,9 @@ impl Layout {
             ..Self::declared(declared)
         };
         if !configuration.is_member() {
-            layout.pod_paths = facts.pod.iter().flat_map(PodManifest::etcd_paths).collect();
-            let path = |key: &str| layout.pod_paths.get(key).cloned();
+            layout.kubernetes.clone_from(&facts.kubernetes);
+            let paths = layout.pod().map(PodManifest::etcd_paths).unwrap_or_default();
+            let path = |key: &str| paths.get(key).cloned();
             layout.take_data(path("ETCD_DATA_DIR"), path("ETCD_WAL_DIR"));
             return layout;
         }
@@ -115,6 +120,31 @@ impl Layout {
             layout.take_directories(configuration);
         }
         layout
+    }
+
+    /// The manifest of etcd's static pod, also if it was moved aside.
+    pub(crate) fn pod(&self) -> Option<&PodManifest> {
+        self.kubernetes.as_ref()?.etcd_pod.as_ref()
+    }
+
+    /// Returns the settings of etcd's static pod by variable name, with paths as they are on the host, without secrets.
+    pub(crate) fn pod_settings(&self) -> IndexMap<String, String> {
+        let Some(pod) = self.pod().and_then(|pod| Some(pod.spec.as_ref()?.summary())) else {
+            return IndexMap::new();
+        };
+        let all =
+            pod.etcd_settings().map(|(key, value)| (key, value.clone())).chain(pod.etcd_paths());
+        all.filter(|(key, value)| is_shown(key) && !value.is_empty()).collect()
+    }
+
+    /// Returns the path at which the kubelet runs etcd's manifest.
+    pub(crate) fn manifest(&self, declared: &EtcdPaths) -> String {
+        let Some(kube) = self.kubernetes.as_ref() else { return declared.manifest.clone() };
+        let in_place = self
+            .pod()
+            .map(|pod| pod.path.clone())
+            .filter(|path| parent(path) == kube.manifest_dir.value);
+        in_place.unwrap_or_else(|| format!("{}/etcd.yaml", kube.manifest_dir))
     }
 
     fn take_data(&mut self, data: Option<String>, wal: Option<String>) {
@@ -158,7 +188,11 @@ impl Layout {
     /// Fills in whatever the probe did not find with the inventory's paths.
     pub(crate) fn or_declared(mut self, declared: &EtcdPaths) -> Self {
         if self.unit.is_empty() {
-            self = Self { binaries: self.binaries, ..Self::declared(declared) };
+            self = Self {
+                binaries: self.binaries,
+                kubernetes: self.kubernetes,
+                ..Self::declared(declared)
+            };
         }
         for name in BINARIES {
             let usual = || format!("{}/{name}", declared.bin_dir);
@@ -189,11 +223,6 @@ impl Layout {
     }
 }
 
-/// Returns the path if files can safely be read and moved there.
-fn usable(path: Option<String>) -> Option<String> {
-    checked("", &path?).ok()
-}
-
 /// Returns the files that the probe still has to fetch for [`Layout::of`].
 pub(crate) fn files_needed(configuration: &Configuration) -> Vec<String> {
     let siblings = siblings(configuration).into_iter().map(|(_, path)| path);
@@ -218,11 +247,19 @@ fn settings(configuration: &Configuration) -> IndexMap<String, Setting> {
         let source = configuration.source(&key)?;
         Some((key, Setting { value, source }))
     };
-    let is_secret = |key: &str| key.contains("PASSWORD") || key.starts_with("ETCD_DISCOVERY");
-    let shown = keys.filter(|key| key.starts_with("ETCD_") && !is_secret(key));
-    shown.filter_map(setting).collect()
+    keys.filter(|key| is_shown(key)).filter_map(setting).collect()
 }
 
-pub(crate) fn parent(path: &str) -> &str {
-    path.rsplit_once('/').map_or("", |(directory, _)| directory)
+/// Whether a variable is a setting of etcd that cannot hold a password.
+fn is_shown(key: &str) -> bool {
+    key.starts_with("ETCD_") && !key.contains("PASSWORD") && !key.starts_with("ETCD_DISCOVERY")
+}
+
+impl From<&EtcdPaths> for KubeLayout {
+    /// Returns as much of the declared layout as etcd's static pod depends on.
+    fn from(etcd: &EtcdPaths) -> Self {
+        let [manifest_dir, cert_dir] =
+            [&etcd.manifest, &etcd.pod_cert_dir].map(|path| parent(path).to_owned());
+        Self::declared(&KubePaths { manifest_dir, cert_dir, ..KubePaths::default() }, &etcd.bin_dir)
+    }
 }

@@ -12,4 +12,4 @@ named=$(cat /etc/rancher/*/config.yaml /etc/rancher/*/config.yaml.d/* /etc/ranch
 	grep -v '^ *#' | grep -oE "[ =\"'[]/[^] \"',;]+" | cut -c 2- | grep -vE '^/(run|proc|dev|var/log)/|/s?bin/|[.]log$' || :)
 for one in $named; do [ ! -f "$one" ] || files="$files $one"; done
 binaries="$binaries k3s"
-PATH=$PATH:/opt/rke2/bin
+append_path /opt/rke2/bin

@@ -1,5 +1,6 @@
 //! Supports Kubespray and kubeadm, whose paths, groups and variables are the defaults for all distributions.
 
+pub(crate) mod defaults;
 pub(crate) mod groups;
 
 use super::{Conventions, Manager, Strategy};

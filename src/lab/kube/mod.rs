@@ -22,6 +22,7 @@ mod install;
 mod programs;
 mod release;
 mod runtime;
+pub(super) mod sites;
 mod stacked;
 
 pub(super) use addons::Addons;

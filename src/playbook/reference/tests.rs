@@ -24,7 +24,8 @@ const PROVIDED: [&str; 11] = [
 ];
 
 /// The files in which the program itself reads variables.
-const READERS: [&str; 7] = [
+const READERS: [&str; 8] = [
+    "src/cluster/warning.rs",
     "src/cluster/decision/repair.rs",
     "src/cluster/kube/paths.rs",
     "src/cluster/paths.rs",

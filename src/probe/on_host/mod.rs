@@ -5,9 +5,9 @@ mod tests;
 
 use crate::cluster::layout::{Layout, parent};
 use crate::cluster::paths::{Deployment, EtcdPaths};
+use crate::distribution::kubespray::defaults;
 use crate::distribution::shell;
 use crate::formats::env_file::EnvFile;
-use crate::transport::quote;
 
 /// The shell script that finds etcd's configuration, certificates, binaries and state on a host. It writes nothing.
 const ON_HOST: &str = include_str!("on_host.sh");
@@ -30,19 +30,30 @@ impl Layout {
         for (key, setting) in &self.settings {
             settings.set(key, &setting.value);
         }
-        let pod_paths = self.pod_paths.iter().map(|(key, path)| format!("{key}={path}\n"));
+        let kube = self.kubernetes.clone().unwrap_or_else(|| Box::new(declared.into()));
+        let of_pod = self.pod_settings();
         let pod_ca =
-            self.pod_paths.get("ETCD_TRUSTED_CA_FILE").filter(|ca| ca.ends_with("/ca.crt"));
+            self.pod().and_then(|pod| pod.etcd_paths().swap_remove("ETCD_TRUSTED_CA_FILE"));
+        let pod_cert_dir =
+            pod_ca.as_ref().and_then(|ca| ca.strip_suffix("/ca.crt")).map(str::to_owned);
         let etcd = self.binaries.get("etcd").filter(|_| self.has_member() && !self.in_container);
-        let variables = [
+        let inputs = [
             ("deployment", declared.deployment.map_or("", Deployment::name)),
             ("unit", &self.unit),
             ("env_file", &declared.env_file),
             ("cert_dir", &self.cert_dir),
-            ("manifest", &declared.manifest),
-            ("pod_cert_dir", pod_ca.map_or(&declared.pod_cert_dir, |ca| parent(ca))),
-            ("pod_paths", &pod_paths.collect::<Vec<_>>().concat()),
-            ("bin_dir", &declared.bin_dir),
+            ("manifest", &self.manifest(declared)),
+            (
+                "pod_cert_dir",
+                &pod_cert_dir.unwrap_or_else(|| format!("{}/etcd", kube.kube_cert_dir)),
+            ),
+            (
+                "pod_settings",
+                &of_pod.iter().flat_map(|(key, value)| [key, "=", value, "\n"]).collect::<String>(),
+            ),
+            ("pod_image", self.pod().map_or("", |pod| &pod.image)),
+            ("image_bin_dir", defaults::BIN_DIR),
+            ("usual_url", &format!("https://127.0.0.1:{}", defaults::ETCD_CLIENT_PORT)),
             ("host", host),
             ("instance", &declared.unit),
             ("client_cert_dir", &declared.cert_dir),
@@ -52,7 +63,6 @@ impl Layout {
             ("wal_dir", self.wal_dir.as_deref().unwrap_or_default()),
             ("etcd_bin_dir", etcd.map_or("", |path| parent(path))),
         ];
-        let variables = variables.map(|(name, value)| format!("{name}={}\n", quote(value)));
-        variables.concat() + &shell::etcd() + CA + ON_HOST
+        kube.script() + &super::variables(&inputs) + &shell::etcd() + CA + ON_HOST
     }
 }

@@ -5,8 +5,8 @@
 #                 are only in its image. `container`, whose settings Docker has. `embedded`, in a server that writes
 #                 etcd's configuration file. `server`, started by a server that passes it its settings. Empty: as found.
 #   unit env_file cert_dir host    for a systemd unit; `host` is the name that certificates are named after
-#   manifest pod_cert_dir pod_paths    for a static pod; `pod_paths` has its path settings as they are on the host
-#   bin_dir                        searched for binaries before PATH
+#   manifest pod_cert_dir pod_image pod_settings    for a static pod; the paths in its settings are those of the host
+#   image_bin_dir                  the directory of the binaries in images
 #   distributions                  a line `NAME MARK ENVIRONMENT-FILE UNIT DEPLOYMENT` for each distribution; the last
 #                                  two fields are set only if its server runs etcd itself
 #   configured configured_by       of a member that systemd runs: its settings as an environment file, and their files
@@ -14,25 +14,28 @@
 #   client_cert_dir                the inventory's cert_dir, which is searched first for a client certificate
 #   instance                       the unit as the inventory has it, which marks are named after
 # and the function adapt_etcd, which runs the `etcd.sh` of each distribution.
-: inputs "${bin_dir-} ${cert_dir-} ${client_cert_dir-} ${configured-} ${deployment-} ${distributions-}"
-: inputs "${etcd_bin_dir-} ${host-} ${manifest-} ${pod_cert_dir-} ${pod_paths-}"
+: inputs "${bin_dir-} ${cert_dir-} ${client_cert_dir-} ${configured-} ${deployment-} ${distributions-} ${etcd_bin_dir-}"
+: inputs "${host-} ${image_bin_dir-} ${manifest-} ${pod_cert_dir-} ${pod_image-} ${pod_log_dir-} ${pod_settings-}"
+: inputs "${runtime_root-}"
 : outputs "${ca_key-} ${client_ca-} ${client_certificate-} ${client_key-} ${has_operator-} ${instance-}"
 : outputs "${server_etcd_unit-} ${server_files-}"
 
-PATH=${etcd_bin_dir:+$etcd_bin_dir:}$bin_dir:$PATH:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin:/opt/bin
-export PATH ETCDCTL_API=3
+prepend_path "${etcd_bin_dir:+$etcd_bin_dir:}$bin_dir"
+export ETCDCTL_API=3
 
 # Moving the manifest here stops the pod: the kubelet runs every manifest in its own directory.
 stopped_manifest=/var/lib/rrecover/stopped/etcd.yaml
 # Binaries copied from the image, for use while the pod is not running.
 kept_programs=/var/lib/rrecover/etcd
 # Where containerd, CRI-O and Docker unpack the binaries of images.
-unpacked='/var/lib/containerd/io.containerd.snapshotter.v1.*/snapshots/*/fs/usr/local/bin
-/var/lib/docker/containerd/daemon/io.containerd.snapshotter.v1.*/snapshots/*/fs/usr/local/bin
-/var/lib/containers/storage/overlay/*/diff/usr/local/bin /var/lib/docker/overlay2/*/diff/usr/local/bin'
+unpacked=
+for root in ${runtime_root:+"$runtime_root" "$runtime_root/containerd/daemon"} /var/lib/containerd /var/lib/docker \
+	/var/lib/docker/containerd/daemon /var/lib/containers/storage; do
+	unpacked="$unpacked $root/io.containerd.snapshotter.v1.*/snapshots/*/fs$image_bin_dir $root/overlay*/*/diff$image_bin_dir"
+done
 
 # Last in PATH: binaries that a run copied here because the host had none.
-PATH=$PATH:$kept_programs
+append_path "$kept_programs"
 
 # Prints the manifest's path: its normal place, or where rrecover or an operator moved it.
 find_manifest() {
@@ -83,7 +86,7 @@ elif [ ! -e "$ca_certificate" ] && [ -e "$cert_dir/ca.crt" ]; then
 fi
 
 # Defaults that a distribution may override, like the variables above.
-kubelet_unit=kubelet pod_logs='/var/log/pods/kube-system_etcd-*/etcd/*.log'
+kubelet_unit=kubelet pod_logs="$pod_log_dir/kube-system_etcd-*/etcd/*.log"
 # For a server that runs etcd: the files that configure etcd, and etcd's own unit if it has one.
 server_files='' server_etcd_unit=''
 has_operator=''
@@ -95,7 +98,8 @@ adapt_etcd
 # Prints etcd's configuration as an environment file: `--data-dir` becomes ETCD_DATA_DIR.
 settings() {
 	case $deployment in
-	kubeadm) found=$(find_manifest) && pod_settings "$found" ;;
+	# If the manifest could not be parsed, its intact flags count.
+	kubeadm) found=$(find_manifest) && if [ -n "$pod_settings" ]; then printf %s "$pod_settings"; else arguments <"$found"; fi ;;
 	container) printf '%s\n' "$container_settings" ;;
 	embedded) configuration <"$env_file" ;;
 	server) server_settings ;;
@@ -119,15 +123,6 @@ arguments() {
 		gsub(/-/, "_", name)
 		print "ETCD_" name substr($0, at)
 	}'
-}
-
-# Converts a manifest's environment and flags to ETCD_* variables. A later line overrides an earlier one.
-pod_settings() {
-	awk '$2 == "name:" && $3 ~ /^ETCD_/ { name = $3; next }
-		name && sub(/^ *value: */, "") { print name "=" $0 }
-		{ name = "" }' "$1"
-	arguments <"$1"
-	printf %s "${pod_paths-}"
 }
 
 # Converts etcd's YAML configuration to ETCD_* variables. Keys under `peer-transport-security` get ETCD_PEER_*.
@@ -216,7 +211,7 @@ pod_process() {
 	for one in $(etcd_processes); do
 		grep -qs '^NSpid:[[:space:]]*[0-9]*[[:space:]]1$' "/proc/$one/status" || continue
 		if cat "/proc/$one/cmdline" "/proc/$one/environ" 2>/dev/null | tr '\0' '\n' |
-			grep -qxF -e "--advertise-client-urls=$serves" -e "ETCD_ADVERTISE_CLIENT_URLS=$serves"; then
+			grep -qxF -e "${serves:-?}" -e "--advertise-client-urls=$serves" -e "ETCD_ADVERTISE_CLIENT_URLS=$serves"; then
 			echo "$one"
 			return
 		fi
@@ -292,7 +287,7 @@ etcd_log() {
 # runtime's unpacked image.
 pod_programs() {
 	process=$(pod_process)
-	for found in /usr/local/bin /usr/bin; do
+	for found in "$image_bin_dir" /usr/bin; do
 		if [ -n "$process" ] && [ -x "/proc/$process/root$found/etcd" ]; then
 			echo "/proc/$process/root$found"
 			return
@@ -313,7 +308,7 @@ pod_programs() {
 
 # The container's binaries come first in PATH: those on the host may be of another version.
 if [ -n "$pod" ]; then
-	image=$(find_manifest) && image=$(sed -n 's/^ *image: *//p' "$image" | head -n 1)
+	image=${pod_image:-$(grep -shom 1 'image: .*' "$(find_manifest)" | cut -d ' ' -f 2)}
 elif [ "$deployment" = container ]; then
 	image=$(docker inspect --format '{{.Config.Image}}' etcd 2>/dev/null)
 else
@@ -321,7 +316,7 @@ else
 fi
 if [ -n "$pod$image" ]; then
 	programs=$(pod_programs)
-	PATH=${programs:+$programs:}$kept_programs:$PATH
+	prepend_path "${programs:+$programs:}$kept_programs"
 	# The kubelet manages a pod's image, so `image` is cleared for pods that are not kubeadm's.
 	[ -z "$pod" ] || [ "$deployment" = kubeadm ] || image=
 fi
@@ -329,7 +324,7 @@ fi
 # Appended to PATH, because the container has many other binaries that must not shadow the host's.
 if [ "$deployment" = process ]; then
 	process=$(etcd_process)
-	found=$(readlink "/proc/$process/exe" 2>/dev/null) && PATH=$PATH:/proc/$process/root${found%/*}
+	found=$(readlink "/proc/$process/exe" 2>/dev/null) && append_path "/proc/$process/root${found%/*}"
 fi
 
 # Whether etcd serves the v2 API, as it did by default before 3.4.

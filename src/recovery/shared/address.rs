@@ -1,8 +1,7 @@
 //! Parses the URL of the shared state: `etcd[s]://HOST[:PORT][,HOST[:PORT]…][/NAME]`.
 
+use crate::distribution::kubespray::defaults::ETCD_CLIENT_PORT;
 use tonic::codegen::http::uri::Authority;
-
-const CLIENT_PORT: u16 = 2379;
 
 /// The endpoints of an etcd cluster, and a key prefix in it.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -43,7 +42,7 @@ impl Address {
 fn member(text: &str) -> Option<String> {
     let authority: Authority = text.parse().ok()?;
     let host = Some(authority.host()).filter(|host| !host.is_empty())?;
-    let port = if host == text { CLIENT_PORT } else { authority.port_u16()? };
+    let port = if host == text { ETCD_CLIENT_PORT } else { authority.port_u16()? };
     Some(format!("{host}:{port}"))
 }
 

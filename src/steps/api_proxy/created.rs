@@ -1,14 +1,12 @@
 //! Creates an API proxy on a worker when no other worker has one to copy.
 
 use super::super::host_script::{HostScript, given};
-use super::super::kubeadm::host::Host;
 use super::upstreams::{Proxy, Server};
 use super::{Args, Context, ModuleError, Outcome, Pod, whole_number};
 use crate::clients::RELABEL;
-use crate::clients::kube_paths::{kubernetes_paths, manifest_dir};
-use crate::clients::kubectl::api_port;
+use crate::clients::kube_layout::kube_layout;
 use crate::clients::templates::{API_PROXY, HAPROXY, HostFile, NGINX};
-use crate::cluster::url::host_of;
+use crate::cluster::url::is_local;
 use crate::transport::{Input, quote};
 use serde_json::{Map, Value, json};
 
@@ -25,12 +23,13 @@ struct Created {
 }
 
 impl Created {
-    fn read(context: &Context, args: &Args, proxy: Proxy) -> Result<Self, ModuleError> {
-        let manifests = manifest_dir(context, args)?;
+    async fn read(context: &Context, args: &Args, proxy: Proxy) -> Result<Self, ModuleError> {
+        let layout = kube_layout(context, args).await?;
+        let manifests = &layout.manifest_dir;
         Ok(Self {
             proxy,
             image: args.required_text("image")?,
-            port: api_port(context, args, "port")?,
+            port: layout.port().into(),
             healthcheck_port: whole_number(args, "healthcheck_port")?.unwrap_or(8081),
             manifest: format!("{manifests}/{}.yml", proxy.pod()),
         })
@@ -76,16 +75,13 @@ impl Created {
 /// Returns the port on which the kubelet of the control plane `like` reaches its local API server. Returns `None` if
 /// workers need no proxy: that kubelet connects to another host, or to its own address while `declared` is false.
 async fn asked_at(context: &Context, args: &Args, like: &str) -> Result<Option<u64>, ModuleError> {
-    let paths = kubernetes_paths(context, args)?;
-    let host = Host::look(&paths, &context.on(like).await?).await?;
+    let host = kube_layout(&context.on(like).await?, args).await?;
     if host.asks_own_address() && args.boolean("declared", false)? {
-        return Ok(Some(api_port(context, args, "port")?));
+        return Ok(Some(host.port().into()));
     }
-    let url = host.value("kubelet").trim_matches('"');
-    let server = host_of(url);
-    let local = server == "localhost" || server.starts_with("127.") || server == "::1";
+    let url = &host.api_endpoint;
     let port = url.trim_end_matches('/').rsplit_once(':').and_then(|(_, port)| port.parse().ok());
-    Ok(local.then(|| port.unwrap_or(443)))
+    Ok(is_local(url).then(|| port.unwrap_or(443)))
 }
 
 /// Creates a proxy on a host that has none, if the argument `type` requests one.
@@ -114,7 +110,7 @@ async fn create(
     proxy: Proxy,
     servers: &[Server],
 ) -> Result<Outcome, ModuleError> {
-    let created = Created::read(context, args, proxy)?;
+    let created = Created::read(context, args, proxy).await?;
     let like = args.required_text("like")?;
     let Some(asked) = asked_at(context, args, &like).await? else {
         let message = format!(
@@ -174,8 +170,8 @@ mod tests {
     use super::*;
     use crate::clients::etcdctl::testing::context;
 
-    #[test]
-    fn what_is_written_can_be_changed_later_like_any_other() {
+    #[tokio::test]
+    async fn what_is_written_can_be_changed_later_like_any_other() {
         let directory = tempfile::tempdir().unwrap();
         let context = context("node1", directory.path());
         let server = |number: u8| Server {
@@ -185,7 +181,7 @@ mod tests {
         for proxy in [Proxy::Nginx, Proxy::HaProxy] {
             let args = json!({"image": "registry/proxy:1", "healthcheck_port": 8082});
             let args = Args(args.as_object().unwrap().clone());
-            let created = Created::read(&context, &args, proxy).unwrap();
+            let created = Created::read(&context, &args, proxy).await.unwrap();
             let (settings, manifest) =
                 created.texts(&context, &[server(1), server(2)], 6443).unwrap();
             let same = with_servers(proxy, &settings, &[server(1), server(2)]).unwrap();

@@ -14,7 +14,7 @@ use super::static_pod::CONTAINER;
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter};
 use crate::clients::RELABEL;
 use crate::clients::etcdctl;
-use crate::clients::kube_paths::manifest_dir;
+use crate::clients::kube_layout::kube_layout;
 use crate::transport::{Input, quote};
 use async_trait::async_trait;
 use serde_json::Value;
@@ -141,7 +141,8 @@ impl Pod {
         args: &Args,
         config: &str,
     ) -> Result<(), ModuleError> {
-        let manifest = format!("{}/{}", manifest_dir(context, args)?, self.proxy.pod());
+        let manifest =
+            format!("{}/{}", kube_layout(context, args).await?.manifest_dir, self.proxy.pod());
         let script = self.script().set("CONFIG", config).set("MANIFEST", &manifest);
         let script = script.then(RELABEL).then(include_str!("checksum.sh"));
         script.run(context, "updating the API proxy's manifest", "sed").await.map(drop)
@@ -168,16 +169,15 @@ struct Found {
 
 /// Finds the host's proxy: a static pod, or else an haproxy service that acts as a load balancer.
 async fn look(context: &Context, args: &Args) -> Result<Option<Found>, ModuleError> {
-    let manifests = manifest_dir(context, args)?;
+    let layout = kube_layout(context, args).await?;
     let config = given(args, "config")?;
     for (proxy, service) in [(Proxy::Nginx, false), (Proxy::HaProxy, false), (Proxy::HaProxy, true)]
     {
         let path = config.clone().unwrap_or_else(|| proxy.config().to_owned());
-        let manifest = quote(&format!("{manifests}/{}", proxy.pod()));
-        let is_there = if service {
-            "systemctl is-active --quiet haproxy 2>/dev/null".to_owned()
-        } else {
-            format!("[ -f {manifest}.yml ] || [ -f {manifest}.yaml ]")
+        let is_there = match service {
+            true => "systemctl is-active --quiet haproxy 2>/dev/null",
+            false if layout.pods.iter().any(|pod| pod.stem() == Some(proxy.pod())) => "true",
+            false => continue,
         };
         let script = format!("if {is_there}; then echo there; cat {}; fi", quote(&path));
         let output = context.must("reading the API proxy's configuration", script).await?;

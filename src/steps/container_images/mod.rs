@@ -13,8 +13,8 @@ mod tests;
 use super::host_script::{HostScript, given};
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter};
 use crate::clients::IMAGES;
-use crate::clients::etcdctl::{self, bin_dir};
-use crate::clients::kube_paths::manifest_dir;
+use crate::clients::etcdctl;
+use crate::clients::kube_layout::kube_script;
 use crate::clients::kubectl::{self, Kubectl, node_name};
 use crate::transport::Input;
 use archive::Archive;
@@ -104,10 +104,7 @@ struct Runtime {
 
 impl Runtime {
     async fn of(context: &Context, args: &Args, client: &str) -> Result<Self, ModuleError> {
-        let manifests = manifest_dir(context, args)?;
-        let script = HostScript::default()
-            .set("bin_dir", &bin_dir(context, args)?)
-            .set("manifest_dir", &manifests);
+        let script = kube_script(context, args).await?;
         let look = script.clone().set("client", client).then(IMAGES).then("look");
         let output = look.run(context, "inspecting images", "images list").await?;
         let text = output.stdout_text();
@@ -159,7 +156,7 @@ async fn wanted(
         None => context.clone(),
     };
     let node = node_name("node", &args.required_text("node")?)?;
-    let pods = Kubectl::new(&api, args)?.pods(&node).await?;
+    let pods = Kubectl::new(&api, args).await?.pods(&node).await?;
     let pods = pods.map_err(|answer| answer.error(&format!("cannot list the pods on `{node}`")))?;
     let stays = pods.into_iter().filter(|pod| !pod.moves());
     let images: Vec<String> =

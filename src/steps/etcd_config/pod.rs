@@ -5,7 +5,7 @@
 use super::{Change, Kept, NEVER, missing, outcome, write};
 use crate::cluster::layout::File;
 use crate::steps::host_script::{HostScript, absolute};
-use crate::steps::static_pod::{get_argument, set_arguments};
+use crate::steps::static_pod::set_arguments;
 use crate::steps::{Args, Context, ModuleError, Outcome};
 use std::collections::BTreeSet;
 
@@ -52,7 +52,10 @@ impl Manifest {
         }
         // The order of the members means nothing to etcd.
         let members = |list: &str| list.split(',').map(str::to_owned).collect::<BTreeSet<_>>();
-        let listed = get_argument(&file.text, "initial-cluster").map(|list| members(&list));
+        let listed = crate::probe::manifest(path, &file.text)
+            .flags
+            .get("initial-cluster")
+            .map(|list| members(list));
         let desired = settings
             .iter()
             .filter(|(key, value)| key != "ETCD_INITIAL_CLUSTER" || listed != Some(members(value)))

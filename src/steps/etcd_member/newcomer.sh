@@ -1,11 +1,11 @@
 # shellcheck shell=sh
 # Prints the progress of a joining member on its host: whether it runs, the size of its data, and its recent log.
 # Read-only. Requires on_host.sh.
-: inputs "${pod-} ${unit-}"
+: inputs "${configured_data-} ${pod-} ${unit-}"
 
 service_state | sed -n 's/^ActiveState=/state /p'
 data=$(setting ETCD_DATA_DIR)
-printf 'kilobytes %s\n' "$(du -sk "${data:-/var/lib/etcd}" 2>/dev/null | cut -f 1)"
+printf 'kilobytes %s\n' "$(du -sk "${data:-$configured_data}" 2>/dev/null | cut -f 1)"
 if [ -n "$pod" ]; then
 	last=$(pod_log)
 	[ -z "$last" ] || tail -n 50 "$last" | sed 's/^[^ ]* std[a-z]* [A-Z] //'

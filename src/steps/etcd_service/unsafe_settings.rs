@@ -2,6 +2,7 @@
 
 use crate::cluster::layout::File;
 use crate::cluster::unsafe_settings::{FORCE, Source, without_force, without_new};
+use crate::distribution::kubespray::defaults;
 use crate::probe::CANDIDATES;
 use crate::steps::etcd_config::{Kept, write};
 use crate::steps::host_script::{HostScript, path_or};
@@ -51,7 +52,7 @@ async fn find(
     args: &Args,
     on_host: &HostScript,
 ) -> Result<Vec<Source>, ModuleError> {
-    let data_dir = path_or(context, args, "data_dir", "etcd_data_dir", "/var/lib/etcd")?;
+    let data_dir = path_or(context, args, "data_dir", "etcd_data_dir", defaults::ETCD_DATA_DIR)?;
     let output = on_host
         .clone()
         .set("data_dir", &data_dir)

@@ -24,6 +24,7 @@ use super::{Args, Context, Module, ModuleError, Outcome, Parameter};
 use crate::clients::data_dir::{self, is_in_place};
 use crate::clients::etcdctl::{self, Etcdctl, LISTENER};
 use crate::clients::file_error;
+use crate::distribution::kubespray::defaults;
 use crate::formats::log;
 use crate::transport::files::{self, Place, SHA256};
 use crate::transport::{Input, Output, quote};
@@ -140,7 +141,8 @@ impl<'a> Task<'a> {
     /// Takes the snapshot on the host; in check mode, only finds out how it would be taken.
     async fn take_there(&self) -> Result<Taken, ModuleError> {
         let context = self.context;
-        let data_dir = path_or(context, self.args, "data_dir", "etcd_data_dir", "/var/lib/etcd")?;
+        let data_dir =
+            path_or(context, self.args, "data_dir", "etcd_data_dir", defaults::ETCD_DATA_DIR)?;
         let script = Etcdctl::new(context, self.args)
             .await?
             .script("")

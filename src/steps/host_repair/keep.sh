@@ -3,8 +3,6 @@
 : inputs "${directory-}"
 
 set -eu
-LC_ALL=C
-PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin:$PATH
 (umask 077 && mkdir -p "$directory")
 
 exists() { [ -e "$1" ] || [ -L "$1" ]; }

@@ -151,7 +151,11 @@ impl Task<'_> {
     fn script(self) -> Result<HostScript, ModuleError> {
         let script =
             HostScript::default().set("directory", &run_directory(self.context, self.args)?);
-        Ok(script.then(RELABEL).then(SYNC_DISKS).then(include_str!("keep.sh")))
+        Ok(script
+            .then(crate::probe::PREAMBLE)
+            .then(RELABEL)
+            .then(SYNC_DISKS)
+            .then(include_str!("keep.sh")))
     }
 
     /// Saves a file before it is changed.
@@ -176,7 +180,8 @@ async fn ignore_webhook(
     webhook: &str,
 ) -> Result<Outcome, ModuleError> {
     let patch = json!({"webhooks": [{"name": webhook, "failurePolicy": "Ignore"}]}).to_string();
-    let output = Kubectl::new(task.context, task.args)?
+    let output = Kubectl::new(task.context, task.args)
+        .await?
         .call(&["patch", "--patch", &patch, "--", object], Input::Empty)
         .await?;
     if !output.success() {

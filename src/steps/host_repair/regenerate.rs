@@ -1,12 +1,11 @@
 //! Has kubeadm create a lost file again, from the cluster's configuration and what is known about the host.
 
 use super::super::ModuleError;
-use super::super::kubeadm::host::Host;
 use super::super::kubeadm::stored::{Stored, for_init};
 use super::super::peer_copy::{Seen, read};
 use super::Task;
 use super::restore::install;
-use crate::clients::kube_paths::kubernetes_paths;
+use crate::clients::kube_layout::kube_layout;
 use crate::cluster::decision::Regeneration;
 use crate::cluster::kube::adapt::other_half;
 use crate::cluster::layout::parent;
@@ -25,26 +24,26 @@ pub(super) async fn regenerate(
         args,
         database: how.database.as_deref(),
     };
-    let paths = kubernetes_paths(context, args)?;
+    let host = kube_layout(context, args).await?;
     if how.phase == Regeneration::KUBELET_CONFIG {
         let shared = stored.config_map("kubelet-config", "kubelet").await?;
         let instance = read(context, &format!("{}/instance-config.yaml", parent(path)))
             .await
             .unwrap_or_default();
-        let host = Host::look(&paths, context).await?;
+
         let resolved = "systemctl is-active --quiet systemd-resolved".to_owned();
         let has_resolved = context.must("checking systemd-resolved", resolved).await.is_ok();
-        let text = for_node(&shared, &instance, host.value("runtime"), has_resolved)?;
+        let text = for_node(&shared, &instance, &host.cri_endpoint, has_resolved)?;
         return install(task, path, text, &Seen::of_root("0644")).await;
     }
     let cluster =
         for_host(&stored.config_map("kubeadm-config", "ClusterConfiguration").await?, how)?;
-    let configuration = for_init(context, &paths, &cluster, (&how.node, &how.api_server)).await?;
+    let configuration = for_init(&host, &cluster, (&how.node, &how.api_server));
     let companion =
         other_half(path).filter(|_| how.phase.starts_with("certs ")).unwrap_or_default();
     let script = task
         .script()?
-        .then(paths.text())
+        .then(&host.script())
         .set("phase", &how.phase)
         .set("target", path)
         .set("companion", &companion)

@@ -3,11 +3,8 @@
 #   phase      the words after `kubeadm init phase`
 #   target     the file; for a certificate, `companion` is its key or the reverse
 #   server     the URL that a kubeconfig had; empty if it is unknown
-: inputs "${bin_dir-} ${companion-} ${config_dir-} ${directory-} ${phase-} ${server-} ${target-}"
+: inputs "${companion-} ${config_dir-} ${directory-} ${kubelet_cert_dir-} ${phase-} ${server-} ${target-}"
 
-PATH=$bin_dir:$PATH
-# kubeadm would copy these into a manifest.
-unset http_proxy https_proxy all_proxy no_proxy HTTP_PROXY HTTPS_PROXY ALL_PROXY NO_PROXY
 work=$(mktemp -d "$directory/kubeadm.XXXXXX")
 trap 'rm -rf "$work"' EXIT
 cat >"$work/config.yaml"
@@ -32,7 +29,7 @@ fi
 # kubeadm embeds the kubelet's first certificate, where it would never be rotated.
 if [ "$phase" = 'kubeconfig kubelet' ]; then
 	umask 077
-	current=/var/lib/kubelet/pki/kubelet-client-current.pem
+	current=$kubelet_cert_dir/kubelet-client-current.pem
 	new=${current%current.pem}$(date -u +%Y-%m-%d-%H-%M-%S).pem
 	keep "$current" "$new"
 	mkdir -p "${current%/*}"

@@ -5,8 +5,9 @@ use super::super::static_pod::set_arguments;
 use super::super::{Context, ModuleError, Outcome, diff};
 use super::Task;
 use super::regenerate::regenerate;
+use crate::clients::kube_layout::kube_layout;
 use crate::cluster::decision::Source;
-use crate::cluster::kube::adapt::{adapted, is_binary, is_pem, other_half};
+use crate::cluster::kube::adapt::{adapted, is_pem, other_half};
 use crate::cluster::kube::last_ran::PodSpec;
 use crate::cluster::kube::last_ran::secrets::{masked_text, without_digests};
 use indexmap::IndexMap;
@@ -40,7 +41,11 @@ pub(super) async fn restore(
 
 /// Returns how the copy differs from the file. Empty for keys, kubeconfigs and binaries, and for what kubeadm creates.
 async fn diff(task: Task<'_>, path: &str, source: &Source) -> Result<String, ModuleError> {
-    if is_pem(path) || is_binary(path) {
+    let layout = kube_layout(task.context, task.args).await?;
+    if is_pem(path)
+        || path.contains("bin/")
+        || [&*layout.kubelet_binary, &layout.runtime_binary].contains(&path)
+    {
         return Ok(String::new());
     }
     let after = match source {

@@ -53,7 +53,7 @@ impl Module for KubeAddresses {
 
     async fn run(&self, context: &Context, args: &Args) -> Result<Outcome, ModuleError> {
         let (kubectl, (mut elsewhere, mut in_system)) =
-            (Kubectl::new(context, args)?, wanted(args)?);
+            (Kubectl::new(context, args).await?, wanted(args)?);
         let (mut changed, mut immutable, mut left) = (Vec::new(), Vec::new(), Vec::new());
         for (api, resource, kind) in KINDS {
             let mut next = Some(String::new());

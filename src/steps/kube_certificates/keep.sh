@@ -1,6 +1,6 @@
 # shellcheck shell=sh
 # Backs up the certificates and kubeconfigs with their full paths, once per run, before the first change.
-: inputs "${certs-} ${config-} ${directory-} ${kubelet-}"
+: inputs "${certs-} ${config-} ${directory-} ${kubelet_cert_dir-}"
 
 set -eu
 umask 077
@@ -11,7 +11,7 @@ if [ ! -d "$kept" ]; then
 	mkdir -p "$kept.new"
 	chmod 0700 "${directory%/*}" "$directory"
 	cd /
-	for one in "$(readlink -f "$certs")" "$config"/*.conf "$kubelet/pki" /root/.kube/config; do
+	for one in "$(readlink -f "$certs")" "$config"/*.conf "$kubelet_cert_dir" /root/.kube/config; do
 		[ ! -e "$one" ] || cp -a --parents "$one" "$kept.new"
 	done
 	mv "$kept.new" "$kept"

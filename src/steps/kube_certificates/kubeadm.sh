@@ -1,9 +1,6 @@
 # shellcheck shell=sh
 # Renews the certificates that kubeadm issued to this control plane. Runs after keep.sh.
-: inputs "${bin_dir-} ${certs-} ${config-}"
-
-PATH=$bin_dir:$PATH
-unset http_proxy https_proxy all_proxy HTTP_PROXY HTTPS_PROXY ALL_PROXY
+: inputs "${certs-} ${config-}"
 
 # Up to 1.19, the command was `kubeadm alpha certs`.
 case $(kubeadm version -o short) in

@@ -9,15 +9,17 @@
 mod tests;
 
 use super::args::whole_number;
-use super::host_script::{HostScript, absolute, given, path_or, run_directory, text_or};
+use super::host_script::{HostScript, absolute, given, run_directory};
 use super::kube_csr::Request;
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter, SYNC_DISKS};
 use crate::clients::RELABEL;
-use crate::clients::etcdctl::{self, bin_dir, cert_dir};
+use crate::clients::etcdctl::{self, cert_dir};
+use crate::clients::kube_layout::kube_layout;
 use crate::clients::kubectl::node_name;
 use crate::clients::signer::Signer;
 use crate::cluster::kube::certificates::{Issuer, day, due};
 use crate::cluster::kube::status::Certificate;
+use crate::cluster::layout::KubeLayout;
 use crate::probe::{CERTIFICATES, read_certificates};
 use crate::transport::Input;
 use crate::units::RENEW_BEFORE_DAYS;
@@ -73,7 +75,7 @@ impl Module for KubeCertificates {
         let mut host = Host {
             context,
             args,
-            script: places(context, args)?,
+            script: places(context, args).await?,
             seconds: i64::try_from(days).unwrap_or(i64::MAX).saturating_mul(86_400),
         };
         if given(args, "state")?.as_deref() == Some("renewed") {
@@ -89,24 +91,16 @@ impl Module for KubeCertificates {
     }
 }
 
-fn directories(context: &Context, args: &Args) -> Result<(String, String), ModuleError> {
-    let config = path_or(context, args, "kube_config_dir", "kube_config_dir", "/etc/kubernetes")?;
-    let certs = path_or(context, args, "kube_cert_dir", "kube_cert_dir", &format!("{config}/ssl"))?;
-    Ok((config, certs))
-}
-
 /// Returns a script that sets the path variables for this step's scripts.
-fn places(context: &Context, args: &Args) -> Result<HostScript, ModuleError> {
-    let (config, certs) = directories(context, args)?;
-    Ok(HostScript::default()
-        .set("config", &config)
-        .set("certs", &certs)
-        .set(
-            "kubelet",
-            &absolute("kubelet_dir", &text_or(args, "kubelet_dir", "/var/lib/kubelet")?)?,
-        )
-        .set("etcd_certs", &cert_dir(context, args)?)
-        .set("bin_dir", &bin_dir(context, args)?))
+async fn places(context: &Context, args: &Args) -> Result<HostScript, ModuleError> {
+    let mut layout = kube_layout(context, args).await?;
+    if let Some(directory) = given(args, "kubelet_dir")? {
+        layout.kubelet_cert_dir.value = absolute("kubelet_dir", &directory)? + "/pki";
+    }
+    Ok(layout
+        .host_script()
+        .then("config=$config_dir certs=$kube_cert_dir")
+        .set("etcd_certs", &cert_dir(context, args)?))
 }
 
 struct Host<'a> {
@@ -181,7 +175,8 @@ impl Host<'_> {
             let reason = format!("`{host}` requested a certificate that is not for node `{node}`");
             return Err(ModuleError::Failed(reason));
         }
-        let (config, certs) = directories(self.context, self.args)?;
+        let layout = kube_layout(&signer, self.args).await?;
+        let KubeLayout { config_dir: config, kube_cert_dir: certs, .. } = &*layout;
         let cas = [format!("{certs}/ca.crt"), format!("{config}/pki/ca.crt")];
         let certificate =
             Signer::new(&signer, &cas).sign(&request, KUBELET_EXTENSIONS, KUBELET_DAYS).await?;

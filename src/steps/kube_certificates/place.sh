@@ -1,12 +1,12 @@
 # shellcheck shell=sh
 # Installs the certificate from standard input, with its key, in the kubelet's layout: one file behind a symlink.
-: inputs "${config-} ${directory-} ${kubelet-}"
+: inputs "${config-} ${directory-} ${kubelet_cert_dir-} ${kubelet_kubeconfig-}"
 
 set -eu
 umask 077
 # Skip the system CAs: loading them takes six times as long as the rest of each `openssl x509` call.
 export SSL_CERT_FILE=/dev/null
-pki=$kubelet/pki
+pki=$kubelet_cert_dir
 current=$pki/kubelet-client-current.pem
 key=$directory/kubelet-key.pem
 new=$pki/kubelet-client-$(date -u +%Y-%m-%d-%H-%M-%S).pem
@@ -19,7 +19,7 @@ ln -s "$new" "$current.new"
 mv -T "$current.new" "$current"
 
 # Older kubeadm versions embedded the first certificate in kubelet.conf, where it is never rotated.
-conf=$config/kubelet.conf
+conf=$kubelet_kubeconfig
 if grep -q '^ *client-certificate-data: ' "$conf"; then
 	sed -e "s#^\( *client-certificate\)-data: .*#\1: $current#" \
 		-e "s#^\( *client-key\)-data: .*#\1: $current#" "$conf" >"$conf.new"

@@ -135,7 +135,7 @@ async fn what_a_host_asks_for_is_checked_before_it_is_signed() {
     let found = format!("== certificates\n|file {path}\n{ended}== end\n");
     let make = "openssl req -newkey rsa:2048 -nodes -keyout /dev/null -subj \"$1\" 2>/dev/null";
     let request = sh(make, &["/O=system:masters/CN=system:node:worker1"]);
-    let host = FakeConnection::new("worker1")
+    let host = crate::testing::fake_host("worker1")
         .on("openssl ecparam", FakeConnection::says(request))
         .on("certificates; echo", FakeConnection::says(found));
     let context = Context { connection: Arc::new(host), ..bench.context() };

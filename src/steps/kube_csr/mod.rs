@@ -57,7 +57,7 @@ impl Module for KubeCsr {
 
     async fn run(&self, context: &Context, args: &Args) -> Result<Outcome, ModuleError> {
         let wanted = WantedApproval::read(args)?;
-        let kubectl = Kubectl::new(context, args)?;
+        let kubectl = Kubectl::new(context, args).await?;
         let mut task = Task { kubectl, wanted, approved: Vec::new(), check: context.check };
         task.approve().await
     }

@@ -1,11 +1,8 @@
 # shellcheck shell=sh
 # Compares this host with the reference node's list of files, users and sysctls, read from standard input. The module
-# sets bin_dir, and defines the functions sha256 and configured_sysctls. A file that is marked `missing` on the joining
+# defines the functions sha256 and configured_sysctls. A file that is marked `missing` on the joining
 # host is not hashed.
-: inputs "${bin_dir-}"
 
-PATH=$bin_dir:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
-export PATH LC_ALL=C
 tab='	'
 configured=$(configured_sysctls)
 

@@ -11,7 +11,7 @@ use super::peer_copy::{Seen, carry, directories, place};
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter};
 use crate::clients::etcdctl;
 use crate::clients::file_error;
-use crate::clients::kube_paths::kubernetes_paths;
+use crate::clients::kube_layout::kube_script;
 use crate::clients::kubectl::node_name;
 use crate::probe::{NODE_EXTRAS, NODE_PARTS, SYSCTLS};
 use crate::transport::{Input, files, quote};
@@ -59,7 +59,7 @@ impl Module for KubeInstall {
     async fn run(&self, context: &Context, args: &Args) -> Result<Outcome, ModuleError> {
         let from = args.required_text("from")?;
         let peer = context.on(&from).await?;
-        let paths = kubernetes_paths(context, args)?;
+        let paths = kube_script(&peer, args).await?;
         let survey = Survey::of(&peer, &paths, args).await?;
         // An etcd-only host is not a node, so its name need not be a valid node name.
         let name = match args.required_text("node")? {

@@ -92,7 +92,7 @@ impl Module for KubeNode {
     }
 
     async fn run(&self, context: &Context, args: &Args) -> Result<Outcome, ModuleError> {
-        let task = Task::new(context, args)?;
+        let task = Task::new(context, args).await?;
         let state = args.required_text("state")?;
         fits(args, &state)?;
         if context.check
@@ -134,9 +134,9 @@ struct Task<'a> {
 }
 
 impl<'a> Task<'a> {
-    fn new(context: &'a Context, args: &'a Args) -> Result<Self, ModuleError> {
+    async fn new(context: &'a Context, args: &'a Args) -> Result<Self, ModuleError> {
         let name = node_name("name", &args.required_text("name")?)?;
-        Ok(Self { args, kubectl: Kubectl::new(context, args)?, name, check: context.check })
+        Ok(Self { args, kubectl: Kubectl::new(context, args).await?, name, check: context.check })
     }
 
     /// Returns a placeholder outcome if the API server is unavailable. This is for check mode, in which an earlier

@@ -23,7 +23,7 @@ fn node(keys: &[&str]) -> Output {
 /// Returns a control plane on which the node's resource version is outdated as soon as it is read.
 fn busy() -> FakeConnection {
     let conflict = "Error from server (Conflict): the object has been modified";
-    FakeConnection::new("plane")
+    crate::testing::fake_host("plane")
         .on("resourceVersion", FakeConnection::fails(1, conflict))
         .on("/leases/", FakeConnection::says("1\n{}"))
 }

@@ -1,7 +1,7 @@
 # shellcheck shell=sh
 # Prints the facts that identify this host's kubelet: a line such as `is root` or `is conf` for each fact that is true,
 # and the kubelet's certificates. Never prints a key.
-: inputs "${config_dir-} ${manifest_dir-}"
+: inputs "${config_dir-} ${kubelet_cert_dir-} ${kubelet_kubeconfig-} ${manifest_dir-}"
 
 [ "$(id -u)" = 0 ] && echo 'is root'
 
@@ -13,8 +13,8 @@ value() {
 	sed -n "s/^[[:space:]]*$1:[[:space:]]*//p" "$conf" | tr -d "\"'\r "
 }
 
-conf=$config_dir/kubelet.conf
-current=/var/lib/kubelet/pki/kubelet-client-current.pem
+conf=$kubelet_kubeconfig
+current=$kubelet_cert_dir/kubelet-client-current.pem
 # A joining kubelet writes kubelet.conf before it has a certificate. Ignore it then: the host never was a node.
 if [ -f "$conf" ] && { [ -e "$current" ] || [ ! -f "$config_dir/bootstrap-kubelet.conf" ]; }; then
 	echo 'is conf'
@@ -31,7 +31,7 @@ if [ -f "$conf" ] && { [ -e "$current" ] || [ ! -f "$config_dir/bootstrap-kubele
 fi
 [ -r "$current" ] && certificate <"$current"
 
-for manifest in "$manifest_dir/etcd.yaml" "$manifest_dir/etcd.yml"; do
+for manifest in "$manifest_dir"/etcd.*; do
 	[ -f "$manifest" ] && echo 'is etcd'
 done
 # Report the directory's contents, so that a wrong config_dir is refused rather than emptied.

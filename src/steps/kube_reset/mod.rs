@@ -11,9 +11,10 @@
 mod identity;
 
 use super::args::whole_number;
-use super::host_script::{HostScript, path_or, run_directory};
+use super::host_script::{HostScript, run_directory};
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter, SYNC_DISKS};
-use crate::clients::etcdctl::{self, bin_dir};
+use crate::clients::etcdctl;
+use crate::clients::kube_layout::kube_layout;
 use crate::clients::kubectl::node_name;
 use crate::transport::Input;
 use async_trait::async_trait;
@@ -67,7 +68,7 @@ impl Module for KubeReset {
     }
 
     async fn run(&self, context: &Context, args: &Args) -> Result<Outcome, ModuleError> {
-        let host = Host::read(context, args)?;
+        let host = Host::read(context, args).await?;
         host.prove(args).await?;
         let todo = host.look().await?;
         if todo.is_empty() {
@@ -89,7 +90,6 @@ struct Item {
 struct Host<'a> {
     context: &'a Context,
     config_dir: String,
-    manifest_dir: String,
     /// The directory to which the node's certificates and configuration are moved, instead of being deleted.
     kept: String,
     script: HostScript,
@@ -97,41 +97,33 @@ struct Host<'a> {
 }
 
 impl<'a> Host<'a> {
-    fn read(context: &'a Context, args: &Args) -> Result<Self, ModuleError> {
-        let config = "kube_config_dir";
-        let config_dir = path_or(context, args, config, config, "/etc/kubernetes")?;
-        let manifests = format!("{config_dir}/manifests");
-        let manifest_dir = path_or(context, args, "manifest_dir", "kube_manifest_dir", &manifests)?;
+    async fn read(context: &'a Context, args: &Args) -> Result<Self, ModuleError> {
+        let layout = kube_layout(context, args).await?;
         let kept = format!("{}/reset", run_directory(context, args)?);
         let inside = |path: &str, of: &str| format!("{path}/").starts_with(&format!("{of}/"));
-        for path in [&config_dir, &manifest_dir] {
+        for path in [&layout.config_dir, &layout.manifest_dir] {
             if inside(&kept, path) || inside(path, &kept) || path.matches('/').count() < 2 {
                 return Err(super::args::wrong(
-                    config,
+                    "kube_config_dir",
                     format!("must be a directory that only Kubernetes uses, not `{path}`"),
                 ));
             }
         }
         let limit = whole_number(args, "deadline")?.unwrap_or(DEADLINE);
         let flush = args.boolean("flush_iptables", false)?;
-        let script = HostScript::default()
-            .set("config_dir", &config_dir)
-            .set("manifest_dir", &manifest_dir)
-            .set("bin_dir", &bin_dir(context, args)?)
+        let script = layout
+            .host_script()
             .set("kept", &kept)
             .set("limit", &(limit / 3).max(1).to_string())
             .set("flush", if flush { "yes" } else { "no" });
         let limit = Duration::from_secs(limit);
-        Ok(Self { context, config_dir, manifest_dir, kept, script, limit })
+        Ok(Self { context, config_dir: layout.config_dir.value, kept, script, limit })
     }
 
     /// Refuses unless the host is the node named in the task.
     async fn prove(&self, args: &Args) -> Result<(), ModuleError> {
         let node = node_name("node", &args.required_text("node")?)?;
-        let script = HostScript::default()
-            .set("config_dir", &self.config_dir)
-            .set("manifest_dir", &self.manifest_dir)
-            .then(IDENTITY);
+        let script = self.script.clone().then(IDENTITY);
         let output = script.run(self.context, "checking the kubelet's identity", "sed").await?;
         Identity::read(&output.stdout_text()).prove(Claim {
             host: self.context.connection.host(),

@@ -1,16 +1,14 @@
 # shellcheck shell=sh
-# Finds and removes the remains of a Kubernetes node. The module sets config_dir, manifest_dir, bin_dir, kept, limit and
+# Finds and removes the remains of a Kubernetes node. The module sets the layout's variables, kept, limit and
 # flush, and calls `look` or `step NAME`. Each `look_…` function prints the pending actions, one per line; the matching
 # `do_…` function performs them.
-: inputs "${bin_dir-} ${config_dir-} ${flush-} ${kept-} ${limit-} ${manifest_dir-}"
+: inputs "${config_dir-} ${flush-} ${kept-} ${kubelet_root-} ${limit-} ${manifest_dir-}"
+: inputs "${kubelet_cert_dir-} ${kubelet_kubeconfig-}"
 
-PATH=$bin_dir:$PATH:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
-export PATH LC_ALL=C
-unset DOCKER_HOST CONTAINERD_ADDRESS CONTAINERD_NAMESPACE CONTAINER_RUNTIME_ENDPOINT
 umask 077
 
 kubelet_dir=$(readlink -f -- /var/lib/kubelet 2>/dev/null) || kubelet_dir=/var/lib/kubelet
-containerd=/run/containerd/containerd.sock
+containerd=${CONTAINERD_ADDRESS:-/run/containerd/containerd.sock}
 
 # --- the kubelet ---------------------------------------------------------------------------------
 
@@ -146,7 +144,10 @@ mounts_below() {
 }
 
 all_mounts() {
-	for directory in "$kubelet_dir" /var/lib/cni /run/calico /run/flannel; do
+	# Another root directory may be a disk that the kubelet shares with others.
+	set -- "$kubelet_dir"
+	[ "$(readlink -f -- "$kubelet_root")" = "$1" ] || set -- "$1" "$kubelet_root/pods" "$kubelet_root/plugins"
+	for directory in "$@" /var/lib/cni /run/calico /run/flannel; do
 		mounts_below "$directory"
 	done
 }
@@ -276,6 +277,9 @@ files() {
 	# The last path is where etcd_service keeps the files of a stopped pod.
 	printf '%s\n' /etc/cni/net.d "$kubelet_dir/config.yaml" "$kubelet_dir/kubeadm-flags.env" \
 		"$kubelet_dir/pki" /var/lib/rrecover/stopped
+	for one in "$kubelet_kubeconfig" "$kubelet_cert_dir"/kubelet-*.pem; do
+		case $one in "$config_dir"/* | /var/lib/kubelet/pki/*) ;; *) printf '%s\n' "$one" ;; esac
+	done
 	case $manifest_dir in
 	"$config_dir"/*) ;;
 	*) printf '%s\n' "$manifest_dir" ;;

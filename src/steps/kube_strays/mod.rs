@@ -55,7 +55,7 @@ impl Module for KubeStrays {
     async fn run(&self, context: &Context, args: &Args) -> Result<Outcome, ModuleError> {
         let node = node_name("node", &args.required_text("node")?)?;
         let api = context.on(&args.required_text("api_host")?).await?;
-        let look = Look { context, kubectl: Kubectl::new(&api, args)?, node };
+        let look = Look { context, kubectl: Kubectl::new(&api, args).await?, node };
         let deadline = Duration::from_secs(whole_number(args, "deadline")?.unwrap_or(DEADLINE));
         look.tidy(deadline).await
     }

@@ -51,7 +51,8 @@ impl Module for KubeTrust {
             let outcome = Outcome::ok("not known until the earlier steps have run");
             return Ok(Outcome { skipped: true, ..outcome });
         }
-        let (kubectl, path) = (Kubectl::new(context, args)?, format!("/api/v1/namespaces/{name}"));
+        let (kubectl, path) =
+            (Kubectl::new(context, args).await?, format!("/api/v1/namespaces/{name}"));
         let failed = |answer: Answer| answer.error(&format!("cannot update {name}"));
         let before = match kubectl.get(&path).await? {
             Err(Answer::NotFound(_)) if name == CLUSTER_INFO => {

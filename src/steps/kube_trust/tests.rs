@@ -34,7 +34,7 @@ async fn written(action: &str, data: Option<&Value>) -> Result<Value, ModuleErro
         Some(data) => FakeConnection::says(format!("1\n{}", json!({"data": data}))),
         None => FakeConnection::fails(1, "Error from server (NotFound): not found"),
     };
-    let host = FakeConnection::new("plane")
+    let host = crate::testing::fake_host("plane")
         .on("cat /pki/ca.crt", FakeConnection::says("CA\n"))
         .on("cat /pki/front-proxy-ca.crt", FakeConnection::says("PROXY\n"))
         .on("get --raw", answer)

@@ -3,11 +3,11 @@
 //! The patches must apply before the pods first start: an API server without its peers' encryption configuration never
 //! becomes ready, and `kubeadm join` waits for that.
 
-use super::host::Host;
 use super::stored::{Stored, for_init};
+use crate::clients::kube_layout::kube_layout;
 use crate::cluster::kube::adapt::adapted;
+use crate::cluster::kube::last_ran::PodSpec;
 use crate::cluster::url::host_of;
-use crate::steps::host_script::HostScript;
 use crate::steps::{Args, Context, ModuleError};
 use crate::transport::Input;
 use indexmap::IndexMap;
@@ -35,16 +35,16 @@ const OF_HOST: [&str; 9] = [
 /// `api_server` is the peer's own, as `host:port`; `node` and `address` belong to the joining host.
 pub(super) async fn patches(
     (peer, args): (&Context, &Args),
-    paths: &HostScript,
     api_server: &str,
     (node, address): (&str, &str),
 ) -> Result<IndexMap<String, Value>, ModuleError> {
     let cluster = Stored { context: peer, args, database: None }
         .config_map("kubeadm-config", "ClusterConfiguration")
         .await?;
-    let name = Host::look(paths, peer).await?.value("name").to_lowercase();
-    let input = Input::Bytes(for_init(peer, paths, &cluster, (&name, api_server)).await?.into());
-    let script = paths.clone().then(include_str!("baseline.sh"));
+    let host = kube_layout(peer, args).await?;
+    let name = host.node_name.to_lowercase();
+    let input = Input::Bytes(for_init(&host, &cluster, (&name, api_server)).into());
+    let script = host.host_script().then(include_str!("baseline.sh"));
     let output = script
         .run_with(
             peer,
@@ -60,14 +60,12 @@ pub(super) async fn patches(
         .filter(|(_, own)| !own.is_empty())
         .map(|(a, b)| ((*a).to_owned(), (*b).to_owned()))
         .collect();
-    let read = |text: &str| {
-        Some(crate::yaml::parse("manifest", &adapted(text, &replace)).ok()?.first()?.value())
-    };
+    let read = |text: &str| Some(json!(PodSpec::parse(&adapted(text, &replace))?.normalized()));
     let text = output.stdout_text();
     let patch = |part: &str| {
-        let (pod, rest) = part.split_once('\n')?;
-        let (generated, actual) = rest.split_once(&format!("\n---- actual {pod}\n"))?;
-        let operations = operations(pod, &read(generated)?, &read(actual)?);
+        let (pod, generated) = part.split_once('\n')?;
+
+        let operations = operations(pod, &read(generated)?, &read(&host.pod(pod)?.text)?);
         (!operations.is_empty()).then(|| (pod.to_owned(), Value::Array(operations)))
     };
     Ok(text.split("\n---- generated ").filter_map(patch).collect())
@@ -79,13 +77,12 @@ fn items<'a>(pod: &'a Value, path: &str) -> &'a [Value] {
 
 /// Returns the operations that give the `generated` manifest the flags, environment and mounts of the `actual` one.
 fn operations(pod: &str, generated: &Value, actual: &Value) -> Vec<Value> {
-    let (command, args) = (format!("{CONTAINER}/command"), format!("{CONTAINER}/args"));
+    let command = format!("{CONTAINER}/command");
     let is_shared = |word: &&Value| {
         !OF_HOST.iter().any(|start| word.as_str().unwrap_or_default().starts_with(start))
     };
     let old = items(generated, &command);
-    let new: Vec<&Value> =
-        items(actual, &command).iter().chain(items(actual, &args)).filter(is_shared).collect();
+    let new: Vec<&Value> = items(actual, &command).iter().filter(is_shared).collect();
     let mut operations = Vec::new();
     // A joining member has more flags than the generated one, so their positions are unknown. etcd takes the last value.
     for (at, word) in old.iter().enumerate().rev().filter(|_| pod != "etcd") {

@@ -2,12 +2,13 @@
 //!
 //! The new host may not have kubeadm yet, so the keys are created on its peer. They wait there until the host has joined.
 
-use super::super::host_script::{HostScript, given, remote_directory};
+use super::super::host_script::{given, remote_directory};
 use super::super::peer_copy::{carry, directories, look};
 use super::super::pki::Exchange;
 use super::Join;
 use super::shared::Shared;
 use super::stored::{Stored, for_init};
+use crate::clients::kube_layout::kube_layout;
 use crate::cluster::url::bracketed;
 use crate::steps::{Args, Context, ModuleError, Outcome};
 use crate::transport::{Input, quote};
@@ -29,7 +30,7 @@ pub(super) async fn request(
         return Ok(Outcome::ok("would write signing requests for the CAs that have no key"));
     }
     let api = context.on(&join.api_host).await?;
-    let shared = Shared::of(&api, &join.script, true).await?;
+    let shared = Shared::of(&api, args, true).await?;
     let signed = Signed::of(join, (&api, args), &shared.cert_dir).await?;
     Ok(Outcome::ok(format!("{} certificates are signed", signed.map_or(0, |it| it.files.len()))))
 }
@@ -42,12 +43,12 @@ pub(super) async fn supply_peer_certificate(
     if context.check || given(args, "signing_dir")?.is_none() || given(args, "node")?.is_none() {
         return Ok(());
     }
-    let join = Join::read(context, args)?;
+    let join = Join::read(context, args).await?;
     let api = context.on(&join.api_host).await?;
-    let certs = Shared::of(&api, &join.script, true).await?.cert_dir;
+    let certs = Shared::of(&api, args, true).await?.cert_dir;
     let Some(mut signed) = Signed::of(&join, (&api, args), &certs).await? else { return Ok(()) };
     signed.files.retain(|file| file == "pki/etcd/peer");
-    signed.bring((&api, context), &join.script, &certs).await
+    signed.bring((&api, context), &join.layout.config_dir, &certs).await
 }
 
 impl Signed {
@@ -71,10 +72,11 @@ impl Signed {
         }
         let stored = Stored { context: api, args, database: None };
         let cluster = stored.config_map("kubeadm-config", "ClusterConfiguration").await?;
-        let api_server = format!("{}:{}", bracketed(address), join.port);
-        let configuration = for_init(api, &join.script, &cluster, (node, &api_server)).await?;
+        let api_server = format!("{}:{}", bracketed(address), join.layout.api_port);
+        let peer = kube_layout(api, args).await?;
+        let configuration = for_init(&peer, &cluster, (node, &api_server));
         let directory = format!("{}/pending/{node}-{address}", remote_directory(args)?);
-        let script = join.script.clone().set("pending", &directory).set("certs", certs);
+        let script = peer.host_script().set("pending", &directory).set("certs", certs);
         let requests = script.clone().then(include_str!("requests.sh"));
         let input = Input::Bytes(configuration.into());
         let output = requests
@@ -111,11 +113,9 @@ impl Signed {
     pub(super) async fn bring(
         &self,
         (api, to): (&Context, &Context),
-        paths: &HostScript,
+        config: &str,
         certs: &str,
     ) -> Result<(), ModuleError> {
-        let config =
-            paths.clone().then("printf %s \"$config_dir\"").output(to).await?.stdout_text();
         for file in &self.files {
             let copies = match file.strip_prefix("pki/") {
                 Some(name) => ["crt", "key"]

@@ -1,12 +1,9 @@
 # shellcheck shell=sh
 # Runs `kubeadm join`. Standard input: the discovery kubeconfig, a line `---- join`, kubeadm's configuration, and for
-# each patch of ours a line `---- patch POD` and the patch. The module sets directory, bin_dir, limit, and patches: the
+# each patch of ours a line `---- patch POD` and the patch. The module sets directory, limit, and patches: the
 # directory of the operator's own patches, which apply first.
-: inputs "${bin_dir-} ${directory-} ${limit-} ${patches-}"
+: inputs "${config_dir-} ${directory-} ${limit-} ${manifest_dir-} ${patches-}"
 
-PATH=$bin_dir:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
-export PATH LC_ALL=C
-unset http_proxy https_proxy all_proxy HTTP_PROXY HTTPS_PROXY ALL_PROXY
 umask 077
 mkdir -p -- "$directory" && cd "$directory" || exit 1
 
@@ -25,6 +22,12 @@ while IFS= read -r line; do
 	esac
 done
 umask 022
+# kubeadm writes the manifests to its own directory, wherever the kubelets of this cluster read them.
+if [ "$manifest_dir" != "$config_dir/manifests" ] && mkdir -p "$manifest_dir" "$config_dir" &&
+	[ "$(readlink -f "$manifest_dir")" != "$(readlink -f "$config_dir/manifests")" ]; then
+	rm -f "$config_dir/manifests/.kubelet-keep" && rmdir "$config_dir/manifests" 2>/dev/null
+	[ -e "$config_dir/manifests" ] || ln -s "$manifest_dir" "$config_dir/manifests"
+fi
 systemctl enable --quiet kubelet.service || exit 1
 # Skip preflight: the software was copied from a working node, and preflight would demand crictl and empty directories.
 timeout -k 10 "$limit" kubeadm join --config join.yaml --skip-phases=preflight >kubeadm.log 2>&1 </dev/null

@@ -7,7 +7,6 @@
 mod by_hand;
 mod configuration;
 mod external_ca;
-pub(super) mod host;
 mod shared;
 pub(super) mod stored;
 mod token;
@@ -16,19 +15,20 @@ pub(super) use shared::SHARED_FILES;
 
 use super::args::{whole_number, wrong};
 use super::etcd_member::complaint_of_pod;
-use super::host_script::{HostScript, run_directory};
+use super::host_script::run_directory;
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter};
 use crate::clients::RELABEL;
 use crate::clients::etcdctl;
+use crate::clients::kube_layout::kube_layout;
 use crate::clients::kubectl::{self, Kubectl, POLL, Seen, node_name};
 use crate::clients::templates::{KUBEADM_DISCOVERY, KUBEADM_JOIN};
-use crate::cluster::url::host_of;
+use crate::cluster::layout::KubeLayout;
+use crate::cluster::url::{host_of, is_local};
 use crate::cluster::version::Version;
 use crate::transport::{Input, quote};
 use async_trait::async_trait;
 use configuration::{Joiner, discovery};
 use external_ca::Signed;
-use host::Host;
 use jiff::Timestamp;
 use serde_json::{Map, Value};
 use shared::{Shared, Whole};
@@ -87,15 +87,15 @@ impl Module for Kubeadm {
             external_ca::supply_peer_certificate(context, args).await?;
             return Ok(outcome);
         }
-        let join = Join::read(context, args)?;
+        let join = Join::read(context, args).await?;
         if args.required_text("state")? == "signed" {
             return external_ca::request(&join, context, args).await;
         }
-        let host = Host::look(&join.script, context).await?;
-        if host.is("node") && (host.is("control-plane") || !join.control_plane) {
+        let host = &join.layout;
+        if host.has_joined && (host.is_control_plane() || !join.control_plane) {
             return join.settle(context, args, false).await;
         }
-        if host.is("node") {
+        if host.has_joined {
             return Err(ModuleError::Refused {
                 reason: format!("{} is already a worker node", context.connection.host()),
                 hint: "remove the node first: `rrecover play remove-node`".to_owned(),
@@ -107,7 +107,7 @@ impl Module for Kubeadm {
             return Err(ModuleError::Refused {
                 reason: format!(
                     "{name} does not have the address {strange}. Its addresses are {}. The host was not joined",
-                    host.addresses()
+                    host.addresses[..host.addresses.len().min(6)].join(", ")
                 ),
                 hint: format!(
                     "correct `ip` of {name} in the inventory, then run the same command again"
@@ -118,7 +118,7 @@ impl Module for Kubeadm {
             return Ok(Outcome::changed(format!("would join as node `{}`", join.node)));
         }
         let api = context.on(&join.api_host).await?;
-        let carried = join.join(context, &api, args, &host).await?;
+        let carried = join.join(context, &api, args).await?;
         let outcome = join.settle(context, args, true).await?;
         Ok(Outcome { msg: outcome.msg.clone() + &carried, ..outcome })
     }
@@ -132,19 +132,17 @@ struct Join {
     control_plane: bool,
     worker: bool,
     address: String,
-    port: u64,
     /// An existing node with the same role; the new node connects to the API server in the same way.
     like: Option<String>,
     /// The port of a worker's API proxy, used if it cannot be read from the node `like`.
     proxy_port: Option<u64>,
     limit: u64,
-    /// A script prefix that sets the variables for the host's directories.
-    script: HostScript,
+    layout: Box<KubeLayout>,
     directory: String,
 }
 
 impl Join {
-    fn read(context: &Context, args: &Args) -> Result<Self, ModuleError> {
+    async fn read(context: &Context, args: &Args) -> Result<Self, ModuleError> {
         let api_server = args.required_text("api_server")?;
         let usable = |c: char| c.is_ascii_alphanumeric() || ".-:[]".contains(c);
         if !api_server.contains(':') || !api_server.chars().all(usable) {
@@ -161,11 +159,10 @@ impl Join {
             control_plane: args.boolean("control_plane", false)?,
             worker: args.boolean("worker", true)?,
             address,
-            port: kubectl::api_port(context, args, kubectl::PORT.name)?,
             like: args.text("like")?,
             proxy_port: whole_number(args, "proxy_port")?,
             limit: whole_number(args, "deadline")?.unwrap_or(DEADLINE),
-            script: shared::paths(context, args)?,
+            layout: kube_layout(context, args).await?,
             directory: format!("{}/join", run_directory(context, args)?),
         })
     }
@@ -177,10 +174,14 @@ impl Join {
         context: &Context,
         api: &Context,
         args: &Args,
-        host: &Host,
     ) -> Result<String, ModuleError> {
-        let version = host.kubeadm(context)?;
-        let shared = Shared::of(api, &self.script, self.control_plane).await?;
+        let said =
+            self.layout.host_script().then("kubeadm version -o short").output(context).await?;
+        let absent = || {
+            ModuleError::Failed(format!("there is no kubeadm on `{}`", context.connection.host()))
+        };
+        let version = Version::parse(said.stdout_text().trim()).ok_or_else(absent)?;
+        let shared = Shared::of(api, args, self.control_plane).await?;
         let signed = Signed::of(self, (api, args), &shared.cert_dir).await?;
         // Copy the CAs first: kubeadm would generate a missing one, and the host would belong to a different cluster.
         shared.bring(api, context, Whole::Same).await?;
@@ -190,19 +191,19 @@ impl Join {
         let authority =
             api.must("reading the cluster's CA", format!("cat {}/ca.crt", quote(&cert_dir)));
         let authority = authority.await?.stdout_text();
-        let kubectl = Kubectl::new(api, args)?;
+        let kubectl = Kubectl::new(api, args).await?;
         let now = self.now(&kubectl).await?;
         self.resolve(&kubectl, context).await?;
         if let Some(signed) = &signed {
-            signed.bring((api, context), &self.script, &cert_dir).await?;
+            signed.bring((api, context), &self.layout.config_dir, &cert_dir).await?;
         }
         let token = Token::create(&kubectl, &now, &context.run_id).await?;
         let joiner = Joiner {
             node: self.node.clone(),
             address: self.address.clone(),
-            api_port: self.control_plane.then_some(self.port),
+            api_port: self.control_plane.then_some(self.layout.port().into()),
             worker: self.worker,
-            runtime: host.value("runtime").to_owned(),
+            runtime: self.layout.cri_endpoint.clone(),
             cert_dir,
             patches: (patches.is_some() || !ours.is_empty())
                 .then(|| format!("{}/patches", self.directory)),
@@ -238,14 +239,7 @@ impl Join {
             return Ok(Default::default());
         }
         let peer = &self.api_host;
-        match by_hand::patches(
-            (api, args),
-            &self.script,
-            &self.api_server,
-            (&self.node, &self.address),
-        )
-        .await
-        {
+        match by_hand::patches((api, args), &self.api_server, (&self.node, &self.address)).await {
             Ok(patches) if patches.is_empty() => Ok(Default::default()),
             Ok(patches) => {
                 let input =
@@ -309,7 +303,7 @@ impl Join {
         args: &Args,
         (text, patches): (String, &str),
     ) -> Result<(), ModuleError> {
-        let script = self.script.clone().set("patches", patches);
+        let script = self.layout.host_script().set("patches", patches);
         let script = script.set("directory", &self.directory).set("limit", &self.limit.to_string());
         let script = script.then(include_str!("join.sh"));
         let deadline = context.deadline.max(Duration::from_secs(self.limit + 30));
@@ -340,10 +334,10 @@ impl Join {
         args: &Args,
         joined: bool,
     ) -> Result<Outcome, ModuleError> {
-        let host = Host::look(&self.script, context).await?;
+        let host = kube_layout(context, args).await?;
         let led = self.lead(context, args, &host).await?;
         // An interrupted run may have stopped the kubelet without restarting it.
-        let stopped = host.is("stopped");
+        let stopped = !context.sh("systemctl is-active --quiet kubelet.service").await?.success();
         if (led || stopped) && !context.check {
             self.start(context, args).await?;
         }
@@ -360,25 +354,31 @@ impl Join {
     }
 
     /// Points the kubeconfigs at other API servers if needed, and returns whether they changed. May stop the kubelet.
-    async fn lead(&self, context: &Context, args: &Args, host: &Host) -> Result<bool, ModuleError> {
+    async fn lead(
+        &self,
+        context: &Context,
+        args: &Args,
+        host: &KubeLayout,
+    ) -> Result<bool, ModuleError> {
         let (mut kubelet, mut admin) = (None, None);
         if let Some(like) = &self.like {
-            let other = Host::look(&self.script, &context.on(like).await?).await?;
-            let server = |conf| host.server_like(&other, conf, &self.address);
-            let proxy = self.proxy_port.and_then(|port| host.own_proxy(&other, port));
-            (kubelet, admin) = (server("kubelet").or(proxy), server("admin"));
+            let other = kube_layout(&context.on(like).await?, args).await?;
+            [kubelet, admin] = host.servers_like(&other, &self.address);
+            kubelet = kubelet.or(self.proxy_port.and_then(|port| host.own_proxy(&other, port)));
         }
         // kubeadm leaves the kubelet with the one API server through which it has joined.
         let joined_through = format!("https://{}", self.api_server);
-        if kubelet.is_none() && host.value("kubelet") == joined_through && !host.asks_own_address()
+        if kubelet.is_none()
+            && host.api_endpoint.value == joined_through
+            && !host.asks_own_address()
         {
             let endpoint =
-                endpoint(&Kubectl::new(&context.on(&self.api_host).await?, args)?).await?;
-            kubelet = endpoint.filter(|url| *url != joined_through && !host::is_local(url));
+                endpoint(&Kubectl::new(&context.on(&self.api_host).await?, args).await?).await?;
+            kubelet = endpoint.filter(|url| *url != joined_through && !is_local(url));
         }
         let differs = kubelet.is_some() || admin.is_some();
         if differs && !context.check {
-            let script = self.script.clone().set("kubelet", &kubelet.unwrap_or_default());
+            let script = self.layout.host_script().set("kubelet", &kubelet.unwrap_or_default());
             let script = script.set("admin", &admin.unwrap_or_default());
             let script = script.then(RELABEL).then(include_str!("servers.sh"));
             script.run(context, "pointing the host at its API servers", "sed").await?;
@@ -390,7 +390,7 @@ impl Join {
     /// seconds after the kubelet is lost.
     async fn start(&self, context: &Context, args: &Args) -> Result<(), ModuleError> {
         let api = context.on(&self.api_host).await?;
-        let kubectl = Kubectl::new(&api, args)?;
+        let kubectl = Kubectl::new(&api, args).await?;
         let before = self.heartbeat(&kubectl).await?;
         context.must("starting the kubelet", "systemctl start kubelet.service").await?;
         let end = Instant::now() + HEARD;

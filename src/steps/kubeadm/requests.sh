@@ -2,11 +2,10 @@
 # Has kubeadm create the keys and signing requests of a new control plane in `pending`, unless an earlier run has.
 # Prints `---- FILE CA` and the request for each file whose CA has no key here. FILE is below `pending`, and CA below
 # `certs`. Standard input: kubeadm's configuration for the new host.
-: inputs "${bin_dir-} ${certs-} ${pending-}"
+: inputs "${certs-} ${pending-}"
 
 set -eu
 umask 077
-PATH=$bin_dir:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
 if [ ! -d "$pending" ]; then
 	rm -rf "$pending.new"
 	mkdir -p "$pending.new"

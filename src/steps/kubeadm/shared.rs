@@ -1,10 +1,9 @@
 //! Copies the files that control planes share and kubeadm does not create: CAs, keys, etcd's certificates, and files
 //! that the administrator configured.
 
-use super::super::host_script::{HostScript, given};
+use super::super::host_script::given;
 use super::super::peer_copy::{carry, directories, look, read, write};
-use super::host::Host;
-use crate::clients::kube_paths::kubernetes_paths;
+use crate::clients::kube_layout::kube_layout;
 use crate::steps::{Args, Context, ModuleError, Outcome};
 
 pub(in crate::steps) const SHARED_FILES: &str = include_str!("shared.sh");
@@ -31,18 +30,28 @@ impl Shared {
     /// Lists the shared files on a control plane. A joining worker only needs kubeadm's patches.
     pub(super) async fn of(
         api: &Context,
-        paths: &HostScript,
+        args: &Args,
         control_plane: bool,
     ) -> Result<Self, ModuleError> {
         let plane = if control_plane { "yes" } else { "no" };
-        let script = paths.clone().set("control_plane", plane).then(SHARED_FILES);
+        let external = if given(args, "signing_dir")?.is_some() { "yes" } else { "" };
+        let layout = kube_layout(api, args).await?;
+        let script = layout
+            .host_script()
+            .set("external", external)
+            .set("control_plane", plane)
+            .then(SHARED_FILES);
         let output = script.run(api, "listing the shared control plane files", "sed").await?;
         let text = output.stdout_text();
-        let after = |word| text.lines().find_map(|line| line.strip_prefix(word)).map(str::to_owned);
-        let paths = text.lines().filter(|line| line.starts_with('/')).map(str::to_owned).collect();
+        let paths = text
+            .lines()
+            .filter(|line| line.starts_with('/'))
+            .map(str::to_owned)
+            .chain(layout.patches.clone())
+            .collect();
         Ok(Self {
-            cert_dir: after("certs ").unwrap_or_default(),
-            patches: after("patches "),
+            cert_dir: layout.kube_cert_dir.value,
+            patches: (!layout.patches.is_empty()).then_some(layout.patch_dir.value),
             paths,
             of_pods: text
                 .lines()
@@ -111,12 +120,6 @@ impl Shared {
     }
 }
 
-/// Returns a script prefix that sets the variables for the host's directories, and `external` if CAs may have no key.
-pub(super) fn paths(context: &Context, args: &Args) -> Result<HostScript, ModuleError> {
-    let external = if given(args, "signing_dir")?.is_some() { "yes" } else { "" };
-    Ok(kubernetes_paths(context, args)?.set("external", external))
-}
-
 /// Adapts a peer's keepalived configuration: the hosts change places in unicast settings, and the new one is a backup.
 fn for_keepalived(text: &str, theirs: &str, ours: &str) -> String {
     let words = text.split_inclusive(char::is_whitespace).map(|word| match word.trim_end() {
@@ -132,11 +135,11 @@ fn for_keepalived(text: &str, theirs: &str, ours: &str) -> String {
 /// Copies the shared files to a control plane that lacks some of them, or to a future control plane.
 pub(super) async fn supply(context: &Context, args: &Args) -> Result<Outcome, ModuleError> {
     let api = context.on(&args.required_text("api_host")?).await?;
-    let paths = paths(context, args)?;
+
     // On a host that is not a node, existing files belong to another cluster.
-    let is_node = Host::look(&paths, context).await?.is("node");
+    let is_node = kube_layout(context, args).await?.has_joined;
     let whole = if is_node { Whole::Any } else { Whole::Same };
-    let shared = Shared::of(&api, &paths, true).await?;
+    let shared = Shared::of(&api, args, true).await?;
     let brought = shared.bring(&api, context, whole).await?;
     if brought.is_empty() {
         return Ok(Outcome::ok("has all shared control plane files"));
@@ -147,7 +150,7 @@ pub(super) async fn supply(context: &Context, args: &Args) -> Result<Outcome, Mo
 
 #[cfg(test)]
 mod tests {
-    use super::{SHARED_FILES, for_keepalived};
+    use super::*;
 
     #[test]
     fn a_new_keepalived_is_a_backup_and_has_its_peer_as_a_peer() {
@@ -159,6 +162,8 @@ mod tests {
     /// An API server whose admission configuration is mounted over the directory of all configuration, with an external
     /// etcd in kubeadm's layout.
     const MANIFEST: &str = "\
+kind: Pod
+metadata: {name: kube-apiserver}
 spec:
   containers:
   - command:
@@ -171,7 +176,7 @@ spec:
     - --etcd-keyfile=ROOT/pki/apiserver-etcd-client.key
     - '--oidc-ca-file=ROOT/pki/oidc.crt'
     - --tls-cert-file=ROOT/pki/apiserver.crt
-    name: kube-apiserver
+    image: kube-apiserver
     volumeMounts:
     - mountPath: /inside
       name: admission
@@ -197,8 +202,8 @@ spec:
     name: same
 ";
 
-    #[test]
-    fn files_are_found_through_volumes_and_through_the_files_that_name_them() {
+    #[tokio::test]
+    async fn files_are_found_through_volumes_and_through_the_files_that_name_them() {
         let directory = tempfile::tempdir().unwrap();
         let root = directory.path().display().to_string();
         let shared = [
@@ -222,12 +227,24 @@ spec:
             std::fs::create_dir_all(path.parent().unwrap()).unwrap();
             std::fs::write(path, text.replace("ROOT", &root)).unwrap();
         }
-        let variables = [("config_dir", &*root), ("manifest_dir", &root), ("control_plane", "yes")];
-        let mut shell = std::process::Command::new("sh");
-        let output = shell.args(["-c", SHARED_FILES]).envs(variables).output().unwrap();
-        let text = String::from_utf8(output.stdout).unwrap();
-        assert!(text.starts_with(&format!("certs {root}/pki\npatches {root}/patches\n")), "{text}");
-        let listed = text.lines().filter(|path| std::path::Path::new(path).is_file());
+        let args = Args(
+            ["kube_config_dir", "manifest_dir"]
+                .iter()
+                .map(|it| (it.to_string(), (&*root).into()))
+                .collect(),
+        );
+        let found = Shared::of(
+            &crate::clients::etcdctl::testing::context("a", directory.path()),
+            &args,
+            true,
+        )
+        .await
+        .unwrap();
+        assert_eq!(
+            [found.cert_dir, found.patches.unwrap()],
+            ["pki", "patches"].map(|it| format!("{root}/{it}"))
+        );
+        let listed = found.paths.iter().filter(|path| std::path::Path::new(path).is_file());
         let mut listed: Vec<&str> = listed.map(|path| &path[root.len() + 1..]).collect();
         listed.sort_unstable();
         assert_eq!(listed, shared.map(|(name, _)| name));

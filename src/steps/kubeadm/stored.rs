@@ -1,11 +1,10 @@
 //! Reads kubeadm's configuration from the cluster, and completes it for `kubeadm init phase` on one host.
 
-use super::host::Host;
 use crate::clients::kubectl::Kubectl;
+use crate::cluster::layout::KubeLayout;
 use crate::cluster::url::host_of;
 use crate::formats::kube_object::{ConfigMap, decode};
 use crate::probe::read_copy;
-use crate::steps::host_script::HostScript;
 use crate::steps::{Args, Context, ModuleError};
 use serde_json::json;
 
@@ -36,7 +35,8 @@ impl Stored<'_> {
             value.and_then(|(_, value)| decode::<ConfigMap>(&value)?.data.remove(key))
         } else {
             let path = format!("/api/v1/namespaces/kube-system/configmaps/{name}");
-            let seen = Kubectl::new(context, args)?
+            let seen = Kubectl::new(context, args)
+                .await?
                 .get(&path)
                 .await?
                 .map_err(|answer| answer.error(&what))?;
@@ -49,14 +49,12 @@ impl Stored<'_> {
 }
 
 /// Adds the `InitConfiguration` of a control plane to the `ClusterConfiguration` in `cluster`. `api_server` is the
-/// host's own, as `host:port`, and `paths` sets the variables for its directories.
-pub(in crate::steps) async fn for_init(
-    context: &Context,
-    paths: &HostScript,
+/// host's own, as `host:port`.
+pub(in crate::steps) fn for_init(
+    host: &KubeLayout,
     cluster: &str,
     (node, api_server): (&str, &str),
-) -> Result<String, ModuleError> {
-    let host = Host::look(paths, context).await?;
+) -> String {
     let version =
         cluster.lines().find_map(|line| line.strip_prefix("apiVersion: ")).unwrap_or_default();
     let port = api_server.rsplit(':').next().and_then(|port| port.parse::<u16>().ok());
@@ -64,10 +62,10 @@ pub(in crate::steps) async fn for_init(
         "apiVersion": version,
         "kind": "InitConfiguration",
         "localAPIEndpoint": {"advertiseAddress": host_of(api_server), "bindPort": port},
-        "nodeRegistration": {"name": node, "criSocket": host.value("runtime")},
+        "nodeRegistration": {"name": node, "criSocket": &host.cri_endpoint},
     });
-    if !host.value("patches").is_empty() && !version.ends_with("v1beta2") {
-        init["patches"] = json!({"directory": host.value("patches")});
+    if !host.patches.is_empty() && !version.ends_with("v1beta2") {
+        init["patches"] = json!({"directory": host.patch_dir.value});
     }
-    Ok(format!("{cluster}\n---\n{init}\n"))
+    format!("{cluster}\n---\n{init}\n")
 }

@@ -85,7 +85,7 @@ impl Module for KubeadmConfig {
     async fn run(&self, context: &Context, args: &Args) -> Result<Outcome, ModuleError> {
         let task = Task {
             context,
-            kubectl: Kubectl::new(context, args)?,
+            kubectl: Kubectl::new(context, args).await?,
             wanted: WantedConfig::read(args)?,
             kept: format!("{}/kubeadm", run_directory(context, args)?),
             file: given(args, "file")?.map(|file| absolute("file", &file)).transpose()?,

@@ -15,9 +15,10 @@ mod tests;
 
 pub(super) use exchange::Exchange;
 
-use super::host_script::{HostScript, path_or, run_directory, text_or};
+use super::host_script::{run_directory, text_or};
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter};
 use crate::clients::etcdctl::{BIN_DIR, CERT_DIR, DEFAULT_CERT_DIR, ENV_FILE, cert_dir};
+use crate::clients::kube_layout::kube_script;
 use async_trait::async_trait;
 
 pub(super) struct Pki;
@@ -94,15 +95,10 @@ async fn forget(context: &Context, args: &Args) -> Result<Outcome, ModuleError> 
         });
     }
     let cert_dir = cert_dir(context, args)?;
-    let config_dir =
-        path_or(context, args, "kube_config_dir", "kube_config_dir", "/etc/kubernetes")?;
-    let manifests = format!("{config_dir}/manifests");
-    let manifest_dir = path_or(context, args, "manifest_dir", "kube_manifest_dir", &manifests)?;
-    let output = HostScript::default()
+    let output = kube_script(context, args)
+        .await?
         .set("directory", &run_directory(context, args)?)
         .set("cert_dir", &cert_dir)
-        .set("config_dir", &config_dir)
-        .set("manifest_dir", &manifest_dir)
         .set("hosts", &hosts.join(" "))
         .set("check", if context.check { "yes" } else { "no" })
         .then(include_str!("forget.sh"))

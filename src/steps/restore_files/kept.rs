@@ -5,7 +5,7 @@ use super::super::{Args, Context, Module, ModuleError, Outcome, Parameter};
 use super::{FROM_INPUT, RESTORE, SYNC_DISKS, UNPACK, outcome, settings};
 use crate::clients::RELABEL;
 use crate::clients::etcdctl;
-use crate::cluster::layout::Layout;
+use crate::cluster::layout::{Layout, parent};
 use crate::cluster::paths::EtcdPaths;
 use async_trait::async_trait;
 
@@ -62,7 +62,7 @@ fn script(settings: HostScript, layout: &Layout, paths: &EtcdPaths, runs: &[Stri
         .set("runs", &runs.join(" "))
         .set("cert_dir", &layout.cert_dir)
         .set("env_file", &paths.env_file)
-        .set("manifest_dir", paths.manifest.rsplit_once('/').map_or("", |(directory, _)| directory))
+        .set("manifest_dir", parent(&layout.manifest(paths)))
         .then(RELABEL)
         .then(&format!("restore() (\n{FROM_INPUT}\n{UNPACK}{SYNC_DISKS}{RESTORE})"))
         .then(include_str!("kept.sh"))

@@ -14,6 +14,7 @@ use super::{Args, Context, Module, ModuleError, Outcome, Parameter, SYNC_DISKS};
 use crate::clients::{RELABEL, etcdctl};
 use crate::cluster::layout::Layout;
 use crate::distribution::Distribution;
+use crate::distribution::kubespray::defaults::READ_BY;
 use crate::transport::Input;
 use async_trait::async_trait;
 use readdress::{Moves, Origin};
@@ -35,24 +36,6 @@ const FROM_INPUT: &str = "archive() { cat; }";
 const UNPACK: &str = include_str!("unpack.sh");
 const RESTORE: &str =
     concat!(include_str!("../peer_copy/architecture.sh"), include_str!("restore.sh"));
-
-/// Paths, each with the service that must be restarted when a file there changes.
-const READ_BY: [(&str, &str); 14] = [
-    ("/etc/default/etcd", "etcd"),
-    ("/etc/etcd", "etcd"),
-    ("/etc/etcd.env", "etcd"),
-    ("/etc/ssl/etcd", "etcd"),
-    ("/etc/containerd", "containerd"),
-    ("/etc/crio", "crio"),
-    ("/etc/docker", "docker"),
-    ("/etc/default/kubelet", "kubelet"),
-    ("/etc/sysconfig/kubelet", "kubelet"),
-    ("/etc/kubernetes/kubelet.env", "kubelet"),
-    ("/etc/kubernetes/kubelet.conf", "kubelet"),
-    ("/etc/kubernetes/kubelet-config.yaml", "kubelet"),
-    ("/var/lib/kubelet", "kubelet"),
-    ("/etc/haproxy", "haproxy"),
-];
 
 #[async_trait]
 impl Module for RestoreFiles {

@@ -3,8 +3,7 @@
 use super::super::{Args, Context, Module, ModuleError, Outcome, Parameter};
 use super::{Origin, UNPACK, outcome, restore, settings};
 use crate::clients::etcdctl;
-use crate::clients::kube_paths::kubernetes_paths;
-use crate::cluster::layout::parent;
+use crate::clients::kube_layout::kube_script;
 use crate::transport::Input;
 use async_trait::async_trait;
 
@@ -30,8 +29,8 @@ impl Module for HostAddresses {
     async fn run(&self, context: &Context, args: &Args) -> Result<Outcome, ModuleError> {
         let (layout, paths) =
             (etcdctl::layout(context, args).await?, etcdctl::paths(context, args)?);
-        let unpack = kubernetes_paths(context, args)?
-            .set("kube_cert_dir", parent(&paths.pod_cert_dir))
+        let unpack = kube_script(context, args)
+            .await?
             .set(
                 "etcd_paths",
                 &[&[paths.env_file, paths.cert_dir, layout.cert_dir.clone()][..], &layout.files]

@@ -1,4 +1,7 @@
-//! Edits the arguments in a static pod's manifest line by line, leaving every other byte unchanged.
+//! Edits the arguments in a static pod's manifest line by line, leaving every other byte unchanged. A manifest in another
+//! spelling than kubeadm's is written again in that.
+
+use crate::cluster::kube::last_ran::PodSpec;
 
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub(in crate::steps) enum ManifestError {
@@ -15,6 +18,16 @@ pub(in crate::steps) fn set(
     text: &str,
     arguments: &[(String, Option<String>)],
 ) -> Result<String, ManifestError> {
+    let Some(pod) = PodSpec::parse(text) else { return set_lines(text, arguments) };
+    let flags = pod.summary().flags;
+    if arguments.iter().all(|(name, value)| flags.get(name) == value.as_ref()) {
+        return Ok(text.to_owned());
+    }
+    let is_usual = pod.is_normalized() && text.lines().filter_map(argument).count() >= flags.len();
+    set_lines(&if is_usual { text.to_owned() } else { pod.normalized().manifest() }, arguments)
+}
+
+fn set_lines(text: &str, arguments: &[(String, Option<String>)]) -> Result<String, ManifestError> {
     let mut lines: Vec<String> = text.split_inclusive('\n').map(str::to_owned).collect();
     for (name, value) in arguments {
         let places: Vec<usize> = (0..lines.len())
@@ -47,13 +60,6 @@ fn variable(lines: &[String], flag: &str) -> Option<usize> {
     let name = format!("- name: ETCD_{}", flag.to_uppercase().replace('-', "_"));
     let place = lines.iter().position(|line| line.trim().replace(['"', '\''], "") == name)? + 1;
     lines.get(place)?.trim_start().starts_with("value:").then_some(place)
-}
-
-/// Returns the value of an argument in a manifest.
-pub(in crate::steps) fn get(text: &str, name: &str) -> Option<String> {
-    let line = text.lines().find(|line| argument(line).is_some_and(|(_, found)| found == name))?;
-    let value = line.split_once('=')?.1;
-    Some(value.trim_end_matches(['"', '\'']).to_owned())
 }
 
 /// Returns the indentation and the argument's name from a line like `    - --name=value`.
@@ -109,8 +115,6 @@ mod tests {
             MANIFEST
                 .replace("https://10.0.0.1:2379,https://10.0.0.2:2379", "https://10.0.0.3:2379")
         );
-        assert_eq!(get(&text, "etcd-servers").as_deref(), Some("https://10.0.0.3:2379"));
-        assert_eq!(get(&text, "v").as_deref(), Some("2"));
     }
 
     #[test]
@@ -119,6 +123,23 @@ mod tests {
         assert!(text.contains("    - \"--v=2\"\n    - --profiling=false\n    image"), "{text}");
         assert_eq!(set(&text, &one("profiling", None)).unwrap(), MANIFEST);
         assert_eq!(set(MANIFEST, &one("profiling", None)).unwrap(), MANIFEST);
+    }
+
+    #[test]
+    fn other_spellings_are_edited_too() {
+        for container in [
+            r#""command": ["a"], "args": ["--v", "1", "--w=2"]"#,
+            r#""command": ["a", "--v=1", "--w=2"]"#,
+        ] {
+            let text = format!(
+                r#"{{"kind": "Pod", "metadata": {{"name": "a"}}, "spec": {{"containers": [{{"image": "a", {container}}}]}}}}"#
+            );
+            assert_eq!(set(&text, &one("v", Some("1"))).unwrap(), text);
+            assert_eq!(
+                PodSpec::parse(&set(&text, &one("v", Some("3"))).unwrap()).unwrap().command(),
+                ["a", "--v=3", "--w=2"]
+            );
+        }
     }
 
     #[test]

@@ -1,7 +1,7 @@
 # shellcheck shell=sh enable=check-unassigned-uppercase
 # Makes sure that a static pod runs with its current files. If the manifest is newer than the process, waits for the
 # kubelet to replace the pod. If the kubeconfig or a file given as an argument is newer, restarts the process.
-: inputs "${KUBECONFIG_DIR-} ${MANIFEST-} ${PROCESS-} ${WAIT-}"
+: inputs "${MANIFEST-} ${PROCESS-} ${WAIT-} ${config_dir-}"
 
 outdated() {
 	for file; do
@@ -16,7 +16,7 @@ if started_before "$MANIFEST"; then
 		echo "the kubelet did not start $PROCESS with its new manifest within $WAIT s" >&2
 		exit 1
 	}
-elif outdated "$KUBECONFIG_DIR/${PROCESS#kube-}.conf" "$@"; then
+elif outdated "$config_dir/${PROCESS#kube-}.conf" "$@"; then
 	echo outdated
 	[ -n "$CHECK" ] || restart || exit 1
 elif [ -z "$CHECK$(mains)" ]; then

@@ -2,7 +2,7 @@
 # Finds and restarts a static pod's container through its main process, so that no container runtime client is needed:
 # the kubelet restarts a container that exits. Inputs: PROCESS and WAIT. With AT_ONCE, the process gets no time to
 # finish its requests.
-: inputs "${AT_ONCE-} ${PROCESS-} ${WAIT-}"
+: inputs "${AT_ONCE-} ${PROCESS-} ${WAIT-} ${pod_log_dir-}"
 
 # The kernel truncates process names to 15 characters.
 comm=$(printf '%.15s' "$PROCESS")
@@ -34,7 +34,7 @@ started_before() {
 # Prints the last log line of the pod's newest container, without the runtime's prefix.
 last_log_line() {
 	# shellcheck disable=SC2012 # the kubelet's file names have no spaces or line breaks
-	log=$(ls -t /var/log/pods/*_"$PROCESS"-*/*/*.log 2>/dev/null | head -n 1)
+	log=$(ls -t "${pod_log_dir-}"/*_"$PROCESS"-*/*/*.log 2>/dev/null | head -n 1)
 	[ -z "$log" ] || tail -n 1 "$log" | sed 's/^[^ ]* std[a-z]* [FP] //; s/^/; last log line of the pod: /' | cut -c 1-400
 }
 

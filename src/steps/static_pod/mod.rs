@@ -9,14 +9,14 @@ mod arguments;
 #[cfg(test)]
 mod tests;
 
-pub(super) use arguments::{get as get_argument, set as set_arguments};
+pub(super) use arguments::set as set_arguments;
 
 use super::args::whole_number;
-use super::host_script::{HostScript, absolute, given, path_or, run_directory, text_or};
+use super::host_script::{HostScript, absolute, given, run_directory, text_or};
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter};
 use crate::clients::RELABEL;
-use crate::clients::etcdctl::bin_dir;
-use crate::clients::kubectl::api_port;
+use crate::clients::kube_layout::kube_layout;
+use crate::cluster::layout::{KubeLayout, parent};
 use crate::transport::{Input, quote};
 use async_trait::async_trait;
 use serde_json::Value;
@@ -55,10 +55,11 @@ impl Module for StaticPod {
     }
 
     async fn run(&self, context: &Context, args: &Args) -> Result<Outcome, ModuleError> {
-        let pod = Pod::read(context, args)?;
+        let mut pod = Pod::read(context, args).await?;
         let arguments = wanted_arguments(args)?;
         let state = given(args, "state")?;
         let before = pod.manifest(context).await?;
+        pod.listens_as(&before.text);
         let after = arguments::set(&before.text, &arguments).map_err(|error| {
             ModuleError::Failed(format!("{} cannot be changed: {error}", before.path))
         })?;
@@ -85,6 +86,7 @@ impl Module for StaticPod {
         if changes {
             let was_well = pod.is_well(context).await?;
             let old = pod.replace(context, args, &before, &after).await?;
+            pod.listens_as(&after);
             let words = arguments.iter().filter_map(|(name, value)| {
                 value.as_ref().map(|value| quote(&format!("--{name}={value}")))
             });
@@ -93,6 +95,7 @@ impl Module for StaticPod {
                 // The connection was lost, so it is unknown whether the pod runs.
                 Err(ModuleError::Transport(error)) => return Err(error.into()),
                 Err(error) if was_well => {
+                    pod.listens_as(&before.text);
                     return Err(pod
                         .put_back(context, args, (&before, after.as_str()), &error)
                         .await);
@@ -109,10 +112,7 @@ impl Module for StaticPod {
 struct Pod {
     name: String,
     process: String,
-    manifest_dir: String,
-    config_dir: String,
-    bin_dir: String,
-    port: u64,
+    layout: Box<KubeLayout>,
     wait: u64,
     /// Whether the container's process gets time to finish its requests before it is killed.
     graceful: bool,
@@ -124,7 +124,7 @@ struct Manifest {
 }
 
 impl Pod {
-    fn read(context: &Context, args: &Args) -> Result<Self, ModuleError> {
+    async fn read(context: &Context, args: &Args) -> Result<Self, ModuleError> {
         let name = args.required_text("name")?;
         if name.is_empty() || !name.chars().all(|c| c.is_ascii_alphanumeric() || c == '-') {
             return Err(ModuleError::Argument {
@@ -132,15 +132,9 @@ impl Pod {
                 reason: format!("must be a pod's name, not `{name}`"),
             });
         }
-        let config =
-            path_or(context, args, "kube_config_dir", "kube_config_dir", "/etc/kubernetes")?;
-        let manifests = format!("{config}/manifests");
         Ok(Self {
             process: text_or(args, "process", &name)?,
-            manifest_dir: path_or(context, args, "manifest_dir", "kube_manifest_dir", &manifests)?,
-            config_dir: config,
-            bin_dir: bin_dir(context, args)?,
-            port: api_port(context, args, "port")?,
+            layout: kube_layout(context, args).await?,
             wait: whole_number(args, "deadline")?.unwrap_or(WAIT),
             graceful: args.boolean("graceful", true)?,
             name,
@@ -148,23 +142,20 @@ impl Pod {
     }
 
     async fn manifest(&self, context: &Context) -> Result<Manifest, ModuleError> {
-        let place = format!("{}/{}", self.manifest_dir, self.name);
-        let script = format!(
-            "for one in {0}.yaml {0}.yml; do if [ -f \"$one\" ]; then printf '%s\\n' \"$one\"; cat \
-             \"$one\"; exit; fi; done",
-            quote(&place)
-        );
-        let output = context.must("reading the manifest", script).await?;
-        let text = output.stdout_text();
-        match text.split_once('\n') {
-            Some((path, text)) => {
-                Ok(Manifest { path: absolute("manifest_dir", path)?, text: text.to_owned() })
-            }
-            None => Err(ModuleError::Failed(format!(
-                "there is no manifest `{place}.yaml` on {}",
-                context.connection.host()
-            ))),
-        }
+        let named = self.layout.pods.iter().find(|pod| pod.stem() == Some(&self.name));
+        let Some(path) = named.or(self.layout.pod(&self.name)).map(|pod| pod.path.clone()) else {
+            let (directory, host) = (&self.layout.manifest_dir, context.connection.host());
+            return Err(ModuleError::Failed(format!(
+                "there is no manifest `{directory}/{}.yaml` on {host}",
+                self.name
+            )));
+        };
+        Ok(Manifest { text: super::peer_copy::read(context, &path).await?, path })
+    }
+
+    /// Expects an API server at the address and port in this manifest, and not at those of its running process.
+    fn listens_as(&mut self, text: &str) {
+        self.layout.expect_server(&crate::probe::manifest("", text));
     }
 
     /// Restarts the pod if its manifest, kubeconfig or a `reads` file has changed since the pod started.
@@ -206,7 +197,7 @@ impl Pod {
             .set("PROCESS", &self.process)
             .set("MANIFEST", &before.path)
             .set("KEPT", &format!("{}/manifests", run_directory(context, args)?))
-            .set("BESIDE", &self.config_dir)
+            .set("BESIDE", parent(&self.layout.manifest_dir))
             .then(CONTAINER)
             .then(RELABEL)
             .then(
@@ -285,11 +276,9 @@ impl Pod {
     }
 
     fn script(&self) -> HostScript {
-        HostScript::default()
+        self.layout
+            .host_script()
             .set("PROCESS", &self.process)
-            .set("KUBECONFIG_DIR", &self.config_dir)
-            .set("PORT", &self.port.to_string())
-            .set("BIN_DIR", &self.bin_dir)
             .set("AT_ONCE", if self.graceful { "" } else { "yes" })
             .then(CONTAINER)
             .then(READY)

@@ -44,6 +44,17 @@ fn etcd_starts_on_older_data_only_if_the_operator_names_it() {
 }
 
 #[test]
+fn only_a_later_pods_log_casts_doubt_on_a_mirror_pod() {
+    let mut scene = lost(API).with_mirror(&healthy(API));
+    let mirror = &mut std::sync::Arc::make_mut(&mut scene.facts().evidence.objects).mirrors[0];
+    (mirror.pod.uid, mirror.at) = (Some("own".into()), 100);
+    for (written, repairs) in [(99, 1), (101, 0)] {
+        scene.facts().logged_pods.insert(API.into(), ("other".into(), written));
+        assert_eq!(scene.confirming(&[]).len(), repairs);
+    }
+}
+
+#[test]
 fn of_two_manifests_the_one_that_runs_stays() {
     let scene =
         Scene::of("nothing").with_data("/old", 50).with_manifest("etcd.yaml.bak", &healthy("etcd"));

@@ -4,9 +4,7 @@ use super::super::finding::Pod;
 use super::super::{Host, Node, pods};
 use crate::cluster::decision::{Fix, HostRepair, Regeneration, Source};
 use crate::cluster::guard::repair::{Effect, Settings};
-use crate::cluster::kube::adapt::{
-    adapted, file_name, is_authority, is_binary, is_pem, other_half,
-};
+use crate::cluster::kube::adapt::{adapted, file_name, is_authority, is_pem, other_half};
 use crate::cluster::kube::last_ran::{File, Identity, digest, settings_of};
 
 /// The file that a repair would install.
@@ -86,7 +84,7 @@ pub(in crate::cluster::chain) fn encryption_configuration(node: &Node<'_>) -> Op
 pub(super) fn effect(host: &Host<'_>, copy: &Copy<'_>) -> Effect {
     let (path, file) = (copy.path, copy.file.as_ref());
     let recorded = host.record().and_then(|record| record.files.get(path));
-    if is_binary(path) && recorded.is_none() {
+    if host.is_binary(path) && recorded.is_none() {
         let line = |version| vec![format!("version {} {version}", file_name(path))];
         return comparing(
             host.last_version(file_name(path)).map(line),

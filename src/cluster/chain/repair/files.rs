@@ -9,7 +9,7 @@ use super::super::{Host, Node};
 use super::contents::{encryption_configuration, replaced_by_kubeadm};
 use super::{best, new, was_changed, writing};
 use crate::cluster::decision::{Fix, HostRepair, Regeneration, Source};
-use crate::cluster::kube::adapt::{file_name, is_authority, is_binary, is_pem, other_half};
+use crate::cluster::kube::adapt::{is_authority, is_pem, manifest_stem, other_half};
 use crate::cluster::kube::certificates::day;
 use crate::cluster::kube::facts::PodManifest;
 use crate::cluster::kube::last_ran::secrets::unmasked_text;
@@ -146,7 +146,7 @@ struct Way {
 }
 
 fn pod_of(path: &str) -> Option<Pod> {
-    Pod::ALL.into_iter().find(|pod| file_name(path).strip_suffix(".yaml") == Some(pod.name()))
+    Pod::ALL.into_iter().find(|pod| manifest_stem(path) == Some(pod.name()))
 }
 
 /// Whether a copy of a manifest has the host's version and, for etcd, the data directory that was probed.
@@ -169,7 +169,7 @@ fn fits(host: &Host<'_>, pod: Pod, copy: &PodManifest, beside: &[PodManifest]) -
 
 fn from_peer(host: &Host<'_>, peer: Peer<'_>, path: &str) -> Option<Way> {
     let (node, role) = (host.node()?, host.wanted?.control_plane);
-    let is_binary = is_binary(path);
+    let is_binary = host.is_binary(path);
     let has = |peer: &Peer<'_>| {
         let facts = &peer.kube.facts;
         facts.has_intact(path)
@@ -182,7 +182,7 @@ fn from_peer(host: &Host<'_>, peer: Peer<'_>, path: &str) -> Option<Way> {
                 }
                 None if is_pem(path) => is_authority(path),
                 // A kubelet's kubeconfig has no identity of its own if it refers to the rotated certificate.
-                None if file_name(path) == "kubelet.conf" => {
+                None if path == node.kube.layout.kubelet_kubeconfig.value => {
                     peer.wanted.control_plane == role
                         && facts.kubelet.needs.iter().any(|it| it.ends_with(KUBELET_CERTIFICATE))
                 }
@@ -322,7 +322,7 @@ fn stored_objects(host: &Host<'_>) -> Option<(String, Option<String>)> {
     let has_client = |name: &&str| {
         hosts[*name]
             .kube()
-            .is_some_and(|it| it.facts.damaged.keys().all(|path| !path.ends_with("/admin.conf")))
+            .is_some_and(|it| !it.facts.damaged.contains_key(&it.layout.admin_conf()))
     };
     let database = |name: &String| {
         let etcd = hosts

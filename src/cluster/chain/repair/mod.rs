@@ -86,7 +86,7 @@ fn planned(host: &Host<'_>, link: Link) -> Option<Vec<HostRepair>> {
         Link::Controller(pod) => pods::container(&node, pod),
         Link::AdminKubeconfig => {
             let (path, _) =
-                node.kube.facts.damaged.iter().find(|(path, _)| path.ends_with("/admin.conf"))?;
+                node.kube.facts.damaged.get_key_value(&node.kube.layout.admin_conf())?;
             Some(vec![files::restore(host, path)?])
         }
         _ => None,

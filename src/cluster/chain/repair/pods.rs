@@ -1,13 +1,12 @@
 //! Plans the repairs of the control plane's static pods: their manifests, the files that these name, and their images.
 
 use super::super::finding::Pod;
-use super::super::known_errors::{missing_resolv_conf, rejected_flag};
+use super::super::known_errors::{is_missing_image, missing_resolv_conf, rejected_flag};
 use super::super::pods::{error, not_started, runs};
 use super::super::{Node, changes};
 use super::{files, manifests, new, was_changed, was_tried};
 use crate::cluster::decision::{Fix, HostRepair, Source};
 use crate::cluster::guard::repair::blames;
-use crate::cluster::kube::adapt::is_binary;
 use crate::cluster::kube::facts::{NodeFacts, PodManifest, REDACTED};
 use crate::cluster::status::Unit;
 use crate::cluster::status::{ClusterStatus, HostStatus};
@@ -154,7 +153,7 @@ fn image(node: &Node<'_>, pod: Pod, own: &PodManifest) -> Option<HostRepair> {
 
 /// Whether the kubelet cannot get the image of a static pod.
 fn lacks_image(facts: &NodeFacts, pod: &str) -> bool {
-    not_started(facts, pod).is_some_and(|error| error.contains("Image"))
+    not_started(facts, pod).is_some_and(|error| is_missing_image(error))
 }
 
 /// Brings back the kubelet's `resolvConf`: by the service that writes it, or else by another copy of the setting.
@@ -168,7 +167,8 @@ fn resolver(node: &Node<'_>, pod: Pod) -> Option<HostRepair> {
     if path.starts_with("/run/systemd/resolve/") && !was_tried(host.cluster, &start) {
         return Some(start);
     }
-    let config = facts.kubelet.needs.iter().find(|path| path.ends_with("config.yaml"))?;
+    let config =
+        facts.kubelet.needs.iter().find(|path| **path == node.kube.layout.kubelet_config.value)?;
     files::replace(host, config)
 }
 
@@ -222,7 +222,7 @@ impl ClusterStatus {
         let mut facts =
             self.hosts.values().filter_map(HostStatus::kube).map(|it| &*it.facts).chain(of_etcd);
         facts.any(|it| {
-            it.damaged.keys().any(|path| is_binary(path))
+            it.damaged.keys().any(|path| it.is_binary(path))
                 || it.manifests.iter().any(|pod| lacks_image(it, &pod.name))
         })
     }

@@ -2,7 +2,6 @@
 
 use super::super::Host;
 use super::super::finding::{Fault, Link};
-use super::super::known_errors::taken_socket;
 use super::new;
 use crate::cluster::decision::{Fix, HostRepair};
 use crate::cluster::kube::facts::Listener;
@@ -14,7 +13,7 @@ const ESSENTIAL: [&str; 6] = ["etcd", "kubelet.", "containerd", "crio", "docker"
 
 /// Adds the listener on the port that a fault's process cannot bind to the evidence, and returns it.
 pub(super) fn name_listener<'a>(host: &Host<'a>, fault: &mut Fault) -> Option<&'a Listener> {
-    let (address, port) = fault.evidence.iter().find_map(|it| taken_socket(it))?;
+    let (address, port) = fault.socket?;
     let status = host.status?;
     let of_etcd = status.etcd.iter().flat_map(|etcd| &etcd.facts.listeners);
     let mut all = status.kube().into_iter().flat_map(|kube| &kube.facts.listeners).chain(of_etcd);

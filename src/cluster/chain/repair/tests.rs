@@ -24,7 +24,8 @@ fn exits(kube: &mut KubeHost, error: &str) {
 
 /// The kubelet of `w1` has lost a file that `w2` has.
 fn without(path: &str) -> Cluster {
-    let needs = |facts: &mut NodeFacts| facts.kubelet.needs = vec![path.to_owned()];
+    let needs =
+        |facts: &mut NodeFacts| facts.kubelet.needs = vec!["/usr/bin/kubelet".into(), path.into()];
     let cluster = whole().host("w1", |kube| {
         exits(kube, "no such file");
         needs(&mut kube.facts);

@@ -261,7 +261,7 @@ fn what_is_due_soon_is_no_all_clear() {
             authority: None,
         }];
     });
-    let renew = "renew the etcd certificates on node2, the first of which expires on 1970-01-06: `rrecover play \
+    let renew = "renew the etcd certificates on node2, the first of which expires on 1970-01-06 [certificates-expire]: `rrecover play \
                  recover-certificates`";
     assert_eq!(certificate, renew);
     let tool = next(|etcd| {

@@ -11,7 +11,7 @@ pub(crate) mod secrets;
 mod tests;
 
 pub(crate) use self::file::{File, Identity, digest, settings_of};
-pub(crate) use self::pod::{Container, PodSpec};
+pub(crate) use self::pod::{Container, PodSpec, flags};
 
 use crate::cluster::data_time::DataTime;
 use indexmap::IndexMap;

@@ -72,12 +72,33 @@ impl PodSpec {
         text(&self.container()["image"])
     }
 
+    /// Returns the images of all containers.
+    pub(crate) fn images(&self) -> impl Iterator<Item = &str> {
+        ["containers", "initContainers"]
+            .into_iter()
+            .flat_map(|list| items(&self.0["spec"][list]))
+            .map(|it| text(&it["image"]))
+    }
+
+    /// Returns the command line of the first container's binary as kubeadm spells it, also if a shell starts the binary.
+    pub(crate) fn command(&self) -> Vec<String> {
+        match words(self.container()).collect::<Vec<_>>()[..] {
+            [shell, option, script, ..]
+                if shell.ends_with("sh") && option.starts_with('-') && option.ends_with('c') =>
+            {
+                let script = script.replace("\\\n", " ").replace(['"', '\''], "");
+                let start =
+                    script.split(['\n', ';', '|', '&']).max_by_key(|it| it.matches(" --").count());
+                let words = start.unwrap_or_default().split_whitespace();
+                joined(words.skip_while(|it| *it == "exec").take_while(|it| !it.contains('>')))
+            }
+            _ => arguments(self.container()),
+        }
+    }
+
     /// Describes the first container. Nothing is redacted.
     pub(crate) fn summary(&self) -> PodManifest {
         let container = self.container();
-        let flags = arguments(container).into_iter().filter_map(|word| {
-            flag(&word).map(|(name, value)| (name.to_owned(), value.to_owned()))
-        });
         let env = items(&container["env"])
             .map(|it| (text(&it["name"]).to_owned(), it["value"].as_str().map(str::to_owned)));
         let mounts = items(&container["volumeMounts"])
@@ -85,7 +106,7 @@ impl PodSpec {
         PodManifest {
             name: self.name().to_owned(),
             image: self.image().to_owned(),
-            flags: flags.collect(),
+            flags: flags(self.command().iter().map(String::as_str)),
             env: env.collect(),
             mounts: mounts.collect(),
             ..PodManifest::default()
@@ -135,6 +156,16 @@ impl PodSpec {
         all
     }
 
+    /// Whether no flag of the first container has its value in a separate word.
+    pub(crate) fn is_normalized(&self) -> bool {
+        words(self.container()).eq(arguments(self.container()))
+    }
+
+    /// Returns the same pod with each flag of the first container as `--name=value`, all in one list.
+    pub(crate) fn normalized(&self) -> Self {
+        self.with_flags(&IndexMap::new())
+    }
+
     /// Returns the pod with these flags of the first container set. `None` removes a flag.
     pub(crate) fn with_flags(&self, flags: &IndexMap<String, Option<String>>) -> Self {
         let mut words = arguments(self.container());
@@ -145,7 +176,9 @@ impl PodSpec {
         let mut changed = self.clone();
         if let Some(Value::Object(container)) = changed.0.pointer_mut("/spec/containers/0") {
             container.shift_remove("args");
-            container.insert("command".to_owned(), json!(words));
+            // Without `command`, the image's entry point takes the arguments.
+            let list = if container.contains_key("command") { "command" } else { "args" };
+            container.insert(list.to_owned(), json!(words));
         }
         changed
     }
@@ -240,10 +273,23 @@ fn words(container: &Value) -> impl Iterator<Item = &str> {
     items(&container["command"]).chain(items(&container["args"])).map(text)
 }
 
-/// Returns a container's command line, with `--name value` joined to `--name=value`.
 fn arguments(container: &Value) -> Vec<String> {
+    joined(words(container))
+}
+
+/// Returns the last value of each flag of a command line, by name without dashes.
+pub(crate) fn flags<'a>(words: impl Iterator<Item = &'a str>) -> IndexMap<String, String> {
+    joined(words)
+        .iter()
+        .filter_map(|word| flag(word))
+        .map(|(name, value)| (name.to_owned(), value.to_owned()))
+        .collect()
+}
+
+/// Returns a command line with `--name value` joined to `--name=value`.
+fn joined<'a>(words: impl Iterator<Item = &'a str>) -> Vec<String> {
     let mut all: Vec<String> = Vec::new();
-    for word in words(container) {
+    for word in words {
         match all.last_mut().filter(|last| awaits_value(last) && !word.starts_with('-')) {
             Some(last) => *last = format!("{last}={word}"),
             None => all.push(word.to_owned()),

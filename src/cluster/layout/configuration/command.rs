@@ -3,8 +3,8 @@
 //! Scripts are never executed. If a value cannot be derived from a script's text, it is read from the running process.
 
 use super::read::{Reader, variable_of_flag};
-use super::syntax::{self, Span, inside_quotes};
 use super::{Assignment, Syntax};
+use crate::cluster::syntax::{self, Span, inside_quotes};
 
 /// The name suffixes of etcd's boolean flags, which take no value.
 const SWITCHES: [&str; 6] =

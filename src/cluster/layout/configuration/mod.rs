@@ -4,15 +4,15 @@
 
 mod command;
 mod read;
-mod syntax;
 #[cfg(test)]
 pub(crate) mod tests;
 
 use super::facts::{Facts, File};
 use crate::cluster::paths::{EtcdPaths, env_file};
+use crate::cluster::syntax::{self, Span};
+use crate::distribution::kubespray::defaults::ETCD_CLIENT_PORT;
 use crate::formats::env_file::spelled;
 use read::{Reader, Reading};
-use syntax::Span;
 
 /// The default unit name. Other units are searched for etcd only if the inventory uses this default.
 const USUAL_UNIT: &str = "etcd";
@@ -149,14 +149,17 @@ impl Configuration {
             let assignment = self.reading.assignments.get(*key);
             // The default configuration of Red Hat's etcd package sets this client URL.
             assignment.is_some_and(|one| {
-                !matches!(one.value.as_deref(), Some("" | "http://localhost:2379"))
+                one.value.as_ref().is_none_or(|it| {
+                    !it.is_empty() && *it != format!("http://localhost:{ETCD_CLIENT_PORT}")
+                })
             })
         };
         !is_proxy && IDENTITY.iter().any(is_set)
     }
 
     fn serves_usual_port(&self) -> bool {
-        self.get("ETCD_ADVERTISE_CLIENT_URLS").is_some_and(|urls| urls.contains(":2379"))
+        self.get("ETCD_ADVERTISE_CLIENT_URLS")
+            .is_some_and(|urls| urls.contains(&format!(":{ETCD_CLIENT_PORT}")))
     }
 
     pub(crate) fn files(&self) -> impl Iterator<Item = (&String, &File)> {

@@ -4,10 +4,9 @@
 //! has a configuration file, etcd ignores all these sources.
 
 use super::command::Place;
-use super::syntax::{self, inside_quotes};
 use super::{Assignment, Syntax};
 use crate::cluster::layout::facts::Facts;
-use crate::formats::env_file::unquoted;
+use crate::cluster::syntax::{self, file_value, inside_quotes};
 use crate::yaml::{self, Node, NodeKind};
 use indexmap::{IndexMap, IndexSet};
 use serde_json::Value;
@@ -126,9 +125,8 @@ impl<'a> Reader<'a> {
             let Some(text) = self.open(&path) else { continue };
             self.found.last_environment_file = Some(path.clone());
             for pair in syntax::environment(text) {
-                let joined = text[pair.value.clone()].replace("\\\r\n", "").replace("\\\n", "");
                 let assignment = Assignment {
-                    value: Some(unquoted(&joined)),
+                    value: Some(file_value(text, &pair)),
                     file: path.clone(),
                     syntax: Syntax::EnvironmentFile,
                     span: pair.value,

@@ -1,6 +1,7 @@
 //! Finds assignments and their byte positions in units, environment files, scripts and YAML. The positions allow
 //! changing one value without touching the rest of the file.
 
+use crate::formats::env_file::unquoted;
 use regex::Regex;
 use std::ops::Range;
 use std::sync::LazyLock;
@@ -70,6 +71,11 @@ fn pairs<'a>(pattern: &Pattern, text: &'a str) -> Vec<Pair<'a>> {
 
 pub(super) fn environment(text: &str) -> Vec<Pair<'_>> {
     pairs(&ENVIRONMENT, text)
+}
+
+/// Returns the value of an assignment in an environment file.
+pub(super) fn file_value(text: &str, pair: &Pair<'_>) -> String {
+    unquoted(&text[pair.value.clone()].replace("\\\r\n", "").replace("\\\n", ""))
 }
 
 pub(super) fn shell(text: &str) -> Vec<Pair<'_>> {

@@ -1,0 +1,79 @@
+//! Reads the layout of Kubernetes on a host, and passes it on to scripts.
+
+use super::ProbeLimits;
+use super::host::LookError;
+use super::layout::MOST_ROUND_TRIPS;
+use super::script::{self, PREAMBLE, variables};
+use super::sections::Sections;
+use crate::cluster::layout::{KubeLayout, Sources};
+use crate::transport::{Connection, RunAs};
+
+/// Completes the `declared` layout from the host. Changes nothing.
+///
+/// # Errors
+/// The host did not answer, or systemd did not answer in time.
+pub(crate) async fn kube_layout(
+    connection: &dyn Connection,
+    run_as: Option<RunAs>,
+    declared: &KubeLayout,
+    limits: &ProbeLimits,
+) -> Result<Box<KubeLayout>, LookError> {
+    let read = |sections: &Sections<'_>| declared.read(&sources(sections));
+    let (mut layout, mut asked) = read(&Sections::default());
+    for _ in 0..MOST_ROUND_TRIPS {
+        let [files, kubeconfigs] =
+            [&asked.files, &asked.kubeconfigs].map(|it| Vec::from_iter(it.clone()).join("\n"));
+        let lists = variables(&[("files", &files), ("kubeconfigs", &kubeconfigs)]);
+        let text = script::prelude(limits) + &lists + PREAMBLE + include_str!("kube_layout.sh");
+        let answer = script::run(connection, run_as.clone(), text, limits).await?.complete()?;
+        let needed;
+        (layout, needed) = read(&Sections::parse(&answer)?);
+        if needed.files.is_subset(&asked.files) && needed.kubeconfigs.is_subset(&asked.kubeconfigs)
+        {
+            break;
+        }
+        asked.files.extend(needed.files);
+        asked.kubeconfigs.extend(needed.kubeconfigs);
+    }
+    Ok(layout)
+}
+
+fn sources(sections: &Sections<'_>) -> Sources {
+    let owned = |lines: &[&str]| lines.iter().map(ToString::to_string).collect();
+    let named = |prefix| {
+        sections
+            .all()
+            .filter_map(move |(name, lines)| Some((name.strip_prefix(prefix)?.to_owned(), lines)))
+    };
+    let loaded = sections
+        .lines("units")
+        .split(|line| line.is_empty())
+        .filter(|it| !it.contains(&"LoadState=not-found"));
+    let name = |unit: &[&str]| {
+        Some(
+            unit.iter().find_map(|it| it.strip_prefix("Id=")?.strip_suffix(".service"))?.to_owned(),
+        )
+    };
+    let address = |line: &&str| Some(line.split_whitespace().nth(3)?.split('/').next()?.to_owned());
+    let texts = |kind| {
+        named(kind)
+            .map(|(path, lines)| (path, lines.iter().flat_map(|it| [it, "\n"]).collect()))
+            .collect()
+    };
+    Sources {
+        hostname: sections.lines("hostname").concat(),
+        addresses: sections.lines("addresses").iter().filter_map(address).collect(),
+        units: loaded.filter_map(|unit| Some((name(unit)?, owned(unit)))).collect(),
+        processes: named("process ").map(|(name, lines)| (name, owned(lines))).collect(),
+        files: texts("file "),
+        kubeconfigs: texts("kubeconfig "),
+        manifest: super::manifest,
+    }
+}
+
+impl KubeLayout {
+    /// Returns the start of a script: [the layout's variables](Self::variables), and the preamble.
+    pub(crate) fn script(&self) -> String {
+        variables(&self.variables()) + PREAMBLE
+    }
+}
