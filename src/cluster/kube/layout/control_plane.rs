@@ -56,11 +56,15 @@ impl KubeLayout {
     fn take_server(&mut self, server: &Command) {
         let is_specific = |it: &Located| it.parse::<IpAddr>().is_ok_and(|ip| !ip.is_unspecified());
         self.api_port.offer(server.flag("secure-port").into_iter().filter(is_port));
-        self.api_host.offer(
-            server.flag("bind-address").pop().filter(is_specific).map(|it| it.with(bracketed(&it))),
-        );
-        if let Some(advertised) = server.flag("advertise-address").pop().filter(is_specific) {
-            self.node_address = advertised;
+        let addresses =
+            |flag| Some(server.flag(flag)).filter(|all| all.last().is_some_and(is_specific));
+        if let Some(bound) = addresses("bind-address") {
+            self.api_host.offer(bound.iter().map(|it| it.with(bracketed(it))));
+        }
+        if let Some(advertised) = addresses("advertise-address") {
+            // The kubelet may have another address, which is no disagreement.
+            self.node_address = Located::default();
+            self.node_address.offer(advertised);
         }
     }
 

@@ -27,7 +27,7 @@ impl KubeLayout {
         self.node_name = Located::usual(reader.sources.hostname.to_lowercase());
         self.node_name.offer(command.flag("hostname-override"));
         let first = |all: Located| all.with(all.split(',').next().unwrap_or_default());
-        self.node_address.offer(command.flag("node-ip").pop().map(first));
+        self.node_address.offer(command.flag("node-ip").into_iter().map(first));
         self.read_kubeconfig(reader, command.flag("kubeconfig"));
 
         let mut files =

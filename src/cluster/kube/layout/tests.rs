@@ -67,6 +67,18 @@ fn an_imported_file_tells_where_containerd_listens() {
 }
 
 #[test]
+fn an_address_that_a_restart_would_change_is_shown() {
+    let mut sources = host(&[("/k/env", "MORE=--node-ip=10.0.0.2")]);
+    sources.processes.insert("kubelet".into(), vec!["kubelet".into(), "--node-ip=10.0.0.1".into()]);
+    assert_eq!(
+        read(&sources).disagreements().collect::<Vec<_>>(),
+        [
+            "`/k/env` has `10.0.0.2` for node_address, but rrecover uses `10.0.0.1` (the running kubelet)"
+        ]
+    );
+}
+
+#[test]
 fn a_process_wins_over_a_file_and_that_over_the_inventory() {
     let server = pod("kube-apiserver", "command: [a, --secure-port=8443]");
     let mut sources = host(&[
