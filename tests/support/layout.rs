@@ -12,5 +12,11 @@ pub(crate) fn usual<'a>(hosts: impl IntoIterator<Item = &'a str>) -> Value {
     [layout.unit, layout.data_dir, layout.cert_dir, layout.members_file] =
         ["etcd", "/var/lib/etcd", "/etc/ssl/etcd/ssl", "/etc/etcd.env"].map(str::to_owned);
     layout.ca_key = Some("/etc/ssl/etcd/ssl/ca-key.pem".to_owned());
-    hosts.into_iter().map(|host| (host, json!(layout))).collect()
+    let mut layout = json!(layout);
+    layout["kubernetes"] = json!({
+        "api_port": {"value": "6443"},
+        "config_dir": {"value": "/etc/kubernetes"},
+        "manifest_dir": {"value": "/etc/kubernetes/manifests"},
+    });
+    hosts.into_iter().map(|host| (host, layout.clone())).collect()
 }
