@@ -3,11 +3,11 @@
 use super::consent::ended;
 use super::run::Run;
 use crate::cluster::decision::Decision;
-use crate::cluster::layout::{Layout, parent};
+use crate::cluster::layout::{KubeLayout, Layout, parent};
 use crate::cluster::status::{ClusterStatus, Reach};
 use crate::error::Failure;
 use crate::plan::{Plan, PlannedPlay, Settled};
-use crate::probe::variables;
+use crate::probe::{ProbeLimits, kube_layout, variables};
 use crate::steps::needs::{CHECKS, NOTE, Need, needs};
 use crate::transport::{Command, Output, Pool};
 use futures_util::future::join_all;
@@ -47,8 +47,14 @@ impl Run {
         for need in all.values().flatten().collect::<BTreeSet<_>>() {
             let Some((peer, script)) = need.survey() else { continue };
             if reached(&peer.to_owned()) && !is_rebuilt(peer) {
-                let output = output(pool, peer, self.script(peer, planned)? + &script);
+                let mut prelude = self.script(peer, planned)?;
+                let declared = self.session.declared_layout(peer)?;
                 surveys.push(async move {
+                    // A playbook may name a peer that the inventory does not list as a node.
+                    if planned.status.hosts.get(peer)?.kube().is_none() {
+                        prelude += &read_layout(pool, peer, &declared).await?.script();
+                    }
+                    let output = output(pool, peer, prelude + &script);
                     output.await.filter(Output::success).map(|it| (need, it.stdout_text()))
                 });
             }
@@ -128,6 +134,12 @@ fn needs_of(plan: &Plan) -> BTreeMap<String, BTreeSet<Need>> {
 async fn missing(pool: &Pool, host: &str, script: String) -> IndexSet<String> {
     let said = output(pool, host, script).await.map(|it| it.stdout_text()).unwrap_or_default();
     said.lines().map(str::to_owned).collect()
+}
+
+/// Reads a host's layout of Kubernetes; `None` if the host does not answer.
+async fn read_layout(pool: &Pool, host: &str, declared: &KubeLayout) -> Option<Box<KubeLayout>> {
+    let (connection, limits) = (pool.connect(host).await.ok()?, ProbeLimits::patient());
+    Box::pin(kube_layout(&*connection, pool.run_as(host), declared, &limits)).await.ok()
 }
 
 /// Runs a script as the same user as the steps; `None` if the host does not answer.

@@ -108,7 +108,8 @@ const STEPS: &str = "- decide: recover-control-plane
 const CONTROL_PLANE: &str = r"set -e
 mkdir -p /etc/kubernetes/ssl /etc/kubernetes/manifests /opt/cni/bin /srv/crossed; cd /etc/kubernetes/ssl
 touch ca.crt ca.key sa.pub sa.key front-proxy-ca.crt front-proxy-ca.key /opt/cni/bin/bridge /srv/copied
-echo '    - --client-ca-file=/etc/kubernetes/ssl/ca.crt' >../manifests/kube-apiserver.yaml
+echo '{apiVersion: v1, kind: Pod, metadata: {name: kube-apiserver},
+  spec: {containers: [{name: a, image: a, command: [a, --client-ca-file=/etc/kubernetes/ssl/ca.crt]}]}}' >../manifests/kube-apiserver.yaml
 openssl req -x509 -newkey rsa:2048 -nodes -days 1 -subj /CN=kube-apiserver -keyout apiserver.key -out apiserver.crt
 cp /bin/true /usr/local/bin/kubeadm
 systemd-run --unit kubelet sleep infinity
