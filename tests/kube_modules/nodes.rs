@@ -165,7 +165,7 @@ async fn is_waited_for(servers: &Servers) {
 
     servers.say_ready("w1", "Unknown");
     let late = error(servers.task("kube_node", with("w1", "ready", "deadline", json!(1))).await);
-    assert!(late.contains("Ready is Unknown"), "{late}");
+    assert!(late.contains("the Ready condition is Unknown"), "{late}");
     servers.say_ready("w1", "True");
     servers.beat("w1", 0);
 }
@@ -173,7 +173,7 @@ async fn is_waited_for(servers: &Servers) {
 async fn wrong_ways_in_are_told(servers: &Servers) {
     let look = |key: &str, value: Value| with("w1", "looked_up", key, value);
     let said = error(servers.task("kube_node", look("kubeconfig", json!("/nowhere"))).await);
-    assert!(said.contains("/nowhere is not there"), "{said}");
+    assert!(said.contains("/nowhere is missing"), "{said}");
     let admin = std::fs::read_to_string(servers.path("admin.conf")).unwrap();
     let lines = admin.lines().filter(|line| !line.contains("client-"));
     let text =
