@@ -235,10 +235,7 @@ fn save_password(directory: &Path, password: &Secret) -> Result<(), LabError> {
 
 /// Removes every container and volume that carries the lab's label.
 async fn remove_hosts(lab: &str) -> Result<(), LabError> {
-    let containers = list(&["ps", "--all", "--quiet"], lab).await?;
-    if !containers.is_empty() {
-        Process::docker().args(["rm", "--force", "--volumes"]).args(&containers).output().await?;
-    }
+    host::remove_containers(&list(&["ps", "--all", "--quiet"], lab).await?).await?;
     let volumes = list(&["volume", "ls", "--quiet"], lab).await?;
     if !volumes.is_empty() {
         Process::docker().args(["volume", "rm"]).args(&volumes).output().await?;

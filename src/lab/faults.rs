@@ -246,6 +246,6 @@ impl Lab {
         self.host(host)?;
         let container = host::container(self.name(), host);
         let process = Process::docker().args(command).arg(container);
-        process.deadline(SHUTDOWN).output().await.map(drop)
+        host::one_at_a_time(process.deadline(SHUTDOWN)).await
     }
 }

@@ -209,6 +209,23 @@ fn disk(container: &str) -> String {
     format!("{container}-disk")
 }
 
+/// Runs a command of Docker that may take a container off its network, never two at once. Before 20.10.27, as in
+/// Debian 12, the whole engine can deadlock when two containers leave a network together (moby/moby#46661).
+pub(super) async fn one_at_a_time(command: Process) -> Result<(), LabError> {
+    static TURN: tokio::sync::Mutex<()> = tokio::sync::Mutex::const_new(());
+    let _turn = TURN.lock().await;
+    command.output().await.map(drop)
+}
+
+/// Kills and removes containers, with their anonymous volumes.
+pub(super) async fn remove_containers(containers: &[impl AsRef<str>]) -> Result<(), LabError> {
+    for container in containers {
+        let remove = ["rm", "--force", "--volumes", container.as_ref()];
+        one_at_a_time(Process::docker().args(remove)).await?;
+    }
+    Ok(())
+}
+
 /// Permanently removes a host and its disks.
 pub(super) async fn remove(spec: &Spec, host: &Host) -> Result<(), LabError> {
     let name = container(&spec.name, &host.name);
@@ -216,7 +233,7 @@ pub(super) async fn remove(spec: &Spec, host: &Host) -> Result<(), LabError> {
     if matches!(data_of(spec, host), DataDirectory::Sized(_)) {
         containers.push(disk(&name));
     }
-    Process::docker().args(["rm", "--force"]).args(containers).output().await?;
+    remove_containers(&containers).await?;
     let volumes = disks(spec, host).into_iter().map(|(volume, _)| volume);
     Process::docker().args(["volume", "rm"]).args(volumes).output().await.map(drop)
 }
