@@ -30,8 +30,8 @@ DEADLINE = 3600
 LABS = dict.fromkeys(["recovery", "system_modules"], "hosts")
 LABS |= dict.fromkeys(["kube_lab", "kube_modules", "kubernetes"], "kubernetes")
 # The lanes of a stage run in parallel, each with this many jobs at a time. Two cores are too slow for the deadlines of
-# a Kubernetes next to other tests, or for those of hundreds of SSH servers. Speed is measured alone.
-STAGES = [{"hosts": 4, "other": 1}, {"kubernetes": 1, "lint": 1}, {"alone": 1}]
+# a large Kubernetes next to other tests, or for those of hundreds of SSH servers. Speed is measured alone.
+STAGES = [{"hosts": 4, "other": 1}, {"kubernetes": 1, "lint": 1}, {"small": 3}, {"alone": 1}]
 # A lab test is one process with deadlines. At equal priority, it waits behind the dozens that the other tests start.
 NICE = {"other": 10}
 # Without systemd, the kernel gives each SSH login as much processor time as all hosts of all labs together. Binaries
@@ -144,7 +144,7 @@ def jobs_of(binary: str, path: str) -> Iterator[Job]:
     if binary in LABS:
         for name in listed:
             title = f"{binary} {name}"
-            lane = "alone" if title.startswith(ALONE) else LABS[binary]
+            lane = "alone" if title.startswith(ALONE) else "small" if "::small::" in name else LABS[binary]
             yield Job(title, tier(name), lane, command, {title: name}, listed)
         return
     lane = "alone" if f"{binary} ".startswith(ALONE) else "other"

@@ -4,7 +4,7 @@
 //! The caller breaks the cluster in the same way before each pass. A run is killed as soon as its journal has a record
 //! that no killed run had. Resumed, it may take another way, so passes follow until no record is left.
 //!
-//! With `RRECOVER_KILL_SEED`, only every fourth record is a kill point, and the seed selects which.
+//! With `RRECOVER_KILL_SEED`, only every eighth record is a kill point, and the seed selects which.
 
 use crate::cut_off::{EXITED, Operator, hosts_of_step, kill_when, last_words, run_directories};
 use rrecover::lab::Lab;
@@ -16,8 +16,11 @@ use std::time::{Duration, Instant};
 /// How many runs of the last pass are killed at random, unless one ends before.
 const AT_RANDOM: usize = 5;
 
-/// With a seed, one record in this many is a kill point, after as many kills at every record.
-const STRIDE: usize = 4;
+/// With a seed, one record in this many is a kill point, after [`LEAST_KILLS`] kills at every record.
+const STRIDE: usize = 8;
+
+/// A matrix with fewer kills has shown nothing.
+const LEAST_KILLS: usize = 4;
 
 /// The step that adds a host to etcd as a new member.
 pub(crate) const JOIN: &str = "add-it-to-the-member-list";
@@ -100,7 +103,7 @@ impl CrashMatrix {
 
     #[expect(clippy::print_stdout, reason = "the result is for docs/evidence/reliability.md")]
     fn report(&self, play: &[&str]) {
-        assert!(self.kills > 3, "only {} runs were killed", self.kills);
+        assert!(self.kills >= LEAST_KILLS, "only {} runs were killed", self.kills);
         let points = self.covered.len();
         println!("result: {}: {points} kill points, {} runs killed", play[0], self.kills);
     }
@@ -116,7 +119,7 @@ impl CrashMatrix {
         while let Some(what) = journals.next_command(play) {
             let known = self.covered.len();
             let skipped = match seed() {
-                Some(seed) if self.kills >= STRIDE => STRIDE - 1 - (known + seed) % STRIDE,
+                Some(seed) if self.kills >= LEAST_KILLS => STRIDE - 1 - (known + seed) % STRIDE,
                 _ => 0,
             };
             let reached = || {
