@@ -47,7 +47,7 @@ def cargo_test(name: str, *arguments: str) -> subprocess.CompletedProcess[str]:
 
 def run(name: str, file: Path) -> bool:
     """Whether the test passes, or the story of which it is a step."""
-    stories = Path("tests/kubernetes/stories.rs").read_text()
+    stories = "".join(path.read_text() for path in Path("tests/kubernetes/stories").glob("*.rs"))
     story = re.search(rf"story!\(\w+ (\w+):[^;]*::{name},", stories)
     done = cargo_test(story[1] if story else name, *target(file))
     (LOGS / f"{name}.log").write_text(done.stdout)

@@ -1,6 +1,6 @@
 //! Real Kubernetes clusters, really broken, looked at and changed by the real binary.
 //!
-//! `stories.rs` lists the tests; most other files have their steps.
+//! `stories/` lists the tests; most other files have their steps.
 #![expect(clippy::unwrap_used, clippy::panic, reason = "a test says what failed by failing")]
 
 #[macro_use]
