@@ -145,7 +145,7 @@ def jobs_of(binary: str, path: str) -> Iterator[Job]:
         for name in listed:
             title = f"{binary} {name}"
             lane = "alone" if title.startswith(ALONE) else "small" if "::small::" in name else LABS[binary]
-            yield Job(title, tier(name), lane, command, {title: name}, listed)
+            yield Job(title, tier(name), lane, ["env", f"RRECOVER_LANE={lane}", *command], {title: name}, listed)
         return
     lane = "alone" if f"{binary} ".startswith(ALONE) else "other"
     for declared in sorted({tier(name) for name in listed}):

@@ -33,7 +33,9 @@ pub(crate) fn reserve_machine(alone: bool) -> Arc<File> {
 #[expect(clippy::print_stdout, reason = "`tools/test.py` records the versions with the result")]
 pub(crate) async fn boot(tag: &str, spec: Spec) -> TestLab {
     // The nodes of OKD 3 are stand-ins that run no pods.
-    let machine = reserve_machine(spec.kubernetes.is_some() && spec.layout != Layout::Openshift3);
+    let has_pods = spec.kubernetes.is_some() && spec.layout != Layout::Openshift3;
+    // Only the runner limits how many small stories run at a time.
+    let machine = reserve_machine(has_pods && std::env::var("RRECOVER_LANE") != Ok("small".into()));
     let directory = tempfile::tempdir().unwrap();
     let name = format!("test-{tag}-{}", std::process::id());
     let spec = Spec { name, directory: Some(directory.path().join("lab")), ..spec };
