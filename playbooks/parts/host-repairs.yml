@@ -6,7 +6,8 @@
   vars:
     repairs: "{{ cluster.repairs | selectattr('host', 'equalto', inventory_hostname) | list }}"
   tasks:
-    # If a repair fails, the next round tries another copy of the file, or reports what is still broken.
+    # If a repair fails, the next round tries another copy of the file, or reports what is still broken. A
+    # database has no other copy, and a cluster that works without its restore must not count as rolled back.
     - name: Make the repair
       host_repair:
         fix: "{{ item.fix }}"
@@ -14,7 +15,7 @@
       loop_control:
         label: "{{ item.what }}"
       register: repaired
-      ignore_errors: true
+      ignore_errors: "{{ repairs[0].fix.kind != 'database' }}"
       timeout: 600
       destructive: true
       undo: rrecover undo

@@ -31,7 +31,17 @@ impl Archive<'_> {
         content: Content,
         source: impl AsyncFnOnce(Sender<Bytes>) -> Result<(), E>,
     ) -> Result<Option<Part>, BackupError> {
-        let name = content.object(host);
+        self.named_part(content.object(host), host, content, source).await
+    }
+
+    /// Like [`Self::part`], for a part whose name differs from the usual one of its content.
+    pub(super) async fn named_part<E: Display>(
+        &self,
+        name: String,
+        host: &str,
+        content: Content,
+        source: impl AsyncFnOnce(Sender<Bytes>) -> Result<(), E>,
+    ) -> Result<Option<Part>, BackupError> {
         let mut upload = self.store.upload(self.id, &name).await?;
         let (sender, pieces) = channel(AHEAD);
         let sealing = self.seal(&mut upload, pieces);

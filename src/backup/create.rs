@@ -1,11 +1,13 @@
 //! Creates a backup: decides what to save from each host, and records the parts that are missing.
 
 use super::console::{Console, Transfer};
+use super::manifest::{SQLITE, WITH_SQLITE};
 use super::{
     Archive, BackupError, Content, EtcdSource, Host, Manifest, Missing, Part, SavedHost, VERSION,
 };
 use crate::cluster::backup_source::{NoBackupSource, backup_source};
 use crate::cluster::decision::WantedCluster;
+use crate::cluster::kube::server::{Datastore, ServerFacts};
 use crate::cluster::paths::Deployment;
 use crate::cluster::status::{ClusterStatus, HostStatus, Reach, Unit};
 use crate::cluster::url;
@@ -53,7 +55,13 @@ impl BackupCreator<'_> {
     ) -> Result<Manifest, Failure> {
         let mut manifest = self.begun(wanted);
         // First, since without it there is no use in the rest.
-        if tags.contains(&Tag::Etcd) {
+        if let Some((host, datastore)) =
+            self.status.other_datastore().filter(|_| tags.contains(&Tag::Etcd))
+        {
+            manifest.parts.extend(self.sqlite(host, datastore).await?);
+            (manifest.version, manifest.taken_at) =
+                (WITH_SQLITE, jiff::Timestamp::now().to_string());
+        } else if tags.contains(&Tag::Etcd) {
             let (source, part) = self.etcd().await?;
             manifest.taken_at = jiff::Timestamp::now().to_string();
             let saved = self.hosts.iter().find(|host| host.name == source.host);
@@ -123,6 +131,29 @@ impl BackupCreator<'_> {
         };
         failure.hints.extend(seen.filter_map(|(_, host)| host.remedy.clone()).take(1));
         Failure { causes, ..failure }
+    }
+
+    /// Saves a server's database. Refuses an external one, and a damaged one, which would become the newest backup.
+    async fn sqlite(&self, host: &str, datastore: &Datastore) -> Result<Option<Part>, Failure> {
+        let refused = |why: &str| {
+            Failure::new(Kind::Refused, format!("the datastore of {host} cannot be saved: {why}"))
+                .hint("no backup was taken; `--tags control-plane,programs` saves the token, certificates and binaries")
+        };
+        let Datastore::Sqlite { path, .. } = datastore else {
+            return Err(refused(
+                "it is not the server's default database, so use that database's own tools",
+            ));
+        };
+        if let Some(damage) = self.status.hosts[host].server().and_then(ServerFacts::damage) {
+            return Err(refused(&damage));
+        }
+        let (content, name) = (Content::EtcdSnapshot, format!("{host}{SQLITE}"));
+        let from = self.source(host, content).await?;
+        let transfer = Transfer::begin(self.console, format!("{host}: the SQLite database"), None);
+        let part = self
+            .archive
+            .named_part(name, host, content, async |into| from.sqlite(path, into).await);
+        Ok(part.await?.inspect(|part| transfer.done(part.bytes)))
     }
 
     /// Saves the member that can best spare it.

@@ -86,7 +86,7 @@ async fn open(
         fetch(backup, part, identities, &mut file, console).await?;
         said.push(path.display().to_string());
         match part.content {
-            Content::EtcdSnapshot => {
+            Content::EtcdSnapshot if !part.is_sqlite() => {
                 let value = quote(&format!("etcd_snapshot={}", path.display()));
                 let play = "rrecover play restore-cluster-state -i INVENTORY -e";
                 said.push(format!("  to roll the cluster back to this backup: {play} {value}"));

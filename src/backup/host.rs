@@ -59,6 +59,7 @@ impl Host {
             ("inputs", &inputs),
             ("logs", &logs),
             ("cert_dir", &etcd.cert_dir),
+            ("unit", &etcd.unit),
             ("etcd_cert_dir", &layout.cert_dir),
             ("env_file", &etcd.env_file),
             ("etcd_files", &etcd_files.join(" ")),
@@ -68,7 +69,12 @@ impl Host {
         let script = concat!(include_str!("host_inputs.sh"), include_str!("host_files.sh"));
         let remarks = self
             .send_with_remarks(
-                kube.script() + &settings + &extras + &shell::backup() + script,
+                kube.script()
+                    + &settings
+                    + &extras
+                    + &probe::server_layout()
+                    + &shell::backup()
+                    + script,
                 into,
             )
             .await?;
@@ -84,6 +90,11 @@ impl Host {
         let data = variables(&[("data", &layout.data_dir)]);
         let paths = layout.script(etcd, self.connection.host());
         self.send(data + &paths + include_str!("host_v2.sh"), into).await
+    }
+
+    /// Sends a consistent copy of a SQLite database that is in use, as a `tar`.
+    pub(super) async fn sqlite(&self, path: &str, into: Sender<Bytes>) -> Result<(), String> {
+        self.send(variables(&[("database", path)]) + include_str!("host_sqlite.sh"), into).await
     }
 
     /// Sends how the containers were started that no kubelet starts, as JSON.
@@ -228,5 +239,40 @@ END"#;
             )
             .success()
         );
+    }
+
+    #[tokio::test]
+    async fn a_database_that_is_written_to_is_copied_with_every_committed_row() {
+        use std::sync::atomic::{AtomicI64, Ordering::SeqCst};
+        let directory = tempfile::tempdir().unwrap();
+        let [path, archive] = ["live.db", "copy.tar"].map(|name| directory.path().join(name));
+        let database = rusqlite::Connection::open(&path).unwrap();
+        let schema = "PRAGMA journal_mode=WAL; PRAGMA synchronous=OFF;
+            CREATE TABLE kine (id INTEGER PRIMARY KEY, name UNIQUE, deleted, value); INSERT INTO kine VALUES (1, '/', 0, '')";
+        database.execute_batch(schema).unwrap();
+        let committed = Arc::new(AtomicI64::new(1));
+        let counter = Arc::downgrade(&committed);
+        std::thread::spawn(move || {
+            while let Some(counter) = counter.upgrade() {
+                let row = "INSERT INTO kine VALUES (NULL, '/' || random(), 0, zeroblob(9000))";
+                database.execute(row, []).unwrap();
+                counter.fetch_add(1, SeqCst);
+                // The rate of a busy cluster. The log then starts over about once a second.
+                std::thread::sleep(Duration::from_millis(5));
+            }
+        });
+        let host = Host { connection: Arc::new(LocalConnection::new("here")), run_as: None };
+        while let before @ ..800 = committed.load(SeqCst) {
+            let (into, mut pieces) = tokio::sync::mpsc::channel(100_000);
+            host.sqlite(path.to_str().unwrap(), into).await.unwrap();
+            let pieces: Vec<Bytes> = std::iter::from_fn(|| pieces.try_recv().ok()).collect();
+            std::fs::write(&archive, pieces.concat()).unwrap();
+            let opened = tempfile::tempdir().unwrap();
+            let copy = crate::formats::sqlite::unpack(&archive, opened.path()).await.unwrap();
+            assert!(
+                copy.revision >= before && copy.keys == copy.revision.unsigned_abs(),
+                "{copy:?}"
+            );
+        }
     }
 }

@@ -1,11 +1,11 @@
 # shellcheck shell=sh
 # Writes this host's etcd and Kubernetes files to standard output as one tar, with their owners, modes,
 # ACLs and SELinux contexts. Missing files are skipped. Variables:
-#   cert_dir env_file           from the inventory; and those of the layout
+#   cert_dir env_file unit      from the inventory; and those of the layout
 #   etcd_cert_dir etcd_files    from etcd's configuration
 # The caller also defines node_extras, and adapt_backup, in which distributions add to `files`. Follows host_inputs.sh.
 : inputs "${api_manifest-} ${cert_dir-} ${config_dir-} ${env_file-} ${etcd_cert_dir-} ${etcd_files-} ${kube_cert_dir-}"
-: inputs "${kubelet_cert_dir-} ${kubelet_config_dir-} ${manifest_dir-}"
+: inputs "${kubelet_cert_dir-} ${kubelet_config_dir-} ${manifest_dir-} ${unit-}"
 
 # What services read beside it; it may name this host.
 environment() {
@@ -21,6 +21,7 @@ extras() {
 		awk -F '\t' '$1 == "own" || $1 == "link" || ($1 == "file" && $2 ~ "^/etc/") { print $2 }'
 }
 files='' temporary=''
+locate_server "$unit"
 adapt_backup
 list() {
 	for path in "$config_dir" "$manifest_dir" "$kube_cert_dir" "$cert_dir" "$etcd_cert_dir" "$env_file" \

@@ -6,6 +6,10 @@ use serde::{Deserialize, Serialize};
 
 /// The version of the manifest's format.
 pub const VERSION: u32 = 1;
+/// The version of a manifest with a SQLite database, which earlier releases must not take for a snapshot of etcd.
+pub(super) const WITH_SQLITE: u32 = 2;
+/// The end of the name of the [`Content::EtcdSnapshot`] that is a SQLite database.
+pub(super) const SQLITE: &str = ".sqlite.tar.zst.age";
 /// The manifest's object.
 pub const MANIFEST: &str = "manifest.json";
 /// The signature's object; `ssh-keygen -Y verify` reads it too.
@@ -94,7 +98,7 @@ pub struct Part {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Content {
-    /// A snapshot as `etcdctl snapshot save` writes it.
+    /// A snapshot as `etcdctl snapshot save` writes it; for a server with SQLite, a `tar` of its database.
     EtcdSnapshot,
     /// What etcd holds for its old API, a `tar` of a data directory.
     EtcdV2,
@@ -170,9 +174,9 @@ impl Manifest {
         let wrong = |reason: String| BackupError::Manifest { id: id.to_owned(), reason };
         let value: serde_json::Value =
             serde_json::from_slice(text).map_err(|error| wrong(error.to_string()))?;
-        if value["version"] != VERSION {
+        if value["version"] != VERSION && value["version"] != WITH_SQLITE {
             let reason = format!(
-                "the format version is {}, but this rrecover reads version {VERSION}",
+                "the format version is {}, but this rrecover reads up to version {WITH_SQLITE}",
                 value["version"]
             );
             return Err(wrong(reason));
@@ -256,10 +260,10 @@ mod tests {
 
     #[test]
     fn another_format_and_unknown_keys_are_refused() {
-        let newer = Manifest { version: VERSION + 1, ..manifest() }.text().unwrap();
+        let newer = Manifest { version: WITH_SQLITE + 1, ..manifest() }.text().unwrap();
         let error = Manifest::read(&newer, "01J", "prod").unwrap_err().to_string();
         assert!(
-            error.contains("the format version is 2, but this rrecover reads version 1"),
+            error.contains("the format version is 3, but this rrecover reads up to version 2"),
             "{error}"
         );
         let mut value = serde_json::to_value(manifest()).unwrap();

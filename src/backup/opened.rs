@@ -12,6 +12,11 @@ use std::path::{Path, PathBuf};
 const PIECE: usize = 1 << 20;
 
 impl Part {
+    /// Whether it is a server's SQLite database.
+    pub(crate) fn is_sqlite(&self) -> bool {
+        self.name.ends_with(super::manifest::SQLITE)
+    }
+
     /// What the open part is called.
     pub fn opened(&self) -> &str {
         self.name.trim_end_matches(".zst.age")
@@ -30,6 +35,7 @@ pub fn opened(directory: &Path) -> Result<OpenedBackup, BackupError> {
     for part in &manifest.parts {
         let path = whole(directory, part)?.display().to_string();
         match part.content {
+            _ if part.is_sqlite() => backup.database = Some(path),
             Content::EtcdSnapshot => backup.snapshot = Some(path),
             Content::Programs => backup.programs.push(path),
             Content::Images => backup.images.push(path),

@@ -5,7 +5,7 @@ use super::trial::TrialError;
 use super::{Backup, BackupError, Content, Host, Identities, Part, Temporary};
 use crate::cluster::paths::EtcdPaths;
 use crate::error::{Failure, Kind};
-use crate::formats::snapshot_file;
+use crate::formats::{snapshot_file, sqlite};
 use std::path::Path;
 
 /// Compares every stored part with its checksum. Needs no key.
@@ -60,6 +60,10 @@ impl Verification<'_> {
         let mut file = super::download::create(&path).await.map_err(|error| no_copy(&error))?;
         fetch(self.backup, part, self.identities, &mut file, self.console).await?;
         let damaged = |reason: String| BackupError::Part { name: part.name.clone(), reason };
+        if part.is_sqlite() {
+            let found = sqlite::unpack(&path, directory.path()).await.map_err(damaged)?;
+            return Ok((found.revision, found.keys));
+        }
         let found = inspect(&path).await.map_err(damaged)?;
         if found.total_keys == 0 {
             let empty = damaged(

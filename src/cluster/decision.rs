@@ -165,6 +165,13 @@ pub struct Diagnosis {
     pub unchecked: Vec<String>,
 }
 
+impl Diagnosis {
+    /// Whether the cluster has an etcd. If not, `sentence` names its datastore.
+    pub(crate) fn has_etcd(&self) -> bool {
+        self.quorum.present || self.verdict != Verdict::Ok
+    }
+}
+
 /// One remediation that is offered to the operator.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Remedy {

@@ -7,6 +7,7 @@ use super::kube::status::{KubeHost, NodeView};
 use super::status::{EtcdHost, Member};
 use super::url::{host_of, is_local};
 use super::wanted::url_at;
+use crate::distribution::Distribution;
 use crate::distribution::kubespray::defaults::{ETCD_CLIENT_PORT, ETCD_PEER_PORT};
 use indexmap::IndexMap;
 use std::net::IpAddr;
@@ -18,6 +19,8 @@ pub(crate) struct Discovered {
     pub(crate) own: Vec<String>,
     /// Whether kubeadm runs a member on every control plane.
     pub(crate) stacked: bool,
+    /// The distribution, if its servers run the control plane.
+    pub(crate) servers: Option<Distribution>,
     pub(crate) members: Vec<Member>,
     pub(crate) nodes: Vec<NodeView>,
     /// The port of the API servers, unless it is the default.
@@ -42,7 +45,7 @@ impl Discovered {
             let address = node.addresses.first().unwrap_or(&node.name).clone();
             let roles = [
                 (CONTROL_PLANE[0], node.control_plane),
-                (WORKERS[0], !node.control_plane || !node.tainted),
+                (WORKERS[0], !node.control_plane || (!node.tainted && self.servers.is_none())),
             ];
             let groups =
                 roles.into_iter().filter_map(|(group, has)| has.then_some(group)).collect();
@@ -71,14 +74,28 @@ impl Discovered {
             text.extend(variables.iter().map(|(name, value)| format!(" {name}={value}")));
             text.push('\n');
         }
+        let mut children = Vec::new();
         for group in [CONTROL_PLANE[0], ETCD, WORKERS[0]] {
             let names = hosts.iter().filter(|(_, host)| host.groups.contains(&group));
             let names: Vec<&str> = names.map(|(name, _)| name.as_str()).collect();
             if !names.is_empty() {
+                let group = self.name_of(group);
                 text += &format!("\n[{group}]\n{}\n", names.join("\n"));
+                children.push(group);
             }
         }
+        let parent =
+            self.servers.and_then(|it| it.conventions().group).filter(|it| !children.contains(it));
+        text.extend(parent.map(|group| format!("\n[{group}:children]\n{}\n", children.join("\n"))));
         text
+    }
+
+    /// Returns the name that the distribution's inventory has for one of Kubespray's groups.
+    fn name_of(&self, group: &'static str) -> &'static str {
+        let own = self.servers.unwrap_or_default().conventions();
+        own.server
+            .as_ref()
+            .map_or(group, |it| if group == WORKERS[0] { it.agents } else { own.etcd_group })
     }
 
     /// Adds a member to the node that has its address or, with stacked etcd, its name. Otherwise the member is a host.
@@ -104,6 +121,10 @@ impl Discovered {
         let host = hosts
             .entry(name)
             .or_insert_with(|| Host { address: address.clone(), ..Host::default() });
+        if self.servers.is_some() {
+            host.groups = vec![CONTROL_PLANE[0]];
+            return;
+        }
         host.groups.push(if self.stacked { CONTROL_PLANE[0] } else { ETCD });
         if self.stacked {
             host.variables

@@ -89,6 +89,9 @@ impl<'a> EtcdView<'a> {
             snapshot,
             nodes,
         };
+        if !view.has_etcd() {
+            return Self { quorum: Quorum::default(), ..view };
+        }
         view.nodes = view.place_nodes(members);
         peers::judge(&mut view.nodes);
         divergence::judge(&mut view);
@@ -128,6 +131,12 @@ impl<'a> EtcdView<'a> {
         is_stacked(self.status) || (was_stacked && hosts.all(|etcd| etcd.deployment.is_none()))
     }
 
+    /// Whether the datastore is etcd. If not, the view has no members. Of empty hosts, only the backup tells.
+    pub(super) fn has_etcd(&self) -> bool {
+        let was_sqlite = self.wanted.backup.as_ref().is_some_and(|it| it.database.is_some());
+        self.status.other_datastore().is_none() && !was_sqlite
+    }
+
     pub(super) fn strategy(&self) -> &'static Strategy {
         self.distribution.strategy()
     }
@@ -154,7 +163,7 @@ impl<'a> EtcdView<'a> {
         let counts = if node.is_run(Deployment::Server) {
             self.quorum.voters == 1
         } else {
-            node.view.is_none()
+            node.view.is_none() && (self.quorum.voters == 1 || !node.is_run(Deployment::Embedded))
         };
         etcd.crash.as_deref().filter(|_| counts)
     }

@@ -19,7 +19,7 @@ use super::url::{same_url, same_urls};
 pub fn verify(decision: &Decision, after: &ClusterStatus, wanted: &WantedCluster) -> Verification {
     let view = EtcdView::new(wanted, after);
     let mut findings = Vec::new();
-    if decision.action == Action::Start {
+    if decision.action == Action::Start || !view.has_etcd() {
         started(decision, &view, &mut findings);
     } else if matches!(wanted.goal, Goal::Renew { .. } | Goal::Approve) {
         certificates(decision, &view, &mut findings);

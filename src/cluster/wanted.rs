@@ -173,6 +173,7 @@ pub fn wanted(
             let [masters, workers] = distribution::nodes(inventory);
             nodes(&masters, &[], &workers, lookup)?
         },
+        servers: nodes(&distribution::servers(inventory), &[], &[], lookup)?,
         balancers: inventory.group_hosts("lb"),
         distribution: distribution::distribution(inventory).map(|one| one.name().to_owned()),
         openshift3: crate::distribution::is_openshift3(inventory),

@@ -15,14 +15,16 @@ impl Warning {
     pub(super) const DIFFERENCES: Self = Self("control-planes-differ");
     pub(super) const DISK: Self = Self("disk-space");
     pub(super) const QUOTA: Self = Self("etcd-quota");
+    pub(super) const STARTED_EMPTY: Self = Self("started-empty");
     pub(super) const UNLISTED: Self = Self("unlisted-node");
     pub(super) const UPGRADE: Self = Self("upgrade-drops-settings");
-    const ALL: [Self; 7] = [
+    const ALL: [Self; 8] = [
         Self::ADMIN_CONF,
         Self::CERTIFICATES,
         Self::DIFFERENCES,
         Self::DISK,
         Self::QUOTA,
+        Self::STARTED_EMPTY,
         Self::UNLISTED,
         Self::UPGRADE,
     ];

@@ -50,22 +50,28 @@ pub(crate) struct Conventions {
     pub(crate) shell: Shell,
 }
 
-/// A service that runs etcd itself.
+/// A service that runs the whole control plane, with its datastore.
 #[derive(Debug)]
 pub(crate) struct Server {
     /// Its systemd unit.
     pub(crate) unit: &'static str,
     /// The command that the unit starts, without options.
     pub(crate) command: &'static str,
+    /// The inventory's group of the nodes that are not servers.
+    pub(crate) agents: &'static str,
+    /// Lower-case parts of the errors that only this server has, each with the advice. `WHO` stands for the hosts.
+    pub(crate) errors: &'static [(&'static str, &'static str)],
 }
 
-/// A distribution's scripts. The first three run on the hosts of every distribution, and test whether they apply.
+/// A distribution's scripts. The first four run on the hosts of every distribution, and test whether they apply.
 #[derive(Debug)]
 pub(crate) struct Shell {
     /// Adapts how etcd is found on a host.
     pub(crate) etcd: Option<&'static str>,
     /// Adapts how Kubernetes is found on a host.
     pub(crate) kubernetes: Option<&'static str>,
+    /// Locates its server's files and datastore; `probe/server_layout.sh` lists the variables.
+    pub(crate) server: Option<&'static str>,
     /// Adds its files and binaries to a backup.
     pub(crate) backup: Option<&'static str>,
     /// Prints a snapshot for a backup, in place of etcd's own.
@@ -76,8 +82,14 @@ pub(crate) struct Shell {
 
 impl Shell {
     /// No script.
-    pub(super) const NONE: Self =
-        Self { etcd: None, kubernetes: None, backup: None, snapshot: None, restore: None };
+    pub(super) const NONE: Self = Self {
+        etcd: None,
+        kubernetes: None,
+        server: None,
+        backup: None,
+        snapshot: None,
+        restore: None,
+    };
 }
 
 impl Conventions {

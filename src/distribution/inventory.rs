@@ -45,6 +45,11 @@ pub fn nodes(inventory: &Inventory) -> [Vec<String>; 2] {
     groups.map(|groups| groups.map(|group| inventory.group_hosts(group))).unwrap_or_default()
 }
 
+/// The hosts on which a server runs the control plane.
+pub(crate) fn servers(inventory: &Inventory) -> Vec<String> {
+    conventions(inventory).server.iter().flat_map(|_| inventory.group_hosts(ETCD)).collect()
+}
+
 /// A hint for an inventory that has a distribution's group of etcd hosts, but not the group that identifies it.
 pub fn group_missing(inventory: &Inventory) -> Option<String> {
     let groups = inventory.groups();

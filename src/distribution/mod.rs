@@ -104,6 +104,11 @@ impl Distribution {
         Self::find(|one| one.name == name)
     }
 
+    /// The one whose server has this systemd unit.
+    pub(crate) fn of_server(unit: &str) -> Option<Self> {
+        Self::find(|one| one.server.as_ref().is_some_and(|server| server.unit == unit))
+    }
+
     /// One list of all distributions together, for code that works on a host without knowing which it has.
     pub(crate) fn all<T: Copy + 'static>(
         list: fn(&Conventions) -> &'static [T],

@@ -24,6 +24,11 @@ pub(crate) fn kubernetes() -> String {
     function("adapt_kubernetes", |shell| shell.kubernetes)
 }
 
+/// Defines the function `adapt_server`, for the script that locates a server's files.
+pub(crate) fn server() -> String {
+    function("adapt_server", |shell| shell.server)
+}
+
 /// Defines the function `adapt_backup`, for the scripts that archive a host's files and binaries.
 pub(crate) fn backup() -> String {
     function("adapt_backup", |shell| shell.backup)

@@ -85,7 +85,7 @@
     - name: etcd_snapshot
       value: FILE
       required: true
-      about: An etcd snapshot on this machine, or a `.zip` file with one.
+      about: An etcd snapshot, or a `.zip` file with one, on this machine or at `HOST:/PATH`.
 
 - title: Data to recover from
   playbooks: [bootstrap-from-backup, recover-control-plane, recover-single-node]

@@ -22,7 +22,8 @@ pub(crate) async fn read_copy<T>(
 ) -> Result<T, String> {
     let mut reason = String::new();
     for _ in 0..ATTEMPTS {
-        let (file, bytes) = copy(connection, run_as.clone(), path)
+        let file = tempfile::tempfile().map_err(|why| format!("cannot copy {path}: {why}"))?;
+        let bytes = download(connection, run_as.clone(), path, &file)
             .await
             .map_err(|why| format!("cannot copy {path}: {why}"))?;
         match Database::open(&file, bytes).and_then(|mut database| ask(&mut database)) {
@@ -33,20 +34,22 @@ pub(crate) async fn read_copy<T>(
     Err(reason)
 }
 
-async fn copy(
+/// Copies a host's file into `file`, and returns its size in bytes, or the reason for a failure.
+pub(crate) async fn download(
     connection: &dyn Connection,
     run_as: Option<RunAs>,
     path: &str,
-) -> Result<(std::fs::File, u64), String> {
+    mut file: &std::fs::File,
+) -> Result<u64, String> {
     let (sender, mut pieces) = tokio::sync::mpsc::channel::<bytes::Bytes>(16);
     let command = Command::new(format!("cat -- {}", quote(path))).run_as(run_as);
     let write = async move {
-        let (mut file, mut bytes) = (tempfile::tempfile()?, 0);
+        let mut bytes = 0;
         while let Some(piece) = pieces.recv().await {
             file.write_all(&piece)?;
             bytes += piece.len() as u64;
         }
-        Ok::<_, std::io::Error>((file, bytes))
+        Ok::<_, std::io::Error>(bytes)
     };
     let (output, written) =
         tokio::join!(connection.run(command.stdout(Sink::Pieces(sender)).deadline(COPYING)), write);

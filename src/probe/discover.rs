@@ -2,14 +2,15 @@
 
 use super::{EtcdAccess, ProbeHost, ProbeLimits, host, kube, read_copy};
 use crate::cluster::discovered::{Discovered, is_stacked};
+use crate::cluster::kube::server::Datastore;
 use crate::cluster::kube::status::{KubeHost, NodeView};
 use crate::cluster::paths::Deployment;
 use crate::cluster::status::{EtcdHost, Member};
-use crate::cluster::url::host_of;
+use crate::cluster::url::{host_of, is_local};
 use crate::distribution::Distribution;
 use crate::distribution::kubespray::defaults;
 use crate::formats::kube_object;
-use crate::transport::{Connection, RunAs};
+use crate::transport::{Command, Connection, RunAs};
 use std::sync::Arc;
 
 /// Part of the etcd keys of Node objects.
@@ -25,6 +26,7 @@ pub(crate) async fn discover(
     run_as: Option<RunAs>,
     target: &ProbeHost,
 ) -> Result<Discovered, host::LookError> {
+    let target = &with_server(&*connection, target).await?;
     let (limits, paths) = (ProbeLimits::patient(), target.kube.clone().unwrap_or_default());
     let (look, kube) = tokio::join!(
         host::look(&*connection, run_as.clone(), target, &limits),
@@ -59,8 +61,14 @@ pub(crate) async fn discover(
             Err(why) => found.gaps.push(why),
         }
     }
-    add_configured(&mut found, etcd, kube.as_ref());
-    if let Some(other) = other {
+    let server = kube.as_ref().and_then(|it| it.facts.server.as_ref());
+    if server.is_none_or(|it| it.datastore == Datastore::Etcd) {
+        add_configured(&mut found, etcd, kube.as_ref().filter(|_| server.is_none()));
+    }
+    if let Some(kube) = kube.as_ref().filter(|it| it.facts.server.is_some()) {
+        found.servers = Distribution::of_server(&target.paths.unit);
+        add_server(&mut found, kube);
+    } else if let Some(other) = other {
         found.nodes.clear();
         found.gaps.push(format!(
             "this host was installed by `{}`, so only etcd's hosts are listed",
@@ -68,6 +76,45 @@ pub(crate) async fn discover(
         ));
     }
     Ok(found)
+}
+
+/// Returns `target` with the unit of the server that the host runs or starts at boot, if it has one.
+async fn with_server(
+    connection: &dyn Connection,
+    target: &ProbeHost,
+) -> Result<ProbeHost, host::LookError> {
+    let units =
+        Distribution::OTHERS.map(|it| it.conventions().server.as_ref().map_or("", |it| it.unit));
+    let test = "! { systemctl -q is-enabled $unit || systemctl -q is-active $unit; } || echo $unit";
+    let script = Command::new(format!("for unit in {}; do {test}; done", units.join(" ")));
+    let output = connection.run(script.deadline(ProbeLimits::default().total)).await?.stdout_text();
+    let mut target = target.clone();
+    if let Some(unit) = output.lines().find(|it| Distribution::of_server(it).is_some()) {
+        unit.clone_into(&mut target.paths.unit);
+    }
+    Ok(target)
+}
+
+/// Makes sure that a server lists itself: it need not be a node or have a member, and its API may be down.
+fn add_server(found: &mut Discovered, kube: &KubeHost) {
+    let name = kube.node.clone().unwrap_or_else(|| kube.facts.hostname.clone());
+    if !kube.api.iter().flatten().any(|it| it.nodes.is_some()) {
+        found.gaps.push("the agents are missing: no API server answers here".to_owned());
+    }
+    // The only member of a single host may have no address.
+    found.members.retain(|it| !it.peer_urls.iter().any(|url| is_local(url)));
+    if let Some(own) = found.nodes.iter_mut().find(|it| it.name == name) {
+        own.control_plane = true;
+    } else {
+        let addresses = found.own.iter().filter(|_| !found.members.is_empty()).cloned().collect();
+        found.nodes.push(NodeView {
+            name: name.clone(),
+            addresses,
+            control_plane: true,
+            ..NodeView::default()
+        });
+    }
+    found.own.push(name);
 }
 
 fn add_stored(found: &mut Discovered, members: Vec<(Member, bool)>, nodes: &[Vec<u8>]) {

@@ -7,8 +7,8 @@ etcd_exit() {
 	case $1 in *ActiveState=activating* | *ActiveState=failed*) ;; *) return 0 ;; esac
 	case ${pod:-$deployment}:$1 in
 	pod:*) container_log "$(pod_log)" ;;
-	host:*MainPID=0*) unit_log "$unit" ;;
+	host:*MainPID=0* | embedded:*MainPID=0*) unit_log "$unit" ;;
 	# A server can stay `activating` for a long time before it exits, so its process is no sign of health.
-	server:*) ! systemctl show "$unit" -p NRestarts 2>/dev/null | grep -q '=[1-9]' || unit_log "$unit" ;;
+	server:* | embedded:*) ! systemctl show "$unit" -p NRestarts 2>/dev/null | grep -q '=[1-9]' || unit_log "$unit" ;;
 	esac
 }

@@ -13,7 +13,8 @@ log_lines() {
 # unit_log UNIT: prints the unit's restart count, and its log with systemd's messages about it.
 unit_log() {
 	command timeout "${command_seconds:-5}" systemctl show "$1" -p NRestarts 2>/dev/null | sed 's/^NRestarts=/|attempt /'
-	command timeout "${command_seconds:-5}" journalctl -u "$1" -n 2000 --no-pager -o cat 2>/dev/null | log_lines
+	command timeout "${command_seconds:-5}" journalctl -u "$1" -n 2000 --no-pager -o cat 2>/dev/null |
+		grep -avE '^(I[0-9]{4} |time="[^"]*" level=info|[{]"level":"info")' | log_lines
 }
 
 # container_log FILE: prints a container's log with its age in seconds, and the exit status if the runtime has one.

@@ -90,6 +90,7 @@ pub(super) async fn look(
         EXITS,
         ETCD_EXIT,
         SERVICE,
+        &super::server_layout(),
         SCRIPT,
     ];
     let answer = script::run(connection, run_as, script.concat(), limits).await?;
@@ -119,7 +120,9 @@ pub(super) fn read(text: &str, data_dir: &str, our_ms: i64) -> Result<Look, Look
     let settings = sections.text("config").map(|text| EnvFile::parse(&text));
     let (crash, database_damaged, log_signs) = failure(&sections);
     let data = data(sections.lines("data"), revision(&sections), data_dir);
-    let is_usable = matches!(data.content, DataContent::Present { .. }) && !database_damaged;
+    let is_usable = matches!(data.content, DataContent::Present { .. })
+        && !database_damaged
+        && !log_signs.contains(&LogSign::DiskBroken);
     let etcd = EtcdHost {
         deployment: deployment(sections.lines("deployment")),
         manifest: sections.lines("manifest").first().map(ToString::to_string),

@@ -1,13 +1,13 @@
 # shellcheck shell=sh
 # Probes etcd on this host and writes nothing, not even a temporary file. Runs after script.sh, on_host.sh,
-# certificates.sh, candidates.sh, exits.sh, etcd_exit.sh and service.sh.
+# certificates.sh, candidates.sh, exits.sh, etcd_exit.sh, service.sh and server_layout.sh.
 # `data` is set, and left_rrecover and left_new print where runs may have left data.
 #
 # Prints sections: a line "== NAME", then lines that begin with "|". The last section is "end":
 # without it the output is incomplete.
 : inputs "${bin_dir-} ${client_ca-} ${client_certificate-} ${client_key-} ${config_dir-} ${configured-} ${data-}"
 : inputs "${deployment-} ${env_file-} ${etcd_bin_dir-} ${image-} ${instance-} ${manifest-} ${pod-} ${profile-} ${programs-}"
-: inputs "${unit-} ${wal_dir-} ${binary-}"
+: inputs "${unit-} ${wal_dir-} ${binary-} ${server_snapshots-}"
 
 file() { { cat -- "$1" && echo; } 2>/dev/null | lines; }
 
@@ -197,10 +197,11 @@ left_new | while IFS= read -r kept; do
 	[ -e "$kept/.complete" ] && stat -c '|restored %Y %n' "$kept"
 done
 
-# A database that exists may be unusable too, so copies are listed unless etcd is running.
-if [ ! -s "$db" ] || [ "${pid:-0}" -eq 0 ]; then
+# A database that exists may be unusable too, so copies are listed unless etcd has started.
+if [ ! -s "$db" ] || [ "${pid:-0}" -eq 0 ] || [ "${state#*=activating}" != "$state" ]; then
 	section copies
 	{
+		[ "$deployment" != embedded ] || { locate_server "$unit" && find "${server_snapshots:-/dev/null}/" -maxdepth 1 -type f ! -name '*.part' 2>/dev/null; }
 		left_rrecover | sed 's|$|/member/snap/db|'
 		printf '%s\n' /var/lib/rrecover/*/etcd-snapshot*.db "$config_dir"/tmp/kubeadm-backup-etcd*/*/member/snap/db
 	} | while IFS= read -r kept; do

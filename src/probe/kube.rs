@@ -6,13 +6,14 @@ use super::exits::{EXITS, value};
 use super::host::LookError;
 use super::node::{self, NODE, SERVICE};
 use super::sections::Sections;
+use super::server::{SERVER, server_layout};
 use super::{ProbeLimits, kube_layout, script, variables};
 use crate::cluster::kube::paths::KubePaths;
 use crate::cluster::kube::status::{ApiView, Disk, KubeHost, Manifest, NodeView, PodLog};
 use crate::cluster::layout::KubeLayout;
 use crate::cluster::paths::EtcdPaths;
 use crate::cluster::status::Unit;
-use crate::distribution::shell;
+use crate::distribution::{Distribution, shell};
 use crate::formats::kube_object::CONTROL_PLANE_ROLES;
 use crate::transport::{Connection, RunAs, TransportError};
 use futures_util::future::join_all;
@@ -64,13 +65,21 @@ pub(super) async fn local(
         ("data", data.unwrap_or_else(|| etcd.data_dir.clone())),
         ("patience", (limits.host.as_secs() / 2).max(2).to_string()),
         ("known", versions().remove(connection.host()).unwrap_or_default()),
+        (
+            "server_unit",
+            Distribution::of_server(&etcd.unit).map(|_| etcd.unit.clone()).unwrap_or_default(),
+        ),
         ("pod_path", layout.static_pod_path.clone().unwrap_or_default()),
         ("of_pods", layout.paths_of_pods().join(" ")),
         ("kubelet_needs", layout.kubelet_needs().join(" ")),
         ("kubelet_flags", layout.kubelet_flags.join(" ")),
     ]);
-    let start = script::prelude(limits) + &layout.script() + &inputs + &shell::kubernetes();
-    let text = format!("{start}{CERTIFICATES}{COMPONENTS}{EXITS}{SERVICE}{NODE}{SCRIPT}");
+    let start = script::prelude(limits)
+        + &layout.script()
+        + &inputs
+        + &shell::kubernetes()
+        + &server_layout();
+    let text = format!("{start}{CERTIFICATES}{COMPONENTS}{EXITS}{SERVICE}{NODE}{SERVER}{SCRIPT}");
     // With sections missing, a control plane node would be mistaken for a worker.
     let answer = script::run(connection, run_as, text, limits).await?.complete()?;
     let sections = Sections::parse(&answer)?;
@@ -180,7 +189,7 @@ pub(super) fn read(sections: &Sections<'_>, layout: Box<KubeLayout>) -> KubeHost
 }
 
 /// Parses systemd's `ActiveState`. `absent` or an empty state means that the unit does not exist.
-fn unit(state: &str) -> Unit {
+pub(super) fn unit(state: &str) -> Unit {
     match state {
         "active" | "reloading" | "refreshing" | "deactivating" => Unit::Active,
         "activating" => Unit::Activating,

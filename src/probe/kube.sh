@@ -1,11 +1,12 @@
 #!/bin/sh
 # Probes Kubernetes on this host and writes nothing, not even a temporary file.
 # Inputs: the layout's variables; `data` and `etcd_certs`, etcd's directories; `patience`, the timeout of each API request
-# in seconds; `known`, the section `versions` of an earlier probe.
+# in seconds; `known`, the section `versions` of an earlier probe; `server_unit`, if a server runs the control plane.
 #
 # Runs after script.sh and request.sh, and prints sections as host.sh does. Prints certificates, but never their keys.
 : inputs "${api_host-} ${api_manifest-} ${api_port-} ${config_dir-} ${data-} ${known-} ${kube_cert_dir-} ${kubeconfig-}"
 : inputs "${kubelet_kubeconfig-} ${kubelet_root-} ${manifest_dir-} ${patience-} ${pod_log_dir-} ${runtime_root-}"
+: inputs "${server_kubeconfig-} ${server_kubectl-} ${server_node-} ${server_root-} ${server_unit-} ${server_without_api-}"
 : outputs "${certs-} ${settled-}"
 
 config=$config_dir manifests=$manifest_dir certs=$kube_cert_dir
@@ -13,6 +14,8 @@ config=$config_dir manifests=$manifest_dir certs=$kube_cert_dir
 own_kubeconfig='' other_kubeconfig='' old_client='' api_server_file='' api_server_process='' namespace_prefix=''
 shared_balancer='' other_kubelet_units=''
 adapt_kubernetes
+locate_server "$server_unit"
+more_certificates="${more_certificates-} $server_node" kubectl=${server_kubectl:-kubectl}
 
 # Prints the state of a systemd unit on one line, or nothing if the unit does not exist.
 unit() {
@@ -75,7 +78,7 @@ for one in kubelet kubeadm kubectl; do
 done
 
 section disks
-for path in / "$data" "$kubelet_root" "$runtime_root" /var/lib/docker /var/log "$pod_log_dir"; do
+for path in / "$data" "$kubelet_root" "$runtime_root" /var/lib/docker /var/log "$pod_log_dir" ${server_root:+"$server_root" "$server_root"/*/db}; do
 	[ -d "$path" ] || continue
 	printf '|%s\t%s\n' "$(df -Pk "$path" 2>/dev/null | sed -n 2p)" \
 		"$(df -Pi "$path" 2>/dev/null | sed -n 2p)"
@@ -134,7 +137,11 @@ if [ -n "$api_log" ] && ! grep -qa 'Serving securely' "$api_log"; then
 	[ -z "$error" ] || { printf '|%s\n' "${error#transport: }" && patience=2; }
 fi
 
-if [ -n "$has_kubelet" ] || [ -e "$kubelet_kubeconfig" ]; then node_facts "$installed"; fi
+if [ -n "$server_unit" ]; then
+	server_facts
+elif [ -n "$has_kubelet" ] || [ -e "$kubelet_kubeconfig" ]; then
+	node_facts "$installed"
+fi
 
 section certificates
 certificates
@@ -164,20 +171,27 @@ done
 for kubeconfig in "$own_kubeconfig" "$kubeconfig" "$other_kubeconfig" ''; do
 	[ ! -f "$kubeconfig" ] || break
 done
+if [ -n "$server_unit" ]; then
+	found=1 kubeconfig=$server_kubeconfig
+	[ -z "$server_without_api" ] || found=
+	url=$(sed -n 's,^ *server: *https://,,p' "$kubeconfig" 2>/dev/null) || kubeconfig=
+	api_host=${url%:*} api_port=${url##*:}
+fi
 # The controller manager may create ServiceAccounts, but no ConfigMaps.
 kind=ConfigMap resource=configmaps
 [ "$kubeconfig" != "$config/controller-manager.conf" ] || kind=ServiceAccount resource=serviceaccounts
-if [ -n "$found" ] && [ -n "$kubeconfig" ] && command -v kubectl >/dev/null 2>&1; then
+if [ -n "$found" ] && [ -n "$kubeconfig" ] && command -v "${kubectl%% *}" >/dev/null 2>&1; then
 	# The serving certificate does not name 127.0.0.1, but always `kubernetes`. A kubeconfig may name another.
 	name=$(sed -n 's/^ *tls-server-name: *//p' "$kubeconfig")
+	[ -z "$server_unit" ] || name=${name:-localhost}
 	server="--server https://$api_host:$api_port --tls-server-name ${name:-kubernetes}" health=readyz
 	[ -z "$old_client" ] || server='' health=healthz
 	section kubectl
 	# shellcheck disable=SC2086 # several words
-	case $kubeconfig in "$config"/*admin.conf | /root/*) printf '|%s\n' "$(command -v kubectl)" --kubeconfig "$kubeconfig" $server ;; esac
+	case $server_unit$kubeconfig in "$config"/*admin.conf | /root/*) printf '|%s\n' "$(command -v kubectl)" --kubeconfig "$kubeconfig" $server ;; esac
 	ask() {
 		# shellcheck disable=SC2086 # several words
-		command timeout "$patience" kubectl --kubeconfig "$kubeconfig" $server --request-timeout "$((patience - 1))s" "$@" 2>&1
+		command timeout "$patience" $kubectl --kubeconfig "$kubeconfig" $server --request-timeout "$((patience - 1))s" "$@" 2>&1
 	}
 	# One line per node: name, UID, readiness, its message, cordoned, labels and `!` taints, addresses, version.
 	tab='{{"\t"}}'
@@ -222,9 +236,10 @@ if [ -n "$found" ] && [ -n "$kubeconfig" ] && command -v kubectl >/dev/null 2>&1
 		section webhooks
 		ask get validatingwebhookconfigurations,mutatingwebhookconfigurations -o go-template="$webhook_template" | lines
 	}
-	cluster_uid() {
-		request 1 '/api/v1/namespaces/kube-system?pretty=true' -f | sed -n 's/^    "uid": "\(.*\)",$/\1/p' | grep . ||
-			ask get namespace kube-system -o 'jsonpath={.metadata.uid}'
+	# of_system FIELD: prints a field of the metadata of the namespace kube-system.
+	of_system() {
+		request 1 '/api/v1/namespaces/kube-system?pretty=true' -f | sed -n 's/^    "'"$1"'": "\(.*\)",$/\1/p' | grep . ||
+			ask get namespace kube-system -o "jsonpath={.metadata.$1}"
 	}
 	# Excludes `etcd-readiness`: it repeats the `etcd` check, and without quorum each takes two seconds.
 	readiness() {
@@ -244,7 +259,8 @@ if [ -n "$found" ] && [ -n "$kubeconfig" ] && command -v kubectl >/dev/null 2>&1
 	*'[-]etcd'*) ;;
 	*'[+]'*)
 		section uid
-		if uid=$(cluster_uid); then printf '|%s\n' "$uid"; else refused "$uid"; fi
+		if uid=$(of_system uid); then printf '|%s\n' "$uid"; else refused "$uid"; fi
+		[ -z "$server_unit" ] || { section created && of_system creationTimestamp | lines; }
 		section nodes
 		nodes=$(ask get nodes -o go-template="$node_template") &&
 			{ echo '|listed'; printf '%s\n' "$nodes" | lines; }

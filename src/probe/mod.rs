@@ -33,6 +33,7 @@ pub(crate) mod relay;
 mod sample;
 mod script;
 mod sections;
+mod server;
 mod snapshot;
 mod stored;
 mod tunnel;
@@ -46,7 +47,7 @@ pub use access::EtcdAccess;
 pub(crate) use api::ApiServer;
 pub(crate) use certificates::certificate;
 pub use certificates::{CERTIFICATES, read_certificates};
-pub(crate) use copied::read_copy;
+pub(crate) use copied::{download, read_copy};
 pub(crate) use discover::discover;
 pub use error::AccessError;
 pub(crate) use files::describe;
@@ -57,16 +58,19 @@ pub(crate) use node::manifest;
 pub(crate) use past::{data_directories, stored_objects};
 pub(crate) use script::{PREAMBLE, variables};
 pub use sections::FrameError;
+pub(crate) use server::server_layout;
 pub(crate) use stored::progress_of;
 pub(crate) use tunnel::{one_connection, with_causes};
 
 use crate::cluster::kube::paths::KubePaths;
+use crate::cluster::kube::server::Datastore;
 use crate::cluster::kube::status::KubeHost;
 use crate::cluster::paths::EtcdPaths;
 use crate::cluster::status::{
     ClusterStatus, DataContent, EtcdConfig, EtcdHost, HostStatus, Member, MemberView, Reach, Unit,
 };
 use crate::cluster::url::same_url;
+use crate::distribution::Distribution;
 use crate::transport::{Connection, Pool, RunAs, TransportError};
 use futures_util::FutureExt as _;
 use futures_util::future::{join, join_all};
@@ -293,6 +297,11 @@ async fn observe_host(
     if !target.etcd {
         return (seen, None);
     }
+    if seen.server().is_some_and(|it| it.datastore != Datastore::Etcd) {
+        // The probe of etcd has also read the marks of earlier runs.
+        let etcd = EtcdHost { running_for: None, ..look.etcd };
+        return (HostStatus { etcd: Some(etcd), ..seen }, None);
+    }
     let deadline = limits.member * if was_slow && whole { SLOW_MEMBERS } else { 1 };
     let access = EtcdAccess::new(connection, run_as, &target.paths, &look).deadline(deadline);
     let mut etcd = ask_from(&access, look, target).await;
@@ -302,7 +311,7 @@ async fn observe_host(
         let reason = format!(
             "etcd runs, but neither the unit `{unit}` nor `{env_file}` configures a member"
         );
-        let remedy = Some(format!(
+        let remedy = Distribution::of_server(unit).is_none().then(|| format!(
             "set `etcd_unit` or `etcd_env_file` in the inventory; if this etcd is only a package's default service, \
              stop it: `systemctl disable --now {unit}`"
         ));

@@ -58,6 +58,7 @@ pub(super) fn read(sections: &Sections<'_>, processes: &IndexMap<String, i64>) -
         etcd: service(sections.lines("etcd_unit")),
         upgrading: value(host, "upgrading").is_some(),
         kubelet: service(sections.lines("kubelet")),
+        server: super::server::read(sections),
         kubelet_errors: errors.map(|error| redact_quote(&error)).collect(),
         saved_manifests: manifests(sections, "copy "),
         exits: container_exits(sections, processes),
@@ -141,11 +142,13 @@ fn all(lines: &[&str], name: &str) -> Vec<String> {
     all
 }
 
-fn quoted(line: &str) -> Option<String> {
+/// Decodes and redacts a log line; `None` if it is only informational.
+pub(super) fn quoted(line: &str) -> Option<String> {
     log::message(line).map(|message| redact_quote(&message))
 }
 
-fn service(lines: &[&str]) -> Service {
+/// Parses the output of the shell function `service`.
+pub(super) fn service(lines: &[&str]) -> Service {
     Service {
         enabled: value(lines, "enabled").unwrap_or_default().to_owned(),
         restarts: value(lines, "attempt").and_then(|count| count.parse().ok()).unwrap_or(0),

@@ -10,7 +10,7 @@ use crate::cluster::kube::status::KubeHost;
 use crate::cluster::layout::KubeLayout;
 use crate::cluster::paths::EtcdPaths;
 use crate::cluster::quorum::unsettled_for;
-use crate::cluster::status::{ClusterStatus, EtcdHost, HostStatus};
+use crate::cluster::status::{ClusterStatus, EtcdHost, HostStatus, Unit};
 use crate::error::{Failure, Problem};
 use crate::probe::{Awaited, ProbeHost, ProbeLimits, observe_telling};
 use crate::transport::Pool;
@@ -104,14 +104,17 @@ fn too_slow(status: &ClusterStatus) -> bool {
         api.failing.is_empty() && api.components.iter().all(|all| all.unchecked.is_none())
     };
     let runs = |kube: &KubeHost| {
-        kube.processes.contains_key("kube-apiserver") && kube.facts.etcd_error.is_none()
+        let serves = kube.facts.server.as_ref().is_some_and(|it| it.state == Unit::Active);
+        (serves && kube.facts.admin_error.is_none())
+            || (kube.processes.contains_key("kube-apiserver") && kube.facts.etcd_error.is_none())
     };
     let members =
         status.hosts.values().filter_map(|host| host.etcd.as_ref()?.own_view.as_ref().ok());
     let stopped = |etcd: &EtcdHost| etcd.running_for.is_none() && etcd.own_view.is_err();
     let all_stopped =
         status.hosts.values().flat_map(|host| &host.etcd).map(stopped).min() == Some(true);
-    let leaderless = all_stopped || members.map(|view| view.leader).max() == Some(None);
+    let leaderless = (all_stopped && status.other_datastore().is_none())
+        || members.map(|view| view.leader).max() == Some(None);
     status.hosts.values().any(|host| matches!(host.kube, Some(Err(_))))
         || (!leaderless && kubes().any(runs) && !kubes().any(ready))
 }
@@ -307,7 +310,7 @@ impl Session {
             wanted.nodes.iter().filter_map(|node| node.api_server.clone()).collect();
         let probe_host = |name: &str| -> Result<ProbeHost, Problem> {
             let etcd = wanted.hosts.iter().find(|host| host.host == name);
-            let sends = senders.contains(name);
+            let sends = senders.contains(name) || wanted.servers.iter().any(|it| it.host == name);
             Ok(ProbeHost {
                 name: name.to_owned(),
                 paths: self.paths(name)?,

@@ -20,6 +20,10 @@ impl Run {
         wanted: &mut WantedCluster,
         status: &ClusterStatus,
     ) -> Result<(), Failure> {
+        let database = wanted.backup.as_ref().and_then(|it| it.database.as_ref());
+        if let Some(directory) = database.and_then(|it| Path::new(it).parent()) {
+            self.is_own(&manifest_in(directory)?, directory, status)?;
+        }
         let Some(file) = &wanted.snapshot else { return Ok(()) };
         let Some((manifest, directory)) = manifest_of(file).zip(Path::new(&file.path).parent())
         else {

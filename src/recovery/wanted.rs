@@ -57,9 +57,7 @@ impl Session {
         };
         wanted.signs_elsewhere = self.lookup(&first, "etcd_signing_dir")?.is_some()
             || self.lookup(&first, "kube_signing_dir")?.is_some();
-        if wanted.goal == Goal::Bootstrap {
-            wanted.backup = Some(self.backup(&first)?);
-        }
+        wanted.backup = self.backup_for(&wanted, &first)?;
         let given = self.lookup(&first, "etcd_snapshot")?;
         // An explicit `etcd_snapshot` replaces the backup's own snapshot, even if it is the same file.
         if let Some(backup) = wanted.backup.as_mut().filter(|_| given.is_some()) {
@@ -81,6 +79,21 @@ impl Session {
             }
         }
         Ok(wanted)
+    }
+
+    /// Opens the backup if the goal reads it. Its snapshot of etcd becomes `etcd_snapshot`, but a SQLite database does not.
+    fn backup_for(
+        &self,
+        wanted: &WantedCluster,
+        host: &str,
+    ) -> Result<Option<OpenedBackup>, Failure> {
+        Ok(match wanted.goal {
+            Goal::Bootstrap => Some(self.backup(host)?),
+            Goal::Recover | Goal::RollBack if !wanted.servers.is_empty() => {
+                self.backup(host).ok().filter(|it| it.database.is_some())
+            }
+            _ => None,
+        })
     }
 
     /// Opens the backup given with `-e backup`.

@@ -26,6 +26,9 @@ pub fn decision(decision: &Decision, style: Style) -> String {
 
 /// The line about the quorum before and after.
 pub(super) fn quorum(decision: &Decision, style: Style) -> String {
+    if !decision.diagnosis.has_etcd() {
+        return String::new();
+    }
     let (before, after) = (&decision.diagnosis.quorum, decision.etcd.promised.len());
     let present = if before.present { "yes" } else { "lost" };
     let mut text = format!("{} {present}", style.bold("quorum:"));

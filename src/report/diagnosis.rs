@@ -18,6 +18,9 @@ pub(super) fn with_causes(
     style: Style,
     causes: impl Fn(&str) -> String,
 ) -> String {
+    if !diagnosis.has_etcd() {
+        return format!("{}\n", diagnosis.sentence);
+    }
     let (table, remarks) = members(diagnosis, status);
     let mut text = unfinished(diagnosis, style);
     text.push_str(&format!("{table}\n{remarks}\n"));

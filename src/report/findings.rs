@@ -72,10 +72,17 @@ impl Findings<'_> {
         if let Some(first) = self.backups.first() {
             return format!("{text}{warnings}next: {}\n", first.command);
         }
-        if !self.complete || self.etcds().any(|it| !it.unchecked.is_empty()) {
+        if !self.complete
+            || !self.conclusion.unchecked.is_empty()
+            || self.etcds().any(|it| !it.unchecked.is_empty())
+        {
             return format!("{text}next: {}\n", Diagnosis::PARTLY_CHECKED);
         }
-        let with = if self.kubernetes.is_some() { " with etcd and Kubernetes" } else { "" };
+        let with = if self.kubernetes.is_some() && diagnosis.has_etcd() {
+            " with etcd and Kubernetes"
+        } else {
+            ""
+        };
         format!("{text}next: {}{with}\n", Diagnosis::ALL_IS_WELL)
     }
 }

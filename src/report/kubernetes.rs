@@ -34,9 +34,20 @@ pub(super) fn nodes(
     shown: impl Fn(&KubeFinding) -> bool,
 ) -> String {
     let mut rows = vec![
-        ["HOST", "NODE", "KUBELET", VERSION, "RUNTIME", "API", "CERTS UNTIL", "STATE", "MARKED"]
-            .map(str::to_owned)
-            .to_vec(),
+        [
+            "HOST",
+            "NODE",
+            "SERVER",
+            "KUBELET",
+            VERSION,
+            "RUNTIME",
+            "API",
+            "CERTS UNTIL",
+            "STATE",
+            "MARKED",
+        ]
+        .map(str::to_owned)
+        .to_vec(),
     ];
     for finding in diagnosis.findings.iter().filter(|finding| shown(finding)) {
         let seen = finding.host.as_ref().and_then(|host| status.hosts.get(host));
@@ -60,19 +71,23 @@ fn row(
 ) -> Vec<String> {
     let unknown = || "-".to_owned();
     let kube = seen.and_then(HostStatus::kube);
+    let server = seen.and_then(HostStatus::server);
+    let of_node = kube.filter(|_| server.is_none());
     let node = Some(&finding.node).filter(|node| finding.host.as_ref() != Some(*node));
     vec![
         finding.host.as_deref().map_or_else(unknown, harmless),
         node.map_or_else(unknown, |node| harmless(node)),
-        kube.map_or_else(unknown, |kube| kube.kubelet.word().to_owned()),
+        server.map_or_else(unknown, |server| server.state.word().to_owned()),
+        of_node.map_or_else(unknown, |kube| kube.kubelet.word().to_owned()),
         version.map_or_else(unknown, harmless),
-        kube.and_then(|kube| kube.runtime.as_ref())
+        of_node
+            .and_then(|kube| kube.runtime.as_ref())
             .map_or_else(unknown, |(_, unit)| unit.word().to_owned()),
         kube.and_then(|kube| kube.api.as_ref()).map_or_else(unknown, |_| {
             let ready = whole.api_servers.iter().any(|host| finding.host.as_ref() == Some(host));
             if ready { "ready" } else { "no" }.to_owned()
         }),
-        kube.and_then(first_to_end).unwrap_or_else(unknown),
+        of_node.and_then(first_to_end).unwrap_or_else(unknown),
         state(finding.verdict).to_owned(),
         marked(finding.declared_broken),
     ]

@@ -1,7 +1,7 @@
 //! k0s: its controllers run etcd themselves, and the inventory is k0sctl's.
 
 use super::rehearsal::Rehearsal;
-use super::servers::{Brought, a_snapshot_is_restored, one_survives};
+use super::servers::{Brought, a_snapshot_is_restored, is_discovered, is_maintained, one_survives};
 use rrecover::lab::{Fault, Layout, Spec};
 
 slow!(controllers_of_k0s_come_back);
@@ -29,6 +29,9 @@ async fn controllers_of_k0s_come_back() {
     let files = String::from_utf8(list.stdout).unwrap();
     assert!(files.contains("var/lib/k0s/pki/etcd/ca.key"), "{files}");
 
+    is_discovered(&lab).says("3 of 3 API servers ready");
+    is_maintained(&lab, "/etc/k0s/k0s.yaml", &backup).await;
+
     // Two are only stopped.
     for host in ["node1", "node2"] {
         lab.exec(host, "systemctl disable --now k0scontroller").await.unwrap();
@@ -49,6 +52,8 @@ async fn controllers_of_k0s_come_back() {
     one_survives(&mut lab, KUBECTL, "make-a-member-then-swap-it-into-place").await;
     a_snapshot_is_restored(&lab, KUBECTL, &backup).await;
     brought.all_are_lost(&mut lab, KUBECTL, &backup).await;
+    lab.rrecover(&["play", "remove-node", "--yes", "-e", "node=node3"]).exits(0).says("VERIFIED");
+    assert_eq!(lab.members("node1").await.len(), 2);
 }
 
 /// A controller leaves for good, and a new machine comes in its place.

@@ -7,10 +7,11 @@ use rrecover::lab::{Fault, Layout, Spec};
 slow!(servers_of_k3s_come_back, all_servers_of_k3s_are_lost, of_two_servers_of_k3s_one_leaves);
 
 /// The server says that it has started once its API server is ready.
-const KUBECTL: &str = "systemctl start k3s && k3s kubectl";
+pub(crate) const KUBECTL: &str = "systemctl start k3s && k3s kubectl";
 
 /// What a new machine has to have in the lab: a released k3s has these programs inside, and the others are the lab's.
-const BROUGHT: [&str; 6] = [
+pub(crate) const BROUGHT: [&str; 7] = [
+    "/etc/cni/net.d/lab.conflist",
     "/opt/lab/k3s",
     "/opt/lab/kubectl",
     "/opt/lab/containerd",
@@ -56,7 +57,7 @@ async fn servers_of_k3s_come_back() {
     lab.exec("node3", &format!("openssl x509 -checkend 0 -noout -in {peer}")).await.unwrap();
 
     // One leaves for good, and its host comes back all the same.
-    lab.rrecover(&["play", "remove-etcd", "--yes", "-e", "node=node3"]).exits(0).says("VERIFIED");
+    lab.rrecover(&["play", "remove-node", "--yes", "-e", "node=node3"]).exits(0).says("VERIFIED");
     assert_eq!(lab.members("node1").await.len(), 2);
     lab.exec("node3", "! systemctl is-active k3s && ! systemctl is-enabled k3s").await.unwrap();
     lab.recover(&[]).exits(0).says("VERIFIED");

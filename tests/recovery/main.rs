@@ -56,6 +56,7 @@ mod interrupted;
 mod joining;
 mod k0s;
 mod k3s;
+mod k3s_single;
 mod killed;
 mod layouts;
 mod microshift;

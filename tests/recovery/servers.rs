@@ -2,7 +2,7 @@
 
 use super::cut_off::kill_at;
 use super::killed::RECOVER;
-use super::rehearsal::{Rehearsal, snapshot_in};
+use super::rehearsal::{Ran, Rehearsal, snapshot_in};
 use rrecover::lab::Fault;
 use std::path::{Path, PathBuf};
 
@@ -78,4 +78,28 @@ impl Brought {
 fn module(lab: &Rehearsal, host: &str, module: &str, arguments: &str) {
     let inventory = lab.inventory_path().display().to_string();
     lab.here(&["exec", "-i", &inventory, "-b", host, "-m", module, "--", arguments]).exits(0);
+}
+
+/// Discovers the inventory from the first server, and returns the diagnosis with that inventory.
+pub(crate) fn is_discovered(lab: &Rehearsal) -> Ran {
+    let directory = lab.directory().display();
+    let key = format!("--private-key={directory}/key");
+    let known = format!("--ssh-common-args=-o UserKnownHostsFile={directory}/known_hosts");
+    let login = format!("rrecover@{}", lab.host("node1").unwrap().address);
+    lab.here(&["inventory", "discover", &login, "--into", "found.ini", &key, &known]).exits(0);
+    lab.here(&["diagnose", "-i", "found.ini"]).exits(0)
+}
+
+/// An edited configuration comes back from the backup, and etcd is defragmented with an etcdctl that was installed for it.
+pub(crate) async fn is_maintained(lab: &Rehearsal, configuration: &str, backup: &Path) {
+    lab.exec("node1", &format!("echo '# edited' >>{configuration}")).await.unwrap();
+    let variables =
+        format!(r#"{{"backup": "{}", "files": ["{configuration}"]}}"#, backup.display());
+    lab.rrecover(&["play", "restore-files", "--yes", "-e", &variables]).exits(0);
+    lab.exec("node1", &format!("! grep edited {configuration}")).await.unwrap();
+
+    module(lab, "etcd", "command", "cp /opt/lab/etcdctl /usr/local/bin/");
+    lab.rrecover(&["play", "maintain-etcd", "--yes"]).exits(0);
+    module(lab, "etcd", "command", "rm /usr/local/bin/etcdctl");
+    lab.assert_keys("node1").await;
 }

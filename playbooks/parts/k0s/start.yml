@@ -7,13 +7,17 @@
     rr_phase: Start etcd
     rr_brings_back: etcd
   tasks:
-    - name: Wait for quorum
-      command: timeout 5 k0s etcd member-list
+    - name: Wait for quorum, or until the controller exits
+      shell: |
+        shown() { systemctl show k0scontroller --property=SubState,NRestarts; }
+        started=$(shown)
+        for _ in $(seq 12); do
+          ! timeout 5 k0s etcd member-list || exit 0
+          [ "$(shown)" = "$started" ] || exit 1
+          sleep 1
+        done
+        exit 1
       environment:
         PATH: /usr/local/bin:/usr/bin:/bin
-      register: listed
-      until: listed is success
-      retries: 12
-      delay: 1
       changed_when: false
       ignore_errors: true

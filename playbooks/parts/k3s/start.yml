@@ -7,6 +7,21 @@
     rr_phase: Start etcd
     rr_brings_back: etcd
   tasks:
+    # A server reports its start once its API is ready.
+    - name: Wait until the server has started or exited
+      shell: |
+        shown() { systemctl show {{ cluster.layout[inventory_hostname].unit | quote }} --property="$1"; }
+        restarts=$(shown NRestarts)
+        for _ in $(seq 60); do
+          case $(shown SubState) in *=running) exit 0 ;; *=failed) exit 1 ;; esac
+          [ "$(shown NRestarts)" = "$restarts" ] || exit 1
+          sleep 1
+        done
+        exit 1
+      register: started
+      changed_when: false
+      failed_when: false
+
     - name: Wait for quorum
       uri:
         url: http://127.0.0.1:2381/health
@@ -15,4 +30,4 @@
       retries: 60
       delay: 1
       ignore_errors: true
-      when: not ansible_check_mode | default(false)
+      when: not ansible_check_mode | default(false) and started.rc == 0

@@ -156,8 +156,9 @@ impl ControlPlane {
         let manifest = &backup.manifest;
         console.talk(&format!("backup {}, taken at {}", manifest.id, manifest.taken_at));
         let of = |content| manifest.parts.iter().filter(move |part| part.content == content);
-        let snapshot =
-            of(Content::EtcdSnapshot).next().ok_or_else(|| without_etcd(&manifest.id))?;
+        let snapshot = of(Content::EtcdSnapshot)
+            .find(|it| !it.is_sqlite())
+            .ok_or_else(|| without_etcd(&manifest.id))?;
         let files: Vec<&Part> = of(Content::Files).collect();
         let files = self.of_plane(&files, |part| &part.host).copied();
         let size = files.map_or(0, |part| part.bytes);

@@ -6,6 +6,9 @@ use crate::backup::{Follower, Tag};
 use crate::cli::files;
 use crate::cli::screen::Screen;
 use crate::error::{Failure, Kind};
+use crate::probe::ProbeHost;
+use crate::recovery::Session;
+use crate::transport::Pool;
 use clap::Args;
 use jiff::SignedDuration;
 use std::cell::Cell;
@@ -55,21 +58,8 @@ pub(super) async fn run(args: FollowArgs, screen: &Screen) -> Result<String, Fai
     let mut session = session(&args.create.target)?;
     // No root shell stays open for weeks.
     session.becomes_once = false;
-    let (wanted, pool) = (wanted(&session)?, session.pool()?);
-    let mut hosts = session.probe_hosts(&wanted)?;
-    hosts.retain(|host| host.etcd);
-    if hosts.is_empty() {
-        return Err(Failure::new(Kind::Usage, "the inventory has no etcd host"));
-    }
-    // A member's certificate names the address that it advertises.
-    let status = session.observe(&pool, &wanted).await?;
-    for host in &mut hosts {
-        let advertised = status
-            .hosts
-            .get(&host.name)
-            .and_then(|seen| seen.etcd.as_ref()?.config.as_ref()?.client_urls.first());
-        host.client_url = advertised.unwrap_or(&host.client_url).clone();
-    }
+    let pool = session.pool()?;
+    let hosts = members(&session, &pool).await?;
     let follower = Follower {
         store: &writer.store,
         recipients: &writer.recipients,
@@ -107,4 +97,31 @@ pub(super) async fn run(args: FollowArgs, screen: &Screen) -> Result<String, Fai
         screen.talk("warning: the latest changes cannot be restored unless a backup was completed during the recording; see `rrecover backup list`");
     }
     Ok("stopped; every change that was received is in the store".to_owned())
+}
+
+/// Returns the hosts whose members can be followed.
+async fn members(session: &Session, pool: &Pool) -> Result<Vec<ProbeHost>, Failure> {
+    let wanted = wanted(session)?;
+    let mut hosts = session.probe_hosts(&wanted)?;
+    hosts.retain(|host| host.etcd);
+    if hosts.is_empty() {
+        return Err(Failure::new(Kind::Usage, "the inventory has no etcd host"));
+    }
+    // A member's certificate names the address that it advertises.
+    let status = session.observe(pool, &wanted).await?;
+    if status.other_datastore().is_some() {
+        let failure = Failure::new(
+            Kind::Refused,
+            "changes can only be recorded from etcd, which this cluster does not run",
+        );
+        return Err(failure.hint("nothing was saved; run `rrecover backup create` from a timer"));
+    }
+    for host in &mut hosts {
+        let advertised = status
+            .hosts
+            .get(&host.name)
+            .and_then(|seen| seen.etcd.as_ref()?.config.as_ref()?.client_urls.first());
+        host.client_url = advertised.unwrap_or(&host.client_url).clone();
+    }
+    Ok(hosts)
 }

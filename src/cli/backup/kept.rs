@@ -118,6 +118,9 @@ fn row(listed: &Listed<'_>) -> Vec<String> {
             let stored = manifest.parts.iter().map(|part| part.stored_bytes).sum::<u64>();
             let etcd = match &manifest.etcd {
                 Some(etcd) => format!("etcd {} from {}", etcd.version, etcd.host),
+                None if manifest.parts.iter().any(crate::backup::Part::is_sqlite) => {
+                    "SQLite".to_owned()
+                }
                 None => "no etcd data".to_owned(),
             };
             let has = |content| manifest.parts.iter().any(|part| part.content == content);

@@ -11,6 +11,7 @@ mod open;
 mod place;
 mod recovery;
 mod rehearse;
+mod remote_snapshot;
 mod restore_objects;
 mod source;
 mod store;

@@ -1,6 +1,7 @@
 //! Unpacks the input of a recovery before it runs: a backup from the store (`-e backup=ID`, `-e backup=latest`, or
-//! `--at`), or a zipped snapshot.
+//! `--at`), or a snapshot that is zipped or on a host.
 
+use super::remote_snapshot::RemoteSnapshot;
 use super::source::StoredArgs;
 use crate::backup::{Remover, RepairSource, Temporary, opened};
 use crate::cli::options::{Selection, TargetOptions};
@@ -93,9 +94,11 @@ impl StoredArgs {
                 self.fetch((id, runs(&["bootstrap-from-backup"])), changes, target, screen).await?
             }
         };
-        if runs(&OF_SNAPSHOT) {
+        if runs(&OF_SNAPSHOT)
+            && let Some(snapshot) = snapshot_in(&place)?
+        {
             // First, so that an `etcd_snapshot` that was typed takes precedence.
-            let snapshot = json!({"etcd_snapshot": snapshot_in(&place)?});
+            let snapshot = json!({"etcd_snapshot": snapshot});
             target.sources.extra_vars.insert(0, snapshot.to_string());
         }
         if stored {
@@ -137,20 +140,31 @@ impl StoredArgs {
     }
 }
 
-/// Returns the path of a fetched backup's snapshot.
-fn snapshot_in(place: &Path) -> Result<String, Failure> {
+/// Returns the path of a fetched backup's snapshot; `None` if it has a SQLite database instead.
+fn snapshot_in(place: &Path) -> Result<Option<String>, Failure> {
     let backup = opened(place)?;
     let message = format!("backup {} has no snapshot of etcd", backup.id);
-    backup.snapshot.ok_or_else(|| Failure::new(Kind::Refused, message))
+    let has_data = backup.snapshot.is_some() || backup.database.is_some();
+    has_data.then_some(backup.snapshot).ok_or_else(|| Failure::new(Kind::Refused, message))
 }
 
-/// Unpacks `etcd_snapshot` if it is a zip archive, and lets the variable name the result.
+/// Unpacks `etcd_snapshot` if it is a zip archive or on a host, and lets the variable name the result.
 async fn unzip(
     opening: &Opening,
     resumable: bool,
     target: &mut TargetOptions,
 ) -> Result<Fetched, Failure> {
     let given = opening.extra("etcd_snapshot").and_then(|given| given.value.as_str());
+    if let Some(remote) = given.and_then(RemoteSnapshot::parse) {
+        let download = async |into: &Path| remote.download(target, into).await;
+        let request = format!("{:?} {given:?}", target.sources.inventory);
+        let (fetched, place) = Fetched::new(&request, resumable, download).await?;
+        target
+            .sources
+            .extra_vars
+            .push(json!({"etcd_snapshot": remote.file_in(&place)}).to_string());
+        return Ok(fetched);
+    }
     let Some(archive) = given.and_then(|given| Archive::at(Path::new(given))) else {
         return Ok(Fetched::Nothing);
     };

@@ -4,7 +4,7 @@ use super::complete;
 use super::place::PlaceArgs;
 use super::source::Unlocked;
 use super::store::{SignerArgs, StoreArgs, backup, inventories};
-use crate::backup::{EtcdHosts as _, Host, KeyFile, Point, Verification, check_parts};
+use crate::backup::{EtcdHosts as _, Host, KeyFile, Part, Point, Verification, check_parts};
 use crate::cli::options::TargetOptions;
 use crate::cli::screen::Screen;
 use crate::cluster::paths::EtcdPaths;
@@ -65,7 +65,13 @@ pub(super) async fn run(args: VerifyArgs, screen: &Screen) -> Result<ExitCode, F
         })?;
     let said = restored.map_or_else(String::new, |(revision, keys)| {
         let noun = if keys == 1 { "key" } else { "keys" };
-        format!("; etcd starts on the snapshot at revision {revision} with {keys} {noun}")
+        let is_sqlite = backup.manifest.parts.iter().any(Part::is_sqlite);
+        let what = if is_sqlite {
+            "SQLite finds the database intact"
+        } else {
+            "etcd starts on the snapshot"
+        };
+        format!("; {what} at revision {revision} with {keys} {noun}")
     });
     screen.result(&format!("backup {id}: {every} can be decrypted and is intact{said}"));
     complete([&backup.manifest])?;

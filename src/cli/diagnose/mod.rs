@@ -18,7 +18,8 @@ use crate::backup::settings::WARNINGS;
 use crate::backup::{Settings, Survey, is_wrong_key};
 use crate::cluster::assess::assess;
 use crate::cluster::chain::{Conclusion, conclude, judge};
-use crate::cluster::decision::{Diagnosis, Remedy};
+use crate::cluster::decision::{Diagnosis, Remedy, WantedCluster};
+use crate::cluster::kube::server::Datastore;
 use crate::cluster::kube_view::KubeDiagnosis;
 use crate::cluster::status::ClusterStatus;
 use crate::distribution::{Distribution, Topic};
@@ -152,13 +153,13 @@ async fn diagnose(
     let kubernetes = judge(&wanted, &status);
     let conclusion = conclude(&wanted, &status, &diagnosis);
     let mut not_checked = session.not_read();
-    not_checked.extend(not_probed(&status).filter(|_| kubernetes.is_none()));
+    not_checked.extend(not_probed(&wanted, &status, kubernetes.is_some()));
     not_checked.extend(survey.clone().and_then(Result::err));
     // Without quorum, the follower has stopped for a known reason.
     let backups = survey
         .iter()
         .flatten()
-        .filter(|_| diagnosis.quorum.present)
+        .filter(|_| diagnosis.quorum.present || !diagnosis.has_etcd())
         .flat_map(|survey| warnings(survey, &session.backups))
         .collect();
     let diagnosed = Diagnosed {
@@ -237,11 +238,19 @@ impl Diagnosed {
     }
 }
 
-/// What a distribution has besides etcd, and was not probed.
-fn not_probed(status: &ClusterStatus) -> Option<String> {
-    let hosts = status.hosts.values().filter_map(|host| host.etcd.as_ref());
-    let advice = |found: Distribution| (found.strategy().advice)(Topic::NotProbed);
-    Some(hosts.filter_map(Distribution::recognized).find_map(advice)?.what)
+/// What belongs to a distribution's control plane, and was not probed.
+fn not_probed(
+    wanted: &WantedCluster,
+    status: &ClusterStatus,
+    has_kubernetes: bool,
+) -> Option<String> {
+    if let Some((_, Datastore::External(name))) = status.other_datastore() {
+        return Some(format!("the datastore ({name})"));
+    }
+    let found = Some(Distribution::detect(wanted, status));
+    let other = found.filter(|it| !has_kubernetes && *it != Distribution::default())?;
+    let advice = (other.strategy().advice)(Topic::NotProbed);
+    Some(advice.map_or("the Kubernetes API, a write and the nodes".to_owned(), |it| it.what))
 }
 
 /// The same of the second etcd, where there is one.

@@ -3,6 +3,7 @@
 use super::super::decision::Remedy;
 use super::super::etcd_view::EtcdView;
 use super::super::kube::facts::{DryRun, MISSING, NodeFacts};
+use super::super::kube::server::Datastore;
 use super::super::kube::status::{KubeHost, NodeView, Outage};
 use super::super::kube_view::{KubeView, NodeVerdict};
 use super::super::url::host_of;
@@ -30,6 +31,11 @@ pub(super) fn objects(cluster: &KubeView<'_>, etcd: &EtcdView<'_>) -> Option<Sta
         return Some(Fault { fatal: true, ..fault.seen(data) }.into());
     }
     serving(cluster).next()?;
+    if cluster.has_servers() && cluster.lists_nodes() {
+        let seen = serving(cluster).find_map(|kube| super::server::started_empty(cluster, kube))?;
+        let fault = Fault::new("the API serves an empty cluster", original_data(etcd)).seen([seen]);
+        return Some(Fault { fatal: true, ..fault.seen(data) }.into());
+    }
     let is_bare = cluster.components().is_some_and(|components| components.bare);
     let lacks = |kube: &KubeHost| {
         kube.facts.lacks_kubeadm_config || (is_bare && kube.tools.contains_key("kubeadm"))
@@ -54,6 +60,13 @@ pub(super) fn objects(cluster: &KubeView<'_>, etcd: &EtcdView<'_>) -> Option<Sta
 
 /// Returns the remedy for an etcd that runs without the cluster's data.
 pub(in crate::cluster) fn original_data(etcd: &EtcdView<'_>) -> Remedy {
+    match etcd.status.other_datastore() {
+        Some((_, Datastore::Sqlite { .. })) => {
+            return super::server::restore(etcd.status, "restore-cluster-state");
+        }
+        Some(_) => return "point the servers to the original database, or restore that".into(),
+        None => {}
+    }
     let (options, loss) = etcd.status.newest_snapshot();
     Remedy::from(
         "start etcd on its original data directory; only if that data is gone, restore a snapshot",

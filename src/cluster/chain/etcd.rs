@@ -56,7 +56,7 @@ pub(super) fn pod(host: &Host<'_>) -> Option<State> {
 }
 
 /// Whether the member has its data, but does not answer.
-fn is_down(node: &EtcdNode<'_>) -> bool {
+pub(super) fn is_down(node: &EtcdNode<'_>) -> bool {
     node.view.is_none() && matches!(node.verdict, MemberVerdict::EtcdDown | MemberVerdict::Unknown)
 }
 
@@ -119,8 +119,7 @@ pub(in crate::cluster) struct Obstacles {
 pub(in crate::cluster) fn obstacles(view: &EtcdView<'_>, nodes: &[&EtcdNode<'_>]) -> Obstacles {
     let cluster = KubeView::new(view.wanted, view.status);
     let root = |node: &&EtcdNode<'_>| {
-        let wanted =
-            view.wanted.nodes.iter().find(|wanted| Some(wanted.host.as_str()) == node.host);
+        let wanted = cluster.hosts().iter().find(|wanted| Some(wanted.host.as_str()) == node.host);
         let host = Host { wanted, etcd: Some((view, node)), ..Host::new(&cluster, node.label()) };
         let mut broken = Chain::of_one(&host).broken;
         let own = broken.iter().position(|broken| broken.link.is_etcd())?;

@@ -142,7 +142,9 @@ fn pods(node: &Node<'_>) -> Option<IndexMap<String, RanPod>> {
 /// Returns the files that the host's units and pods read. A configuration that was edited after its unit started has
 /// not run yet, so the earlier record of that process is kept.
 fn files(host: &Host<'_>, facts: &NodeFacts) -> IndexMap<String, File> {
-    let units = [&facts.runtime, &facts.kubelet, &facts.etcd].into_iter();
+    let units = [&facts.runtime, &facts.kubelet, &facts.etcd]
+        .into_iter()
+        .chain(facts.server.iter().map(|it| &it.service));
     let of_units = units
         .flat_map(|it| it.needs.iter().chain(&it.reads).map(|path| (path.clone(), it.started)));
     let of_pods =

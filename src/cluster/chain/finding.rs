@@ -17,6 +17,10 @@ pub(crate) enum Link {
     Certificates,
     Runtime,
     Kubelet,
+    /// A server's SQLite database.
+    Database,
+    /// The unit that runs the whole control plane.
+    Server,
     /// The pod's manifest, and the files that it names.
     Manifest(Pod),
     /// An etcd member that does not depend on the kubelet.
@@ -52,6 +56,8 @@ impl Link {
             Self::Certificates => "certificates",
             Self::Runtime => "runtime",
             Self::Kubelet => "kubelet",
+            Self::Database => "database",
+            Self::Server => "server",
             Self::Manifest(_) => "manifests",
             Self::EtcdUnit | Self::EtcdPod => "etcd",
             Self::Quorum => "quorum",

@@ -2,9 +2,10 @@
 
 use super::super::decision::{Remedy, WantedNode};
 use super::super::kube::certificates::{Issuer, day};
+use super::super::kube::server::ServerFacts;
 use super::super::kube::status::{Certificate, Disk};
 use super::super::kube_view::NodeVerdict;
-use super::super::status::Reach;
+use super::super::status::{Reach, Unit};
 use super::super::url::host_of;
 use super::super::words::{PLAY, listed};
 use super::api::not_ready;
@@ -48,7 +49,8 @@ pub(super) fn access(host: &Host<'_>) -> Option<State> {
                     "on hosts installed by `{name}`, rrecover checks only etcd"
                 ));
             }
-            kube.is_fresh().then_some(())?;
+            let is_new = |it: &ServerFacts| it.state == Unit::Absent && it.born.is_none();
+            kube.facts.server.as_ref().map_or(kube.is_fresh(), is_new).then_some(())?;
             not_a_node(wanted).verdict(NodeVerdict::Fresh)
         }
     };

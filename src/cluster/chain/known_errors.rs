@@ -3,6 +3,7 @@
 use super::super::decision::Remedy;
 use super::finding::{Fault, on_hosts};
 use crate::cluster::kube::facts::Listener;
+use crate::distribution::Distribution;
 use std::net::IpAddr;
 
 /// What an error says about the links before the process that logged it.
@@ -50,6 +51,10 @@ const KNOWN: &[(&[&str], Origin, &str, &str)] = &[
 pub(super) fn fault(summary: &str, error: &str, log: &str) -> Fault {
     let error = error.to_lowercase();
     let known = KNOWN.iter().find(|(parts, ..)| parts.iter().any(|part| error.contains(part)));
+    let mut of_servers = Distribution::all(|it| it.server.as_ref().map_or(&[], |it| it.errors));
+    if let Some((_, advice)) = of_servers.find(|(part, _)| error.contains(part)) {
+        return Fault { independent: true, ..Fault::new(summary, advice) };
+    }
     let remedy = match known {
         Some((_, _, what, command)) => Remedy::from(*what).by(*command),
         None => on_hosts("fix that error on WHO; this shows the log", log),

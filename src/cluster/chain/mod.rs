@@ -17,6 +17,7 @@ mod pods;
 mod progress;
 mod reference;
 mod repair;
+mod server;
 mod services;
 mod summary;
 mod templates;
@@ -38,6 +39,7 @@ pub use self::summary::{judge, maybe_off};
 use self::finding::{Fault, Pod, State};
 use super::decision::WantedNode;
 use super::etcd_view::{EtcdNode, EtcdView};
+use super::kube::server::ServerFacts;
 use super::kube::status::{KubeHost, NodeView};
 use super::kube_view::{KubeView, NodeVerdict};
 use super::status::HostStatus;
@@ -50,14 +52,16 @@ enum Check {
     Host(fn(&Host<'_>) -> Option<State>),
     /// For every Kubernetes node that was probed.
     Node(fn(&Node<'_>) -> Option<State>),
+    /// For every server that was probed.
+    Server(fn(&Node<'_>, &ServerFacts) -> Option<State>),
     /// Once for the cluster.
     Cluster(fn(&KubeView<'_>, &EtcdView<'_>) -> Option<State>),
 }
 
 use Link::{
     Access, Addons, Address, AdminKubeconfig, Admission, ApiServer, Certificates, Clock,
-    Controller, Disks, Endpoint, EtcdPod, EtcdUnit, Hostname, Kubelet, Leases, Manifest, Objects,
-    Quorum, Runtime,
+    Controller, Database, Disks, Endpoint, EtcdPod, EtcdUnit, Hostname, Kubelet, Leases, Manifest,
+    Objects, Quorum, Runtime, Server,
 };
 
 /// The links in the order of their dependencies: each with its check, and the earlier links that it needs.
@@ -68,6 +72,7 @@ const CHAIN: &[(Link, Check, &[Link])] = &[
     (Hostname, Check::Node(host::hostname), &[]),
     (Clock, Check::Node(host::clock), &[]),
     (Disks, Check::Node(host::disks), &[]),
+    (Disks, Check::Server(|node, _| host::disks(node)), &[]),
     (Certificates, Check::Node(host::certificates), &[]),
     (Runtime, Check::Node(services::runtime), &[Disks]),
     (Kubelet, Check::Node(services::kubelet), &[Clock, Disks, Certificates, Runtime]),
@@ -75,18 +80,22 @@ const CHAIN: &[(Link, Check, &[Link])] = &[
     (Manifest(Pod::ApiServer), Check::Node(|node| pods::manifest(node, Pod::ApiServer)), &[]),
     (Manifest(Pod::ControllerManager), Check::Node(|node| pods::manifest(node, Pod::ControllerManager)), &[]),
     (Manifest(Pod::Scheduler), Check::Node(|node| pods::manifest(node, Pod::Scheduler)), &[]),
-    (EtcdUnit, Check::Host(etcd::unit), &[Access]),
+    (Database, Check::Server(server::database), &[Disks]),
+    (Server, Check::Server(server::unit), &[Disks, Database]),
+    (EtcdUnit, Check::Host(etcd::unit), &[Access, Server]),
     (EtcdPod, Check::Host(etcd::pod), &[Access, Address, Clock, Disks, Certificates, Runtime, Kubelet, Manifest(Pod::Etcd)]),
     (Quorum, Check::Cluster(etcd::quorum), &[EtcdUnit, EtcdPod]),
     (ApiServer, Check::Node(pods::api_server), &[Clock, Disks, Certificates, Runtime, Kubelet, Manifest(Pod::ApiServer), EtcdPod, Quorum]),
+    (ApiServer, Check::Server(server::api), &[Disks, Database, Server, EtcdUnit, Quorum]),
     (Objects, Check::Cluster(api::objects), &[Manifest(Pod::Etcd)]),
     (AdminKubeconfig, Check::Node(api::admin_kubeconfig), &[Access, Clock, Certificates, Manifest(Pod::ApiServer), ApiServer, Objects]),
     (Endpoint, Check::Node(api::endpoint), &[Access, Address, Runtime, Kubelet, Manifest(Pod::ApiServer), ApiServer]),
-    (Admission, Check::Cluster(api::admission), &[Quorum, Objects]),
+    (Admission, Check::Cluster(api::admission), &[Database, Quorum, Objects]),
     (Controller(Pod::ControllerManager), Check::Node(|node| pods::controller(node, Pod::ControllerManager)), &[Clock, Disks, Certificates, Runtime, Kubelet, Manifest(Pod::ControllerManager), Manifest(Pod::ApiServer), ApiServer, Objects, Admission]),
     (Controller(Pod::Scheduler), Check::Node(|node| pods::controller(node, Pod::Scheduler)), &[Clock, Disks, Certificates, Runtime, Kubelet, Manifest(Pod::Scheduler), Manifest(Pod::ApiServer), ApiServer, Objects, Admission]),
-    (Leases, Check::Cluster(api::leases), &[Quorum, Objects, Admission, Controller(Pod::ControllerManager), Controller(Pod::Scheduler)]),
+    (Leases, Check::Cluster(api::leases), &[Server, Quorum, Objects, Admission, Controller(Pod::ControllerManager), Controller(Pod::Scheduler)]),
     (Link::Node, Check::Node(api::node), &[Address, Hostname, Clock, Disks, Certificates, Runtime, Kubelet, ApiServer, Objects, Endpoint, Admission]),
+    (Link::Node, Check::Server(server::node), &[Disks, Database, Server, ApiServer, Objects, Admission]),
     (Addons, Check::Cluster(api::addons), &[Quorum, Objects, Admission, Leases]),
 ];
 
@@ -101,7 +110,7 @@ struct Host<'a> {
     etcd: Option<(&'a EtcdView<'a>, &'a EtcdNode<'a>)>,
 }
 
-/// A host that is a Kubernetes node, and was probed.
+/// A host that is a Kubernetes node or a server, and was probed.
 struct Node<'a> {
     host: &'a Host<'a>,
     kube: &'a KubeHost,
@@ -121,7 +130,7 @@ impl<'a> Host<'a> {
         for node in &etcd.nodes {
             hosts.entry(node.label()).or_insert_with_key(new).etcd = Some((etcd, node));
         }
-        for node in &cluster.wanted.nodes {
+        for node in cluster.hosts() {
             hosts.entry(node.host.clone()).or_insert_with_key(new).wanted = Some(node);
         }
         hosts
@@ -140,7 +149,8 @@ impl<'a> Host<'a> {
     /// Returns the host as a node; `None` if it is none, or if only its etcd is checked.
     fn node(&self) -> Option<Node<'_>> {
         let kube = self.wanted.and(self.status)?.kube()?;
-        let is_checked = !kube.is_fresh() && self.other_distribution().is_none();
+        let is_checked =
+            !kube.is_fresh() && kube.facts.server.is_none() && self.other_distribution().is_none();
         is_checked.then(|| Node { host: self, kube, object: self.object() })
     }
 
@@ -148,6 +158,13 @@ impl<'a> Host<'a> {
         match check {
             Check::Host(check) => check(self),
             Check::Node(check) => check(&self.node()?),
+            Check::Server(check) => {
+                let kube = self.wanted.and(self.status)?.kube()?;
+                check(
+                    &Node { host: self, kube, object: self.object() },
+                    kube.facts.server.as_ref()?,
+                )
+            }
             Check::Cluster(_) => None,
         }
     }
@@ -256,7 +273,9 @@ impl KubeView<'_> {
         if let Some((verdict, fault)) = faults.find_map(|fault| Some((fault.verdict?, fault))) {
             return (verdict, fault.evidence);
         }
-        let is_essential = |link: Link| matches!(link, Access | Link::Node);
+        let is_essential = |link: Link| {
+            matches!(link, Access | Link::Node) || (link == ApiServer && self.has_servers())
+        };
         match chain.unchecked.into_iter().find(|(_, link, _)| is_essential(*link)) {
             Some((.., why)) => (NodeVerdict::Unknown, vec![why]),
             None => (NodeVerdict::Healthy, self.remarks(wanted)),

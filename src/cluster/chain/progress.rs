@@ -2,7 +2,7 @@
 
 use super::super::decision::{HostRepair, WantedCluster};
 use super::super::etcd_view::EtcdView;
-use super::super::kube_view::KubeView;
+use super::super::kube_view::{KubeView, NodeVerdict};
 use super::super::status::{ClusterStatus, Unit};
 use super::finding::Link;
 use super::templates::summaries;
@@ -39,7 +39,9 @@ pub(crate) fn is_settling(wanted: &WantedCluster, status: &ClusterStatus) -> boo
     };
     let may_heal = |broken: &Broken| match broken.link {
         Link::Quorum | Link::Admission | Link::Leases => true,
+        Link::Server if broken.fault.verdict == Some(NodeVerdict::ApiServerCrash) => false,
         Link::Access
+        | Link::Database
         | Link::Address
         | Link::Hostname
         | Link::Clock
@@ -60,7 +62,10 @@ pub(crate) fn is_stuck(wanted: &WantedCluster, status: &ClusterStatus) -> bool {
     let down =
         chain.broken.iter().filter(|it| matches!(it.link, Link::ApiServer | Link::Controller(_)));
     let mut causes = down.filter_map(|it| chain.broken.get(it.cause?));
-    causes.any(|it| it.link == Link::Disks || it.fault.file.is_some())
+    let is_final =
+        |it: &Broken| it.fault.independent || matches!(it.link, Link::Database | Link::Objects);
+    (!wanted.servers.is_empty() && chain.causes().any(is_final))
+        || causes.any(|it| it.link == Link::Disks || it.fault.file.is_some())
         || status
             .hosts
             .values()

@@ -92,7 +92,13 @@ pub(super) fn unconfigured(node: &Node<'_>) -> Option<Fault> {
 }
 
 /// Explains why a unit is not running.
-fn down(node: &Node<'_>, summary: &str, unit: &str, state: Unit, service: &Service) -> Fault {
+pub(super) fn down(
+    node: &Node<'_>,
+    summary: &str,
+    unit: &str,
+    state: Unit,
+    service: &Service,
+) -> Fault {
     let exit = service.exit.as_ref().filter(|_| state != Unit::Inactive);
     let quote = exit.map(|exit| format!("{unit} exits at every start: {exit}"));
     let systemctl = |what, verb| {
@@ -160,7 +166,8 @@ pub(super) fn is_absent(damage: &str) -> bool {
     [MISSING, EMPTY].contains(&damage)
 }
 
-fn with_changes(node: &Node<'_>, service: &Service, fault: Fault) -> State {
+/// Adds what has recently changed about a service.
+pub(super) fn with_changes(node: &Node<'_>, service: &Service, fault: Fault) -> State {
     Fault { changes: changes::of_service(node.host, &node.kube.facts, service), ..fault }.into()
 }
 

@@ -100,7 +100,7 @@ pub(crate) fn conclude(
 
 /// Diagnoses Kubernetes; `None` if the inventory has no nodes. Pure: the time of the probe serves as the current time.
 pub fn judge(wanted: &WantedCluster, status: &ClusterStatus) -> Option<KubeDiagnosis> {
-    if wanted.nodes.is_empty() {
+    if KubeView::new(wanted, status).hosts().is_empty() {
         return None;
     }
     let summary = Summary::new(wanted, status);
@@ -174,20 +174,12 @@ impl<'a> Summary<'a> {
         let cluster = KubeView::new(wanted, status);
         let mut chain = Chain::of(&cluster, &EtcdView::new(wanted, status));
         let mut findings: Vec<KubeFinding> =
-            wanted.nodes.iter().map(|node| finding(&cluster, node)).collect();
-        // Workers may come and go without the inventory, for example with an autoscaler.
-        for unlisted in cluster.unlisted().filter(|it| it.control_plane) {
-            let remedy =
-                "add WHO to the inventory, or delete the node: `kubectl delete node NODES`";
-            let fault = Fault::new("WHO ARE in the cluster, but not in the inventory", remedy);
-            chain.add(
-                Some(&unlisted.node),
-                Link::Node,
-                &[],
-                Some(fault.seen(unlisted.reasons.clone()).into()),
-            );
+            cluster.hosts().iter().map(|node| finding(&cluster, node)).collect();
+        for mut other in cluster.unlisted() {
+            let fault = other_node(&cluster, &mut other);
+            chain.add(Some(&other.node), Link::Node, &[], fault.map(State::from));
+            findings.push(other);
         }
-        findings.extend(cluster.unlisted());
         Self { cluster, chain, findings }
     }
 
@@ -211,7 +203,7 @@ impl<'a> Summary<'a> {
 
     fn state(&self) -> Overall {
         let Self { cluster, chain, findings } = self;
-        let planes = || cluster.wanted.nodes.iter().filter(|node| node.control_plane);
+        let planes = || cluster.hosts().iter().filter(|node| node.control_plane);
         let seen = || {
             planes().filter(|node| {
                 cluster.status.hosts.get(&node.host).is_some_and(|it| it.kube().is_some())
@@ -219,10 +211,12 @@ impl<'a> Summary<'a> {
         };
         let is_unchecked =
             |links: &[Link]| chain.unchecked.iter().any(|(_, link, _)| links.contains(link));
-        let down_everywhere = |pod| {
-            chain.broken.iter().filter(|it| it.link == Link::Controller(pod)).count()
-                == planes().count()
-        };
+        let down_everywhere =
+            |link| chain.broken.iter().filter(|it| it.link == link).count() == planes().count();
+        // Servers need not be nodes, so their cluster may have none.
+        let has_nodes = findings
+            .iter()
+            .any(|it| cluster.node(&it.node).is_some() || it.verdict == NodeVerdict::NotJoined);
         let is_well = |one: &KubeFinding| {
             matches!(one.verdict, NodeVerdict::Healthy | NodeVerdict::Unlisted)
                 && !one.declared_broken
@@ -233,8 +227,16 @@ impl<'a> Summary<'a> {
         } else if cluster.ready_apis().next().is_none() {
             if is_unchecked(&[Link::ApiServer]) { Overall::Unconfirmed } else { Overall::ApiDown }
         } else if chain.broken.iter().any(|broken| broken.fault.fatal)
-            || [Pod::ControllerManager, Pod::Scheduler].into_iter().any(down_everywhere)
-            || (cluster.lists_nodes() && !findings.iter().any(runs_pods))
+            || [
+                Link::Controller(Pod::ControllerManager),
+                Link::Controller(Pod::Scheduler),
+                Link::Server,
+            ]
+            .into_iter()
+            .any(down_everywhere)
+            || (cluster.lists_nodes()
+                && (has_nodes || !cluster.has_servers())
+                && !findings.iter().any(runs_pods))
         {
             Overall::Unusable
         } else if is_unchecked(&[Link::Objects, Link::Admission, Link::Addons]) {
@@ -249,11 +251,11 @@ impl<'a> Summary<'a> {
     /// Describes Kubernetes in one sentence that names `causes`.
     fn sentence(&self, causes: &[&Broken]) -> String {
         let cluster = &self.cluster;
-        let wanted = cluster.wanted.nodes.iter().filter(|node| node.control_plane).count();
+        let wanted = cluster.hosts().iter().filter(|node| node.control_plane).count();
         let count = format!("{} of {wanted} API servers ready", cluster.ready_apis().count());
         let is_lost =
             |one: &&KubeFinding| matches!(one.verdict, NodeVerdict::HostDown | NodeVerdict::Fresh);
-        let lost = self.findings.iter().zip(&cluster.wanted.nodes).filter(|(one, _)| is_lost(one));
+        let lost = self.findings.iter().zip(cluster.hosts()).filter(|(one, _)| is_lost(one));
         let lost: Vec<&String> = lost.flat_map(|(_, node)| &node.api_server).collect();
         let mut told = summaries(causes.iter().copied(), cluster);
         told.extend(cluster.clients_of(&lost));
@@ -312,6 +314,23 @@ impl<'a> Summary<'a> {
     }
 }
 
+/// Returns the fault of a node that was not probed. An agent of servers gets the verdict that the API reports.
+/// Other workers may come and go without the inventory, for example with an autoscaler.
+fn other_node(cluster: &KubeView<'_>, node: &mut KubeFinding) -> Option<Fault> {
+    let fault = if cluster.has_servers() {
+        let unready = cluster.node(&node.node).filter(|it| it.ready != "True");
+        node.reasons = Vec::from_iter(unready.map(api::not_ready));
+        node.verdict = unready.map_or(NodeVerdict::Healthy, |_| NodeVerdict::NotReady);
+        unready
+            .map(|_| Fault::new("WHO ARE not ready", "see why with `kubectl describe node NODES`"))
+    } else {
+        let remedy = "add WHO to the inventory, or delete the node: `kubectl delete node NODES`";
+        node.control_plane
+            .then(|| Fault::new("WHO ARE in the cluster, but not in the inventory", remedy))
+    };
+    Some(fault?.seen(node.reasons.clone()))
+}
+
 fn finding(cluster: &KubeView<'_>, wanted: &WantedNode) -> KubeFinding {
     let name = cluster.name(wanted);
     let (verdict, reasons) = cluster.judged(wanted);
@@ -326,14 +345,17 @@ fn finding(cluster: &KubeView<'_>, wanted: &WantedNode) -> KubeFinding {
     }
 }
 
-/// Returns the verdict if an API server is ready, but a client would fail anyway.
+/// Returns the verdict if an API server is ready, but a client would fail anyway; or if no server's API is ready.
 pub(in crate::cluster) fn does_not_work(
     wanted: &WantedCluster,
     status: &ClusterStatus,
 ) -> Option<String> {
     let summary = Summary::new(wanted, status);
-    (!wanted.nodes.is_empty() && summary.state() == Overall::Unusable)
-        .then(|| summary.sentence(&summary.causes().collect::<Vec<_>>()))
+    let fails = match summary.state() {
+        Overall::ApiDown => summary.cluster.has_servers(),
+        state => state == Overall::Unusable && !summary.cluster.hosts().is_empty(),
+    };
+    fails.then(|| summary.sentence(&summary.causes().collect::<Vec<_>>()))
 }
 
 impl KubeView<'_> {

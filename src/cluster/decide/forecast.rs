@@ -14,7 +14,7 @@ pub(crate) fn restore_after(
     status: &ClusterStatus,
 ) -> Option<(Change, String)> {
     let view = EtcdView::new(wanted, status);
-    if view.quorum.present {
+    if view.quorum.present || !view.has_etcd() {
         return None;
     }
     if let Some(snapshot) = view.snapshot.filter(|_| rebuild::superseded(&view).is_none()) {

@@ -130,7 +130,8 @@ fn on_newest_data(view: &EtcdView<'_>, draft: DecisionBuilder) -> Outcome {
     refusal.map_or(Ok(draft), Err)
 }
 
-fn planned(repairs: Vec<HostRepair>) -> DecisionBuilder {
+/// Returns a round that makes these repairs.
+pub(super) fn planned(repairs: Vec<HostRepair>) -> DecisionBuilder {
     let mut draft = DecisionBuilder::new(Action::Start);
     draft.confirm = repairs.iter().flat_map(HostRepair::lines).collect();
     for repair in &repairs {

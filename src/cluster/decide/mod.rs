@@ -12,6 +12,7 @@ mod advice;
 mod approve;
 mod at_once;
 mod authority;
+mod datastore;
 mod divergence;
 mod draft;
 mod drift;
@@ -136,6 +137,9 @@ pub(crate) fn refused_unattended(
 
 /// Plans the changes for the run's goal, and checks the safety rules before and after planning.
 fn guarded(view: &EtcdView<'_>) -> Outcome {
+    if !view.has_etcd() {
+        return datastore::decide(view);
+    }
     let outcome = guards::before(Stage::Goal, view).and_then(|()| toward_goal(view));
     guards::after(Stage::Decided, view, outcome)
 }
@@ -172,6 +176,9 @@ fn toward_goal(view: &EtcdView<'_>) -> Outcome {
 }
 
 pub(super) fn diagnose(view: &EtcdView<'_>) -> Diagnosis {
+    if !view.has_etcd() {
+        return datastore::diagnose(view);
+    }
     let mut diagnosis = diagnosis(view, advice::ways_out(view));
     if unfinished::is_in_place(view) {
         "etcd has no quorum: a restore was started, but not completed"

@@ -8,11 +8,17 @@ use crate::units::local_time;
 
 const INSTALL: &str = "install ";
 
-/// Returns the remediation that restores a snapshot, naming the newest local snapshot if there is one.
+/// Whether a copy is a snapshot on this machine, or one that a server has taken of its own etcd.
+fn is_offered(view: &EtcdView<'_>, copy: &DataCopy) -> bool {
+    copy.kind == "snapshot" && (copy.host.is_none() || view.embedded())
+}
+
+/// Returns the remediation that restores a snapshot, naming the newest if there is one.
 pub(super) fn snapshot(view: &EtcdView<'_>) -> Remedy {
-    let is_here = |copy: &&DataCopy| copy.kind == "snapshot" && copy.host.is_none();
-    let newest = view.status.all_copies().into_iter().find(is_here);
-    let file = newest.map_or("FILE".to_owned(), |copy| shell_word(&copy.path));
+    let newest = view.status.all_copies().into_iter().find(|copy| is_offered(view, copy));
+    let file = newest.map_or("FILE".to_owned(), |DataCopy { host, path, .. }| {
+        shell_word(&host.as_ref().map_or(path.clone(), |host| format!("{host}:{path}")))
+    });
     let way = Remedy::default().by(format!("-e etcd_snapshot={file}"));
     way.losing("everything written after that snapshot")
 }
@@ -54,9 +60,11 @@ pub(super) fn backup(view: &EtcdView<'_>) -> Remedy {
 /// Adds the remediations that restore a snapshot or a backup to `ways`. The newest data is offered first.
 pub(super) fn advise(view: &EtcdView<'_>, ways: &mut Vec<Remedy>) {
     let copies = view.status.all_copies();
-    let newest = copies.iter().find(|copy| copy.kind == "directory" || copy.host.is_none());
+    let newest = copies
+        .iter()
+        .find(|copy| copy.kind == "directory" || copy.host.is_none() || is_offered(view, copy));
     let newest = newest.map_or("", |copy| copy.kind.as_str());
-    let is_here = copies.iter().any(|copy| copy.kind == "snapshot" && copy.host.is_none());
+    let is_here = copies.iter().any(|copy| is_offered(view, copy));
     let from_store = backup(view);
     ways.retain(|way| *way != from_store);
     for node in view.nodes.iter().filter(|node| node.has_read_only_data()) {

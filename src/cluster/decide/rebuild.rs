@@ -14,7 +14,7 @@ use super::super::quorum_options::survivors;
 use super::super::status::{EtcdHost, HostStatus, Reach, Unit};
 use super::super::url;
 use super::super::words::{are, listed};
-use super::draft::{DecisionBuilder, RefusalBuilder};
+use super::draft::{DecisionBuilder, Outcome, RefusalBuilder};
 use super::guards::{self, Stage};
 use super::restore_consent::highest;
 use super::{refuse, seed, unfinished};
@@ -149,14 +149,36 @@ pub(super) fn decide(view: &EtcdView<'_>) -> Result<Option<DecisionBuilder>, Ref
             "fetch a backup that has a snapshot, or specify a snapshot: `-e etcd_snapshot=FILE`",
         ));
     }
+    planned(view, backup, hosts).map(Some)
+}
+
+/// Plans to rebuild the only server of a cluster without etcd.
+pub(super) fn server(
+    view: &EtcdView<'_>,
+    backup: &OpenedBackup,
+    host: &str,
+    is_installed: bool,
+) -> Outcome {
+    if backup.programs.is_empty() && !is_installed {
+        return Err(RefusalBuilder::new("P12", format!("the backup has no binaries, and {host} has no server"))
+            .remedy("fetch a backup that was taken with the tag `programs`, or install the server without starting it"));
+    }
+    planned(view, backup, vec![first_saved(view, backup, [host].into_iter())?])
+}
+
+/// Returns the local time at which a backup was taken.
+pub(super) fn taken_at(backup: &OpenedBackup) -> String {
+    let at = backup.taken_at.parse::<jiff::Timestamp>();
+    at.map_or(backup.taken_at.clone(), |at| crate::units::local_time(at.as_second()))
+}
+
+fn planned(view: &EtcdView<'_>, backup: &OpenedBackup, hosts: Vec<&str>) -> Outcome {
     if let Some(host) = hosts.iter().find(|host| view.wanted.rebuilt.iter().any(|one| one == *host))
     {
         return Err(in_vain(view, backup, host));
     }
     let mut draft = DecisionBuilder::new(Action::Rebuild);
-    let taken_at = backup.taken_at.parse::<jiff::Timestamp>();
-    let taken_at =
-        taken_at.map_or(backup.taken_at.clone(), |at| crate::units::local_time(at.as_second()));
+    let taken_at = taken_at(backup);
     for host in hosts {
         draft.confirm.push(format!(
             "rebuild {host} from backup {} of {taken_at}; old hosts of this cluster that are only powered off must \
@@ -165,7 +187,7 @@ pub(super) fn decide(view: &EtcdView<'_>) -> Result<Option<DecisionBuilder>, Ref
         ));
         draft.rebuild.extend(saved(view, backup, host).map(|old| rebuilt(view, backup, host, old)));
     }
-    Ok(Some(draft))
+    Ok(draft)
 }
 
 /// Refuses if neither the backup nor the hosts have the binaries. Containers include their own.
@@ -328,7 +350,7 @@ fn wants_etcd(view: &EtcdView<'_>, host: &str) -> bool {
 }
 
 /// Returns whether the host is reachable and within `--limit`.
-fn may_change(view: &EtcdView<'_>, host: &str) -> bool {
+pub(super) fn may_change(view: &EtcdView<'_>, host: &str) -> bool {
     let limit = view.wanted.limit.as_ref();
     let seen = view.status.hosts.get(host);
     let reached = seen.is_some_and(|seen| seen.reach == Reach::Reached);

@@ -41,6 +41,24 @@ pub struct HostRepair {
 }
 
 impl HostRepair {
+    /// Returns a repair that needs no consent by name, and restarts nothing.
+    pub(crate) fn new(host: &str, what: String, fix: Fix) -> Self {
+        Self {
+            host: host.to_owned(),
+            what,
+            caveat: String::new(),
+            consent: None,
+            fix,
+            units: Vec::new(),
+            pod: None,
+            differences: Vec::new(),
+            is_choice: false,
+            starts_etcd: false,
+            leaves: None,
+            content: None,
+        }
+    }
+
     /// Returns the names in `consent`.
     pub(crate) fn names(&self) -> impl Iterator<Item = &str> {
         self.consent.iter().flat_map(|names| names.split(','))
@@ -123,6 +141,12 @@ pub(crate) enum Fix {
     Restore {
         path: String,
         source: Source,
+    },
+    /// Stops the server `unit`, and replaces its SQLite database. `archive` is a backup's part on this machine.
+    Database {
+        path: String,
+        archive: String,
+        unit: String,
     },
     /// Copies a container image from another host.
     Image {

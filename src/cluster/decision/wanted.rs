@@ -92,6 +92,10 @@ pub struct WantedCluster {
     /// The masters and nodes that openshift-ansible or RKE manages. rrecover handles their files, but never joins them.
     #[serde(default)]
     pub others: Vec<WantedNode>,
+    /// The hosts on which one service runs the control plane, as in k3s. They are diagnosed, but never joined as nodes.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub servers: Vec<WantedNode>,
     /// The desired members of the etcd cluster for Kubernetes events; empty if it is absent or unaffected by the run.
     #[serde(default)]
     pub events: Vec<WantedHost>,
@@ -260,6 +264,10 @@ pub struct OpenedBackup {
     /// Whether kubeadm ran etcd. Empty hosts do not show that.
     #[serde(default)]
     pub stacked: bool,
+    /// The path of the archive with a server's SQLite database, which takes the place of a snapshot.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub database: Option<String>,
 }
 
 /// The part of a backup that belongs to one host.

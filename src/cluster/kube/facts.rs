@@ -42,6 +42,9 @@ pub struct NodeFacts {
     pub(crate) cri_unasked: bool,
     pub(crate) etcd: Service,
     pub(crate) kubelet: Service,
+    /// The server, on a host that has one in place of a kubelet and static pods.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) server: Option<super::server::ServerFacts>,
     /// The distinct errors that the kubelet logged in the last three minutes, oldest first.
     pub(crate) kubelet_errors: Vec<String>,
     /// The kubelet's `staticPodPath`: empty if it is not set, `None` if the configuration could not be read.
@@ -113,10 +116,11 @@ impl NodeFacts {
         *self == Self::default()
     }
 
-    /// Whether the unit of the kubelet, the runtime or etcd executes this file.
+    /// Whether the unit of the kubelet, the runtime, etcd or a server executes this file.
     pub(crate) fn is_binary(&self, path: &str) -> bool {
         [&self.kubelet, &self.runtime, &self.etcd]
-            .iter()
+            .into_iter()
+            .chain(self.server.iter().map(|it| &it.service))
             .any(|it| it.needs.first().is_some_and(|first| first == path))
     }
 
@@ -129,7 +133,7 @@ impl NodeFacts {
     }
 }
 
-/// The systemd unit of the kubelet, the container runtime or etcd.
+/// The systemd unit of the kubelet, the container runtime, etcd or a server.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub(crate) struct Service {

@@ -11,6 +11,7 @@ pub(crate) mod last_ran;
 pub(super) mod layout;
 pub mod paths;
 pub(crate) mod saved;
+pub(crate) mod server;
 pub mod status;
 
 pub use crate::old_paths::kube::*;

@@ -160,6 +160,18 @@ impl<'a> KubeView<'a> {
         Self { wanted, status, apis, nodes, named, addresses, now }
     }
 
+    /// Returns the inventory's hosts that the chain checks: its nodes, or else its servers if any was probed as one.
+    pub(super) fn hosts(&self) -> &'a [WantedNode] {
+        if self.has_servers() { &self.wanted.servers } else { &self.wanted.nodes }
+    }
+
+    /// Whether servers run the control plane. Their agents are not probed, and count as the API reports them.
+    pub(super) fn has_servers(&self) -> bool {
+        let is_probed =
+            |it: &WantedNode| self.status.hosts.get(&it.host).is_some_and(|it| it.kube.is_some());
+        self.wanted.nodes.is_empty() && self.wanted.servers.iter().any(is_probed)
+    }
+
     /// Returns when the probe started, in seconds since 1970.
     pub(super) fn now(&self) -> i64 {
         self.now
@@ -202,7 +214,7 @@ impl<'a> KubeView<'a> {
         let hosts = self.status.hosts.values().filter_map(HostStatus::kube);
         let own = hosts.filter_map(|kube| kube.node.as_ref());
         let listed: HashSet<&String> =
-            own.chain(self.wanted.nodes.iter().map(|one| &one.node)).collect();
+            own.chain(self.hosts().iter().map(|one| &one.node)).collect();
         self.nodes.unwrap_or_default().iter().filter(move |node| !listed.contains(&node.name)).map(
             |node| KubeFinding {
                 host: None,

@@ -71,7 +71,9 @@ impl KubeView<'_> {
 
     /// Returns the warnings for a node that is ready.
     pub(in crate::cluster) fn remarks(&self, wanted: &WantedNode) -> Vec<String> {
-        let Some(kube) = self.kube(wanted) else { return Vec::new() };
+        let Some(kube) = self.kube(wanted).filter(|_| !self.has_servers()) else {
+            return Vec::new();
+        };
         let mut remarks = self.lacks(kube);
         remarks.extend(dropped_by_upgrade(kube));
         if self.node(&self.name(wanted)).is_some_and(|node| node.unschedulable) {

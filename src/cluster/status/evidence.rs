@@ -1,10 +1,16 @@
 //! Finds a host's facts and evidence, whether it is a node, an etcd host, or both.
 
-use super::HostStatus;
+use super::{ClusterStatus, HostStatus, Unit};
 use crate::cluster::kube::facts::NodeFacts;
 use crate::cluster::kube::last_ran::Evidence;
+use crate::cluster::kube::server::{Datastore, ServerFacts};
 
 impl HostStatus {
+    /// Returns the facts of the host's server, if it was probed as one.
+    pub(crate) fn server(&self) -> Option<&ServerFacts> {
+        self.kube()?.facts.server.as_ref()
+    }
+
     /// Returns the facts of the host's node, then those of its etcd unit.
     pub(crate) fn facts(&self) -> impl Iterator<Item = &NodeFacts> + Clone {
         let of_etcd = self.etcd.as_ref().map(|etcd| &*etcd.facts);
@@ -21,5 +27,19 @@ impl HostStatus {
         let of_node = self.kube.iter_mut().flatten().map(|kube| &mut kube.facts);
         let mut all = of_node.chain(self.etcd.iter_mut().map(|etcd| &mut etcd.facts));
         all.find(|facts| !facts.is_empty()).map(|facts| &mut facts.evidence)
+    }
+}
+
+impl ClusterStatus {
+    /// Returns the datastore with a host that uses it, if the servers have no etcd. SQLite serves only one host: among
+    /// several, it shows a server that has lost its configuration.
+    pub(crate) fn other_datastore(&self) -> Option<(&str, &Datastore)> {
+        let all = || self.hosts.iter().filter_map(|(name, host)| Some((name, host.server()?)));
+        let (host, first) = all().find(|(_, it)| it.datastore != Datastore::Etcd)?;
+        let is_shared = match first.datastore {
+            Datastore::Sqlite { .. } => self.hosts.len() == 1,
+            _ => all().all(|(_, it)| it.datastore == first.datastore || it.state == Unit::Absent),
+        };
+        is_shared.then_some((host, &first.datastore))
     }
 }

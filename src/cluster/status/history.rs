@@ -121,7 +121,8 @@ impl ClusterStatus {
 
     /// Returns the options with which a playbook restores the newest moment of the backup store.
     pub(crate) fn newest_stored(&self) -> String {
-        let is_backup = self.stored.is_some_and(|moment| moment.first_change.is_none());
+        let is_backup = self.stored.is_some_and(|moment| moment.first_change.is_none())
+            || self.other_datastore().is_some();
         let key = shell_word(self.key_file.as_deref().unwrap_or("backup.key"));
         format!("{} --identity {key}", if is_backup { "-e backup=latest" } else { "--at latest" })
     }

@@ -21,11 +21,17 @@ pub(super) const CONVENTIONS: Conventions = Conventions {
     ],
     mark: Some("/var/lib/k0s/pki/etcd"),
     deployment: Some(Deployment::Server),
-    server: Some(Server { unit: "k0scontroller", command: "k0s controller" }),
+    server: Some(Server {
+        unit: "k0scontroller",
+        command: "k0s controller",
+        agents: "worker",
+        errors: &[],
+    }),
     env_file: Some("/etc/k0s/k0s.yaml"),
     shell: Shell {
         etcd: Some(include_str!("etcd.sh")),
         restore: Some(include_str!("restore.sh")),
+        server: Some(include_str!("server.sh")),
         backup: Some(include_str!("backup.sh")),
         ..Shell::NONE
     },

@@ -6,7 +6,8 @@ case ${cert_dir-} in
 */tls/etcd) server=${cert_dir%/tls/etcd} ;;
 *) server=/var/lib/rancher/k3s/server ;;
 esac
-files="$files /etc/rancher /etc/systemd/system/k3s* $server/*token $server/tls $server/cred $server/manifests"
+[ ! -d "${server_root-}/server/tls" ] || server=$server_root/server
+files="$files ${server_config-} /etc/rancher /etc/systemd/system/k3s* $server/*token $server/tls $server/cred $server/manifests"
 # And the files that its configuration names, such as an audit policy: it does not start without them.
 named=$(cat /etc/rancher/*/config.yaml /etc/rancher/*/config.yaml.d/* /etc/rancher/*/registries.yaml /etc/systemd/system/k3s.service 2>/dev/null |
 	grep -v '^ *#' | grep -oE "[ =\"'[]/[^] \"',;]+" | cut -c 2- | grep -vE '^/(run|proc|dev|var/log)/|/s?bin/|[.]log$' || :)

@@ -32,15 +32,32 @@ pub(super) const CONVENTIONS: Conventions = Conventions {
     ],
     mark: Some("/var/lib/rancher/k3s/server/db/etcd"),
     deployment: Some(Deployment::Embedded),
-    server: Some(Server { unit: "k3s", command: "k3s server" }),
+    server: Some(Server { unit: "k3s", command: "k3s server", agents: "agent", errors: ERRORS }),
     env_file: Some("/var/lib/rancher/k3s/server/db/etcd/config"),
+    read_by: &[("/etc/rancher/k3s", "k3s")],
     shell: Shell {
         etcd: Some(include_str!("etcd.sh")),
+        server: Some(include_str!("server.sh")),
         backup: Some(include_str!("backup.sh")),
         ..Shell::NONE
     },
     ..Conventions::DEFAULT
 };
+
+/// The errors of the code that k3s and RKE2 share.
+#[rustfmt::skip]
+pub(super) const ERRORS: &[(&str, &str)] = &[
+    ("encrypted with different token", TOKEN),
+    ("failed to normalize", TOKEN),
+    ("newer than datastore", "move the files that the error lists aside on WHO: the server then takes them from the datastore"),
+    ("critical configuration value mismatch", "give WHO the same network and encryption settings as the other servers"),
+    ("not a member of the etcd cluster", "give WHO the address that the error lists under `Found` back, also in `node-ip`"),
+    ("remove the cluster-reset flag", "remove `cluster-reset` from the server's unit and configuration on WHO"),
+    ("node password rejected",
+        "restore /etc/rancher/node/password on WHO, or delete the node's Secret `NAME.node-password.*` in kube-system"),
+    ("failed to find memory cgroup", "add `cgroup_memory=1 cgroup_enable=memory` to the kernel's command line on WHO, and reboot"),
+];
+const TOKEN: &str = "correct the token in the server's configuration on WHO: `server/token` in its data directory has the cluster's";
 
 /// RKE2 uses this strategy, too.
 pub(super) const STRATEGY: Strategy = Strategy {

@@ -23,10 +23,16 @@ pub(super) const CONVENTIONS: Conventions = Conventions {
     ],
     mark: Some("/etc/microshift"),
     deployment: Some(Deployment::Server),
-    server: Some(Server { unit: "microshift", command: "microshift run" }),
+    server: Some(Server {
+        unit: "microshift",
+        command: "microshift run",
+        agents: "worker",
+        errors: &[],
+    }),
     env_file: Some("/var/lib/microshift/etcd/config"),
     shell: Shell {
         etcd: Some(include_str!("etcd.sh")),
+        server: Some(include_str!("server.sh")),
         backup: Some(include_str!("backup.sh")),
         ..Shell::NONE
     },

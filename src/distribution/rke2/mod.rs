@@ -21,7 +21,12 @@ pub(super) const CONVENTIONS: Conventions = Conventions {
     ],
     mark: Some("/var/lib/rancher/rke2/server/db/etcd"),
     deployment: Some(Deployment::Embedded),
-    server: Some(Server { unit: "rke2-server", command: "rke2 server" }),
+    server: Some(Server {
+        unit: "rke2-server",
+        command: "rke2 server",
+        agents: "rke2_agents",
+        errors: super::k3s::ERRORS,
+    }),
     env_file: Some("/var/lib/rancher/rke2/server/db/etcd/config"),
     shell: Shell { backup: Some(include_str!("backup.sh")), ..Shell::NONE },
     ..Conventions::DEFAULT

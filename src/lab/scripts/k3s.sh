@@ -1,6 +1,6 @@
 # shellcheck shell=sh
-# Replaces etcd with a k3s server that embeds it, with the files that k3s's installer writes. No pods run, so the
-# nodes are never ready. Runs after install-member.sh on a host that has the k3s binary.
+# Replaces etcd with a k3s server that embeds it, with the files that k3s's installer writes. No pods run.
+# Runs after install-member.sh on a host that has the k3s binary.
 setting() { sed -n "s/^$1=//p" /etc/etcd.env; }
 url=$(setting ETCD_ADVERTISE_CLIENT_URLS)
 address=${url#https://}
@@ -29,6 +29,9 @@ kubelet=/var/lib/rancher/k3s/agent/etc/kubelet.conf.d
 mkdir -p $kubelet
 printf '%s\n' 'apiVersion: kubelet.config.k8s.io/v1beta1' 'kind: KubeletConfiguration' 'failCgroupV1: false' \
 	'failSwapOn: false' >$kubelet/99-lab.conf
+# A node is ready once its runtime has a network.
+mkdir -p /etc/cni/net.d
+echo '{"cniVersion": "1.0.0", "name": "lab", "plugins": [{"type": "loopback"}]}' >/etc/cni/net.d/lab.conflist
 joins=--cluster-init
 [ "$first" = "https://$address" ] || joins="--server $first:6443"
 cat >/etc/systemd/system/k3s.service <<END

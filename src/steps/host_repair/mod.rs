@@ -1,6 +1,7 @@
 //! `host_repair`: makes one repair of a host's units or files, and keeps what `rrecover undo` needs to revert it.
 
 mod content;
+mod database;
 mod flags;
 mod regenerate;
 mod restore;
@@ -66,6 +67,9 @@ impl Module for HostRepair {
             _ if context.check => {
                 return Ok(Outcome::changed(format!("would run: {}", command(&fix))));
             }
+            Fix::Database { path, archive, unit } => {
+                return database::restore(task, &absolute("fix", path)?, archive, unit).await;
+            }
             Fix::IgnoreWebhook { object, webhook } => {
                 return ignore_webhook(task, object, webhook).await;
             }
@@ -116,6 +120,7 @@ fn command(fix: &Fix) -> String {
         Fix::Unmask { unit } => format!("systemctl unmask {unit}"),
         Fix::Stop { unit } => format!("systemctl disable --now {unit}"),
         Fix::Directory { path } => format!("mkdir {path}"),
+        Fix::Database { path, .. } => format!("mv {path}.new {path}"),
         Fix::SwapOff => "swapoff -a".to_owned(),
         Fix::MoveAside { path } => format!("mv {path} /var/lib/rrecover/RUN/replaced/"),
         Fix::Permissions { path, owner: Some(owner) } => format!("chown -R {owner} {path}"),

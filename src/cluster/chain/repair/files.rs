@@ -7,7 +7,7 @@ use super::super::finding::Pod;
 use super::super::reference::Origin;
 use super::super::{Host, Node};
 use super::contents::{encryption_configuration, replaced_by_kubeadm};
-use super::{best, new, was_changed, writing};
+use super::{best, was_changed, writing};
 use crate::cluster::decision::{Fix, HostRepair, Regeneration, Source};
 use crate::cluster::kube::adapt::{is_authority, is_pem, manifest_stem, other_half};
 use crate::cluster::kube::certificates::day;
@@ -83,7 +83,7 @@ pub(super) fn replace(host: &Host<'_>, path: &str) -> Option<HostRepair> {
 pub(super) fn candidates(host: &Host<'_>, path: &str) -> Vec<HostRepair> {
     let repair = |Way { how, caveat, source }| {
         let fix = Fix::Restore { path: path.to_owned(), source };
-        HostRepair { caveat, ..new(&host.name, format!("restore {path} {how}"), fix) }
+        HostRepair { caveat, ..HostRepair::new(&host.name, format!("restore {path} {how}"), fix) }
     };
     let of_peers = |is_alike: bool| -> Vec<HostRepair> {
         let role = host.wanted.is_some_and(|it| it.control_plane);

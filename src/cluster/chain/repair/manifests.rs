@@ -3,7 +3,7 @@
 use super::super::Node;
 use super::super::finding::Pod;
 use super::super::reference::Origin;
-use super::{best, files, new, writing};
+use super::{best, files, writing};
 use crate::cluster::decision::{Fix, HostRepair};
 use crate::cluster::kube::facts::PodManifest;
 use crate::cluster::kube::last_ran::{PodSpec, damaged};
@@ -14,7 +14,11 @@ pub(super) fn restored(node: &Node<'_>, pod: Pod) -> Option<HostRepair> {
     let (host, path) = (node.host, node.manifest_path(pod)?);
     if let Some(from) = parked(node, pod).map(|it| it.path.clone()) {
         let what = format!("move {from} back to {path}");
-        return Some(new(&host.name, what, Fix::UseManifest { path, from, aside: Vec::new() }));
+        return Some(HostRepair::new(
+            &host.name,
+            what,
+            Fix::UseManifest { path, from, aside: Vec::new() },
+        ));
     }
     best(host, as_it_last_ran(node, pod, &path).into_iter().chain(files::candidates(host, &path)))
 }
@@ -60,7 +64,7 @@ pub(super) fn deduplicated(node: &Node<'_>, pod: Pod, all: &[&PodManifest]) -> O
         if **from != path {
             what += &format!(", and rename {from} to {}.yaml", pod.name());
         }
-        new(
+        HostRepair::new(
             &node.host.name,
             what,
             Fix::UseManifest { path: path.clone(), from: (*from).clone(), aside },

@@ -41,6 +41,8 @@ pub(super) fn of_host(host: &Host<'_>, link: Link, fault: &mut Fault) {
         if matches!(link, Link::Runtime | Link::Kubelet) && !fault.independent {
             fault.remedy = format!("recover etcd before you start anything on WHO: {why}").into();
         }
+    } else if link == Link::Server {
+        offer(host, fault, units::server(host).unwrap_or_default());
     } else if is_ours(host) {
         let repairs = listener.and_then(|listener| ports::free(host, link, listener));
         offer(host, fault, repairs.or_else(|| planned(host, link)).unwrap_or_default());
@@ -58,12 +60,14 @@ pub(super) fn of_cluster(cluster: &KubeView<'_>, link: Link, fault: &mut Fault) 
                 .filter(|_| error.starts_with("failed calling webhook"))?,
         ))
     });
-    let Some((host, (webhook, object))) = failing.filter(|_| link == Link::Admission) else {
+    let Some((host, (webhook, object))) =
+        failing.filter(|_| link == Link::Admission && !cluster.has_servers())
+    else {
         return;
     };
     let repair = HostRepair {
         caveat: "its policy is not enforced while its server is down".to_owned(),
-        ..new(
+        ..HostRepair::new(
             host,
             format!("set `failurePolicy: Ignore` for the webhook {webhook}"),
             Fix::IgnoreWebhook { object: object.clone(), webhook: webhook.clone() },
@@ -200,23 +204,6 @@ fn was_changed(host: &Host<'_>, path: &str) -> bool {
     own.any(|tried| tried.fix.path().is_some_and(|it| it == path))
 }
 
-fn new(host: &str, what: String, fix: Fix) -> HostRepair {
-    HostRepair {
-        host: host.to_owned(),
-        what,
-        caveat: String::new(),
-        consent: None,
-        fix,
-        units: Vec::new(),
-        pod: None,
-        differences: Vec::new(),
-        is_choice: false,
-        starts_etcd: false,
-        leaves: None,
-        content: None,
-    }
-}
-
 /// Returns a repair that writes `text`. Without `permissions`, only root can read the file.
 fn writing(
     host: &str,
@@ -227,7 +214,7 @@ fn writing(
 ) -> HostRepair {
     let permissions = permissions.unwrap_or_else(|| ["600", "root", "root"].map(str::to_owned));
     let fix = Fix::Write { path: path.to_owned(), sha256: digest(&text), permissions };
-    HostRepair { content: Some(text), ..new(host, what, fix) }
+    HostRepair { content: Some(text), ..HostRepair::new(host, what, fix) }
 }
 
 /// Whether the host is left to repairs: not to another distribution, a replacement, a join, or somebody's maintenance.

@@ -4,7 +4,7 @@ use super::super::finding::Pod;
 use super::super::known_errors::{is_missing_image, missing_resolv_conf, rejected_flag};
 use super::super::pods::{error, not_started, runs};
 use super::super::{Node, changes};
-use super::{files, manifests, new, was_changed, was_tried};
+use super::{files, manifests, was_changed, was_tried};
 use crate::cluster::decision::{Fix, HostRepair, Source};
 use crate::cluster::guard::repair::blames;
 use crate::cluster::kube::facts::{NodeFacts, PodManifest, REDACTED};
@@ -132,7 +132,7 @@ fn rolled_back(node: &Node<'_>, pod: Pod, own: &PodManifest) -> Option<HostRepai
         ),
     );
     let source = Source::copy(host, &saved.path);
-    is_due.then(|| new(host, what, Fix::Restore { path: own.path.clone(), source }))
+    is_due.then(|| HostRepair::new(host, what, Fix::Restore { path: own.path.clone(), source }))
 }
 
 fn image(node: &Node<'_>, pod: Pod, own: &PodManifest) -> Option<HostRepair> {
@@ -146,9 +146,13 @@ fn image(node: &Node<'_>, pod: Pod, own: &PodManifest) -> Option<HostRepair> {
         node.last_ran(pod).is_none_or(|last| last.spec.image() == image).then_some(())?;
         let archive = node.host.cluster.wanted.saved_files.as_ref()?.images.clone()?;
         let what = format!("import the images of the newest backup, to get {image}");
-        return Some(new(host, what, Fix::SavedImages { archive }));
+        return Some(HostRepair::new(host, what, Fix::SavedImages { archive }));
     };
-    Some(new(host, format!("copy the image {image} from {from}"), Fix::Image { image, from }))
+    Some(HostRepair::new(
+        host,
+        format!("copy the image {image} from {from}"),
+        Fix::Image { image, from },
+    ))
 }
 
 /// Whether the kubelet cannot get the image of a static pod.
@@ -162,7 +166,11 @@ fn resolver(node: &Node<'_>, pod: Pod) -> Option<HostRepair> {
     let path = missing_resolv_conf(not_started(facts, pod.name())?)?;
     let start = HostRepair {
         units: vec![RESOLVED.to_owned()],
-        ..new(&host.name, format!("start {RESOLVED}"), Fix::Start { unit: RESOLVED.to_owned() })
+        ..HostRepair::new(
+            &host.name,
+            format!("start {RESOLVED}"),
+            Fix::Start { unit: RESOLVED.to_owned() },
+        )
     };
     if path.starts_with("/run/systemd/resolve/") && !was_tried(host.cluster, &start) {
         return Some(start);
@@ -201,7 +209,7 @@ fn reverted(node: &Node<'_>, pod: Pod, own: &PodManifest) -> Option<HostRepair> 
         None => format!("remove `--{flag}`"),
     });
     let what = format!("{} in {}", said.collect::<Vec<_>>().join(", "), own.path);
-    Some(new(&node.host.name, what, Fix::SetFlags { path: own.path.clone(), flags }))
+    Some(HostRepair::new(&node.host.name, what, Fix::SetFlags { path: own.path.clone(), flags }))
 }
 
 /// Reverts all edits of a failing pod's manifest. Another image is reverted only if it cannot have run.

@@ -2,7 +2,6 @@
 
 use super::super::Host;
 use super::super::finding::{Fault, Link};
-use super::new;
 use crate::cluster::decision::{Fix, HostRepair};
 use crate::cluster::kube::facts::Listener;
 use crate::distribution::Distribution;
@@ -40,6 +39,6 @@ pub(super) fn free(host: &Host<'_>, link: Link, listener: &Listener) -> Option<V
     Some(vec![HostRepair {
         caveat: "whatever it serves is down afterwards".to_owned(),
         units: vec![restarted],
-        ..new(&host.name, what, Fix::Stop { unit: unit.clone() })
+        ..HostRepair::new(&host.name, what, Fix::Stop { unit: unit.clone() })
     }])
 }

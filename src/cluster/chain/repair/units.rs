@@ -1,9 +1,9 @@
-//! Plans the repairs of the systemd units: the container runtime, the kubelet and etcd.
+//! Plans the repairs of the systemd units: the container runtime, the kubelet, etcd and a server.
 
 use super::super::known_errors::{SWAP, file_in_the_way, rejected_flag};
 use super::super::services::{lost_files, unconfigured};
 use super::super::{Host, Node};
-use super::{files, new};
+use super::files;
 use crate::cluster::decision::{Fix, HostRepair};
 use crate::cluster::kube::facts::{EMPTY, NOT_EXECUTABLE, NodeFacts, Service};
 use crate::cluster::status::Unit;
@@ -44,6 +44,15 @@ pub(super) fn kubelet(node: &Node<'_>) -> Option<Vec<HostRepair>> {
     Some(restarting(repairs, ["kubelet"]))
 }
 
+/// A server with etcd is left to the planner that starts members. One without its database would start empty.
+pub(super) fn server(host: &Host<'_>) -> Option<Vec<HostRepair>> {
+    let facts = &*host.status?.kube()?.facts;
+    let server = facts.server.as_ref().filter(|it| host.etcd.is_none() && it.damage().is_none())?;
+    let broken =
+        Broken { host, facts, unit: &server.unit, state: server.state, service: &server.service };
+    Some(restarting(broken.repairs().or_else(|| broken.start())?, [broken.unit]))
+}
+
 /// A member that is only stopped is left to the planner that starts members, which knows which of them belong together.
 pub(super) fn etcd(host: &Host<'_>) -> Option<Vec<HostRepair>> {
     let (view, node) = host.etcd?;
@@ -59,7 +68,11 @@ pub(super) fn etcd(host: &Host<'_>) -> Option<Vec<HostRepair>> {
             keys.map(|(_, it)| &it.value).chain(&layout.wal_dir).chain([&layout.data_dir]);
         let path = paths.find(|path| error.contains(*path))?.clone();
         let what = format!("give {path} to the user {owner}");
-        Some(vec![new(&host.name, what, Fix::Permissions { path, owner: Some(owner.clone()) })])
+        Some(vec![HostRepair::new(
+            &host.name,
+            what,
+            Fix::Permissions { path, owner: Some(owner.clone()) },
+        )])
     };
     // A start on other data than etcd last ran on has to pass the guard.
     let has_moved = host.last_data_dir().is_some_and(|last| last != etcd.data.path);
@@ -91,8 +104,13 @@ impl Broken<'_> {
                 .damaged
                 .iter()
                 .find(|(path, damage)| path.ends_with(&end) && *damage == EMPTY);
-            let unmask =
-                || new(&host.name, format!("unmask {unit}"), Fix::Unmask { unit: unit.to_owned() });
+            let unmask = || {
+                HostRepair::new(
+                    &host.name,
+                    format!("unmask {unit}"),
+                    Fix::Unmask { unit: unit.to_owned() },
+                )
+            };
             return Some(vec![
                 emptied.and_then(|(path, _)| files::restore(host, path)).unwrap_or_else(unmask),
             ]);
@@ -103,8 +121,11 @@ impl Broken<'_> {
         let error = self.service.exit.as_ref().and_then(|exit| exit.error.as_deref());
         let error = error.filter(|_| self.state != Unit::Inactive).unwrap_or_default();
         if error.contains(SWAP) {
-            let repair =
-                new(&host.name, "turn swap off, also in /etc/fstab".to_owned(), Fix::SwapOff);
+            let repair = HostRepair::new(
+                &host.name,
+                "turn swap off, also in /etc/fstab".to_owned(),
+                Fix::SwapOff,
+            );
             return Some(vec![repair]);
         }
         let lost = lost_files(host, self.facts, (self.service, self.state));
@@ -117,7 +138,7 @@ impl Broken<'_> {
     fn replaced(&self, path: &String, damage: &str) -> Option<HostRepair> {
         if damage == NOT_EXECUTABLE {
             let fix = Fix::Permissions { path: path.clone(), owner: None };
-            return Some(new(&self.host.name, format!("make {path} executable"), fix));
+            return Some(HostRepair::new(&self.host.name, format!("make {path} executable"), fix));
         }
         files::restore(self.host, path)
     }
@@ -128,7 +149,8 @@ impl Broken<'_> {
         let can_start =
             self.service.needs.iter().all(|path| !self.facts.damaged.contains_key(path));
         let (what, unit) = (format!("start {}", self.unit), self.unit.to_owned());
-        (is_stopped && can_start).then(|| vec![new(&self.host.name, what, Fix::Start { unit })])
+        (is_stopped && can_start)
+            .then(|| vec![HostRepair::new(&self.host.name, what, Fix::Start { unit })])
     }
 
     fn without_flag(&self, error: &str) -> Option<Vec<HostRepair>> {
@@ -136,7 +158,7 @@ impl Broken<'_> {
         let flags: IndexSet<&str> = [rejected_flag(error)?].into_iter().chain(others).collect();
         let removal = |flag: &str| {
             let what = format!("remove `--{flag}` from the files of {}.service", self.unit);
-            new(
+            HostRepair::new(
                 &self.host.name,
                 what,
                 Fix::RemoveFlag { paths: self.service.reads.clone(), flag: flag.to_owned() },
@@ -150,7 +172,10 @@ impl Broken<'_> {
         let path = file_in_the_way(error)?.to_owned();
         let what = format!("replace the file {path} with a directory");
         let caveat = "without the files that were in it".to_owned();
-        Some(vec![HostRepair { caveat, ..new(&self.host.name, what, Fix::Directory { path }) }])
+        Some(vec![HostRepair {
+            caveat,
+            ..HostRepair::new(&self.host.name, what, Fix::Directory { path })
+        }])
     }
 
     /// Replaces an intact configuration file that the process rejects.

@@ -28,6 +28,7 @@ fn backup(hosts: &[&str]) -> OpenedBackup {
         images: vec!["opened/node2.images.tar".to_owned()],
         snapshot: Some("backup.db".to_owned()),
         stacked: false,
+        database: None,
     }
 }
 

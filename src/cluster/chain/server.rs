@@ -1,0 +1,103 @@
+//! Checks the links of a server that runs the whole control plane: its database, its unit, its API and its node.
+
+use super::super::decision::Remedy;
+use super::super::kube::server::ServerFacts;
+use super::super::kube::status::KubeHost;
+use super::super::kube_view::{KubeView, NodeVerdict};
+use super::super::status::{ClusterStatus, Unit};
+use super::super::warning::Warning;
+use super::finding::{Fault, State};
+use super::{Node, api, known_errors, services};
+use crate::units::local_time;
+
+/// For how many seconds after a restart a server has not yet shown that it survives starting its kubelet.
+const UNPROVEN: i64 = 20;
+/// A first start creates the credentials and `kube-system` within this many seconds.
+const FIRST_START: i64 = 3600;
+/// After this many seconds, a cluster that has started empty is taken to be in use.
+const IN_USE: i64 = 7 * 86_400;
+
+/// Returns the remedy that restores a SQLite database with this playbook.
+pub(super) fn restore(status: &ClusterStatus, playbook: &str) -> Remedy {
+    Remedy::from("restore the database from the newest backup")
+        .by(format!("rrecover play {playbook} {}", status.newest_stored()))
+        .losing("everything written after that backup")
+}
+
+pub(super) fn database(node: &Node<'_>, server: &ServerFacts) -> Option<State> {
+    let remedy = restore(node.host.cluster.status, "recover-control-plane");
+    let fault = Fault::new("the SQLite database on WHO is lost or damaged", remedy);
+    Some(Fault { fatal: true, ..fault.seen([server.damage()?]) }.into())
+}
+
+pub(super) fn unit(node: &Node<'_>, server: &ServerFacts) -> Option<State> {
+    let ServerFacts { unit, service, .. } = server;
+    let is_young = service.started.is_none_or(|at| node.kube.facts.now - at < UNPROVEN);
+    let crashes =
+        server.has_exited() || (is_young && service.restarts > 1 && service.exit.is_some());
+    let summary = match server.state {
+        Unit::Absent => server.born.map(|_| format!("{unit} is down on WHO"))?,
+        Unit::Inactive => format!("{unit} is down on WHO"),
+        _ => crashes.then(|| format!("{unit} crashes on WHO"))?,
+    };
+    let fault = services::down(node, &summary, unit, server.state, service);
+    // etcd's diagnosis says whether a member may start. A server also exits for lack of quorum or of its data.
+    if let Some((view, member)) = node.host.etcd.filter(|_| !fault.independent) {
+        let has_peers = view.quorum.present || view.quorum.voters == 1;
+        let has_data = member.healthy() || super::etcd::is_down(member);
+        (server.state != Unit::Inactive && has_peers && has_data).then_some(())?;
+    }
+    let verdict = if crashes { NodeVerdict::ApiServerCrash } else { NodeVerdict::ApiServerDown };
+    Some(services::with_changes(node, service, fault.verdict(verdict)))
+}
+
+pub(super) fn api(node: &Node<'_>, server: &ServerFacts) -> Option<State> {
+    let lacks_client =
+        node.kube.facts.admin_error.iter().any(|it| it.starts_with("the host has no"));
+    let seen = match node.kube.api.as_ref()? {
+        Ok(api) if api.failing.is_empty() => return None,
+        Ok(api) => format!("the API server is not ready: {} fails", api.failing.join(", ")),
+        Err(_) if server.state == Unit::Absent => return None,
+        Err(_) if lacks_client && server.state == Unit::Active => {
+            let why =
+                "the API, a write and the nodes, for lack of the server's kubeconfig or kubectl";
+            return Some(State::NotChecked(why.to_owned()));
+        }
+        Err(error) => format!("the API server does not answer: {error}"),
+    };
+    let fault = logged(server, "the API server is not ready on WHO", seen);
+    Some(services::with_changes(node, &server.service, fault.verdict(NodeVerdict::ApiServerDown)))
+}
+
+/// Only a server with a kubelet's certificate has to be a node.
+pub(super) fn node(node: &Node<'_>, server: &ServerFacts) -> Option<State> {
+    let (seen, verdict) = match node.object {
+        Some(object) if object.ready == "True" => return None,
+        Some(object) => (api::not_ready(object), NodeVerdict::NotReady),
+        None => {
+            let name = node.kube.node.as_ref().filter(|_| node.host.cluster.lists_nodes())?;
+            (format!("the API has no node `{name}`"), NodeVerdict::NotJoined)
+        }
+    };
+    Some(logged(server, "WHO ARE not ready", seen).verdict(verdict).into())
+}
+
+/// Returns the fault of a running server. It quotes a known error, or else the last one.
+fn logged(server: &ServerFacts, summary: &str, seen: String) -> Fault {
+    let fault = |error: &str| known_errors::fault(summary, error, &services::log(&server.unit));
+    let error = server.errors.iter().max_by_key(|error| fault(error).independent);
+    let quote = error.map(|error| format!("{} logs: {error}", server.unit));
+    fault(error.map_or("", String::as_str)).seen([seen]).seen(quote)
+}
+
+/// Returns the evidence that a server has lost its data, and has started a new cluster with its old credentials.
+pub(super) fn started_empty(cluster: &KubeView<'_>, kube: &KubeHost) -> Option<String> {
+    let server = kube.facts.server.as_ref()?;
+    let (born, created) = server.born.zip(server.created)?;
+    (created - born > FIRST_START && kube.facts.now - created < IN_USE).then_some(())?;
+    let (born, created, root) = (local_time(born), local_time(created), &server.root);
+    let seen = format!(
+        "the credentials in {root} are from {born}, but the objects in the datastore only from {created}"
+    );
+    Warning::STARTED_EMPTY.raise(&cluster.wanted.acknowledged, &seen)
+}

@@ -1,0 +1,62 @@
+//! Defines what the probe reads about a server: one service that runs the whole control plane, as in k3s.
+
+use super::facts::Service;
+use crate::cluster::unit::Unit;
+use serde::{Deserialize, Serialize};
+
+/// SQLite's errors for a damaged file.
+const DAMAGED: [&str; 3] =
+    ["database disk image is malformed", "file is not a database", "malformed database schema"];
+
+/// The state of a server.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub(crate) struct ServerFacts {
+    /// The name of its systemd unit.
+    pub(crate) unit: String,
+    pub(crate) state: Unit,
+    pub(crate) service: Service,
+    /// Its data directory.
+    pub(crate) root: String,
+    pub(crate) datastore: Datastore,
+    /// The distinct errors that the running process logged in the last two minutes, oldest first.
+    pub(crate) errors: Vec<String>,
+    /// When the cluster's credentials were created, in seconds since 1970.
+    pub(crate) born: Option<i64>,
+    /// When the namespace `kube-system` was created, in seconds since 1970.
+    pub(crate) created: Option<i64>,
+}
+
+/// Where a server keeps the cluster's objects.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum Datastore {
+    /// Its own etcd. Also assumed on a host that shows no datastore.
+    #[default]
+    Etcd,
+    /// The server's default database. It is lost if the file is missing or empty.
+    Sqlite { path: String, is_lost: bool },
+    /// A database that rrecover leaves alone, by the name of its kind.
+    External(String),
+}
+
+impl ServerFacts {
+    /// Returns the evidence that the SQLite database is lost or damaged.
+    pub(crate) fn damage(&self) -> Option<String> {
+        let Datastore::Sqlite { path, is_lost } = &self.datastore else { return None };
+        if *is_lost {
+            return Some(format!("{path} is missing or empty"));
+        }
+        // The last exit of a server that runs again may predate a restore.
+        let exit = self.service.exit.iter().filter(|_| self.has_exited()).flat_map(|it| &it.error);
+        let error =
+            exit.chain(&self.errors).find(|it| DAMAGED.iter().any(|part| it.contains(part)));
+        Some(format!("{path} is damaged: {}", error?))
+    }
+
+    /// Whether the process has exited since it was last started by hand, and has not become ready again.
+    pub(crate) fn has_exited(&self) -> bool {
+        let is_retried = self.service.restarts > 0 || self.service.started.is_none();
+        self.state == Unit::Failed || (self.state == Unit::Activating && is_retried)
+    }
+}

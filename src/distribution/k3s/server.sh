@@ -1,0 +1,32 @@
+# shellcheck shell=sh
+# Locates a k3s or RKE2 server, and chooses its datastore in the order in which the server does.
+: inputs "${server_unit-}"
+: outputs "${datastore-} ${server_born-} ${server_config-} ${server_kubeconfig-} ${server_kubectl-} ${server_node-}"
+: outputs "${server_snapshots-} ${server_without_api-}"
+
+if [ "$server_unit" = k3s ] || [ "$server_unit" = rke2-server ]; then
+	product=${server_unit%-server}
+	server_config=$(server_setting config "/etc/rancher/$product/config.yaml")
+	server_config="$server_config $server_config.d/*.y*ml"
+	server_root=$(server_setting data-dir "/var/lib/rancher/$product")
+	server_kubeconfig=$(server_setting write-kubeconfig "/etc/rancher/$product/$product.yaml")
+	[ -f "$server_kubeconfig" ] || server_kubeconfig=$server_root/server/cred/admin.kubeconfig
+	server_kubectl=$server_root/bin/kubectl
+	[ "$product" != k3s ] || server_kubectl='k3s kubectl'
+	server_born=$server_root/server/cred/ipsec.psk
+	server_snapshots=$(server_setting etcd-snapshot-dir "$server_root/server/db/snapshots")
+	server_has disable-agent || server_node=$server_root/agent/client-kubelet.crt
+	! server_has disable-apiserver || server_without_api=yes
+
+	set -- "$server_root/server/db" "$(server_setting datastore-endpoint)"
+	if [ -d "$1/etcd/member/wal" ]; then
+		datastore=etcd
+	elif [ -n "$2" ]; then
+		case $2 in *://*) datastore="external ${2%%://*}" ;; *) datastore=external ;; esac
+	elif [ "$product" != k3s ] || server_has cluster-init || server_has server || server_has url; then
+		datastore=etcd
+	# A server that has lost etcd's data may no longer have the flag with which it was installed.
+	elif [ -e "$1/state.db" ] || { [ -e "$server_born" ] && [ -z "$(ls -d "$1"/etcd?* "$1/etcd/config" "$server_snapshots" 2>/dev/null)" ]; }; then
+		datastore="sqlite $1/state.db"
+	fi
+fi

@@ -1,0 +1,47 @@
+//! Parses the output of `server.sh`: the unit and the datastore of a server that runs the whole control plane.
+
+use super::exits::value;
+use super::node::{quoted, service};
+use super::sections::Sections;
+use crate::cluster::kube::server::{Datastore, ServerFacts};
+use crate::distribution::shell;
+
+pub(super) const SERVER: &str = include_str!("server.sh");
+
+/// Returns the script that defines the function `locate_server`.
+pub(crate) fn server_layout() -> String {
+    shell::server() + include_str!("server_layout.sh")
+}
+
+/// Returns `None` for a host that was not probed as a server.
+pub(super) fn read(sections: &Sections<'_>) -> Option<ServerFacts> {
+    let lines = sections.get("server")?;
+    let created = sections.lines("created").concat().parse().ok().map(jiff::Timestamp::as_second);
+    let born = value(lines, "born").and_then(|at| at.parse().ok());
+    Some(ServerFacts {
+        unit: value(lines, "unit")?.to_owned(),
+        state: super::kube::unit(value(lines, "state")?),
+        service: service(lines),
+        root: value(lines, "root")?.to_owned(),
+        datastore: datastore(value(lines, "datastore")?, value(lines, "lost").is_some()),
+        errors: sections.lines("server_errors").iter().filter_map(|line| quoted(line)).collect(),
+        born,
+        created,
+    })
+}
+
+/// Only known schemes are named: the rest of an endpoint has the database's password.
+fn datastore(line: &str, is_lost: bool) -> Datastore {
+    let (kind, rest) = line.split_once(' ').unwrap_or((line, ""));
+    let name = match (kind, rest) {
+        ("etcd", _) => return Datastore::Etcd,
+        ("sqlite", path) => return Datastore::Sqlite { path: path.to_owned(), is_lost },
+        (_, "postgres" | "postgresql") => "PostgreSQL",
+        (_, "mysql") => "MySQL",
+        (_, "nats") => "NATS",
+        (_, "sqlite") => "SQLite",
+        (_, "http" | "https" | "etcd") => "an external etcd",
+        _ => "an external database",
+    };
+    Datastore::External(name.to_owned())
+}
