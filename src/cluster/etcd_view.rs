@@ -9,7 +9,7 @@ mod trouble;
 mod words;
 
 pub(super) use self::clusters::{Cluster, rank};
-pub(super) use self::peers::not_checked;
+pub(super) use self::peers::{not_checked, unreachable_peers};
 pub(super) use self::words::{names, option, seen};
 
 use self::clusters::clusters;

@@ -14,15 +14,17 @@ impl Warning {
     pub(super) const CERTIFICATES: Self = Self("certificates-expire");
     pub(super) const DIFFERENCES: Self = Self("control-planes-differ");
     pub(super) const DISK: Self = Self("disk-space");
+    pub(super) const KUBECONFIG: Self = Self("operator-kubeconfig");
     pub(super) const QUOTA: Self = Self("etcd-quota");
     pub(super) const STARTED_EMPTY: Self = Self("started-empty");
     pub(super) const UNLISTED: Self = Self("unlisted-node");
     pub(super) const UPGRADE: Self = Self("upgrade-drops-settings");
-    const ALL: [Self; 8] = [
+    const ALL: [Self; 9] = [
         Self::ADMIN_CONF,
         Self::CERTIFICATES,
         Self::DIFFERENCES,
         Self::DISK,
+        Self::KUBECONFIG,
         Self::QUOTA,
         Self::STARTED_EMPTY,
         Self::UNLISTED,

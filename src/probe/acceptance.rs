@@ -23,6 +23,7 @@ const SCRIPT: &str = include_str!("acceptance.sh");
 /// Extra time for starting one process per request, which is slow on a loaded host.
 const FOR_PROCESSES: Duration = Duration::from_secs(2);
 
+const LATE: &str = "no answer within";
 const UNKNOWN_AUTHORITY: &str = "the certificate's CA is not trusted by the verifying member";
 
 /// Sends a version request to a peer URL with the given peer credentials. `Err` means that the check was inconclusive.
@@ -32,12 +33,22 @@ pub(super) async fn ask(
     credentials: Option<&Credentials>,
     deadline: Duration,
 ) -> Result<PeerAnswer, PeerError> {
-    let late = |_| PeerError::Lost(format!("no answer within {deadline:?}"));
+    let late = |_| PeerError::Lost(format!("{LATE} {deadline:?}"));
     let answer = peer_port::get(connection, url, "/version", credentials);
     match tokio::time::timeout(deadline, answer).await.map_err(late)? {
         Ok(text) => judge(&text),
         Err(PeerError::Tls(error)) => fault(&error).ok_or(PeerError::Tls(error)),
         Err(error) => Err(error),
+    }
+}
+
+/// Returns the result of an inconclusive check. A firewall rejects a connection, or drops it silently.
+pub(super) fn not_checked(error: &PeerError) -> PeerAnswer {
+    let reason = error.to_string();
+    let is_unreachable = reason.starts_with(LATE)
+        || matches!(error, PeerError::Transport(TransportError::Unreachable { .. }));
+    PeerAnswer::NotChecked {
+        reason: if is_unreachable { PeerAnswer::UNREACHABLE.to_owned() } else { reason },
     }
 }
 
@@ -178,6 +189,8 @@ fn said(lines: &[&str]) -> PeerAnswer {
         distrusted("the certificate has expired", true)
     } else if has(&["issuer certificate", "self-signed", "self signed", "signature failure"]) {
         distrusted(UNKNOWN_AUTHORITY, false)
+    } else if has(&["curl: (7)", "curl: (28)", "connect:errno"]) {
+        PeerAnswer::NotChecked { reason: PeerAnswer::UNREACHABLE.to_owned() }
     } else if has(&["subject name"]) {
         distrusted("the certificate's SANs do not include the member's address", false)
     } else {

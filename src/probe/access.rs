@@ -3,7 +3,6 @@
 use super::credentials::Credentials;
 use super::error::AccessError;
 use super::on_host::CA;
-use super::peer_port::PeerError;
 use super::tunnel::{self, Questions};
 use super::{ProbeLimits, acceptance, etcdctl, host, peer};
 use crate::cluster::paths::EtcdPaths;
@@ -160,8 +159,10 @@ impl EtcdAccess {
             acceptance::is_worth_a_second_way(error).then(|| url.clone())
         });
         let again: Vec<String> = again.collect();
-        let not_checked = |error: PeerError| PeerAnswer::NotChecked { reason: error.to_string() };
-        let answers = answers.into_iter().map(|answer| answer.unwrap_or_else(not_checked));
+
+        let answers = answers
+            .into_iter()
+            .map(|answer| answer.unwrap_or_else(|error| acceptance::not_checked(&error)));
         let mut answers: IndexMap<_, _> = urls.iter().cloned().zip(answers).collect();
         if let (Some(own), false) = (own, again.is_empty()) {
             let run_as = self.run_as.clone();

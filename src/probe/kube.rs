@@ -41,11 +41,29 @@ pub(super) async fn look(
     limits: &ProbeLimits,
 ) -> Result<KubeHost, String> {
     let (host, reaches) = tokio::join!(
-        local(connection, run_as, paths, limits),
+        Box::pin(with_edges(connection, run_as, paths, limits)),
         reaches(connection, api_servers, limits.host / 2)
     );
     let mut host = KubeHost { reaches, ..host.map_err(|error| error.to_string())? };
     host.facts.unreachable = unreachable(connection, &host, limits.host / 4).await;
+    Ok(host)
+}
+
+/// Probes a host, and meanwhile tries its connections.
+async fn with_edges(
+    connection: &dyn Connection,
+    run_as: Option<RunAs>,
+    (kube, etcd): (&KubePaths, &EtcdPaths),
+    limits: &ProbeLimits,
+) -> Result<KubeHost, LookError> {
+    let declared = Box::new(KubeLayout::declared(kube, &etcd.bin_dir));
+    let layout = kube_layout(connection, run_as.clone(), &declared, limits).await?;
+    let (host, edges) = tokio::join!(
+        inspect(connection, run_as.clone(), (layout.clone(), etcd), limits),
+        super::edges::attempt(connection, run_as.clone(), &layout, limits)
+    );
+    let mut host = host?;
+    (host.facts.broken_edges, host.facts.working_edges) = edges.unwrap_or_default();
     Ok(host)
 }
 
@@ -58,6 +76,16 @@ pub(super) async fn local(
 ) -> Result<KubeHost, LookError> {
     let declared = Box::new(KubeLayout::declared(kube, &etcd.bin_dir));
     let layout = kube_layout(connection, run_as.clone(), &declared, limits).await?;
+    inspect(connection, run_as, (layout, etcd), limits).await
+}
+
+/// Runs the probe script.
+async fn inspect(
+    connection: &dyn Connection,
+    run_as: Option<RunAs>,
+    (layout, etcd): (Box<KubeLayout>, &EtcdPaths),
+    limits: &ProbeLimits,
+) -> Result<KubeHost, LookError> {
     let versions = || VERSIONS.lock().unwrap_or_else(PoisonError::into_inner);
     let data = layout.etcd_pod.as_ref().and_then(|pod| pod.spec.as_ref()?.data_dir());
     let inputs = variables(&[

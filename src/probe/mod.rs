@@ -13,6 +13,7 @@ mod components;
 mod copied;
 mod credentials;
 mod discover;
+mod edges;
 mod error;
 mod etcdctl;
 pub(crate) mod exits;

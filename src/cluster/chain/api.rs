@@ -2,6 +2,7 @@
 
 use super::super::decision::Remedy;
 use super::super::etcd_view::EtcdView;
+use super::super::kube::edge::OPERATOR;
 use super::super::kube::facts::{DryRun, MISSING, NodeFacts};
 use super::super::kube::server::Datastore;
 use super::super::kube::status::{KubeHost, NodeView, Outage};
@@ -10,7 +11,7 @@ use super::super::url::host_of;
 use super::super::warning::Warning;
 use super::super::words::{listed, shell_word};
 use super::finding::{Fault, Pod, State, on_hosts};
-use super::{Node, known_errors};
+use super::{Node, edges, known_errors};
 
 /// The maximum number of outages that a summary lists by name.
 const MOST_NAMED: usize = 3;
@@ -93,6 +94,7 @@ pub(super) fn admin_kubeconfig(node: &Node<'_>) -> Option<State> {
         }
         Some(fault)
     });
+    let edge = edges::to_api(node, OPERATOR);
     let fault = match (damaged, &facts.admin_error) {
         (Some(fault), _) => Some(fault),
         (None, Some(error)) => {
@@ -102,8 +104,10 @@ pub(super) fn admin_kubeconfig(node: &Node<'_>) -> Option<State> {
                 "make sure that WHO has kubectl and a valid admin.conf"
             };
             Some(
-                Fault::new("kubectl fails on WHO", remedy)
-                    .seen([format!("kubectl fails: {error}")]),
+                Fault::new("kubectl fails on WHO", remedy).seen(
+                    edge.clone()
+                        .map_or_else(|| vec![format!("kubectl fails: {error}")], |it| it.evidence),
+                ),
             )
         }
         (None, None) => None,
@@ -114,7 +118,8 @@ pub(super) fn admin_kubeconfig(node: &Node<'_>) -> Option<State> {
         );
     }
     let url = kube.kubeconfigs.get(path)?;
-    let fault = unreachable(node, path, url)?;
+    let Some(fault) = unreachable(node, path, url) else { return edge.map(State::from) };
+    let fault = edge.unwrap_or(fault);
     // Some load balancers do not serve their own backends, so the endpoint is down only if no host reaches it.
     let hosts = || node.host.cluster.status.hosts.values().filter_map(|host| host.kube());
     let reaches = |other: &KubeHost| {
@@ -149,14 +154,16 @@ pub(super) fn endpoint(node: &Node<'_>) -> Option<State> {
         return Some(fault.seen(seen).verdict(NodeVerdict::CutOff).into());
     }
     let (path, url) = kube.kubeconfigs.get_key_value(&*kube.layout.kubelet_kubeconfig)?;
-    unreachable(node, path, url).map(State::from)
+    edges::to_api(node, "kubelet").or_else(|| unreachable(node, path, url)).map(State::from)
 }
 
-/// Returns the fault of a kubeconfig whose server the node cannot reach, although some API server is ready.
+/// Returns the fault of a kubeconfig whose server the node cannot reach, although some API server is ready. This needs
+/// no client on the host, but does not know the client's proxy.
 fn unreachable(node: &Node<'_>, path: &str, url: &str) -> Option<Fault> {
     let cluster = node.host.cluster;
     let error =
         node.kube.facts.unreachable.get(url).filter(|_| serving(cluster).next().is_some())?;
+    node.kube.facts.working_edges.iter().all(|it| it != path).then_some(())?;
     let target = cluster.wanted.nodes.iter().find(|it| it.address.as_deref() == Some(host_of(url)));
     let remedy = format!("check the load balancer, DNS record and firewall for {url}");
     let fault = Fault::new(format!("WHO cannot reach the API at {url}"), remedy)
@@ -246,16 +253,19 @@ pub(super) fn node(node: &Node<'_>) -> Option<State> {
             .seen(["the kubelet has sent no heartbeat since its repair".to_owned()])
             .verdict(NodeVerdict::NotReady)
         }
-        Some(object) => {
-            Fault::new("WHO ARE not ready", "see why with `kubectl describe node NODES`")
-                .seen([not_ready(object)])
-                .verdict(NodeVerdict::NotReady)
-        }
+        Some(object) => Fault::new(
+            "WHO ARE not ready",
+            on_hosts("read the kubelet's log", &super::services::log("kubelet")),
+        )
+        .seen([not_ready(object)])
+        .verdict(NodeVerdict::NotReady),
     };
-    let mut errors = node.kube.facts.kubelet_errors.iter();
-    let error = errors
-        .rfind(|error| !error.starts_with("Error syncing pod") || error.contains("kube-system/"));
-    Some(fault.seen(error.map(|error| format!("the kubelet's last error: {error}"))).into())
+    // Of the kubelet's errors, only those about its own node are relevant.
+    let is_relevant = |error: &&String| {
+        ["register node", "node status", "lease"].iter().any(|it| error.contains(it))
+    };
+    let error = node.kube.facts.kubelet_errors.iter().rfind(is_relevant);
+    Some(fault.seen(error.map(|error| format!("the kubelet logs: {error}"))).into())
 }
 
 pub(super) fn not_ready(node: &NodeView) -> String {

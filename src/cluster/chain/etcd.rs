@@ -1,7 +1,7 @@
 //! Checks the links of etcd. The state of each member comes from [`EtcdView`], which recoveries also decide on.
 
 use super::super::decision::{MemberVerdict, Remedy};
-use super::super::etcd_view::{EtcdNode, EtcdView};
+use super::super::etcd_view::{EtcdNode, EtcdView, unreachable_peers};
 use super::super::kube_view::KubeView;
 use super::super::paths::Deployment;
 use super::super::status::Unit;
@@ -65,6 +65,14 @@ fn member(view: &EtcdView<'_>, node: &EtcdNode<'_>) -> Option<Fault> {
     let waits = matches!(node.verdict, MemberVerdict::NoQuorumSurvivor)
         || (node.verdict == MemberVerdict::Unknown
             && node.etcd().is_some_and(|it| it.running_for.is_some()));
+    let unreachable = unreachable_peers(&view.nodes, node);
+    if waits && !unreachable.is_empty() {
+        let remedy = Remedy::from(
+            "open etcd's peer port in the firewalls, or restore the route between the members",
+        );
+        let fault = Fault::new("etcd runs on WHO, but cannot reach its peers", remedy);
+        return Some(fault.seen([format!("cannot connect to {}", unreachable.join(", "))]));
+    }
     if node.healthy()
         || (waits && !view.quorum.present)
         || (node.member.is_none() && !node.in_etcd())

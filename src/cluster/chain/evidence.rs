@@ -85,7 +85,7 @@ fn needs_objects(node: &Node<'_>, link: Link) -> bool {
                 && needed.any(|it| facts.is_binary(it) && facts.damaged.contains_key(it));
         }
         Link::Manifest(Pod::Etcd) | Link::EtcdPod if facts.etcd_stopped => return false,
-        Link::Manifest(pod) | Link::Controller(pod) => pod,
+        Link::Manifest(pod) | Link::Controller(pod) | Link::Edge(pod) => pod,
         Link::EtcdPod => Pod::Etcd,
         Link::ApiServer => Pod::ApiServer,
         _ => return false,

@@ -28,11 +28,13 @@ pub(crate) enum Link {
     /// An etcd member in a static pod.
     EtcdPod,
     Quorum,
+    /// A pod's connection: to etcd for the API server, and to the API for a controller.
+    Edge(Pod),
     ApiServer,
     /// The API serves this cluster's objects, and not those of an empty one.
     Objects,
     AdminKubeconfig,
-    /// The node reaches the server in its kubelet's kubeconfig.
+    /// The kubelet's connection to the API.
     Endpoint,
     /// A write passes admission.
     Admission,
@@ -63,7 +65,7 @@ impl Link {
             Self::Quorum => "quorum",
             Self::ApiServer => "api_server",
             Self::Objects => "objects",
-            Self::AdminKubeconfig | Self::Endpoint => "endpoint",
+            Self::AdminKubeconfig | Self::Endpoint | Self::Edge(_) => "endpoint",
             Self::Admission => "admission",
             Self::Controller(_) | Self::Leases => "controllers",
             Self::Node => "node",

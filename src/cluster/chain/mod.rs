@@ -8,6 +8,7 @@ mod api;
 mod before;
 mod changes;
 mod copies;
+mod edges;
 mod etcd;
 mod evidence;
 mod finding;
@@ -60,8 +61,8 @@ enum Check {
 
 use Link::{
     Access, Addons, Address, AdminKubeconfig, Admission, ApiServer, Certificates, Clock,
-    Controller, Database, Disks, Endpoint, EtcdPod, EtcdUnit, Hostname, Kubelet, Leases, Manifest,
-    Objects, Quorum, Runtime, Server,
+    Controller, Database, Disks, Edge, Endpoint, EtcdPod, EtcdUnit, Hostname, Kubelet, Leases,
+    Manifest, Objects, Quorum, Runtime, Server,
 };
 
 /// The links in the order of their dependencies: each with its check, and the earlier links that it needs.
@@ -85,15 +86,22 @@ const CHAIN: &[(Link, Check, &[Link])] = &[
     (EtcdUnit, Check::Host(etcd::unit), &[Access, Server]),
     (EtcdPod, Check::Host(etcd::pod), &[Access, Address, Clock, Disks, Certificates, Runtime, Kubelet, Manifest(Pod::Etcd)]),
     (Quorum, Check::Cluster(etcd::quorum), &[EtcdUnit, EtcdPod]),
-    (ApiServer, Check::Node(pods::api_server), &[Clock, Disks, Certificates, Runtime, Kubelet, Manifest(Pod::ApiServer), EtcdPod, Quorum]),
+    (Edge(Pod::ApiServer), Check::Node(edges::to_etcd),
+        &[Clock, Disks, Certificates, Runtime, Kubelet, Manifest(Pod::ApiServer), EtcdPod, Quorum]),
+    (ApiServer, Check::Node(pods::api_server), &[Clock, Disks, Certificates, Runtime, Kubelet, Manifest(Pod::ApiServer), EtcdPod, Quorum, Edge(Pod::ApiServer)]),
     (ApiServer, Check::Server(server::api), &[Disks, Database, Server, EtcdUnit, Quorum]),
     (Objects, Check::Cluster(api::objects), &[Manifest(Pod::Etcd)]),
     (AdminKubeconfig, Check::Node(api::admin_kubeconfig), &[Access, Clock, Certificates, Manifest(Pod::ApiServer), ApiServer, Objects]),
-    (Endpoint, Check::Node(api::endpoint), &[Access, Address, Runtime, Kubelet, Manifest(Pod::ApiServer), ApiServer]),
+    (Endpoint, Check::Node(api::endpoint), &[Access, Address, Clock, Certificates, Runtime, Kubelet, Manifest(Pod::ApiServer), ApiServer, Objects]),
     (Admission, Check::Cluster(api::admission), &[Database, Quorum, Objects]),
-    (Controller(Pod::ControllerManager), Check::Node(|node| pods::controller(node, Pod::ControllerManager)), &[Clock, Disks, Certificates, Runtime, Kubelet, Manifest(Pod::ControllerManager), Manifest(Pod::ApiServer), ApiServer, Objects, Admission]),
-    (Controller(Pod::Scheduler), Check::Node(|node| pods::controller(node, Pod::Scheduler)), &[Clock, Disks, Certificates, Runtime, Kubelet, Manifest(Pod::Scheduler), Manifest(Pod::ApiServer), ApiServer, Objects, Admission]),
-    (Leases, Check::Cluster(api::leases), &[Server, Quorum, Objects, Admission, Controller(Pod::ControllerManager), Controller(Pod::Scheduler)]),
+    (Edge(Pod::ControllerManager), Check::Node(|node| Some(edges::to_api(node, Pod::ControllerManager.name())?.into())),
+        &[Access, Address, Clock, Certificates, Manifest(Pod::ControllerManager), ApiServer, Objects]),
+    (Edge(Pod::Scheduler), Check::Node(|node| Some(edges::to_api(node, Pod::Scheduler.name())?.into())),
+        &[Access, Address, Clock, Certificates, Manifest(Pod::Scheduler), ApiServer, Objects]),
+    (Controller(Pod::ControllerManager), Check::Node(|node| pods::controller(node, Pod::ControllerManager)), &[Clock, Disks, Certificates, Runtime, Kubelet, Manifest(Pod::ControllerManager), Manifest(Pod::ApiServer), Edge(Pod::ControllerManager), ApiServer, Objects, Admission]),
+    (Controller(Pod::Scheduler), Check::Node(|node| pods::controller(node, Pod::Scheduler)), &[Clock, Disks, Certificates, Runtime, Kubelet, Manifest(Pod::Scheduler), Manifest(Pod::ApiServer), Edge(Pod::Scheduler), ApiServer, Objects, Admission]),
+    (Leases, Check::Cluster(api::leases), &[Server, Quorum, Objects, Admission, Controller(Pod::ControllerManager), Controller(Pod::Scheduler),
+        Edge(Pod::ControllerManager), Edge(Pod::Scheduler)]),
     (Link::Node, Check::Node(api::node), &[Address, Hostname, Clock, Disks, Certificates, Runtime, Kubelet, ApiServer, Objects, Endpoint, Admission]),
     (Link::Node, Check::Server(server::node), &[Disks, Database, Server, ApiServer, Objects, Admission]),
     (Addons, Check::Cluster(api::addons), &[Quorum, Objects, Admission, Leases]),

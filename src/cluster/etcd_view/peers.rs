@@ -67,6 +67,23 @@ fn answers<'s>(
     })
 }
 
+/// Returns the peer URLs that `node` cannot connect to, although their members answer on their own hosts.
+pub(in crate::cluster) fn unreachable_peers(
+    nodes: &[EtcdNode<'_>],
+    node: &EtcdNode<'_>,
+) -> Vec<String> {
+    let at = nodes.iter().position(|it| std::ptr::eq(it, node));
+    let failed = at
+        .into_iter()
+        .flat_map(|at| answers(nodes, at))
+        .filter(|(_, answer)| answer.is_unreachable());
+    let listens = |it: &&EtcdNode<'_>| {
+        it.etcd().is_some_and(|it| it.own_view.is_ok() || it.peer_list.is_some())
+    };
+    let peers = failed.map(|(other, _)| &nodes[other]).filter(listens);
+    peers.filter_map(|it| it.member.as_ref()?.peer_urls.first().cloned()).collect()
+}
+
 /// Lists each certificate rejection once, preferring the more detailed reason given by the rejecting side.
 fn refusals(nodes: &[EtcdNode<'_>]) -> Vec<Refusal> {
     let mut refusals = Vec::new();

@@ -67,6 +67,12 @@ pub struct NodeFacts {
     pub(crate) changed: IndexMap<String, i64>,
     /// The connection error for each server in `kubelet.conf` and `admin.conf` that this host cannot reach, by URL.
     pub(crate) unreachable: IndexMap<String, String>,
+    /// The connections that fail when they are tried as their clients would.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(crate) broken_edges: Vec<super::edge::BrokenEdge>,
+    /// The kubeconfigs and manifests with whose settings such a request has succeeded.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(crate) working_edges: Vec<String>,
     /// The listening TCP ports. Listed only while a unit or static pod fails, or has just started.
     pub(crate) listeners: Vec<Listener>,
     /// kubectl's error, if the administrator's kubeconfig is unusable or the API server rejects it.

@@ -6,6 +6,7 @@ pub(crate) mod adapt;
 pub(crate) mod by_hand;
 pub mod certificates;
 pub mod decision;
+pub(crate) mod edge;
 pub(crate) mod facts;
 pub(crate) mod last_ran;
 pub(super) mod layout;

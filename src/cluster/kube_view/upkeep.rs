@@ -3,6 +3,7 @@
 use super::KubeView;
 use crate::cluster::decision::WantedNode;
 use crate::cluster::kube::certificates::due;
+use crate::cluster::kube::edge::{BrokenEdge, OPERATOR, Stage};
 use crate::cluster::kube::status::KubeHost;
 use crate::cluster::warning::Warning;
 use crate::cluster::words::listed;
@@ -16,6 +17,16 @@ fn dropped_by_upgrade(kube: &KubeHost) -> Option<String> {
         "the next `kubeadm upgrade` will drop {}, unless it is given patches for that",
         listed(added, "and")
     ))
+}
+
+/// Returns the connections that fail with a kubeconfig in a home directory, which may have few permissions on purpose.
+fn of_operator(kube: &KubeHost) -> impl Iterator<Item = &BrokenEdge> {
+    let all = kube.facts.broken_edges.iter();
+    all.filter(|it| {
+        it.client == OPERATOR
+            && it.file != kube.layout.admin_conf()
+            && it.stage != Stage::Permission
+    })
 }
 
 impl KubeView<'_> {
@@ -40,6 +51,11 @@ impl KubeView<'_> {
                 || kube.outdated(self.now).next().is_some()
         });
         let steps = [
+            (
+                Warning::KUBECONFIG,
+                "replace the kubeconfig that fails on WHO with a copy of admin.conf",
+                hosts(&|kube| of_operator(kube).next().is_some()),
+            ),
             (
                 Warning::DIFFERENCES,
                 "configure WHO like the other control planes, for example by running the installer again",
@@ -76,6 +92,7 @@ impl KubeView<'_> {
         };
         let mut remarks = self.lacks(kube);
         remarks.extend(dropped_by_upgrade(kube));
+        remarks.extend(of_operator(kube).map(BrokenEdge::describe));
         if self.node(&self.name(wanted)).is_some_and(|node| node.unschedulable) {
             remarks.push("the node is cordoned".to_owned());
         }

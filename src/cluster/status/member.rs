@@ -88,6 +88,15 @@ pub enum PeerAnswer {
     },
 }
 
+impl PeerAnswer {
+    /// The reason of [`Self::NotChecked`] if the peer port cannot be connected to.
+    pub(crate) const UNREACHABLE: &str = "the peer port is unreachable";
+
+    pub(crate) fn is_unreachable(&self) -> bool {
+        matches!(self, Self::NotChecked { reason } if reason == Self::UNREACHABLE)
+    }
+}
+
 /// The member list that a member serves on its peer port, from its local data.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PeerList {

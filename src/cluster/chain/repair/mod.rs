@@ -87,7 +87,7 @@ fn planned(host: &Host<'_>, link: Link) -> Option<Vec<HostRepair>> {
         Link::Manifest(pod) => pods::manifest(&node, pod),
         Link::EtcdPod => pods::container(&node, Pod::Etcd),
         Link::ApiServer => pods::container(&node, Pod::ApiServer),
-        Link::Controller(pod) => pods::container(&node, pod),
+        Link::Controller(pod) | Link::Edge(pod) => pods::container(&node, pod),
         Link::AdminKubeconfig => {
             let (path, _) =
                 node.kube.facts.damaged.get_key_value(&node.kube.layout.admin_conf())?;
