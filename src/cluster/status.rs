@@ -11,6 +11,7 @@ mod evidence;
 mod history;
 mod member;
 mod sample;
+mod second_cluster;
 
 pub use super::data_time::DataTime;
 pub use super::unit::Unit;

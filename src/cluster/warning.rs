@@ -16,16 +16,18 @@ impl Warning {
     pub(super) const DISK: Self = Self("disk-space");
     pub(super) const KUBECONFIG: Self = Self("operator-kubeconfig");
     pub(super) const QUOTA: Self = Self("etcd-quota");
+    pub(super) const ROLE: Self = Self("no-role");
     pub(super) const STARTED_EMPTY: Self = Self("started-empty");
     pub(super) const UNLISTED: Self = Self("unlisted-node");
     pub(super) const UPGRADE: Self = Self("upgrade-drops-settings");
-    const ALL: [Self; 9] = [
+    const ALL: [Self; 10] = [
         Self::ADMIN_CONF,
         Self::CERTIFICATES,
         Self::DIFFERENCES,
         Self::DISK,
         Self::KUBECONFIG,
         Self::QUOTA,
+        Self::ROLE,
         Self::STARTED_EMPTY,
         Self::UNLISTED,
         Self::UPGRADE,

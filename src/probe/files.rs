@@ -4,7 +4,7 @@ use super::exits::values;
 use super::sections::Sections;
 use crate::cluster::kube::last_ran::{Container, File, Identity, digest};
 use base64::Engine as _;
-use base64::engine::general_purpose::STANDARD;
+use base64::engine::general_purpose::{STANDARD, URL_SAFE_NO_PAD};
 use indexmap::IndexMap;
 use serde_json::Value;
 use std::net::IpAddr;
@@ -96,6 +96,14 @@ fn identity(block: &str) -> Option<Identity> {
         names: names.into_iter().flat_map(|(_, all)| all.0).filter_map(name).collect(),
         not_after: body.validity().not_after.to_unix_duration().as_secs().try_into().ok(),
     })
+}
+
+/// Parses an API server's JWKS into the fingerprints that [`Identity::key`] has for public keys. A key's ID is its SHA-256.
+pub(super) fn token_keys(jwks: &str) -> Vec<String> {
+    let jwks: Value = serde_json::from_str(jwks).unwrap_or_default();
+    let ids = jwks["keys"].as_array().into_iter().flatten().filter_map(|it| it["kid"].as_str());
+    ids.filter_map(|id| Some(format!("{:.32}", hex::encode(URL_SAFE_NO_PAD.decode(id).ok()?))))
+        .collect()
 }
 
 /// Parses the OCI configuration of each running static pod's container.

@@ -97,6 +97,13 @@ async fn inspect(
             "server_unit",
             Distribution::of_server(&etcd.unit).map(|_| etcd.unit.clone()).unwrap_or_default(),
         ),
+        (
+            "encryption",
+            layout
+                .pod("kube-apiserver")
+                .and_then(|it| it.on_host(it.flags.get("encryption-provider-config")?))
+                .unwrap_or_default(),
+        ),
         ("pod_path", layout.static_pod_path.clone().unwrap_or_default()),
         ("of_pods", layout.paths_of_pods().join(" ")),
         ("kubelet_needs", layout.kubelet_needs().join(" ")),

@@ -1,10 +1,11 @@
 #!/bin/sh
 # Probes Kubernetes on this host and writes nothing, not even a temporary file.
 # Inputs: the layout's variables; `data` and `etcd_certs`, etcd's directories; `patience`, the timeout of each API request
-# in seconds; `known`, the section `versions` of an earlier probe; `server_unit`, if a server runs the control plane.
+# in seconds; `known`, the section `versions` of an earlier probe; `server_unit`, if a server runs the control plane;
+# `encryption`, the API server's encryption configuration.
 #
 # Runs after script.sh and request.sh, and prints sections as host.sh does. Prints certificates, but never their keys.
-: inputs "${api_host-} ${api_manifest-} ${api_port-} ${config_dir-} ${data-} ${known-} ${kube_cert_dir-} ${kubeconfig-}"
+: inputs "${api_host-} ${api_manifest-} ${api_port-} ${config_dir-} ${data-} ${encryption-} ${known-} ${kube_cert_dir-} ${kubeconfig-}"
 : inputs "${kubelet_kubeconfig-} ${kubelet_root-} ${manifest_dir-} ${patience-} ${pod_log_dir-} ${runtime_root-}"
 : inputs "${server_kubeconfig-} ${server_kubectl-} ${server_node-} ${server_root-} ${server_unit-} ${server_without_api-}"
 : outputs "${certs-} ${settled-}"
@@ -146,6 +147,10 @@ fi
 section certificates
 certificates
 
+section encryption_keys
+[ ! -f "$encryption" ] || sed -n '/^[[:space:]]*#/d; s/.*secret"\{0,1\}:[ "'\'']*\([A-Za-z0-9+/=]\{22,\}\).*/\1/p' "$encryption" |
+	while read -r key; do printf %s "$key" | sha256sum | cut -c 1-12; done | lines
+
 section proxy
 proxy=
 for one in nginx-proxy:/etc/nginx/nginx.conf haproxy:/etc/haproxy/haproxy.cfg; do
@@ -261,6 +266,8 @@ if [ -n "$found" ] && [ -n "$kubeconfig" ] && command -v "${kubectl%% *}" >/dev/
 		section uid
 		if uid=$(of_system uid); then printf '|%s\n' "$uid"; else refused "$uid"; fi
 		[ -z "$server_unit" ] || { section created && of_system creationTimestamp | lines; }
+		section token_keys
+		request 1 /openid/v1/jwks -f | lines
 		section nodes
 		nodes=$(ask get nodes -o go-template="$node_template") &&
 			{ echo '|listed'; printf '%s\n' "$nodes" | lines; }

@@ -122,6 +122,12 @@ fn for_repairs(sections: &Sections<'_>) -> NodeFacts {
         etcd_stopped: value(sections.lines("host"), "etcd_stopped").is_some(),
         versions: versions.filter(|(name, _)| *name != "kubeadm").map(pair).collect(),
         machine: all(sections.lines("host"), "machine").join(" "),
+        token_keys: super::files::token_keys(&sections.lines("token_keys").concat()),
+        encryption_keys: sections
+            .lines("encryption_keys")
+            .iter()
+            .map(ToString::to_string)
+            .collect(),
         files: super::files::read(sections),
         resolved: values(sections.lines("files"), "resolved")
             .filter_map(|it| it.split_once(' '))

@@ -46,6 +46,7 @@ mod like_peers;
 mod lone_control_plane;
 mod lone_worker;
 mod maintained;
+mod misfit;
 mod moved;
 mod networked;
 mod openshift;

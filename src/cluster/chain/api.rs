@@ -238,7 +238,7 @@ pub(super) fn node(node: &Node<'_>) -> Option<State> {
         }
         None => Fault::new(
             "WHO ARE running a kubelet, but not registered as a node",
-            on_hosts("restart the kubelet, which registers the node", "systemctl restart kubelet"),
+            on_hosts("restart the kubelet, which registers the node; `recover-control-plane` then gives a control plane its role and taint back", "systemctl restart kubelet"),
         )
         .seen([format!("the kubelet runs, but the API has no node `{}`", node.host.wanted?.node)])
         .verdict(NodeVerdict::NotJoined),
@@ -266,6 +266,20 @@ pub(super) fn node(node: &Node<'_>) -> Option<State> {
     };
     let error = node.kube.facts.kubelet_errors.iter().rfind(is_relevant);
     Some(fault.seen(error.map(|error| format!("the kubelet logs: {error}"))).into())
+}
+
+/// A kubelet may not give its own Node a role, so one that has registered again lacks it.
+pub(super) fn role(node: &Node<'_>) -> Option<State> {
+    let is_marked =
+        node.kube.tools.contains_key("kubeadm") && node.kube.api.is_some() && !node.kube.joining;
+    let object = node.object.filter(|it| is_marked && !it.control_plane)?;
+    let remedy = on_hosts("mark the node", "kubeadm init phase mark-control-plane");
+    let seen = format!("node `{}` lacks the role of a control plane", object.name);
+    let seen = Warning::ROLE.raise(&node.host.cluster.wanted.acknowledged, &seen)?;
+    node.host
+        .wanted?
+        .control_plane
+        .then(|| Fault::new("WHO ARE not marked as a control plane", remedy).seen([seen]).into())
 }
 
 pub(super) fn not_ready(node: &NodeView) -> String {

@@ -1,6 +1,6 @@
 //! Remembers what the cluster ran before a run, and reports what the run has changed without planning it.
 
-use super::super::decision::{Action, Decision, WantedCluster};
+use super::super::decision::{Action, Decision, Fix, WantedCluster};
 use super::super::etcd_view::EtcdView;
 use super::super::goal::Goal;
 use super::super::guard::Change;
@@ -63,6 +63,9 @@ impl Before {
             self.pods.retain(|(host, _), _| host != joining);
         }
         for repair in &decision.repairs {
+            if matches!(repair.fix, Fix::Reset { .. }) {
+                self.pods.retain(|(host, _), _| *host != repair.host);
+            }
             match repair.leaves.clone() {
                 Some((pod, Some(settings))) => {
                     self.pods.insert((repair.host.clone(), pod), settings)

@@ -9,12 +9,16 @@ use serde::{Serialize, Serializer};
 pub(crate) enum Link {
     /// The host is reachable over SSH, and is a node.
     Access,
+    /// The host has not become another cluster.
+    Identity,
     /// The host has the IP addresses that etcd listens on.
     Address,
     Hostname,
     Clock,
     Disks,
     Certificates,
+    /// The host has the same CAs and keys as the other control planes.
+    Shared,
     Runtime,
     Kubelet,
     /// A server's SQLite database.
@@ -39,9 +43,13 @@ pub(crate) enum Link {
     /// A write passes admission.
     Admission,
     Controller(Pod),
+    /// A static pod, or else the kubelet, runs with its present files.
+    Stale(Option<Pod>),
     /// The controller manager and the scheduler renew their leader leases.
     Leases,
     Node,
+    /// The Node of a control plane has that role.
+    Role,
     /// The pod network, DNS and aggregated APIs.
     Addons,
 }
@@ -68,9 +76,17 @@ impl Link {
             Self::AdminKubeconfig | Self::Endpoint | Self::Edge(_) => "endpoint",
             Self::Admission => "admission",
             Self::Controller(_) | Self::Leases => "controllers",
-            Self::Node => "node",
+            Self::Node | Self::Role => "node",
+            Self::Identity => "identity",
+            Self::Shared => "shared",
+            Self::Stale(_) => "stale",
             Self::Addons => "addons",
         }
+    }
+
+    /// Whether nothing else about a host can be trusted while this link is broken.
+    pub(super) fn explains_all(self) -> bool {
+        self == Self::Identity
     }
 
     /// Whether etcd's own diagnosis describes this link, and advises on it.

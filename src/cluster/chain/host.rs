@@ -63,6 +63,19 @@ pub(super) fn not_a_node(wanted: &WantedNode) -> Fault {
         .seen(["the host isn't a node of any cluster".to_owned()])
 }
 
+pub(super) fn identity(node: &Node<'_>) -> Option<State> {
+    let seen = "its API and etcd know no other host, while the other control planes have quorum and the data";
+    let fault = || {
+        Fault::new("WHO has become another cluster", "run `kubeadm reset` on WHO")
+            .seen([seen.to_owned()])
+    };
+    node.host
+        .cluster
+        .status
+        .is_second_cluster(&node.host.name)
+        .then(|| fault().verdict(NodeVerdict::NotJoined).into())
+}
+
 /// Only listen addresses are compared: an advertised address may belong to a NAT gateway.
 pub(super) fn address(node: &Node<'_>) -> Option<State> {
     let facts = &node.kube.facts;

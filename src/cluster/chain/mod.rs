@@ -20,6 +20,8 @@ mod reference;
 mod repair;
 mod server;
 mod services;
+mod shared;
+mod stale;
 mod summary;
 mod templates;
 #[cfg(test)]
@@ -61,20 +63,22 @@ enum Check {
 
 use Link::{
     Access, Addons, Address, AdminKubeconfig, Admission, ApiServer, Certificates, Clock,
-    Controller, Database, Disks, Edge, Endpoint, EtcdPod, EtcdUnit, Hostname, Kubelet, Leases,
-    Manifest, Objects, Quorum, Runtime, Server,
+    Controller, Database, Disks, Edge, Endpoint, EtcdPod, EtcdUnit, Hostname, Identity, Kubelet,
+    Leases, Manifest, Objects, Quorum, Role, Runtime, Server, Shared, Stale,
 };
 
 /// The links in the order of their dependencies: each with its check, and the earlier links that it needs.
 #[rustfmt::skip]
 const CHAIN: &[(Link, Check, &[Link])] = &[
     (Access, Check::Host(host::access), &[]),
+    (Identity, Check::Node(host::identity), &[]),
     (Address, Check::Node(host::address), &[]),
     (Hostname, Check::Node(host::hostname), &[]),
     (Clock, Check::Node(host::clock), &[]),
     (Disks, Check::Node(host::disks), &[]),
     (Disks, Check::Server(|node, _| host::disks(node)), &[]),
     (Certificates, Check::Node(host::certificates), &[]),
+    (Shared, Check::Node(shared::check), &[]),
     (Runtime, Check::Node(services::runtime), &[Disks]),
     (Kubelet, Check::Node(services::kubelet), &[Clock, Disks, Certificates, Runtime]),
     (Manifest(Pod::Etcd), Check::Node(|node| pods::manifest(node, Pod::Etcd)), &[]),
@@ -100,10 +104,17 @@ const CHAIN: &[(Link, Check, &[Link])] = &[
         &[Access, Address, Clock, Certificates, Manifest(Pod::Scheduler), ApiServer, Objects]),
     (Controller(Pod::ControllerManager), Check::Node(|node| pods::controller(node, Pod::ControllerManager)), &[Clock, Disks, Certificates, Runtime, Kubelet, Manifest(Pod::ControllerManager), Manifest(Pod::ApiServer), Edge(Pod::ControllerManager), ApiServer, Objects, Admission]),
     (Controller(Pod::Scheduler), Check::Node(|node| pods::controller(node, Pod::Scheduler)), &[Clock, Disks, Certificates, Runtime, Kubelet, Manifest(Pod::Scheduler), Manifest(Pod::ApiServer), Edge(Pod::Scheduler), ApiServer, Objects, Admission]),
+    (Stale(None), Check::Node(stale::kubelet), &[Runtime, Kubelet, Admission]),
+    (Stale(Some(Pod::ApiServer)), Check::Node(stale::api_server), &[Shared, Kubelet, Manifest(Pod::ApiServer)]),
+    (Stale(Some(Pod::ControllerManager)), Check::Node(|node| stale::controller(node, Pod::ControllerManager)),
+        &[Shared, Kubelet, Manifest(Pod::ControllerManager), Admission]),
+    (Stale(Some(Pod::Scheduler)), Check::Node(|node| stale::controller(node, Pod::Scheduler)),
+        &[Shared, Kubelet, Manifest(Pod::Scheduler), Admission]),
     (Leases, Check::Cluster(api::leases), &[Server, Quorum, Objects, Admission, Controller(Pod::ControllerManager), Controller(Pod::Scheduler),
-        Edge(Pod::ControllerManager), Edge(Pod::Scheduler)]),
-    (Link::Node, Check::Node(api::node), &[Address, Hostname, Clock, Disks, Certificates, Runtime, Kubelet, ApiServer, Objects, Endpoint, Admission]),
+        Edge(Pod::ControllerManager), Edge(Pod::Scheduler), Stale(Some(Pod::ControllerManager)), Stale(Some(Pod::Scheduler))]),
+    (Link::Node, Check::Node(api::node), &[Address, Hostname, Clock, Disks, Certificates, Runtime, Kubelet, ApiServer, Objects, Endpoint, Admission, Stale(None)]),
     (Link::Node, Check::Server(server::node), &[Disks, Database, Server, ApiServer, Objects, Admission]),
+    (Role, Check::Node(api::role), &[ApiServer, Objects, AdminKubeconfig, Admission]),
     (Addons, Check::Cluster(api::addons), &[Quorum, Objects, Admission, Leases]),
 ];
 
@@ -246,7 +257,9 @@ impl Chain {
         let explains = |at: &usize| {
             let earlier = &self.broken[*at];
             let same_file = fault.file.is_some() && earlier.fault.file == fault.file;
-            same_file || (!fault.independent && needs.contains(&earlier.link))
+            same_file
+                || earlier.link.explains_all()
+                || (!fault.independent && needs.contains(&earlier.link))
         };
         let earlier = if host.is_some() {
             let near = [&host, &None, &fault.via];

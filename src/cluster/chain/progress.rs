@@ -1,6 +1,6 @@
 //! Tells a recovery which repairs are due, when they have taken effect, and what is still broken.
 
-use super::super::decision::{HostRepair, WantedCluster};
+use super::super::decision::{Fix, HostRepair, WantedCluster};
 use super::super::etcd_view::EtcdView;
 use super::super::kube_view::{KubeView, NodeVerdict};
 use super::super::status::{ClusterStatus, Unit};
@@ -53,7 +53,9 @@ pub(crate) fn is_settling(wanted: &WantedCluster, status: &ClusterStatus) -> boo
         was_repaired(wanted, broken)
             && broken.fault.repairs.iter().any(|it| it.is_confirmed(&wanted.confirmed_repairs))
     };
-    chain.causes().any(may_heal) && !chain.causes().any(is_due)
+    // A host that was reset starts nothing until it joins.
+    let was_reset = wanted.repaired.last().is_some_and(|it| matches!(it.fix, Fix::Reset { .. }));
+    !was_reset && chain.causes().any(may_heal) && !chain.causes().any(is_due)
 }
 
 /// Whether the control plane fails for a cause that no waiting ends: a damaged file, a disk, or an empty etcd.

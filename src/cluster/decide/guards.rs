@@ -19,6 +19,7 @@ const GUARDS: &[(Check, &[Stage])] = &[
     (State(unsafe_settings::refuse_restarts), &[Goal]),
     (State(refuse::unsupported), &[Goal]),
     (State(refuse::no_snapshot), &[Goal]),
+    (State(two_quorums::second_cluster), &[Recovery]),
     (State(two_quorums::rival_leaders), &[Recovery]),
     (State(refuse::unasked_rollback), &[RollBack]),
     (State(refuse::partition), &[Quorum, RollBack]),

@@ -1,6 +1,7 @@
 //! Refuses to act when two groups of etcd members each have quorum: the operator must choose which data to keep.
 
-use super::super::decision::Remedy;
+use super::super::chain::{confirming, repairs};
+use super::super::decision::{Fix, Remedy};
 use super::super::etcd_view::{Cluster, EtcdView};
 use super::super::words::{PLAY, listed};
 use super::draft::RefusalBuilder;
@@ -24,6 +25,20 @@ pub(super) fn split_brain(view: &EtcdView<'_>) -> Result<(), RefusalBuilder> {
         let (seen, stop) = one_of_two(view, cluster);
         refusal.seen([seen]).remedy(stop)
     }))
+}
+
+/// Refuses every plan but the reset of a host that has become a second cluster, which is a repair.
+pub(super) fn second_cluster(view: &EtcdView<'_>) -> Result<(), RefusalBuilder> {
+    let Some(host) = view.status.hosts.keys().find(|it| view.status.is_second_cluster(it)) else {
+        return Ok(());
+    };
+    let reset = repairs(view).into_iter().find(|it| matches!(it.fix, Fix::Reset { .. }));
+    let way = reset.and_then(|it| {
+        Some(Remedy::from(it.to_string()).by(format!("{PLAY} {}", confirming(it.names())?)))
+    });
+    let way =
+        way.unwrap_or_else(|| format!("run `kubeadm reset` on {host}, then try again").into());
+    Err(RefusalBuilder::new("I-03", format!("{host} has become another cluster")).remedy(way))
 }
 
 /// Refuses if two quorums share one cluster ID, unless the operator has named the data to keep.

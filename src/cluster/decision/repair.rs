@@ -148,6 +148,26 @@ pub(crate) enum Fix {
         archive: String,
         unit: String,
     },
+    /// Replaces an intact file with that of another control plane. `name` confirms both halves of a key pair.
+    Share {
+        path: String,
+        from: String,
+        name: String,
+    },
+    /// Changes no file: the repair's unit or pod is only restarted.
+    Restart {
+        name: String,
+    },
+    /// Labels a Node as a control plane.
+    Role {
+        node: String,
+        taint: bool,
+    },
+    /// Stops a node and its etcd, and moves their files aside.
+    Reset {
+        node: String,
+        data_dir: String,
+    },
     /// Copies a container image from another host.
     Image {
         image: String,

@@ -17,7 +17,8 @@ pub(in crate::cluster) struct Cluster<'a> {
 /// Returns every cluster that any member belongs to, the authoritative one first.
 pub(super) fn clusters(status: &ClusterStatus) -> Vec<Cluster<'_>> {
     let mut seen: BTreeMap<u64, Vec<(bool, &MemberView)>> = BTreeMap::new();
-    for etcd in status.hosts.values().filter_map(|host| host.etcd.as_ref()) {
+    let hosts = status.hosts.iter().filter(|(name, _)| !status.is_second_cluster(name));
+    for etcd in hosts.filter_map(|(_, host)| host.etcd.as_ref()) {
         let own = etcd.own_view.iter().map(|view| (true, view));
         let peers = etcd.peer_views.values().flatten().map(|view| (false, view));
         for (own, view) in own.chain(peers) {

@@ -141,7 +141,8 @@ fn silent(view: &EtcdView<'_>, node: &EtcdNode<'_>) -> Judgement {
         return because(MemberVerdict::Unknown, "etcd wasn't checked");
     };
     if let Ok(own) = &etcd.own_view
-        && view.authority().is_some_and(|cluster| cluster.id != own.cluster_id)
+        && (view.authority().is_some_and(|cluster| cluster.id != own.cluster_id)
+            || view.status.is_second_cluster(&node.label()))
     {
         let text = format!("runs a member of another cluster, {:x}", own.cluster_id);
         return because(MemberVerdict::ForeignCluster, text);

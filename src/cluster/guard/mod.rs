@@ -101,9 +101,10 @@ pub(crate) struct Guard {
 }
 
 impl Guard {
-    /// Records the clusters that have quorum, and each host's highest revision.
+    /// Records the clusters that have quorum, and each host's highest revision. A host that has become a second
+    /// cluster is given up only by name.
     pub(crate) fn observe(&mut self, status: &ClusterStatus) {
-        for replica in Replica::all(status) {
+        for replica in Replica::all(status).filter(|it| !status.is_second_cluster(it.host)) {
             if let Some(view) = replica.serving().filter(|view| view.members.is_some()) {
                 self.quorums.insert((view.cluster_id, replica.members(false)));
             }

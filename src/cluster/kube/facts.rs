@@ -73,6 +73,12 @@ pub struct NodeFacts {
     /// The kubeconfigs and manifests with whose settings such a request has succeeded.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub(crate) working_edges: Vec<String>,
+    /// The fingerprints of the keys with which the running API server verifies service account tokens.
+    #[serde(skip)]
+    pub(crate) token_keys: Vec<String>,
+    /// The fingerprints of the keys in the encryption configuration, in its order.
+    #[serde(skip)]
+    pub(crate) encryption_keys: Vec<String>,
     /// The listening TCP ports. Listed only while a unit or static pod fails, or has just started.
     pub(crate) listeners: Vec<Listener>,
     /// kubectl's error, if the administrator's kubeconfig is unusable or the API server rejects it.

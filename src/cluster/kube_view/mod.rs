@@ -144,7 +144,9 @@ impl<'a> KubeView<'a> {
     pub(super) fn new(wanted: &'a WantedCluster, status: &'a ClusterStatus) -> Self {
         let mut apis: Vec<(&str, &ApiView)> = Vec::new();
         for (name, host) in &status.hosts {
-            if let Some(Ok(api)) = host.kube().and_then(|kube| kube.api.as_ref()) {
+            if let Some(Ok(api)) = host.kube().and_then(|kube| kube.api.as_ref())
+                && !status.is_second_cluster(name)
+            {
                 apis.push((name, api));
             }
         }

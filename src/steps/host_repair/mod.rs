@@ -3,6 +3,7 @@
 mod content;
 mod database;
 mod flags;
+mod node;
 mod regenerate;
 mod restore;
 #[cfg(test)]
@@ -53,6 +54,10 @@ impl Module for HostRepair {
             Fix::Restore { path, source } => {
                 return restore::restore(task, &absolute("fix", path)?, source).await;
             }
+            Fix::Share { path, from, .. } => {
+                return restore::restore(task, &absolute("fix", path)?, &Source::copy(from, path))
+                    .await;
+            }
             Fix::Write { path, sha256, permissions } => {
                 return content::write(task, &absolute("fix", path)?, sha256, permissions).await;
             }
@@ -73,37 +78,42 @@ impl Module for HostRepair {
             Fix::IgnoreWebhook { object, webhook } => {
                 return ignore_webhook(task, object, webhook).await;
             }
-            Fix::Start { unit } => format!("enable_unit {}", quote(unit)),
-            Fix::Unmask { unit } => format!("unmask {0}; enable_unit {0}", quote(unit)),
-            Fix::Stop { unit } => format!("disable_unit {}", quote(unit)),
-            Fix::Directory { path } => {
-                format!("keep {0}/; mkdir -p -m 0755 -- {0}", quote(&absolute("fix", path)?))
-            }
-            Fix::UseManifest { path, from, aside } => {
-                let paths = [path, from]
-                    .into_iter()
-                    .chain(aside)
-                    .map(|it| Ok(quote(&absolute("fix", it)?)));
-                format!(
-                    "use_manifest {}",
-                    paths.collect::<Result<Vec<_>, ModuleError>>()?.join(" ")
-                )
-            }
-            Fix::SwapOff => "swap_off".to_owned(),
-            Fix::MoveAside { path } => {
-                format!("keep {0}; rm -f -- {0}", quote(&absolute("fix", path)?))
-            }
-            Fix::Permissions { path, owner } => {
-                format!(
-                    "permit {} {}",
-                    quote(&absolute("fix", path)?),
-                    quote(owner.as_deref().unwrap_or_default())
-                )
-            }
+            Fix::Role { node, taint } => return node::role(task, node, *taint).await,
+            Fix::Reset { node, data_dir } => return node::reset(task, node, data_dir).await,
+            _ => script(&fix)?,
         };
         task.script()?.then(&script).run(context, "repairing the host", &command(&fix)).await?;
         Ok(Outcome::changed(command(&fix)))
     }
+}
+
+/// Returns the calls of `keep.sh` that make a repair; none for one that only restarts, or that is no script.
+fn script(fix: &Fix) -> Result<String, ModuleError> {
+    Ok(match fix {
+        Fix::Start { unit } => format!("enable_unit {}", quote(unit)),
+        Fix::Unmask { unit } => format!("unmask {0}; enable_unit {0}", quote(unit)),
+        Fix::Stop { unit } => format!("disable_unit {}", quote(unit)),
+        Fix::Directory { path } => {
+            format!("keep {0}/; mkdir -p -m 0755 -- {0}", quote(&absolute("fix", path)?))
+        }
+        Fix::UseManifest { path, from, aside } => {
+            let paths =
+                [path, from].into_iter().chain(aside).map(|it| Ok(quote(&absolute("fix", it)?)));
+            format!("use_manifest {}", paths.collect::<Result<Vec<_>, ModuleError>>()?.join(" "))
+        }
+        Fix::SwapOff => "swap_off".to_owned(),
+        Fix::MoveAside { path } => {
+            format!("keep {0}; rm -f -- {0}", quote(&absolute("fix", path)?))
+        }
+        Fix::Permissions { path, owner } => {
+            format!(
+                "permit {} {}",
+                quote(&absolute("fix", path)?),
+                quote(owner.as_deref().unwrap_or_default())
+            )
+        }
+        _ => String::new(),
+    })
 }
 
 fn fix(args: &Args) -> Result<Fix, ModuleError> {
@@ -121,6 +131,11 @@ fn command(fix: &Fix) -> String {
         Fix::Stop { unit } => format!("systemctl disable --now {unit}"),
         Fix::Directory { path } => format!("mkdir {path}"),
         Fix::Database { path, .. } => format!("mv {path}.new {path}"),
+        Fix::Restart { name } => format!("restart {name}"),
+        Fix::Role { node, .. } => format!("kubectl label node {node}"),
+        Fix::Reset { data_dir, .. } => {
+            format!("stop the node; move {data_dir} and its configuration aside")
+        }
         Fix::SwapOff => "swapoff -a".to_owned(),
         Fix::MoveAside { path } => format!("mv {path} /var/lib/rrecover/RUN/replaced/"),
         Fix::Permissions { path, owner: Some(owner) } => format!("chown -R {owner} {path}"),
@@ -132,7 +147,8 @@ fn command(fix: &Fix) -> String {
         Fix::Write { path, .. } => format!("write {path}"),
         Fix::SetFlags { path, .. } => format!("edit {path}"),
         Fix::RemoveFlag { flag, .. } => format!("remove --{flag}"),
-        Fix::Restore { source: Source::Host { host, path, .. }, .. } => {
+        Fix::Restore { source: Source::Host { host, path, .. }, .. }
+        | Fix::Share { from: host, path, .. } => {
             format!("copy {path} from `{host}`")
         }
         Fix::Restore { path, source: Source::Archive(_) } => format!("tar -x {path}"),
@@ -169,6 +185,15 @@ impl Task<'_> {
         script.run(self.context, &format!("saving {path}"), "cp -a").await.map(drop)
     }
 
+    /// Changes an object of the API.
+    async fn kubectl(self, words: &[&str], object: &str) -> Result<(), ModuleError> {
+        let output = Kubectl::new(self.context, self.args).await?.call(words, Input::Empty).await?;
+        output
+            .success()
+            .then_some(())
+            .ok_or_else(|| Answer::of(&output).error(&format!("cannot change {object}")))
+    }
+
     /// Runs another step in this task's place.
     async fn delegate(self, name: &str, args: Value) -> Result<Outcome, ModuleError> {
         let step = find(name).ok_or_else(|| ModuleError::Failed(format!("no `{name}` module")))?;
@@ -185,12 +210,6 @@ async fn ignore_webhook(
     webhook: &str,
 ) -> Result<Outcome, ModuleError> {
     let patch = json!({"webhooks": [{"name": webhook, "failurePolicy": "Ignore"}]}).to_string();
-    let output = Kubectl::new(task.context, task.args)
-        .await?
-        .call(&["patch", "--patch", &patch, "--", object], Input::Empty)
-        .await?;
-    if !output.success() {
-        return Err(Answer::of(&output).error(&format!("cannot change {object}")));
-    }
+    task.kubectl(&["patch", "--patch", &patch, "--", object], object).await?;
     Ok(Outcome::changed(format!("{webhook} has `failurePolicy: Ignore`")))
 }

@@ -3,8 +3,8 @@
 mod small;
 
 use crate::{
-    authority, balanced, bootstrapped, diagnosed, followed, killed, moved, networked, packaged,
-    recovered, removed, renewed, repaired, sandbox, scaled, sites, stacked, worst_day,
+    authority, balanced, bootstrapped, diagnosed, followed, killed, misfit, moved, networked,
+    packaged, recovered, removed, renewed, repaired, sandbox, scaled, sites, stacked, worst_day,
 };
 use rrecover::lab::{DataDirectory, Kubernetes, Runtime, Spec};
 
@@ -39,6 +39,8 @@ story!(ci kubeadm_has_its_worst_day: kubeadm(1, 1) =>
 );
 
 story!(slow kubeadm_has_three_control_planes: kubeadm(3, 0) =>
+    misfit::another_service_account_key_is_replaced_by_the_majoritys,
+    misfit::a_host_that_became_another_cluster_joins_again,
     stacked::members_are_replaced_without_their_control_planes,
     repaired::a_host_is_repaired_and_then_one_address_brings_two_control_planes_back,
     balanced::the_virtual_address_serves_the_old_secret_after_all_are_replaced,

@@ -3,8 +3,8 @@
 use super::{kubeadm, kubespray, with_load_balancer};
 use crate::{
     application, authority, bootstrapped, external_ca, faults, followed, grown, killed, like_peers,
-    lone_control_plane, lone_worker, maintained, moved, networked, other_port, owners, renewed,
-    sandbox, scheduled, stacked, tidied, undone,
+    lone_control_plane, lone_worker, maintained, misfit, moved, networked, other_port, owners,
+    renewed, sandbox, scheduled, stacked, tidied, undone,
 };
 use rrecover::lab::Spec;
 
@@ -28,6 +28,8 @@ story!(slow kubeadm_is_maintained: kubeadm(1, 1) =>
 );
 
 story!(slow kubeadm_is_rolled_back: kubeadm(1, 1) =>
+    misfit::a_node_that_registered_again_gets_its_role_and_taint,
+    misfit::a_scheduler_with_a_replaced_kubeconfig_is_restarted,
     undone::after_the_undo_of_a_rollback_every_object_is_as_before,
     tidied::what_a_restored_snapshot_does_not_know_is_found_and_cleared,
 );

@@ -131,7 +131,7 @@ fn data_directories(
     repair: &HostRepair,
     text: Option<String>,
 ) -> Option<Vec<String>> {
-    let (_, member) = host.etcd?;
+    let (_, member) = host.etcd.filter(|_| !matches!(repair.fix, Fix::Reset { .. }))?;
     let etcd = member.etcd()?;
     if member.is_run(Deployment::Kubeadm) {
         let node = host.node().filter(|_| etcd.has_data())?;
@@ -171,6 +171,19 @@ fn decisions(host: &Host<'_>, repair: &HostRepair, pod: Option<Pod>) -> Vec<(Str
     match (&repair.fix, repair.fix.path()) {
         (Fix::Unmask { unit }, _) => {
             all.push((unit.clone(), format!("{unit} may have been masked on purpose")));
+        }
+        (Fix::Share { name, .. }, _) => {
+            all.push((
+                name.clone(),
+                "it may be the first step of a rotation; what its key has signed stops working"
+                    .to_owned(),
+            ));
+        }
+        (Fix::Reset { .. }, _) => {
+            all.push((
+                format!("reset/{}", host.name),
+                "whatever was created in that cluster is lost".to_owned(),
+            ));
         }
         (_, Some(path)) if file_name(path) == "admin.conf" && is_missing(path) => {
             all.push((path.clone(), "it may have been removed on purpose".to_owned()));

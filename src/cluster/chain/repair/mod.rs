@@ -7,6 +7,7 @@
 mod contents;
 mod effect;
 mod files;
+mod fit;
 mod manifests;
 mod pods;
 mod ports;
@@ -43,7 +44,7 @@ pub(super) fn of_host(host: &Host<'_>, link: Link, fault: &mut Fault) {
         }
     } else if link == Link::Server {
         offer(host, fault, units::server(host).unwrap_or_default());
-    } else if is_ours(host) {
+    } else if is_ours(host) || link == Link::Identity {
         let repairs = listener.and_then(|listener| ports::free(host, link, listener));
         offer(host, fault, repairs.or_else(|| planned(host, link)).unwrap_or_default());
     }
@@ -88,6 +89,10 @@ fn planned(host: &Host<'_>, link: Link) -> Option<Vec<HostRepair>> {
         Link::EtcdPod => pods::container(&node, Pod::Etcd),
         Link::ApiServer => pods::container(&node, Pod::ApiServer),
         Link::Controller(pod) | Link::Edge(pod) => pods::container(&node, pod),
+        Link::Identity => Some(vec![fit::reset(&node)?]),
+        Link::Shared => fit::shared(&node),
+        Link::Stale(pod) => Some(vec![fit::restart(&node, pod)]),
+        Link::Role => Some(vec![fit::role(&node)?]),
         Link::AdminKubeconfig => {
             let (path, _) =
                 node.kube.facts.damaged.get_key_value(&node.kube.layout.admin_conf())?;
