@@ -72,6 +72,7 @@ if [ "${1-}" = --all ]; then
     want qemu-system-x86_64 qemu-system-x86
     want mke2fs e2fsprogs
 fi
+want strace strace
 want tmux tmux
 
 if command -v docker >/dev/null 2>&1 && answers; then

@@ -178,6 +178,10 @@ pub struct EtcdHost {
     #[doc(hidden)]
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub served_other_data: bool,
+    /// The evidence in etcd's log that its disk is slow.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub slow_disk: Option<String>,
     /// The facts that explain why etcd's systemd unit does not start or serve; empty for other deployments.
     #[doc(hidden)]
     #[serde(default, skip_serializing_if = "NodeFacts::is_empty")]
@@ -264,6 +268,7 @@ impl Default for EtcdHost {
             crash: None,
             database_damaged: false,
             served_other_data: false,
+            slow_disk: None,
             facts: Box::default(),
             config: None,
             data: DataDir::default(),

@@ -27,7 +27,7 @@ const README: &str = concat!(
 diagnosis.txt    what `rrecover diagnose` printed
 diagnosis.json   the diagnosis, with all observed state and each host's etcd configuration
 inventory.json   groups, hosts, and the variables that rrecover reads; of other variables, only the names
-hosts/           the last lines of the logs of etcd and the kubelet
+hosts/           the last lines of the logs of the control plane's units and pods, and of the kernel
 runs/            the latest recoveries of this cluster: decisions, steps and messages
 
 Keys, certificates and etcd data are left out. Secrets are replaced by ***. Host names, addresses and paths are kept,
@@ -85,8 +85,9 @@ impl Bundle {
 
     /// Adds the log of a service on a host.
     pub(crate) fn log(&mut self, host: &str, service: &str, text: &str) {
-        let host = host.replace(|c: char| !c.is_alphanumeric() && !"-_.".contains(c), "_");
-        self.text(&format!("hosts/{host}-{service}.log"), text);
+        let name = format!("{host}-{service}")
+            .replace(|c: char| !c.is_alphanumeric() && !"-_.".contains(c), "_");
+        self.text(&format!("hosts/{name}.log"), text);
     }
 
     /// Adds a run, without its command line and without what its tasks registered.

@@ -149,6 +149,7 @@ pub(super) fn read(text: &str, data_dir: &str, our_ms: i64) -> Result<Look, Look
         recovered_by: recovered_by(sections.lines("joined")),
         locked: sections.get("locked").is_some(),
         served_other_data: sections.get("served_other_data").is_some(),
+        slow_disk: log::slow_disk(&sections.lines("slow").concat()),
         told_operator: sections.get("told").is_some(),
         moved: moved(sections.lines("moved")),
         certificates: certificates::read(sections.lines("certificates")).0,

@@ -7,7 +7,7 @@
 # without it the output is incomplete.
 : inputs "${bin_dir-} ${client_ca-} ${client_certificate-} ${client_key-} ${config_dir-} ${configured-} ${data-}"
 : inputs "${deployment-} ${env_file-} ${etcd_bin_dir-} ${image-} ${instance-} ${manifest-} ${pod-} ${profile-} ${programs-}"
-: inputs "${unit-} ${wal_dir-} ${binary-} ${server_snapshots-}"
+: inputs "${unit-} ${wal_dir-} ${binary-} ${pod_logs-} ${server_snapshots-}"
 
 file() { { cat -- "$1" && echo; } 2>/dev/null | lines; }
 
@@ -211,6 +211,17 @@ fi
 
 section log
 etcd_log 2 | lines
+
+# The syncs that took etcd more than a second, and the elections, among the last 5000 lines of the last six hours.
+section slow
+if [ -n "$pod" ]; then
+	# shellcheck disable=SC2086 # a pattern
+	tail -q -n 5000 $pod_logs 2>/dev/null | awk -v "since=$(date -d "@$(($(date +%s) - 21600))" +%FT%T)" '$1 >= since && /^[0-9]/'
+elif [ "$deployment" = container ]; then
+	timeout 2 docker logs --since 6h --tail 5000 etcd 2>&1
+else
+	timeout 2 journalctl -u "$unit" --since=-6h -r -n 5000 --no-pager -o cat 2>/dev/null
+fi | awk '/slow fdatasync|sync duration of/ { syncs++ } /elected leader/ { elections++ } END { print "|" syncs + 0, elections + 0 }'
 
 # The TLS files in the configuration, as NAME=PATH.
 own='' ca='' peer_certificate='' peer_key='' peer_ca=''

@@ -59,3 +59,13 @@ pub(super) fn panics_in_database(lines: &[&str]) -> bool {
     let Some(at) = lines.iter().rposition(is_panic) else { return false };
     lines[at..].iter().take(TOP_OF_STACK).any(|line| line.contains("/bbolt"))
 }
+
+/// Describes a slow disk from the line `SLOW_SYNCS ELECTIONS`. A few slow syncs happen on any disk.
+pub(super) fn slow_disk(line: &str) -> Option<String> {
+    const MANY: u32 = 5;
+    let (syncs, elections) = line.split_once(' ')?;
+    let (syncs, elections): (u32, u32) = (syncs.parse().ok()?, elections.parse().ok()?);
+    let elections =
+        if elections > 1 { format!(", and {elections} leader elections,") } else { String::new() };
+    (syncs >= MANY).then(|| format!("the disk is slow: etcd logged {syncs} syncs of over a second{elections} in the last six hours"))
+}

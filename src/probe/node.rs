@@ -50,6 +50,10 @@ pub(super) fn read(sections: &Sections<'_>, processes: &IndexMap<String, i64>) -
         uptime: value(host, "up").and_then(|seconds| seconds.parse().ok()),
         addresses: all(host, "address"),
         read_only: all(host, "read_only"),
+        unmounted: values(host, "unmounted")
+            .filter_map(|it| it.split_once(' '))
+            .map(|(point, file)| (point.to_owned(), file.to_owned()))
+            .collect(),
         upgrades: values(host, "package").filter_map(upgrade).collect(),
         runtime: service(sections.lines("runtime")),
         cri_error: value(sections.lines("runtime"), "cri").and_then(quoted),

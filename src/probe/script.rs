@@ -8,7 +8,7 @@ use tokio::time::{Instant, sleep_until};
 use zeroize::Zeroizing;
 
 /// The output sections that may time out without failing the probe. They only add a log message or a revision.
-const OPTIONAL: [&str; 3] = ["crash", "database", "log"];
+const OPTIONAL: [&str; 4] = ["crash", "database", "log", "slow"];
 /// The output limit in bytes. It is larger than the output of any probe.
 const MOST_BYTES: usize = 64 << 20;
 

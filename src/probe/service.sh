@@ -21,6 +21,16 @@ host_facts() {
 		! read -r line 2>/dev/null <"$path" || printf '|machine %s\n' "$line"
 	done
 	ip -o address 2>/dev/null | awk '{ sub(/\/.*/, "", $4); print "|address " $4 }'
+	# The mount points of /etc/fstab and of enabled mount units, each with its file, that the kernel does not list.
+	grep -sH '' /proc/self/mounts /etc/fstab /etc/systemd/system/*.wants/*.mount /etc/systemd/system/*.requires/*.mount | awk '
+		{ file = substr($0, 1, index($0, ":") - 1); $0 = substr($0, length(file) + 2); point = "" }
+		file ~ /^.proc/ { mounted[$2]; next }
+		file == "/etc/fstab" && $1 !~ /^#/ && $4 !~ /noauto/ { point = $2 }
+		sub(/^Where *= */, "") { point = $1 }
+		{ sub(/\/+$/, "", point) }
+		point ~ /^\// && !(point in mounted) { print point, file }' | while read -r point source; do
+		grep -qF " $(readlink -f "$point") " /proc/self/mounts || printf '|unmounted %s %s\n' "$point" "$source"
+	done
 	tail -q -n 2000 /var/log/dpkg.log /var/log/dnf.rpm.log 2>/dev/null |
 		grep -aE ' (upgrade|Upgrade:) (kube|containerd|cri-|runc|docker|etcd)' | tail -n 3 | sed 's/^/|package /'
 }

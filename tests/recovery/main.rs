@@ -46,6 +46,7 @@ mod backup;
 mod cleaned;
 mod crashed;
 mod declared_wrongly;
+mod disks;
 mod disturbed;
 mod faults;
 mod full;

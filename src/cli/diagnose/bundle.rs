@@ -11,7 +11,7 @@ use crate::journal::Run;
 use crate::monitoring::Bundle;
 use crate::playbook::built_in_text;
 use crate::report::Style;
-use crate::transport::{Command, Pool};
+use crate::transport::{Command, Pool, quote};
 use futures_util::future::join_all;
 use std::fmt::Display;
 use std::path::{Path, PathBuf};
@@ -77,16 +77,30 @@ fn log_scripts(
     session: &Session,
     host: &str,
     seen: &HostStatus,
-) -> Result<Vec<(&'static str, String)>, Failure> {
+) -> Result<Vec<(String, String)>, Failure> {
     let mut scripts = Vec::new();
     if let Some(etcd) = &seen.etcd {
         let paths = session.paths(host)?;
         let found =
             etcd.layout.as_ref().map_or_else(|| paths.script(host), |it| it.script(&paths, host));
-        scripts.push(("etcd", found + "\netcd_log 15"));
+        scripts.push(("etcd".to_owned(), found + "\netcd_log 15"));
     }
-    if seen.kube().is_some() {
-        scripts.push(("kubelet", "journalctl -u kubelet -n 200 --no-pager -o cat".to_owned()));
+    if let Some(kube) = seen.kube() {
+        let own = seen.server().map_or("kubelet", |it| &it.unit);
+        for unit in [own].into_iter().chain(kube.runtime.as_ref().map(|(unit, _)| unit.as_str())) {
+            scripts.push((
+                unit.to_owned(),
+                format!("journalctl -u {} -n 200 --no-pager -o cat", quote(unit)),
+            ));
+        }
+        // The log before the newest has the reason for a restart.
+        for pod in kube.logs.keys().filter(|pod| *pod != "etcd") {
+            let files = format!("{}/*_{}-*/*/*.log", quote(&kube.layout.pod_log_dir), quote(pod));
+            scripts.push((pod.clone(), format!("ls -tr {files} | tail -n 2 | xargs tail -n 200")));
+        }
+    }
+    if !scripts.is_empty() {
+        scripts.push(("kernel".to_owned(), "dmesg | tail -n 200".to_owned()));
     }
     Ok(scripts)
 }

@@ -11,6 +11,8 @@ pub(crate) enum Link {
     Access,
     /// The host has not become another cluster.
     Identity,
+    /// The disks that the host is configured with are mounted.
+    Mounts,
     /// The host has the IP addresses that etcd listens on.
     Address,
     Hostname,
@@ -62,7 +64,7 @@ impl Link {
             Self::Address => "address",
             Self::Hostname => "hostname",
             Self::Clock => "clock",
-            Self::Disks => "disks",
+            Self::Mounts | Self::Disks => "disks",
             Self::Certificates => "certificates",
             Self::Runtime => "runtime",
             Self::Kubelet => "kubelet",
@@ -86,7 +88,7 @@ impl Link {
 
     /// Whether nothing else about a host can be trusted while this link is broken.
     pub(super) fn explains_all(self) -> bool {
-        self == Self::Identity
+        matches!(self, Self::Identity | Self::Mounts)
     }
 
     /// Whether etcd's own diagnosis describes this link, and advises on it.

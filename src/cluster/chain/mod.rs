@@ -14,6 +14,7 @@ mod evidence;
 mod finding;
 mod host;
 mod known_errors;
+mod mounts;
 mod pods;
 mod progress;
 mod reference;
@@ -32,6 +33,7 @@ pub(crate) use self::before::Before;
 pub(super) use self::etcd::{log_command, obstacles};
 pub(crate) use self::evidence::{Gap, gaps, records};
 pub(crate) use self::finding::Link;
+pub(super) use self::mounts::unmounted;
 pub(crate) use self::progress::{is_settling, is_stuck};
 pub(super) use self::progress::{repairs, unrepaired};
 pub(super) use self::repair::confirming;
@@ -64,13 +66,14 @@ enum Check {
 use Link::{
     Access, Addons, Address, AdminKubeconfig, Admission, ApiServer, Certificates, Clock,
     Controller, Database, Disks, Edge, Endpoint, EtcdPod, EtcdUnit, Hostname, Identity, Kubelet,
-    Leases, Manifest, Objects, Quorum, Role, Runtime, Server, Shared, Stale,
+    Leases, Manifest, Mounts, Objects, Quorum, Role, Runtime, Server, Shared, Stale,
 };
 
 /// The links in the order of their dependencies: each with its check, and the earlier links that it needs.
 #[rustfmt::skip]
 const CHAIN: &[(Link, Check, &[Link])] = &[
     (Access, Check::Host(host::access), &[]),
+    (Mounts, Check::Host(mounts::check), &[]),
     (Identity, Check::Node(host::identity), &[]),
     (Address, Check::Node(host::address), &[]),
     (Hostname, Check::Node(host::hostname), &[]),
@@ -257,8 +260,9 @@ impl Chain {
         let explains = |at: &usize| {
             let earlier = &self.broken[*at];
             let same_file = fault.file.is_some() && earlier.fault.file == fault.file;
+            let is_near = host.is_some() || matches!(link, Quorum | Objects);
             same_file
-                || earlier.link.explains_all()
+                || (is_near && earlier.link.explains_all())
                 || (!fault.independent && needs.contains(&earlier.link))
         };
         let earlier = if host.is_some() {

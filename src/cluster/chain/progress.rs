@@ -67,7 +67,7 @@ pub(crate) fn is_stuck(wanted: &WantedCluster, status: &ClusterStatus) -> bool {
     let is_final =
         |it: &Broken| it.fault.independent || matches!(it.link, Link::Database | Link::Objects);
     (!wanted.servers.is_empty() && chain.causes().any(is_final))
-        || causes.any(|it| it.link == Link::Disks || it.fault.file.is_some())
+        || causes.any(|it| matches!(it.link, Link::Mounts | Link::Disks) || it.fault.file.is_some())
         || status
             .hosts
             .values()

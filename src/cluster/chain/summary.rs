@@ -70,11 +70,12 @@ pub(crate) fn conclude(
     let repairs_first = explained && repairs && of_own.iter().all(is_new);
     let steps =
         of_own.into_iter().filter(is_new).map(|remedy| remedy.to_string()).chain(summary.upkeep());
-    let next: IndexSet<String> = if of_etcd().next().is_some() && !repairs_first {
-        ways.chain(steps).collect()
-    } else {
-        steps.chain(ways).collect()
-    };
+    let next: IndexSet<String> =
+        if of_etcd().next().is_some() && !repairs_first && !chain.is_broken(Link::Mounts) {
+            ways.chain(steps).collect()
+        } else {
+            steps.chain(ways).collect()
+        };
     let cause = |broken: &Broken| {
         let own = remedies([broken], cluster).into_iter().find(|own| *own != Remedy::default());
         Cause {

@@ -11,7 +11,10 @@ use super::super::quorum_options::{QuorumOptions, has_no_data, only_unstarted};
 use super::super::words::PLAY;
 use super::draft::{DecisionBuilder, RefusalBuilder};
 use super::guards::{self, Stage};
-use super::{drift, join, last_resort, no_data, recovery, refuse, unfinished, unsafe_settings};
+use super::{
+    drift, early_warnings, join, last_resort, no_data, recovery, refuse, unfinished,
+    unsafe_settings,
+};
 use crate::distribution::Topic;
 
 /// Returns all remediations for the probed state; empty if etcd is healthy.
@@ -45,7 +48,7 @@ pub(super) fn ways_out(view: &EtcdView<'_>) -> Vec<Remedy> {
         no_data::advise(&view, &mut ways);
     }
     unfinished::advise(&view, &mut ways);
-    ways.into_iter().map(whole).collect()
+    ways.into_iter().chain(early_warnings::slow_disks(&view)).map(whole).collect()
 }
 
 /// Advises deleting removed hosts from the inventory; otherwise a recovery would add them back.

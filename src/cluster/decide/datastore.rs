@@ -11,7 +11,7 @@ use super::super::goal::Goal;
 use super::super::kube::server::{Datastore, ServerFacts};
 use super::super::status::{EtcdHost, Unit};
 use super::draft::{DecisionBuilder, Outcome, RefusalBuilder};
-use super::{host_repairs, rebuild};
+use super::{host_repairs, no_data, rebuild};
 
 /// Only names the datastore: the chain has the verdict.
 pub(super) fn diagnose(view: &EtcdView<'_>) -> Diagnosis {
@@ -31,6 +31,7 @@ pub(super) fn diagnose(view: &EtcdView<'_>) -> Diagnosis {
 
 pub(super) fn decide(view: &EtcdView<'_>) -> Outcome {
     let wanted = view.wanted;
+    no_data::all_mounted(view)?;
     let backup = wanted.backup.as_ref().filter(|it| it.database.is_some());
     if let Some(draft) = backup.map(|it| from_backup(view, it)).transpose()?.flatten() {
         return Ok(draft);

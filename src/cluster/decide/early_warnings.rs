@@ -1,4 +1,4 @@
-//! Warns early about expiring certificates, a database near its quota, and low disk space.
+//! Warns early about expiring certificates, a database near its quota, and a disk that is slow or nearly full.
 
 use super::super::decision::Remedy;
 use super::super::etcd_view::{EtcdNode, EtcdView, names};
@@ -86,4 +86,16 @@ fn disks(view: &EtcdView<'_>) -> Option<Remedy> {
         format!("free up disk space on {list}: less than a tenth of etcd's data disk is free")
             .into()
     })
+}
+
+/// Warns of a disk on which writes time out and leaders change, whatever state the cluster is in at the moment.
+pub(super) fn slow_disks(view: &EtcdView<'_>) -> Option<Remedy> {
+    let slow: Vec<&EtcdNode<'_>> =
+        view.members().filter(|it| it.etcd().is_some_and(|it| it.slow_disk.is_some())).collect();
+    let advice =
+        format!("give etcd on {} a faster disk, or one that nothing else writes to", names(&slow));
+    Warning::SLOW_DISK
+        .raise(&view.wanted.acknowledged, &advice)
+        .filter(|_| !slow.is_empty())
+        .map(Remedy::from)
 }

@@ -10,7 +10,7 @@ use self::Stage::{
 };
 use super::super::etcd_view::EtcdView;
 use super::draft::{self, DecisionBuilder, RefusalBuilder};
-use super::{divergence, join_address, refuse, two_quorums, unsafe_settings};
+use super::{divergence, join_address, no_data, refuse, two_quorums, unsafe_settings};
 
 /// All guards, each with the stages at which it runs. `docs/reference/rules.md` explains their refusal codes.
 const GUARDS: &[(Check, &[Stage])] = &[
@@ -29,6 +29,7 @@ const GUARDS: &[(Check, &[Stage])] = &[
     (State(refuse::unhealthy), &[Repair]),
     (State(refuse::nothing_seen), &[Restore, Rebuild]),
     (State(refuse::denied), &[Restore, NamedRestore, RollBack, Rebuild]),
+    (State(no_data::all_mounted), &[Restore, Rebuild]),
     (State(refuse::led), &[Restore]),
     (State(refuse::fixable), &[Restore]),
     (State(refuse::unseen_members), &[Restore, RollBack]),

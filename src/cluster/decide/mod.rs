@@ -180,6 +180,9 @@ pub(super) fn diagnose(view: &EtcdView<'_>) -> Diagnosis {
         return datastore::diagnose(view);
     }
     let mut diagnosis = diagnosis(view, advice::ways_out(view));
+    if let Some(refusal) = no_data::all_mounted(view).err().filter(|_| !view.quorum.present) {
+        diagnosis.sentence = format!("etcd has no quorum: {}", refusal.reason);
+    }
     if unfinished::is_in_place(view) {
         "etcd has no quorum: a restore was started, but not completed"
             .clone_into(&mut diagnosis.sentence);

@@ -1,9 +1,11 @@
-//! Advises restoring from a known snapshot or backup when no member has data.
+//! Advises restoring from a known snapshot or backup when no member has data, unless a disk is only not mounted.
 
+use super::super::chain::unmounted;
 use super::super::decision::Remedy;
 use super::super::etcd_view::EtcdView;
 use super::super::status::DataCopy;
 use super::super::words::shell_word;
+use super::draft::RefusalBuilder;
 use crate::units::local_time;
 
 const INSTALL: &str = "install ";
@@ -93,4 +95,22 @@ pub(super) fn advise(view: &EtcdView<'_>, ways: &mut Vec<Remedy>) {
         add(snapshot(view), newest == "snapshot" && !lacks_tools);
     }
     add(from_store, is_stored || lacks_tools);
+}
+
+/// Refuses a restore while a host without data has a disk that is not mounted: the newest data may be on it.
+pub(super) fn all_mounted(view: &EtcdView<'_>) -> Result<(), RefusalBuilder> {
+    let mut empty = view
+        .status
+        .hosts
+        .iter()
+        .filter(|(_, it)| it.etcd.as_ref().is_some_and(|it| !it.has_data()));
+    let found = empty.find_map(|(name, host)| Some((name, unmounted(view.wanted, name, host)?)));
+    found.map_or(Ok(()), |(name, (seen, remedy))| {
+        Err(RefusalBuilder::new(
+            "I-02",
+            format!("a disk of {name} is not mounted, and may have the data"),
+        )
+        .seen([seen])
+        .remedy(remedy))
+    })
 }

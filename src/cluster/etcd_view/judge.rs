@@ -41,6 +41,7 @@ pub(super) fn judge(view: &EtcdView<'_>, node: &EtcdNode<'_>) -> Judgement {
     }
     reasons
         .extend(node.etcd().into_iter().flat_map(|etcd| &etcd.unsafe_settings).map(unsafe_setting));
+    reasons.extend(node.etcd().and_then(|etcd| etcd.slow_disk.clone()));
     (verdict, reasons)
 }
 

@@ -31,6 +31,9 @@ pub struct NodeFacts {
     pub(crate) addresses: Vec<String>,
     /// The directories of the kubelet and the runtime that are on a read-only file system.
     pub(crate) read_only: Vec<String>,
+    /// The mount points that are configured but not mounted, each with the file that configures it.
+    #[serde(skip_serializing_if = "IndexMap::is_empty")]
+    pub(crate) unmounted: IndexMap<String, String>,
     /// The latest upgrades of related packages: the time in seconds since 1970, and the package with its versions.
     pub(crate) upgrades: Vec<(i64, String)>,
     pub(crate) runtime: Service,
