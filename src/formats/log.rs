@@ -37,7 +37,9 @@ pub(crate) fn reason(text: &str) -> String {
 
 /// Returns the last error of the highest severity; `None` if there are only informational lines.
 pub(crate) fn complaint(text: &str) -> Option<String> {
-    let entry = text.lines().filter_map(decode).max_by_key(|entry| entry.level)?;
+    // Go repeats the message of a logged panic, but without its error.
+    let rank = |entry: &Entry| (entry.level, !entry.message.starts_with("panic: "));
+    let entry = text.lines().filter_map(decode).max_by_key(rank)?;
     Some(essence(entry.error.as_ref().unwrap_or(&entry.message).trim_start_matches("Error: ")))
 }
 
@@ -251,6 +253,9 @@ mod tests {
             \"msg\":\"later\"}\n";
         assert_eq!(reason(new), "member count is unequal");
         assert_eq!(complaint("{\"level\":\"info\",\"msg\":\"all is well\"}\n"), None);
+        let full =
+            "{\"level\":\"panic\",\"msg\":\"no WAL\",\"error\":\"no space left\"}\npanic: no WAL";
+        assert_eq!(reason(full), "no space left");
         assert_eq!(reason(""), "no reason was logged");
         assert_eq!(reason("sh: etcd: not found\n"), "sh: etcd: not found");
     }

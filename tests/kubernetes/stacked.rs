@@ -39,8 +39,7 @@ pub(crate) async fn control_planes_and_their_members_come_back_and_leave_togethe
 }
 
 /// Ends kubeadm once etcd has failed to start: old ones would wait for that until their deadline, ten minutes.
-const IMPATIENT: &str = "systemd-run --quiet --unit impatient sh -c 'until grep -qs \"new etcd member to join\" \
-                         /var/lib/rrecover/*/join/kubeadm.log && grep -qs \"no space left\" \
+const IMPATIENT: &str = "systemd-run --quiet --unit impatient sh -c 'until grep -qs \"no space left\" \
                          /var/log/pods/*_etcd-*/etcd/*.log; do sleep 1; done; pkill -x kubeadm'";
 
 /// kubeadm adds the member itself, and starts it later.
