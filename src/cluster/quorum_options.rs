@@ -195,7 +195,10 @@ pub(super) fn can_start(view: &EtcdView<'_>, node: &EtcdNode<'_>) -> bool {
     // systemd keeps restarting a crashing unit until it reaches its start limit.
     let retried = etcd.unit == Unit::Activating && etcd.manifest.is_none();
     let crashes = retried && view.quorum.voters == 1 && view.crash(node).is_some();
-    down && !tried && !crashes && complete && !etcd.data.read_only
+    // A server keeps running when its etcd fails to open the database.
+    let is_lost =
+        view.embedded() && etcd.running_for.is_some() && node.verdict == MemberVerdict::StorageLost;
+    down && !tried && !crashes && !is_lost && complete && !etcd.data.read_only
 }
 
 /// Whether the member's log shows no error that would block a start. A disk-full error is ignored once space is free.

@@ -4,7 +4,7 @@ use super::rehearsal::Rehearsal;
 use super::servers::{Brought, a_snapshot_is_restored, is_discovered, is_maintained, one_survives};
 use rrecover::lab::{Fault, Layout, Spec};
 
-slow!(controllers_of_k0s_come_back);
+slow!(controllers_of_k0s_come_back, a_single_controller_is_maintained);
 
 /// How its API server is asked, which comes after etcd.
 const KUBECTL: &str = "timeout 55 sh -c 'until k0s kubectl get --raw=/readyz; do sleep 1; done' >/dev/null 2>&1 && \
@@ -30,7 +30,6 @@ async fn controllers_of_k0s_come_back() {
     assert!(files.contains("var/lib/k0s/pki/etcd/ca.key"), "{files}");
 
     is_discovered(&lab).says("3 of 3 API servers ready");
-    is_maintained(&lab, "/etc/k0s/k0s.yaml", &backup).await;
 
     // Two are only stopped.
     for host in ["node1", "node2"] {
@@ -73,4 +72,13 @@ async fn certificates_end(lab: &mut Rehearsal) {
     let ends = "openssl x509 -checkend 0 -noout -in /var/lib/k0s/pki/etcd/peer.crt";
     lab.exec("node3", ends).await.unwrap();
     lab.assert_keys("node3").await;
+}
+
+async fn a_single_controller_is_maintained() {
+    let lab =
+        Rehearsal::with("k0s-one", Spec { etcd: 1, layout: Layout::K0s, ..Spec::new("") }).await;
+    lab.exec("node1", &format!("{KUBECTL} create configmap kept")).await.unwrap();
+    let store = tempfile::tempdir().unwrap();
+    let backup = lab.back_up("etcd,control-plane", store.path());
+    is_maintained(&lab, "/etc/k0s/k0s.yaml", &backup).await;
 }

@@ -36,9 +36,9 @@ fn typed(lab: &Rehearsal, line: &str) -> Ran {
     lab.here(&line.split(' ').chain(["-i", "found.ini"]).collect::<Vec<_>>())
 }
 
-/// Damages the stopped server, waits until it has exited, and returns the critical diagnosis.
+/// Damages the stopped server, waits until it has exited or rejected its database, and returns the critical diagnosis.
 async fn crashes_after(lab: &Rehearsal, damage: &str) -> Ran {
-    let exited = "until systemctl show -p NRestarts k3s | grep '=[1-9]'; do sleep 1; done";
+    let exited = "until systemctl show -p NRestarts k3s | grep '=[1-9]' || journalctl -u k3s -n 200 --since=-3s | grep -qE '(invalid|ping) database'; do sleep 1; done";
     on(lab, &format!("systemctl stop k3s; {damage}; systemctl start --no-block k3s; {exited}"))
         .await;
     typed(lab, "diagnose --exit-code").exits(11)
@@ -53,7 +53,8 @@ async fn follow(lab: &Rehearsal, diagnosis: &Ran) {
 }
 
 async fn a_server_with_etcd_comes_back_from_its_own_snapshot() {
-    let lab = server("k3s-one", "").await;
+    // After a restart, etcd's configuration no longer lists the members.
+    let lab = server("k3s-one", "systemctl restart k3s").await;
     let store = tempfile::tempdir().unwrap();
     is_maintained(&lab, CONFIG, &lab.back_up("etcd,control-plane", store.path())).await;
     on(&lab, "k3s etcd-snapshot save --snapshot-compress").await;
@@ -67,6 +68,8 @@ async fn a_server_with_etcd_comes_back_from_its_own_snapshot() {
     let diagnosis =
         crashes_after(&lab, &wrong).await.says("different token").says("next: correct the token");
     assert!(!diagnosis.stdout.contains("hunter2"));
+    assert_eq!(diagnosis.stdout.matches("cause: ").count(), 1);
+    assert!(!diagnosis.stdout.contains("mark-broken"), "no other member has the data");
     lab.recover(&[]).exits(3).says("different token");
 
     let damage =

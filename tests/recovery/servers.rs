@@ -90,7 +90,12 @@ pub(crate) fn is_discovered(lab: &Rehearsal) -> Ran {
     lab.here(&["diagnose", "-i", "found.ini"]).exits(0)
 }
 
-/// An edited configuration comes back from the backup, and etcd is defragmented with an etcdctl that was installed for it.
+/// Leaves 20 MB unused in the database. Freed pages count only after further commits.
+const FRAGMENT: &str = r#"version; for _ in $(seq 20); do yes | head -c 1000000 | etcdctl put /big; done
+    etcdctl compact --physical "$(etcdctl del /big -w fields | sed -n 's/^"Revision" : //p')"
+    until etcdctl endpoint status -w json | grep -E 'InUse":[0-9]{1,7}\b'; do etcdctl put /big small; done"#;
+
+/// An edited configuration comes back from the backup, and the only member is defragmented with an etcdctl that was installed for it.
 pub(crate) async fn is_maintained(lab: &Rehearsal, configuration: &str, backup: &Path) {
     lab.exec("node1", &format!("echo '# edited' >>{configuration}")).await.unwrap();
     let variables =
@@ -98,8 +103,9 @@ pub(crate) async fn is_maintained(lab: &Rehearsal, configuration: &str, backup: 
     lab.rrecover(&["play", "restore-files", "--yes", "-e", &variables]).exits(0);
     lab.exec("node1", &format!("! grep edited {configuration}")).await.unwrap();
 
-    module(lab, "etcd", "command", "cp /opt/lab/etcdctl /usr/local/bin/");
-    lab.rrecover(&["play", "maintain-etcd", "--yes"]).exits(0);
-    module(lab, "etcd", "command", "rm /usr/local/bin/etcdctl");
+    lab.etcdctl("node1", FRAGMENT).await.unwrap();
+    lab.exec("node1", "cp /opt/lab/etcdctl /usr/local/bin/").await.unwrap();
+    lab.rrecover(&["play", "maintain-etcd", "--yes"]).exits(0).says("defragmented 1");
+    lab.exec("node1", "rm /usr/local/bin/etcdctl").await.unwrap();
     lab.assert_keys("node1").await;
 }

@@ -18,7 +18,7 @@
           sleep 1
         done
         exit 1
-      register: started
+      register: server_start
       changed_when: false
       failed_when: false
 
@@ -30,4 +30,4 @@
       retries: 60
       delay: 1
       ignore_errors: true
-      when: not ansible_check_mode | default(false) and started.rc == 0
+      when: not ansible_check_mode | default(false) and server_start.rc == 0

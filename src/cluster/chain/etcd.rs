@@ -89,7 +89,8 @@ fn member(view: &EtcdView<'_>, node: &EtcdNode<'_>) -> Option<Fault> {
         MemberVerdict::StorageLost | MemberVerdict::Corrupt | MemberVerdict::ForeignCluster
     );
     Some(Fault {
-        independent: fault.independent || data_is_lost,
+        // The error with which a server exits is also its member's.
+        independent: data_is_lost || (fault.independent && view.wanted.servers.is_empty()),
         ..fault.seen(node.reasons.clone())
     })
 }

@@ -52,6 +52,8 @@ fn replace(view: &EtcdView<'_>, hosts: &[String]) -> Option<Remedy> {
         let way = format!("only if {list} can't be repaired: {marks}, then `{PLAY}`");
         return Some(Remedy::from(way).losing(restore.expected_loss));
     }
+    // The data has to come from another member.
+    view.members().find(|it| !hosts.contains(&it.label()))?;
     let gets = are(hosts.len(), "the member rejoins and gets", "the members rejoin and get");
     Some(Remedy::from(format!(
         "only if that doesn't help, replace the member on {list}: {marks}, then `{PLAY}`; {gets} the cluster's data"

@@ -106,7 +106,8 @@ fn nothing_left(view: &EtcdView<'_>) -> RefusalBuilder {
     let versioned = |node: &&EtcdNode<'_>| {
         node.in_etcd() && node.etcd().is_some_and(|etcd| etcd.tools.etcd.is_some())
     };
-    let next = if view.nodes.iter().any(able) {
+    // A server restores a snapshot with its own binary.
+    let next = if view.embedded() || view.nodes.iter().any(able) {
         no_data::snapshot(view)
     } else if let Some((node, etcd)) =
         view.nodes.iter().find(versioned).and_then(|node| Some((node, node.etcd()?)))

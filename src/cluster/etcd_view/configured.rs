@@ -4,7 +4,7 @@ use super::super::decision::{WantedCluster, WantedHost};
 use super::super::goal::Goal;
 use super::super::paths::Deployment;
 use super::super::replica::{Replica, stragglers};
-use super::super::status::{ClusterStatus, HostStatus, Member};
+use super::super::status::{ClusterStatus, EtcdHost, HostStatus, Member};
 use super::super::url::same_url;
 use super::is_stacked;
 use std::collections::BTreeMap;
@@ -53,11 +53,13 @@ pub(super) fn configured_members(wanted: &WantedCluster, status: &ClusterStatus)
             }
         }
     }
-    // k0s passes the member list to etcd only once, so later configurations do not have it.
-    let told = |host: &HostStatus| {
-        host.etcd.as_ref().is_some_and(|etcd| etcd.deployment == Some(Deployment::Server))
+    // A server passes the member list to etcd only once, so its configuration lacks it after a restart.
+    let is_server = |etcd: &EtcdHost| match etcd.deployment {
+        Some(Deployment::Embedded) => etcd.has_data(),
+        other => other == Some(Deployment::Server),
     };
-    if is_stacked(status) || (members.is_empty() && status.hosts.values().any(told)) {
+    let has_servers = status.hosts.values().flat_map(|host| &host.etcd).any(is_server);
+    if is_stacked(status) || (members.is_empty() && has_servers) {
         members.extend(joined_later(wanted, status, &members));
     }
     members

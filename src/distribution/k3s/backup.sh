@@ -1,6 +1,6 @@
 # shellcheck shell=sh
 # Adds the files of a k3s or RKE2 server to a backup. Without the server's token, no snapshot can be read.
-: inputs "${cert_dir-}"
+: inputs "${cert_dir-} ${server_config-} ${server_root-}"
 
 case ${cert_dir-} in
 */tls/etcd) server=${cert_dir%/tls/etcd} ;;

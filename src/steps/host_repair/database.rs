@@ -8,7 +8,9 @@ use std::os::unix::fs::PermissionsExt as _;
 
 /// The old files get second names first, so that the path has a database at every moment: without one, the server
 /// would start empty. The old log has to go before the new file arrives, because SQLite would apply it to that.
-const SWAP: &str = r#"systemctl stop "$unit"
+/// A server that keeps trying to open a damaged database ignores SIGTERM.
+const SWAP: &str = r#"timeout 10 systemctl stop "$unit" || kill -KILL $(systemctl show "$unit" -p MainPID | sed -n 's/.*=\([1-9]\)/\1/p') || :
+systemctl stop "$unit"
 aside=$(mktemp -d "$database.rrecover-${directory##*/}.XXXX")
 for file in "$database" "$database-wal"; do [ ! -e "$file" ] || ln "$file" "$aside/"; done
 rmdir "$aside" 2>/dev/null || :
