@@ -30,13 +30,15 @@ DEADLINE = 3600
 LABS = dict.fromkeys(["recovery", "system_modules"], "hosts")
 LABS |= dict.fromkeys(["kube_lab", "kube_modules", "kubernetes"], "kubernetes")
 # The lanes of a stage run in parallel, each with this many jobs at a time. Two cores are too slow for the deadlines of
-# a large Kubernetes next to other tests, or for those of hundreds of SSH servers. Speed is measured alone.
-STAGES = [{"hosts": 4, "other": 1}, {"kubernetes": 1, "lint": 1}, {"small": 3}, {"alone": 1}]
+# more than two large clusters, or for those of hundreds of SSH servers. Speed is measured alone.
+STAGES = [{"hosts": 4, "other": 1}, {"kubernetes": 2, "lint": 1}, {"small": 3}, {"alone": 1}]
 # A lab test is one process with deadlines. At equal priority, it waits behind the dozens that the other tests start.
 NICE = {"other": 10}
 # Without systemd, the kernel gives each SSH login as much processor time as all hosts of all labs together. Binaries
 # with many logins would therefore starve the labs next to them.
 ALONE = ("scale ", "recovery selinux::", "playbook_differential ", "transport ")
+# These have the most hosts or pods.
+ALONE += ("kubernetes kubespray::", "kubernetes stories::applications_", "kubernetes stories::kubespray_has_hosts_")
 # The tiers, each of which includes those before it.
 TEST, CI, SLOW = "test", "ci", "test-all"
 # The etcd versions that the seed has left out. These tests have no rows.

@@ -34,8 +34,10 @@ pub(crate) fn reserve_machine(alone: bool) -> Arc<File> {
 pub(crate) async fn boot(tag: &str, spec: Spec) -> TestLab {
     // The nodes of OKD 3 are stand-ins that run no pods.
     let has_pods = spec.kubernetes.is_some() && spec.layout != Layout::Openshift3;
-    // Only the runner limits how many small stories run at a time.
-    let machine = reserve_machine(has_pods && std::env::var("RRECOVER_LANE") != Ok("small".into()));
+    // In these lanes, the runner limits how many run at a time.
+    let is_limited =
+        matches!(std::env::var("RRECOVER_LANE").as_deref(), Ok("kubernetes" | "small"));
+    let machine = reserve_machine(has_pods && !is_limited);
     let directory = tempfile::tempdir().unwrap();
     let name = format!("test-{tag}-{}", std::process::id());
     let spec = Spec { name, directory: Some(directory.path().join("lab")), ..spec };
