@@ -36,7 +36,7 @@ STAGES = [{"hosts": 4, "other": 1}, {"kubernetes": 2, "lint": 1}, {"small": 3}, 
 NICE = {"other": 10}
 # Without systemd, the kernel gives each SSH login as much processor time as all hosts of all labs together. Binaries
 # with many logins would therefore starve the labs next to them.
-ALONE = ("scale ", "recovery selinux::", "playbook_differential ", "transport ")
+ALONE: tuple[str, ...] = ("scale ", "recovery selinux::", "playbook_differential ", "transport ")
 # These have the most hosts or pods.
 ALONE += ("kubernetes kubespray::", "kubernetes stories::applications_", "kubernetes stories::kubespray_has_hosts_")
 # The tiers, each of which includes those before it.
