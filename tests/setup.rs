@@ -13,7 +13,7 @@ use tempfile::TempDir;
 const REAL: &str = "sh id cat date sleep timeout nohup touch rm cp chmod";
 /// What it looks for, and needs no more than to find.
 const FOUND: &str = "protoc cc debootstrap sshd ssh-keygen sudo doas dropbear busybox fish tcsh curl openssl \
-                     python3 shellcheck skopeo zsh groff tmux";
+                     python3 shellcheck skopeo zsh groff strace tmux";
 /// The client: there is an engine as soon as somebody made the file `up`.
 const CLIENT: &str = "#!/bin/sh\n[ -e \"$MACHINE/up\" ]\n";
 /// Installs what `packages` holds.
