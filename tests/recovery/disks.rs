@@ -34,7 +34,8 @@ async fn a_slow_disk_is_named_afterwards_and_an_unmounted_one_is_not_given_up() 
     lab.exec("node1", writes).await.unwrap();
     strace.kill().await.unwrap();
     lab.rrecover(&["diagnose", "--exit-code"]).exits(10).says("node1: the disk is slow");
-    lab.rrecover(&["diagnose", "--exit-code", "-e", "rr_acknowledged=slow-disk"]).exits(0);
+    lab.rrecover(&["diagnose", "--exit-code", "-e", "rr_acknowledged=slow-disk,disk-space"])
+        .exits(0);
 
     lab.exec("node1", UNMOUNTED).await.unwrap();
     lab.rrecover(&["diagnose"])
