@@ -56,9 +56,24 @@ pub(crate) async fn a_lost_manifest_is_repaired(cluster: &Rehearsal) {
 pub(crate) async fn the_bundle_has_both_runs(cluster: &Rehearsal) {
     let bundle = cluster.directory().join("bundle.tar.gz").display().to_string();
     cluster.rrecover(&["diagnose", "--bundle", &bundle]).exits(0);
-    let names =
-        tokio::process::Command::new("tar").args(["-tf", &bundle]).output().await.unwrap().stdout;
-    assert_eq!(String::from_utf8_lossy(&names).matches("/runs/").count(), 2);
+    let tar = async |option: &str, members: &str| {
+        let arguments = [option, &bundle, "--wildcards", members];
+        let output = tokio::process::Command::new("tar").args(arguments).output().await.unwrap();
+        String::from_utf8(output.stdout).unwrap()
+    };
+    assert_eq!(tar("-tf", "*/runs/*").await.lines().count(), 2);
+    // A container may not be allowed to read the kernel's log.
+    assert!(!tar("-tf", "*/node1-kernel.log").await.is_empty());
+    for part in [
+        "containerd",
+        "kubelet",
+        "etcd",
+        "kube-apiserver",
+        "kube-controller-manager",
+        "kube-scheduler",
+    ] {
+        assert!(tar("-xOf", &format!("*/node1-{part}.log")).await.lines().count() > 5, "{part}");
+    }
 }
 
 pub(crate) async fn the_lost_control_plane_returns_to_the_last_write(cluster: &mut Rehearsal) {

@@ -13,6 +13,7 @@ on_one_version!(
 on_one_version!(
     slow: of_two_members_that_differ_the_operator_chooses,
     writes_and_compactions_raise_no_alarm,
+    members_behind_firewalls_are_not_called_down,
     a_write_ahead_log_named_by_a_flag_is_found,
     slow_hosts_are_waited_for_and_what_hangs_is_unknown,
 );
@@ -94,6 +95,19 @@ async fn writes_and_compactions_raise_no_alarm(version: EtcdVersion) {
     lab.etcdctl("node1", "put /last value").await.unwrap();
     lab.etcdctl("node1", &format!("compact {}", lab.revision("node1").await)).await.unwrap();
     lab.rrecover(&["diagnose"]).says("all is well");
+}
+
+async fn members_behind_firewalls_are_not_called_down(version: EtcdVersion) {
+    let lab = Rehearsal::three("walled", version).await;
+    let close = "systemctl stop etcd; iptables -A INPUT ! -i lo -p tcp --dport 2380 -j REJECT";
+    let start = "systemctl start --no-block etcd; until ss -ltn | grep -q :2380; do sleep 1; done";
+    for script in [close, start] {
+        for host in ALL {
+            lab.exec(host, script).await.unwrap();
+        }
+    }
+    let ran = lab.rrecover(&["diagnose"]).says(":2380").says("firewall");
+    assert!(!ran.stdout.contains("etcd is down"), "{}", ran.stdout);
 }
 
 async fn a_write_ahead_log_named_by_a_flag_is_found(version: EtcdVersion) {
