@@ -63,7 +63,7 @@ async fn with_edges(
         super::edges::attempt(connection, run_as.clone(), &layout, limits)
     );
     let mut host = host?;
-    (host.facts.broken_edges, host.facts.working_edges) = edges.unwrap_or_default();
+    super::edges::read(&layout, &edges.unwrap_or_default(), &mut host.facts);
     Ok(host)
 }
 

@@ -259,7 +259,7 @@ fn cannot_reach_itself(node: &Node<'_>) -> bool {
 }
 
 /// Returns the end of the API server's log.
-fn api_log<'a>(node: &'a Node<'_>) -> impl Iterator<Item = &'a String> {
+pub(super) fn api_log<'a>(node: &'a Node<'_>) -> impl Iterator<Item = &'a String> {
     node.kube.logs.get(Pod::ApiServer.name()).into_iter().flat_map(|log| &log.tail)
 }
 

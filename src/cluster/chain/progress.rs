@@ -64,8 +64,13 @@ pub(crate) fn is_stuck(wanted: &WantedCluster, status: &ClusterStatus) -> bool {
     let down =
         chain.broken.iter().filter(|it| matches!(it.link, Link::ApiServer | Link::Controller(_)));
     let mut causes = down.filter_map(|it| chain.broken.get(it.cause?));
-    let is_final =
-        |it: &Broken| it.fault.independent || matches!(it.link, Link::Database | Link::Objects);
+    // A server with peers may have exited for lack of a quorum that has just returned.
+    let mut servers = status.hosts.values().filter_map(|host| host.server());
+    let keeps_exiting = wanted.servers.len() == 1
+        && servers.any(|it| it.service.restarts > 2 && it.service.started.is_none());
+    let is_final = |it: &Broken| {
+        it.fault.independent || keeps_exiting || matches!(it.link, Link::Database | Link::Objects)
+    };
     (!wanted.servers.is_empty() && chain.causes().any(is_final))
         || causes.any(|it| matches!(it.link, Link::Mounts | Link::Disks) || it.fault.file.is_some())
         || status

@@ -1,12 +1,13 @@
 //! Checks the links of a server that runs the whole control plane: its database, its unit, its API and its node.
 
 use super::super::decision::Remedy;
-use super::super::kube::server::ServerFacts;
+use super::super::kube::facts::EMPTY;
+use super::super::kube::server::{Datastore, ServerFacts};
 use super::super::kube::status::KubeHost;
 use super::super::kube_view::{KubeView, NodeVerdict};
 use super::super::status::{ClusterStatus, Unit};
 use super::super::warning::Warning;
-use super::finding::{Fault, State};
+use super::finding::{Fault, State, on_hosts};
 use super::{Node, api, known_errors, services};
 use crate::units::local_time;
 
@@ -38,9 +39,18 @@ pub(super) fn unit(node: &Node<'_>, server: &ServerFacts) -> Option<State> {
     let summary = match server.state {
         Unit::Absent => server.born.map(|_| format!("{unit} is down on WHO"))?,
         Unit::Inactive => format!("{unit} is down on WHO"),
-        _ => crashes.then(|| format!("{unit} crashes on WHO"))?,
+        _ if crashes => format!("{unit} crashes on WHO"),
+        _ => return hangs(node, server).filter(|_| !is_young),
     };
-    let fault = services::down(node, &summary, unit, server.state, service);
+    let mut fault = services::down(node, &summary, unit, server.state, service);
+    // The installer leaves an empty environment file, but no empty configuration.
+    let is_emptied = |path: &&String| {
+        path.ends_with("yaml") && node.kube.facts.damaged.get(*path).is_some_and(|it| it == EMPTY)
+    };
+    if crashes && !fault.independent {
+        fault = fault
+            .seen(service.reads.iter().filter(is_emptied).map(|path| format!("{path} {EMPTY}")));
+    }
     // etcd's diagnosis says whether a member may start. A server also exits for lack of quorum or of its data.
     if let Some((view, member)) = node.host.etcd.filter(|_| !fault.independent) {
         let has_peers = view.quorum.present || view.quorum.voters == 1;
@@ -49,6 +59,19 @@ pub(super) fn unit(node: &Node<'_>, server: &ServerFacts) -> Option<State> {
     }
     let verdict = if crashes { NodeVerdict::ApiServerCrash } else { NodeVerdict::ApiServerDown };
     Some(services::with_changes(node, service, fault.verdict(verdict)))
+}
+
+/// Returns the fault of a server that keeps retrying an error before its member serves. Lack of quorum may explain an
+/// unknown error, unless the member is the only one.
+fn hangs(node: &Node<'_>, server: &ServerFacts) -> Option<State> {
+    let (view, _) = node.host.etcd.filter(|(_, member)| super::etcd::is_down(member))?;
+    let summary = format!("{} does not finish starting on WHO", server.unit);
+    let fault =
+        logged(node, server, &summary, format!("{}.service is still starting", server.unit));
+    let is_its_own = fault.independent || (view.quorum.voters == 1 && !server.errors.is_empty());
+    (server.state == Unit::Activating && is_its_own).then(|| {
+        services::with_changes(node, &server.service, fault.verdict(NodeVerdict::ApiServerDown))
+    })
 }
 
 pub(super) fn api(node: &Node<'_>, server: &ServerFacts) -> Option<State> {
@@ -65,7 +88,9 @@ pub(super) fn api(node: &Node<'_>, server: &ServerFacts) -> Option<State> {
         }
         Err(error) => format!("the API server does not answer: {error}"),
     };
-    let fault = logged(server, "the API server is not ready on WHO", seen);
+    let mut fault = logged(node, server, "the API server is not ready on WHO", seen);
+    // The unit's link has quoted the same error.
+    fault.independent &= unit(node, server).is_none();
     Some(services::with_changes(node, &server.service, fault.verdict(NodeVerdict::ApiServerDown)))
 }
 
@@ -79,15 +104,23 @@ pub(super) fn node(node: &Node<'_>, server: &ServerFacts) -> Option<State> {
             (format!("the API has no node `{name}`"), NodeVerdict::NotJoined)
         }
     };
-    Some(logged(server, "WHO ARE not ready", seen).verdict(verdict).into())
+    Some(logged(node, server, "WHO ARE not ready", seen).verdict(verdict).into())
 }
 
 /// Returns the fault of a running server. It quotes a known error, or else the last one.
-fn logged(server: &ServerFacts, summary: &str, seen: String) -> Fault {
+fn logged(node: &Node<'_>, server: &ServerFacts, summary: &str, seen: String) -> Fault {
     let fault = |error: &str| known_errors::fault(summary, error, &services::log(&server.unit));
     let error = server.errors.iter().max_by_key(|error| fault(error).independent);
     let quote = error.map(|error| format!("{} logs: {error}", server.unit));
-    fault(error.map_or("", String::as_str)).seen([seen]).seen(quote)
+    let error = error.map_or("", String::as_str);
+    let mut fault = fault(error).seen([seen]).seen(quote);
+    let mut ports = node.kube.facts.listeners.iter().map(|it| it.port);
+    if let Some(port) = ports.find(|port| error.contains(&format!("dial tcp 127.0.0.1:{port}:"))) {
+        let what =
+            format!("the server cannot reach its own port {port}: check the firewall of WHO");
+        fault.remedy = on_hosts(&what, "iptables -S");
+    }
+    fault
 }
 
 /// Returns the evidence that a server has lost its data, and has started a new cluster with its old credentials.
@@ -96,8 +129,12 @@ pub(super) fn started_empty(cluster: &KubeView<'_>, kube: &KubeHost) -> Option<S
     let (born, created) = server.born.zip(server.created)?;
     (created - born > FIRST_START && kube.facts.now - created < IN_USE).then_some(())?;
     let (born, created, root) = (local_time(born), local_time(created), &server.root);
+    let datastore = match &server.datastore {
+        Datastore::Sqlite { path, .. } => path,
+        _ => "the datastore",
+    };
     let seen = format!(
-        "the credentials in {root} are from {born}, but the objects in the datastore only from {created}"
+        "the credentials in {root} are from {born}, but the objects in {datastore} only from {created}"
     );
     Warning::STARTED_EMPTY.raise(&cluster.wanted.acknowledged, &seen)
 }

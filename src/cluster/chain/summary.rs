@@ -66,8 +66,9 @@ pub(crate) fn conclude(
     let is_new = |remedy: &Remedy| {
         remedy.command.is_empty() || etcd.ways.iter().all(|way| way.command != remedy.command)
     };
-    // etcd's advice treats a symptom if it lacks the repair of the cause.
-    let repairs_first = explained && repairs && of_own.iter().all(is_new);
+    // etcd's advice treats a symptom if it lacks the repair of the cause, or if no member is at fault.
+    let members_wait = of_etcd().all(|it| it.link == Link::Quorum);
+    let repairs_first = explained && (repairs || members_wait) && of_own.iter().all(is_new);
     let steps =
         of_own.into_iter().filter(is_new).map(|remedy| remedy.to_string()).chain(summary.upkeep());
     let next: IndexSet<String> =
@@ -189,12 +190,13 @@ impl<'a> Summary<'a> {
     }
 
     /// Returns why links were not checked. Without a ready API server the nodes never are, so that is left out. So
-    /// are the manifests of a broken kubelet.
+    /// are the manifests of a broken kubelet, and the connections of a host with a cause.
     fn unchecked(&self) -> impl Iterator<Item = String> {
         let unchecked = self.chain.unchecked.iter().filter(|(host, link, _)| match link {
             Link::Manifest(_) => {
                 self.causes().all(|it| it.link != Link::Kubelet || it.host != *host)
             }
+            Link::Endpoint => self.causes().all(|it| it.host != *host),
             link => *link != Link::Node,
         });
         unchecked.map(|(host, _, why)| {

@@ -63,6 +63,15 @@ fn a_question_without_an_answer_is_no_evidence_of_health() {
 }
 
 #[test]
+fn a_connection_without_a_result_is_not_checked_unless_its_client_is_ready() {
+    let (conclusion, _) = concluded(&whole().host("c1", |kube| {
+        let clients = ["kubelet", "kube-scheduler", "kube-apiserver"];
+        kube.facts.unchecked_edges = clients.map(|it| (it.into(), "EOF".into())).into();
+    }));
+    assert_eq!(conclusion.unchecked, ["c1: the connection of kube-scheduler (EOF)"]);
+}
+
+#[test]
 fn an_api_without_the_nodes_of_the_inventory_is_an_empty_cluster() {
     let cluster =
         on_planes(|kube| kube.api.as_mut().unwrap().as_mut().unwrap().nodes = Some(Vec::new()));

@@ -295,10 +295,14 @@ fn running_or_not(view: &EtcdView<'_>, host: &HostStatus, etcd: &EtcdHost) -> Ju
             };
             because(MemberVerdict::Unknown, format!("etcd runs, but doesn't answer{hint}: {why}"))
         }
-        Unit::Inactive => because(
-            MemberVerdict::EtcdDown,
-            format!("etcd is stopped; its data is still in `{path}`"),
-        ),
+        Unit::Inactive => {
+            let server =
+                host.server().map(|it| format!(" with {}.service", it.unit)).unwrap_or_default();
+            because(
+                MemberVerdict::EtcdDown,
+                format!("etcd is stopped{server}; its data is still in `{path}`"),
+            )
+        }
         Unit::Failed => because(
             MemberVerdict::EtcdDown,
             format!("etcd exited with an error; its data is still in `{path}`"),

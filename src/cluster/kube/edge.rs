@@ -70,9 +70,15 @@ impl BrokenEdge {
             Stage::ClientCertificate => {
                 format!("give {file} on WHO a valid certificate from the CA that the server trusts")
             }
-            Stage::Permission => {
-                format!("correct the user in {file} on WHO, or restore its role binding")
-            }
+            Stage::Permission => match client.as_str() {
+                "kube-apiserver" => format!(
+                    "give the user in {file} on WHO a role in etcd, with `etcdctl user grant-role`"
+                ),
+                "kubelet" => format!(
+                    "correct the user in {file} on WHO, or give the API servers `Node` in `--authorization-mode`"
+                ),
+                _ => format!("correct the user in {file} on WHO, or restore its role binding"),
+            },
         }
     }
 }

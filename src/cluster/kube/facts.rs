@@ -76,6 +76,9 @@ pub struct NodeFacts {
     /// The kubeconfigs and manifests with whose settings such a request has succeeded.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub(crate) working_edges: Vec<String>,
+    /// Why such a request was not sent or has no clear result, by client.
+    #[serde(skip_serializing_if = "IndexMap::is_empty")]
+    pub(crate) unchecked_edges: IndexMap<String, String>,
     /// The fingerprints of the keys with which the running API server verifies service account tokens.
     #[serde(skip)]
     pub(crate) token_keys: Vec<String>,

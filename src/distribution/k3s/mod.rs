@@ -53,10 +53,12 @@ pub(super) const ERRORS: &[(&str, &str)] = &[
     ("critical configuration value mismatch", "give WHO the same network and encryption settings as the other servers"),
     ("not a member of the etcd cluster", "give WHO the address that the error lists under `Found` back, also in `node-ip`"),
     ("remove the cluster-reset flag", "remove `cluster-reset` from the server's unit and configuration on WHO"),
-    ("node password rejected",
-        "restore /etc/rancher/node/password on WHO, or delete the node's Secret `NAME.node-password.*` in kube-system"),
+    ("node password rejected", PASSWORD),
+    ("node password not set", PASSWORD),
+    ("value for \"k3s-node-password", PASSWORD),
     ("failed to find memory cgroup", "add `cgroup_memory=1 cgroup_enable=memory` to the kernel's command line on WHO, and reboot"),
 ];
+const PASSWORD: &str = "restore /etc/rancher/node/password on WHO; or remove it, and delete the node's Secret `NAME.node-password.*` in kube-system";
 const TOKEN: &str = "correct the token in the server's configuration on WHO: `server/token` in its data directory has the cluster's";
 
 /// RKE2 uses this strategy, too.
