@@ -63,7 +63,7 @@ bench: setup
 # Then runs each scenario on both etcd versions. `ONLY=WORD` runs only some of the named tests.
 reliability: setup
 	cargo build --locked
-	[ -n "$(ONLY)" ] || for shape in etcd-1 kubeadm-1 kubeadm-3; do \
+	[ -n "$(ONLY)" ] || for shape in etcd-1 kubeadm-1 kubeadm-3 edges-1 k3s-1 sqlite-1; do \
 		python3 tools/sweep $${CARGO_TARGET_DIR:-target}/debug/rrecover $$shape '' --labs 2 || exit; done
 	./tools/reliability.py $(ONLY)
 	[ -n "$(ONLY)" ] || ./tools/test.py --test=recovery --reliability

@@ -17,7 +17,9 @@ from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
+from edges import Edges
 from faults import Fault
+from k3s import K3s, K3sWithSqlite
 from labs import Kubeadm, Lab, Outcome, ThreeControlPlanes
 from lived_in import LivedIn, LivedInThree
 
@@ -25,6 +27,9 @@ SHAPES = {
     "etcd-1": Lab,
     "kubeadm-1": Kubeadm,
     "kubeadm-3": ThreeControlPlanes,
+    "edges-1": Edges,
+    "k3s-1": K3s,
+    "sqlite-1": K3sWithSqlite,
     "lived-in-1": LivedIn,
     "lived-in-3": LivedInThree,
 }

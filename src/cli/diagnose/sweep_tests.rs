@@ -2,7 +2,7 @@
 #![expect(clippy::print_stdout, reason = "`make reliability` records the results")]
 
 use super::repair_tests::Scene;
-use crate::cluster::chain::{Conclusion, conclude, judge};
+use crate::cluster::chain::{Conclusion, conclude, is_stuck, judge};
 use crate::cluster::decision::{Severity, WantedCluster};
 use crate::cluster::status::{ClusterStatus, StoredMoment};
 use crate::cluster::wanted::wanted;
@@ -15,7 +15,7 @@ use std::fmt::Write as _;
 use std::io::Read as _;
 use std::sync::LazyLock;
 
-const SHAPES: [&str; 3] = ["etcd-1", "kubeadm-1", "kubeadm-3"];
+const SHAPES: [&str; 6] = ["etcd-1", "kubeadm-1", "kubeadm-3", "edges-1", "k3s-1", "sqlite-1"];
 
 #[derive(Deserialize)]
 struct Recording {
@@ -43,9 +43,13 @@ struct Judged {
 /// Returns the desired state that the lab's inventory describes.
 fn inventory(shape: &str, addresses: &IndexMap<String, String>) -> WantedCluster {
     let (group, members) = shape.split_once('-').unwrap();
-    let group = if group == "etcd" { group } else { "kube_control_plane" };
-    let mut text = String::new();
-    for (at, (host, address)) in addresses.iter().enumerate() {
+    let (group, mut text) = match group {
+        "etcd" => (group, String::new()),
+        "k3s" | "sqlite" => ("server", "[k3s_cluster:children]\nserver\n".to_owned()),
+        _ => ("kube_control_plane", String::new()),
+    };
+    for (at, (host, address)) in addresses.iter().filter(|(host, _)| *host != "bastion").enumerate()
+    {
         let group = if at < members.parse().unwrap() { group } else { "kube_node" };
         writeln!(text, "[{group}]\n{host} ansible_host={address}").unwrap();
     }
@@ -58,7 +62,7 @@ pub(super) fn wanted_by(text: &str) -> WantedCluster {
     std::fs::write(&file, text).unwrap();
     let sources =
         Sources { inventory: vec![file.path().display().to_string()], ..Sources::default() };
-    let inventory = Inventory::load(&sources).unwrap();
+    let inventory = crate::distribution::inventory::understood(Inventory::load(&sources).unwrap());
     let lookup = |host: &str, name: &str| {
         Ok(inventory.variables(host).get(name).map(|variable| variable.value.clone()))
     };
@@ -139,8 +143,11 @@ fn the_sweep_calls_no_working_cluster_critical() {
 fn the_sweep_names_what_is_at_fault() {
     let is_named = |it: &Judged| {
         let causes = it.conclusion.causes.iter();
-        let mut said =
-            causes.flat_map(|it| it.evidence.iter().chain(&it.changes).chain([&it.summary]));
+        let said = causes.flat_map(|it| {
+            it.evidence.iter().chain(&it.changes).chain([&it.summary, &it.remedy.what])
+        });
+        // etcd's files are named below their data directory.
+        let mut said = said.map(|text| text.replace("`: `", "/"));
         // A unit without its file has no path.
         let culprit = &it.recording.culprit;
         let unit = culprit.rsplit('/').next().filter(|name| name.contains(".service"));
@@ -149,6 +156,12 @@ fn the_sweep_names_what_is_at_fault() {
     let (broken, missed) = count(|it| !it.recording.intact, is_named);
     println!("result: {} of {broken} faults", broken - missed);
     assert!(missed * 20 <= broken, "{missed} of {broken} are more than 5 %");
+    for shape in SHAPES {
+        let broken = || ALL.iter().filter(|it| it.shape == shape && !it.recording.intact);
+        let (named, all) = (broken().filter(|it| is_named(it)).count(), broken().count());
+        println!("{shape}: {named} of {all}");
+        assert!(named * 10 >= all * 9, "{shape}");
+    }
 }
 
 #[test]
@@ -156,6 +169,31 @@ fn the_sweep_does_not_blame_etcd_for_a_blocked_api_server() {
     let is_right =
         |it: &Judged| it.screen.contains("firewall") && !it.screen.contains("--etcd-servers");
     assert_eq!(count(|it| it.recording.fault == "port 6443 blocked", is_right).1, 0);
+}
+
+#[test]
+fn a_server_that_hangs_in_its_start_is_the_cause_and_not_its_member() {
+    let hangs =
+        |it: &Judged| it.shape == "k3s-1" && it.recording.fault.ends_with("password emptied");
+    let is_right = |it: &Judged| {
+        it.conclusion.causes.len() == 1 && it.conclusion.next[0].contains("node/password")
+    };
+    assert_eq!(count(hangs, is_right).1, 0);
+}
+
+#[test]
+fn no_run_waits_for_a_single_server_that_keeps_exiting_with_an_unknown_error() {
+    let exits = |it: &Judged| it.shape == "k3s-1" && it.recording.fault.ends_with("yaml deleted");
+    let ends =
+        |it: &Judged| is_stuck(&inventory(it.shape, &it.recording.addresses), &it.recording.status);
+    assert_eq!(count(exits, ends).1, 0);
+}
+
+#[test]
+fn each_broken_connection_is_the_first_cause_and_names_its_stage() {
+    let is_named =
+        |it: &Judged| it.conclusion.causes[0].evidence[0].contains(&it.recording.culprit);
+    assert_eq!(count(|it| it.shape == "edges-1", is_named).1, 0);
 }
 
 #[test]
