@@ -8,7 +8,9 @@ data=$(setting ETCD_DATA_DIR)
 printf 'kilobytes %s\n' "$(du -sk "${data:-$configured_data}" 2>/dev/null | cut -f 1)"
 if [ -n "$pod" ]; then
 	last=$(pod_log)
-	[ -z "$last" ] || tail -n 50 "$last" | sed 's/^[^ ]* std[a-z]* [A-Z] //'
+	# A container that was just restarted has not failed yet, but the one before it has.
+	[ -z "$last" ] || { find "${last%/*}" -name '*.log' ! -path "$last" -mmin -2 -exec tail -n 50 {} \; ; tail -n 50 "$last"; } |
+		sed 's/^[^ ]* std[a-z]* [A-Z] //'
 elif command -v journalctl >/dev/null 2>&1; then
 	timeout 5 journalctl -u "$unit" -n 50 --since '2 minutes ago' --no-pager -o cat 2>/dev/null
 fi | sed 's/^/log /'
