@@ -23,7 +23,9 @@ while k3s kubectl create configmap try --dry-run=server; do sleep 1; done"#;
 async fn server(tag: &str, setup: &str) -> Rehearsal {
     let lab = Rehearsal::with(tag, Spec { etcd: 1, layout: Layout::K3s, ..Spec::new("") }).await;
     let ready = "until k3s kubectl get nodes | grep -w Ready; do sleep 1; done";
-    on(&lab, &format!("{setup}\n{KUBECTL} create configmap kept && {ready}")).await;
+    // etcd answers before the first start has finished, which must not be interrupted.
+    on(&lab, &format!("systemctl start k3s; {setup}\n{KUBECTL} create configmap kept && {ready}"))
+        .await;
     is_discovered(&lab).says("Kubernetes is healthy");
     lab
 }
