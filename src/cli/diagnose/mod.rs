@@ -17,7 +17,7 @@ use super::typed;
 use crate::backup::settings::WARNINGS;
 use crate::backup::{Settings, Survey, is_wrong_key};
 use crate::cluster::assess::assess;
-use crate::cluster::chain::{Conclusion, conclude, judge};
+use crate::cluster::chain::{Conclusion, SERVER_START, conclude, is_starting, judge};
 use crate::cluster::decision::{Diagnosis, Remedy, WantedCluster};
 use crate::cluster::kube::server::Datastore;
 use crate::cluster::kube_view::KubeDiagnosis;
@@ -123,7 +123,7 @@ async fn diagnose(
     session.use_backups(keys.settings(&session.sources));
     let mut wanted = session.wanted("recover-control-plane", None)?;
     let pool = session.pool()?;
-    let of_main = session.observe_promptly(&pool, &wanted);
+    let of_main = Box::pin(once_started(&session, &pool, &wanted, screen));
     let (probed, survey) =
         tokio::join!(try_join(of_main, of_events(&session, &pool)), session.survey());
     let ((mut status, events), survey) = (probed?, survey.cloned());
@@ -173,6 +173,23 @@ async fn diagnose(
         not_checked,
     };
     Ok((session, pool, diagnosed))
+}
+
+/// Probes the cluster, and waits for a server that is still starting: its missing node is no fault yet.
+async fn once_started(
+    session: &Session,
+    pool: &Pool,
+    wanted: &WantedCluster,
+    screen: &Screen,
+) -> Result<ClusterStatus, Failure> {
+    let status = session.observe_promptly(pool, wanted).await?;
+    if !is_starting(wanted, &status) {
+        return Ok(status);
+    }
+    screen.talk_to_people(&format!(
+        "a server has just started: waiting up to {SERVER_START} s for it"
+    ));
+    session.observe_until(pool, wanted, SERVER_START, |status| !is_starting(wanted, status)).await
 }
 
 /// The warnings about backups that the settings have not turned off.

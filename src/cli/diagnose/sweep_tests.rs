@@ -2,7 +2,7 @@
 #![expect(clippy::print_stdout, reason = "`make reliability` records the results")]
 
 use super::repair_tests::Scene;
-use crate::cluster::chain::{Conclusion, conclude, is_stuck, judge};
+use crate::cluster::chain::{Conclusion, conclude, is_starting, is_stuck, judge};
 use crate::cluster::decision::{Severity, WantedCluster};
 use crate::cluster::status::{ClusterStatus, StoredMoment};
 use crate::cluster::wanted::wanted;
@@ -187,6 +187,21 @@ fn no_run_waits_for_a_single_server_that_keeps_exiting_with_an_unknown_error() {
     let ends =
         |it: &Judged| is_stuck(&inventory(it.shape, &it.recording.addresses), &it.recording.status);
     assert_eq!(count(exits, ends).1, 0);
+}
+
+#[test]
+fn a_server_without_its_node_is_waited_for_only_in_its_first_minute() {
+    let healthy =
+        ALL.iter().find(|it| it.shape == "sqlite-1" && it.recording.fault == "nothing").unwrap();
+    let wanted = inventory(healthy.shape, &healthy.recording.addresses);
+    assert!(!is_starting(&wanted, &healthy.recording.status));
+    for later in [0, 60] {
+        let mut status = healthy.recording.status.clone();
+        let kube = status.hosts[0].kube.as_mut().unwrap().as_mut().unwrap();
+        kube.api.as_mut().unwrap().as_mut().unwrap().nodes = Some(Vec::new());
+        kube.facts.now += later;
+        assert_eq!(is_starting(&wanted, &status), later == 0);
+    }
 }
 
 #[test]

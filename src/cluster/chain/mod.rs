@@ -34,7 +34,7 @@ pub(super) use self::etcd::{log_command, obstacles};
 pub(crate) use self::evidence::{Gap, gaps, records};
 pub(crate) use self::finding::Link;
 pub(super) use self::mounts::unmounted;
-pub(crate) use self::progress::{is_settling, is_stuck};
+pub(crate) use self::progress::{SERVER_START, is_settling, is_starting, is_stuck};
 pub(super) use self::progress::{repairs, unrepaired};
 pub(super) use self::repair::confirming;
 pub(super) use self::summary::does_not_work;

@@ -2,11 +2,15 @@
 
 use super::super::decision::{Fix, HostRepair, WantedCluster};
 use super::super::etcd_view::EtcdView;
+use super::super::kube::status::KubeHost;
 use super::super::kube_view::{KubeView, NodeVerdict};
 use super::super::status::{ClusterStatus, Unit};
 use super::finding::Link;
 use super::templates::summaries;
 use super::{Broken, Chain};
+
+/// How many seconds a server may take from its start until its node and controllers work.
+pub(crate) const SERVER_START: u32 = 60;
 
 /// Returns the repairs of all causes, in the order of the chain, without those that the run has tried.
 pub(in crate::cluster) fn repairs(view: &EtcdView<'_>) -> Vec<HostRepair> {
@@ -56,6 +60,26 @@ pub(crate) fn is_settling(wanted: &WantedCluster, status: &ClusterStatus) -> boo
     // A host that was reset starts nothing until it joins.
     let was_reset = wanted.repaired.last().is_some_and(|it| matches!(it.fix, Fix::Reset { .. }));
     !was_reset && chain.causes().any(may_heal) && !chain.causes().any(is_due)
+}
+
+/// Whether a server has just started and already answers, and all causes may end with that start.
+pub(crate) fn is_starting(wanted: &WantedCluster, status: &ClusterStatus) -> bool {
+    let is_young = |kube: &KubeHost| {
+        let service =
+            kube.facts.server.as_ref().map(|it| &it.service).filter(|it| it.restarts == 0);
+        matches!(kube.api, Some(Ok(_)))
+            && service
+                .and_then(|it| it.started)
+                .is_some_and(|at| kube.facts.now - at < SERVER_START.into())
+    };
+    if !status.hosts.values().filter_map(|host| host.kube()).any(is_young) {
+        return false;
+    }
+    let chain = Chain::of(&KubeView::new(wanted, status), &EtcdView::new(wanted, status));
+    let may_end = |it: &Broken| {
+        !it.fault.independent && matches!(it.link, Link::ApiServer | Link::Leases | Link::Node)
+    };
+    !chain.broken.is_empty() && chain.causes().all(may_end)
 }
 
 /// Whether the control plane fails for a cause that no waiting ends: a damaged file, a disk, or an empty etcd.
