@@ -23,6 +23,7 @@ spec:
     metadata: {labels: {app: agent}}
     spec:
       hostNetwork: true
+      tolerations: [{key: node-role.kubernetes.io/control-plane}]
       nodeSelector: {kubernetes.io/hostname: $worker}
       terminationGracePeriodSeconds: 1
       containers:
@@ -121,7 +122,8 @@ impl<'a> Moving<'a> {
             }
             assert!(nodes.contains(&new), "{nodes}");
             assert!(
-                host == cluster.worker() || members.contains(&format!("https://{new}:2380")),
+                cluster.groups().kube_node.iter().any(|it| it == host)
+                    || members.contains(&format!("https://{new}:2380")),
                 "{members}"
             );
         }
@@ -141,9 +143,12 @@ impl<'a> Moving<'a> {
         let word = "get secret kept -o jsonpath='{.data.word}'";
         assert_eq!(cluster.kubectl(middle, word).await.unwrap(), "c3dvcmRmaXNo");
         let (_, api) = addresses(cluster, middle);
+        let anywhere =
+            r#"{"spec":{"tolerations":[{"key":"node-role.kubernetes.io/control-plane"}]}}"#;
+        let overrides = if cluster.groups().kube_node.is_empty() { anywhere } else { "{}" };
         let run = format!(
             "run caller --image=docker.io/library/busybox:1.35.0 --image-pull-policy=IfNotPresent --restart=Never \
-             --command -- /bin/busybox sh -c 'busybox nc -w 5 {api} 6443 </dev/null && busybox echo reached'"
+             --overrides='{overrides}' --command -- /bin/busybox sh -c 'busybox nc -w 5 {api} 6443 </dev/null && busybox echo reached'"
         );
         cluster.kubectl("node1", &run).await.unwrap();
         let wait = "wait pod/caller --for=jsonpath='{.status.phase}'=Succeeded --timeout=120s";

@@ -58,9 +58,10 @@ impl Rehearsal {
         groups.kube_control_plane.iter().chain(&groups.kube_node).map(String::as_str).collect()
     }
 
-    /// The inventory's first worker.
+    /// The inventory's first worker, or else its last control plane.
     pub(crate) fn worker(&self) -> String {
-        self.groups().kube_node[0].clone()
+        let groups = self.groups();
+        groups.kube_node.first().or(groups.kube_control_plane.last()).unwrap().clone()
     }
 
     /// Deletes what earlier steps have left in the namespace `default`.
