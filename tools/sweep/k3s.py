@@ -14,7 +14,8 @@ STOP = f"""systemctl stop --no-block k3s {LISTENER}; pkill -9 'k3s|containerd'; 
 iptables -F INPUT; umount -l {SERVER}/db"""
 # The server issues all other certificates again, and treats its CAs alike.
 FILES = f"""ls /etc/rancher/k3s/config.yaml /etc/rancher/node/password /etc/systemd/system/k3s.service
-ls {SERVER}/token {SERVER}/tls/server-ca.key {SERVER}/cred/passwd {SERVER}/db/state.db {SERVER}/db/etcd/member/snap/db"""
+ls {SERVER}/token {SERVER}/tls/server-ca.key {SERVER}/cred/passwd
+ls {SERVER}/db/state.db {SERVER}/db/etcd/member/snap/db"""
 # Seconds for which the server has to run, and within which a lease is renewed.
 STABLE = 12
 
