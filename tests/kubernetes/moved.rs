@@ -143,9 +143,8 @@ impl<'a> Moving<'a> {
         let word = "get secret kept -o jsonpath='{.data.word}'";
         assert_eq!(cluster.kubectl(middle, word).await.unwrap(), "c3dvcmRmaXNo");
         let (_, api) = addresses(cluster, middle);
-        let anywhere =
-            r#"{"spec":{"tolerations":[{"key":"node-role.kubernetes.io/control-plane"}]}}"#;
-        let overrides = if cluster.groups().kube_node.is_empty() { anywhere } else { "{}" };
+        let pinned = r#"{"spec":{"nodeName":"node1"}}"#;
+        let overrides = if cluster.groups().kube_node.is_empty() { pinned } else { "{}" };
         let run = format!(
             "run caller --image=docker.io/library/busybox:1.35.0 --image-pull-policy=IfNotPresent --restart=Never \
              --overrides='{overrides}' --command -- /bin/busybox sh -c 'busybox nc -w 5 {api} 6443 </dev/null && busybox echo reached'"

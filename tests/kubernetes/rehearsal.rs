@@ -58,10 +58,10 @@ impl Rehearsal {
         groups.kube_control_plane.iter().chain(&groups.kube_node).map(String::as_str).collect()
     }
 
-    /// The inventory's first worker, or else its last control plane.
+    /// The inventory's first worker, or else its first control plane: hosts that joined later lack the tests' image.
     pub(crate) fn worker(&self) -> String {
         let groups = self.groups();
-        groups.kube_node.first().or(groups.kube_control_plane.last()).unwrap().clone()
+        groups.kube_node.first().or(groups.kube_control_plane.first()).unwrap().clone()
     }
 
     /// Deletes what earlier steps have left in the namespace `default`.
