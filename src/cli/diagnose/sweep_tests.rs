@@ -142,16 +142,20 @@ fn the_sweep_calls_no_working_cluster_critical() {
 #[test]
 fn the_sweep_names_what_is_at_fault() {
     let is_named = |it: &Judged| {
-        let causes = it.conclusion.causes.iter();
-        let said = causes.flat_map(|it| {
-            it.evidence.iter().chain(&it.changes).chain([&it.summary, &it.remedy.what])
-        });
-        // etcd's files are named below their data directory.
-        let mut said = said.map(|text| text.replace("`: `", "/"));
+        let causes = || it.conclusion.causes.iter();
+        let said =
+            causes().flat_map(|it| it.evidence.iter().chain(&it.changes).chain([&it.summary]));
+        let mut said: Vec<String> = said.cloned().collect();
+        // On k3s, the path of the node's password is in the remedy, and etcd's files are named below their directory.
+        if ["k3s-1", "sqlite-1"].contains(&it.shape) {
+            said.extend(causes().flat_map(|it| {
+                [it.remedy.what.clone(), it.evidence.concat().replace("`: `", "/")]
+            }));
+        }
         // A unit without its file has no path.
         let culprit = &it.recording.culprit;
         let unit = culprit.rsplit('/').next().filter(|name| name.contains(".service"));
-        said.any(|text| text.contains(unit.unwrap_or(culprit)))
+        said.iter().any(|text| text.contains(unit.unwrap_or(culprit)))
     };
     let (broken, missed) = count(|it| !it.recording.intact, is_named);
     println!("result: {} of {broken} faults", broken - missed);
