@@ -40,7 +40,8 @@ impl ApiServer {
 
     /// Runs kubectl, and returns its output as JSON, or else its error. `arguments` is shell text.
     async fn call(&self, arguments: &str, body: Option<Value>) -> Result<Value, String> {
-        let script = format!("NO_PROXY='*' {} --request-timeout 20s {arguments}", self.kubectl);
+        let script =
+            format!("GOGC=400 NO_PROXY='*' {} --request-timeout 20s {arguments}", self.kubectl);
         let input = body.map_or(Input::Empty, |body| Input::Bytes(body.to_string().into()));
         let command =
             Command::new(script).run_as(self.run_as.clone()).stdin(input).deadline(DEADLINE);

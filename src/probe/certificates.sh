@@ -3,18 +3,29 @@
 # etcd_certs and kubelet (Kubernetes' configuration, its certificates, etcd's certificates, the kubelet's files).
 : inputs "${config-} ${etcd_certs-} ${kubelet-} ${kubelet_cert_dir-} ${kubelet_kubeconfig-} ${more_certificates-}"
 
+# certificate PATH...: prints the first certificate of each file, with a single process.
 certificate() {
-	[ -f "$1" ] || return
-	printf '|file %s\n' "$1"
-	# Reports whether the key is here too: a host with a CA's key can sign certificates.
-	case $1 in
-	*.crt) key=${1%.crt}.key ;;
-	*) key=${1%.pem}-key.pem ;;
-	esac
-	[ ! -f "$key" ] || echo '|key'
-	sed -n '/-----BEGIN CERTIFICATE-----/,/-----END CERTIFICATE-----/{s/^/|/p; /-----END/q;}' "$1"
-	# A file may end in the middle of a line.
-	echo
+	for found; do
+		shift
+		# Reports whether the key is here too: a host with a CA's key can sign certificates.
+		case $found in
+		*.crt) key=${found%.crt}.key ;;
+		*) key=${found%.pem}-key.pem ;;
+		esac
+		[ -f "$key" ] || key=
+		[ ! -f "$found" ] || set -- "$@" "$found" "$key"
+	done
+	[ $# -eq 0 ] || awk 'BEGIN {
+		for (at = 1; at < ARGC; at += 2) {
+			print "|file " ARGV[at] (ARGV[at + 1] == "" ? "" : "\n|key")
+			for (inside = 0; (getline <ARGV[at]) > 0;) {
+				if (!(inside += /-----BEGIN CERTIFICATE-----/)) continue
+				print "|" $0
+				if (/-----END/) break
+			}
+			close(ARGV[at])
+		}
+	}' "$@"
 }
 
 certificates() {
@@ -26,9 +37,10 @@ certificates() {
 	# shellcheck disable=SC2086 # a distribution's patterns
 	set -- "$@" ${more_certificates-}
 	for one; do
-		case $one in *-key.pem) continue ;; esac
-		certificate "$one"
+		shift
+		case $one in *-key.pem) ;; *) set -- "$@" "$one" ;; esac
 	done
+	certificate "$@"
 	for one in "$config"/master/*.kubeconfig "$certs"/*.kubeconfig; do
 		[ -f "$one" ] || continue
 		set -- "$@" "$one"

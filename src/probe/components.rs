@@ -1,9 +1,20 @@
-//! Parses the output of `components.sh` to find outages of the cluster components that applications depend on.
+//! Finds outages of the cluster components that applications depend on, in the objects that a probe has listed.
 
+use super::objects::{COMPONENTS, DAEMON_SETS, DEPLOYMENTS, each, list, readiness, text};
+use super::sections::Sections;
 use crate::cluster::kube::status::{Components, NodeView, Outage};
 use jiff::Timestamp;
+use serde_json::Value;
 
-pub(super) const COMPONENTS: &str = include_str!("components.sh");
+/// A DaemonSet of the system, or the cluster's DNS, that lacks ready pods.
+struct Short {
+    kind: &'static str,
+    name: String,
+    /// The numbers of wanted and of ready pods.
+    counts: (usize, usize),
+    /// The API path of its pods; `None` if it selects them only by expressions.
+    pods: Option<String>,
+}
 
 /// One pod of a DaemonSet or Deployment. Pods are listed only for workloads that have too few ready pods.
 struct Pod<'a> {
@@ -13,61 +24,148 @@ struct Pod<'a> {
     since: Option<i64>,
 }
 
-/// Parses the probe's `components` section; `None` if the section is empty or incomplete.
-pub(super) fn read(lines: &[&str], nodes: Option<&[NodeView]>) -> Option<Components> {
+/// Returns the API paths of the pods that [`read`] needs besides the lists of the first request.
+pub(super) fn pod_lists(sections: &Sections<'_>) -> Vec<String> {
+    let [sets, deployments] =
+        [DAEMON_SETS, DEPLOYMENTS].map(|path| list(sections, path).unwrap_or_default());
+    workloads(&sets, &deployments).filter_map(|it| short(it)?.pods).collect()
+}
+
+/// Judges the components; `None` if the probe has not asked for them.
+pub(super) fn read(sections: &Sections<'_>, nodes: Option<&[NodeView]>) -> Option<Components> {
     let unchecked =
         |reason: &str| Components { unchecked: Some(reason.to_owned()), ..Components::default() };
-    if let Some(reason) = lines.iter().find_map(|line| line.strip_prefix("unchecked\t")) {
-        return Some(unchecked(reason));
+    if let Some(reason) = sections.get("unlisted") {
+        return Some(unchecked(&reason.concat()));
     }
-    lines.contains(&"listed").then_some(())?;
-    let Some(nodes) = nodes else { return Some(unchecked("the nodes were not listed")) };
-    let rows: Vec<Vec<&str>> = lines.iter().map(|line| line.split('\t').collect()).collect();
-    let mut found = Components { bare: !lines.contains(&"installed"), ..Components::default() };
-    for (at, row) in rows.iter().enumerate() {
-        match row[..] {
-            ["short", kind, namespace, name, wanted, ready] => {
-                let pods = rows[at + 1..].iter().take_while(|row| row[0] == "pod");
-                let pods: Vec<Pod<'_>> = pods.map(|row| pod(row)).collect();
-                let counts = (wanted.parse().unwrap_or(0), ready.parse().unwrap_or(0));
-                found.outages.extend(workload(
-                    kind,
-                    &format!("{namespace}/{name}"),
-                    counts,
-                    &pods,
-                    nodes,
-                ));
-            }
-            ["apiservice", name, since, message, ..] => found.outages.push(Outage {
-                name: format!("APIService {name}"),
-                reason: format!("is not available: {message}"),
-                since: seconds(since),
-            }),
-            ["lease", name, renewed, duration, now] => {
-                let held_until = seconds(renewed).zip(duration.parse::<i64>().ok());
-                // Allows twice the lease duration, because host clocks differ.
-                let held_until = held_until.map(|(renewed, duration)| renewed + 2 * duration);
-                if held_until.is_none_or(|until| until < now.parse().unwrap_or(0)) {
-                    let reason = "does not renew its lease".to_owned();
-                    found.outages.push(Outage { name: name.to_owned(), reason, since: None });
-                }
-            }
-            ["server", object, server, ..] => {
-                found.api_clients.push((object.to_owned(), server.to_owned()));
-            }
-            _ => {}
-        }
+    sections.get(&format!("objects {DAEMON_SETS}"))?;
+    let (
+        [Some(sets), Some(services), Some(deployments), Some(leases), Some(kubeadm), Some(proxy)],
+        Some(nodes),
+    ) = (COMPONENTS.map(|path| list(sections, path)), nodes)
+    else {
+        return Some(unchecked("an answer of the API server is not a list of objects"));
+    };
+    let mut outages = Vec::new();
+    for Short { kind, name, counts, pods } in workloads(&sets, &deployments).filter_map(short) {
+        let pods = pods.and_then(|path| list(sections, &path)).unwrap_or_default();
+        outages.extend(workload(
+            kind,
+            &name,
+            counts,
+            &pods.iter().map(pod).collect::<Vec<_>>(),
+            nodes,
+        ));
     }
-    Some(found)
+    let now = sections.lines("asked_at").concat().parse().unwrap_or(0);
+    outages.extend(services.iter().filter_map(unavailable));
+    outages.extend(leases.iter().filter_map(|lease| expired(lease, now)));
+    let api_clients = workloads(&sets, &deployments)
+        .flat_map(servers_of)
+        .chain(proxy.iter().flat_map(servers_of_proxy))
+        .collect();
+    Some(Components {
+        bare: deployments.is_empty() && kubeadm.is_empty(),
+        outages,
+        api_clients,
+        unchecked: None,
+    })
+}
+
+/// Pairs each workload with its kind, which the items of a list lack.
+fn workloads<'a>(
+    sets: &'a [Value],
+    deployments: &'a [Value],
+) -> impl Iterator<Item = (&'static str, &'a Value)> {
+    sets.iter().map(|it| ("DaemonSet", it)).chain(deployments.iter().map(|it| ("Deployment", it)))
+}
+
+fn full_name(object: &Value) -> String {
+    format!("{}/{}", text(object, "/metadata/namespace"), text(object, "/metadata/name"))
+}
+
+fn short((kind, object): (&'static str, &Value)) -> Option<Short> {
+    let count = |pointer| {
+        object.pointer(pointer).and_then(|it| usize::try_from(it.as_u64()?).ok()).unwrap_or(0)
+    };
+    let namespace = text(object, "/metadata/namespace");
+    let (matters, counts) = if kind == "DaemonSet" {
+        let on_host = object["spec"]["template"]["spec"]["hostNetwork"] == true;
+        (
+            on_host || namespace == "kube-system",
+            (count("/status/desiredNumberScheduled"), count("/status/numberReady")),
+        )
+    } else {
+        (
+            text(object, "/metadata/labels/k8s-app") == "kube-dns",
+            (count("/spec/replicas").max(1), count("/status/readyReplicas")),
+        )
+    };
+    let pods = object["spec"]["selector"]["matchLabels"].as_object().map(|labels| {
+        let labels: Vec<_> =
+            labels.iter().map(|(key, value)| format!("{key}={}", text(value, ""))).collect();
+        format!(
+            "/api/v1/namespaces/{namespace}/pods?pretty=true&labelSelector={}",
+            labels.join(",")
+        )
+    });
+    (matters && counts.1 < counts.0).then(|| Short { kind, name: full_name(object), counts, pods })
+}
+
+fn unavailable(service: &Value) -> Option<Outage> {
+    let condition = each(service, "/status/conditions").find(|it| it["status"] != "True")?;
+    Some(Outage {
+        name: format!("APIService {}", text(service, "/metadata/name")),
+        reason: format!("is not available: {}", text(condition, "/message").replace('\n', " ")),
+        since: seconds(text(condition, "/lastTransitionTime")),
+    })
+}
+
+/// Returns the outage of a scheduler or controller manager whose lease has expired. `now` is in seconds since 1970.
+fn expired(lease: &Value, now: i64) -> Option<Outage> {
+    let name = text(lease, "/metadata/name");
+    ["kube-scheduler", "kube-controller-manager"].contains(&name).then_some(())?;
+    let held =
+        seconds(text(lease, "/spec/renewTime")).zip(lease["spec"]["leaseDurationSeconds"].as_i64());
+    // Allows twice the lease duration, because host clocks differ.
+    held.is_none_or(|(renewed, duration)| renewed + 2 * duration < now).then(|| Outage {
+        name: name.to_owned(),
+        reason: "does not renew its lease".to_owned(),
+        since: None,
+    })
+}
+
+/// Returns the API servers that a workload's containers name, each with the workload.
+fn servers_of((kind, object): (&str, &Value)) -> Vec<(String, String)> {
+    let variables = each(object, "/spec/template/spec/containers").flat_map(|it| each(it, "/env"));
+    let servers = variables
+        .filter(|it| it["name"] == "KUBERNETES_SERVICE_HOST")
+        .filter_map(|it| it["value"].as_str());
+    servers.map(|server| (format!("{kind} {}", full_name(object)), server.to_owned())).collect()
+}
+
+/// The same for kube-proxy's ConfigMap.
+fn servers_of_proxy(map: &Value) -> Vec<(String, String)> {
+    let lines =
+        map["data"].as_object().into_iter().flatten().flat_map(|(_, file)| text(file, "").lines());
+    let servers = lines.filter_map(|line| line.split_once(" server: "));
+    servers
+        .map(|(_, url)| (format!("ConfigMap {}", full_name(map)), url.trim().to_owned()))
+        .collect()
 }
 
 fn seconds(time: &str) -> Option<i64> {
     time.parse().ok().map(Timestamp::as_second)
 }
 
-fn pod<'a>(row: &[&'a str]) -> Pod<'a> {
-    let field = |at: usize| row.get(at).copied().unwrap_or_default();
-    Pod { node: field(1), ready: field(2) == "True", since: seconds(field(3)) }
+fn pod(object: &Value) -> Pod<'_> {
+    const PINNED: &str = "/spec/affinity/nodeAffinity/requiredDuringSchedulingIgnoredDuringExecution/nodeSelectorTerms/0/matchFields/0/values/0";
+    // Until a DaemonSet's pod is scheduled, only its affinity names its node, and it has no condition `Ready`.
+    let (node, since) = match (text(object, "/spec/nodeName"), text(object, PINNED)) {
+        ("", node) if !node.is_empty() => (node, text(object, "/metadata/creationTimestamp")),
+        (node, _) => (node, text(readiness(object), "/lastTransitionTime")),
+    };
+    Pod { node, ready: readiness(object)["status"] == "True", since: seconds(since) }
 }
 
 /// Returns a workload's outages. Ignores pods on NotReady nodes, because the node is reported instead. A Deployment
@@ -103,64 +201,4 @@ fn workload(
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-
-    fn outages(text: &str) -> Vec<String> {
-        let node = |name: &str, ready: &str| NodeView {
-            name: name.into(),
-            ready: ready.into(),
-            ..NodeView::default()
-        };
-        let text = text.replace(' ', "\t") + "\nlisted";
-        let lines: Vec<&str> = text.lines().collect();
-        let found = read(&lines, Some(&[node("up", "True"), node("down", "Unknown")])).unwrap();
-        found.outages.into_iter().map(|outage| outage.name).collect()
-    }
-
-    #[test]
-    fn an_outage_is_dated_only_by_pods_that_have_all_stopped() {
-        let nodes = [NodeView { name: "up".into(), ready: "True".into(), ..NodeView::default() }];
-        let old = |ready| Pod { node: "up", ready, since: Some(5) };
-        let since = |pods: &[Pod<'_>]| workload("Deployment", "dns", (2, 0), pods, &nodes)[0].since;
-        assert_eq!(since(&[old(false)]), Some(5));
-        assert_eq!(since(&[old(true)]), None);
-        assert_eq!(since(&[old(false), Pod { node: "", ready: false, since: None }]), None);
-    }
-
-    #[test]
-    fn a_listing_that_fails_or_times_out_has_a_reason() {
-        for (stand_in_for_kubectl, reason) in [
-            (":", "the nodes were not listed"),
-            ("return 124", "no answer in time"),
-            ("case $2 in deployments*) echo Forbidden; return 1 ;; esac", "Forbidden"),
-        ] {
-            let script = format!("{COMPONENTS}\nask() {{ {stand_in_for_kubectl}; }}\ncomponents");
-            let output = std::process::Command::new("sh").args(["-c", &script]).output().unwrap();
-            let text = String::from_utf8(output.stdout).unwrap();
-            let found = read(&text.lines().collect::<Vec<_>>(), None).unwrap();
-            assert_eq!(found.unchecked.as_deref(), Some(reason));
-        }
-    }
-
-    #[test]
-    fn only_what_applications_miss_is_an_outage() {
-        for (text, expected) in [
-            ("short DaemonSet s proxy 2 1\npod up True\npod down False", &[][..]),
-            (
-                "short DaemonSet s proxy 2 1\npod up False\npod down True",
-                &["DaemonSet s/proxy on up"],
-            ),
-            ("short DaemonSet s proxy 2 0\npod up False\npod down False", &["DaemonSet s/proxy"]),
-            ("short DaemonSet s proxy 2 1\npod up True", &["DaemonSet s/proxy"]),
-            ("short Deployment s dns 2 1\npod up True\npod ", &[]),
-            ("short Deployment s dns 1 0\npod down False", &["Deployment s/dns"]),
-            ("lease kube-scheduler 1970-01-01T00:01:00.000000Z 15 89", &[]),
-            ("lease kube-scheduler 1970-01-01T00:01:00.000000Z 15 91", &["kube-scheduler"]),
-            ("apiservice v1.metrics x MissingEndpoints", &["APIService v1.metrics"]),
-        ] {
-            assert_eq!(outages(text), expected, "{text}");
-        }
-        assert_eq!(read(&["error: timed out"], None), None);
-    }
-}
+mod tests;

@@ -3,20 +3,25 @@
 # Prints a section `edge CLIENT FILE` for each: the URL, the outcome (`ok`, `failed`, `proxy` or `absent`), and the last error.
 : inputs "${patience-}"
 
-# Every component may list services.
-services='/api/v1/namespaces/default/services?limit=1'
+# Every component may list services. This list is empty and comes from the cache, so it does not wait for etcd.
+services='/api/v1/namespaces/default/services?resourceVersion=0&labelSelector=rrecover-probe'
 
 # fetch URL OPTION...
 fetch() {
 	curl -q -fsS -o /dev/null --connect-timeout "$patience" -m $((patience * 2)) -w ' connected after %{time_connect}' "$@" 2>&1
 }
 
-# pem KEY: prints what the kubeconfig embeds or names under this key.
+# pem KEY: prints what the kubeconfig embeds or names under this key. Call it in a subshell.
 pem() {
-	value=${text#*" $1-data: "}
-	[ "$value" = "$text" ] || { printf '%s' "${value%%[[:space:]]*}" | base64 -d; return; }
-	value=${text#*" $1: "}
-	[ "$value" = "$text" ] || (cd "${file%/*}" && cat -- "${value%%[[:space:]]*}")
+	set -f
+	for word in $text; do
+		case ${key-} in
+		"$1-data:") echo "$word" | base64 -d; return ;;
+		"$1:") named=$word ;;
+		esac
+		key=$word
+	done
+	[ -z "${named-}" ] || { cd "${file%/*}" && cat -- "$named"; }
 } 2>/dev/null
 
 # curl starts faster than kubectl, and workers may have only that. It can stand in for a plain kubeconfig.
@@ -33,7 +38,10 @@ with_kubectl() {
 	command timeout $((patience + 1)) kubectl --request-timeout "${patience}s" get --raw "$@" 2>&1 </dev/null
 }
 
-report() { printf '\n== edge %s %s\n|%s\n|%s\n|%s\n' "$client" "$file" "$url" "$1" "$(printf '%s' "${2-}" | tail -n 9 | tr '\n' ' ' | cut -c 1-900)"; }
+report() {
+	[ -z "${2-}" ] || set -- "$1" "$(printf '%s' "$2" | tail -n 9 | tr '\n' ' ' | cut -c 1-900)"
+	printf '\n== edge %s %s\n|%s\n|%s\n|%s\n' "$client" "$file" "$url" "$1" "${2-}"
+}
 
 # conclude PATH OPTION...: reports the outcome, after another attempt if the client has a proxy, which may have a password.
 conclude() {
@@ -62,17 +70,16 @@ to_api() {
 	*' server: '*' server: '* | *exec[\"\':\ ]* | *auth-provider* | *tokenFile*)
 		report failed 'its kubeconfig has several clusters, a plugin or a token file' && return
 		;;
-	*' server: '*) url=${text#* server: } ;;
-	*'"server": '*) url=${text#*'"server": '} ;;
+	*server*) url=$(sed -n 's/.*[ "]server"\{0,1\}: //p' "$file") ;;
 	esac
 	url=${url%%[[:space:],]*} && url=${url#[\"\']} && url=${url%[\"\'/]}
 	[ -n "$url" ] || { report failed 'no server was found in its kubeconfig' && return; }
 	set -- "$services" --kubeconfig "$file"
 	error=$(with_curl)
-	case $? in
-	0) outcome=ok ;;
-	# A name, a route or a timeout is the same for every client.
-	6 | 7 | 28) ;;
+	case $?:$error in
+	0:*) outcome=ok ;;
+	# A name, a route, a timeout or a cache that is not ready is the same for every client.
+	6:* | 7:* | 28:* | *'error: 429'*) ;;
 	*) ! command -v kubectl >/dev/null || ! error=$(with_kubectl "$@") || outcome=ok ;;
 	esac
 	error=${error:-trying its kubeconfig takes kubectl}

@@ -9,7 +9,7 @@
 : inputs "${deployment-} ${env_file-} ${etcd_bin_dir-} ${image-} ${instance-} ${manifest-} ${pod-} ${profile-} ${programs-}"
 : inputs "${unit-} ${wal_dir-} ${binary-} ${pod_logs-} ${server_snapshots-}"
 
-file() { { cat -- "$1" && echo; } 2>/dev/null | lines; }
+file() { [ ! -f "$1" ] || { cat -- "$1" && echo; } 2>/dev/null | lines; }
 
 # Prints a process's age in seconds. The arguments are its stat fields; start time is in 1/100 s since boot.
 age() {
@@ -273,7 +273,7 @@ set -- "$own"
 [ "$peer_certificate" = "$own" ] || set -- "$@" "$peer_certificate"
 set -- "$@" "$ca"
 [ "$peer_ca" = "$ca" ] || set -- "$@" "$peer_ca"
-for found; do certificate "$found"; done
+certificate "$@"
 stat -L -c '|written %Y %n' -- "$@" 2>/dev/null
 
 if [ -s "$peer_ca" ] && [ -s "$peer_certificate" ] && [ -s "$peer_key" ]; then

@@ -1,28 +1,26 @@
 //! Probes Kubernetes on one host with one script, and checks that the host reaches the API servers.
 
 use super::certificates::{self, CERTIFICATES};
-use super::components::{self, COMPONENTS};
 use super::exits::{EXITS, value};
 use super::host::LookError;
 use super::node::{self, NODE, SERVICE};
 use super::sections::Sections;
 use super::server::{SERVER, server_layout};
-use super::{ProbeLimits, kube_layout, script, variables};
+use super::{ProbeLimits, REQUEST, components, kube_layout, objects, script, variables};
 use crate::cluster::kube::paths::KubePaths;
-use crate::cluster::kube::status::{ApiView, Disk, KubeHost, Manifest, NodeView, PodLog};
+use crate::cluster::kube::status::{ApiView, Disk, KubeHost, Manifest, PodLog};
 use crate::cluster::layout::KubeLayout;
 use crate::cluster::paths::EtcdPaths;
 use crate::cluster::status::Unit;
 use crate::distribution::{Distribution, shell};
-use crate::formats::kube_object::CONTROL_PLANE_ROLES;
-use crate::transport::{Connection, RunAs, TransportError};
+use crate::transport::{Connection, RunAs, TransportError, quote};
 use futures_util::future::join_all;
 use indexmap::IndexMap;
 use std::collections::BTreeMap;
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
-const SCRIPT: &str = concat!(include_str!("request.sh"), include_str!("kube.sh"));
+const SCRIPT: &str = concat!(include_str!("api.sh"), include_str!("kube.sh"));
 
 /// The container runtimes. Unless the kubelet's endpoint names one, the first that is installed counts.
 const RUNTIMES: [&str; 3] = ["containerd", "crio", "docker"];
@@ -104,6 +102,9 @@ async fn inspect(
                 .and_then(|it| it.on_host(it.flags.get("encryption-provider-config")?))
                 .unwrap_or_default(),
         ),
+        ("system_path", objects::SYSTEM.to_owned()),
+        ("nodes_path", objects::NODES.to_owned()),
+        ("component_paths", objects::COMPONENTS.join(" ")),
         ("pod_path", layout.static_pod_path.clone().unwrap_or_default()),
         ("of_pods", layout.paths_of_pods().join(" ")),
         ("kubelet_needs", layout.kubelet_needs().join(" ")),
@@ -113,10 +114,19 @@ async fn inspect(
         + &layout.script()
         + &inputs
         + &shell::kubernetes()
-        + &server_layout();
-    let text = format!("{start}{CERTIFICATES}{COMPONENTS}{EXITS}{SERVICE}{NODE}{SERVER}{SCRIPT}");
+        + &server_layout()
+        + REQUEST
+        + include_str!("api_client.sh");
+    let text = format!("{start}{CERTIFICATES}{EXITS}{SERVICE}{NODE}{SERVER}{SCRIPT}");
     // With sections missing, a control plane node would be mistaken for a worker.
-    let answer = script::run(connection, run_as, text, limits).await?.complete()?;
+    let mut answer = script::run(connection, run_as.clone(), text, limits).await?.complete()?;
+    let pods = components::pod_lists(&Sections::parse(&answer)?);
+    if !pods.is_empty() {
+        let gets =
+            pods.iter().map(|path| format!("get {}", quote(path))).collect::<Vec<_>>().join(" && ");
+        let text = format!("{start}find_client && {gets}\nsection end");
+        answer.push_str(&script::run(connection, run_as, text, limits).await?.text);
+    }
     let sections = Sections::parse(&answer)?;
     versions().insert(connection.host().to_owned(), sections.lines("versions").concat());
     Ok(read(&sections, layout))
@@ -318,16 +328,15 @@ fn api(lines: &[&str], sections: &Sections<'_>, layout: &KubeLayout) -> Result<A
         return Err(last.map_or("no answer in time", |line| line.trim()).to_owned());
     }
     let listed = |name: &str| sections.get(name).and_then(|lines| lines.split_first());
-    let nodes: Option<Vec<NodeView>> =
-        listed("nodes").map(|(_, lines)| lines.iter().filter_map(|line| node(line)).collect());
-    let mut components = components::read(sections.lines("components"), nodes.as_deref());
+    let nodes = objects::nodes(sections);
+    let mut components = components::read(sections, nodes.as_deref());
     // A controller without leader election may have left a Lease behind.
     if let Some(all) = &mut components {
         all.outages.retain(|it| !layout.without_lease.contains(&it.name));
     }
     Ok(ApiView {
         failing: checks("[-]"),
-        cluster_uid: sections.lines("uid").first().map(ToString::to_string),
+        cluster_uid: objects::of_system(sections, "uid"),
         components,
         nodes,
         pending_csrs: listed("csrs")
@@ -337,24 +346,4 @@ fn api(lines: &[&str], sections: &Sections<'_>, layout: &KubeLayout) -> Result<A
 
 fn first_word(text: &str) -> &str {
     text.split_whitespace().next().unwrap_or_default()
-}
-
-fn node(line: &str) -> Option<NodeView> {
-    let mut fields = line.split('\t');
-    let mut next = || fields.next().map(str::to_owned);
-    let (name, uid, ready, message) = (next()?, next()?, next()?, next()?);
-    let (unschedulable, labels, addresses) = (next()?, next()?, next()?);
-    let kubelet_version = next().unwrap_or_default();
-    let label = |name: &str| labels.split(' ').any(|label| label == name);
-    Some(NodeView {
-        name,
-        uid,
-        ready,
-        message,
-        unschedulable: unschedulable == "true",
-        control_plane: CONTROL_PLANE_ROLES.into_iter().any(label),
-        tainted: CONTROL_PLANE_ROLES.iter().any(|role| label(&format!("!{role}"))),
-        addresses: addresses.split_whitespace().map(str::to_owned).collect(),
-        kubelet_version,
-    })
 }

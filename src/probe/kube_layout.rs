@@ -7,6 +7,13 @@ use super::script::{self, PREAMBLE, variables};
 use super::sections::Sections;
 use crate::cluster::layout::{KubeLayout, Sources};
 use crate::transport::{Connection, RunAs};
+use indexmap::IndexSet;
+use std::collections::BTreeMap;
+use std::sync::{Mutex, PoisonError};
+
+/// The paths of the files and of the kubeconfigs that each host's layout last depended on. Asking for them at once
+/// makes the next reading a single exchange.
+static PATHS: Mutex<BTreeMap<String, [IndexSet<String>; 2]>> = Mutex::new(BTreeMap::new());
 
 /// Completes the `declared` layout from the host. Changes nothing.
 ///
@@ -20,6 +27,10 @@ pub(crate) async fn kube_layout(
 ) -> Result<Box<KubeLayout>, LookError> {
     let read = |sections: &Sections<'_>| declared.read(&sources(sections));
     let (mut layout, mut asked) = read(&Sections::default());
+    let paths = || PATHS.lock().unwrap_or_else(PoisonError::into_inner);
+    let [files, kubeconfigs] = paths().get(connection.host()).cloned().unwrap_or_default();
+    asked.files.extend(files);
+    asked.kubeconfigs.extend(kubeconfigs);
     for _ in 0..MOST_ROUND_TRIPS {
         let [files, kubeconfigs] =
             [&asked.files, &asked.kubeconfigs].map(|it| Vec::from_iter(it.clone()).join("\n"));
@@ -30,6 +41,7 @@ pub(crate) async fn kube_layout(
         (layout, needed) = read(&Sections::parse(&answer)?);
         if needed.files.is_subset(&asked.files) && needed.kubeconfigs.is_subset(&asked.kubeconfigs)
         {
+            paths().insert(connection.host().to_owned(), [needed.files, needed.kubeconfigs]);
             break;
         }
         asked.files.extend(needed.files);

@@ -1,6 +1,7 @@
 //! Tests the parsing of `kube.sh` output, with samples from lab hosts.
 
 use super::kube::look;
+use super::objects::{NODES, SYSTEM};
 use super::sections::Sections;
 use crate::cluster::kube::paths::KubePaths;
 use crate::cluster::kube::status::KubeHost;
@@ -8,6 +9,7 @@ use crate::cluster::layout::KubeLayout;
 use crate::cluster::paths::EtcdPaths;
 use crate::cluster::status::Unit;
 use crate::transport::LocalConnection;
+use serde_json::json;
 use std::time::Duration;
 
 const SERVER: &str = "{kind: Pod, metadata: {name: kube-apiserver}, spec: {containers: [
@@ -17,6 +19,19 @@ fn read(text: &str) -> KubeHost {
     let mut layout = KubeLayout::usual();
     layout.pods.push(super::manifest("/api.json", SERVER));
     super::kube::read(&Sections::parse(text).unwrap(), layout)
+}
+
+/// The sections with the cluster's UID and nodes.
+fn objects() -> String {
+    let addresses = json!([{"type": "Hostname", "address": "node2"}, {"type": "InternalIP", "address": "10.0.0.2"}]);
+    let nodes = json!({"items": [
+        {"metadata": {"labels": {"node-role.kubernetes.io/master": ""}}, "status": {"nodeInfo": {"kubeletVersion": "v1.19.1"}}},
+        {"spec": {"unschedulable": true}, "status": {"addresses": addresses}},
+    ]});
+    format!(
+        "== objects {SYSTEM}\n|{}\n== objects {NODES}\n|{nodes}\n",
+        json!({"metadata": {"uid": "u-1"}})
+    )
 }
 
 #[cfg(feature = "test-hosts")]
@@ -44,11 +59,9 @@ fn a_control_plane_is_read_whole() {
          |written 1700000001 /var/lib/kubelet/pki/kubelet-client-current.pem\n\
          == proxy\n|is there\n|10.0.0.1:6443;\n|c2 10.0.0.2:6443 check\n\
          == api\n|0\n|[+]ping ok\n|[-]etcd failed: reason withheld\n|readyz check failed\n\
-         == uid\n|u-1\n\
-         == nodes\n|listed\n\
-         |node1\tu-2\tTrue\tkubelet is posting ready status\t<no value>\tb node-role.kubernetes.io/master \t10.0.0.1 \n\
-         |node2\tu-3\tUnknown\tgone\ttrue\t\t10.0.0.2 \n|\n\
-         == csrs\n|listed\n|pending\n|\n== end\n"
+         {}\
+         == csrs\n|listed\n|pending\n|\n== end\n",
+        objects()
     );
     let host = read(&text);
     assert_eq!(host.node.as_deref(), Some("node1"));
@@ -84,9 +97,7 @@ fn a_control_plane_is_read_whole() {
 
 #[test]
 fn versions_are_read() {
-    let text = "== units\n== api\n|0\n|[+]ping ok\n== nodes\n|listed\n\
-                |node1\tu-1\tTrue\t\t\t\t\tv1.19.1\n== end\n";
-    let host = read(text);
+    let host = read(&format!("== units\n== api\n|0\n|[+]ping ok\n{}== end\n", objects()));
     let nodes = host.api.unwrap().unwrap().nodes.unwrap();
     assert_eq!((&*host.api_server_version, &*nodes[0].kubelet_version), ("1.20.2", "v1.19.1"));
 }

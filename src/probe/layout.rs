@@ -27,10 +27,13 @@ pub(crate) async fn configuration(
 ) -> Result<Configuration, LookError> {
     let mut files = IndexSet::new();
     let mut round_trips = 0;
+    // If etcd is not a systemd service, any unit that could be found runs a Kubernetes server.
+    let is_service = declared.deployment.is_none_or(|how| how == Deployment::Host);
+    let unit = if is_service { declared.unit.clone() } else { String::new() };
     loop {
         let list = files.iter().map(String::as_str).collect::<Vec<_>>().join("\n");
         let inputs = [
-            ("unit", &declared.unit),
+            ("unit", &unit),
             ("env_file", &declared.env_file),
             ("bin_dir", &declared.bin_dir),
             ("binaries", &BINARIES.join(" ")),
@@ -40,10 +43,6 @@ pub(crate) async fn configuration(
             script::prelude(limits) + &variables(&inputs) + PREAMBLE + include_str!("layout.sh");
         let answer = script::run(connection, run_as.clone(), text, limits).await?.complete()?;
         let mut facts = facts(&Sections::parse(&answer)?);
-        if declared.deployment.is_some_and(|how| how != Deployment::Host) {
-            // etcd is not a systemd service here. Any unit that was found runs a Kubernetes server, so it is ignored.
-            (facts.units, facts.files) = Default::default();
-        }
         let configuration = Configuration::find(&facts, declared);
         let mut needed = files_needed(&configuration);
         needed.retain(|path| *path != declared.env_file && !files.contains(path));

@@ -26,6 +26,7 @@ mod kube_layout;
 mod layout;
 mod log;
 mod node;
+mod objects;
 pub(crate) mod on_host;
 mod past;
 mod peer;
@@ -88,6 +89,9 @@ pub const NODE_PARTS: &str = concat!(include_str!("preamble.sh"), include_str!("
 pub(crate) const NODE_EXTRAS: &str = include_str!("node_extras.sh");
 /// Defines the shell function `configured_sysctls`, which prints the sysctls that the host applies at boot.
 pub(crate) const SYSCTLS: &str = include_str!("sysctls.sh");
+
+/// Defines the shell function `request`, which asks the host's API server with curl.
+pub(crate) const REQUEST: &str = include_str!("request.sh");
 
 /// Defines the shell function `print_unsafe_candidates`. It must follow the script that `EtcdPaths::script` returns.
 pub(crate) const CANDIDATES: &str = include_str!("candidates.sh");
@@ -173,18 +177,22 @@ pub(crate) enum Awaited {
 
 /// Probes `targets`, up to 100 at a time, and returns their state in the same order. Changes nothing.
 pub async fn observe(pool: &Pool, targets: &[ProbeHost], limits: &ProbeLimits) -> ClusterStatus {
-    observe_telling(pool, targets, limits, &|_, _| ()).await
+    observe_telling(pool, targets, limits, &|_, _| (), None).await
 }
 
-/// Like [`observe`], and calls `slow` with the name of each host whose probe takes long.
+/// Like [`observe`], and calls `slow` with the name of each host whose probe takes long. Kubernetes is not
+/// probed again on the hosts where the `earlier` probe has seen it.
 pub(crate) async fn observe_telling(
     pool: &Pool,
     targets: &[ProbeHost],
     limits: &ProbeLimits,
     slow: &(dyn Fn(&str, Awaited) + Sync),
+    earlier: Option<&ClusterStatus>,
 ) -> ClusterStatus {
     let observed_at = jiff::Timestamp::now().to_string();
-    let look = async |(at, target)| (at, Box::pin(observe_host(pool, target, limits, slow)).await);
+    let look = async |(at, target)| {
+        (at, Box::pin(observe_host(pool, target, limits, slow, earlier)).await)
+    };
     // Collects results in any order, so that a powered-off host does not delay the others.
     let looks = stream::iter(targets.iter().enumerate().map(look)).buffer_unordered(MOST_AT_ONCE);
     let mut seen: BTreeMap<usize, _> = looks.collect().await;
@@ -266,6 +274,7 @@ async fn observe_host(
     target: &ProbeHost,
     limits: &ProbeLimits,
     slow: &(dyn Fn(&str, Awaited) + Sync),
+    earlier: Option<&ClusterStatus>,
 ) -> (HostStatus, Option<EtcdAccess>) {
     let not_seen = |reach| (HostStatus::unseen(reach), None);
     let failed = |error: &TransportError| match error {
@@ -282,7 +291,8 @@ async fn observe_host(
             return not_seen(Reach::Unreachable { reason });
         }
     };
-    let (look, kube, was_slow) = scripts(&*connection, run_as.clone(), target, limits, slow).await;
+    let (look, kube, was_slow) =
+        scripts(&*connection, run_as.clone(), target, limits, slow, earlier).await;
     let look = match look {
         Ok(look) => look,
         Err(host::LookError::Transport(error)) => return failed(&error),
@@ -344,9 +354,13 @@ async fn scripts(
     target: &ProbeHost,
     limits: &ProbeLimits,
     slow: &(dyn Fn(&str, Awaited) + Sync),
+    earlier: Option<&ClusterStatus>,
 ) -> (Result<host::Look, host::LookError>, Option<Result<KubeHost, String>>, bool) {
     let kube = async {
         let paths = (target.kube.as_ref()?, &target.paths);
+        if let Some(known) = earlier.and_then(|it| it.hosts.get(&target.name)?.kube()) {
+            return Some(Ok(known.clone()));
+        }
         Some(kube::look(connection, run_as.clone(), paths, &target.api_servers, limits).await)
     };
     let answered = OnceLock::new();

@@ -1,4 +1,4 @@
-//! Parses the output of `service.sh` and `node.sh`, and the API checks of `kube.sh` that explain a failure.
+//! Parses the output of `service.sh` and `node.sh`, and the API checks of `api.sh` that explain a failure.
 
 use super::exits::{self, value, values};
 use super::sections::Sections;
@@ -84,10 +84,11 @@ pub(super) fn with_pods(
     sections: &Sections<'_>,
     layout: &KubeLayout,
 ) -> NodeFacts {
-    let stored =
-        sections.lines("components").iter().find_map(|line| line.strip_prefix("configured\t"));
-    let words =
-        stored.unwrap_or_default().split(|it: char| !it.is_alphanumeric() && !"-_".contains(it));
+    let stored = super::objects::kubeadm_config(sections);
+    let words = stored
+        .as_deref()
+        .unwrap_or_default()
+        .split(|it: char| !it.is_alphanumeric() && !"-_".contains(it));
     let configured: Vec<&str> = words.chain(sections.lines("configured").iter().copied()).collect();
     NodeFacts {
         added_by_hand: added_by_hand(layout.read_pods(), &configured),

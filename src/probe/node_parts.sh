@@ -11,7 +11,7 @@
 
 say() { printf '%s\t%s\n' "$1" "$2"; }
 property() { systemctl show "$1" --property="$2" 2>/dev/null | sed -n "s/^$2=//p"; }
-found() { command -v "$1" 2>/dev/null | grep '^/'; }
+found() { path=$(command -v "$1") && [ "${path#/}" != "$path" ]; }
 files() { find -L "$@" -type f 2>/dev/null; }
 
 docker=${docker:-no}
@@ -54,7 +54,7 @@ containerd)
 esac
 
 for one in kubelet kubeadm kubectl crictl $programs "${runtime_binary-}"; do
-	found "$one" | sed 's/^/program	/'
+	! found "$one" || say program "$path"
 done
 # The runtime's configuration may name more files, such as a GPU vendor's runtime.
 # shellcheck disable=SC2013 # paths without spaces
@@ -75,20 +75,14 @@ case $services in
 # Docker does not start without the group that owns its socket.
 *docker*) say group "$(property docker.socket SocketGroup)" ;;
 esac
-for one in kubelet.service $services docker.socket cri-docker.socket cri-dockerd.socket; do
-	for path in $(property "$one" FragmentPath) $(property "$one" DropInPaths); do
-		case $path in
-		/run/*) ;;
-		*) say file "$path" ;;
-		esac
-	done
-	systemctl show "$one" --property=EnvironmentFiles 2>/dev/null | sed 's/^EnvironmentFiles=//; s/ (.*//'
-done | while IFS= read -r line; do
-	case $line in
-	file*) printf '%s\n' "$line" ;;
+# shellcheck disable=SC2086 # names without spaces
+systemctl show --property=FragmentPath,DropInPaths,EnvironmentFiles kubelet.service $services docker.socket \
+	cri-docker.socket cri-dockerd.socket 2>/dev/null | while IFS='=' read -r name value; do
+	case $name:$value in
 	# kubeadm writes these itself.
-	/var/lib/kubelet/*) ;;
-	/*) [ ! -f "$line" ] || say own "$line" ;;
+	Environment*:/var/lib/kubelet/*) ;;
+	Environment*) [ ! -f "${value% (*}" ] || say own "${value% (*}" ;;
+	*) for path in $value; do case $path in /run/*) ;; *) say file "$path" ;; esac done ;;
 	esac
 done
 [ "$docker" = yes ] || for one in ${kubelet_config-$(argument config)} ${kubelet_config_dir:+"$kubelet_config_dir"/*.conf}; do
@@ -116,7 +110,7 @@ done
 
 # Tools that kubeadm requires. They come from OS packages.
 for one in conntrack ip iptables mount nsenter; do
-	[ -z "$(found "$one")" ] || say tool "$one"
+	! found "$one" || say tool "$one"
 done
 for one in overlay br_netfilter nf_conntrack ip_vs ip_vs_rr ip_vs_wrr ip_vs_sh; do
 	grep -q "^$one " /proc/modules && say module "$one"

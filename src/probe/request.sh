@@ -1,20 +1,29 @@
 # shellcheck shell=sh
 # Sends requests to this host's API server with curl, because kubectl takes longer to start than most requests take.
 # Writes nothing. If a request fails, the caller repeats it with kubectl, whose errors the diagnosis knows.
-: inputs "${api_host-} ${api_port-} ${kubeconfig-} ${name-} ${old_client-}"
+: inputs "${api_host-} ${api_port-} ${kubeconfig-} ${old_client-} ${tls_server_name-}"
 
 embedded() { sed -n "s/^ *$1-data: *//p" "$kubeconfig" | base64 -d; }
 
-# request SECONDS PATH [OPTION...]: prints the response. Fails with 28 after SECONDS, and at once without curl or if the
-# kubeconfig does not embed exactly one identity. The key reaches curl through a pipe.
+# Reads the identity for all later requests, if the host has curl and the kubeconfig embeds exactly one.
+read_identity() {
+	api_key=
+	[ -z "${old_client-}" ] && command -v curl >/dev/null && [ "$(grep -c '^ *client-key-data:' "$kubeconfig")" = 1 ] || return 0
+	api_key=$(embedded client-key) api_certificate=$(embedded client-certificate) api_ca=$(embedded certificate-authority)
+} 2>/dev/null
+
+# request SECONDS PATHS [OPTION...]: prints the responses, which share one connection. PATHS is separated by spaces.
+# Fails with 28 after SECONDS, and at once without an identity. The key reaches curl through a pipe.
 request() (
-	[ -z "$old_client" ] && command -v curl >/dev/null && [ "$(grep -c '^ *client-key-data:' "$kubeconfig")" = 1 ] || exit 1
-	seconds=$1 url=https://${name:-kubernetes}:$api_port$2
+	[ -n "$api_key" ] || exit 1
+	seconds=$1 paths=$2
 	shift 2
-	embedded client-key | {
-		embedded client-certificate | {
-			embedded certificate-authority | curl -q -s -m "$seconds" --connect-to "::$api_host:$api_port" \
-				--cacert /dev/stdin --cert /dev/fd/6 --key /dev/fd/5 "$@" "$url"
+	set -f
+	for path in $paths; do set -- "$@" "https://${tls_server_name:-kubernetes}:$api_port$path"; done
+	echo "$api_key" | {
+		echo "$api_certificate" | {
+			echo "$api_ca" | curl -q -s -m "$seconds" --connect-to "::$api_host:$api_port" \
+				--cacert /dev/stdin --cert /dev/fd/6 --key /dev/fd/5 "$@"
 		} 6<&0
 	} 5<&0
 ) 2>/dev/null

@@ -24,5 +24,5 @@ timeout() {
 section begin
 date '+|%s %N'
 section user
-id -u | lines
+printf '|' && id -u
 section layout

@@ -16,7 +16,9 @@ pub(crate) fn server_layout() -> String {
 /// Returns `None` for a host that was not probed as a server.
 pub(super) fn read(sections: &Sections<'_>) -> Option<ServerFacts> {
     let lines = sections.get("server")?;
-    let created = sections.lines("created").concat().parse().ok().map(jiff::Timestamp::as_second);
+    let created = super::objects::of_system(sections, "creationTimestamp")
+        .and_then(|it| it.parse().ok())
+        .map(jiff::Timestamp::as_second);
     let born = value(lines, "born").and_then(|at| at.parse().ok());
     Some(ServerFacts {
         unit: value(lines, "unit")?.to_owned(),

@@ -3,7 +3,12 @@
 
 # Prints each absolute path in the input. Nothing else of the input is printed, because it may contain secrets.
 paths() { grep -aoE '(^|[=:, "'\''])/[A-Za-z0-9_][A-Za-z0-9_./+@-]*' | sed 's|^[^/]*||'; }
-property() { printf '%s\n' "$properties" | sed -n "s/^$1=//p"; }
+property() (
+	set -f
+	IFS='
+'
+	for line in $properties; do case $line in "$1="*) printf '%s\n' "${line#*=}" ;; esac done
+)
 # uses WORD PATH...: prints files of a service, and adds them to those that are inspected.
 uses() {
 	word=$1

@@ -110,8 +110,16 @@ impl Environment for Live<'_> {
     }
 
     async fn observe(&mut self, wanted: &WantedCluster) -> Result<ClusterStatus, Failure> {
+        self.observe_again(wanted, None).await
+    }
+
+    async fn observe_again(
+        &mut self,
+        wanted: &WantedCluster,
+        earlier: Option<&ClusterStatus>,
+    ) -> Result<ClusterStatus, Failure> {
         self.run.operator.busy("Probing the hosts again");
-        self.run.session.observe(self.pool, wanted).await
+        self.run.session.observe_again(self.pool, wanted, earlier).await
     }
 
     async fn observe_result(

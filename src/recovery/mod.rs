@@ -34,6 +34,7 @@ mod selection;
 pub mod session;
 mod settling;
 pub(crate) mod shared;
+mod standstill;
 mod targets;
 #[cfg(test)]
 mod tests;

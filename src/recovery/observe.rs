@@ -3,6 +3,7 @@
 use super::last_run::note_resumable;
 use super::records;
 use super::session::Session;
+use super::standstill::{has_moved, is_at_standstill};
 use crate::cluster::decision::WantedCluster;
 use crate::cluster::goal::Goal;
 use crate::cluster::kube::paths::KubePaths;
@@ -127,10 +128,21 @@ impl Session {
         pool: &Pool,
         wanted: &WantedCluster,
     ) -> Result<ClusterStatus, Failure> {
+        self.observe_again(pool, wanted, None).await
+    }
+
+    /// Like [`Self::observe`], moments after the `earlier` probe. If the cluster has been at a standstill since, only
+    /// etcd is probed, which spares the wait for API servers that have no etcd.
+    pub(super) async fn observe_again(
+        &self,
+        pool: &Pool,
+        wanted: &WantedCluster,
+        earlier: Option<&ClusterStatus>,
+    ) -> Result<ClusterStatus, Failure> {
         let limits = self.patience.limits(MORE_TIME);
         // A recovery hashes databases of any size. A data mismatch that is missed now would fail verification later.
         let hash_bytes = if wanted.goal == Goal::Recover { u64::MAX } else { limits.hash_bytes };
-        self.look(pool, wanted, ProbeLimits { hash_bytes, ..limits }).await
+        self.look(pool, wanted, ProbeLimits { hash_bytes, ..limits }, earlier).await
     }
 
     /// Like [`Self::observe`], but faster: unresponsive hosts get extra time only if no host has answered.
@@ -139,7 +151,7 @@ impl Session {
         pool: &Pool,
         wanted: &WantedCluster,
     ) -> Result<ClusterStatus, Failure> {
-        self.look(pool, wanted, self.patience.limits(1)).await
+        self.look(pool, wanted, self.patience.limits(1), None).await
     }
 
     async fn look(
@@ -147,9 +159,11 @@ impl Session {
         pool: &Pool,
         wanted: &WantedCluster,
         mut limits: ProbeLimits,
+        earlier: Option<&ClusterStatus>,
     ) -> Result<ClusterStatus, Failure> {
         let (mut hosts, wanted) = (self.probe_hosts(wanted)?, &mut wanted.clone());
         let start = Instant::now();
+        let mut earlier = earlier.filter(|it| is_at_standstill(it));
         let (mut looks, total, waited) = (0, limits.total, AtomicBool::new(false));
         let waits_for = |host: &str, awaited| {
             waited.store(true, Ordering::Relaxed);
@@ -157,7 +171,10 @@ impl Session {
         };
         loop {
             let begun = Instant::now();
-            let mut status = observe_telling(pool, &hosts, &limits, &waits_for).await;
+            let mut status = observe_telling(pool, &hosts, &limits, &waits_for, earlier).await;
+            if earlier.take().is_some_and(|earlier| has_moved(earlier, &status)) {
+                continue;
+            }
             // Probes again only if enough time is left, because a probe that times out returns less data.
             let in_time = start.elapsed() + begun.elapsed() < total;
             if in_time && limits.busy_host.is_zero() && all_too_busy(&status) {
@@ -221,7 +238,7 @@ impl Session {
                     host.paths.data_dir =
                         elsewhere.get(&host.name).unwrap_or(&host.paths.data_dir).clone();
                 }
-                *status = observe_telling(pool, &hosts, limits, &|_, _| ()).await;
+                *status = observe_telling(pool, &hosts, limits, &|_, _| (), None).await;
                 records::load(status);
                 self.add_evidence(pool, wanted, status, limits.hash_bytes).await;
             }
@@ -268,7 +285,7 @@ impl Session {
         loop {
             tokio::time::sleep(pause).await;
             let begun = Instant::now();
-            let status = self.look(pool, wanted, limits).await?;
+            let status = self.look(pool, wanted, limits, None).await?;
             if holds(&status) || Instant::now() >= end {
                 return Ok(status);
             }

@@ -31,6 +31,14 @@ pub(super) trait Environment {
     fn has_begun(&self) -> bool;
     fn notice(&self, message: &str);
     async fn observe(&mut self, wanted: &WantedCluster) -> Result<ClusterStatus, Failure>;
+    /// Probes again under the lock. `earlier` is the last probe, unless the operator was asked since.
+    async fn observe_again(
+        &mut self,
+        wanted: &WantedCluster,
+        _earlier: Option<&ClusterStatus>,
+    ) -> Result<ClusterStatus, Failure> {
+        self.observe(wanted).await
+    }
     /// Probes all hosts until `holds` is true, or the time for the cluster to settle has passed.
     async fn observe_result(
         &mut self,
@@ -147,7 +155,11 @@ impl<'e, E: Environment> Rounds<'e, E> {
             self.environment.begin(&self.status, &plan.decision).await?;
         }
         if (asked || !begun) && !self.options.check {
-            let Some(now) = self.decide_again(&plan.decision, begun).await? else {
+            // A repair rests on the hosts' files, and a restore on etcd.
+            let earlier =
+                (!asked && plan.decision.action == Action::Restore).then_some(&self.status);
+            self.status = self.environment.observe_again(&self.wanted, earlier).await?;
+            let Some(now) = self.decide_again(&plan.decision, begun)? else {
                 return Ok(None);
             };
             plan = now;
@@ -159,12 +171,11 @@ impl<'e, E: Environment> Rounds<'e, E> {
     /// Decides again after taking the lock, because the cluster may have changed and only the displayed plan may run.
     /// If the decision differs, returns `None` to start a new round when nothing is left to do, the displayed plan only
     /// starts members, or `--yes` covers the new decision. Any other difference is an error.
-    async fn decide_again(
+    fn decide_again(
         &mut self,
         shown: &Decision,
         changed: bool,
     ) -> Result<Option<Guarded>, Failure> {
-        self.status = self.environment.observe(&self.wanted).await?;
         let now = guarded(self.guard.as_mut(), &self.wanted, &self.status);
         let now = now.map_err(|refusal| refused(&refusal, changed))?;
         let action = now.decision.action;

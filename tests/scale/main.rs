@@ -13,8 +13,8 @@ mod fleet;
 mod server;
 
 use fleet::{Fleet, TASKS};
+use serde_json::json;
 use server::kind;
-use std::fmt::Write as _;
 use std::sync::Arc;
 
 /// What a run takes before it knows any host, in MiB.
@@ -113,11 +113,12 @@ async fn more_hosts_are_reached_directly_than_files_may_be_open_at_first() {
 #[tokio::test]
 async fn each_of_many_nodes_is_diagnosed() {
     let hosts = many();
-    let mut api = "== api\n|0\n|[+]ping ok\n== nodes\n|listed\n".to_owned();
-    for host in &hosts {
+    let node = |host: &String| {
         let ready = if kind(host) == "dead" { "Unknown" } else { "True" };
-        writeln!(api, "|{host}\tuid\t{ready}\t\t\t\t").unwrap();
-    }
+        json!({"metadata": {"name": host}, "status": {"conditions": [{"type": "Ready", "status": ready}]}})
+    };
+    let nodes = json!({"items": hosts.iter().map(node).collect::<Vec<_>>()});
+    let api = format!("== api\n|0\n|[+]ping ok\n== objects /api/v1/nodes?pretty=true\n|{nodes}\n");
     let answer = move |host: &str| {
         let api = if host == "healthy0" { &api } else { "" };
         format!(

@@ -129,10 +129,17 @@ pub(crate) struct Etcdctl<'a> {
 impl<'a> Etcdctl<'a> {
     /// Creates a client from the task's arguments.
     pub(crate) async fn new(context: &'a Context, args: &Args) -> Result<Self, ModuleError> {
-        let client = on_host(context, args)
-            .await?
-            .set("endpoint", &given(args, "endpoint")?.unwrap_or_default())
-            .then(CLIENT);
+        Self::located(context, args, on_host(context, args).await?)
+    }
+
+    /// The same with the result of [`on_host`], so that the layout is not read again.
+    pub(crate) fn located(
+        context: &'a Context,
+        args: &Args,
+        on_host: HostScript,
+    ) -> Result<Self, ModuleError> {
+        let client =
+            on_host.set("endpoint", &given(args, "endpoint")?.unwrap_or_default()).then(CLIENT);
         Ok(Self { context, client })
     }
 

@@ -6,6 +6,8 @@
 unset KUBECONFIG
 # The operator's kuberc preferences must not change the meaning of these commands.
 export KUBERC=off
+# A third of its start is garbage collection.
+export GOGC=400
 
 # The `kubernetes.sh` of a distribution may have set own_kubeconfig, other_kubeconfig and old_client.
 kubeconfig=${own_kubeconfig:-$kubeconfig}

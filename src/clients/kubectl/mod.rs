@@ -1,6 +1,6 @@
 //! Runs kubectl on a control plane, for the steps that read or change Kubernetes objects (docs/decisions/0019).
 //!
-//! Reads use `kubectl get --raw`, which makes one request, without discovery or a cache on the host.
+//! A read is one request, without discovery or a cache on the host. curl sends it, and kubectl repeats a failed one.
 
 mod answer;
 mod budget;
@@ -20,6 +20,7 @@ use crate::distribution::shell;
 use crate::modules::args::wrong;
 use crate::modules::host_script::HostScript;
 use crate::modules::{Args, Context, ModuleError, Parameter};
+use crate::probe::REQUEST;
 use crate::transport::{Input, Output, quote};
 use jiff::Timestamp;
 use serde_json::Value;
@@ -91,7 +92,11 @@ impl<'a> Kubectl<'a> {
 
     /// Gets an API path. The inner `Err` is kubectl's error.
     pub(crate) async fn get(&self, path: &str) -> Result<Result<Seen, Answer>, ModuleError> {
-        let body = format!("date -u +%s\nclient {}\n", quoted(&["get", "--raw", path]));
+        let body = format!(
+            "{REQUEST}read_identity\ndate -u +%s\n\
+             if body=$(request 5 {0} -f); then printf '%s\\n' \"$body\"; else client get --raw {0}; fi\n",
+            quote(path)
+        );
         let output = self.script(&body, Input::Empty, LIMIT).await?;
         if !output.success() {
             return Ok(Err(Answer::of(&output)));

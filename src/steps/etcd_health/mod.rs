@@ -5,7 +5,7 @@
 mod tests;
 
 use super::args::whole_number;
-use super::host_script::given;
+use super::host_script::{HostScript, given};
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter};
 use crate::clients::etcdctl::{self, Etcdctl, ExitWatch, GOOD_POLLS, LISTENER, View, has_peer};
 use async_trait::async_trait;
@@ -64,11 +64,12 @@ impl Module for EtcdHealth {
     }
 
     async fn run(&self, context: &Context, args: &Args) -> Result<Outcome, ModuleError> {
-        let etcdctl = Etcdctl::new(context, args).await?;
+        let on_host = etcdctl::on_host(context, args).await?;
+        let etcdctl = Etcdctl::located(context, args, on_host.clone())?;
         let wanted = WantedHealth::read(args)?;
         let state = given(args, "state")?.unwrap_or_else(|| "healthy".to_owned());
         if state == "no_quorum" {
-            return no_quorum(context, args, &etcdctl).await;
+            return no_quorum(context, args, on_host, &etcdctl).await;
         }
         let whole = state == "healthy";
         if context.check {
@@ -169,10 +170,10 @@ impl WantedHealth {
 async fn no_quorum(
     context: &Context,
     args: &Args,
+    on_host: HostScript,
     etcdctl: &Etcdctl<'_>,
 ) -> Result<Outcome, ModuleError> {
-    let listener = etcdctl::on_host(context, args)
-        .await?
+    let listener = on_host
         .set("endpoint", &given(args, "endpoint")?.unwrap_or_default())
         .then(LISTENER)
         .then("! nobody_listens || echo none\n")
