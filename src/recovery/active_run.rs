@@ -118,6 +118,7 @@ impl ActiveRun {
             marker.start().await;
         }
         self.outcome = self.runner.run(plan).await;
+        crate::steps::background::cancel(&self.run_id).await;
         Ok(self.outcome.clone())
     }
 

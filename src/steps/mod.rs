@@ -1,6 +1,7 @@
 //! Registers the recovery steps. Each runs on hosts, and playbooks call it like an Ansible module.
 
 mod api_proxy;
+pub(crate) mod background;
 pub(crate) mod certificate_renewal;
 mod container_images;
 mod cross_sign;

@@ -11,30 +11,34 @@ use tokio::sync::OnceCell;
 
 /// An archive of images. Hosts that need the same images at the same time share it, because an export takes longer
 /// than an import. The last of them removes it.
-pub(super) struct Archive(Arc<TempPath>);
+pub(super) struct Archive {
+    path: PathBuf,
+    /// Keeps the file, and lets later callers find it.
+    _export: Arc<Export>,
+}
 
 /// The result of one export, once it has succeeded.
-type Export = OnceCell<Arc<TempPath>>;
+type Export = OnceCell<TempPath>;
 
-/// The exports in progress, by host and script.
+/// The exports in progress or in use, by host and images.
 static EXPORTS: LazyLock<Mutex<HashMap<[String; 2], Weak<Export>>>> = LazyLock::new(Mutex::default);
 
 impl Archive {
-    /// Exports the images with the `save` function of `runtime`, or waits for the same export if it is in progress.
+    /// Exports the images with the `save` function of `runtime`, unless the same export is in progress or in use.
     pub(super) async fn export(
         from: &Context,
-        runtime: &HostScript,
+        (client, runtime): (&str, &HostScript),
         images: &[String],
     ) -> Result<Self, ModuleError> {
-        let names: Vec<String> = images.iter().map(|image| quote(image)).collect();
-        let save = runtime.clone().then(&format!("save {}", names.join(" ")));
+        let names = images.iter().map(|image| quote(image)).collect::<Vec<_>>().join(" ");
+        let save = runtime.clone().then(include_str!("send.sh")).then(&format!("send {names}"));
         let export = async || {
             let file = NamedTempFile::new().map_err(|error| {
                 ModuleError::Failed(format!("cannot store images locally: {error}"))
             })?;
             let output = save.output_to(from, Sink::File(file.path().to_owned())).await?;
             if output.success() {
-                return Ok(Arc::new(file.into_temp_path()));
+                return Ok(file.into_temp_path());
             }
             Err(ModuleError::Command {
                 what: format!("exporting {}", images.join(", ")),
@@ -43,13 +47,14 @@ impl Archive {
                 stderr: output.stderr_text(),
             })
         };
-        let shared = in_progress([from.connection.host(), save.text()].map(str::to_owned));
-        shared.get_or_try_init(export).await.cloned().map(Self)
+        let shared = in_progress([from.connection.host().to_owned(), format!("{client} {names}")]);
+        let path = shared.get_or_try_init(export).await?.to_path_buf();
+        Ok(Self { path, _export: shared })
     }
 
     /// The file, which exists as long as this value does.
     pub(super) fn path(&self) -> PathBuf {
-        self.0.to_path_buf()
+        self.path.clone()
     }
 }
 

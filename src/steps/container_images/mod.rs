@@ -10,6 +10,7 @@ mod name;
 #[cfg(feature = "test-hosts")]
 mod tests;
 
+use super::background::{BACKGROUND, Work};
 use super::host_script::{HostScript, given};
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter};
 use crate::clients::IMAGES;
@@ -32,6 +33,7 @@ const PARAMETERS: &[Parameter] = &[
     Parameter::optional("node"),
     Parameter::optional("api_host"),
     Parameter::optional("manifest_dir"),
+    BACKGROUND,
     kubectl::KUBECONFIG,
     kubectl::PORT,
     etcdctl::BIN_DIR,
@@ -60,16 +62,17 @@ impl Module for ContainerImages {
             return load(context, args, &archive).await;
         }
         let from = args.required_text("from")?;
-        let peer = context.on(&from).await?;
-        let client = given(args, "client")?.unwrap_or_default();
-        let theirs = Runtime::of(&peer, args, &client).await?;
-        let wanted = wanted(context, args, &theirs).await?;
-        let ours = match Runtime::of(context, args, &theirs.client).await {
-            Err(_) if context.check => Runtime::default(),
-            ours => ours?,
-        };
-        let missing = |image: &&String| wanted.contains(&whole(image)) && !ours.has(image);
-        let missing: Vec<String> = theirs.images.iter().filter(missing).cloned().collect();
+        let work = Work::of(self.name(), context, args);
+        if args.boolean("background", false)? {
+            if context.check {
+                return Ok(Outcome::ok("would start the export"));
+            }
+            work.start(export(context.clone(), args.clone()));
+            return Ok(Outcome::ok("started the export"));
+        }
+        // While this exists, the same images are not exported again.
+        let _exported: Option<Option<Archive>> = work.result().await;
+        let (peer, theirs, missing) = missing(context, args).await?;
         let (brought, left) = if context.check {
             (missing, Vec::new())
         } else {
@@ -91,6 +94,34 @@ impl Module for ContainerImages {
             .with("images", brought)
             .with("left", left))
     }
+}
+
+/// Returns the source host, its runtime, and those of its images that this host needs and lacks.
+async fn missing(
+    context: &Context,
+    args: &Args,
+) -> Result<(Context, Runtime, Vec<String>), ModuleError> {
+    let peer = context.on(&args.required_text("from")?).await?;
+    let client = given(args, "client")?.unwrap_or_default();
+    let theirs = Runtime::of(&peer, args, &client).await?;
+    let wanted = wanted(context, args, &theirs).await?;
+    let ours = match Runtime::of(context, args, &theirs.client).await {
+        // The host's runtime may not be installed yet.
+        Err(_) if context.check || args.boolean("background", false)? => Runtime::default(),
+        ours => ours?,
+    };
+    let missing = |image: &&String| wanted.contains(&whole(image)) && !ours.has(image);
+    let missing = theirs.images.iter().filter(missing).cloned().collect();
+    Ok((peer, theirs, missing))
+}
+
+/// Exports the missing images to this machine, if there are any.
+async fn export(context: Context, args: Args) -> Result<Option<Archive>, ModuleError> {
+    let (peer, theirs, missing) = missing(&context, &args).await?;
+    if missing.is_empty() {
+        return Ok(None);
+    }
+    Archive::export(&peer, (&theirs.client, &theirs.script), &missing).await.map(Some)
 }
 
 #[derive(Debug, Clone, Default)]
@@ -199,7 +230,7 @@ async fn bring(
     runtime: &Runtime,
     images: &[String],
 ) -> Result<(), ModuleError> {
-    let archive = Archive::export(from, &runtime.script, images).await?;
+    let archive = Archive::export(from, (&runtime.client, &runtime.script), images).await?;
     let load = runtime.script.clone().then("load");
     let what = format!("importing {}", images.join(", "));
     load.run_with(to, &what, "images import", Input::File(archive.path())).await.map(drop)

@@ -74,10 +74,12 @@ async fn hosts_that_need_the_same_images_share_one_export() {
         .set("calls", calls.to_str().unwrap())
         .then(r#"save() { echo "$1" >>"$calls"; printf %s "$1"; }"#);
     let from = context("peer", directory.path());
-    let export =
-        async |name: &str| Archive::export(&from, &runtime, &[name.to_owned()]).await.unwrap();
+    let export = async |name: &str| {
+        Archive::export(&from, ("ctr", &runtime), &[name.to_owned()]).await.unwrap()
+    };
     let (first, second, other) = tokio::join!(export("a"), export("a"), export("b"));
     let read = |path: &Path| std::fs::read_to_string(path).unwrap();
+    assert_eq!(export("a").await.path(), first.path());
     assert_eq!(read(&calls).lines().count(), 2);
     assert_eq!(read(&other.path()), "b");
     let path = second.path();
@@ -85,4 +87,28 @@ async fn hosts_that_need_the_same_images_share_one_export() {
     assert_eq!(read(&path), "a");
     drop(second);
     assert!(!path.exists());
+}
+
+/// `ctr` is a stand-in that lists an index without its second platform, and an image that shares its layer.
+#[test]
+fn images_are_read_from_the_content_store_only_if_it_has_all_their_layers() {
+    const STORE: &str = r#"
+        client=ctr runtime_root=$PWD store=io.containerd.content.v1.content/blobs/sha256 r=containerd.io/gc.ref.content
+        mkdir -p $store && (cd $store && touch index a b config layer other)
+        layer=,$r.l.0=sha256:layer
+        save() { touch exported && tar -cf - exported; }
+        ctr() {
+            [ $3 = content ] || { echo 'a:1 type sha256:index'; echo 'b:1 type sha256:b'; return; }
+            echo "sha256:index 1B 1 hour $r.m.0=sha256:a,$r.m.1=sha256:arm"
+            for one in a b; do echo "sha256:$one 1B 1 hour $r.config=sha256:config$layer"; done
+        }"#;
+    for (change, files) in [
+        (":", "a b config index index.json layer oci-layout\n"),
+        ("layer=", "exported\n"),
+        ("rm $store/layer", "exported\n"),
+    ] {
+        let list = "send a:1 b:1 | tar -tf - | sed 's,.*/,,' | sort | xargs";
+        let output = Host::new().run(&[include_str!("send.sh"), STORE, change, list].join("\n"));
+        assert_eq!(String::from_utf8(output.stdout).unwrap(), files, "{change}");
+    }
 }

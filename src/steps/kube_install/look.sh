@@ -12,7 +12,10 @@ while IFS=$tab read -r word value more; do
 		[ -f "$value" ] || continue
 		digest=-
 		[ "$more" = missing ] || digest=$(sha256 <"$value")
-		printf 'file\t%s %s\t%s\n' "$(stat -L -c '%a %U %G' -- "$value")" "${digest%% *}" "$value"
+		# shellcheck disable=SC2046 # fields
+		set -- $(stat -L -c '%h %d:%i %a %U %G' -- "$value")
+		[ "$word" != program ] || [ "$1" = 1 ] || printf 'inode\t%s\t%s\n' "$2" "$value"
+		printf 'file\t%s\t%s\n' "$3 $4 $5 ${digest%% *}" "$value"
 		;;
 	link) [ "$(readlink "$value")" = "$more" ] || [ -e "$value" ] || printf 'no link\t%s\n' "$value" ;;
 	group) [ -z "$value" ] || getent group "$value" >/dev/null || printf 'no group\t%s\n' "$value" ;;

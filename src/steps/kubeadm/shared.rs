@@ -2,7 +2,7 @@
 //! that the administrator configured.
 
 use super::super::host_script::given;
-use super::super::peer_copy::{carry, directories, look, read, write};
+use super::super::peer_copy::{carry, directories, look, look_at_all, read, write};
 use crate::clients::kube_layout::kube_layout;
 use crate::steps::{Args, Context, ModuleError, Outcome};
 
@@ -69,12 +69,13 @@ impl Shared {
         whole: Whole,
     ) -> Result<Vec<String>, ModuleError> {
         let mut brought = Vec::new();
-        for path in &self.paths {
-            let ours = look(to, path).await?;
+        let (ours, theirs) =
+            tokio::try_join!(look_at_all(to, &self.paths), look_at_all(from, &self.paths))?;
+        for ((path, ours), theirs) in self.paths.iter().zip(ours).zip(theirs) {
             if ours.is_some() && whole == Whole::Any {
                 continue;
             }
-            let Some(theirs) = look(from, path).await? else {
+            let Some(theirs) = theirs else {
                 let host = from.connection.host();
                 return Err(ModuleError::Refused {
                     reason: format!("`{host}` has no {path}, which every control plane needs"),
@@ -85,13 +86,16 @@ impl Shared {
             if ours.is_some_and(|ours| ours.digest == theirs.digest) {
                 continue;
             }
-            if !to.check {
-                directories(from, to, &[path]).await?;
-                carry((from, path), to, path, &theirs).await?;
-            }
-            brought.push(path.clone());
+            brought.push((path.as_str(), theirs));
         }
-        Ok(brought)
+        let paths: Vec<&str> = brought.iter().map(|(path, _)| *path).collect();
+        if !to.check {
+            directories(from, to, &paths).await?;
+            for (path, theirs) in &brought {
+                carry((from, path), to, path, theirs).await?;
+            }
+        }
+        Ok(paths.into_iter().map(str::to_owned).collect())
     }
 
     /// Copies the files of other static pods, unless the host has its own. Each host comes with its address.

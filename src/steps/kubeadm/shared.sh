@@ -37,6 +37,7 @@ follow() (
 	[ -f "$file" ] && ! is_generated "$file" || exit 0
 	printf '%s\n' "$file"
 	[ "$2" -gt 0 ] || exit 0
+	case $file in *.crt | *.key | *.pem | *.pub) exit 0 ;; esac
 	grep -Eio '(path|file|config|certificate|authority|client-key)"?: *[^ ,}]+' "$file" 2>/dev/null |
 		sed 's/^[^:]*: *//' | tr -d "\"'\r" | while IFS= read -r named; do
 		case $named in /*) ;; *) named=${1%/*}/${named#./} ;; esac

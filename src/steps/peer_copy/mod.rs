@@ -5,6 +5,7 @@
 #[cfg(test)]
 pub(super) mod tests;
 
+use super::background::{self, BACKGROUND};
 use super::host_script::{HostScript, absolute, given};
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter};
 use crate::clients::RELABEL;
@@ -23,6 +24,7 @@ const PARAMETERS: &[Parameter] = &[
     Parameter::required("path"),
     Parameter::optional("src"),
     Parameter::optional("optional"),
+    BACKGROUND,
 ];
 
 #[async_trait]
@@ -42,21 +44,28 @@ impl Module for PeerCopy {
     }
 
     async fn run(&self, context: &Context, args: &Args) -> Result<Outcome, ModuleError> {
-        let paths = paths(args)?;
-        if let [path] = &paths[..] {
-            return copy(context, args, path).await;
-        }
-        if given(args, "src")?.is_some() {
-            let reason = "can only be used with a single `path`".to_owned();
-            return Err(ModuleError::Argument { name: "src".to_owned(), reason });
-        }
-        // Let every copy finish, even if another one fails.
-        let copies = join_all(paths.iter().map(|path| copy(context, args, path))).await;
-        let copies = copies.into_iter().collect::<Result<Vec<_>, _>>()?;
-        let said: Vec<&str> = copies.iter().map(|copy| copy.msg.as_str()).collect();
-        let changed = copies.iter().any(|copy| copy.changed);
-        Ok(Outcome { changed, ..Outcome::ok(said.join("; ")) })
+        background::copy(self.name(), (context, args), |context, args| async move {
+            copy_all(&context, &args).await
+        })
+        .await
     }
+}
+
+async fn copy_all(context: &Context, args: &Args) -> Result<Outcome, ModuleError> {
+    let paths = paths(args)?;
+    if let [path] = &paths[..] {
+        return copy(context, args, path).await;
+    }
+    if given(args, "src")?.is_some() {
+        let reason = "can only be used with a single `path`".to_owned();
+        return Err(ModuleError::Argument { name: "src".to_owned(), reason });
+    }
+    // Let every copy finish, even if another one fails.
+    let copies = join_all(paths.iter().map(|path| copy(context, args, path))).await;
+    let copies = copies.into_iter().collect::<Result<Vec<_>, _>>()?;
+    let said: Vec<&str> = copies.iter().map(|copy| copy.msg.as_str()).collect();
+    let changed = copies.iter().any(|copy| copy.changed);
+    Ok(Outcome { changed, ..Outcome::ok(said.join("; ")) })
 }
 
 /// Parses `path`. A string is a single path, even if it contains a comma.
@@ -152,6 +161,27 @@ impl Seen {
 /// Returns a file's digest, mode and ownership, following symbolic links. Returns `None` if the file is missing.
 pub(super) async fn look(context: &Context, path: &str) -> Result<Option<Seen>, ModuleError> {
     inspect(context, path, true).await
+}
+
+/// Like [`look`] for several small files, with one command.
+pub(super) async fn look_at_all(
+    context: &Context,
+    paths: &[String],
+) -> Result<Vec<Option<Seen>>, ModuleError> {
+    let words = paths.iter().map(|path| quote(path)).collect::<Vec<_>>().join(" ");
+    let script = format!(
+        r#"for path in {words}; do
+            [ -f "$path" ] || {{ echo; continue; }}
+            mode=$(stat -L -c '%a %U %G' "$path") && printf '%s ' "$mode" && sha256sum <"$path" || exit
+        done"#
+    );
+    Ok(context
+        .must("inspecting files", script)
+        .await?
+        .stdout_text()
+        .lines()
+        .map(Seen::read)
+        .collect())
 }
 
 /// Like [`look`], but reads the file only if it is to be `hashed`.
