@@ -71,7 +71,7 @@
   serial: "{{ 1 if cluster.etcd.stacked and cluster.kube.joining | selectattr('control_plane') | list else '100%' }}"
   gather_facts: false
   become: true
-  vars:
+  vars: &joining
     rr_phase: Join the nodes
     me: "{{ cluster.kube.joining | selectattr('host', 'equalto', inventory_hostname) | first }}"
     coordinator: "{{ cluster.kube.api_servers | selectattr('name', 'equalto', cluster.kube.coordinator) | first }}"
@@ -262,123 +262,134 @@
       delay: 2
       delegate_to: "{{ coordinator.name }}"
 
-    - name: Set it up like its peer
-      when: me.from is not none and node_bootstrap is not defined
-      block:
-        - name: Copy what the peer has for the cluster beyond its packages
-          kube_install:
-            from: "{{ me.from }}"
-            node: "{{ me.node }}"
-            address: "{{ address or omit }}"
-            proxy: "{{ not me.control_plane }}"
-            extras: true
-          register: extras
-          timeout: 600
+    - name: Finish
+      when: not (cluster.etcd.stacked and me.control_plane)
+      block: &finish
+        - name: Set it up like its peer
+          when: me.from is not none and node_bootstrap is not defined
+          block:
+            - name: Copy what the peer has for the cluster beyond its packages
+              kube_install:
+                from: "{{ me.from }}"
+                node: "{{ me.node }}"
+                address: "{{ address or omit }}"
+                proxy: "{{ not me.control_plane }}"
+                extras: true
+              register: extras
+              timeout: 600
+              vars: {rr_detail: true}
+
+            # The node works without them.
+            - name: Make the same sysctl settings permanent
+              sysctl:
+                name: "{{ item.key }}"
+                value: "{{ item.value }}"
+                sysctl_file: /etc/sysctl.d/95-kubernetes.conf
+                ignoreerrors: true
+              loop: "{{ extras.sysctls | dict2items }}"
+              loop_control:
+                label: "{{ item.key }}"
+              ignore_errors: true
+              vars: {rr_detail: true}
+
+            - name: Update the trust store
+              shell: update-ca-certificates || update-ca-trust extract
+              when: extras.files | select('search', '/ca-(certificates|trust)/') | list | length > 0
+              ignore_errors: true
+
+            - name: Start the timers that renew certificates
+              systemd:
+                name: "{{ item }}"
+                state: started
+                enabled: true
+                daemon_reload: true
+              loop: "{{ extras.timers }}"
+              when: not ansible_check_mode
+              vars: {rr_detail: true}
+
+            - name: Name what was not copied
+              debug:
+                msg: "{{ me.from }} also has these, which were not copied: {{ extras.left_out | join(', ') }}"
+              when: extras.left_out | length > 0
+
+        - name: Give root a kubeconfig
+          shell: >-
+            [ -e /root/.kube/config ] || { (umask 077 && mkdir -p /root/.kube) &&
+            install -v -m 0600 {{ layout.config_dir.value }}/admin.conf /root/.kube/config &&
+            { restorecon -R /root/.kube 2>/dev/null || :; }; }
+          register: installed_kubeconfig
+          changed_when: installed_kubeconfig.stdout != ''
+          when: me.control_plane
           vars: {rr_detail: true}
 
-        # The node works without them.
-        - name: Make the same sysctl settings permanent
-          sysctl:
-            name: "{{ item.key }}"
-            value: "{{ item.value }}"
-            sysctl_file: /etc/sysctl.d/95-kubernetes.conf
-            ignoreerrors: true
-          loop: "{{ extras.sysctls | dict2items }}"
-          loop_control:
-            label: "{{ item.key }}"
-          ignore_errors: true
-          vars: {rr_detail: true}
+        - name: Wait until the node is ready
+          kube_node:
+            name: "{{ me.node }}"
+            state: ready
+            deadline: 300
+          delegate_to: "{{ coordinator.name }}"
+          timeout: 400
 
-        - name: Update the trust store
-          shell: update-ca-certificates || update-ca-trust extract
-          when: extras.files | select('search', '/ca-(certificates|trust)/') | list | length > 0
-          ignore_errors: true
-
-        - name: Start the timers that renew certificates
-          systemd:
-            name: "{{ item }}"
-            state: started
-            enabled: true
-            daemon_reload: true
-          loop: "{{ extras.timers }}"
-          when: not ansible_check_mode
-          vars: {rr_detail: true}
-
-        - name: Name what was not copied
-          debug:
-            msg: "{{ me.from }} also has these, which were not copied: {{ extras.left_out | join(', ') }}"
-          when: extras.left_out | length > 0
-
-    - name: Give root a kubeconfig
-      shell: >-
-        [ -e /root/.kube/config ] || { (umask 077 && mkdir -p /root/.kube) &&
-        install -v -m 0600 {{ layout.config_dir.value }}/admin.conf /root/.kube/config &&
-        { restorecon -R /root/.kube 2>/dev/null || :; }; }
-      register: installed_kubeconfig
-      changed_when: installed_kubeconfig.stdout != ''
-      when: me.control_plane
-      vars: {rr_detail: true}
-
-    - name: Wait until the node is ready
-      kube_node:
-        name: "{{ me.node }}"
-        state: ready
-        deadline: 300
-      delegate_to: "{{ coordinator.name }}"
-      timeout: 400
-
-    - name: Point its API proxy to all API servers
-      api_proxy:
-        servers: "{{ cluster.kube.api_servers }}"
-      when: not me.control_plane
-      register: api_proxy
-
-    # Workers of Kubespray ask a proxy of their own, which comes from another worker. Here none is left.
-    - name: Give it an API proxy
-      when: >-
-        not me.control_plane and not api_proxy.found | default(true)
-        and loadbalancer_apiserver_localhost | default(loadbalancer_apiserver is not defined) | bool
-      vars:
-        type: "{{ loadbalancer_apiserver_type | default('nginx') }}"
-        images:
-          nginx: "{{ nginx_image_repo | default('docker.io/library/nginx') }}:{{ nginx_image_tag | default('1.28-alpine') }}"
-          haproxy: "{{ haproxy_image_repo | default('docker.io/library/haproxy') }}:{{ haproxy_image_tag | default('3.2-alpine') }}"
-      block:
-        # It is there where control planes carry workloads, too; else the kubelet pulls it.
-        - name: Copy its image, if a control plane has it
-          container_images:
-            from: "{{ coordinator.name }}"
-            images: ["{{ images[type] }}"]
-          timeout: 600
-
-        # Without one its kubelet depends on a single API server, and works.
-        - name: Write an API proxy and wait until it runs
+        - name: Point its API proxy to all API servers
           api_proxy:
             servers: "{{ cluster.kube.api_servers }}"
-            type: "{{ type }}"
+          when: not me.control_plane
+          register: api_proxy
+
+        # Workers of Kubespray ask a proxy of their own, which comes from another worker. Here none is left.
+        - name: Give it an API proxy
+          when: >-
+            not me.control_plane and not api_proxy.found | default(true)
+            and loadbalancer_apiserver_localhost | default(loadbalancer_apiserver is not defined) | bool
+          vars:
+            type: "{{ loadbalancer_apiserver_type | default('nginx') }}"
+            images:
+              nginx: "{{ nginx_image_repo | default('docker.io/library/nginx') }}:{{ nginx_image_tag | default('1.28-alpine') }}"
+              haproxy: "{{ haproxy_image_repo | default('docker.io/library/haproxy') }}:{{ haproxy_image_tag | default('3.2-alpine') }}"
+          block:
+            # It is there where control planes carry workloads, too; else the kubelet pulls it.
+            - name: Copy its image, if a control plane has it
+              container_images:
+                from: "{{ coordinator.name }}"
+                images: ["{{ images[type] }}"]
+              timeout: 600
+
+            # Without one its kubelet depends on a single API server, and works.
+            - name: Write an API proxy and wait until it runs
+              api_proxy:
+                servers: "{{ cluster.kube.api_servers }}"
+                type: "{{ type }}"
+                like: "{{ coordinator.name }}"
+                declared: "{{ loadbalancer_apiserver_localhost is defined }}"
+                image: "{{ images[type] }}"
+                port: "{{ proxy_port }}"
+                healthcheck_port: "{{ loadbalancer_apiserver_healthcheck_port | default(8081) }}"
+              timeout: 400
+              ignore_errors: true
+              register: written
+
+        # The proxy may be there since a run that was cut off. With a node to copy from, the join above sees to that.
+        - name: Let its kubelet ask the proxy
+          kubeadm:
+            state: joined
+            node: "{{ me.node }}"
+            address: "{{ address or omit }}"
+            api_host: "{{ coordinator.name }}"
+            api_server: "{{ coordinator.address }}"
             like: "{{ coordinator.name }}"
-            declared: "{{ loadbalancer_apiserver_localhost is defined }}"
-            image: "{{ images[type] }}"
-            port: "{{ proxy_port }}"
-            healthcheck_port: "{{ loadbalancer_apiserver_healthcheck_port | default(8081) }}"
-          timeout: 400
-          ignore_errors: true
-          register: written
+            proxy_port: "{{ proxy_port }}"
+          when: not me.control_plane and (written | default({}) is changed or (not me.from and api_proxy.found | default(false)))
 
-    # The proxy may be there since a run that was cut off. With a node to copy from, the join above sees to that.
-    - name: Let its kubelet ask the proxy
-      kubeadm:
-        state: joined
-        node: "{{ me.node }}"
-        address: "{{ address or omit }}"
-        api_host: "{{ coordinator.name }}"
-        api_server: "{{ coordinator.address }}"
-        like: "{{ coordinator.name }}"
-        proxy_port: "{{ proxy_port }}"
-      when: not me.control_plane and (written | default({}) is changed or (not me.from and api_proxy.found | default(false)))
+        - name: Remove the mark
+          file:
+            path: /var/lib/rrecover/joining
+            state: absent
+          vars: {rr_detail: true}
 
-    - name: Remove the mark
-      file:
-        path: /var/lib/rrecover/joining
-        state: absent
-      vars: {rr_detail: true}
+# The next member does not wait for this. Other nodes are finished above, even if one of them fails to join.
+- name: Finish the control planes that have joined one at a time
+  hosts: "{{ cluster.kube.joining | selectattr('control_plane') | map(attribute='host') | list if cluster.etcd.stacked else [] }}"
+  gather_facts: false
+  become: true
+  vars: *joining
+  tasks: *finish

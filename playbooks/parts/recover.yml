@@ -174,6 +174,31 @@
         needs_free_bytes: "{{ restore.needs_free_bytes }}"
       timeout: 1800
 
+# If all members start together, the outage lasts until the new ones have etcd. So empty hosts get it meanwhile.
+- name: Start to copy etcd
+  hosts: >-
+    {{ cluster.etcd.joining | map(attribute='host') | list
+       if cluster.etcd.restore and cluster.etcd.restore.at_once and cluster.etcd.programs_from else [] }}
+  gather_facts: false
+  become: true
+  vars:
+    rr_phase: Start the copies
+    layout: "{{ cluster.layout[inventory_hostname] }}"
+    peer: "{{ cluster.layout[cluster.etcd.programs_from] }}"
+  tasks:
+    - name: Start to copy etcd from an existing member
+      peer_copy:
+        from: "{{ cluster.etcd.programs_from }}"
+        path: "{{ [peer.binaries.etcd, peer.binaries.etcdctl, peer.binaries.etcdutl] }}"
+        optional: ["{{ peer.binaries.etcdutl }}"]
+        background: true
+      when:
+        - peer.files | length > 0 and not peer.in_container and layout.files | length == 0
+        - layout.architecture == peer.architecture
+        - not (cluster.etcd.places[cluster.etcd.programs_from] | default({})).manifest_dir | default('', true)
+      timeout: 600
+      vars: {rr_detail: true}
+
 # Where the distribution restores etcd itself, that is all: the steps up to 9 are for the others.
 - import_playbook: openshift4/restore.yml
 - import_playbook: k3s/members.yml
@@ -205,7 +230,7 @@
 # 4. From here on, services are stopped. A flapping member disturbs elections, and after a restore no old
 #    member may run, or there would be two diverging clusters.
 #
-#    API servers keep running while etcd is down. They are restarted later, because watches don't survive a
+#    API servers keep running while etcd is down. They are restarted with it, because watches don't survive a
 #    restore.
 - name: Stop etcd where it must not run
   hosts: >-
@@ -231,7 +256,7 @@
         stacked: "{{ omit if cluster.etcd.operator else cluster.etcd.stacked }}"
         manifest_dir: "{{ place.manifest_dir | default(omit, true) }}"
         # Without quorum it has no request to finish.
-        grace: "{{ 1 if cluster.etcd.restore and not cluster.etcd.quorum.present else omit }}"
+        grace: "{{ 0 if cluster.etcd.restore and not cluster.etcd.quorum.present else omit }}"
       destructive: true
       undo: systemctl enable --now {{ cluster.layout[inventory_hostname].unit }}, or put the manifest back from /var/lib/rrecover/stopped
 
@@ -257,7 +282,6 @@
   any_errors_fatal: true
   vars:
     rr_phase: Restore etcd
-    rr_brings_back: etcd
     restore: "{{ cluster.etcd.restore }}"
     place: "{{ cluster.etcd.places[inventory_hostname] | default({}) }}"
     snapshot: >-
@@ -298,6 +322,18 @@
       when: not restore.at_once
       vars: {rr_detail: true}
 
+- import_playbook: kubeadm/restart.yml
+
+- name: Wait for the restored member
+  hosts: "{{ [cluster.etcd.restore.host] if cluster.etcd.restore and not cluster.etcd.restore.at_once else [] }}"
+  gather_facts: false
+  become: true
+  any_errors_fatal: true
+  vars:
+    rr_phase: Restore etcd
+    rr_brings_back: etcd
+    restore: "{{ cluster.etcd.restore }}"
+  tasks:
     # etcdctl that asks before that waits for seconds. Why it doesn't start is told by the next task.
     - name: Wait until it listens
       wait_for:
@@ -305,14 +341,13 @@
         port: "{{ restore.client_url | urlsplit('port') }}"
         timeout: 30
       failed_when: false
-      when: not restore.at_once and not ansible_check_mode | default(false)
+      when: not ansible_check_mode | default(false)
 
     # The snapshot includes alarms of the old members, and etcd would accept no writes.
     - name: Clear alarms of removed members
       etcd_member:
         state: disarmed
         deadline: 120
-      when: not restore.at_once
 
     # Old tools can't raise the revision, so with them there is no minimum.
     - name: Wait until it is the leader and accepts writes
@@ -322,13 +357,14 @@
         min_revision: "{{ restore.revision_before if restore.bump_revision else 0 }}"
         write_probe: true
         deadline: 120
-      when: not restore.at_once
 
 # One member is a quorum, and learners don't change that. So the API comes back here, before the others are set up.
 - import_playbook: kubeadm/api-servers.yml
   vars:
     before_members: true
-    rr_phase: Restart the API servers
+    rr_phase: Wait for the API
+
+- import_playbook: stage.yml
 
 # 6. Dead members are removed before new ones are added.
 - import_playbook: remove-members.yml

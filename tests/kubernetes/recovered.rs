@@ -55,6 +55,7 @@ pub(crate) async fn quorum_is_lost_and_two_control_planes_are_new(cluster: &mut 
     let said = ran.says(" ago)").says("outage: the API was already down").said;
     let (before_members, _) = said.split_once("as a learner").unwrap();
     assert!(before_members.contains("restarted kube-apiserver"), "{said}");
+    assert_eq!(said.matches("restarted kube-apiserver").count(), 1, "{said}");
     // How often a step or a host is reported as slow depends on the machine.
     let is_wait =
         |line: &str| ["still running", "`--probe-timeout`"].iter().any(|it| line.contains(it));
@@ -64,6 +65,8 @@ pub(crate) async fn quorum_is_lost_and_two_control_planes_are_new(cluster: &mut 
         assert_eq!(known(cluster, host, &all[2..]).await, before, "{host}");
     }
     cluster.wait_ready(&all).await.unwrap();
+    // The lab's binaries are one file with several names, which is sent once.
+    cluster.on("node1", "test /usr/local/bin/kubelet -ef /usr/local/bin/kubeadm").await;
     cluster.runs_pod("node1", "after", "node4").await;
     cluster.recover(&[]).exits(0).says("no changes needed");
     planes(cluster, &all[..3], &[]);

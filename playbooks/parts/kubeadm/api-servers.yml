@@ -1,5 +1,6 @@
 # An API server tolerates members that are gone, so this comes after their removal. One at a time, each ready
 # again before the next. A recovery imports this twice, and it runs either `before_members` are added or after.
+# Before them, restart.yml has already restarted the API servers, and they only have to become ready.
 - name: Update the API servers
   hosts: >-
     {{ cluster.kube.control_plane
@@ -20,20 +21,20 @@
       kubeadm:
         state: supplied
         api_host: "{{ cluster.kube.coordinator }}"
-      when: anew and inventory_hostname != cluster.kube.coordinator and not cluster.etcd.stacked
+      when: anew and not before_members and inventory_hostname != cluster.kube.coordinator and not cluster.etcd.stacked
 
     # After repeated crashes it waits up to five minutes before it restarts a pod.
     - name: Restart the kubelet
       service:
         name: kubelet
         state: restarted
-      when: anew
+      when: anew and not before_members
       vars: {rr_detail: true}
 
     - name: Update or restart the API server
       static_pod:
         name: kube-apiserver
-        state: "{{ 'restarted' if anew else 'present' }}"
+        state: "{{ ('started' if before_members else 'restarted') if anew else 'present' }}"
         # What it has cached is older than the restore, so no request is worth finishing.
         graceful: "{{ not cluster.etcd.restore }}"
         arguments: >-

@@ -140,7 +140,8 @@ impl<'p, 'a> Joining<'p, 'a> {
             gone: self.gone(&works, &restart),
             restart,
             serves_first: draft.etcd.restore.as_ref().is_some_and(|restore| !restore.at_once)
-                && at_once::api_serves_first(self.view, &draft.etcd.joining),
+                && (draft.etcd.joining.is_empty()
+                    || at_once::api_serves_first(self.view, &draft.etcd.joining)),
             api_servers,
             cluster_uid: self.kube_view.cluster_uid().or_else(saved_uid),
             ..KubeDecision::default()

@@ -76,20 +76,20 @@ wait_for_pod_to_stop() {
 	tries=0 closed=0
 	while process=$(pod_process) && [ -n "$process" ]; do
 		if nobody_listens; then
-			[ $((closed += 1)) -le "${grace:-30}" ] || kill -KILL "$process" 2>/dev/null || :
+			[ $((closed += 1)) -le $((${grace:-30} * 5)) ] || kill -KILL "$process" 2>/dev/null || :
 		elif ! systemctl is-active --quiet "$kubelet_unit"; then
 			kill "$process" 2>/dev/null || :
-		elif [ "$tries" = 5 ]; then
+		elif [ "$tries" = 20 ]; then
 			# A kubelet stops no pod until it has reached an API server, as after a reboot without quorum. Once
 			# restarted, it does not know the pod, so it cannot start etcd again.
 			systemctl restart "$kubelet_unit" >&2 || :
 			kill "$process" 2>/dev/null || :
 		fi
-		[ $((tries += 1)) -le 120 ] || {
+		[ $((tries += 1)) -le 600 ] || {
 			echo "etcd's pod did not stop (process $process)" >&2
 			return 1
 		}
-		sleep 1
+		sleep 0.2 2>/dev/null || sleep 1
 	done
 }
 

@@ -31,7 +31,7 @@ const WAIT: u64 = 120;
 
 const PARAMETERS: &[Parameter] = &[
     Parameter::required("name"),
-    Parameter::optional("state").one_of(&["current", "present", "restarted"]),
+    Parameter::optional("state").one_of(&["current", "present", "restarted", "started"]),
     Parameter::optional("arguments"),
     Parameter::optional("reads"),
     Parameter::optional("process"),
@@ -40,6 +40,7 @@ const PARAMETERS: &[Parameter] = &[
     Parameter::optional("port"),
     Parameter::optional("deadline"),
     Parameter::optional("graceful"),
+    Parameter::optional("ready"),
     Parameter::optional("remote_dir"),
     crate::clients::etcdctl::BIN_DIR,
 ];
@@ -68,6 +69,10 @@ impl Module for StaticPod {
             _ if changes => {}
             Some("current") => return pod.catch_up(context, args, &before.path).await,
             Some("restarted") => {}
+            Some("started") if !context.check => {
+                pod.run(context, r#"[ -n "$(mains)" ] || restart || exit 1"#).await?;
+                return Ok(Outcome::ok(format!("{} runs", pod.name)));
+            }
             _ => return Ok(Outcome::ok(format!("{} is up to date", before.path))),
         }
         let done = match (changes, context.check) {
@@ -116,6 +121,8 @@ struct Pod {
     wait: u64,
     /// Whether the container's process gets time to finish its requests before it is killed.
     graceful: bool,
+    /// Whether the step waits for readiness, which only an API server reports.
+    ready: bool,
 }
 
 struct Manifest {
@@ -137,6 +144,7 @@ impl Pod {
             layout: kube_layout(context, args).await?,
             wait: whole_number(args, "deadline")?.unwrap_or(WAIT),
             graceful: args.boolean("graceful", true)?,
+            ready: args.boolean("ready", true)? && name == "kube-apiserver",
             name,
         })
     }
@@ -281,12 +289,13 @@ impl Pod {
             .set("PROCESS", &self.process)
             .set("AT_ONCE", if self.graceful { "" } else { "yes" })
             .then(CONTAINER)
+            .then(crate::probe::REQUEST)
             .then(READY)
     }
 
     /// Appends a readiness wait for the API server, which can be running without being ready.
     fn when_ready(&self, script: HostScript) -> HostScript {
-        if self.name == "kube-apiserver" { script.then("api_server_ready") } else { script }
+        if self.ready { script.then("api_server_ready") } else { script }
     }
 }
 

@@ -1,0 +1,36 @@
+# An API server needs seconds to start, and so does the restored member, so they start side by side. The old members
+# have stopped, so a new API server can only cache the restored data. api-servers.yml waits until it is ready.
+- name: Restart the API servers while etcd starts
+  hosts: "{{ cluster.kube.restart if cluster.kube.serves_first else [] }}"
+  gather_facts: false
+  become: true
+  any_errors_fatal: true
+  vars:
+    rr_phase: Restore etcd
+    members: "{{ cluster.kube.etcd_servers | join(',') }}"
+    overrides: "{{ cluster.kube.etcd_overrides }}"
+  tasks:
+    - name: Restore the files that control planes share
+      kubeadm:
+        state: supplied
+        api_host: "{{ cluster.kube.coordinator }}"
+      when: inventory_hostname != cluster.kube.coordinator and not cluster.etcd.stacked
+
+    # This clears its restart back-off. Starting etcd's pod has just done the same.
+    - name: Restart the kubelet
+      service:
+        name: kubelet
+        state: restarted
+      when: not (cluster.etcd.stacked and inventory_hostname == cluster.etcd.restore.host)
+      vars: {rr_detail: true}
+
+    - name: Restart the API server
+      static_pod:
+        name: kube-apiserver
+        state: restarted
+        graceful: false
+        ready: false
+        arguments: >-
+          {{ ({'etcd-servers': members} if members else {})
+             | combine({'etcd-servers-overrides': overrides} if overrides else {}) }}
+      timeout: 600
