@@ -14,8 +14,9 @@
 #            (if the members don't find a quorum together, the old data is put back, and one is restored alone)
 #   join     etcd is healthy, but nodes are missing          -> 10
 #
-# On the screen, consecutive plays with the same `rr_phase` are one phase. After a play with `rr_brings_back`, the outage
-# of what it names is over. The changes of a task with `rr_detail` are shown only with `-v`.
+# On the screen, consecutive plays with the same `rr_phase` are one phase, which a play with `rr_same_phase` continues.
+# After a play with `rr_brings_back`, the outage of what it names is over.
+# The changes of a task with `rr_detail` are shown only with `-v`.
 #
 # Data is never deleted: it is moved to <data directory>.rrecover-<run>, or if the data directory is a mount
 # point, to <data directory>/rrecover-<run>. Both are on the same disk.
@@ -182,7 +183,7 @@
   gather_facts: false
   become: true
   vars:
-    rr_phase: Start the copies
+    rr_same_phase: true
     layout: "{{ cluster.layout[inventory_hostname] }}"
     peer: "{{ cluster.layout[cluster.etcd.programs_from] }}"
   tasks:
@@ -330,7 +331,7 @@
   become: true
   any_errors_fatal: true
   vars:
-    rr_phase: Restore etcd
+    rr_same_phase: true
     rr_brings_back: etcd
     restore: "{{ cluster.etcd.restore }}"
   tasks:
@@ -362,7 +363,7 @@
 - import_playbook: kubeadm/api-servers.yml
   vars:
     before_members: true
-    rr_phase: Wait for the API
+    rr_phase: Restart the API servers
 
 - import_playbook: stage.yml
 

@@ -8,7 +8,7 @@
   gather_facts: false
   become: true
   vars:
-    rr_phase: Start the copies
+    rr_same_phase: true
     me: "{{ cluster.kube.joining | selectattr('host', 'equalto', inventory_hostname) | first }}"
   tasks:
     - name: Start to copy binaries, units and configuration

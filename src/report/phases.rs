@@ -6,6 +6,8 @@ use serde_json::{Value, json};
 
 /// The variable of a play that names its phase. Without it, the play's name does.
 const PHASE: &str = "rr_phase";
+/// The variable of a play that is shown as part of the preceding phase, if there is one, and adds no hosts to it.
+const SAME_PHASE: &str = "rr_same_phase";
 /// The variable of a play that names what serves again once the play's first batch is done.
 const BRINGS_BACK: &str = "rr_brings_back";
 
@@ -43,12 +45,15 @@ pub(super) fn of(plan: &Plan, decision: &Decision) -> Vec<Phase> {
     for play in plan.plays.iter().filter(|play| has_work(play)) {
         let variable = |name| play.play.vars.get(name).and_then(Value::as_str).map(str::to_owned);
         let name = variable(PHASE).unwrap_or_else(|| play.name.clone());
-        if phases.last().is_none_or(|last| last.name != name) {
+        let continues = play.play.vars.contains_key(SAME_PHASE) && !phases.is_empty();
+        if !continues && phases.last().is_none_or(|last| last.name != name) {
             phases.push(Phase { name, hosts: Vec::new(), plays: Vec::new() });
         }
         let Some(phase) = phases.last_mut() else { continue };
         let own = || play.hosts().map(str::to_owned).collect();
-        phase.hosts.extend(variable(ABOUT).map_or_else(own, |list| hosts_in(decision, &list)));
+        if !continues {
+            phase.hosts.extend(variable(ABOUT).map_or_else(own, |list| hosts_in(decision, &list)));
+        }
         let names = |is: fn(&PlannedTask) -> bool| {
             play.tasks().into_iter().filter(|task| is(task)).map(|task| task.name.clone()).collect()
         };

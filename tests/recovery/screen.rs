@@ -70,7 +70,7 @@ async fn a_lost_quorum_takes_one_screen_before_the_question_and_ends_with_the_re
             assert!(!text.contains(word), "`{word}` in\n{text}");
         }
         let (run, result) = text.split_once("\nVERIFIED").unwrap();
-        assert!(run.contains("restored from node1") && run.contains("4/5 Restore etcd"), "{run}");
+        assert!(run.contains("restored from node1") && run.contains("3/4 Restore etcd"), "{run}");
         for line in ["outage: etcd was already", "data loss: writes after", "ago, or earlier)"] {
             assert!(result.replace("\n    ", " ").contains(line), "no `{line}` in\n{result}");
         }

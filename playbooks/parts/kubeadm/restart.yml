@@ -6,7 +6,7 @@
   become: true
   any_errors_fatal: true
   vars:
-    rr_phase: Restore etcd
+    rr_phase: Restart the API servers
     members: "{{ cluster.kube.etcd_servers | join(',') }}"
     overrides: "{{ cluster.kube.etcd_overrides }}"
   tasks:
