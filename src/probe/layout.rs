@@ -29,11 +29,11 @@ pub(crate) async fn configuration(
     let mut round_trips = 0;
     // If etcd is not a systemd service, any unit that could be found runs a Kubernetes server.
     let is_service = declared.deployment.is_none_or(|how| how == Deployment::Host);
-    let unit = if is_service { declared.unit.clone() } else { String::new() };
     loop {
         let list = files.iter().map(String::as_str).collect::<Vec<_>>().join("\n");
         let inputs = [
-            ("unit", &unit),
+            ("is_service", &is_service.to_string()),
+            ("unit", &declared.unit),
             ("env_file", &declared.env_file),
             ("bin_dir", &declared.bin_dir),
             ("binaries", &BINARIES.join(" ")),

@@ -1,7 +1,7 @@
 # shellcheck shell=sh
 # Prints the facts from which a host's layout is derived, and writes nothing. Runs after script.sh.
-# `files` has more files to print, a path or a pattern per line. Without `unit`, no unit or file is printed.
-: inputs "${binaries-} ${env_file-} ${files-} ${unit-}"
+# `files` has more files to print, a path or a pattern per line. Unless `is_service` is true, no unit or file is printed.
+: inputs "${binaries-} ${env_file-} ${files-} ${is_service-} ${unit-}"
 
 # Prints a file in base64, unless the file is a binary.
 print_file() {
@@ -28,7 +28,7 @@ for name in $binaries; do
 	! command -v "$name" >/dev/null || { printf '|' && command -v "$name"; }
 done
 
-[ -n "$unit" ] || { section end && exit; }
+[ "$is_service" = true ] || { section end && exit; }
 
 # etcd's unit may have any name. The etcd for events has a separate unit.
 set -- "$unit"
