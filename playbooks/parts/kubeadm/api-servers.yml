@@ -1,6 +1,5 @@
 # An API server tolerates members that are gone, so this comes after their removal. One at a time, each ready
 # again before the next. A recovery imports this twice, and it runs either `before_members` are added or after.
-# Before them, restart.yml has already restarted the API servers, and they only have to become ready.
 - name: Update the API servers
   hosts: >-
     {{ cluster.kube.control_plane
@@ -15,26 +14,28 @@
     members: "{{ cluster.kube.etcd_servers | join(',') }}"
     overrides: "{{ cluster.kube.etcd_overrides }}"
     anew: "{{ inventory_hostname in cluster.kube.restart }}"
+    # By restart.yml, so that the API server only has to become ready.
+    is_restarted: "{{ before_members and not (members or overrides) }}"
   tasks:
     # Its etcd client certificate may have been lost together with the local etcd member.
     - name: Restore the files that control planes share
       kubeadm:
         state: supplied
         api_host: "{{ cluster.kube.coordinator }}"
-      when: anew and not before_members and inventory_hostname != cluster.kube.coordinator and not cluster.etcd.stacked
+      when: anew and not is_restarted and inventory_hostname != cluster.kube.coordinator and not cluster.etcd.stacked
 
     # After repeated crashes it waits up to five minutes before it restarts a pod.
     - name: Restart the kubelet
       service:
         name: kubelet
         state: restarted
-      when: anew and not before_members
+      when: anew and not is_restarted
       vars: {rr_detail: true}
 
     - name: Update or restart the API server
       static_pod:
         name: kube-apiserver
-        state: "{{ ('started' if before_members else 'restarted') if anew else 'present' }}"
+        state: "{{ ('started' if is_restarted else 'restarted') if anew else 'present' }}"
         # What it has cached is older than the restore, so no request is worth finishing.
         graceful: "{{ not cluster.etcd.restore }}"
         arguments: >-

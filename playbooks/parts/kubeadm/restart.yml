@@ -1,14 +1,15 @@
 # An API server needs seconds to start, and so does the restored member, so they start side by side. The old members
 # have stopped, so a new API server can only cache the restored data. api-servers.yml waits until it is ready.
+# New arguments are left to that file, which rolls them back if a ready API server fails with them.
 - name: Restart the API servers while etcd starts
-  hosts: "{{ cluster.kube.restart if cluster.kube.serves_first else [] }}"
+  hosts: >-
+    {{ cluster.kube.restart
+       if cluster.kube.serves_first and not (cluster.kube.etcd_servers or cluster.kube.etcd_overrides) else [] }}
   gather_facts: false
   become: true
   any_errors_fatal: true
   vars:
     rr_phase: Restart the API servers
-    members: "{{ cluster.kube.etcd_servers | join(',') }}"
-    overrides: "{{ cluster.kube.etcd_overrides }}"
   tasks:
     - name: Restore the files that control planes share
       kubeadm:
@@ -30,7 +31,4 @@
         state: restarted
         graceful: false
         ready: false
-        arguments: >-
-          {{ ({'etcd-servers': members} if members else {})
-             | combine({'etcd-servers-overrides': overrides} if overrides else {}) }}
       timeout: 600
