@@ -16,7 +16,7 @@ use std::io::{BufRead, IsTerminal, Write};
 use std::process::ExitCode;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{LazyLock, Mutex, MutexGuard, PoisonError};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 use tokio::signal::unix::{SignalKind, signal};
 
 /// The operator's screen, or the program that reads instead.
@@ -30,6 +30,8 @@ pub struct Screen {
     progress: Mutex<Option<Progress>>,
     /// Whether a question waits for its answer, or was left with Ctrl-C.
     asking: AtomicBool,
+    /// When the command started.
+    started: Instant,
 }
 
 impl std::fmt::Debug for Screen {
@@ -47,7 +49,8 @@ impl Screen {
         };
         let (terminal, reporter) = (Mutex::new(process_terminal()), Mutex::new(reporter));
         let (brief, asking) = (AtomicBool::default(), AtomicBool::default());
-        Self { terminal, reporter, form, brief, progress: Mutex::default(), asking }
+        let (progress, started) = (Mutex::default(), Instant::now());
+        Self { terminal, reporter, form, brief, progress, asking, started }
     }
 
     /// The process's own, for the results of a single command: they are what stdout is for.
@@ -189,7 +192,8 @@ impl Operator for Screen {
         }
         self.idle();
         let mut progress = locked(&self.progress);
-        progress.get_or_insert_with(|| Progress::new(process_terminal())).round(decision, plan);
+        let new = || Progress::new(process_terminal(), self.started);
+        progress.get_or_insert_with(new).round(decision, plan);
         let (gap, columns) = (if first { "" } else { "\n" }, self.terminal().columns());
         self.talk(&format!("{gap}{}", report::summary(decision, plan, self.style(), columns)));
     }

@@ -26,6 +26,8 @@ pub(crate) struct Progress {
     failed: bool,
     /// What the last round has decided.
     decision: Option<Decision>,
+    /// When the command started.
+    started: Instant,
     outage: Option<Outage>,
     /// It is held back until nothing else is left to say.
     verification: Option<(bool, Vec<String>)>,
@@ -44,8 +46,8 @@ struct Outage {
 }
 
 impl Progress {
-    /// A reporter that writes to `terminal`.
-    pub(crate) fn new(terminal: Terminal) -> Self {
+    /// A reporter that writes to `terminal`. An outage that the command finds is counted from `started`.
+    pub(crate) fn new(terminal: Terminal, started: Instant) -> Self {
         Self {
             human: Human::new(terminal, 0),
             phases: Vec::new(),
@@ -53,6 +55,7 @@ impl Progress {
             changes: Vec::new(),
             failed: false,
             decision: None,
+            started,
             outage: None,
             verification: None,
         }
@@ -65,7 +68,8 @@ impl Progress {
         self.decision = Some(decision.clone());
         let found = !decision.diagnosis.quorum.present;
         if found || decision.action == Action::Restore {
-            self.outage.get_or_insert(Outage { found, since: None, coming: None, back: None });
+            let since = found.then_some(self.started);
+            self.outage.get_or_insert(Outage { found, since, coming: None, back: None });
         }
     }
 
@@ -206,7 +210,7 @@ impl Reporter for Progress {
             Event::PlayStarted { play, .. } => self.start_play(play),
             Event::TaskStarted { task, hosts, destructive, deadline_ms, .. } => {
                 self.flush();
-                if let Some(outage) = self.outage.as_mut().filter(|one| one.found || *destructive) {
+                if let Some(outage) = self.outage.as_mut().filter(|_| *destructive) {
                     outage.since.get_or_insert_with(Instant::now);
                 }
                 self.human.wait_for(task, hosts, *deadline_ms);
@@ -238,5 +242,23 @@ impl Reporter for Progress {
     fn busy(&mut self, with: &str) {
         self.end_batch();
         self.human.busy(with);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::report::tests::example_decision;
+    use std::io::sink;
+
+    #[test]
+    fn an_outage_that_the_command_finds_includes_its_probes() {
+        let probes = Duration::from_secs(10);
+        let terminal = Terminal::plain(Box::new(sink()), Box::new(sink()));
+        let mut progress = Progress::new(terminal, Instant::now().checked_sub(probes).unwrap());
+        let mut decision = example_decision();
+        decision.diagnosis.quorum.present = false;
+        progress.round(&decision, &Plan { plays: Vec::new() });
+        assert!(progress.outage.unwrap().since.unwrap().elapsed() >= probes);
     }
 }
