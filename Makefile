@@ -48,11 +48,11 @@ test-peers: setup
 
 # Times recoveries beside the same by hand, and the engine beside other tools, which it installs outside of this tree, and
 # writes docs/evidence/performance.md. Three hours on a machine that does nothing else, and 60 GB of disk.
-# RRECOVER_KUBESPRAY is a checkout of Kubespray, for the comparison with it.
+# RRECOVER_KUBESPRAY is a checkout of Kubespray, and RRECOVER_RELEASED the binary of the last release, for the comparisons.
 bench: setup
 	cargo build --release --locked --features test-hosts --bin rrecover --example floor --example writer
 	./benches/outage.py $${CARGO_TARGET_DIR:-target}/release/rrecover "$(RRECOVER_KUBESPRAY)"
-	./benches/diagnose.py $${CARGO_TARGET_DIR:-target}/release/rrecover
+	./benches/diagnose.py $${CARGO_TARGET_DIR:-target}/release/rrecover "$(RRECOVER_RELEASED)"
 	./benches/follow.sh $${CARGO_TARGET_DIR:-target}/release/rrecover $${CARGO_TARGET_DIR:-target}/release/examples/writer
 	./benches/history.py $${CARGO_TARGET_DIR:-target}/release/rrecover
 	./benches/recovery.py $${CARGO_TARGET_DIR:-target}/release/rrecover

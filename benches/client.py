@@ -1,4 +1,4 @@
-"""Clients outside the lab that find out when writes are accepted again."""
+"""A client outside the lab that finds out when writes are accepted again."""
 
 import contextlib
 import http.client
@@ -13,21 +13,16 @@ from concurrent.futures import Future, ThreadPoolExecutor
 
 from lab import Lab
 
+CONFIG_MAP = json.dumps({"metadata": {"generateName": "bench-"}})
+
 
 class Client:
-    """An administrator who writes through the first host: to its API server, or to etcd if there is none."""
+    """An administrator who writes through the first host's API server."""
 
     def __init__(self, lab: Lab) -> None:
         self.address = lab.address("node1")
-        if kubeconfig := lab.on("node1", "cat /etc/kubernetes/admin.conf 2>/dev/null || :"):
-            ca, *own = (b64decode(data).decode() for data in re.findall(r"-data: (\S+)", kubeconfig))
-            self.port, self.path = 6443, "/api/v1/namespaces/default/configmaps"
-            self.body = json.dumps({"metadata": {"generateName": "bench-"}})
-        else:
-            ca, *own = (lab.on("node1", f"cat /etc/ssl/etcd/ssl/{name}.pem") for name in ("ca", "admin-node1*"))
-            # Deleting a key that does not exist needs quorum, and leaves the members' hashes comparable.
-            self.port, self.path = 2379, "/v3/kv/deleterange"
-            self.body = json.dumps({"key": "bm9uZQ=="})
+        kubeconfig = lab.on("node1", "cat /etc/kubernetes/admin.conf")
+        ca, *own = (b64decode(data).decode() for data in re.findall(r"-data: (\S+)", kubeconfig))
         (lab.work / "admin.pem").write_text("".join(own))
         self.tls = ssl.create_default_context(cadata=ca)
         self.tls.verify_flags &= ~ssl.VERIFY_X509_STRICT
@@ -35,9 +30,9 @@ class Client:
 
     def write(self) -> bool:
         """Whether a write is accepted within two seconds."""
-        connection = http.client.HTTPSConnection(self.address, self.port, timeout=2, context=self.tls)
+        connection = http.client.HTTPSConnection(self.address, 6443, timeout=2, context=self.tls)
         try:
-            connection.request("POST", self.path, self.body)
+            connection.request("POST", "/api/v1/namespaces/default/configmaps", CONFIG_MAP)
             return connection.getresponse().status < http.client.MULTIPLE_CHOICES
         except (OSError, http.client.HTTPException):
             return False

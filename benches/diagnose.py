@@ -1,34 +1,35 @@
 #!/usr/bin/env python3
-"""Times `diagnose` on a control plane that is down, and writes it into docs/evidence/performance.md.
+"""Times `diagnose` on healthy and broken control planes, for docs/evidence/performance.md.
 
-benches/diagnose.py RRECOVER
+    benches/diagnose.py RRECOVER [RELEASED]
+
+RELEASED is the binary of the last release, with which the CPU time is compared.
 """
 
 import sys
+import time
+from pathlib import Path
 
 import page
-from lab import Lab, timed, up
+from lab import Lab, busy, timed, up
 
 ROUNDS = 5
 KILL = "pkill -9 -x"
 MANIFEST = "/etc/kubernetes/manifests/kube-apiserver.yaml"
-# Each fault with the script that stages it on top of the faults before it, and a word that the diagnosis must have.
+# For each column, the script that adds its fault to those before it, and a word that the diagnosis must have.
 FAULTS = [
-    ("none", ":", "healthy"),
-    ("the API server's manifest is gone", f"rm {MANIFEST}; {KILL} kube-apiserver", MANIFEST),
-    ("the kubelet and etcd are down too", f"systemctl stop kubelet; {KILL} etcd", "kubelet"),
+    (":", "healthy"),
+    (f"rm {MANIFEST}; {KILL} kube-apiserver", MANIFEST),
+    (f"systemctl stop kubelet; {KILL} etcd", "kubelet"),
 ]
-SECTION = """\
-kubeadm clusters with one worker, behind a bastion. Each fault is on all control planes. Times are seconds for the whole
-command: the median (range) of five runs.
-
-"""
+# The CPU time is the mean of this many calls, because the idle cluster's own varies.
+CALLS = 5
 
 
 def measure(lab: Lab, control_planes: int) -> list[str]:
     """Returns the cell of each fault."""
     cells = []
-    for _, script, word in FAULTS:
+    for script, word in FAULTS:
         for number in range(1, control_planes + 1):
             lab.on(f"node{number}", script)
         said = lab.call("diagnose")
@@ -38,13 +39,23 @@ def measure(lab: Lab, control_planes: int) -> list[str]:
     return cells
 
 
-def main(rrecover: str) -> None:
+def processor(lab: Lab, rrecover: str) -> float:
+    """CPU seconds of one diagnosis on all hosts, minus what the idle cluster uses in the same time."""
+    lab.rrecover, before = Path(rrecover).resolve(), busy()
+    took = sum(timed(lab.call, "diagnose") for _ in range(CALLS))
+    after = busy()
+    time.sleep(took)
+    return float(after - before - (busy() - after)) / CALLS
+
+
+def main(rrecover: str, released: str = "") -> None:
     """Measures with one and with three control planes."""
-    columns = [["fault", *(name for name, *_ in FAULTS)]]
-    for count, title in [(1, "one control plane"), (3, "three control planes")]:
-        with up(rrecover, "--flavour", "kubeadm", "--control-plane", str(count)) as lab:
-            columns.append([title, *measure(lab, count)])
-    page.write("Diagnosis", SECTION + page.table(list(zip(*columns, strict=True))))
+    for count, name in [(1, "one control plane"), (3, "three control planes")]:
+        with up(rrecover, "--flavour", "kubeadm", "--sudo-password", "--control-plane", str(count)) as lab:
+            if released and count == 1:
+                pairs = [(processor(lab, released), processor(lab, rrecover)) for _ in range(ROUNDS)]
+                page.compare("healthy: CPU", *zip(*pairs, strict=True))
+            page.write(name, *measure(lab, count))
 
 
 if __name__ == "__main__":

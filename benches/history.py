@@ -32,13 +32,6 @@ SEGMENT, PERIOD, HOUR, DAY = 4000, 600_000, 3_600_000, 86_400_000
 LEASES = 12
 ROUNDS = 5
 BATCH = 1000
-SECTION = """\
-`benches/history.py` puts an idle cluster's changes and 30 backups into SeaweedFS on the same machine. The last two
-hours are real segments; older objects are stand-ins with their real names and numbers, which none of these commands
-reads. Each cell has the median (range) of five runs in seconds, the requests to the store, and the memory. The
-search is timed until it has found the deletion.
-
-"""
 
 
 def run(*command: str | Path, stdin: bytes = b"") -> bytes:
@@ -199,18 +192,14 @@ def main(rrecover: str) -> None:
         history = History(lab, server)
         list(pool.map(history.segment, range(history.real, history.now + 1, SEGMENT)))
         lab.call("backup", "prune", "--keep", "30")
-        columns, oldest = (
-            [["history", "`backup list`", "`diagnose`, one etcd host", "a deletion of an hour ago"]],
-            history.real,
-        )
+        oldest = history.real
         for weeks in [8, 80]:
             periods = range(history.real - weeks * 7 * DAY, oldest, PERIOD)
             # In batches, as a command's peak memory includes that of this process when it starts.
             for first in range(0, len(periods), BATCH):
                 list(pool.map(history.stand_in, periods[first : first + BATCH]))
             oldest = periods[0]
-            columns.append([f"{weeks} weeks", *measure(lab, server)])
-    page.write("Months of changes", SECTION + page.table(list(zip(*columns, strict=True))))
+            page.write(f"{weeks} weeks", *measure(lab, server))
 
 
 if __name__ == "__main__":

@@ -6,17 +6,12 @@
 The disk needs room for seven such databases.
 """
 
-import statistics
 import sys
 
 import page
 from lab import ETCD, timed, up
 
 ROUNDS = 3
-SECTION = """\
-One member with a database of {} MiB, behind a bastion.
-
-"""
 SAVE = f"{ETCD} etcdctl snapshot save /root/by-hand.db >/dev/null 2>&1; cat /root/by-hand.db"
 # etcd drops its log, which holds all that was written once more, only behind a snapshot of its own.
 SHORT_LOG = "sed -i /^ETCD_SNAPSHOT_COUNT=/d /etc/etcd.env; echo ETCD_SNAPSHOT_COUNT=500 >>/etc/etcd.env"
@@ -36,9 +31,8 @@ def snapshots(lab, kept):
         if copy.stat().st_size != size:
             sys.exit(f"the snapshots differ: {size} and {copy.stat().st_size} bytes")
     copy.rename(kept)
-    ratio = statistics.median(ours) / statistics.median(hand)
-    yield ["`etcdctl snapshot save`, then `cat` through `ssh`", page.spread(hand), ""]
-    yield ["the same by rrecover, with its checks", f"{page.spread(ours)}: {ratio:.2f} times that", f"{memory:.0f}"]
+    yield ["`etcdctl snapshot save`, copied through `ssh`", page.spread(hand), ""]
+    yield ["`etcd_snapshot`, which also verifies", page.spread(ours), f"{memory:.0f}"]
 
 
 def rows(lab):
@@ -55,21 +49,18 @@ def rows(lab):
     yield from snapshots(lab, kept)
     lab.on("node1", "systemctl stop etcd; rm -r /var/lib/etcd/member")
     restore = ["recover-control-plane", "-e", f"etcd_snapshot={kept}"]
-    yield play("the data is lost: verify, upload, test and restore the snapshot", "node1", *restore)
+    yield play("upload, test and restore", "node1", *restore)
     kept.unlink()
     lab.call("inventory", "add", "node2", "--group", "etcd")
     yield play("add a second member", "node2", "grow-etcd")
 
 
 def main(rrecover, mebibytes=8192):
-    table = [["", "seconds", "MiB of memory"]]
     with up(rrecover, "--etcd", "1", "--spare", "1") as lab:
         lab.on("node1", SHORT_LOG)
         lab.fill(mebibytes)
         for row in rows(lab):
-            print(*row, sep=" | ", flush=True)
-            table.append(row)
-    page.write("A large etcd", SECTION.format(mebibytes) + page.table(table))
+            page.write(*row)
 
 
 main(*sys.argv[1:])

@@ -4,11 +4,10 @@
     benches/outage.py RRECOVER KUBESPRAY
 
 KUBESPRAY is a checkout, which builds the last cluster. The timeline of every run is printed. RRECOVER_ROUNDS sets the
-number of runs for each row.
+number of runs for each row, and RRECOVER_ROWS selects rows.
 """
 
 import os
-import statistics
 import subprocess
 import sys
 from collections.abc import Callable
@@ -23,20 +22,9 @@ ROUNDS = int(os.environ.get("RRECOVER_ROUNDS", "3"))
 TWO = ["node2", "node3"]
 # What Kubespray's documentation says to pass.
 OPTIONS = ["--limit", "etcd,kube_control_plane", "-e", "etcd_retries=10"]
-SECTION = """\
-Kubernetes 1.36 has three control planes, each with an etcd member, and a worker, behind a bastion. Two control planes
-are replaced by empty hosts, and the recovery starts once etcd has noticed. A client tries to create a ConfigMap four
-times a second. The *manual baseline* is a script that knows what was lost and has archives of the hosts' binaries,
-images and certificates. It restores the survivor, adds learners and runs `kubeadm join`, without probes or checks. The
-two alternate. Times are seconds after the start: the median (range) of the runs. The 30 ms are added to the round-trip
-time of SSH, not to that between members.
-
-"""
-PEER = """\
-Kubespray builds the cluster, with a pod network and DNS, and one control plane is replaced. Its playbook runs once,
-with Mitogen, a local mirror, no packages to install and no bastion. Times are in seconds.
-
-"""
+# The rows of each lab, with its options and the milliseconds that are added to SSH's round-trip time.
+LABS = [("stacked etcd", ["--stacked-etcd"], 0), ("external etcd", [], 0), (f"external, {LATENCY} ms", [], LATENCY)]
+PEER = "one control plane, beside Kubespray"
 
 
 class Run(NamedTuple):
@@ -93,13 +81,11 @@ def by_hand(lab: Lab, hosts: list[str]) -> Run:
     return measure(lab, hosts, recover_control_planes)
 
 
-def row(name: str, lab: Lab) -> list[str]:
-    """Alternates the baseline and rrecover, and returns the row of the table."""
-    baseline, runs = zip(*[(by_hand(lab, TWO), ours(lab, TWO)) for _ in range(ROUNDS)], strict=True)
-    fields = ("first_write", "total", "processor")
-    cells = [page.spread([getattr(run, field) for run in side]) for field in fields for side in (baseline, runs)]
-    print(name, ROUNDS, *cells, sep=" | ", flush=True)
-    return [name, str(ROUNDS), *cells]
+def compare(name: str, lab: Lab) -> None:
+    """Alternates the baseline and rrecover, and writes a row for each figure."""
+    sides = list(zip(*[(by_hand(lab, TWO), ours(lab, TWO)) for _ in range(ROUNDS)], strict=True))
+    for title, field in [("first write", "first_write"), ("end", "total"), ("CPU", "processor")]:
+        page.compare(f"{name}: {title}", *([getattr(run, field) for run in side] for side in sides))
 
 
 def theirs(lab: Lab, hosts: list[str]) -> float:
@@ -117,27 +103,22 @@ def theirs(lab: Lab, hosts: list[str]) -> float:
 
 
 def main(rrecover: str, kubespray: str) -> None:
-    """Measures all rows."""
-    columns = ("first write", "end", "CPU seconds of all hosts")
-    rows = [["", "runs", *(name for column in columns for name in (f"{column}: baseline", "rrecover"))]]
-    with up(rrecover, "--flavour", "kube", "--sudo-password") as lab:
-        rows.append(row("sudo password", lab))
-        lab.add_latency(LATENCY)
-        rows.append(row(f"sudo password, {LATENCY} ms", lab))
-    with up(rrecover, "--flavour", "kube") as lab:
-        rows.append(row("no password", lab))
-    with up(rrecover, "--flavour", "kube", "--stacked-etcd", "--sudo-password") as lab:
-        rows.append(row("sudo password, kubeadm's etcd", lab))
-    page.write("Control planes", SECTION + page.table(rows))
+    """Measures the selected rows."""
+    for name, options, latency in LABS:
+        if page.wanted(name):
+            with up(rrecover, "--flavour", "kube", "--sudo-password", *options) as lab:
+                if latency:
+                    lab.add_latency(latency)
+                compare(name, lab)
+    if not page.wanted(PEER):
+        return
     if not kubespray:
         print("Without a checkout of Kubespray, the comparison with it is not measured.")
         return
     # The subnet of the tests, whose snapshot of this cluster is used again.
     with up(rrecover, "--flavour", "kubespray", "--kubespray", kubespray, "--subnet", "10.214.1.0/24") as lab:
-        totals = [ours(lab, ["node3"]).total for _ in range(ROUNDS)]
-        peer = theirs(lab, ["node3"])
-    cells = [page.spread(totals), f"{peer:.0f}", f"1 in {peer / statistics.median(totals):.1f}"]
-    page.write("Kubespray", PEER + page.table([["rrecover", "Kubespray's playbook", "ratio"], cells]))
+        pairs = [(theirs(lab, ["node3"]), ours(lab, ["node3"]).total) for _ in range(ROUNDS)]
+    page.compare(PEER, *zip(*pairs, strict=True))
 
 
 if __name__ == "__main__":

@@ -1,29 +1,39 @@
-"""docs/evidence/performance.md, of which each benchmark writes its own section."""
+"""The tables of docs/evidence/performance.md, in which each benchmark replaces its own rows."""
 
+import os
 import re
 import statistics
+import subprocess
+from collections.abc import Sequence
 from pathlib import Path
 
 PAGE = Path(__file__).resolve().parent.parent / "docs/evidence/performance.md"
+COMMIT = subprocess.check_output(["git", "rev-parse", "HEAD"], cwd=PAGE.parent, text=True, timeout=60)[:7]
 
 
-def write(title, text):
-    """Puts a section in the place of the one that has its title."""
-    section = re.compile(rf"^## {re.escape(title)}\n.*?(?=^## |\Z)", re.MULTILINE | re.DOTALL)
-    page, found = section.subn(lambda _: f"## {title}\n\n{text.strip()}\n\n", PAGE.read_text())
-    if not found:
-        raise SystemExit(f"{PAGE} has no section `{title}`")
-    PAGE.write_text(page.rstrip() + "\n")
+def wanted(name: str) -> bool:
+    """Whether RRECOVER_ROWS, a regular expression, selects this row. Without it, all rows are measured."""
+    return bool(re.search(os.environ.get("RRECOVER_ROWS", ""), name))
 
 
-def table(rows):
-    """Rows of cells, of which the first row is the head."""
-    head, *rest = rows
-    return "".join(f"| {' | '.join(row)} |\n" for row in [head, ["---"] * len(head), *rest])
+def write(name: str, *cells: str) -> None:
+    """Prints a row, and replaces the one with this name. The last cell is the commit. Exits if there is no such row."""
+    row = f"| {' | '.join([name, *cells, f'`{COMMIT}`'])} |"
+    print(row, flush=True)
+    page, found = re.subn(rf"(?m)^\| {re.escape(name)} \|.*", lambda _: row, PAGE.read_text())
+    if found != 1:
+        message = f"{PAGE} has {found} rows named `{name}`"
+        raise SystemExit(message)
+    PAGE.write_text(page)
 
 
-def spread(seconds):
-    """The median, and in brackets the least and the most."""
+def spread(seconds: Sequence[float]) -> str:
+    """The median, and the range in brackets."""
     if len(seconds) == 1:
         return f"{seconds[0]:.1f}"
-    return f"{statistics.median(seconds):.1f} ({min(seconds):.1f}–{max(seconds):.1f})"
+    return f"{statistics.median(seconds):.1f} ({min(seconds):.1f}\N{EN DASH}{max(seconds):.1f})"
+
+
+def compare(name: str, baseline: Sequence[float], ours: Sequence[float]) -> None:
+    """Writes a row with both measurements and the ratio of their medians."""
+    write(name, spread(baseline), spread(ours), f"{statistics.median(ours) / statistics.median(baseline):.2f}")

@@ -4,18 +4,16 @@
     benches/recovery.py RRECOVER
 
 Real clusters on this machine lose hosts, which come back empty. The hand knows what was lost, has copies of all its files,
-and makes no mistake: what it takes is what the machines need.
+and makes no mistake: what it takes is what the machines need. The timeline of every run is printed.
+RRECOVER_ROWS selects rows.
 """
 
 import json
-import os
-import re
 import shlex
-import statistics
 import sys
+from collections.abc import Iterator
 
 import page
-from client import Client
 from lab import ETCD, LATENCY, busy, timed, up
 from manual import HEALTHY, keep_member, replace_member, restore_members
 
@@ -23,15 +21,6 @@ ROUNDS = 3
 # Of etcd, in MiB.
 LARGE = 1024
 TWO = ["node2", "node3"]
-SECTION = """\
-Hosts are permanently lost, and empty ones have replaced them; all are behind a bastion. The *manual baseline* is a script that knows
-what was lost and has copies of all the hosts' files, including keys. It probes nothing, verifies nothing and keeps no old data. Both
-start once etcd has noticed the loss, which takes one or two election timeouts. They alternate, and all members must have
-the same keys afterwards. Times are in seconds: median (minimum–maximum) of three runs, or the time of one. The last two columns are from the median run;
-`rrecover runs show --timeline` shows the tasks of any run. A client tries to write four times a second. The 30 ms are added to the
-round-trip time of SSH, not to that between members.
-
-"""
 
 
 def lose(lab, new):
@@ -47,22 +36,17 @@ def lose(lab, new):
 
 
 def play(lab, *arguments):
-    """Seconds of a run, its processor seconds, and what took longest."""
+    """Seconds of a run, whose timeline is printed."""
     before = busy()
     took = timed(lab.call, "play", "--yes", *arguments)
-    processor = f"{busy() - before:.1f} ({lab.processor:.1f})"
-    timeline = lab.call("runs", "show", "--timeline")
-    tasks = re.findall(r"^[\d.]+s +([\d.]+)s +(.+?)  ", timeline, re.MULTILINE)
-    # The first look is over before the journal begins.
-    journaled, between = map(float, re.search(r"([\d.]+)s in all.* ([\d.]+)s between tasks", timeline).groups())
-    tasks.append((f"{took - journaled + between:.1f}", "Probe the cluster three times"))
-    longest = sorted(tasks, key=lambda task: -float(task[0]))[:6]
-    return took, processor, "; ".join(f"{seconds} {name[0].lower()}{name[1:]}" for seconds, name in longest)
+    print(f"{took:.1f} s; {busy() - before:.1f} CPU seconds, of which {lab.processor:.1f} are rrecover's own")
+    print(lab.call("runs", "show", "--timeline"), flush=True)
+    return took
 
 
 def recoveries(lab, by_hand, new):
     """Both in turns."""
-    keys, client = lab.keys("node1"), Client(lab)
+    keys = lab.keys("node1")
 
     def check():
         lab.on("node1", ETCD + HEALTHY)
@@ -73,15 +57,12 @@ def recoveries(lab, by_hand, new):
         lose(lab, new)
         for host in new:
             lab.call("inventory", "mark-broken", host)
-        with client.outage() as outage:
-            took, *profile = play(lab, "recover-control-plane")
+        took = play(lab, "recover-control-plane")
         for host in new:
             lab.call("inventory", "unmark", host)
         check()
         lose(lab, new)
-        with client.outage() as outage_by_hand:
-            hand = timed(by_hand, lab, new)
-        yield (hand, outage_by_hand.result()), (took, outage.result(), *profile)
+        yield timed(by_hand, lab, new), took
         check()
 
 
@@ -106,46 +87,33 @@ def removals(lab):
         lab.connect_anew()
         hand = timed(by_hand, first)
         lab.call("inventory", "remove", first)
-        took, *profile = play(lab, "remove-node", "-e", f"node={second}")
-        yield (hand, 0), (took, 0, *profile)
+        yield hand, play(lab, "remove-node", "-e", f"node={second}")
         lab.call("inventory", "remove", second)
     if (left := lab.on("node1", f"{kubectl} get nodes,pods -o name").split()) != ["node/node1"]:
         sys.exit(f"these are left: {left}")
 
 
-def row(name, pairs):
-    """Both times, their ratio, the outages, and the profile of the run in the middle."""
-    by_hand, runs = zip(*pairs)
-    (hand, hand_outages), (ours, outages, *_) = zip(*by_hand), zip(*runs)
-    middle, _, *profile = statistics.median_low(runs)
-    outage = f"{statistics.median(hand_outages):.1f}; {statistics.median(outages):.1f}" if all(outages) else ""
-    cells = [name, page.spread(hand), page.spread(ours), f"{middle / statistics.median(hand):.2f}", outage, *profile]
-    print(*cells, sep=" | ", flush=True)
-    return cells
+def row(name: str, pairs: Iterator[tuple[float, float]]) -> None:
+    """Measures a row if it is selected. Each pair has the seconds of the baseline and of rrecover."""
+    if page.wanted(name):
+        page.compare(name, *zip(*pairs, strict=True))
 
 
-def small(lab, suffix):
-    """The rows for a nearly empty etcd."""
-    lab.on("node1", f"{ETCD} etcdctl put /registry/bench/first value")
-    yield row(f"two of three hosts are new{suffix}", recoveries(lab, restore_members, TWO))
-    yield row(f"one of three hosts is new{suffix}", recoveries(lab, replace_member, ["node3"]))
-
-
-def main(rrecover):
-    processor = f"CPU seconds of all hosts, on {os.cpu_count()} cores (rrecover's own)"
-    rows = [["", "manual baseline", "rrecover", "ratio", "first write: baseline; rrecover", processor, "what took longest"]]
+def main(rrecover: str) -> None:
+    """Measures the selected rows."""
     with up(rrecover, "--etcd", "3", "--sudo-password") as lab:
-        rows += small(lab, "; sudo password")
+        lab.on("node1", f"{ETCD} etcdctl put /registry/bench/first value")
+        row("two members", recoveries(lab, restore_members, TWO))
+        row("one member", recoveries(lab, replace_member, ["node3"]))
         lab.add_latency(LATENCY)
-        rows += small(lab, f"; sudo password, {LATENCY} ms")
-    with up(rrecover, "--etcd", "3") as lab:
-        rows += small(lab, "")
-        lab.fill(LARGE)
-        rows.append(row(f"two are new, with {LARGE // 1024} GiB of data", recoveries(lab, restore_members, TWO)))
-    with up(rrecover, "--flavour", "kube", "--control-plane", "1", "--etcd", "1", "--workers", 2 * ROUNDS) as lab:
-        name = "a worker leaves, whose two pods take 3 s to stop"
-        rows.append(row(name, removals(lab)))
-    page.write("Recoveries", SECTION + page.table(rows))
+        row(f"two members, {LATENCY} ms", recoveries(lab, restore_members, TWO))
+    if page.wanted(name := f"two members, {LARGE // 1024} GiB"):
+        with up(rrecover, "--etcd", "3") as lab:
+            lab.fill(LARGE)
+            row(name, recoveries(lab, restore_members, TWO))
+    if page.wanted(name := "a worker leaves"):
+        with up(rrecover, "--flavour", "kube", "--control-plane", "1", "--etcd", "1", "--workers", 2 * ROUNDS) as lab:
+            row(name, removals(lab))
 
 
 if __name__ == "__main__":

@@ -34,19 +34,8 @@ ROUNDS = 9
 # Peers that take minutes are told apart by one.
 FEW_ROUNDS = 1
 DEADLINE = 900
-
-SECTION = """\
-The hosts are addresses of the measuring machine, so the network costs nothing. The tools alternate, start without a connection, and
-are checked for the same result on every host. Each cell is the median of nine rounds (Ansible runs only in the first): seconds and,
-in brackets, the ratio to plain SSH in the same round.
-
-- **Plain SSH** is a program that does only the work, with one connection for each host and one channel for each command.
-- **Safe SSH** adds what a recovery needs. Each command runs in `sh`, whatever the login shell, and marks its start on both streams, so
-  that an rc file's output is not mistaken for its own, nor a command that never started for one that failed. All hosts finish a task
-  before any starts the next. A file's target is inspected first, and the file is renamed into place after it is verified and synced.
-- **rrecover** also syncs its journal before each task; the next column shows what that costs.
-
-"""
+# This variant is printed, and has no column.
+IN_MEMORY = "the same, journal in memory"
 
 
 @dataclass
@@ -75,7 +64,7 @@ def jobs(work):
     for hosts, tasks in [(10, 20), (50, 20), (3, 60)]:
         lines = [f"echo {task} >>{{{{ results }}}}/{{{{ inventory_hostname }}}}" for task in range(1, tasks + 1)]
         yield Job(
-            f"{tasks} commands on each of {hosts} hosts",
+            f"{tasks} commands, {hosts} hosts",
             hosts,
             ["run", str(tasks)],
             "".join(f"    - shell: {line}\n" for line in lines),
@@ -84,8 +73,8 @@ def jobs(work):
             hashlib.sha256("".join(f"{task}\n" for task in range(1, tasks + 1)).encode()).digest(),
         )
     for name, hosts, source, module, operation in [
-        ("a template of 4 KiB to 50 hosts", 50, "page", "template: src=page.j2", 'template(src="page.j2", title="A title"'),
-        ("a file of 64 MiB to 3 hosts", 3, "big", "copy: src=big", 'put(src="big"'),
+        ("a template, 50 hosts", 50, "page", "template: src=page.j2", 'template(src="page.j2", title="A title"'),
+        ("64 MiB, 3 hosts", 3, "big", "copy: src=big", 'put(src="big"'),
     ]:
         yield Job(
             name,
@@ -181,7 +170,7 @@ def tools(arguments, work):
     if arguments.short:
         return
     # What waiting for the disk costs.
-    yield "the same, journal in memory", rrecover, {"XDG_STATE_HOME": str(memory(work))}, ROUNDS
+    yield IN_MEMORY, rrecover, {"XDG_STATE_HOME": str(memory(work))}, ROUNDS
     pyinfra = venv("pyinfra", PYINFRA, f"pyinfra=={PYINFRA}")
 
     def deploy(job):
@@ -257,7 +246,7 @@ def measure(job, tool, work):
 
 
 def compare(job, known, work):
-    """Runs every tool in turns. Gives the job's row of times, and that of what rrecover itself takes."""
+    """Runs every tool in turns. Prints their times and what rrecover itself takes, and returns the job's row."""
     times, processor = {name: [] for name, *_ in known}, {name: [] for name, *_ in known}
     for turn in range(max(rounds for *_, rounds in known)):
         for tool in known:
@@ -273,12 +262,10 @@ def compare(job, known, work):
     floor, safe, ours, *_ = times
     cells = [f"{statistics.median(times[name]):.2f} ({ratio(name, floor):.2f})" for name in times]
     print(f"{job.name}: " + "; ".join(map(" ".join, zip(times, cells))), flush=True)
-    return [job.name, *cells], [
-        job.name,
-        f"{ratio(ours, safe):.2f}",
-        "{:.2f} ({:.2f})".format(*(statistics.median(processor[name]) for name in [ours, floor])),
-        "{:.0f} + {:.0f}".format(*memory_of(job, known[2], work)),
-    ]
+    cpu = "{:.2f} CPU seconds (plain SSH {:.2f})".format(*(statistics.median(processor[name]) for name in [ours, floor]))
+    mebibytes = "{:.0f} MiB and {:.0f} of mapped code".format(*memory_of(job, known[2], work))
+    print(f"  rrecover: {ratio(ours, safe):.2f} times safe SSH; {cpu}; {mebibytes}", flush=True)
+    return [job.name, *(f"{statistics.median(times[name]):.2f}" for name in times if name != IN_MEMORY)]
 
 
 def main():
@@ -293,14 +280,12 @@ def main():
         rows = list(jobs(work))
         with servers(work, max(job.hosts for job in rows)):
             known = [(*tool, 1 if arguments.short else rounds) for *tool, rounds in tools(arguments, work)]
-            times, costs = zip(*(compare(job, known, work) for job in rows))
+            times = [compare(job, known, work) for job in rows]
         shutil.rmtree(memory(work), ignore_errors=True)
     if arguments.short:
         return
-    times = page.table([["", *(name for name, *_ in known)], *times])
-    head = ["rrecover", "ratio to safe SSH", "its CPU seconds (plain SSH)", "MiB: its own + mapped code"]
-    costs = page.table([head, *costs])
-    page.write("The engine", f"{SECTION}{times}\n{costs}\nMeasured on {os.cpu_count()} cores, which the hosts shared.")
+    for row in times:
+        page.write(*row)
 
 
 main()
