@@ -1,4 +1,4 @@
-# The same from inside the cluster, for clusters without a machine beside them. What it writes must lie outside:
+# Takes backups from inside the cluster, if there is no separate machine. The store must be outside the cluster:
 # a cluster cannot be restored from itself.
 #
 #   rrecover inventory --list --yaml -i inventory/mycluster >inventory.yml
