@@ -261,14 +261,15 @@ fn a_member_that_does_not_come_up_is_removed_again_and_the_reason_told() {
     assert!(told(&stays).contains("not removed: etcd3 is healthy and stays"), "{}", told(&stays));
 }
 
-/// node3 joins as a control plane, whose member kubeadm adds.
-fn joins_with_its_member() -> Scope {
+/// node3 joins as a control plane, whose member kubeadm adds. With `joined`, an earlier run has done that.
+fn joins_with_its_member(joined: bool) -> Scope {
     let etcd = EtcdDecision { stacked: true, joining: vec![], ..decision(Action::Join) };
     let joining = JoiningNode {
         host: "node3".into(),
         node: "node3".into(),
         address: Some("10.0.0.3".into()),
         control_plane: true,
+        joined,
         ..JoiningNode::default()
     };
     let server = ApiServer { name: "node2".into(), address: "10.0.0.2:6443".into() };
@@ -282,6 +283,17 @@ fn joins_with_its_member() -> Scope {
         .with("cluster", json!({"distribution": "kubespray", "etcd": etcd, "kube": kube, "layout": layout::usual(HOSTS)}))
 }
 
+/// A later host that fails to join in every run ends each of them after this play.
+#[test]
+fn a_control_plane_that_an_earlier_run_joined_is_finished_before_the_next_joins() {
+    let playbook = playbook();
+    let join =
+        playbook.plays().find(|play| play.name.as_deref() == Some("Join the cluster")).unwrap();
+    let scope = joins_with_its_member(true).extend(join.vars.clone());
+    let last = tried(&join.sections.main).pop().unwrap();
+    assert_eq!(call(last, "node3", &scope)[0].2["path"], "/var/lib/rrecover/joining");
+}
+
 /// The task that takes a member back is skipped then, and registers that.
 #[test]
 fn a_failed_join_without_a_member_reports_its_cause() {
@@ -292,7 +304,7 @@ fn a_failed_join_without_a_member_reports_its_cause() {
         Step::Block(block) => tried(&block.rescue).pop(),
         _ => None,
     });
-    let scope = joins_with_its_member()
+    let scope = joins_with_its_member(false)
         .extend(join.vars.clone())
         .with("ansible_failed_result", json!({"msg": "its disk is full"}))
         .with("back", json!({"changed": false, "skipped": true}));
@@ -305,7 +317,8 @@ fn a_member_that_kubeadm_adds_is_proved_before_and_taken_back() {
     let playbook = playbook();
     let join = playbook.plays().find(|play| play.name.as_deref() == Some("Join the cluster"));
     let join = join.unwrap();
-    let scope = joins_with_its_member().extend(join.vars.clone()).with("ansible_check_mode", false);
+    let scope =
+        joins_with_its_member(false).extend(join.vars.clone()).with("ansible_check_mode", false);
     let calls = |tasks: Vec<&Task>, scope: &Scope| -> Vec<Call> {
         tasks.into_iter().flat_map(|task| call(task, "node3", scope)).collect()
     };

@@ -263,7 +263,7 @@
       delegate_to: "{{ coordinator.name }}"
 
     - name: Finish
-      when: not (cluster.etcd.stacked and me.control_plane)
+      when: not adds_member
       block: &finish
         - name: Set it up like its peer
           when: me.from is not none and node_bootstrap is not defined
@@ -386,9 +386,11 @@
             state: absent
           vars: {rr_detail: true}
 
-# The next member does not wait for this. Other nodes are finished above, even if one of them fails to join.
+# The next member does not wait for this. If that one fails to join, the next run finishes these above.
 - name: Finish the control planes that have joined one at a time
-  hosts: "{{ cluster.kube.joining | selectattr('control_plane') | map(attribute='host') | list if cluster.etcd.stacked else [] }}"
+  hosts: >-
+    {{ cluster.kube.joining | selectattr('control_plane') | rejectattr('joined') | map(attribute='host') | list
+       if cluster.etcd.stacked else [] }}
   gather_facts: false
   become: true
   vars: *joining
