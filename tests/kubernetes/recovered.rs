@@ -140,7 +140,8 @@ pub(crate) async fn lose_control_planes(cluster: &mut Rehearsal, kept: &[&str]) 
     cluster.inflict("node1", Fault::Kill).await.unwrap();
     assert_eq!(cluster.add().await.unwrap(), "node5");
     planes(cluster, &["node2", "node3", "node5"], &["node1"]);
-    cluster.recover(&[]).exits(0).says("VERIFIED").says("3 of 3 API servers ready");
+    let ran = cluster.recover(&[]).exits(0).says("VERIFIED").says("3 of 3 API servers ready");
+    ran.says("next: keep node1 offline").says("rrecover inventory remove node1");
     assert_eq!(known(cluster, "node5", &["node2", "node3", "node4"]).await, before);
     for host in ["node2", "node3"] {
         cluster.on(host, "kubectl --request-timeout 10s get nodes").await;

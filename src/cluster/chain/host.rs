@@ -29,7 +29,15 @@ pub(super) fn access(host: &Host<'_>) -> Option<State> {
         .seen([reason.clone(), "the kubelet still reports to the API server".to_owned()])
         .verdict(NodeVerdict::ServingWithoutSsh),
         (Reach::Unreachable { reason }, _, node) => {
-            Fault::new("WHO ARE unreachable", "bring WHO back online")
+            // Its kubelet would register the deleted node again.
+            let is_retired = wanted.declared_broken && !wanted.control_plane && !wanted.worker;
+            let remedy = if is_retired && node.is_none() && host.cluster.lists_nodes() {
+                Remedy::from("keep WHO offline until it is wiped, and take it out of the inventory")
+                    .by(format!("rrecover inventory remove {}", host.name))
+            } else {
+                "bring WHO back online".into()
+            };
+            Fault::new("WHO ARE unreachable", remedy)
                 .seen([reason.clone()])
                 .seen(node.map(not_ready))
                 .verdict(NodeVerdict::HostDown)
