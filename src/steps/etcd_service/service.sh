@@ -89,7 +89,7 @@ wait_for_pod_to_stop() {
 			echo "etcd's pod did not stop (process $process)" >&2
 			return 1
 		}
-		sleep 0.2 2>/dev/null || sleep 1
+		sleep 0.2 2>/dev/null || [ $((tries % 5)) != 0 ] || sleep 1
 	done
 }
 
