@@ -92,7 +92,7 @@
   variables:
     - name: etcd_snapshot
       value: FILE
-      about: A snapshot on this machine, or a `.zip` file with one, to restore instead of a surviving member's data or a fetched backup's snapshot.
+      about: A snapshot or a `.zip` file with one, on this machine or at `HOST:/PATH`, to restore instead of a surviving member's data or a fetched backup's snapshot.
     - name: etcd_events_snapshot
       value: FILE
       about: The same as `etcd_snapshot`, for the separate etcd for events.
