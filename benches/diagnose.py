@@ -3,7 +3,7 @@
 
     benches/diagnose.py RRECOVER [RELEASED]
 
-RELEASED is the binary of the last release, with which the CPU time is compared.
+RELEASED is the binary of the last release, with which the CPU time is compared. RRECOVER_ROWS selects the clusters.
 """
 
 import sys
@@ -51,6 +51,8 @@ def processor(lab: Lab, rrecover: str) -> float:
 def main(rrecover: str, released: str = "") -> None:
     """Measures with one and with three control planes."""
     for count, name in [(1, "one control plane"), (3, "three control planes")]:
+        if not page.wanted(name):
+            continue
         with up(rrecover, "--flavour", "kubeadm", "--sudo-password", "--control-plane", str(count)) as lab:
             if released and count == 1:
                 pairs = [(processor(lab, released), processor(lab, rrecover)) for _ in range(ROUNDS)]
@@ -59,4 +61,4 @@ def main(rrecover: str, released: str = "") -> None:
 
 
 if __name__ == "__main__":
-    main(sys.argv[1])
+    main(*sys.argv[1:])
