@@ -2,8 +2,9 @@
 
 use super::{home, released, rrecover, well};
 use rrecover::cluster::snapshot_file::inspect;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::Command;
+use tempfile::TempDir;
 
 /// The run that ended, and the one that was killed.
 const FINISHED: &str = "01MACACMH22T9XFWFPD64BAW6W";
@@ -34,15 +35,33 @@ fn a_backup_opens_whole() {
     assert_eq!(rrecover::backup::opened(&opened).unwrap().hosts[0].host, "node1");
 }
 
+/// Unpacks a release's backups into a new home, and returns that and the file `naming` the store, which is adjusted.
+fn unpacked(commit: &str, naming: &str) -> (TempDir, PathBuf) {
+    let home = home();
+    let archive = released(&format!("../{commit}/backups.tar.gz"));
+    well(Command::new("tar").arg("-xzf").arg(archive).current_dir(&home));
+    let file = home.path().join(naming);
+    let text = std::fs::read_to_string(&file).unwrap();
+    std::fs::write(&file, text.replace("/srv/recovery", home.path().to_str().unwrap())).unwrap();
+    (home, file)
+}
+
+#[test]
+fn merged_changes_open_with_the_key_file_and_the_endorsed_signers() {
+    let (home, key) = unpacked("14365e8", "backup.key");
+    let whole = std::fs::read_to_string(&key).unwrap();
+    let without_signers = whole.split_inclusive('\n').filter(|line| !line.contains("SIGNERS="));
+    for text in [whole.clone(), without_signers.collect()] {
+        std::fs::write(&key, text).unwrap();
+        let log = ["backup", "log", "--identity=backup.key", "--since=2026-12-30T00:00Z"];
+        let (log, _) = well(&mut rrecover(home.path(), &log));
+        assert_eq!(log.matches("created      configmaps shop/k").count(), 50, "{log}");
+    }
+}
+
 #[test]
 fn changes_open_before_and_after_a_merge_and_the_key_file_is_completed() {
-    let home = home();
-    let archive = released("../78bb406/backups.tar.gz");
-    well(Command::new("tar").arg("-xzf").arg(archive).current_dir(&home));
-    let settings = home.path().join("inventory/rrecover-backup.cfg");
-    let text = std::fs::read_to_string(&settings).unwrap();
-    std::fs::write(&settings, text.replace("/srv/recovery", home.path().to_str().unwrap()))
-        .unwrap();
+    let (home, settings) = unpacked("78bb406", "inventory/rrecover-backup.cfg");
     let backup = |line: &str| well(rrecover(home.path(), &["backup"]).args(line.split(' '))).0;
     let log = backup("log -i inventory --identity backup.key --since 2026-12-30T00:00Z");
     assert_eq!(log.matches("created      configmaps shop/k").count(), 50, "{log}");
