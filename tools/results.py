@@ -84,14 +84,13 @@ class Results:
         return not (row.has_passed() and row.commit in self.counting)
 
     def add(self, new: Row) -> None:
-        """Records an attempt at once, so that an interrupted run keeps it. A failure keeps the earlier duration."""
+        """Records an attempt at once, so that an interrupted run keeps it."""
         with self.writing:
             old = self.row(new.test, new.tier)
             passed, attempts = old.attempts() if old.commit == self.commit else (0, 0)
             passed, attempts = passed + new.has_passed(), attempts + 1
             result = new.result + (f", {passed} of {attempts}" if attempts > max(passed, 1) else "")
-            new = replace(new, result=result, seconds=new.seconds if new.has_passed() else old.seconds)
-            self.rows[new.test, new.tier] = replace(new, commit=self.commit, date=self.date)
+            self.rows[new.test, new.tier] = replace(new, result=result, commit=self.commit, date=self.date)
             self.write()
 
     def write(self) -> None:

@@ -173,9 +173,14 @@ def checks(*, lint: bool) -> Iterator[Job]:
         yield Job(title, SLOW, "alone", command, {title: HISTORIES}, [HISTORIES])
 
 
+def cached() -> set[Path]:
+    """What labs have built on this machine, or are building."""
+    return set(CACHE.glob("lab/*"))
+
+
 def run(job: Job, results: Results, clock: Clock) -> str:
     """Runs a job and records its results. Returns what its failures said first; nothing if it passed."""
-    start = time.monotonic()
+    start, cached_before = time.monotonic(), cached()
     log = LOGS / re.sub(r"[^\w.]+", "-", f"{job.title}.{job.tier}.log")
     clock.toggle(job)
     with log.open("wb") as file:
@@ -198,7 +203,10 @@ def run(job: Job, results: Results, clock: Clock) -> str:
     failed = [name for name in job.tests.values() if name not in passed]
     job.passed = len(job.tests) - len(failed)
     if job.records:
-        facts = (", ".join(etcd), ", ".join(kubernetes), ", ".join(operations), f"{job.seconds:.0f}")
+        # The time of a failure says nothing about the test, and neither does one that includes a lab's first build.
+        is_measured = not failed and cached() == cached_before
+        seconds = f"{job.seconds:.0f}" if is_measured else results.row(job.title, job.tier).seconds
+        facts = (", ".join(etcd), ", ".join(kubernetes), ", ".join(operations), seconds)
         results.add(Row(job.title, job.tier, "failed" if failed else "passed", "", "", *facts))
     count = f" ({len(job.tests)} tests)" if len(job.tests) > 1 else ""
     # The output of what has passed comes first, and is left out.
