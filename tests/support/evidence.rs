@@ -59,7 +59,8 @@ impl Evidence {
             ["play", "recover-single-node", ..] if changed() => "recover-control-plane".to_owned(),
             // The row is about undoing a restore.
             ["undo", ..] if has(r#""action":"restore""#) => "undo".to_owned(),
-            ["play", name, ..] if changed() => name.to_owned(),
+            // A path is a test's own playbook.
+            ["play", name, ..] if !name.contains('/') && changed() => name.to_owned(),
             ["backup", name @ ("create" | "rehearse" | "restore-objects"), ..] => {
                 format!("backup {name}")
             }
