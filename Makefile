@@ -60,13 +60,13 @@ bench: setup
 	./benches/speed.py $${CARGO_TARGET_DIR:-target}/release/rrecover $${CARGO_TARGET_DIR:-target}/release/examples/floor
 
 # Stages the fault sweep again, runs the tests that docs/evidence/reliability.md names, and writes their results there.
-# Then runs each scenario on both etcd versions. `ONLY=WORD` runs only some of the named tests.
+# Then runs every variation that `make test-all` rotates, which needs RRECOVER_KUBESPRAY. `ONLY=WORD` runs only some of the named tests.
 reliability: setup
 	cargo build --locked
 	[ -n "$(ONLY)" ] || for shape in etcd-1 kubeadm-1 kubeadm-3 edges-1 k3s-1 sqlite-1; do \
 		python3 tools/sweep $${CARGO_TARGET_DIR:-target}/debug/rrecover $$shape '' --labs 2 || exit; done
 	./tools/reliability.py $(ONLY)
-	[ -n "$(ONLY)" ] || ./tools/test.py --test=recovery --reliability
+	[ -n "$(ONLY)" ] || ./tools/test.py --reliability
 
 # The manual as a site with search, in target/site; `tools/docs.sh serve` shows it. Checks links and spelling.
 docs: setup

@@ -41,7 +41,7 @@ ALONE: tuple[str, ...] = ("scale ", "recovery selinux::", "playbook_differential
 ALONE += ("kubernetes kubespray::", "kubernetes stories::applications_", "kubernetes stories::kubespray_has_hosts_")
 # The tiers, each of which includes those before it.
 TEST, CI, SLOW = "test", "ci", "test-all"
-# The etcd versions that the seed has left out. These tests have no rows.
+# The variations of a scenario that the seed has left out. These tests have no rows.
 RELIABILITY = "reliability"
 # The etcd versions that Debian has. Others need Go, which the tier `test` may not.
 DEBIAN_ETCD = {"3.4", "3.5"}
@@ -51,7 +51,7 @@ NEWEST_ETCD = "RRECOVER_NEWEST_ETCD=3.7"
 REPEATED: list[tuple[str, str, list[str], tuple[str, ...]]] = [
     ("rrecover", CI, [NEWEST_ETCD], ("backup::", "clients::", "steps::etcd_", "steps::pki::")),
     ("etcd", CI, [NEWEST_ETCD], ("",)),
-    ("etcd", SLOW, [NEWEST_ETCD, "RRECOVER_ETCD=all"], ("",)),
+    ("etcd", RELIABILITY, [NEWEST_ETCD, "RRECOVER_ETCD=all"], ("",)),
     *[
         (f"{name}_differential", SLOW, ["RRECOVER_PEERS=all"], ("",))
         for name in ("facts", "inventory", "playbook", "template")
@@ -119,10 +119,10 @@ class Clock:
 
 def tier(test: str) -> str:
     """The tier that a test's path declares: a name in CONTRIBUTING.md, or the variable that names its checkout."""
-    if checkout := re.search(r"\bneeds_checkout_of_(\w+)::", test):
+    declared = next((one for one in ("slow", CI, RELIABILITY) if one in test.split("::")), TEST)
+    if declared != RELIABILITY and (checkout := re.search(r"\bneeds_checkout_of_(\w+)::", test)):
         return f"RRECOVER_{checkout[1].upper()}"
-    parts = test.split("::")
-    return SLOW if "slow" in parts else next((one for one in (CI, RELIABILITY) if one in parts), TEST)
+    return SLOW if declared == "slow" else declared
 
 
 def build(targets: list[str]) -> dict[str, str]:
@@ -248,7 +248,7 @@ def parse_options() -> argparse.Namespace:
     parser.add_argument("--minutes", type=float, default=math.inf, help="run only what fits into this many minutes")
     parser.add_argument("--since", metavar="COMMIT", help="also skip what has passed at this commit or a later one")
     parser.add_argument("--record", action="store_true", help="write the results, as --all does")
-    parser.add_argument("--reliability", action="store_true", help="both etcd versions of each scenario that rotates")
+    parser.add_argument("--reliability", action="store_true", help="all variations of each scenario that rotates")
     parser.add_argument("--part", default="1/1", metavar="I/N", help="run only the I-th of N parts of equal duration")
     parser.add_argument("--test", action="append", default=[], help="build and run only this binary; repeatable")
     return parser.parse_args()
@@ -301,7 +301,7 @@ def main() -> bool:
         sys.exit("other tests are running on this machine; start these when they have finished")
     results = Results(options.since)
     os.environ["RRECOVER_BUILT_AT"] = subprocess.check_output(HEAD, text=True, timeout=60).strip()
-    for seed in ("RRECOVER_KILL_SEED", "RRECOVER_ETCD_SEED") if options.all else ():
+    for seed in ("RRECOVER_KILL_SEED", "RRECOVER_VARIATION_SEED") if options.all else ():
         print(f"         {seed}={os.environ.setdefault(seed, str(int(results.commit[:4], 16)))}")
     jobs = [job for binary in build(options.test).items() for job in jobs_of(*binary)]
     jobs += [] if options.test else checks(lint=options.lint)

@@ -13,29 +13,55 @@ const DESCRIBE: &str = include_str!("kubespray/describe-host.sh");
 const OBJECTS: &str = "set -e; kubectl get secret before -o jsonpath='{.data}'
     kubectl get namespaces,serviceaccounts,services,clusterroles -A -o jsonpath='{.items[*].metadata.uid}'";
 
+/// How Kubespray is configured.
+#[derive(Debug, Clone, Copy)]
+enum Variation {
+    Default = 1,
+    Hardened,
+    KubeadmsEtcd,
+}
+
+/// Each story takes 25 minutes, so `make test-all` runs the one that its seed selects.
 mod needs_checkout_of_kubespray {
-    use super::{Spec, story};
+    use super::{Variation, story};
 
     #[tokio::test]
-    async fn the_default_cluster() {
-        Box::pin(story(1, Spec::kubernetes(""), false)).await;
+    async fn the_cluster_of_the_seed() {
+        let all = [Variation::Default, Variation::Hardened, Variation::KubeadmsEtcd];
+        Box::pin(story(all[crate::variation::seed() % all.len()])).await;
     }
 
-    #[tokio::test]
-    async fn a_hardened_cluster() {
-        Box::pin(story(2, Spec::kubernetes(""), true)).await;
-    }
+    mod reliability {
+        use super::{Variation, story};
 
-    #[tokio::test]
-    async fn a_cluster_with_kubeadms_etcd() {
-        Box::pin(story(3, Spec::stacked(""), false)).await;
+        #[tokio::test]
+        async fn the_default_cluster() {
+            Box::pin(story(Variation::Default)).await;
+        }
+
+        #[tokio::test]
+        async fn a_hardened_cluster() {
+            Box::pin(story(Variation::Hardened)).await;
+        }
+
+        #[tokio::test]
+        async fn a_cluster_with_kubeadms_etcd() {
+            Box::pin(story(Variation::KubeadmsEtcd)).await;
+        }
     }
 }
 
-/// Each `number` has a subnet of its own, because a snapshot holds the hosts' addresses.
-async fn story(number: u8, spec: Spec, hardened: bool) {
-    let checkout = std::env::var_os("RRECOVER_KUBESPRAY").unwrap().into();
-    let kubespray = Some(Kubespray { checkout, hardened });
+/// Each variation has a subnet of its own, because a snapshot holds the hosts' addresses.
+#[expect(clippy::print_stdout, reason = "the log says which variation has run")]
+async fn story(variation: Variation) {
+    println!("variation: {variation:?}");
+    let (spec, hardened) = match variation {
+        Variation::Default => (Spec::kubernetes(""), false),
+        Variation::Hardened => (Spec::kubernetes(""), true),
+        Variation::KubeadmsEtcd => (Spec::stacked(""), false),
+    };
+    let kubespray = Some(Kubespray { checkout: crate::checkout::of("kubespray"), hardened });
+    let number = variation as u8;
     let spec = Spec { kubespray, subnet: Some(format!("10.214.{number}.0/24")), ..spec };
     let mut cluster = Rehearsal::with(&format!("kubespray{number}"), spec).await;
     cluster.on("node3", "kubectl create secret generic before --from-literal=a=b").await;

@@ -13,6 +13,9 @@ mod support;
 #[path = "../support/backup_keys.rs"]
 mod keys;
 
+#[path = "../support/checkout.rs"]
+mod checkout;
+
 #[path = "../support/cut_off.rs"]
 mod cut_off;
 
@@ -24,6 +27,9 @@ mod evidence;
 
 #[path = "../support/crash_matrix.rs"]
 mod crash_matrix;
+
+#[path = "../support/variation.rs"]
+mod variation;
 
 #[path = "../support/witness.rs"]
 mod witness;

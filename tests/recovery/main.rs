@@ -39,6 +39,9 @@ mod promtool;
 #[expect(dead_code, reason = "only its ports are needed")]
 mod testing;
 
+#[path = "../support/variation.rs"]
+mod variation;
+
 #[path = "../support/witness.rs"]
 mod witness;
 
@@ -144,11 +147,10 @@ macro_rules! on_version {
 pub(crate) use {on_both_versions, on_one_version, on_version};
 
 /// A scenario's usual version, then the other one. Each version is the usual one for about half of the scenarios;
-/// an odd `RRECOVER_ETCD_SEED` exchanges them.
+/// an odd seed exchanges them.
 fn versions(scenario: &str) -> [EtcdVersion; 2] {
     let sum: usize = scenario.bytes().map(usize::from).sum();
-    let seed: usize = std::env::var("RRECOVER_ETCD_SEED").map_or(0, |seed| seed.parse().unwrap());
-    if (sum + seed).is_multiple_of(2) { [OLDEST, NEWEST] } else { [NEWEST, OLDEST] }
+    if (sum + variation::seed()).is_multiple_of(2) { [OLDEST, NEWEST] } else { [NEWEST, OLDEST] }
 }
 
 /// For whoever reads the output of a test that fails, or asks for all with `--show-output`.
