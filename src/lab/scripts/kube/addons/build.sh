@@ -4,7 +4,9 @@ set -eu
 kubernetes=$1 coredns=github.com/coredns/coredns@v$2 flannel=github.com/flannel-io/flannel@v$3
 metrics=sigs.k8s.io/metrics-server@v$4 storage=github.com/rancher/local-path-provisioner@v$5 out=$6
 command -v go >/dev/null || { echo 'Go is not on this machine' >&2; exit 1; }
-export CGO_ENABLED=0 GOTOOLCHAIN=local GOBIN="$out/bin" GOFLAGS=-trimpath
+export CGO_ENABLED=0 GOTOOLCHAIN=local GOBIN="$out/bin"
+# With the flags of build-modules.sh, whose compiled packages Go would not reuse otherwise.
+export GOFLAGS='-trimpath -gcflags=all=-dwarf=false' GOGC=400 GOMEMLIMIT=3GiB
 mkdir -p "$out/manifests" module/coredns module/flanneld
 
 # Prints the directory of a module.
