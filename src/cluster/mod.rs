@@ -19,6 +19,7 @@ pub(crate) mod guard;
 pub mod kube;
 pub(crate) mod kube_view;
 pub mod layout;
+pub(crate) mod outcome;
 pub mod paths;
 pub mod quorum;
 mod quorum_options;

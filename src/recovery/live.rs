@@ -6,10 +6,9 @@ use super::preflight::Planned;
 use super::rounds::{Acted, Environment, Rounds, succeed_unfinished};
 use super::run::Run;
 use super::wanted::agreed;
-use crate::cluster::assess;
-use crate::cluster::chain::{conclude, judge};
-use crate::cluster::decision::{Action, Decision, Refusal, Verdict, Verification, WantedCluster};
-use crate::cluster::kube_view::{KubeVerdict, baseline};
+use crate::cluster::decision::{Action, Decision, Refusal, Verification, WantedCluster};
+use crate::cluster::kube_view::baseline;
+use crate::cluster::outcome::outcome;
 use crate::cluster::status::ClusterStatus;
 use crate::error::{Failure, Kind};
 use crate::event::Event;
@@ -221,24 +220,7 @@ impl Environment for Live<'_> {
         Verification { holds, mut findings, .. }: Verification,
     ) {
         if holds {
-            // Ignores the last-run marks, because this run completes any unfinished run.
-            let mut status = status.clone();
-            status
-                .hosts
-                .values_mut()
-                .flat_map(|host| &mut host.etcd)
-                .for_each(|etcd| etcd.last_run = None);
-            let diagnosis = assess(wanted, &status);
-            findings.push(diagnosis.sentence.clone());
-            let kubernetes = judge(wanted, &status);
-            findings.extend(kubernetes.iter().map(|kubernetes| kubernetes.sentence.clone()));
-            // The cluster may still have problems that only the operator can fix.
-            if diagnosis.verdict != Verdict::Ok || !diagnosis.ways.is_empty() {
-                findings.push(format!("next: {}", diagnosis.next));
-            } else if kubernetes.is_some_and(|one| one.verdict != KubeVerdict::Ok) {
-                let next = conclude(wanted, &status, &diagnosis).next.join("; ");
-                findings.extend((!next.is_empty()).then(|| format!("next: {next}")));
-            }
+            findings.extend(outcome(wanted, status));
             findings.extend(decision.afterwards.iter().map(|what| format!("next: {what}")));
         } else {
             findings

@@ -47,7 +47,8 @@ pub(crate) async fn a_control_plane_is_replaced(cluster: &mut Rehearsal) {
 
 pub(crate) async fn the_worker_leaves(cluster: &Rehearsal) {
     cluster.clear().await;
-    cluster.remove("node3").exits(0).says("VERIFIED");
+    let ran = cluster.remove("node3").exits(0).says("VERIFIED").says("next: take node3 out");
+    ran.says("Kubernetes is healthy");
     assert_eq!(cluster.nodes("node4").await, ["node2", "node4"]);
     cluster.on("node3", "! systemctl is-active kubelet").await;
 }

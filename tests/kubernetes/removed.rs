@@ -45,7 +45,8 @@ pub(crate) async fn nodes_leave_one_after_the_other_until_one_control_plane_is_l
 
     // An online worker whose pods a budget keeps until others are there.
     let uids = "get nodes -o jsonpath='{.items[*].metadata.uid}'";
-    cluster.remove("node4").exits(0).says("VERIFIED");
+    let ran = cluster.remove("node4").exits(0).says("VERIFIED").says("next: take node4 out");
+    ran.says("Kubernetes is healthy: 3 of 3 API servers ready");
     no_trace(cluster, "node4", &["node1", "node2", "node3", "node5"]).await;
     cluster.wait_workload("node1").await.unwrap();
     cluster.on("node4", "! systemctl is-active kubelet && ! test -e /etc/kubernetes").await;
@@ -58,14 +59,15 @@ pub(crate) async fn nodes_leave_one_after_the_other_until_one_control_plane_is_l
 
     // A control plane with its etcd member that is off: nothing waits for it.
     cluster.inflict("node3", Fault::Kill).await.unwrap();
-    cluster.remove("node3").exits(0).says("VERIFIED").says("node3 is unreachable");
+    let ran = cluster.remove("node3").exits(0).says("VERIFIED").says("node3 is unreachable");
+    ran.says("Kubernetes is healthy: 2 of 2 API servers ready").says("next: take node3 out");
     no_trace(cluster, "node3", &["node1", "node2", "node5"]).await;
     assert_eq!(members(cluster, "node2").await.len(), 2);
     cluster.forget(&["node3"]);
 
     // The first control plane, online, and a worker that is off, in one go.
     cluster.inflict("node5", Fault::Kill).await.unwrap();
-    cluster.remove("node1,node5").exits(0).says("VERIFIED");
+    cluster.remove("node1,node5").exits(0).says("VERIFIED").says("next: take node1 and node5 out");
     for node in ["node1", "node5"] {
         no_trace(cluster, node, &["node2"]).await;
     }

@@ -11,6 +11,7 @@ use super::super::quorum_options::{QuorumOptions, has_no_data, only_unstarted};
 use super::super::words::PLAY;
 use super::draft::{DecisionBuilder, RefusalBuilder};
 use super::guards::{self, Stage};
+use super::remedy::take_out;
 use super::{
     drift, early_warnings, join, last_resort, no_data, recovery, refuse, unfinished,
     unsafe_settings,
@@ -51,24 +52,14 @@ pub(super) fn ways_out(view: &EtcdView<'_>) -> Vec<Remedy> {
     ways.into_iter().chain(early_warnings::slow_disks(&view)).map(whole).collect()
 }
 
-/// Advises deleting removed hosts from the inventory; otherwise a recovery would add them back.
+/// Returns the advice for hosts that the goal removes, and that are no members already.
 fn left(view: &EtcdView<'_>) -> Option<Remedy> {
     let (Goal::Remove(removal) | Goal::Replace(removal)) = &view.wanted.goal else { return None };
     let has_left = |node: &&EtcdNode<'_>| {
         node.verdict == MemberVerdict::NotAMember && removal.hosts.contains(&node.label())
     };
-    let left: Vec<&EtcdNode<'_>> = view.nodes.iter().filter(has_left).collect();
-    let (first, hosts) = (left.first()?.label(), &names(&left));
-    if let Some(own) = view.advice(Topic::Removed { hosts, only_etcd: removal.only_etcd }) {
-        return Some(own.into());
-    }
-    let way = Remedy::from(format!("take {hosts} out of the inventory"));
-    let group = if removal.only_etcd { " --group etcd" } else { "" };
-    Some(if left.len() == 1 {
-        way.by(format!("rrecover inventory remove {first}{group}"))
-    } else {
-        way
-    })
+    let left: Vec<String> = view.nodes.iter().filter(has_left).map(EtcdNode::label).collect();
+    (!left.is_empty()).then(|| take_out(view, &left, removal.only_etcd))
 }
 
 /// Returns the distribution's advice for etcd hosts that are not members yet, if all current members are healthy.

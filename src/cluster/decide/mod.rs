@@ -60,6 +60,7 @@ mod tests;
 
 pub(super) use authority::strangers;
 pub(crate) use forecast::restore_after;
+pub(super) use remedy::take_out;
 pub use restore_consent::RESTART_CONTROL_PLANE;
 pub(crate) use unfinished::run_of_restore;
 

@@ -7,6 +7,7 @@ use super::super::paths::Deployment;
 use super::super::words::{PLAY, are, listed};
 use super::draft::LastResort;
 use super::space;
+use crate::distribution::Topic;
 use crate::distribution::kubespray::defaults;
 
 /// Returns a remediation for each unhealthy member. None of them replaces a member; `last_resort` offers that.
@@ -64,6 +65,26 @@ fn remedy(view: &EtcdView<'_>, node: &EtcdNode<'_>) -> Remedy {
         _ => Remedy::from(format!("find the error in etcd's log on {host}, and fix it"))
             .by(log_command(view, node)),
     }
+}
+
+/// Advises deleting removed hosts from the inventory, or only from its group `etcd`.
+pub(in crate::cluster) fn take_out(
+    view: &EtcdView<'_>,
+    hosts: &[String],
+    only_etcd: bool,
+) -> Remedy {
+    let list = listed(hosts, "and");
+    if let Some(own) = view.advice(Topic::Removed { hosts: &list, only_etcd }) {
+        return own.into();
+    }
+    let what = format!("take {list} out of the inventory");
+    let group = if only_etcd { " --group etcd" } else { "" };
+    let command = |host: &String| format!("rrecover inventory remove {host}{group}");
+    if let [host] = hosts {
+        return Remedy::from(what).by(command(host));
+    }
+    let commands: Vec<String> = hosts.iter().map(|host| format!("`{}`", command(host))).collect();
+    format!("{what}: {}", listed(&commands, "and")).into()
 }
 
 /// Advises removing the broken mark from healthy hosts; otherwise the next run would treat them as broken.

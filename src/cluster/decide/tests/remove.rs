@@ -7,6 +7,7 @@ use crate::cluster::decision::{Action, Decision, Refusal, WantedCluster, WantedN
 use crate::cluster::goal::{Goal, Removal};
 use crate::cluster::kube_view::apis_to_come;
 use crate::cluster::kube_view::tests::{kube, whole_api};
+use crate::cluster::outcome::outcome;
 use crate::cluster::status::{ClusterStatus, HostStatus, Reach};
 use crate::cluster::verify;
 
@@ -90,6 +91,26 @@ impl Case {
 
 fn dead(decision: &Decision) -> Vec<&str> {
     decision.etcd.dead.iter().map(|member| member.name.as_str()).collect()
+}
+
+#[test]
+fn removed_hosts_are_taken_out_of_the_inventory_and_not_brought_back() {
+    let (off, reset) = (five().dead("node5"), five().reinstalled("node5"));
+    for (lab, hosts, planes) in [
+        (five(), &["worker1"][..], 5),
+        (off.no_member("node5"), &["node5"], 4),
+        (reset.no_member("node5"), &["node5", "worker1"], 4),
+    ] {
+        let case = hosts.iter().fold(leave(&lab, hosts), |case, host| case.gone(host));
+        let lines = outcome(&case.wanted, &case.status);
+        let [etcd, kubernetes, next] = &lines[..] else { panic!("{lines:?}") };
+        assert_eq!(*etcd, format!("etcd is healthy: {planes} of {planes} voters healthy"));
+        assert!(kubernetes.contains(&format!("{planes} of {planes} API servers")), "{kubernetes}");
+        for host in hosts {
+            assert!(next.contains(&format!("`rrecover inventory remove {host}`")), "{next}");
+            assert!(!kubernetes.contains(host), "{kubernetes}");
+        }
+    }
 }
 
 #[test]
