@@ -21,7 +21,8 @@ on_one_version!(slow:
     killed_while_a_member_leaves,
     killed_while_it_starts_anew_from_a_backup,
 );
-slow!(killed_on_hosts_with_requiretty, killed_on_hosts_with_su, killed_on_hosts_with_doas);
+// In the slow tier, three other matrices without quorum have one of these methods each.
+tier!(reliability: killed_on_hosts_with_requiretty, killed_on_hosts_with_su, killed_on_hosts_with_doas);
 
 /// `inflict` breaks a cluster, and gives the playbook's variable if it needs one. `members` are what it ends with.
 async fn matrix(
@@ -87,13 +88,18 @@ async fn killed_with_quorum_lost(version: EtcdVersion) {
     matrix(("lost", version), RECOVER, &ALL, lose_quorum).await;
 }
 
+/// Makes this the only way to become root on all hosts.
+async fn become_by(method: Become, lab: &Rehearsal) {
+    for host in ALL {
+        method.set_up(lab, host).await;
+    }
+}
+
 /// The matrix of a lost quorum, on hosts where this is the only way to become root.
 async fn killed_on_hosts_with(tag: &str, method: Become) {
     let lose = async |lab: &mut Rehearsal| {
         lab.lose(&ALL[1..]).await;
-        for host in ALL {
-            method.set_up(lab, host).await;
-        }
+        become_by(method, lab).await;
         None
     };
     matrix((tag, crate::NEWEST), RECOVER, &ALL, lose).await;
@@ -146,6 +152,7 @@ async fn killed_while_the_survivor_is_restored_alone(version: EtcdVersion) {
     let lose = async |lab: &mut Rehearsal| {
         lab.lose(&ALL[1..]).await;
         lab.groups(&["node1"], &ALL[1..]);
+        become_by(Become::Requiretty, lab).await;
         None
     };
     matrix(("alone", version), RECOVER, &["node1"], lose).await;
@@ -155,6 +162,7 @@ async fn killed_while_it_restores_the_operators_snapshot(version: EtcdVersion) {
     let lose = async |lab: &mut Rehearsal| {
         let snapshot = snapshot(lab).await;
         lab.lose(&ALL[1..]).await;
+        become_by(Become::Su, lab).await;
         Some(snapshot)
     };
     matrix(("given", version), RECOVER, &ALL, lose).await;
@@ -171,6 +179,10 @@ async fn killed_while_a_member_leaves(version: EtcdVersion) {
 }
 
 async fn killed_while_it_starts_anew_from_a_backup(version: EtcdVersion) {
-    let lose = async |lab: &mut Rehearsal| Some(lab.lose_all_but_a_backup().await);
+    let lose = async |lab: &mut Rehearsal| {
+        let backup = lab.lose_all_but_a_backup().await;
+        become_by(Become::Doas, lab).await;
+        Some(backup)
+    };
     matrix(("anew", version), "bootstrap-from-backup", &ALL, lose).await;
 }
