@@ -33,7 +33,7 @@ impl Run {
         }
         self.succeed_unfinished(&status, &mut wanted);
         wanted.baseline = Some(baseline(&wanted, &status));
-        let mut live = Live { run: self, pool, active: None };
+        let mut live = Live { run: self, pool, active: None, acted: false };
         let rounds = Rounds::new(&mut live, self.options, wanted.clone(), status.clone());
         let result = Box::pin(rounds.run()).await;
         let failed = live.active.as_ref().is_some_and(|active| {
@@ -97,11 +97,17 @@ struct Live<'r> {
     pool: &'r Arc<Pool>,
     /// The active run; `None` until the lock has been taken.
     active: Option<ActiveRun>,
+    /// Whether a plan was started.
+    acted: bool,
 }
 
 impl Environment for Live<'_> {
     fn has_begun(&self) -> bool {
         self.active.is_some()
+    }
+
+    fn has_acted(&self) -> bool {
+        self.acted
     }
 
     fn notice(&self, message: &str) {
@@ -155,7 +161,7 @@ impl Environment for Live<'_> {
         if first && needs_a_yes(decision) {
             self.run.not_locked(self.pool, &reached(status)).await?;
         }
-        self.run.preflight(self.pool, Planned { plan, decision, status }, !first).await?;
+        self.run.preflight(self.pool, Planned { plan, decision, status }, self.acted).await?;
         self.run.operator.propose(plan, Some(decision), first);
         Ok(())
     }
@@ -166,7 +172,7 @@ impl Environment for Live<'_> {
         status: &ClusterStatus,
         decision: &Decision,
     ) -> Result<bool, Failure> {
-        self.run.agree(self.pool, wanted, status, decision, self.has_begun()).await
+        self.run.agree(self.pool, wanted, status, decision, self.acted).await
     }
 
     async fn begin(&mut self, status: &ClusterStatus, decision: &Decision) -> Result<(), Failure> {
@@ -188,6 +194,7 @@ impl Environment for Live<'_> {
         };
         crate::steps::host_repair::provide_contents(&decision.repairs);
         active.decided(decision, &self.run.session)?;
+        self.acted = true;
         let outcome = active.run(&plan).await?;
         Ok(match outcome.failure() {
             None => Acted::Done,

@@ -27,8 +27,10 @@ const MOST_REPAIR_ROUNDS: usize = 10;
 
 /// The round loop's interface to the hosts and the operator.
 pub(super) trait Environment {
-    /// Whether the run holds the lock, and may have changed something.
+    /// Whether the run holds the lock.
     fn has_begun(&self) -> bool;
+    /// Whether the run has started a plan, and so may have changed something.
+    fn has_acted(&self) -> bool;
     fn notice(&self, message: &str);
     async fn observe(&mut self, wanted: &WantedCluster) -> Result<ClusterStatus, Failure>;
     /// Probes again under the lock. `earlier` is the last probe, unless the operator was asked since.
@@ -136,11 +138,11 @@ impl<'e, E: Environment> Rounds<'e, E> {
     async fn round(&mut self) -> Result<Option<u8>, Failure> {
         self.environment.adopt_layouts(&mut self.wanted, &self.status);
         self.environment.wait_for_api(&self.wanted, &mut self.status).await?;
-        let begun = self.environment.has_begun();
+        let (begun, changed) = (self.environment.has_begun(), self.environment.has_acted());
         let decided = guarded(self.guard.as_mut(), &self.wanted, &self.status);
         let reported = decided.as_ref().map(|plan| &plan.decision).map_err(AsRef::as_ref);
         self.environment.decided(&self.status, reported);
-        let mut plan = decided.map_err(|refusal| refused(&refusal, begun))?;
+        let mut plan = decided.map_err(|refusal| refused(&refusal, changed))?;
         self.environment.show(&self.status, &plan.decision).await?;
         if plan.decision.action == Action::Nothing {
             return self.end_as_it_is(&plan.decision).await;
@@ -159,12 +161,12 @@ impl<'e, E: Environment> Rounds<'e, E> {
             let earlier =
                 (!asked && plan.decision.action == Action::Restore).then_some(&self.status);
             self.status = self.environment.observe_again(&self.wanted, earlier).await?;
-            let Some(now) = self.decide_again(&plan.decision, begun)? else {
+            let Some(now) = self.decide_again(&plan.decision, changed)? else {
                 return Ok(None);
             };
             plan = now;
         }
-        self.must_be_agreed(&plan, begun)?;
+        self.must_be_agreed(&plan, changed)?;
         self.act(&plan.decision).await
     }
 

@@ -125,6 +125,17 @@ async fn a_no_in_the_second_round_says_what_stays() {
     assert!(ran.is_unlocked());
 }
 
+#[tokio::test]
+async fn a_new_plan_under_the_lock_is_not_a_change() {
+    let cluster = Cluster::new().stopped(2).off(3);
+    let cluster = cluster.before_look(2, |state| state.hosts.get_mut("node2").unwrap().runs = true);
+    let ran = recover(cluster).broken(&[3]).says(&[NO]).run().await;
+    assert!(!ran.journal().is_empty(), "the question came after the lock");
+    assert_eq!((ran.code(), ran.done()), (3, Vec::new()));
+    assert_eq!(ran.failure().to_string(), "Cancelled: nothing was changed");
+    assert!(ran.is_unlocked());
+}
+
 /// What another run on another machine wrote into the lock.
 const HOLDER: &str = r#"{"run":"01OTHER","owner":"kim","machine":"elsewhere","pid":7,"since":"2026-01-01T00:00:00Z"}"#;
 

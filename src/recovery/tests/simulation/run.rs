@@ -164,6 +164,11 @@ impl Environment for ModelRun<'_> {
         self.begun
     }
 
+    /// This only selects the words and the exit code of a failure.
+    fn has_acted(&self) -> bool {
+        self.begun
+    }
+
     fn notice(&self, _: &str) {}
 
     async fn observe(&mut self, _: &WantedCluster) -> Result<ClusterStatus, Failure> {
