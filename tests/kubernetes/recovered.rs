@@ -1,4 +1,4 @@
-//! Three control planes lose the first, then two of three, then the etcd data of two: each time
+//! Three control planes lose the first, two of three, or the etcd data of two: each time
 //! one command brings back three that are ready, and nothing that the cluster knew is lost.
 
 use crate::rehearsal::Rehearsal;
@@ -68,16 +68,17 @@ pub(crate) async fn quorum_is_lost_and_two_control_planes_are_new(cluster: &mut 
     // The lab's binaries are one file with several names, which is sent once.
     cluster.on("node1", "test /usr/local/bin/kubelet -ef /usr/local/bin/kubeadm").await;
     cluster.runs_pod("node1", "after", "node4").await;
-    cluster.recover(&[]).exits(0).says("no changes needed");
+    cluster.recover(&limit).exits(0).says("no changes needed");
     planes(cluster, &all[..3], &[]);
     cluster.rrecover(&["play", "check-upgrade"]).exits(0);
 }
 
-pub(crate) async fn control_planes_come_back_whichever_and_however_many_are_lost(
+pub(crate) async fn the_first_control_plane_is_lost_and_then_the_etcd_of_two(
     cluster: &mut Rehearsal,
 ) {
     cluster.clear().await;
-    lose_control_planes(cluster, &["node2", "node3", "node4", "node5"]).await;
+    lose_the_first(cluster).await;
+    lose_the_etcd_of_two(cluster, &["node2", "node3", "node4", "node5"]).await;
 }
 
 /// What holds the API servers' virtual address in Kubespray's clusters: here a pod that only waits.
@@ -112,9 +113,8 @@ END"
     cluster.on(host, &script).await;
 }
 
-/// Loses control planes of node1 to node3, with the worker node4, until they are node2, node3 and node5.
-/// `kept` are the nodes that stay the same when two lose nothing but their etcd.
-pub(crate) async fn lose_control_planes(cluster: &mut Rehearsal, kept: &[&str]) {
+/// Powers node1 off permanently, and replaces it with node5. node4 is the worker.
+pub(crate) async fn lose_the_first(cluster: &mut Rehearsal) {
     cluster.kubectl("node2", "create configmap before --from-literal=a=b").await.unwrap();
     cluster.runs_pod("node2", "before", "node4").await;
     // With Kubespray every `kubectl` asks the first control plane.
@@ -135,7 +135,6 @@ pub(crate) async fn lose_control_planes(cluster: &mut Rehearsal, kept: &[&str]) 
         run_virtual_address(cluster, host).await;
     }
 
-    // The first one is powered off for good, a new host takes its place.
     let before = known(cluster, "node2", &["node2", "node3", "node4"]).await;
     cluster.inflict("node1", Fault::Kill).await.unwrap();
     assert_eq!(cluster.add().await.unwrap(), "node5");
@@ -157,8 +156,10 @@ pub(crate) async fn lose_control_planes(cluster: &mut Rehearsal, kept: &[&str]) 
     let pod = "-n kube-system wait --for=condition=Ready --timeout=120s pod/kube-vip-node5";
     cluster.kubectl("node5", pod).await.unwrap();
     assert!(cluster.recover(&[]).exits(0).said.contains("no changes needed"));
+}
 
-    // Two of three are installed anew under their names: Kubespray's case `ha-recover-noquorum`.
+/// After [`lose_the_first`], reinstalls the other two under their names: Kubespray's case `ha-recover-noquorum`.
+pub(crate) async fn reinstall_two(cluster: &mut Rehearsal) {
     let before = known(cluster, "node5", &["node4", "node5"]).await;
     for host in ["node2", "node3"] {
         cluster.inflict(host, Fault::Replace).await.unwrap();
@@ -168,8 +169,10 @@ pub(crate) async fn lose_control_planes(cluster: &mut Rehearsal, kept: &[&str]) 
     cluster.recover(&limit).exits(0).says("VERIFIED").says("3 of 3 API servers ready");
     assert_eq!(known(cluster, "node2", &["node4", "node5"]).await, before);
     assert!(cluster.recover(&limit).exits(0).said.contains("no changes needed"));
+}
 
-    // Two lose all that they had of etcd; their control planes are there.
+/// After [`lose_the_first`], wipes etcd from two control planes. `kept` are the nodes that keep their Node object.
+pub(crate) async fn lose_the_etcd_of_two(cluster: &mut Rehearsal, kept: &[&str]) {
     let before = known(cluster, "node2", kept).await;
     for host in ["node3", "node5"] {
         cluster.inflict(host, Fault::Wipe).await.unwrap();

@@ -2,7 +2,7 @@
 //! others live through one by one.
 
 use crate::bootstrapped::back_up;
-use crate::recovered::{lose_control_planes, planes};
+use crate::recovered::{lose_the_etcd_of_two, lose_the_first, planes, reinstall_two};
 use crate::rehearsal::Rehearsal;
 use rrecover::lab::Fault;
 
@@ -23,8 +23,10 @@ pub(crate) async fn control_planes_and_their_members_come_back_and_leave_togethe
     cluster.on("node2", "pgrep -x etcd && ! ls -d /var/lib/etcd.rrecover-*").await;
     cluster.wait_ready(&["node2"]).await.unwrap();
 
-    // A node that lost its etcd joins anew.
-    lose_control_planes(cluster, &["node2", "node4"]).await;
+    lose_the_first(cluster).await;
+    reinstall_two(cluster).await;
+    // A node that lost its etcd joins again.
+    lose_the_etcd_of_two(cluster, &["node2", "node4"]).await;
 
     // One leaves that is off, one that is on, and a worker.
     planes(cluster, &["node2", "node3", "node5"], &[]);

@@ -68,7 +68,7 @@ story!(slow kubespray_grows: Spec { etcd: 3, ..kubespray(2, 1) } =>
 story!(slow kubespray_loses_control_planes: kubespray(3, 1) =>
     recovered::quorum_is_lost_and_two_control_planes_are_new,
     diagnosed::each_failure_of_a_cluster_is_named,
-    recovered::control_planes_come_back_whichever_and_however_many_are_lost,
+    recovered::the_first_control_plane_is_lost_and_then_the_etcd_of_two,
 );
 
 story!(slow kubespray_shrinks: with_load_balancer(kubespray(3, 2)) =>
