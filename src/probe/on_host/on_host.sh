@@ -45,13 +45,24 @@ find_manifest() {
 	return 1
 }
 
+# Whether the host has kubeadm's etcd CA. $pod_cert_dir follows the API server's certificates, which another
+# distribution may keep below its mark.
+has_kubeadm_ca() {
+	while read -r _ mark _; do
+		case $pod_cert_dir in "${mark:-none}"/*) return 1 ;; esac
+	done <<-END
+		$distributions
+	END
+	[ -s "$pod_cert_dir/ca.crt" ]
+}
+
 [ -d "$pod_cert_dir" ] || pod_cert_dir=${manifest%/*/*}/pki/etcd
 if [ -z "$deployment" ]; then
 	if [ -f "$manifest" ]; then
 		deployment=kubeadm
 	elif [ -e "$env_file" ]; then
 		deployment=host
-	elif [ -z "$configured" ] && { [ -s "$pod_cert_dir/ca.crt" ] || find_manifest >/dev/null; }; then
+	elif [ -z "$configured" ] && { has_kubeadm_ca || find_manifest >/dev/null; }; then
 		deployment=kubeadm
 	fi
 fi
