@@ -52,7 +52,7 @@ pub(super) fn ways_out(view: &EtcdView<'_>) -> Vec<Remedy> {
     ways.into_iter().chain(early_warnings::slow_disks(&view)).map(whole).collect()
 }
 
-/// Returns the advice for hosts that the goal removes, and that are no members already.
+/// Returns the advice for removed hosts that the inventory still lists: a recovery would add them back.
 fn left(view: &EtcdView<'_>) -> Option<Remedy> {
     let (Goal::Remove(removal) | Goal::Replace(removal)) = &view.wanted.goal else { return None };
     let has_left = |node: &&EtcdNode<'_>| {
