@@ -32,8 +32,16 @@ end_tree() {
 # Saves the running member. Fails within a minute if no data arrives; once it does, the transfer may take $seconds.
 take_live() {
 	[ "$check" = no ] || return 0
-	answers || refuse "etcd does not answer with the certificates on this host: $(why_silent)" \
-		"fix the certificates, then run again; \`rrecover diagnose\` shows which member is at fault"
+	answers || case $? in
+	126 | 127)
+		refuse "etcdctl does not run on this host: $(why_silent)" \
+			"install the etcdctl of this member's version, then run again"
+		;;
+	*)
+		refuse "etcd does not answer with the certificates on this host: $(why_silent)" \
+			"fix the certificates, then run again; \`rrecover diagnose\` shows which member is at fault"
+		;;
+	esac
 	make_directory
 	rm -f "$file.new" "$file.new.part"
 	client_for "$seconds" snapshot save "$file.new" >&2 &

@@ -206,6 +206,17 @@ async fn a_live_member_that_refuses_this_hosts_certificate_is_given_up_at_once()
 }
 
 #[tokio::test]
+async fn an_etcdctl_that_does_not_run_is_named() {
+    let host = Host::new(with_keys(newest_etcd()));
+    std::fs::remove_file(host.bin.join("etcdctl")).unwrap();
+    // A wrapper, because this machine may have another etcdctl in PATH.
+    write_script(host.bin.join("etcdctl"), "#!/bin/sh\nexec missing-etcdctl\n");
+    let reason = refusal(host.take("live").await);
+    assert!(reason.contains("etcdctl does not run on this host"), "{reason}");
+    assert!(reason.contains("missing-etcdctl"), "{reason}");
+}
+
+#[tokio::test]
 async fn a_snapshot_of_which_nothing_arrives_is_given_up() {
     let host = Host::new(with_keys(newest_etcd()));
     spy(&host, "exec sleep 60");
