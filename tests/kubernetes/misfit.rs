@@ -51,6 +51,10 @@ pub(crate) async fn a_scheduler_with_a_replaced_kubeconfig_is_restarted(cluster:
         .exits(0)
         .says("kube-scheduler on node1 cannot use the API")
         .says("port is closed");
-    cluster.on("node1", "cat /run/scheduler.conf >/etc/kubernetes/scheduler.conf").await;
+    // With the right file, only the lease shows the fault. It counts as expired after twice its 15 seconds.
+    let right = r#"set -e; cat /run/scheduler.conf >/etc/kubernetes/scheduler.conf
+        renewed=$(kubectl -n kube-system get lease kube-scheduler -o jsonpath={.spec.renewTime})
+        until [ "$(date +%s)" -gt "$(date -d "$renewed + 30 seconds" +%s)" ]; do sleep 1; done"#;
+    cluster.on("node1", right).await;
     cluster.recover(&[]).exits(0).says("restart kube-scheduler").says("VERIFIED");
 }
