@@ -31,14 +31,23 @@ LABS = dict.fromkeys(["recovery", "system_modules"], "hosts")
 LABS |= dict.fromkeys(["kube_lab", "kube_modules", "kubernetes"], "kubernetes")
 # The lanes of a stage run in parallel, each with this many jobs at a time. Two cores are too slow for the deadlines of
 # more than two large clusters, or for those of hundreds of SSH servers. Speed is measured alone.
-STAGES = [{"hosts": 4, "other": 1}, {"kubernetes": 2, "lint": 1}, {"small": 3}, {"alone": 1}]
+STAGES = [
+    {"hosts": 4, "other": 1},
+    {"kubernetes": 2, "lint": 1},
+    {"small": 3},
+    {"largest": 1, "simulation": 1},
+    {"alone": 1},
+]
+# Runs a command on the processor time that the labs leave. `nice` alone counts within a session, and the hosts are in
+# the container engine's.
+IDLE = ["setsid", "--wait", "sh", "-c", '{ echo 19 >/proc/self/autogroup; } 2>/dev/null; exec nice -n19 "$@"', "sh"]
 # A lab test is one process with deadlines. At equal priority, it waits behind the dozens that the other tests start.
-NICE = {"other": 10}
+PRIORITY = {"other": ["nice", "-n10"], "lint": IDLE, "simulation": IDLE}
 # Without systemd, the kernel gives each SSH login as much processor time as all hosts of all labs together. Binaries
 # with many logins would therefore starve the labs next to them.
-ALONE: tuple[str, ...] = ("scale ", "recovery selinux::", "playbook_differential ", "transport ")
-# These have the most hosts or pods.
-ALONE += ("kubernetes kubespray::", "kubernetes stories::applications_", "kubernetes stories::kubespray_has_hosts_")
+ALONE = ("scale", "playbook_differential", "transport")
+# The tests with the most hosts or pods, or with emulated hosts.
+LARGEST = ("kubespray::", "stories::applications_", "stories::kubespray_has_hosts_", "selinux::")
 # The tiers, each of which includes those before it.
 TEST, CI, SLOW = "test", "ci", "test-all"
 # The variations of a scenario that the seed has left out. These tests have no rows.
@@ -59,9 +68,6 @@ REPEATED: list[tuple[str, str, list[str], tuple[str, ...]]] = [
 ]
 HEAD = ["git", "rev-parse", "HEAD"]
 CARGO = ["--locked", "--features=test-hosts"]
-# Lints take only the processor time that Kubernetes leaves. `nice` alone counts within a session, and the hosts are in
-# the container engine's.
-LINT = "{ echo 19 >/proc/self/autogroup; } 2>/dev/null; exec nice -n19 make --no-print-directory lint"
 # Ratios of the unoptimized build, which show what gets slower. No test depends on them.
 SPEED = f"""cargo build {" ".join(CARGO)} --example floor && built=${{CARGO_TARGET_DIR:-target}}/debug &&
     exec benches/speed.py --short "$built/rrecover" "$built/examples/floor" """
@@ -146,10 +152,10 @@ def jobs_of(binary: str, path: str) -> Iterator[Job]:
     if binary in LABS:
         for name in listed:
             title = f"{binary} {name}"
-            lane = "alone" if title.startswith(ALONE) else "small" if "::small::" in name else LABS[binary]
+            lane = "largest" if name.startswith(LARGEST) else "small" if "::small::" in name else LABS[binary]
             yield Job(title, tier(name), lane, ["env", f"RRECOVER_LANE={lane}", *command], {title: name}, listed)
         return
-    lane = "alone" if f"{binary} ".startswith(ALONE) else "other"
+    lane = "alone" if binary in ALONE else "other"
     for declared in sorted({tier(name) for name in listed}):
         tests = {f"{binary} {name}": name for name in listed if tier(name) == declared}
         yield Job(binary, declared, lane, command, tests, listed)
@@ -163,14 +169,14 @@ def checks(*, lint: bool) -> Iterator[Job]:
     """The jobs that are not test binaries."""
     for title, declared, lane, command in [
         ("doc tests", TEST, "other", ["cargo", "test", *CARGO, "--doc"]),
-        ("lint", TEST if lint else CI, "lint", ["setsid", "--wait", "sh", "-c", LINT]),
+        ("lint", TEST if lint else CI, "lint", ["make", "--no-print-directory", "lint"]),
         ("speed", CI, "alone", ["sh", "-c", SPEED]),
     ]:
         yield Job(title, declared, lane, command, {title: title})
     for first in range(0, 1_000_000, SEEDS):
         title = f"histories from seed {first}"
         command = ["env", f"RRECOVER_FIRST_SEED={first}", f"RRECOVER_HISTORIES={SEEDS}", *SIMULATION]
-        yield Job(title, SLOW, "alone", command, {title: HISTORIES}, [HISTORIES])
+        yield Job(title, SLOW, "simulation", command, {title: HISTORIES}, [HISTORIES])
 
 
 def cached() -> set[Path]:
@@ -184,8 +190,8 @@ def run(job: Job, results: Results, clock: Clock) -> str:
     log = LOGS / re.sub(r"[^\w.]+", "-", f"{job.title}.{job.tier}.log")
     clock.toggle(job)
     with log.open("wb") as file:
-        nice = ["nice", f"-n{NICE.get(job.lane, 0)}"]
-        command = ["timeout", "--foreground", str(DEADLINE), *nice, *job.command, *job.arguments()]
+        priority = PRIORITY.get(job.lane, [])
+        command = ["timeout", "--foreground", str(DEADLINE), *priority, *job.command, *job.arguments()]
         status = subprocess.call(command, stdin=subprocess.DEVNULL, stdout=file, stderr=file)
     clock.toggle(job)
     output = log.read_text(errors="replace")
