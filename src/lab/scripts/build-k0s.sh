@@ -5,7 +5,8 @@ version=$1 release=$2 out=$3
 command -v go >/dev/null || { echo 'Go is not on this machine' >&2; exit 1; }
 # Modules say which Go they need: an older one says so and fetches no other.
 export GOTOOLCHAIN=local CGO_ENABLED=0
-unset GOFLAGS
+# The binary is stripped, so the compiler need not write debug information. It is faster with more memory.
+export GOFLAGS=-gcflags=all=-dwarf=false GOGC=400 GOMEMLIMIT=3GiB
 # A copy that can be written to: it gets Kubernetes' modules of the release that it calls itself.
 cp -r "$(go mod download -json "github.com/k0sproject/k0s@$version" | sed -n 's/.*"Dir": "\(.*\)".*/\1/p')" k0s
 chmod -R u+w k0s

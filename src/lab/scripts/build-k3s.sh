@@ -5,7 +5,8 @@ version=$1 release=$2 out=$3
 command -v go >/dev/null || { echo 'Go is not on this machine' >&2; exit 1; }
 # Modules say which Go they need: an older one says so and fetches no other.
 export GOTOOLCHAIN=local CGO_ENABLED=1
-unset GOFLAGS
+# The binary is stripped, so the compiler need not write debug information. It is faster with more memory.
+export GOFLAGS=-gcflags=all=-dwarf=false GOGC=400 GOMEMLIMIT=3GiB
 # A copy that can be written to: a module that replaces parts of others cannot be installed by its name.
 cp -r "$(go mod download -json "github.com/k3s-io/k3s@$version" | sed -n 's/.*"Dir": "\(.*\)".*/\1/p')" k3s
 chmod -R u+w k3s
