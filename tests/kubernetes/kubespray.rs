@@ -21,7 +21,7 @@ enum Variation {
     KubeadmsEtcd,
 }
 
-/// Each story takes 25 minutes, so `make test-all` runs the one that its seed selects.
+/// Each story takes half an hour with its first build, so `make test-all` runs the one that its seed selects.
 mod needs_checkout_of_kubespray {
     use super::{Variation, story};
 
