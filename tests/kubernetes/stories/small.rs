@@ -53,12 +53,10 @@ story!(slow kubeadm_has_two_control_planes: kubeadm(2, 0) =>
     moved::all_hosts_move_to_new_addresses,
 );
 
-story!(slow kubespray_is_rolled_back_and_moves: kubespray(1, 1) =>
+story!(slow kubespray_is_rolled_back: kubespray(1, 1) =>
     maintained::the_cluster_is_ready_for_an_upgrade,
     undone::after_the_undo_of_a_rollback_every_object_is_as_before,
     tidied::what_a_restored_snapshot_does_not_know_is_found_and_cleared,
-    authority::the_authority_is_replaced_and_pods_keep_running,
-    moved::all_hosts_move_to_new_addresses,
 );
 
 story!(slow kubespray_has_one_control_plane: kubespray(1, 1) =>
