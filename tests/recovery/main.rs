@@ -101,21 +101,9 @@ use rrecover::lab::EtcdVersion;
 const OLDEST: EtcdVersion = EtcdVersion::V3_4;
 const NEWEST: EtcdVersion = EtcdVersion::V3_7;
 
-/// Makes two tests of each scenario, which takes the etcd version: it meets what differs between them, which is
-/// the binaries that restore, learners, the member list without quorum, and the raised revision.
-macro_rules! on_both_versions {
-    ($($scenario:ident),+ $(,)?) => {
-        $(mod $scenario {
-            mod ci {
-                crate::on_version!(with_the_oldest_etcd, super::super::$scenario, crate::OLDEST);
-                crate::on_version!(with_the_newest_etcd, super::super::$scenario, crate::NEWEST);
-            }
-        })+
-    };
-}
-
 /// Makes two tests of each scenario, which takes the etcd version. `.ci/run` runs the one on the scenario's usual
 /// version, unless the list begins with `slow:`. Only `make reliability` runs the one on the other version.
+/// The versions differ in the binaries that restore, learners, the member list without quorum, and the raised revision.
 macro_rules! on_one_version {
     ($tier:ident: $($scenario:ident),+ $(,)?) => {
         $(mod $scenario {
@@ -144,7 +132,7 @@ macro_rules! on_version {
     };
 }
 
-pub(crate) use {on_both_versions, on_one_version, on_version};
+pub(crate) use {on_one_version, on_version};
 
 /// A scenario's usual version, then the other one. Each version is the usual one for about half of the scenarios;
 /// an odd seed exchanges them.

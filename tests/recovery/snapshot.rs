@@ -3,14 +3,14 @@
 
 use super::cut_off::kill_at;
 use super::killed::RECOVER;
-use super::on_both_versions;
+use super::on_one_version;
 use super::rehearsal::Rehearsal;
 use base64::Engine as _;
 use rrecover::lab::{EtcdVersion, Spec};
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-on_both_versions!(a_snapshot_is_restored_and_bad_ones_are_refused);
+on_one_version!(a_snapshot_is_restored_and_bad_ones_are_refused);
 
 /// Saves a snapshot on a member and brings it here.
 pub(crate) async fn save(lab: &Rehearsal, host: &str, name: &str) -> PathBuf {

@@ -1,11 +1,14 @@
 //! Members that are merely stopped are no disaster: they are started, nothing is restored.
 
+use super::on_one_version;
 use super::rehearsal::Rehearsal;
-use super::{on_both_versions, on_one_version};
 use rrecover::lab::EtcdVersion;
 
-on_both_versions!(one_waits_silently_until_the_other_is_started_too);
-on_one_version!(two_of_three_are_only_stopped, all_have_only_just_started);
+on_one_version!(
+    one_waits_silently_until_the_other_is_started_too,
+    two_of_three_are_only_stopped,
+    all_have_only_just_started
+);
 
 async fn two_of_three_are_only_stopped(version: EtcdVersion) {
     let mut lab = Rehearsal::three("stopped", version).await;
