@@ -24,7 +24,7 @@ from results import Results, Row
 
 CACHE = Path(os.environ.get("RRECOVER_CACHE", Path.home() / ".cache/rrecover"))
 LOGS = Path("target/test-logs")
-# Seconds after which a job is killed and has failed. One with idle priority gets twice as long.
+# Seconds after which a job is killed and has failed. The simulation yields to the labs, and gets twice as long.
 DEADLINE = 3600
 # Binaries whose tests each start a lab or an API server, and their lanes. Each such test is a job and a table row.
 LABS = dict.fromkeys(["recovery", "system_modules"], "hosts")
@@ -191,7 +191,7 @@ def run(job: Job, results: Results, clock: Clock) -> str:
     clock.toggle(job)
     with log.open("wb") as file:
         priority = PRIORITY.get(job.lane, [])
-        deadline = DEADLINE * (2 if priority == IDLE else 1)
+        deadline = DEADLINE * (2 if job.lane == "simulation" else 1)
         command = ["timeout", "--foreground", str(deadline), *priority, *job.command, *job.arguments()]
         status = subprocess.call(command, stdin=subprocess.DEVNULL, stdout=file, stderr=file)
     clock.toggle(job)
