@@ -255,7 +255,7 @@
   inventory: true
   playbooks: [probing]
   variables:
-    - {name: ip, value: ADDRESS, default: "`ansible_host`", about: The address that a host's services listen on.}
+    - {name: ip, value: ADDRESS, default: "the address found on the host, or `ansible_host`", about: The address that a host's services listen on.}
     - {name: access_ip, value: ADDRESS, default: "`ip`", about: The address at which other hosts reach it.}
     - {name: ip6, value: ADDRESS, about: The same as `ip` for IPv6.}
     - {name: access_ip6, value: ADDRESS, default: "`ip6`", about: The same as `access_ip` for IPv6.}
