@@ -24,6 +24,11 @@ ci!(
     a_boot_that_is_cut_off_is_taken_down_whole
 );
 
+/// Freezes etcd, as runc does with a container while it configures it. Only cgroup v1 then defers SIGKILL.
+const FREEZE_ETCD: &str = "set -e; grep -q :freezer: /proc/self/cgroup || exit 0
+    frozen=/sys/fs/cgroup/freezer$(sed -n 's/.*:freezer://p' /proc/self/cgroup)/frozen
+    mkdir -p $frozen; pgrep -x etcd >$frozen/cgroup.procs; echo FROZEN >$frozen/freezer.state";
+
 /// Runs a command over SSH with the lab's `ssh_config`, from a client on the lab's network.
 fn ssh(lab: &Lab, host: &str, command: &str) -> (bool, String) {
     let directory = lab.directory().display();
@@ -86,6 +91,7 @@ async fn a_lab_boots_as_kubespray_lays_it_out_and_leaves_nothing_behind() {
     let name = lab.name().to_owned();
     let directory = lab.directory().to_owned();
     assert!(!objects(&name).is_empty());
+    lab.exec("node1", FREEZE_ETCD).await.unwrap();
     drop(lab);
     assert_eq!(objects(&name), "");
     assert!(!directory.exists());
@@ -220,6 +226,7 @@ async fn a_sized_disk_fills_frees_and_outlives_a_power_cut_and_sudo_can_ask() {
     assert!(!lab.run("node1", "echo more >/var/lib/etcd/more").await.unwrap().success());
     lab.heal("node1").await.unwrap();
     lab.exec("node1", "echo more >/var/lib/etcd/more").await.unwrap();
+    lab.exec("node1", FREEZE_ETCD).await.unwrap();
     lab.kill("node1").await.unwrap();
     lab.start("node1").await.unwrap();
     lab.wait_healthy().await.unwrap();

@@ -4,7 +4,7 @@ use super::host::{self, Power};
 use super::network::{Subnet, object};
 use super::process::Process;
 use super::state::Role;
-use super::{DataDirectory, Kubernetes, Lab, LabError, Layout, Runtime, kube};
+use super::{DataDirectory, Kubernetes, Lab, LabError, Layout, Runtime, freezer, kube};
 use std::time::Duration;
 
 /// A shutdown stops services first.
@@ -128,12 +128,20 @@ impl Lab {
 
     /// Cuts a host's power.
     pub async fn kill(&self, host: &str) -> Result<(), LabError> {
-        self.docker(host, &["kill"]).await
+        self.power_off(host, &["kill"]).await
     }
 
     /// Shuts a host down.
     pub async fn stop(&self, host: &str) -> Result<(), LabError> {
-        self.docker(host, &["stop", "-t", &(SHUTDOWN.as_secs() / 2).to_string()]).await
+        self.power_off(host, &["stop", "-t", &(SHUTDOWN.as_secs() / 2).to_string()]).await
+    }
+
+    /// Runs a Docker command that ends with SIGKILL, and returns once the host has exited.
+    async fn power_off(&self, host: &str, command: &[&str]) -> Result<(), LabError> {
+        match self.docker(host, command).await {
+            Err(_) if freezer::release(&host::container(self.name(), host)).await => Ok(()),
+            result => result,
+        }
     }
 
     /// Powers a host on and waits until it lets users in; on a host that is on, starts etcd and

@@ -3,7 +3,7 @@
 use super::network::{Subnet, label, object};
 use super::process::{Finished, Process};
 use super::state::{Host, Role};
-use super::{DataDirectory, LabError, Spec, kube, kubespray};
+use super::{DataDirectory, LabError, Spec, freezer, kube, kubespray};
 use crate::redact::Secret;
 use std::fmt;
 use std::path::Path;
@@ -220,8 +220,11 @@ pub(super) async fn one_at_a_time(command: Process) -> Result<(), LabError> {
 /// Kills and removes containers, with their anonymous volumes.
 pub(super) async fn remove_containers(containers: &[impl AsRef<str>]) -> Result<(), LabError> {
     for container in containers {
-        let remove = ["rm", "--force", "--volumes", container.as_ref()];
-        one_at_a_time(Process::docker().args(remove)).await?;
+        let remove = Process::docker().args(["rm", "--force", "--volumes", container.as_ref()]);
+        match one_at_a_time(remove.clone()).await {
+            Err(_) if freezer::release(container.as_ref()).await => one_at_a_time(remove).await?,
+            removed => removed?,
+        }
     }
     Ok(())
 }

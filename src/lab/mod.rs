@@ -21,6 +21,7 @@ mod debian;
 mod docker;
 mod error;
 mod faults;
+mod freezer;
 mod host;
 mod image;
 mod inventory;
