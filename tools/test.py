@@ -62,7 +62,7 @@ REPEATED: list[tuple[str, str, list[str], tuple[str, ...]]] = [
     ("etcd", CI, [NEWEST_ETCD], ("",)),
     ("etcd", RELIABILITY, [NEWEST_ETCD, "RRECOVER_ETCD=all"], ("",)),
     *[
-        (f"{name}_differential", SLOW, ["RRECOVER_PEERS=all"], ("",))
+        (f"{name}_differential", SLOW, ["RRECOVER_PEERS=check"], ("",))
         for name in ("facts", "inventory", "playbook", "template")
     ],
 ]

@@ -7,6 +7,7 @@
 //! | value | meaning |
 //! |---|---|
 //! | `all` | ask about every case and renew the records |
+//! | `check` | ask about every case and write nothing: `make test-all` continues only in an unchanged tree |
 //! | `new` | ask about cases without a valid record, and add theirs |
 //! | `2026-01-31` | the sample of that day |
 
@@ -78,7 +79,7 @@ impl Records {
         let valid = self.kept.get(&case.name).filter(|(inputs, _)| *inputs == case.inputs);
         let (_, answer) = valid?;
         let today = match self.wanted.as_str() {
-            "all" => return None,
+            "all" | "check" => return None,
             "new" => return Some(answer),
             _ if !cfg!(feature = "test-hosts") => return Some(answer),
             "" => jiff::Zoned::now().date().to_string(),
@@ -181,4 +182,22 @@ fn version(script: &Path) -> String {
     let script = std::fs::read_to_string(script).unwrap();
     let line = script.lines().find_map(|line| line.strip_prefix("version="));
     line.unwrap().to_owned()
+}
+
+#[test]
+fn a_check_asks_about_a_recorded_case_and_writes_nothing() {
+    for (wanted, writes) in [("check", false), ("all", true)] {
+        let directory = tempfile::tempdir().unwrap();
+        let case = Case { name: "case".to_owned(), inputs: String::new() };
+        let records = Records {
+            file: directory.path().join("answers.jsonl"),
+            wanted: wanted.to_owned(),
+            kept: [(case.name.clone(), (case.inputs.clone(), json!("old")))].into(),
+            ..Records::open("none", &[], vec![case.clone()])
+        };
+        assert_eq!(records.answer(&case), None, "{wanted}");
+        records.hear(&case, json!("new"));
+        records.renew();
+        assert_eq!(records.file.exists(), writes, "{wanted}");
+    }
 }
