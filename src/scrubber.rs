@@ -3,6 +3,7 @@
 //! rrecover knows only the secrets that it uses itself. Logs may contain other secrets, which are matched by pattern.
 
 use crate::cluster::kube::facts::REDACTED;
+use crate::cluster::kube::last_ran::secrets::unknown_values;
 use crate::journal::{STRUCK_OUT, clean_variables};
 use crate::redact::{Redactor, Secret};
 use regex::{Captures, Regex};
@@ -70,6 +71,15 @@ impl Scrubber {
                 }
             }
             _ => {}
+        }
+    }
+
+    /// Learns the values of a host's configuration that are not known to be harmless. A process may log them.
+    pub(crate) fn learn_configuration(&self, text: &str) {
+        for value in unknown_values(text) {
+            if value.len() >= SHORTEST && may_be_secret(value) {
+                self.known[1].add(&Secret::new(value));
+            }
         }
     }
 

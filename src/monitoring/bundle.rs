@@ -2,7 +2,7 @@
 //!
 //! No files are copied. Only known variables and journal fields are included, and [`Scrubber`] redacts secrets.
 
-use crate::cluster::status::ClusterStatus;
+use crate::cluster::status::{ClusterStatus, HostStatus};
 use crate::inventory::Inventory;
 use crate::journal::{Line, Record, Run, STRUCK_OUT, State};
 use crate::playbook::reference;
@@ -43,7 +43,7 @@ pub(crate) struct Bundle {
 
 impl Bundle {
     /// A bundle with the inventory. It redacts what `redactor` knows, and the secrets in the inventory and in the
-    /// hosts' etcd configuration.
+    /// hosts' configuration.
     ///
     /// # Errors
     /// Only if one of the built-in patterns is invalid.
@@ -55,6 +55,14 @@ impl Bundle {
         let scrubber = Scrubber::new(redactor)?;
         for (name, setting) in status.layouts(false).values().flat_map(|layout| &layout.settings) {
             scrubber.learn(name, &json!(setting.value));
+        }
+        for facts in status.hosts.values().flat_map(HostStatus::facts) {
+            let files = facts.files.values().filter(|it| it.identities.is_empty());
+            let texts = files.filter_map(|it| it.text.as_ref());
+            texts.for_each(|text| scrubber.learn_configuration(text));
+            for pod in facts.manifests.iter().filter_map(|it| it.spec.as_ref()) {
+                scrubber.learn_configuration(&pod.manifest());
+            }
         }
         let (mut hosts, mut omitted) = (Map::new(), BTreeSet::new());
         for host in inventory.hosts() {

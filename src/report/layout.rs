@@ -2,6 +2,7 @@
 
 use super::style::harmless;
 use super::table;
+use crate::cluster::kube::last_ran::secrets::shown_value;
 use crate::cluster::layout::Layout;
 use crate::cluster::status::ClusterStatus;
 
@@ -47,7 +48,9 @@ fn rows(layout: &Layout) -> Vec<[String; 3]> {
         optional("CA key", &layout.ca_key),
     ]);
     rows.extend(
-        layout.settings.iter().map(|(key, it)| [key.clone(), it.source.clone(), it.value.clone()]),
+        layout.settings.iter().map(|(key, it)| {
+            [key.clone(), it.source.clone(), shown_value(key, &it.value).to_owned()]
+        }),
     );
     let fields =
         layout.kubernetes.iter().flat_map(|it| it.fields()).filter(|(_, it)| !it.is_empty());

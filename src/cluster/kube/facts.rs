@@ -2,10 +2,11 @@
 //!
 //! Text from logs and manifests is already redacted, except in the fields that are never serialized.
 
+use super::last_ran::secrets::shown_value;
 use crate::cluster::kube::endpoint::EndpointFacts;
 use crate::cluster::kube::last_ran::{Container, Evidence, File, PodSpec};
 use indexmap::IndexMap;
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Serialize, Serializer};
 use std::fmt;
 use std::net::IpAddr;
 
@@ -35,6 +36,9 @@ pub struct NodeFacts {
     /// The mount points that are configured but not mounted, each with the file that configures it.
     #[serde(skip_serializing_if = "IndexMap::is_empty")]
     pub(crate) unmounted: IndexMap<String, String>,
+    /// Whether swap is on.
+    #[serde(skip)]
+    pub(crate) has_swap: bool,
     /// The latest upgrades of related packages: the time in seconds since 1970, and the package with its versions.
     pub(crate) upgrades: Vec<(i64, String)>,
     pub(crate) runtime: Service,
@@ -86,6 +90,9 @@ pub struct NodeFacts {
     /// The fingerprints of the keys with which the running API server verifies service account tokens.
     #[serde(skip)]
     pub(crate) token_keys: Vec<String>,
+    /// The revision of the datastore at which the host's API server has listed the nodes.
+    #[serde(skip)]
+    pub(crate) api_revision: Option<i64>,
     /// The fingerprints of the keys in the encryption configuration, in its order.
     #[serde(skip)]
     pub(crate) encryption_keys: Vec<String>,
@@ -101,7 +108,7 @@ pub struct NodeFacts {
     pub(crate) webhooks: IndexMap<String, String>,
     /// Whether a run has stopped etcd by moving its manifest aside.
     pub(crate) etcd_stopped: bool,
-    /// The versions of the kubelet and containerd, by file name.
+    /// The versions of the kubelet, containerd and a server, by file name.
     pub(crate) versions: IndexMap<String, String>,
     /// The machine ID and the public SSH host key, which identify the installation.
     #[serde(skip)]
@@ -227,6 +234,7 @@ pub(crate) struct PodManifest {
     pub(crate) error: Option<String>,
     pub(crate) image: String,
     /// The flags by name, without dashes. Listed only for the pods of the control plane.
+    #[serde(serialize_with = "without_secrets")]
     pub(crate) flags: IndexMap<String, String>,
     /// The names of the environment variables, each with its value if that is one of etcd's paths.
     pub(crate) env: IndexMap<String, Option<String>>,
@@ -238,6 +246,13 @@ pub(crate) struct PodManifest {
     /// The whole pod; `None` if the file does not define one.
     #[serde(skip)]
     pub(crate) spec: Option<PodSpec>,
+}
+
+fn without_secrets<S: Serializer>(
+    flags: &IndexMap<String, String>,
+    to: S,
+) -> Result<S::Ok, S::Error> {
+    to.collect_map(flags.iter().map(|(name, value)| (name, shown_value(name, value))))
 }
 
 impl PodManifest {

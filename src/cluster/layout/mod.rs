@@ -15,10 +15,11 @@ pub(crate) use facts::{Facts, File, UnitFacts};
 
 use super::directory::usable;
 use super::kube::facts::PodManifest;
+use super::kube::last_ran::secrets::shown_value;
 use super::kube::paths::KubePaths;
 use super::paths::EtcdPaths;
 use indexmap::IndexMap;
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Serialize, Serializer};
 
 pub(crate) const ETCD_BINARIES: [&str; 3] = ["etcd", "etcdctl", "etcdutl"];
 /// The binaries whose paths a [`Layout`] records.
@@ -56,6 +57,8 @@ pub struct Layout {
     /// The file among `files` that lists the members.
     pub members_file: String,
     /// The values that `files` set, by variable name. Omits passwords and discovery URLs, which may embed a password.
+    /// In JSON, a value that is not known to be harmless is redacted.
+    #[serde(serialize_with = "without_secrets")]
     pub settings: IndexMap<String, Setting>,
     /// One message for each value on which the inventory and the host disagree.
     pub disagreements: Vec<String>,
@@ -72,6 +75,15 @@ pub struct Setting {
     pub value: String,
     /// The place that sets the value, as `FILE:LINE`.
     pub source: String,
+}
+
+fn without_secrets<S: Serializer>(
+    all: &IndexMap<String, Setting>,
+    to: S,
+) -> Result<S::Ok, S::Error> {
+    to.collect_map(all.iter().map(|(name, it)| {
+        (name, Setting { value: shown_value(name, &it.value).to_owned(), ..it.clone() })
+    }))
 }
 
 impl Layout {

@@ -48,6 +48,30 @@ pub(super) fn masked_value(name: &str, value: &str) -> String {
     }
 }
 
+/// Returns the value of a flag or variable for output. etcd's cluster token is only a name.
+pub(crate) fn shown_value<'a>(name: &str, value: &'a str) -> &'a str {
+    let is_name = name.to_lowercase().replace('_', "-").ends_with("initial-cluster-token");
+    if is_name || masked_value(name, value) == value { value } else { REDACTED }
+}
+
+/// Masks all of a URL but its scheme, host and port. That of a webhook may have a token.
+pub(crate) fn masked_url(url: &str) -> String {
+    let start = url.find("://").map_or(0, |at| at + 3);
+    let end = url[start..].find(['/', '?']).map_or(url.len(), |at| start + at);
+    match url.split_at(end) {
+        _ if url.contains('@') => mask(url),
+        (_, "" | "/") => url.to_owned(),
+        (origin, rest) => format!("{origin}/{}", mask(rest)),
+    }
+}
+
+/// Returns the values in a configuration that are not known to be harmless.
+pub(crate) fn unknown_values(text: &str) -> Vec<&str> {
+    let mut scanner = Scanner::default();
+    let lines = text.lines().filter(|line| !line.trim_start().starts_with('#'));
+    lines.flat_map(|line| scanner.unknown_values(line).into_iter().map(|at| &line[at])).collect()
+}
+
 /// Masks each line that may contain a secret. Such comments are left out, so that they need no other copy.
 pub(crate) fn masked_text(text: &str) -> String {
     let (mut in_value, mut after_secret, mut scanner) = (false, false, Scanner::default());

@@ -115,6 +115,14 @@ fn no_canary_is_kept_in_any_spelling() {
 }
 
 #[test]
+fn a_url_keeps_only_its_origin() {
+    let shown = |url| secrets::shown(&secrets::masked_url(url)).to_owned();
+    assert_eq!(shown("https://a:6443"), "https://a:6443");
+    assert_eq!(shown("https://a/b?token=c"), "https://a/***");
+    assert_eq!(shown("https://me:b@a"), "***");
+}
+
+#[test]
 fn a_line_keeps_its_keys_and_known_values() {
     let masked = masked_text(
         "KUBELET_ARGS=\"--cloud-pin=7 --node-ip=10.0.0.1\"\noomScoreAdj: 5\nvendorPin: 7",
