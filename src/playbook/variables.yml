@@ -109,11 +109,11 @@
       about: Restore this host's data, even if another host has newer data or quorum.
 
 - title: Repairs
-  playbooks: [recover-control-plane, recover-single-node]
+  playbooks: [probing]
   variables:
     - name: rr_repair
       value: NAME,…
-      about: Confirm repairs that `--yes` does not, such as `swap`, a webhook or a flag. `diagnose` prints the name.
+      about: Confirm repairs that `--yes` does not, such as `swap`, a webhook or a flag. `diagnose` or the refusal prints the name.
 
 - title: Hosts that are off
   playbooks: [bootstrap-from-backup, recover-control-plane, recover-single-node, restore-cluster-state]

@@ -141,10 +141,12 @@ fn for_repairs(sections: &Sections<'_>) -> NodeFacts {
         ))
     });
     NodeFacts {
+        has_swap: value(sections.lines("host"), "swap").is_some(),
         etcd_stopped: value(sections.lines("host"), "etcd_stopped").is_some(),
         versions: versions.filter(|(name, _)| *name != "kubeadm").map(pair).collect(),
         machine: all(sections.lines("host"), "machine").join(" "),
         token_keys: super::files::token_keys(&sections.lines("token_keys").concat()),
+        api_revision: super::objects::revision(sections),
         encryption_keys: sections
             .lines("encryption_keys")
             .iter()

@@ -38,6 +38,11 @@ pub(super) fn of_system(sections: &Sections<'_>, field: &str) -> Option<String> 
     Some(object(sections, SYSTEM)?["metadata"][field].as_str()?.to_owned())
 }
 
+/// Returns the revision at which the nodes were listed. A list is as new as the datastore.
+pub(super) fn revision(sections: &Sections<'_>) -> Option<i64> {
+    text(&object(sections, NODES)?, "/metadata/resourceVersion").parse().ok()
+}
+
 /// Returns kubeadm's `ClusterConfiguration`, if the cluster has its ConfigMap.
 pub(super) fn kubeadm_config(sections: &Sections<'_>) -> Option<String> {
     Some(text(list(sections, KUBEADM_CONFIG)?.first()?, "/data/ClusterConfiguration").to_owned())

@@ -25,6 +25,7 @@ host_facts() {
 	for path in /etc/machine-id /etc/ssh/ssh_host_ed25519_key.pub; do
 		! read -r line 2>/dev/null <"$path" || printf '|machine %s\n' "$line"
 	done
+	! { read -r _ && read -r _; } 2>/dev/null </proc/swaps || echo '|swap on'
 	ip -o address 2>/dev/null | awk '{ sub(/\/.*/, "", $4); print "|address " $4 }'
 	# The mount points of /etc/fstab and of enabled mount units, each with its file, that the kernel does not list.
 	grep -sH '' /proc/self/mounts /etc/fstab /etc/systemd/system/*.wants/*.mount /etc/systemd/system/*.requires/*.mount | awk '

@@ -1,12 +1,13 @@
 //! Checks the links that need a running API server: its objects, endpoints, admission, leases, nodes and add-ons.
 
-use super::super::decision::Remedy;
+use super::super::decision::{Remedy, WantedCluster};
 use super::super::etcd_view::EtcdView;
 use super::super::kube::edge::OPERATOR;
 use super::super::kube::facts::{DryRun, MISSING, NodeFacts};
 use super::super::kube::server::Datastore;
 use super::super::kube::status::{KubeHost, NodeView, Outage};
 use super::super::kube_view::{KubeView, NodeVerdict};
+use super::super::status::ClusterStatus;
 use super::super::url::host_of;
 use super::super::warning::Warning;
 use super::super::words::{listed, shell_word};
@@ -57,6 +58,14 @@ pub(super) fn objects(cluster: &KubeView<'_>, etcd: &EtcdView<'_>) -> Option<Sta
     let fault =
         Fault::new("the API serves an empty cluster", original_data(etcd)).seen([seen.to_owned()]);
     Some(Fault { fatal: true, ..fault.seen(data) }.into())
+}
+
+/// Returns the evidence that the datastore has lost the cluster's objects, and was started without them.
+pub(crate) fn started_empty(wanted: &WantedCluster, status: &ClusterStatus) -> Option<Vec<String>> {
+    match objects(&KubeView::new(wanted, status), &EtcdView::new(wanted, status))? {
+        State::Broken(fault) => Some(fault.evidence),
+        State::NotChecked(_) => None,
+    }
 }
 
 /// Returns the remedy for an etcd that runs without the cluster's data.

@@ -31,6 +31,7 @@ mod transaction;
 mod unread;
 
 pub(super) use self::api::original_data;
+pub(crate) use self::api::started_empty;
 pub(crate) use self::before::Before;
 pub(super) use self::etcd::{log_command, obstacles};
 pub(crate) use self::evidence::{Gap, gaps, records};
@@ -43,6 +44,7 @@ pub(super) use self::summary::does_not_work;
 pub(crate) use self::summary::{Cause, Conclusion, conclude};
 pub use self::summary::{judge, maybe_off};
 pub(crate) use self::transaction::Transaction;
+pub(super) use self::unread::{Unread, unread_files, unstartable_members};
 
 use self::finding::{Fault, Pod, State};
 use super::decision::WantedNode;

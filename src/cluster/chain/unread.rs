@@ -1,13 +1,79 @@
 //! Finds what a restart would load: the differences between the disk and what a running process has read.
 
+use super::super::etcd_view::EtcdView;
+use super::super::kube::adapt::{file_name, is_pem};
 use super::super::kube::facts::{NodeFacts, PodManifest, Service};
 use super::super::kube::status::ROUNDED;
-use super::super::status::Unit;
-use super::finding::Pod;
+use super::super::kube_view::KubeView;
+use super::super::paths::Deployment;
+use super::super::status::{HostStatus, Unit};
+use super::finding::{Link, Pod};
 use super::pods::started;
 use super::services::{JUST_STARTED, is_absent};
-use super::{Host, Node, stale};
+use super::templates::summaries;
+use super::{Broken, Chain, Host, Node, stale};
 use indexmap::IndexSet;
+
+/// The kernel's list of swap devices. The kubelet reads it only when it starts.
+const SWAPS: &str = "/proc/swaps";
+
+/// A file that a working process has not read as it is now.
+pub(in crate::cluster) struct Unread {
+    pub(in crate::cluster) host: String,
+    pub(in crate::cluster) is_control_plane: bool,
+    pub(in crate::cluster) process: String,
+    pub(in crate::cluster) path: String,
+    /// Whether it is a kubeconfig, or a certificate or its key.
+    pub(in crate::cluster) is_credential: bool,
+}
+
+/// Returns what each server, kubelet and static pod would load at a restart.
+pub(in crate::cluster) fn unread_files(etcd: &EtcdView<'_>) -> Vec<Unread> {
+    let cluster = KubeView::new(etcd.wanted, etcd.status);
+    let mut all = Vec::new();
+    for (name, host) in &Host::all(&cluster, etcd) {
+        let server = host.status.and_then(HostStatus::server);
+        let mut add = |process: &str, paths: IndexSet<String>| {
+            all.extend(paths.into_iter().map(|path| Unread {
+                host: name.clone(),
+                is_control_plane: server.is_some()
+                    || host.wanted.is_some_and(|it| it.control_plane),
+                process: process.to_owned(),
+                is_credential: (is_pem(&path) && !file_name(&path).starts_with("sa."))
+                    || host.file(&path).is_some_and(|it| it.server.is_some()),
+                path,
+            }));
+        };
+        if let Some(server) = server {
+            add(&server.unit, host.unread_by(&server.unit));
+        }
+        if let Some(node) = host.node() {
+            add("kubelet", host.unread_by("kubelet"));
+            for pod in Pod::ALL {
+                add(pod.name(), node.unread_by(pod));
+            }
+        }
+    }
+    all
+}
+
+/// Describes the faults that would keep the kubelet from stopping or starting a member that works as a static pod.
+pub(in crate::cluster) fn unstartable_members(etcd: &EtcdView<'_>) -> Vec<String> {
+    let cluster = KubeView::new(etcd.wanted, etcd.status);
+    let hosts = Host::all(&cluster, etcd);
+    let is_pod = |host: &&Host<'_>| {
+        host.etcd.is_some_and(|(_, member)| member.is_run(Deployment::Kubeadm) && member.healthy())
+    };
+    let broken = hosts.values().filter(is_pod).flat_map(|host| Chain::of_one(host).broken);
+    let blocks = |it: &Broken| {
+        matches!(it.link, Link::Runtime | Link::Kubelet | Link::Manifest(Pod::Etcd))
+            && !it.fault.repaired_by_start
+    };
+    let describe = |it: Broken| {
+        format!("{}: {}", summaries([&it], &cluster).concat(), it.fault.evidence.join("; "))
+    };
+    broken.filter(blocks).map(describe).collect()
+}
 
 impl<'a> Host<'a> {
     /// Returns the facts of a unit whose process has survived its start.
@@ -45,7 +111,21 @@ impl<'a> Host<'a> {
         let mut unread: IndexSet<String> =
             service.needs.iter().chain(&service.reads).filter(is_unread).cloned().collect();
         unread.extend(service.unloaded.iter().cloned());
+        if unit == "kubelet" && facts.has_swap && !self.allows_swap(facts) {
+            unread.insert(SWAPS.to_owned());
+        }
         unread
+    }
+
+    /// Whether one of the kubelet's files sets `failSwapOn` or its flag to false.
+    fn allows_swap(&self, facts: &NodeFacts) -> bool {
+        let files = facts.kubelet.needs.iter().chain(&facts.kubelet.reads);
+        files.filter_map(|path| self.file(path)?.text.as_ref()).any(|text| {
+            let lines = text.lines().filter(|line| !line.trim_start().starts_with('#'));
+            let letters: String =
+                lines.collect::<String>().to_lowercase().matches(char::is_alphabetic).collect();
+            letters.contains("failswaponfalse")
+        })
     }
 
     fn recorded(&self, path: &str) -> bool {

@@ -41,7 +41,7 @@ pub(super) fn first(view: &EtcdView<'_>, way: Outcome) -> Outcome {
     } else if withheld.is_empty() {
         way.and_then(|draft| on_newest_data(view, draft))
     } else {
-        let others = without(view, &withheld, way);
+        let others = without(view, &withheld, way).and_then(|draft| on_newest_data(view, draft));
         let has_work = others.as_ref().is_ok_and(|draft| draft.action != Action::Nothing);
         if wanted.unattended || has_work { others } else { Ok(planned(withheld)) }
     }

@@ -44,6 +44,7 @@ mod remove;
 mod renew;
 mod repair;
 mod replace;
+mod restarts;
 mod restore;
 mod restore_checks;
 mod restore_consent;
@@ -140,11 +141,11 @@ pub(crate) fn refused_unattended(
 /// Plans the changes for the run's goal, and checks the safety rules before and after planning.
 fn guarded(view: &EtcdView<'_>) -> Outcome {
     if !view.has_etcd() {
-        return datastore::decide(view);
+        return restarts::vetted(view, datastore::decide(view)?);
     }
     let outcome = guards::before(Stage::Goal, view).and_then(|()| toward_goal(view));
     let outcome = outcome.and_then(|draft| api_endpoint::complete(view, draft));
-    guards::after(Stage::Decided, view, outcome)
+    restarts::vetted(view, guards::after(Stage::Decided, view, outcome)?)
 }
 
 fn toward_goal(view: &EtcdView<'_>) -> Outcome {
