@@ -15,7 +15,7 @@
       loop_control:
         label: "{{ item.what }}"
       register: repaired
-      ignore_errors: "{{ repairs[0].fix.kind != 'database' }}"
+      ignore_errors: "{{ repairs[0].fix.kind not in ['database', 'undelete'] }}"
       timeout: 600
       destructive: true
       undo: rrecover undo

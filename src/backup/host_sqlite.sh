@@ -10,6 +10,8 @@ fail() { echo "$1" >&2 && exit 1; }
 generation() { od -An -tx1 -N 32 "$database-wal" 2>/dev/null | grep . || stat -L -c %y "$database"; }
 
 [ -s "$database" ] || fail "$database is missing or empty"
+# SQLite keeps the log next to the target of a link.
+database=$(readlink -f "$database")
 # What a killed backup has left.
 find "${database%/*}/" -maxdepth 1 -name 'rrecover-copy.*' -mmin +60 -exec rm -rf {} +
 needed=$(du -kcL "$database" "$database-wal" 2>/dev/null | awk 'END { print $1 * 2 }')

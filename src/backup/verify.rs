@@ -61,7 +61,8 @@ impl Verification<'_> {
         fetch(self.backup, part, self.identities, &mut file, self.console).await?;
         let damaged = |reason: String| BackupError::Part { name: part.name.clone(), reason };
         if part.is_sqlite() {
-            let found = sqlite::unpack(&path, directory.path()).await.map_err(damaged)?;
+            let found = sqlite::unpack(&path, directory.path()).await;
+            let found = found.map_err(|error| damaged(error.to_string()))?;
             return Ok((found.revision, found.keys));
         }
         let found = inspect(&path).await.map_err(damaged)?;

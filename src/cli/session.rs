@@ -127,6 +127,7 @@ impl Session {
             not_read: only_looks.then(|| Mutex::new(not_read)),
             ask_secret: super::screen::ask_secret,
             snapshot_origin: None,
+            kept_database: None,
             becomes_once: !options.become_each_command,
             cluster: backups.name(),
             backups,

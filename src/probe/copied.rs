@@ -39,10 +39,20 @@ pub(crate) async fn download(
     connection: &dyn Connection,
     run_as: Option<RunAs>,
     path: &str,
+    file: &std::fs::File,
+) -> Result<u64, String> {
+    save_output(connection, run_as, format!("cat -- {}", quote(path)), file).await
+}
+
+/// Like [`download`], for what a script prints.
+pub(crate) async fn save_output(
+    connection: &dyn Connection,
+    run_as: Option<RunAs>,
+    script: String,
     mut file: &std::fs::File,
 ) -> Result<u64, String> {
     let (sender, mut pieces) = tokio::sync::mpsc::channel::<bytes::Bytes>(16);
-    let command = Command::new(format!("cat -- {}", quote(path))).run_as(run_as);
+    let command = Command::new(script).run_as(run_as);
     let write = async move {
         let mut bytes = 0;
         while let Some(piece) = pieces.recv().await {

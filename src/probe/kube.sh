@@ -6,7 +6,7 @@
 # Runs after script.sh, endpoint.sh and api.sh, and prints sections as host.sh does. Prints certificates, but never their keys.
 : inputs "${api_port-} ${api_server_process-} ${data-} ${encryption-} ${known-} ${kubelet_kubeconfig-} ${kubelet_root-}"
 : inputs "${manifests-} ${namespace_prefix-} ${other_kubelet_units-} ${pod_log_dir-} ${runtime_root-} ${server_root-}"
-: inputs "${endpoint_name-} ${server_unit-} ${shared_balancer-}"
+: inputs "${endpoint_name-} ${server_ca-} ${server_unit-} ${shared_balancer-}"
 : outputs "${patience-} ${settled-}"
 
 # Prints `UNIT STATE` for each systemd unit. The state of one that does not exist is `absent`.
@@ -31,7 +31,7 @@ version_of() {
 	file=$1:$(stat -L -c %i:%s:%Z "$(command -v "$1")" 2>/dev/null || echo $$)
 	case $known in
 	*"$file="*) version=${known#*"$file="} && version=${version%% *} ;;
-	*) version=$(export GOGC=off && timeout 2 "$@" 2>/dev/null | sed 's/^containerd [^ ]* \([^ ]*\).*/\1/; s/.* v//; s/^v//') ;;
+	*) version=$(export GOGC=off && timeout 2 "$@" 2>/dev/null | sed 's/^containerd [^ ]* \([^ ]*\).*/\1/; s/.* v//; s/^v//; s/ .*//; q') ;;
 	esac
 	[ -z "$version" ] || versions="$versions $file=$version"
 }
@@ -123,6 +123,7 @@ local_facts() {
 		printf '|%s %s\n' "$one" "$version"
 	done
 	! command -v containerd >/dev/null || version_of containerd --version
+	[ -z "$server_ca" ] || version_of "${server_unit%-server}" --version
 	section versions
 	printf '|%s\n' "$versions"
 

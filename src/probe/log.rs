@@ -51,6 +51,11 @@ pub(super) fn signs(lines: &[&str]) -> Vec<LogSign> {
     signs
 }
 
+/// Whether an error says that etcd's files are damaged.
+pub(crate) fn blames_data(error: &str) -> bool {
+    signs(&[error]).contains(&LogSign::DiskBroken)
+}
+
 /// Whether the last panic in the log was raised by bbolt, the library that reads the database file. bbolt has many
 /// messages for damaged pages, so the top of the stack trace is the reliable sign.
 pub(super) fn panics_in_database(lines: &[&str]) -> bool {

@@ -3,7 +3,7 @@
 use super::exits::value;
 use super::node::{quoted, service};
 use super::sections::Sections;
-use crate::cluster::kube::server::{Datastore, ServerFacts};
+use crate::cluster::kube::server::{Datastore, DeletedDatabase, ServerFacts};
 use crate::distribution::shell;
 
 pub(super) const SERVER: &str = include_str!("server.sh");
@@ -29,6 +29,18 @@ pub(super) fn read(sections: &Sections<'_>) -> Option<ServerFacts> {
         errors: sections.lines("server_errors").iter().filter_map(|line| quoted(line)).collect(),
         born,
         created,
+        deleted: deleted(lines),
+        integrity: None,
+    })
+}
+
+/// Returns the server's open files, if one of them is no longer at its path.
+fn deleted(lines: &[&str]) -> Option<DeletedDatabase> {
+    let [database, log] = ["detached_database", "detached_log"].map(|it| value(lines, it));
+    database.or(log)?;
+    Some(DeletedDatabase {
+        database: database.or(value(lines, "database"))?.to_owned(),
+        log: log.or(value(lines, "log")).map(str::to_owned),
     })
 }
 
@@ -63,6 +75,8 @@ mod tests {
             ("-data-dir $PWD/new", "/dev/null"),
             ("-c $PWD/config", "/dev/null"),
             ("--data-dir $PWD/old", "new/server/db/state.db"),
+            ("-d $PWD/new --cluster-init=False", "/dev/null"),
+            ("-d $PWD/new --cluster-init", "new/server/db/state.db"),
         ] {
             let script = format!(
                 "for it in old new; do mkdir -p $it/server/db $it/server/tls; : >$it/server/db/state.db; done

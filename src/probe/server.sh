@@ -1,6 +1,25 @@
 # shellcheck shell=sh
 # Prints the state of a server that `locate_server` has found, and writes nothing. Requires node.sh.
-: inputs "${command_seconds-} ${datastore-} ${failing-} ${server_born-} ${server_config-} ${server_root-} ${server_unit-}"
+: inputs "${command_seconds-} ${datastore-} ${failing-} ${server_born-} ${server_ca-} ${server_config-}"
+: inputs "${server_root-} ${server_unit-}"
+
+# database_facts PATH: prints whether a SQLite database is lost, and the server's open files: the `database` and its `log`,
+# each with `detached_` in front if it is no longer at its path.
+database_facts() {
+	[ -s "$1" ] || echo '|lost yes'
+	real=$(readlink -f "$1") || real=$1
+	server_open_files | while read -r descriptor target; do
+		case $target in
+		*-shm | *'-shm (deleted)') continue ;;
+		*"/${1##*/}-wal"*) kind=log file=$real-wal ;;
+		*"/${1##*/}"*) kind=database file=$real ;;
+		*) continue ;;
+		esac
+		# shellcheck disable=SC3013 # every shell has -ef
+		[ "$descriptor" -ef "$file" ] || [ ! -e "$descriptor" ] || kind=detached_$kind
+		echo "|$kind $descriptor"
+	done
+}
 
 server_facts() {
 	host_facts "$(age /proc/1)"
@@ -10,8 +29,9 @@ server_facts() {
 	section server
 	printf '|%s\n' "unit $server_unit" "state $(unit "$server_unit")" "root $server_root" "datastore $datastore"
 	[ -z "$server_born" ] || stat -c '|born %Y' -- "$server_born" 2>/dev/null
-	case $datastore in sqlite*) [ -s "${datastore#* }" ] || echo '|lost yes' ;; esac
+	case $datastore in sqlite*) database_facts "${datastore#* }" ;; esac
 	service "$server_unit"
+	[ ! -s "$server_ca" ] || inspected="$inspected $server_ca"
 	for path in $server_config; do case $path in *\**) ;; *) uses reads "$path" ;; esac done
 
 	# The running process's latest errors. Some that it retries for ever are logged as information, and some

@@ -1,29 +1,40 @@
 # shellcheck shell=sh
 # Locates the files of a server that runs the whole control plane, and writes nothing. Requires adapt_server.
 : outputs "${datastore-} ${server_born-} ${server_kubeconfig-} ${server_kubectl-} ${server_node-} ${server_root-}"
-: outputs "${server_snapshots-} ${server_without_api-}"
+: outputs "${server_ca-} ${server_snapshots-} ${server_without_api-}"
 
 # locate_server UNIT: sets these variables, as far as the distribution knows them.
 #   server_root, server_config          the data directory; the patterns of the configuration files
 #   server_kubeconfig, server_kubectl   the administrator's kubeconfig, and the command that uses it
 #   server_node                         the kubelet's certificate, if the server is a node too
 #   server_born                         a file that is as old as the cluster
+#   server_ca                           the CA that its clients trust
 #   server_snapshots                    the directory of the server's own snapshots
 #   server_without_api                  `yes` if it runs no API server
 #   datastore                           `etcd`, `sqlite PATH` or `external SCHEME`
 locate_server() {
 	server_unit=$1 server_root='' server_config='' server_kubeconfig='' server_kubectl='' server_node='' server_born=''
-	server_snapshots='' server_without_api='' datastore=etcd
+	server_ca='' server_snapshots='' server_without_api='' datastore=etcd
 	[ -n "$server_unit" ] || return 0
 	server_shown=$(timeout 2 systemctl show "$server_unit" -p Environment,EnvironmentFiles,ExecStart,MainPID 2>/dev/null) || :
 	server_env=$(printf '%s\n' "$server_shown" | sed -n 's/^EnvironmentFiles=\([^ ]*\).*/\1/p')
 	adapt_server
 }
 
-# Prints the paths of the files that the running server has open.
+# Prints `/proc/PID/fd/NUMBER TARGET` for each file that the running server has open. With a wrapper script or a log file,
+# the server is a child of the unit's main process.
+# shellcheck disable=SC2012,SC2046 # `find -printf` is not portable; process IDs
 server_open_files() {
-	readlink "/proc/$(printf '%s\n' "$server_shown" | sed -n 's/^MainPID=//p')/fd/"* 2>/dev/null || :
+	set -- "$(printf '%s\n' "$server_shown" | sed -n 's/^MainPID=//p')"
+	for pid in "$1" $(cat "/proc/$1"/task/*/children 2>/dev/null); do
+		ls -l "/proc/$pid/fd" 2>/dev/null | sed -n "s,.* \([0-9][0-9]*\) -> /,/proc/$pid/fd/\1 /,p"
+	done
 }
+
+# A distribution may define these again. They print the token with which the server would start, and tell whether it would
+# read encrypted Secrets.
+server_token() { :; }
+server_encrypts() { :; }
 
 # server_setting NAME [DEFAULT [LETTER]]: prints a flag, also by its short form, or else the key of the configuration, or
 # else the environment variable.
@@ -39,7 +50,7 @@ server_setting() {
 		{
 			for (at = 1; at <= NF; at++) {
 				if ($at ~ variable) take(1, substr($at, index($at, "=") + 1))
-				if ($1 !~ /^ExecStart=/) continue
+				if ($1 !~ /^ExecStart=/ || $(at - 1) ~ /\/[a-z]*sh$/) continue
 				if ($at ~ "^--?(" name "|" letter ")=") take(3, substr($at, index($at, "=") + 1))
 				if ($at ~ "^--?(" name "|" letter ")$") take(3, $(at + 1) ~ /^[-;]/ ? "true" : $(at + 1))
 			}
@@ -47,4 +58,5 @@ server_setting() {
 		END { print value }'
 }
 
-server_has() { [ "$(server_setting "$1" false "${2-}")" != false ]; }
+# server_has NAME [LETTER]: whether a setting has a value that neither YAML nor Go reads as false.
+server_has() { ! server_setting "$1" false "${2-}" | grep -qixE 'false|f|no|n|off|0'; }

@@ -51,6 +51,7 @@ impl Session {
             not_read: self.only_looks().then(|| Mutex::new(Problems::default())),
             ask_secret: self.ask_secret,
             snapshot_origin: None,
+            kept_database: None,
             becomes_once: self.becomes_once,
             cluster: self.cluster.clone(),
             // Its backups are those of the main etcd.

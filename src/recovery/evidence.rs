@@ -1,5 +1,6 @@
 //! Adds to a probe what repairs and their verification need: what broken hosts last ran, and whether repaired ones work.
 
+use super::integrity::Integrity;
 use super::session::Session;
 use crate::cluster::chain::{Gap, gaps};
 use crate::cluster::decision::WantedCluster;
@@ -21,6 +22,8 @@ pub(crate) struct Past {
     /// The hosts about which the API was asked.
     asked: IndexSet<String>,
     has_read_database: bool,
+    /// The results of checking datastores, by host and by how many repairs had been made.
+    pub(super) integrity: IndexMap<(String, usize), Integrity>,
 }
 
 impl Session {

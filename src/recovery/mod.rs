@@ -15,6 +15,7 @@ mod extra_vars;
 mod fence;
 mod goals;
 mod guarded;
+mod integrity;
 pub mod journal;
 mod last_run;
 mod live;

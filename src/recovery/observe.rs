@@ -231,6 +231,7 @@ impl Session {
         status: &mut ClusterStatus,
     ) {
         records::load(status);
+        self.check_datastores(pool, wanted, status, limits.hash_bytes).await;
         if wanted.goal == Goal::Recover {
             let elsewhere = self.add_evidence(pool, wanted, status, limits.hash_bytes).await;
             if !elsewhere.is_empty() {
@@ -240,6 +241,7 @@ impl Session {
                 }
                 *status = observe_telling(pool, &hosts, limits, &|_, _| (), None).await;
                 records::load(status);
+                self.check_datastores(pool, wanted, status, limits.hash_bytes).await;
                 self.add_evidence(pool, wanted, status, limits.hash_bytes).await;
             }
         }

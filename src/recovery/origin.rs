@@ -21,6 +21,7 @@ impl Run {
         status: &ClusterStatus,
     ) -> Result<(), Failure> {
         let database = wanted.backup.as_ref().and_then(|it| it.database.as_ref());
+        let database = database.filter(|_| self.session.kept_database.is_none());
         if let Some(directory) = database.and_then(|it| Path::new(it).parent()) {
             self.is_own(&manifest_in(directory)?, directory, status)?;
         }
@@ -57,7 +58,7 @@ impl Run {
     ///
     /// # Errors
     /// Both are known to differ, and the operator has not asked for another cluster's backup.
-    fn is_own(
+    pub(super) fn is_own(
         &self,
         manifest: &Manifest,
         directory: &Path,

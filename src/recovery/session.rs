@@ -51,6 +51,8 @@ pub struct Session {
     pub(crate) ask_secret: fn(&str) -> std::io::Result<Secret>,
     /// Describes where `etcd_snapshot` came from, if it is known to belong to this cluster.
     pub(crate) snapshot_origin: Option<String>,
+    /// The archive of the SQLite database that an undo restores in place of a backup's.
+    pub(crate) kept_database: Option<String>,
     /// Whether each host's commands share one root shell.
     pub(crate) becomes_once: bool,
     /// The cluster's name in questions; empty if the inventory is a list of hosts.

@@ -57,6 +57,12 @@ impl Session {
         };
         wanted.signs_elsewhere = self.lookup(&first, "etcd_signing_dir")?.is_some()
             || self.lookup(&first, "kube_signing_dir")?.is_some();
+        if let Some(archive) = &self.kept_database {
+            let backup =
+                OpenedBackup { database: Some(archive.clone()), ..OpenedBackup::default() };
+            let snapshot_origin = self.snapshot_origin.clone();
+            return Ok(WantedCluster { backup: Some(backup), snapshot_origin, ..wanted });
+        }
         wanted.backup = self.backup_for(&wanted, &first)?;
         let given = self.lookup(&first, "etcd_snapshot")?;
         // An explicit `etcd_snapshot` replaces the backup's own snapshot, even if it is the same file.

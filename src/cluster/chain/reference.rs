@@ -94,12 +94,9 @@ impl<'a> Host<'a> {
                     .file(path)
                     .is_some_and(|now| !now.identities.is_empty() && now.half() != then.half())
         });
-        let versions = self.versions();
-        let has_other_version = ["kubelet", "etcd"].iter().any(|name| {
-            versions
-                .get(*name)
-                .zip(record.versions.get(*name))
-                .is_some_and(|(now, then)| now != then)
+        // The container runtime is upgraded on its own, and keeps its configuration.
+        let has_other_version = self.versions().iter().any(|(name, now)| {
+            name != "containerd" && record.versions.get(name).is_some_and(|then| now != then)
         });
         let has_other_image = |node: &Node<'_>, pod: Pod| {
             let now = node.kube.facts.manifests_of(pod.name()).next();
@@ -285,6 +282,33 @@ impl Node<'_> {
         match self.kube.facts.manifests_of(Pod::ApiServer.name()).next() {
             Some(own) => own.flags.get(flag).cloned(),
             None => self.last_ran(Pod::ApiServer)?.spec.summary().flags.swap_remove(flag),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::cluster::kube::last_ran::Identity;
+    use crate::cluster::kube_view::KubeView;
+    use crate::cluster::kube_view::tests::whole;
+
+    #[test]
+    fn a_servers_record_ends_with_an_upgrade_or_a_new_ca() {
+        let state = |version: &str, key: &str| {
+            let identity = Identity { key: key.into(), not_after: Some(1), ..Identity::default() };
+            let ca = File { identities: vec![identity], ..File::default() };
+            let files = IndexMap::from([("/tls/server-ca.crt".to_owned(), ca)]);
+            (IndexMap::from([("k3s".to_owned(), version.to_owned())]), files)
+        };
+        for (version, key, counts) in [("1", "a", true), ("2", "a", false), ("1", "b", false)] {
+            let cluster = whole().host("w1", |kube| {
+                let (versions, files) = state("1", "a");
+                kube.facts.evidence.record = Some(Record { versions, files, ..Record::default() });
+                (kube.facts.versions, kube.facts.files) = state(version, key);
+            });
+            let view = KubeView::new(&cluster.wanted, &cluster.status);
+            assert_eq!(Host::new(&view, "w1".into()).record().is_some(), counts, "{version} {key}");
         }
     }
 }

@@ -26,9 +26,19 @@ pub(super) fn restore(status: &ClusterStatus, playbook: &str) -> Remedy {
 }
 
 pub(super) fn database(node: &Node<'_>, server: &ServerFacts) -> Option<State> {
+    let Datastore::Sqlite { path, .. } = &server.datastore else { return None };
     let remedy = restore(node.host.cluster.status, "recover-control-plane");
-    let fault = Fault::new("the SQLite database on WHO is lost or damaged", remedy);
-    Some(Fault { fatal: true, ..fault.seen([server.damage()?]) }.into())
+    let fault = if let Some(deleted) = &server.deleted {
+        let (unit, open) = (&server.unit, &deleted.database);
+        let seen = format!("{unit} has {path} open, but it or its log was deleted or moved");
+        let remedy = format!("do not stop {unit} on WHO: first copy {open} and its log");
+        Fault::new("the SQLite database on WHO exists only as an open file", remedy).seen([seen])
+    } else if let Some(damage) = server.damage() {
+        Fault::new("the SQLite database on WHO is lost or damaged", remedy).seen([damage])
+    } else {
+        Fault::new("the SQLite database on WHO may be damaged", remedy).seen([server.suspicion()?])
+    };
+    Some(Fault { fatal: true, ..fault }.into())
 }
 
 pub(super) fn unit(node: &Node<'_>, server: &ServerFacts) -> Option<State> {

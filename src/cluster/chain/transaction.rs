@@ -7,7 +7,8 @@ use super::super::status::{ClusterStatus, HostStatus};
 use super::finding::{Link, Pod};
 use super::templates::summaries;
 use super::{Broken, CHAIN, Chain, Host};
-use indexmap::IndexMap;
+use indexmap::{IndexMap, IndexSet};
+use std::cell::RefCell;
 
 /// A round of repairs, with the state of their hosts before it.
 pub(crate) struct Transaction {
@@ -18,6 +19,8 @@ pub(crate) struct Transaction {
     token_keys: IndexMap<String, Vec<String>>,
     /// The faults that the repairs are for.
     faults: Vec<Broken>,
+    /// The hosts whose API server was ready at any probe since the repairs.
+    served: RefCell<IndexSet<String>>,
 }
 
 impl Transaction {
@@ -32,10 +35,8 @@ impl Transaction {
         let (mut worked, mut token_keys) = (Vec::new(), IndexMap::new());
         for (name, host) in &Host::all(&cluster, &etcd) {
             let own: Vec<_> = repairs.iter().filter(|it| it.host == *name).collect();
-            // These announce that the host, or its data, is not the same afterwards.
-            let replaces =
-                |it: &&HostRepair| matches!(it.fix, Fix::Reset { .. } | Fix::Database { .. });
-            if own.is_empty() || own.iter().any(replaces) {
+            // A reset announces that nothing on the host works afterwards.
+            if own.is_empty() || own.iter().any(|it| matches!(it.fix, Fix::Reset { .. })) {
                 continue;
             }
             let near =
@@ -48,7 +49,9 @@ impl Transaction {
                     worked.push((name.clone(), *link));
                 }
             }
-            if !failing.contains(&Link::ApiServer) && own.iter().all(|it| it.consent.is_none()) {
+            // A restored database brings its own keys.
+            let keeps_keys = own.iter().all(|it| it.consent.is_none() && !is_restore(it));
+            if !failing.contains(&Link::ApiServer) && keeps_keys {
                 token_keys.insert(name.clone(), loaded_keys(status, name).to_vec());
             }
         }
@@ -56,16 +59,18 @@ impl Transaction {
             it.cause.is_none() && it.fault.repairs.iter().any(|it| repairs.contains(it))
         };
         let faults = chain.broken.into_iter().filter(is_repaired).collect();
-        Self { repairs: repairs.to_vec(), worked, token_keys, faults }
+        Self { repairs: repairs.to_vec(), worked, token_keys, faults, served: RefCell::default() }
     }
 
-    /// Describes, by host, the first thing that has stopped working for a cause on that host.
+    /// Describes, by host, the first thing that has stopped working for a cause on that host. Every probe after the
+    /// repairs has to be passed here, because any of them may show that restored data has taken writes.
     pub(crate) fn harm(
         &self,
         wanted: &WantedCluster,
         status: &ClusterStatus,
     ) -> IndexMap<String, String> {
         let cluster = KubeView::new(wanted, status);
+        self.served.borrow_mut().extend(cluster.ready_apis().map(str::to_owned));
         let (chain, mut harm) =
             (Chain::of(&cluster, &EtcdView::new(wanted, status)), IndexMap::new());
         for broken in &chain.broken {
@@ -115,17 +120,29 @@ impl Transaction {
                 !repair.units.is_empty() || repair.pod.is_some() || repair.leaves.is_some();
             let is_useless = has_run
                 && self.faults.iter().filter(remains).any(|it| it.fault.repairs.contains(repair));
-            // etcd may have taken writes since, which the old files would leave behind.
-            let has_writes = repair.starts_etcd
-                && status.hosts.get(&repair.host).and_then(HostStatus::own).is_some();
+            // The datastore may have taken writes since, which the old files would leave behind.
+            let has_writes = if is_restore(repair) {
+                self.served.borrow().contains(&repair.host)
+            } else {
+                repair.starts_etcd
+                    && status.hosts.get(&repair.host).and_then(HostStatus::own).is_some()
+            };
             (harmed.contains_key(&repair.host) || is_useless) && !has_writes
         };
         self.repairs.iter().rev().filter(is_due).filter_map(HostRepair::reverted).collect()
     }
 }
 
+fn is_restore(repair: &HostRepair) -> bool {
+    matches!(repair.fix, Fix::Database { .. })
+}
+
 /// Whether the probe has evidence that a link works. One that is not broken may just not have been reached.
 fn is_seen_to_work(host: &Host<'_>, link: Link) -> bool {
+    if host.status.is_some_and(|it| it.server().is_some()) {
+        return matches!(link, Link::Server | Link::ApiServer)
+            && host.cluster.ready_apis().any(|name| name == host.name);
+    }
     let Some(node) = host.node() else { return false };
     match link {
         Link::Runtime => {

@@ -9,7 +9,7 @@ use super::super::diagnosis::diagnosis;
 use super::super::etcd_view::EtcdView;
 use super::super::goal::Goal;
 use super::super::kube::server::{Datastore, ServerFacts};
-use super::super::status::{EtcdHost, Unit};
+use super::super::status::{EtcdHost, HostStatus, Unit};
 use super::draft::{DecisionBuilder, Outcome, RefusalBuilder};
 use super::{host_repairs, no_data, rebuild};
 
@@ -32,6 +32,17 @@ pub(super) fn diagnose(view: &EtcdView<'_>) -> Diagnosis {
 pub(super) fn decide(view: &EtcdView<'_>) -> Outcome {
     let wanted = view.wanted;
     no_data::all_mounted(view)?;
+    let servers = || view.status.hosts.values().filter_map(HostStatus::server);
+    let next = || conclude(wanted, view.status, &diagnose(view)).next.into_iter().map(Remedy::from);
+    if servers().any(|it| it.deleted.is_some()) {
+        let reason = "the SQLite database was deleted, and only the running server still has it";
+        let refusal = Err(RefusalBuilder::new("P12", reason).ways(next()));
+        return if wanted.goal == Goal::Recover {
+            host_repairs::first(view, refusal)
+        } else {
+            refusal
+        };
+    }
     let backup = wanted.backup.as_ref().filter(|it| it.database.is_some());
     if let Some(draft) = backup.map(|it| from_backup(view, it)).transpose()?.flatten() {
         return Ok(draft);
@@ -39,21 +50,26 @@ pub(super) fn decide(view: &EtcdView<'_>) -> Outcome {
     if wanted.snapshot.is_some() || (backup.is_none() && wanted.goal != Goal::Recover) {
         return Err(unsupported(view));
     }
-    if let Some(damage) = view.status.hosts.values().find_map(|it| it.server()?.damage()) {
-        let next = conclude(wanted, view.status, &diagnose(view)).next;
+    if let Some(damage) = servers().find_map(ServerFacts::damage) {
         let refusal = RefusalBuilder::new("P12", "the SQLite database is lost or damaged");
-        return Err(refusal.seen([damage]).ways(next.into_iter().map(Remedy::from)));
+        return Err(refusal.seen([damage]).ways(next()));
+    }
+    if let Some(suspicion) = servers().find_map(ServerFacts::suspicion) {
+        let refusal = RefusalBuilder::new("P12", "the SQLite database may be damaged");
+        return Err(refusal.seen([suspicion]).remedy(roll_back(view)));
     }
     host_repairs::first(view, Ok(DecisionBuilder::new(Action::Nothing)))
+}
+
+fn roll_back(view: &EtcdView<'_>) -> Remedy {
+    Remedy::from("to restore a backup of the database")
+        .by(format!("rrecover play restore-cluster-state {}", view.status.newest_stored()))
 }
 
 fn unsupported(view: &EtcdView<'_>) -> RefusalBuilder {
     let way = match (&view.wanted.goal, view.status.other_datastore()) {
         (Goal::Renew { .. }, _) => "restart the servers, which renews their certificates".into(),
-        (_, Some((_, Datastore::Sqlite { .. }))) => {
-            Remedy::from("to restore a backup of the database")
-                .by(format!("rrecover play restore-cluster-state {}", view.status.newest_stored()))
-        }
+        (_, Some((_, Datastore::Sqlite { .. }))) => roll_back(view),
         _ => "use the tools of that database".into(),
     };
     RefusalBuilder::new(
@@ -91,16 +107,16 @@ fn from_backup(
     if wanted.goal != Goal::RollBack && server.damage().is_none() {
         return is_kept(view, backup).map(|()| None);
     }
-    let what = format!("restore {path} from backup {} of {}", backup.id, rebuild::taken_at(backup));
+    let origin = format!("backup {} of {}", backup.id, rebuild::taken_at(backup));
+    let what =
+        format!("restore {path} from {}", wanted.snapshot_origin.as_ref().unwrap_or(&origin));
     let repair = HostRepair {
-        caveat: "everything written since then is lost; the present database is kept next to it"
+        caveat: "everything written since then is lost, also new CAs and keys; the present database is kept next to it"
             .to_owned(),
         units: vec![server.unit.clone()],
         ..HostRepair::new(host, what, fix)
     };
-    let mut draft = host_repairs::planned(vec![repair]);
-    draft.warn("afterwards, restart the agents: they have seen later revisions");
-    Ok(Some(draft))
+    Ok(Some(host_repairs::planned(vec![repair])))
 }
 
 /// Returns the inventory's one server. Refuses if there are more, or if it cannot be probed or changed.

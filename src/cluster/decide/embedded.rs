@@ -41,6 +41,9 @@ fn reset(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuilder> {
     });
     confirm(view, node, &survivors, &mut draft);
     confirm_unseen(view, &mut draft);
+    if view.snapshot.is_some() {
+        draft.warn("the server can't raise the revision: afterwards, restart the agents, and the pods that watch the API (I-13)");
+    }
     let base = Base { kept: vec![identity], version: None, db_bytes: seed::db_bytes(node) };
     grow::grow(view, &base, &mut draft)?;
     Ok(draft)

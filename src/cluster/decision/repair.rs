@@ -1,5 +1,6 @@
 //! Defines the repairs of a host's units and files. Playbooks read them as `cluster.repairs`.
 
+use crate::cluster::kube::server::DeletedDatabase;
 use indexmap::IndexMap;
 use serde::{Deserialize, Serialize};
 use std::fmt;
@@ -65,7 +66,10 @@ impl HostRepair {
         let mut units = self.units.clone();
         if let Fix::Stop { unit } = &self.fix {
             units.insert(0, unit.clone());
-        } else if !matches!(self.fix, Fix::RemoveFlag { .. } | Fix::Share { .. }) {
+        } else if !matches!(
+            self.fix,
+            Fix::RemoveFlag { .. } | Fix::Share { .. } | Fix::Database { .. }
+        ) {
             self.fix.path()?;
         }
         let fix = Fix::Revert { of: Box::new(self.fix.clone()) };
@@ -165,6 +169,11 @@ pub(crate) enum Fix {
         path: String,
         archive: String,
         unit: String,
+    },
+    /// Writes a SQLite database back that was deleted while its server had it open, and kills that server.
+    Undelete {
+        path: String,
+        from: DeletedDatabase,
     },
     /// Replaces an intact file with that of another control plane. `name` confirms both halves of a key pair.
     Share {

@@ -25,6 +25,18 @@ pub(crate) struct ServerFacts {
     pub(crate) born: Option<i64>,
     /// When the namespace `kube-system` was created, in seconds since 1970.
     pub(crate) created: Option<i64>,
+    /// The SQLite database that the running process has open, if it or its log was deleted, moved or replaced.
+    pub(crate) deleted: Option<DeletedDatabase>,
+    /// The result of SQLite's integrity check on a copy of the database; `None` if none was made.
+    pub(crate) integrity: Option<Result<(), String>>,
+}
+
+/// The files of a database that exists only as long as its server runs, as paths in `/proc`.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct DeletedDatabase {
+    pub(crate) database: String,
+    /// The write-ahead log.
+    pub(crate) log: Option<String>,
 }
 
 /// Where a server keeps the cluster's objects.
@@ -45,13 +57,21 @@ impl ServerFacts {
     pub(crate) fn damage(&self) -> Option<String> {
         let Datastore::Sqlite { path, is_lost } = &self.datastore else { return None };
         if *is_lost {
-            return Some(format!("{path} is missing or empty"));
+            return self.deleted.is_none().then(|| format!("{path} is missing or empty"));
         }
+        Some(format!("{path} is damaged: {}", self.integrity.as_ref()?.as_ref().err()?))
+    }
+
+    /// Returns the logged error that calls a database damaged, until the file has been checked. The error may be about
+    /// another database, such as that of a webhook.
+    pub(crate) fn suspicion(&self) -> Option<String> {
+        let Datastore::Sqlite { path, is_lost: false } = &self.datastore else { return None };
         // The last exit of a server that runs again may predate a restore.
         let exit = self.service.exit.iter().filter(|_| self.has_exited()).flat_map(|it| &it.error);
         let error =
             exit.chain(&self.errors).find(|it| DAMAGED.iter().any(|part| it.contains(part)));
-        Some(format!("{path} is damaged: {}", error?))
+        let error = error.filter(|_| self.integrity.is_none() && self.deleted.is_none())?;
+        Some(format!("{path} could not be checked, and {} logs: {error}", self.unit))
     }
 
     /// Whether the process has exited since it was last started by hand, and has not become ready again.

@@ -2,7 +2,7 @@
 # Locates a k3s or RKE2 server, and chooses its datastore in the order in which the server does.
 : inputs "${server_unit-}"
 : outputs "${datastore-} ${server_born-} ${server_config-} ${server_kubeconfig-} ${server_kubectl-} ${server_node-}"
-: outputs "${server_snapshots-} ${server_without_api-}"
+: outputs "${server_ca-} ${server_snapshots-} ${server_without_api-}"
 
 if [ "$server_unit" = k3s ] || [ "$server_unit" = rke2-server ]; then
 	product=${server_unit%-server}
@@ -10,20 +10,39 @@ if [ "$server_unit" = k3s ] || [ "$server_unit" = rke2-server ]; then
 	server_config="$server_config $server_config.d/*.y*ml"
 	server_root=$(server_setting data-dir "/var/lib/rancher/$product" d)
 	# A wrapper script, or an edit since the start, can make the settings name a database that is not in use.
-	in_use=$(server_open_files | sed -n 's,/server/db/\(state\.db\|etcd/member/snap/db\)$,,p' | head -n 1)
+	open_files=$(server_open_files)
+	in_use=$(printf '%s\n' "$open_files" | sed -n 's,^[^ ]* \(.*\)/server/db/\(state\.db\|etcd/member/snap/db\)\( (deleted)\)\{0\,1\}$,\1,p' | head -n 1)
 	[ ! -d "$in_use/server/tls" ] || [ "$(readlink -f "$server_root/server/db")" = "$in_use/server/db" ] || server_root=$in_use
 	server_kubeconfig=$(server_setting write-kubeconfig "/etc/rancher/$product/$product.yaml" o)
 	[ -f "$server_kubeconfig" ] || server_kubeconfig=$server_root/server/cred/admin.kubeconfig
 	server_kubectl=$server_root/bin/kubectl
 	[ "$product" != k3s ] || server_kubectl='k3s kubectl'
-	server_born=$server_root/server/cred/ipsec.psk
+	server_born=$server_root/server/cred/ipsec.psk server_ca=$server_root/server/tls/server-ca.crt
 	server_snapshots=$(server_setting etcd-snapshot-dir "$server_root/server/db/snapshots")
 	server_has disable-agent || server_node=$server_root/agent/client-kubelet.crt
 	! server_has disable-apiserver || server_without_api=yes
 
+	# shellcheck disable=SC2329 # called by other scripts
+	server_token() {
+		set -- "$(server_setting token-file)"
+		if [ -n "$1" ]; then
+			cat "$1"
+		else
+			# The stored token stands in for one that is a variable, or on a later line.
+			server_setting token '' t | grep '^[^$>|]' || cat "$server_root/server/token"
+		fi
+	}
+	# shellcheck disable=SC2086,SC2329 # patterns; called by other scripts
+	server_encrypts() {
+		[ "$product" != k3s ] || server_has secrets-encryption ||
+			{ systemctl cat "$server_unit" && cat $server_config; } 2>/dev/null | grep -q encryption-provider-config
+	}
+
 	set -- "$server_root/server/db" "$(server_setting datastore-endpoint)"
 	if [ -d "$1/etcd/member/wal" ]; then
 		datastore=etcd
+	elif printf '%s\n' "$open_files" | grep -q '/server/db/state\.db'; then
+		datastore="sqlite $1/state.db"
 	elif [ -n "$2" ]; then
 		case $2 in *://*) datastore="external ${2%%://*}" ;; *) datastore=external ;; esac
 	elif [ "$product" != k3s ] || server_has cluster-init || server_has server s || server_has url; then

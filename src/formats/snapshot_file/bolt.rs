@@ -227,7 +227,7 @@ impl<'a> Database<'a> {
 
     /// Walks through every bucket and checks that keys are in order: in a copy that was made while etcd
     /// wrote, pages of different times point to each other.
-    pub(super) fn check(&mut self) -> Result<(), BoltError> {
+    pub(crate) fn check(&mut self) -> Result<(), BoltError> {
         let mut buckets = vec![self.page(self.root)?];
         // By where they stand: small buckets share a page, so there may be more buckets than pages.
         let mut seen = std::collections::HashSet::new();

@@ -156,6 +156,7 @@ impl Case {
             not_read: None,
             ask_secret: |_| Ok(Secret::new("")),
             snapshot_origin: None,
+            kept_database: None,
             becomes_once: false,
             cluster: String::new(),
             backups: crate::backup::Settings::default(),

@@ -49,7 +49,6 @@ pub(super) async fn prepare(undo: &Undo<'_>, with: &Preparation<'_>) -> Result<P
     }
     let repairs: Vec<&HostRepair> =
         operation.attempts().flat_map(|attempt| &attempt.repairs).collect();
-    must_not_be_database(&label, &repairs)?;
     let webhooks: Vec<_> =
         repairs.iter().filter(|it| matches!(it.fix, Fix::IgnoreWebhook { .. })).collect();
     if hosts.is_empty() && webhooks.is_empty() {
@@ -97,15 +96,6 @@ pub(super) async fn prepare(undo: &Undo<'_>, with: &Preparation<'_>) -> Result<P
     let text = playbook::built_in_text(PLAYBOOK).unwrap_or_default();
     let playbook = playbook::load_text(PLAYBOOK, text, with.means.clone())?;
     Ok(Prepared { playbook, variables, remarks, temporary: None })
-}
-
-/// Refuses the undo of a SQLite restore, and says where the old database is.
-fn must_not_be_database(label: &str, repairs: &[&HostRepair]) -> Result<(), Failure> {
-    if let Some(HostRepair { host, fix: Fix::Database { path, unit, .. }, .. }) = repairs.first() {
-        return Err(refused(format!("{label} restored a SQLite database, which `undo` does not revert"))
-            .hint(format!("on {host}, stop {unit}, and replace {path} and its log with the files in {path}.rrecover-*")));
-    }
-    Ok(())
 }
 
 /// Refuses if a later run changed host addresses: the old certificates and configuration name the old addresses.

@@ -1,11 +1,12 @@
 //! Undoes a run. Also cleans up the data and files that runs save on hosts for a later undo.
 //!
 //! An undo is an ordinary run, with a plan, a prompt, a journal and the lock, so it can be resumed and undone in turn.
-//! The module `data` restores etcd's data with the playbook `restore-cluster-state`. The module `files` restores files
-//! with `playbooks/parts/undo-files.yml`. The module `permanent` explains what cannot be undone.
+//! The modules `data` and `database` restore etcd and SQLite with the playbook `restore-cluster-state`. The module
+//! `files` restores files with `playbooks/parts/undo-files.yml`. The module `permanent` explains what cannot be undone.
 
 mod clean;
 mod data;
+mod database;
 mod files;
 mod history;
 mod kept;
@@ -45,7 +46,7 @@ struct Prepared {
     variables: Vec<(&'static str, Value)>,
     /// Lines that describe what is restored and what is lost. They are shown above the confirmation prompt.
     remarks: Vec<String>,
-    /// A temporary file that `variables` refers to. It is removed after the run.
+    /// A temporary file with the data to restore. It is removed after the run.
     temporary: Option<tempfile::NamedTempFile>,
 }
 
@@ -149,12 +150,13 @@ impl Undo<'_> {
         let check = options.check;
         let with =
             Preparation { session: &session, pool: &pool, means, check, operator: &*operator };
-        let prepared = match self.operation.main().change {
-            Change::Data => data::prepare(self, &with).await,
+        let database = database::replaced(self.operation);
+        let prepared = match (self.operation.main().change, database) {
+            (Change::Data, _) => data::prepare(self, &with).await,
+            (_, Some(replaced)) => database::prepare(self, &with, replaced).await.map(Some),
             _ => files::prepare(self, &with).await.map(Some),
         };
-        let Ok(Some(Prepared { playbook, variables, remarks, temporary: _temporary })) = prepared
-        else {
+        let Ok(Some(Prepared { playbook, variables, remarks, temporary })) = prepared else {
             pool.close().await;
             return prepared.map(|_| 0);
         };
@@ -164,6 +166,8 @@ impl Undo<'_> {
         session.inventory = Arc::new(inventory);
         session.scopes = HostScopes::new(&session.inventory, &session.run_id);
         session.snapshot_origin = Some(format!("the data from before run {}", self.id()));
+        session.kept_database =
+            database.and(temporary.as_ref()).map(|it| it.path().display().to_string());
         let playbooks = vec![format!("{UNDO}{}", self.id())];
         let selection = Selection { playbooks, ..Selection::default() };
         let mut run = Run::through(session, vec![playbook], selection, options, operator)?;

@@ -1,45 +1,59 @@
-//! Replaces a server's SQLite database with that of a backup.
+//! Replaces a server's SQLite database: with that of a backup, with one that a run has kept, or with a deleted one.
 
 use super::super::{ModuleError, Outcome};
 use super::Task;
+use crate::cluster::kube::server::DeletedDatabase;
 use crate::formats::sqlite;
+use crate::transport::quote;
 use serde_json::json;
-use std::os::unix::fs::PermissionsExt as _;
 
-/// The old files get second names first, so that the path has a database at every moment: without one, the server
-/// would start empty. The old log has to go before the new file arrives, because SQLite would apply it to that.
-/// A server that keeps trying to open a damaged database ignores SIGTERM.
-const SWAP: &str = r#"timeout 10 systemctl stop "$unit" || kill -KILL $(systemctl show "$unit" -p MainPID | sed -n 's/.*=\([1-9]\)/\1/p') || :
-systemctl stop "$unit"
-aside=$(mktemp -d "$database.rrecover-${directory##*/}.XXXX")
-for file in "$database" "$database-wal"; do [ ! -e "$file" ] || ln "$file" "$aside/"; done
-rmdir "$aside" 2>/dev/null || :
-sync_disks "$database.new"
-rm -f "$database-wal" "$database-shm"
-mv -f "$database.new" "$database"
-relabel "$database"
-sync_disks "$database"
-systemctl enable --quiet "$unit""#;
+/// Calls a function of `database.sh`.
+async fn call(task: Task<'_>, path: &str, words: &[&str]) -> Result<(), ModuleError> {
+    let words: Vec<_> = words.iter().map(|word| quote(word)).collect();
+    let script = task.script()?.set("database", path).then(include_str!("database.sh"));
+    script.then(&words.join(" ")).run(task.context, "replacing the database", "mv").await.map(drop)
+}
 
 /// The server is stopped only after the copy has been checked, and is on its disk.
+///
+/// Pods outlive the server, and would resume their watches at revisions that the old data has yet to reach. So the
+/// revision becomes the time in milliseconds, which exceeds that of any earlier database, also of one that is lost.
 pub(super) async fn restore(
     task: Task<'_>,
     path: &str,
     archive: &str,
     unit: &str,
 ) -> Result<Outcome, ModuleError> {
-    let private =
-        tempfile::Builder::new().permissions(std::fs::Permissions::from_mode(0o700)).tempdir();
-    let private = private.map_err(|error| {
+    let directory = tempfile::tempdir().map_err(|error| {
         ModuleError::Failed(format!("cannot create a temporary directory: {error}"))
     })?;
-    let copy = sqlite::unpack(archive.as_ref(), private.path()).await;
-    let copy = copy.map_err(|why| ModuleError::Failed(format!("`{archive}` {why}")))?;
-    let script = task.script()?.set("database", path).set("unit", unit);
-    let directory = script.clone().then(r#"umask 077; mkdir -p "${database%/*}""#);
-    directory.run(task.context, "creating the database's directory", "mkdir").await?;
+    let unusable = |why| ModuleError::Failed(format!("`{archive}` {why}"));
+    let copy = sqlite::unpack(archive.as_ref(), directory.path()).await.map_err(unusable)?;
+    copy.raise_revision(jiff::Timestamp::now().as_millisecond()).map_err(unusable)?;
+    let bytes = std::fs::metadata(&copy.path).map_err(|error| unusable(error.into()))?.len();
+    call(task, path, &["make_room", &bytes.div_ceil(1024).to_string()]).await?;
     task.delegate("copy", json!({"src": copy.path, "dest": format!("{path}.new"), "mode": "0600"}))
         .await?;
-    script.then(SWAP).run(task.context, "replacing the database", "mv").await?;
+    call(task, path, &["install_database", unit]).await?;
     Ok(Outcome::changed(format!("restored {path} at revision {}", copy.revision)))
+}
+
+/// Puts back the database that this run has replaced.
+pub(super) async fn put_back(
+    task: Task<'_>,
+    path: &str,
+    unit: &str,
+) -> Result<Outcome, ModuleError> {
+    call(task, path, &["put_back", unit]).await?;
+    Ok(Outcome::changed(format!("put the earlier {path} back")))
+}
+
+pub(super) async fn undelete(
+    task: Task<'_>,
+    path: &str,
+    from: &DeletedDatabase,
+) -> Result<Outcome, ModuleError> {
+    call(task, path, &["undelete", &from.database, from.log.as_deref().unwrap_or_default()])
+        .await?;
+    Ok(Outcome::changed(format!("wrote {path} back")))
 }

@@ -76,6 +76,15 @@ impl Module for HostRepair {
             Fix::Database { path, archive, unit } => {
                 return database::restore(task, &absolute("fix", path)?, archive, unit).await;
             }
+            Fix::Undelete { path, from } => {
+                return database::undelete(task, &absolute("fix", path)?, from).await;
+            }
+            Fix::Revert { of } => match &**of {
+                Fix::Database { path, unit, .. } => {
+                    return database::put_back(task, &absolute("fix", path)?, unit).await;
+                }
+                _ => script(&fix)?,
+            },
             Fix::IgnoreWebhook { object, webhook } => {
                 return ignore_webhook(task, object, webhook).await;
             }
@@ -133,6 +142,7 @@ fn command(fix: &Fix) -> String {
         Fix::Stop { unit } => format!("systemctl disable --now {unit}"),
         Fix::Directory { path } => format!("mkdir {path}"),
         Fix::Database { path, .. } => format!("mv {path}.new {path}"),
+        Fix::Undelete { path, from } => format!("cp {} {path}", from.database),
         Fix::Restart { name } => format!("restart {name}"),
         Fix::Role { node, .. } => format!("kubectl label node {node}"),
         Fix::Reset { data_dir, .. } => {

@@ -45,6 +45,8 @@ pub(super) fn of_host(host: &Host<'_>, link: Link, fault: &mut Fault) {
         if matches!(link, Link::Runtime | Link::Kubelet) && !fault.independent {
             fault.remedy = format!("recover etcd before you start anything on WHO: {why}").into();
         }
+    } else if link == Link::Database {
+        offer(host, fault, units::undelete(host).as_slice());
     } else if link == Link::Server {
         offer(host, fault, &units::server(host).unwrap_or_default());
     } else if is_ours(host) || link == Link::Identity {

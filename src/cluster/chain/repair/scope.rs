@@ -40,6 +40,10 @@ pub(super) fn of(repair: &HostRepair) -> Scope {
         Fix::Unmask { unit } => {
             Scope::Decision(unit.clone(), format!("{unit} may have been masked on purpose"))
         }
+        Fix::Undelete { path, .. } => Scope::Decision(
+            path.clone(),
+            "it may have been deleted or replaced on purpose".to_owned(),
+        ),
         Fix::Share { name, .. } => Scope::Decision(
             name.clone(),
             "it may be the first step of a rotation; what its key has signed stops working"

@@ -6,6 +6,7 @@ use super::super::{Host, Node};
 use super::{ending_back_off, files};
 use crate::cluster::decision::{Fix, HostRepair};
 use crate::cluster::kube::facts::{EMPTY, NOT_EXECUTABLE, NodeFacts, Service};
+use crate::cluster::kube::server::Datastore;
 use crate::cluster::status::Unit;
 use indexmap::IndexSet;
 
@@ -49,6 +50,15 @@ pub(super) fn server(host: &Host<'_>) -> Option<Vec<HostRepair>> {
     let broken =
         Broken { host, facts, unit: &server.unit, state: server.state, service: &server.service };
     Some(restarting(broken.repairs().or_else(|| broken.start())?, [broken.unit]))
+}
+
+/// Writes back the database that only the running server still has.
+pub(super) fn undelete(host: &Host<'_>) -> Option<HostRepair> {
+    let server = host.status?.server()?;
+    let Datastore::Sqlite { path, .. } = &server.datastore else { return None };
+    let what = format!("write {path} back from the open file, and restart {}", server.unit);
+    let fix = Fix::Undelete { path: path.clone(), from: server.deleted.clone()? };
+    Some(HostRepair { units: vec![server.unit.clone()], ..HostRepair::new(&host.name, what, fix) })
 }
 
 /// A member that is only stopped is left to the planner that starts members, which knows which of them belong together.
