@@ -2,28 +2,20 @@
 
 use super::console::{Console, Transfer};
 use super::images::Export;
-use super::manifest::{SQLITE, WITH_SQLITE};
-use super::{
-    Archive, BackupError, Content, EtcdSource, Host, Manifest, Missing, Part, SavedHost, VERSION,
-};
-use crate::cluster::backup_source::{NoBackupSource, backup_source};
+use super::manifest::WITH_SQLITE;
+use super::{Archive, BackupError, Content, Host, Manifest, Missing, Part, SavedHost, VERSION};
 use crate::cluster::decision::WantedCluster;
-use crate::cluster::kube::server::{Datastore, ServerFacts};
 use crate::cluster::paths::Deployment;
-use crate::cluster::status::{ClusterStatus, HostStatus, Reach, Unit};
+use crate::cluster::status::{ClusterStatus, HostStatus, Unit};
 use crate::cluster::url;
 use crate::distribution::Distribution;
-use crate::error::{Failure, Kind};
-use crate::probe::{EtcdAccess, ProbeHost};
+use crate::error::Failure;
+use crate::probe::ProbeHost;
 use crate::transport::Pool;
 use bytes::Bytes;
 use clap::ValueEnum;
 use std::fmt::Display;
-use std::time::Duration;
 use tokio::sync::mpsc::Sender;
-
-/// How long a member may take for the next piece of its snapshot. A busy disk is slow, not dead.
-const SILENCE: Duration = Duration::from_secs(60);
 
 /// What a backup can hold.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
@@ -55,6 +47,9 @@ impl BackupCreator<'_> {
         wanted: &WantedCluster,
     ) -> Result<Manifest, Failure> {
         let mut manifest = self.begun(wanted);
+        if tags.contains(&Tag::Etcd) {
+            self.must_have_objects(wanted)?;
+        }
         // First, since without it there is no use in the rest.
         if let Some((host, datastore)) =
             self.status.other_datastore().filter(|_| tags.contains(&Tag::Etcd))
@@ -107,92 +102,6 @@ impl BackupCreator<'_> {
             parts: Vec::new(),
             missing: Vec::new(),
         }
-    }
-
-    /// Tells a failure of SSH from one of etcd.
-    fn no_source(&self, error: &NoBackupSource) -> Failure {
-        let seen = self
-            .hosts
-            .iter()
-            .filter(|host| host.etcd)
-            .filter_map(|host| self.status.hosts.get_key_value(&host.name));
-        let unreached = seen.clone().filter_map(|(name, host)| match &host.reach {
-            Reach::Unreachable { reason } | Reach::Denied { reason } => {
-                Some(format!("{name}: {reason}"))
-            }
-            Reach::Reached => None,
-        });
-        let causes: Vec<String> = unreached.collect();
-        let mut failure = if causes.len() == seen.clone().count() && !causes.is_empty() {
-            Failure::new(Kind::Refused, "etcd cannot be saved: no etcd host can be reached over SSH")
-                .hint("no backup was taken; check the SSH keys, known hosts and configuration of the user who runs this command")
-        } else {
-            Failure::new(Kind::Refused, format!("etcd cannot be saved: {error}"))
-                .hint("`rrecover diagnose` shows what is wrong with etcd; `--tags control-plane` saves only files")
-        };
-        failure.hints.extend(seen.filter_map(|(_, host)| host.remedy.clone()).take(1));
-        Failure { causes, ..failure }
-    }
-
-    /// Saves a server's database. Refuses an external one, and a damaged one, which would become the newest backup.
-    async fn sqlite(&self, host: &str, datastore: &Datastore) -> Result<Option<Part>, Failure> {
-        let refused = |why: &str| {
-            Failure::new(Kind::Refused, format!("the datastore of {host} cannot be saved: {why}"))
-                .hint("no backup was taken; `--tags control-plane,programs` saves the token, certificates and binaries")
-        };
-        let Datastore::Sqlite { path, .. } = datastore else {
-            return Err(refused(
-                "it is not the server's default database, so use that database's own tools",
-            ));
-        };
-        if let Some(damage) = self.status.hosts[host].server().and_then(ServerFacts::damage) {
-            return Err(refused(&damage));
-        }
-        let (content, name) = (Content::EtcdSnapshot, format!("{host}{SQLITE}"));
-        let from = self.source(host, content).await?;
-        let transfer = Transfer::begin(self.console, format!("{host}: the SQLite database"), None);
-        let part = self
-            .archive
-            .named_part(name, host, content, async |into| from.sqlite(path, into).await);
-        Ok(part.await?.inspect(|part| transfer.done(part.bytes)))
-    }
-
-    /// Saves the member that can best spare it.
-    async fn etcd(&self) -> Result<(EtcdSource, Part), Failure> {
-        let (name, view) = backup_source(self.status).map_err(|error| self.no_source(&error))?;
-        let failed = |reason: String| BackupError::Source {
-            host: name.to_owned(),
-            what: Content::EtcdSnapshot.words(),
-            reason,
-        };
-        let host = self.hosts.iter().find(|host| host.name == name);
-        let host = host.ok_or_else(|| failed("the host is not in the inventory".to_owned()))?;
-        let etcd = self.status.hosts.get(name).and_then(|host| host.etcd.as_ref());
-        let advertised = etcd.and_then(|etcd| etcd.config.as_ref()?.client_urls.first());
-        let url = advertised.unwrap_or(&host.client_url);
-        let connection =
-            self.pool.connect(name).await.map_err(|error| failed(error.to_string()))?;
-        let run_as = self.pool.run_as(name);
-        let access = EtcdAccess::open(connection, run_as, name, &host.paths, SILENCE).await;
-        let access = access.map_err(|error| failed(error.to_string()))?;
-        let part = if let Some(script) = self.snapshot_script(name) {
-            let from = self.source(name, Content::EtcdSnapshot).await?;
-            let snapshot = async |into| from.send(script.to_owned(), into).await;
-            self.part(name, Content::EtcdSnapshot, snapshot).await?
-        } else {
-            let snapshot = async |into| access.snapshot(url, into, SILENCE).await;
-            self.part(name, Content::EtcdSnapshot, snapshot).await?
-        };
-        let part = part.ok_or_else(|| failed("the member sent no data".to_owned()))?;
-        let source = EtcdSource {
-            host: name.to_owned(),
-            version: view.version.clone(),
-            cluster_id: format!("{:x}", view.cluster_id),
-            revision: view.revision,
-            quorum: view.linearizable_read,
-            members: view.members.clone().unwrap_or_default(),
-        };
-        Ok((source, part))
     }
 
     /// Saves the programs and images of one control plane, and the programs of one host of etcd where that
@@ -346,7 +255,7 @@ impl BackupCreator<'_> {
     }
 
     /// The host that something is to come from.
-    async fn source(&self, name: &str, content: Content) -> Result<Host, BackupError> {
+    pub(super) async fn source(&self, name: &str, content: Content) -> Result<Host, BackupError> {
         let connection = self.pool.connect(name).await.map_err(|error| BackupError::Source {
             host: name.to_owned(),
             what: content.words(),
@@ -355,14 +264,8 @@ impl BackupCreator<'_> {
         Ok(Host { connection, run_as: self.pool.run_as(name) })
     }
 
-    /// The script that takes a snapshot, if the host's distribution restores only its own backups.
-    fn snapshot_script(&self, name: &str) -> Option<&'static str> {
-        let etcd = self.status.hosts.get(name)?.etcd.as_ref()?;
-        Distribution::recognized(etcd)?.conventions().shell.snapshot
-    }
-
     /// Stores a part and tells how fast it went.
-    async fn part<E: Display>(
+    pub(super) async fn part<E: Display>(
         &self,
         host: &str,
         content: Content,

@@ -1,6 +1,6 @@
 //! Decrypts the hosts' files of a backup, and lists them for a diagnosis or a repair.
 
-use super::{Backup, Content, Identities, Part, Store, Temporary, Trusted};
+use super::{Backup, Content, Identities, Manifest, Part, Store, Temporary, Trusted};
 use crate::cluster::kube::facts::PodManifest;
 use crate::cluster::kube::last_ran::{Record, digest};
 use crate::cluster::kube::saved::{HostArchive, SavedFiles};
@@ -27,11 +27,15 @@ pub(crate) struct RepairSource {
 }
 
 impl RepairSource {
-    /// Decrypts each host's archive of files, and `with_programs` also the binaries and images.
+    /// Decrypts each host's archive of files, and `with_programs` also the binaries and images. Also
+    /// returns the backup's manifest.
     ///
     /// # Errors
     /// The store or the key fails, or an archive cannot be written or read.
-    pub(crate) async fn files(&self, with_programs: bool) -> Result<SavedFiles, Failure> {
+    pub(crate) async fn files(
+        &self,
+        with_programs: bool,
+    ) -> Result<(SavedFiles, Manifest), Failure> {
         let backup = Backup::trusted(&self.store, &self.id, &self.trusted).await?;
         let mut saved = SavedFiles { taken_at: backup.manifest.taken(), ..SavedFiles::default() };
         for part in &backup.manifest.parts {
@@ -54,7 +58,7 @@ impl RepairSource {
                 _ => {}
             }
         }
-        Ok(saved)
+        Ok((saved, backup.manifest))
     }
 
     async fn decrypt(&self, backup: &Backup<'_>, part: &Part) -> Result<HostArchive, Failure> {
@@ -69,6 +73,12 @@ impl RepairSource {
         }
         list(&path).map_err(unusable)
     }
+}
+
+/// Reads the hosts' archives of files among the decrypted parts in `directory`.
+pub(crate) fn files_in(manifest: &Manifest, directory: &Path) -> Vec<HostArchive> {
+    let parts = manifest.parts.iter().filter(|part| part.content == Content::Files);
+    parts.filter_map(|part| list(&directory.join(part.opened())).ok()).collect()
 }
 
 /// Returns the start of a host's archive of files: its record, as the comment of a pax global header. `tar` ignores such

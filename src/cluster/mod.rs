@@ -24,6 +24,7 @@ pub mod paths;
 pub mod quorum;
 mod quorum_options;
 mod replica;
+pub(crate) mod served;
 pub mod status;
 mod syntax;
 mod unit;

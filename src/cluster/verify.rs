@@ -49,6 +49,7 @@ pub fn verify(decision: &Decision, after: &ClusterStatus, wanted: &WantedCluster
     if decision.action != Action::Start && findings.is_empty() {
         findings.extend(unrepaired(&view));
         findings.extend(does_not_work(wanted, after));
+        findings.extend(super::served::other_than_sqlite(wanted, after));
     }
     Verification { holds: findings.is_empty(), findings, diagnosis: diagnose(&view) }
 }

@@ -15,6 +15,7 @@ use crate::cluster::decision::{
 };
 use crate::cluster::goal::Goal;
 use crate::cluster::guard::Guard;
+use crate::cluster::served::other_than_etcd;
 use crate::cluster::status::{ClusterStatus, EtcdHost, RunState};
 use crate::cluster::verify;
 use crate::error::{Failure, Kind};
@@ -103,6 +104,8 @@ pub(super) struct Rounds<'e, E> {
     wanted: WantedCluster,
     status: ClusterStatus,
     before: Before,
+    /// Whether a round has restored etcd.
+    has_restored: bool,
     /// Checks decisions for data loss. `None` only in tests that simulate a recovery without this check.
     pub(super) guard: Option<Guard>,
 }
@@ -115,7 +118,8 @@ impl<'e, E: Environment> Rounds<'e, E> {
         status: ClusterStatus,
     ) -> Self {
         let before = Before::new(&wanted, &status);
-        Self { environment, options, wanted, status, before, guard: Some(Guard::default()) }
+        let guard = Some(Guard::default());
+        Self { environment, options, wanted, status, before, has_restored: false, guard }
     }
 
     /// Runs rounds until the cluster reaches the planned state or the run has to stop. Returns the exit code.
@@ -208,6 +212,7 @@ impl<'e, E: Environment> Rounds<'e, E> {
 
     async fn act(&mut self, decision: &Decision) -> Result<Option<u8>, Failure> {
         self.before.planned(decision, &self.status);
+        self.has_restored |= decision.action == Action::Restore;
         match self.environment.act(decision).await? {
             Acted::Failed(_) if decision.is_at_once() && self.was_taken_back().await? => {
                 return Ok(None);
@@ -249,7 +254,7 @@ impl<'e, E: Environment> Rounds<'e, E> {
         let wanted = &self.wanted;
         let is_unharmed = |status: &ClusterStatus| transaction.harm(wanted, status).is_empty();
         let has_settled =
-            |status: &ClusterStatus| !is_settling(wanted, status) && is_unharmed(status);
+            |status: &ClusterStatus| is_unharmed(status) && !is_settling(wanted, status);
         self.status = self.environment.observe_result(wanted, has_settled).await?;
         let harm = transaction.harm(wanted, &self.status);
         let repairs =
@@ -381,11 +386,23 @@ impl<'e, E: Environment> Rounds<'e, E> {
         verification
     }
 
+    /// Describes the API servers that do not serve the restored etcd. One probe is enough if its revisions are equal.
+    async fn other_datastores(&mut self) -> Vec<String> {
+        if !self.has_restored || other_than_etcd(&self.status, &self.status).is_empty() {
+            return Vec::new();
+        }
+        match self.environment.observe(&self.wanted).await {
+            Ok(later) => other_than_etcd(&self.status, &later),
+            Err(failure) => vec![failure.message],
+        }
+    }
+
     /// Reports the verification, and returns the exit code.
     async fn verify(&mut self, decision: &Decision) -> u8 {
         let mut verification = self.verification(decision);
         if verification.holds {
             verification.findings = self.environment.try_api_servers(&self.status).await;
+            verification.findings.extend(self.other_datastores().await);
             verification.holds = verification.findings.is_empty();
         }
         let code = if verification.holds { 0 } else { Kind::Unverified.exit_code() };

@@ -32,7 +32,9 @@ impl Run {
         self.session.adopt_layouts(wanted, &status);
         self.check_origin(wanted, &status)?;
         if let Some(source) = &*self.session.repair_source {
-            wanted.saved_files = Some(source.files(status.lacks_programs()).await?);
+            let (files, manifest) = source.files(status.lacks_programs()).await?;
+            self.is_own(&manifest, source.directory.path(), &status)?;
+            wanted.saved_files = Some(files);
             self.session.add_evidence(pool, wanted, &mut status, u64::MAX).await;
         }
         let mut plays = self.playbooks.iter().flat_map(Playbook::plays);

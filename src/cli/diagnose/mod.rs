@@ -137,7 +137,7 @@ async fn diagnose(
     if args.identity.is_some() {
         let files = async {
             let source = keys.repair_source(&session.sources, screen).await?;
-            source.files(status.lacks_programs()).await
+            source.files(status.lacks_programs()).await.map(|(files, _)| files)
         };
         match files.await {
             Ok(files) => {
