@@ -6,7 +6,9 @@ use super::preflight::Planned;
 use super::rounds::{Acted, Environment, Rounds, succeed_unfinished};
 use super::run::Run;
 use super::wanted::agreed;
-use crate::cluster::decision::{Action, Decision, Refusal, Verification, WantedCluster};
+use crate::cluster::decision::{
+    Action, Decision, Refusal, SnapshotFile, Verification, WantedCluster,
+};
 use crate::cluster::kube_view::baseline;
 use crate::cluster::outcome::outcome;
 use crate::cluster::status::ClusterStatus;
@@ -33,7 +35,8 @@ impl Run {
         }
         self.succeed_unfinished(&status, &mut wanted);
         wanted.baseline = Some(baseline(&wanted, &status));
-        let mut live = Live { run: self, pool, active: None, acted: false };
+        let mut live =
+            Live { run: self, pool, snapshot: wanted.snapshot.clone(), active: None, acted: false };
         let rounds = Rounds::new(&mut live, self.options, wanted.clone(), status.clone());
         let result = Box::pin(rounds.run()).await;
         let failed = live.active.as_ref().is_some_and(|active| {
@@ -95,6 +98,8 @@ impl Run {
 struct Live<'r> {
     run: &'r Run,
     pool: &'r Arc<Pool>,
+    /// The snapshot that the operator has given.
+    snapshot: Option<SnapshotFile>,
     /// The active run; `None` until the lock has been taken.
     active: Option<ActiveRun>,
     /// Whether a plan was started.
@@ -162,6 +167,9 @@ impl Environment for Live<'_> {
             self.run.not_locked(self.pool, &reached(status)).await?;
         }
         self.run.preflight(self.pool, Planned { plan, decision, status }, self.acted).await?;
+        self.run
+            .check_keys(self.pool, (decision, status), self.snapshot.as_ref(), self.acted)
+            .await?;
         self.run.operator.propose(plan, Some(decision), first);
         Ok(())
     }

@@ -17,6 +17,7 @@ mod goals;
 mod guarded;
 mod integrity;
 pub mod journal;
+mod keys;
 mod last_run;
 mod live;
 mod magic;

@@ -143,7 +143,7 @@ async fn read_layout(pool: &Pool, host: &str, declared: &KubeLayout) -> Option<B
 }
 
 /// Runs a script as the same user as the steps; `None` if the host does not answer.
-async fn output(pool: &Pool, host: &str, script: String) -> Option<Output> {
+pub(super) async fn output(pool: &Pool, host: &str, script: String) -> Option<Output> {
     let command = Command::new(script).run_as(pool.run_as(host)).deadline(DEADLINE);
     pool.connect(host).await.ok()?.run(command).await.ok()
 }

@@ -13,6 +13,9 @@ mod support;
 #[path = "../support/backup_keys.rs"]
 mod keys;
 
+#[path = "../support/canaries.rs"]
+mod canaries;
+
 #[path = "../support/checkout.rs"]
 mod checkout;
 

@@ -1,5 +1,6 @@
 //! A repair leaves alone what works, and is rolled back if it does harm.
 
+use crate::canaries::{PLANT, assert_none_leaks};
 use crate::from_packages::eventually;
 use crate::rehearsal::Rehearsal;
 
@@ -39,6 +40,90 @@ pub(crate) async fn a_kubelet_is_not_restarted_with_a_fatal_edit(cluster: &Rehea
         cluster.on("node1", &format!("cp /run/config.yaml {CONFIG}; pidof kubelet")).await,
         before
     );
+}
+
+/// With each fault, etcd and the API go on working. The backup is that of the scene before.
+pub(crate) async fn what_could_not_start_again_is_not_stopped(cluster: &Rehearsal) {
+    const COPY: &str = "/etc/kubernetes/manifests/etcd.yaml.bak";
+    let roll_back = "play restore-cluster-state -e backup=latest --identity backup.key --yes";
+    let run = |line: &str| cluster.rrecover(&line.split(' ').collect::<Vec<_>>());
+    let before = cluster.on("node1", "pidof etcd kube-apiserver").await;
+    cluster
+        .on(
+            "node1",
+            &format!("cp -p {CONFIG} /run/config.yaml; echo 'oomScoreAdj: 5000' >>{CONFIG}"),
+        )
+        .await;
+    run("play recover-certificates -e renew_before=400 --yes").exits(3).says("has not read yet");
+    cluster.on("node1", "systemctl restart kubelet").await;
+    eventually(cluster, "node1", 30, "! systemctl is-active kubelet").await;
+    run(roll_back).exits(3).says("could not be stopped and started again");
+    cluster
+        .on(
+            "node1",
+            &format!(
+                "cp -p /run/config.yaml {CONFIG}; cp {} {COPY}",
+                COPY.trim_end_matches(".bak")
+            ),
+        )
+        .await;
+    run(roll_back).exits(3).says("two manifests");
+    let mend = format!("rm {COPY}; systemctl restart kubelet; pidof etcd kube-apiserver");
+    assert_eq!(cluster.on("node1", &mend).await, before);
+    assert!(cluster.becomes_healthy());
+}
+
+const KEYS: &str = "/etc/kubernetes/pki/keys.yaml";
+
+/// Returns the script that writes an encryption configuration. Its one key always has the same name.
+fn encrypt_with(number: u8) -> String {
+    format!(
+        r#"printf '%s\n' 'apiVersion: apiserver.config.k8s.io/v1' 'kind: EncryptionConfiguration' "resources: [{{resources: [secrets],
+            providers: [{{aescbc: {{keys: [{{name: one, secret: $(printf %032d {number} | base64)}}]}}}}, {{identity: {{}}}}]}}]" >{KEYS}"#
+    )
+}
+
+pub(crate) async fn a_rollback_needs_the_key_of_its_data(cluster: &Rehearsal) {
+    let flag = format!(
+        r"sed -i 's#^    - kube-apiserver$#&\n    - --encryption-provider-config={KEYS}#' /etc/kubernetes/manifests/kube-apiserver.yaml"
+    );
+    cluster.on("node1", &format!("{}; {flag}", encrypt_with(1))).await;
+    let stored = "pgrep -f 'kube-apiserver.*keys[.]yaml' && kubectl create secret generic saved";
+    eventually(cluster, "node1", 120, stored).await;
+    assert!(cluster.becomes_healthy());
+    let store = cluster.directory().join("store").display().to_string();
+    cluster.rrecover(&["backup", "init", &store, "--identity", "backup.key"]).exits(0);
+    cluster.rrecover(&["backup", "create", "--tags", "etcd,control-plane"]).exits(0);
+    cluster.on("node1", &format!("kubectl delete secret saved; {}", encrypt_with(2))).await;
+    let roll_back = |names: &str| {
+        let line = format!(
+            "play restore-cluster-state -e backup=latest --identity backup.key --yes{names}"
+        );
+        cluster.rrecover(&line.split(' ').collect::<Vec<_>>())
+    };
+    roll_back("").exits(3).says("has not read yet");
+    roll_back(&format!(" -e rr_repair={KEYS}"))
+        .exits(3)
+        .says("another secret for the key aescbc:one");
+    cluster.on("node1", &encrypt_with(1)).await;
+    roll_back(&format!(" -e rr_repair={KEYS}")).exits(0).says("VERIFIED");
+    cluster.on("node1", "kubectl get secret saved").await;
+}
+
+/// The secrets are in what runs, and then in a manifest that is repaired.
+pub(crate) async fn no_secret_of_the_configuration_leaks(cluster: &Rehearsal) {
+    let plant =
+        format!("cp {CONFIG} /run/config.yaml; {PLANT}\nsystemctl restart containerd kubelet");
+    cluster.on("node1", &plant).await;
+    eventually(cluster, "node1", 120, "pgrep -f 'kube-scheduler.*canar[y]'").await;
+    assert!(cluster.becomes_healthy());
+    assert_eq!(assert_none_leaks(cluster), Some(0));
+    let typo = format!("sed -i 's/--vmodule=canary/--vmodul=canary/' {SCHEDULER}");
+    cluster.on("node1", &typo).await;
+    eventually(cluster, "node1", 120, "grep -rq 'unknown flag' /var/log/pods/*scheduler*").await;
+    assert_eq!(assert_none_leaks(cluster), Some(0));
+    cluster.on("node1", &format!("cp /run/config.yaml {CONFIG}; systemctl restart kubelet")).await;
+    assert!(cluster.becomes_healthy());
 }
 
 /// The record gets a fatal line, which the guard takes for what last ran.

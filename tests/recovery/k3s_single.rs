@@ -7,7 +7,10 @@ use rrecover::lab::{Layout, Spec};
 
 slow!(
     a_server_with_etcd_comes_back_from_its_own_snapshot,
-    a_server_with_sqlite_comes_back_from_its_backup
+    a_server_with_sqlite_comes_back_from_its_backup,
+    a_server_with_sqlite_is_not_harmed,
+    an_empty_start_is_not_saved_and_encrypted_data_needs_its_setting,
+    a_restore_of_sqlite_is_undone_and_survives_a_new_installation,
 );
 
 const CONFIG: &str = "/etc/rancher/k3s/config.yaml";
@@ -80,12 +83,18 @@ async fn a_server_with_etcd_comes_back_from_its_own_snapshot() {
     lab.assert_keys("node1").await;
 }
 
-async fn a_server_with_sqlite_comes_back_from_its_backup() {
+/// Boots a server with SQLite, and takes a backup with these tags.
+async fn backed_up_sqlite(tag: &str, tags: &str) -> Rehearsal {
     let unit = "sed -i /cluster-init/d /etc/systemd/system/k3s.service; systemctl daemon-reload";
-    let mut lab = server("k3s-sqlite", &format!("systemctl stop k3s; {unit}; rm -r {DB}")).await;
+    let lab = server(tag, &format!("systemctl stop k3s; {unit}; rm -r {DB}")).await;
     let store = lab.directory().join("store");
     typed(&lab, &format!("backup init {} --identity backup.key", store.display())).exits(0);
-    typed(&lab, "backup create").exits(0);
+    typed(&lab, &format!("backup create --tags {tags}")).exits(0);
+    lab
+}
+
+async fn a_server_with_sqlite_comes_back_from_its_backup() {
+    let mut lab = backed_up_sqlite("k3s-sqlite", "etcd,control-plane,programs").await;
     typed(&lab, "backup verify --identity backup.key")
         .exits(0)
         .says("SQLite finds the database intact");
@@ -129,4 +138,96 @@ async fn a_server_with_sqlite_comes_back_from_its_backup() {
     Brought::from(&lab, "node1", &BROUGHT).replace(&mut lab, "node1").await;
     from_backup(&lab, "bootstrap-from-backup");
     on(&lab, "systemctl is-enabled k3s && k3s kubectl get configmap kept && k3s kubectl create configmap new").await;
+}
+
+/// A controller logs the policy's message, which is SQLite's error for a damaged file.
+const FALSE_ALARM: &str = r#"k3s kubectl create -f - <<'END'
+{"apiVersion": "admissionregistration.k8s.io/v1", "kind": "ValidatingAdmissionPolicy", "metadata": {"name": "a"}, "spec": {
+ "matchConstraints": {"resourceRules": [{"apiGroups": [""], "apiVersions": ["v1"], "operations": ["CREATE"], "resources": ["configmaps"]}]},
+ "validations": [{"expression": "request.namespace != 'noisy'", "message": "database disk image is malformed"}]}}
+{"apiVersion": "admissionregistration.k8s.io/v1", "kind": "ValidatingAdmissionPolicyBinding", "metadata": {"name": "a"},
+ "spec": {"policyName": "a", "validationActions": ["Deny"]}}
+END
+k3s kubectl create namespace noisy
+until journalctl -u k3s -o cat | grep -q '^E.*image is malformed'; do k3s kubectl -n noisy delete configmap --all; sleep 1; done"#;
+const ROLL_BACK: &str = "play restore-cluster-state -e backup=latest --identity backup.key --yes";
+
+async fn a_server_with_sqlite_is_not_harmed() {
+    let lab = backed_up_sqlite("k3s-unharmed", "etcd,control-plane").await;
+    let has_later = async || lab.exec("node1", "k3s kubectl get configmap later").await.is_ok();
+    on(&lab, &format!("k3s kubectl create configmap later && {FALSE_ALARM}")).await;
+    typed(&lab, "play recover-control-plane -e backup=latest --identity backup.key --yes").exits(0);
+    assert!(has_later().await, "a line in the log is no damage");
+
+    on(&lab, &format!("rm {DB}/state.db")).await;
+    typed(&lab, ROLL_BACK).exits(3).says("only the running server still has it");
+    follow(&lab, &typed(&lab, "diagnose --exit-code").exits(11)).await;
+    assert!(has_later().await, "the open file has the newest data");
+
+    let rotate = format!(
+        "k3s token rotate --token of-this-lab --new-token the-next-word
+        sed -i.old 's/^token: .*/token: the-next-word/' {CONFIG} && systemctl restart k3s"
+    );
+    on(&lab, &rotate).await;
+    typed(&lab, ROLL_BACK).exits(3).says("another token");
+    typed(&lab, &format!("{ROLL_BACK} -e rr_repair=token")).exits(6).says("works again");
+    assert!(has_later().await, "without the check of the token, the rollback has saved the server");
+    typed(&lab, "undo --yes").exits(3).says("put the earlier database back itself");
+
+    on(&lab, &format!("cp {CONFIG} {CONFIG}.new; cp {CONFIG}.old {CONFIG}")).await;
+    typed(&lab, ROLL_BACK).exits(3).says("has not read yet");
+    typed(&lab, &format!("{ROLL_BACK} -e rr_repair={CONFIG}")).exits(0).says("VERIFIED");
+    assert!(!has_later().await);
+}
+
+async fn a_restore_of_sqlite_is_undone_and_survives_a_new_installation() {
+    let lab = backed_up_sqlite("k3s-undone", "etcd,control-plane").await;
+    let has_later = async || lab.exec("node1", "k3s kubectl get configmap later").await.is_ok();
+    let seen =
+        on(&lab, "k3s kubectl create configmap later -o jsonpath={.metadata.resourceVersion}")
+            .await;
+    typed(&lab, ROLL_BACK).exits(0).says("VERIFIED");
+    let watch = format!(
+        "k3s kubectl get --raw '/api/v1/configmaps?watch=1&resourceVersion={seen}&timeoutSeconds=5'"
+    );
+    assert!(
+        on(&lab, &watch).await.contains("too old resource version"),
+        "a client has to list again"
+    );
+    typed(&lab, "undo --yes").exits(0).says("VERIFIED");
+    assert!(has_later().await);
+    typed(&lab, "undo --yes").exits(0);
+    assert!(!has_later().await, "the second undo reverts the first");
+
+    on(
+        &lab,
+        &format!(
+            "systemctl stop k3s; rm -r {DB}/../../agent/*.crt $(dirname {DB}); systemctl start k3s"
+        ),
+    )
+    .await;
+    typed(&lab, ROLL_BACK).exits(3).says("rr_other_cluster=found");
+    typed(&lab, &format!("{ROLL_BACK} -e rr_other_cluster=found")).exits(0).says("VERIFIED");
+    on(&lab, "k3s kubectl get configmap kept").await;
+}
+
+async fn an_empty_start_is_not_saved_and_encrypted_data_needs_its_setting() {
+    let lab = backed_up_sqlite("k3s-empty", "etcd").await;
+    let anew =
+        |edit: &str| format!("systemctl stop k3s; rm {DB}/state.db*; {edit}; systemctl start k3s");
+    on(&lab, &anew(&format!("echo 'secrets-encryption: true' >>{CONFIG}"))).await;
+    on(&lab, "k3s kubectl create secret generic kept").await;
+    typed(&lab, "backup create --tags etcd").exits(0);
+    on(
+        &lab,
+        &anew(&format!(
+            "sed -i /secrets-encryption/d {CONFIG}; touch -d yesterday {DB}/../cred/ipsec.psk"
+        )),
+    )
+    .await;
+    typed(&lab, "backup create --tags etcd").exits(3).says("the cluster is empty");
+    typed(&lab, ROLL_BACK).exits(3).says("has encryption turned off");
+    on(&lab, &format!("echo 'secrets-encryption: true' >>{CONFIG}")).await;
+    typed(&lab, &format!("{ROLL_BACK} -e rr_repair={CONFIG}")).exits(0).says("VERIFIED");
+    on(&lab, "k3s kubectl get secret kept").await;
 }

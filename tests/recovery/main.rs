@@ -17,6 +17,9 @@ mod support;
 #[path = "../support/backup_keys.rs"]
 mod keys;
 
+#[path = "../support/canaries.rs"]
+mod canaries;
+
 #[path = "../support/checkout.rs"]
 mod checkout;
 
@@ -68,6 +71,7 @@ mod monitored;
 mod newer_data;
 mod openshift3;
 mod openshift4;
+mod other_cluster;
 mod other_installers;
 mod planted;
 mod preflight;
@@ -83,6 +87,7 @@ mod rolled_back;
 mod s3;
 mod screen;
 mod second_etcd;
+mod secrets;
 mod selinux;
 mod servers;
 mod shared;

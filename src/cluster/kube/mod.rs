@@ -7,6 +7,7 @@ pub(crate) mod by_hand;
 pub mod certificates;
 pub mod decision;
 pub(crate) mod edge;
+pub(crate) mod encryption;
 pub(crate) mod endpoint;
 pub(crate) mod facts;
 pub(crate) mod keepalived;

@@ -30,6 +30,9 @@ story!(slow kubeadm_is_maintained: kubeadm(1, 1) =>
 story!(slow kubeadm_is_repaired_without_harm: kubeadm(1, 0) =>
     unharmed::a_mirror_pod_needs_a_name_if_a_webhook_may_change_pods,
     unharmed::a_kubelet_is_not_restarted_with_a_fatal_edit,
+    unharmed::a_rollback_needs_the_key_of_its_data,
+    unharmed::what_could_not_start_again_is_not_stopped,
+    unharmed::no_secret_of_the_configuration_leaks,
     unharmed::a_repair_that_stops_the_kubelet_is_rolled_back,
 );
 

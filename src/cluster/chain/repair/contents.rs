@@ -5,6 +5,8 @@ use super::super::{Host, Node, pods};
 use crate::cluster::decision::{Fix, HostRepair, Regeneration, Source, WantedNode};
 use crate::cluster::guard::repair::{Effect, Settings};
 use crate::cluster::kube::adapt::{adapted, file_name, is_authority, is_pem, other_half};
+use crate::cluster::kube::encryption;
+use crate::cluster::kube::last_ran::secrets::masked_url;
 use crate::cluster::kube::last_ran::{File, Identity, digest, settings_of};
 
 /// The file that a repair would install.
@@ -77,8 +79,7 @@ impl<'a> Copy<'a> {
 
 /// Returns the path on the host of the API server's encryption configuration.
 pub(in crate::cluster::chain) fn encryption_configuration(node: &Node<'_>) -> Option<String> {
-    let manifest = node.kube.facts.manifests_of(Pod::ApiServer.name()).next()?;
-    manifest.on_host(manifest.flags.get("encryption-provider-config")?)
+    encryption::configuration(node.kube.facts.manifests_of(Pod::ApiServer.name()).next()?)
 }
 
 pub(super) fn effect(host: &Host<'_>, copy: &Copy<'_>) -> Effect {
@@ -94,7 +95,9 @@ pub(super) fn effect(host: &Host<'_>, copy: &Copy<'_>) -> Effect {
     if let Some(how) = copy.regeneration.filter(|how| how.phase != Regeneration::KUBELET_CONFIG) {
         return reissued(host, path, how);
     }
-    if is_pem(path) || file.is_some_and(|file| file.server.is_some()) {
+    // Of a webhook's kubeconfig, a record has only the digest.
+    let is_kubeconfig = |file: &File| file.server.is_some();
+    if is_pem(path) || (file.is_some_and(is_kubeconfig) && recorded.is_none_or(is_kubeconfig)) {
         return credential(host, copy);
     }
     let as_text = recorded.or(host.file(path)).is_some_and(|it| it.text.is_some());
@@ -120,8 +123,10 @@ pub(super) fn effect(host: &Host<'_>, copy: &Copy<'_>) -> Effect {
             return Effect::default();
         }
         let needed = host.evidence().and_then(|it| it.objects.encryption_keys.clone());
-        effect.keys =
-            Some(copy.text().map_or((Vec::new(), None), |text| (encryption_keys(&text), needed)));
+        let keys = copy.text().and_then(|text| encryption::Rules::parse(&text));
+        effect.keys = Some(
+            keys.map_or((Vec::new(), None), |it| (it.all_keys().into_keys().collect(), needed)),
+        );
     }
     effect
 }
@@ -146,19 +151,6 @@ fn errors(host: &Host<'_>) -> String {
         )
     });
     all.collect::<Vec<_>>().join("\n")
-}
-
-/// Returns the keys of an encryption configuration, as `PROVIDER:NAME`.
-fn encryption_keys(text: &str) -> Vec<String> {
-    let documents = crate::yaml::parse("", text).unwrap_or_default();
-    let root = documents.first().map(crate::yaml::Node::value).unwrap_or_default();
-    let resources = root["resources"].as_array().into_iter().flatten();
-    let providers = resources.filter_map(|it| it["providers"].as_array()).flatten();
-    let keys = providers.filter_map(|it| it.as_object()).flatten().flat_map(|(kind, provider)| {
-        let keys = provider["keys"].as_array().into_iter().flatten().chain([provider]);
-        keys.filter_map(move |key| Some(format!("{kind}:{}", key["name"].as_str()?)))
-    });
-    keys.collect()
 }
 
 /// Returns the certificates in the host's intact files. Of a lost CA, the record's counts, unless it is `path`.
@@ -221,7 +213,7 @@ fn credential(host: &Host<'_>, copy: &Copy<'_>) -> Effect {
 fn addresses(names: &[String], server: Option<&String>) -> Vec<String> {
     let mut names: Vec<String> = names.iter().map(|name| format!("name {name}")).collect();
     names.sort();
-    names.into_iter().chain(server.map(|url| format!("server {url}"))).collect()
+    names.into_iter().chain(server.map(|url| format!("server {}", masked_url(url)))).collect()
 }
 
 /// Returns the newest known state of the certificate or kubeconfig that kubeadm replaces to restore `path`.

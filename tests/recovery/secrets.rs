@@ -1,0 +1,46 @@
+//! No secret in a host's configuration reaches a record, a journal, a bundle or the output, on any distribution.
+
+use super::canaries::{PLANT, assert_none_leaks};
+use super::rehearsal::Rehearsal;
+use rrecover::lab::{Layout, Spec};
+
+ci!(etcd_keeps_its_secrets);
+slow!(the_stand_ins_keep_their_secrets, k3s_keeps_its_secrets, k0s_keeps_its_secrets);
+
+/// The member is restarted with the secrets by `restart`, and later stopped by `stop`, so that a run has a journal.
+async fn keeps_its_secrets(layout: Layout, restart: &str, stop: &str) {
+    let lab = Rehearsal::with("secrets", Spec { etcd: 1, layout, ..Spec::new("") }).await;
+    assert_ne!(lab.exec("node1", PLANT).await.unwrap(), "");
+    lab.exec("node1", restart).await.unwrap();
+    lab.wait_for_quorum("node1").await;
+    assert_none_leaks(&lab);
+    lab.exec("node1", stop).await.unwrap();
+    assert_none_leaks(&lab);
+}
+
+async fn of_unit(layout: Layout, unit: &str) {
+    let [restart, stop] = ["restart", "stop"].map(|verb| format!("systemctl {verb} {unit}"));
+    keeps_its_secrets(layout, &restart, &stop).await;
+}
+
+async fn etcd_keeps_its_secrets() {
+    of_unit(Layout::Host, "etcd").await;
+}
+
+async fn the_stand_ins_keep_their_secrets() {
+    of_unit(Layout::Openshift3, "etcd").await;
+    of_unit(Layout::Microshift, "microshift").await;
+    of_unit(Layout::Openshift4, "lab-pods").await;
+    keeps_its_secrets(Layout::Rke1, "docker restart etcd", "docker stop etcd").await;
+}
+
+async fn k3s_keeps_its_secrets() {
+    let restart = "systemctl start k3s && systemctl restart k3s
+        until k3s kubectl get nodes | grep -w Ready; do sleep 1; done";
+    keeps_its_secrets(Layout::K3s, restart, "systemctl stop k3s").await;
+}
+
+async fn k0s_keeps_its_secrets() {
+    // k0s rejects unknown keys, so it runs with its earlier configuration.
+    keeps_its_secrets(Layout::K0s, "true", "systemctl stop k0scontroller").await;
+}

@@ -1,0 +1,36 @@
+//! Plants secrets in a host's configuration, and searches everything that rrecover prints or stores for them.
+
+use crate::cut_off::Operator;
+use crate::keys::said;
+use std::process::Command;
+
+/// The script that plants them. It prints the files that it has changed.
+pub(crate) const PLANT: &str = include_str!("canaries.sh");
+
+/// Runs each kind of diagnosis, then a recovery, and a diagnosis with a bundle. Returns the recovery's exit code.
+pub(crate) fn assert_none_leaks(operator: &impl Operator) -> Option<i32> {
+    let (inventory, state) = (operator.inventory(), operator.state());
+    let bundle = state.with_file_name("bundle.tar.gz");
+    let (mut all, mut code) = (String::new(), None);
+    for line in [
+        "diagnose -v",
+        "diagnose --layout",
+        "diagnose --output json",
+        "plan recover-control-plane",
+        "play recover-control-plane --yes --output json",
+        &format!("diagnose --bundle {}", bundle.display()),
+    ] {
+        let mut command = operator.command(&line.split(' ').collect::<Vec<_>>());
+        let output = command.arg("-i").arg(&inventory).output().unwrap();
+        assert!(!output.stdout.is_empty(), "{line}: {output:?}");
+        all += &String::from_utf8_lossy(&[output.stdout, output.stderr].concat());
+        code = if line.starts_with("play") { output.status.code() } else { code };
+    }
+    all += &said(Command::new("tar").arg("-xzOf").arg(&bundle));
+    all += &said(Command::new("grep").args(["-ra", ""]).arg(&state));
+    assert!(all.contains("/rrecover/hosts/"), "no host has a record");
+    let before = |at: usize| all.get(at.saturating_sub(200)..at + 8).unwrap_or("canary");
+    let leaks: Vec<_> = all.match_indices("canary").map(|(at, _)| before(at)).collect();
+    assert!(leaks.is_empty(), "{leaks:#?}");
+    code
+}
