@@ -45,6 +45,8 @@ pub(crate) async fn a_kubelet_is_not_restarted_with_a_fatal_edit(cluster: &Rehea
 /// With each fault, etcd and the API go on working. The backup is that of the scene before.
 pub(crate) async fn what_could_not_start_again_is_not_stopped(cluster: &Rehearsal) {
     const COPY: &str = "/etc/kubernetes/manifests/etcd.yaml.bak";
+    const EXPIRE: &str = "cd /etc/kubernetes/pki; cp -p front-proxy-client.crt /run
+        openssl x509 -in /run/front-proxy-client.crt -CA front-proxy-ca.crt -CAkey front-proxy-ca.key -days -1 -out front-proxy-client.crt";
     let roll_back = "play restore-cluster-state -e backup=latest --identity backup.key --yes";
     let run = |line: &str| cluster.rrecover(&line.split(' ').collect::<Vec<_>>());
     let before = cluster.on("node1", "pidof etcd kube-apiserver").await;
@@ -54,8 +56,11 @@ pub(crate) async fn what_could_not_start_again_is_not_stopped(cluster: &Rehearsa
             &format!("cp -p {CONFIG} /run/config.yaml; echo 'oomScoreAdj: 5000' >>{CONFIG}"),
         )
         .await;
-    run("play recover-certificates -e renew_before=400 --yes").exits(3).says("has not read yet");
-    cluster.on("node1", "systemctl restart kubelet").await;
+    cluster.on("node1", EXPIRE).await;
+    run("play recover-certificates --yes").exits(3).says("has not read yet");
+    let restart =
+        "cp -p /run/front-proxy-client.crt /etc/kubernetes/pki; systemctl restart kubelet";
+    cluster.on("node1", restart).await;
     eventually(cluster, "node1", 30, "! systemctl is-active kubelet").await;
     run(roll_back).exits(3).says("could not be stopped and started again");
     cluster

@@ -212,12 +212,12 @@ async fn a_restore_of_sqlite_is_undone_and_survives_a_new_installation() {
 }
 
 async fn an_empty_start_is_not_saved_and_encrypted_data_needs_its_setting() {
-    let lab = backed_up_sqlite("k3s-empty", "etcd").await;
+    let lab = backed_up_sqlite("k3s-empty", "etcd,control-plane").await;
     let anew =
         |edit: &str| format!("systemctl stop k3s; rm {DB}/state.db*; {edit}; systemctl start k3s");
     on(&lab, &anew(&format!("echo 'secrets-encryption: true' >>{CONFIG}"))).await;
     on(&lab, "k3s kubectl create secret generic kept").await;
-    typed(&lab, "backup create --tags etcd").exits(0);
+    typed(&lab, "backup create --tags etcd,control-plane").exits(0);
     on(
         &lab,
         &anew(&format!(

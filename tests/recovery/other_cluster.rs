@@ -6,7 +6,7 @@ use rrecover::lab::Spec;
 ci!(the_backup_of_another_cluster_is_refused);
 
 /// The host then has none of the backup's CAs, and a fault that the backup could repair.
-const OTHER_CA: &str = "cd /etc/ssl/etcd/ssl; systemctl stop etcd; rm /etc/etcd.env
+const OTHER_CA: &str = "cd /etc/ssl/etcd/ssl; systemctl stop etcd; rm member-node1-key.pem
     openssl req -x509 -newkey rsa:2048 -nodes -keyout ca-key.pem -subj /CN=other -out ca.pem";
 
 async fn the_backup_of_another_cluster_is_refused() {
@@ -18,5 +18,5 @@ async fn the_backup_of_another_cluster_is_refused() {
     for data in [&[][..], &["-e", "backup=latest"]] {
         lab.recover(&[&["--identity", "backup.key"], data].concat()).exits(3).says("I-34");
     }
-    lab.exec("node1", "test ! -e /etc/etcd.env").await.unwrap();
+    lab.exec("node1", "test ! -e /etc/ssl/etcd/ssl/member-node1-key.pem").await.unwrap();
 }

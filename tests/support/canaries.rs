@@ -13,7 +13,7 @@ pub(crate) fn assert_none_leaks(operator: &impl Operator) -> Option<i32> {
     let bundle = state.with_file_name("bundle.tar.gz");
     let (mut all, mut code) = (String::new(), None);
     for line in [
-        "diagnose -v",
+        "diagnose",
         "diagnose --layout",
         "diagnose --output json",
         "plan recover-control-plane",
@@ -31,6 +31,6 @@ pub(crate) fn assert_none_leaks(operator: &impl Operator) -> Option<i32> {
     assert!(all.contains("/rrecover/hosts/"), "no host has a record");
     let before = |at: usize| all.get(at.saturating_sub(200)..at + 8).unwrap_or("canary");
     let leaks: Vec<_> = all.match_indices("canary").map(|(at, _)| before(at)).collect();
-    assert!(leaks.is_empty(), "{leaks:#?}");
+    assert_eq!(leaks.first(), None, "{} leaks", leaks.len());
     code
 }

@@ -1,6 +1,6 @@
 # shellcheck shell=sh
 # Adds secrets with unknown names to the configuration of a host of any distribution, in each way of quoting, and prints
-# the files. Each value starts with `canary`. The processes accept all of them, but have not read them yet.
+# the files. Each value has the word `canary`. The processes accept all of them, but have not read them yet.
 add() {
 	file=$1
 	shift
@@ -25,7 +25,7 @@ for file in /var/lib/kubelet/config.yaml /etc/rancher/k3s/config.yaml /etc/k0s/k
 	add $file 'site-k: canary-k' '"site-l": "canary-l canary-m"' 'site-n:' "  - 'canary-n'" 'site-o: >-' '  canary-o'
 done
 # k3s logs the flags of its components.
-add /etc/rancher/k3s/config.yaml 'kube-apiserver-arg: [audit-webhook-initial-backoff=1s, "vmodule=canary-p=1"]'
+add /etc/rancher/k3s/config.yaml 'kube-apiserver-arg: [max-requests-inflight=400, "cors-allowed-origins=^canary-p$"]'
 add /etc/containerd/config.toml '[plugins.site]' 'q = "canary-q"' "r = ['canary-r']"
 
 pod=/etc/kubernetes/manifests/kube-scheduler.yaml

@@ -147,7 +147,7 @@ impl<'a> Attempt<'a> {
             status: end.status,
             rc: end.outcome.rc,
             msg: if no_log { String::new() } else { end.outcome.msg.clone() },
-            result: (!no_log).then(|| Value::Object(end.registered.clone())),
+            result: (!no_log).then(|| end.shown()),
             duration_ms: u64::try_from(began.elapsed().as_millis()).unwrap_or(u64::MAX),
         }
     }

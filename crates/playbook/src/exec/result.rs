@@ -97,6 +97,20 @@ impl Brought {
 }
 
 impl End {
+    /// Returns the result for events and the journal. The `status` of a unit has its environment and command lines,
+    /// which may hold secrets that no redactor knows. Only the registered variable keeps those.
+    pub(super) fn shown(&self) -> Value {
+        let mut result = self.registered.clone();
+        for (name, value) in
+            result.get_mut("status").and_then(Value::as_object_mut).into_iter().flatten()
+        {
+            if name == "Environment" || value.as_str().is_some_and(|it| it.contains(" argv[]=")) {
+                *value = crate::journal::STRUCK_OUT.into();
+            }
+        }
+        Value::Object(result)
+    }
+
     /// The end of a module that ran; `registered` may have been completed since.
     pub(super) fn ended(outcome: Outcome, registered: Map<String, Value>) -> Self {
         let status = match &outcome {

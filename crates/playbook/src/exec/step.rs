@@ -188,7 +188,7 @@ impl HostTask<'_> {
         result.stderr = clean(&outcome.stderr);
         result.msg = clean(&outcome.msg);
         result.diff = clean(&outcome.diff);
-        result.result = self.services.redactor.clean_value(Value::Object(end.registered.clone()));
+        result.result = self.services.redactor.clean_value(end.shown());
         result
     }
 
