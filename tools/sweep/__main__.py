@@ -2,7 +2,7 @@
 
 Each fault is staged on a stopped host, which is then started as after a reboot. `cargo test --lib sweep` judges the
 recordings in tests/faults. With `--repair`, the advice is followed, and the outcome goes to a table there.
-A lived-in lab is repaired with `--yes` alone, and compared with its state before the fault.
+A lab with a past or an unread edit is repaired with `--yes` alone, and compared with its earlier state.
 """
 
 import argparse
@@ -22,6 +22,7 @@ from faults import Fault
 from k3s import K3s, K3sWithSqlite
 from labs import Kubeadm, Lab, Outcome, ThreeControlPlanes
 from lived_in import LivedIn, LivedInThree
+from unread import Unread, UnreadK3s, UnreadKubeadm
 
 SHAPES = {
     "etcd-1": Lab,
@@ -32,6 +33,8 @@ SHAPES = {
     "sqlite-1": K3sWithSqlite,
     "lived-in-1": LivedIn,
     "lived-in-3": LivedInThree,
+    "unread-kubeadm": UnreadKubeadm,
+    "unread-k3s": UnreadK3s,
 }
 RECORDINGS = Path(__file__).resolve().parent.parent.parent / "tests/faults"
 CHECKSUM = """find /etc/kubernetes /etc/containerd /etc/systemd/system /etc/etcd.env /etc/ssl/etcd /var/lib/rrecover \
@@ -135,7 +138,8 @@ class Sweep:
         words = self.options.words
         is_named = any(word in fault.name for word in words) if words else fault.name not in self.results
         is_harmless = self.intact.get(fault.name, False)
-        return is_named and not is_harmless and self.options.held_out in (None, fault.is_held_out())
+        is_sampled = fault.is_among(self.options.percent) and self.options.held_out in (None, fault.is_held_out())
+        return is_named and not is_harmless and is_sampled
 
     def work(self, directory: Path) -> None:
         """Stages faults from the shared queue in a lab of its own."""
@@ -155,6 +159,8 @@ class Sweep:
                 lab.stage(fault)
                 if isinstance(lab, LivedIn) and self.options.repair:
                     self.store(fault, lab.recovered(fault, is_known=fault.name in self.intact))
+                elif isinstance(lab, Unread) and self.options.repair:
+                    self.store(fault, lab.recovered(fault))
                 else:
                     self.store(fault, (repaired if self.options.repair else diagnosed)(lab, fault))
         finally:
@@ -169,6 +175,7 @@ def main() -> None:
     parser.add_argument("words", nargs="*", help="stage the faults with one of these words again; '' for all")
     parser.add_argument("--labs", type=int, default=1, help="how many labs run side by side")
     parser.add_argument("--minutes", type=float, default=600, help="stage no fault after this time")
+    parser.add_argument("--percent", type=float, default=100, help="stage only a seeded sample of this size")
     parser.add_argument("--held-out", action=argparse.BooleanOptionalAction, help="only, or not, the held-out fifth")
     parser.add_argument("--repair", action="store_true", help="follow the advice")
     options = parser.parse_intermixed_args()

@@ -40,6 +40,10 @@ class Fault:
         """A fixed pseudo-random number, which orders the faults and selects samples."""
         return int.from_bytes(hashlib.sha256(f"56 {self.name}".encode()).digest()[:4])
 
+    def is_among(self, percent: float) -> bool:
+        """Whether the fault is in the seeded sample of this size."""
+        return self.rank() < percent / 100 * 2**32
+
     def is_held_out(self) -> bool:
         """Whether the fault is in the seeded fifth that can be staged apart from the others."""
         return self.rank() % 5 == 0

@@ -356,3 +356,14 @@ fn the_recorded_repairs_pass_their_comparisons_and_match_the_manual() {
         );
     }
 }
+
+#[test]
+fn no_recovery_has_broken_what_worked_beside_an_unread_edit() {
+    let manual = std::fs::read_to_string("docs/evidence/reliability.md").unwrap();
+    for shape in ["unread-kubeadm", "unread-k3s"] {
+        let table = std::fs::read_to_string(format!("tests/faults/{shape}-repairs.tsv")).unwrap();
+        assert_eq!(table.lines().find(|row| !row.ends_with("\tkept")), None);
+        let rows = table.lines().count();
+        assert!(manual.contains(&format!("| `{shape}` | {rows} of {rows} |")), "{shape}: {rows}");
+    }
+}
