@@ -57,12 +57,7 @@ impl Session {
         };
         wanted.signs_elsewhere = self.lookup(&first, "etcd_signing_dir")?.is_some()
             || self.lookup(&first, "kube_signing_dir")?.is_some();
-        if let Some(archive) = &self.kept_database {
-            let backup =
-                OpenedBackup { database: Some(archive.clone()), ..OpenedBackup::default() };
-            let snapshot_origin = self.snapshot_origin.clone();
-            return Ok(WantedCluster { backup: Some(backup), snapshot_origin, ..wanted });
-        }
+        wanted.snapshot_origin.clone_from(&self.snapshot_origin);
         wanted.backup = self.backup_for(&wanted, &first)?;
         let given = self.lookup(&first, "etcd_snapshot")?;
         // An explicit `etcd_snapshot` replaces the backup's own snapshot, even if it is the same file.
@@ -75,7 +70,6 @@ impl Session {
             match snapshot(Path::new(&path), digest.as_ref()) {
                 Ok(mut file) => {
                     date(&mut file);
-                    wanted.snapshot_origin.clone_from(&self.snapshot_origin);
                     wanted.snapshot = Some(file);
                 }
                 Err(failure) if self.only_looks() => {
@@ -94,6 +88,10 @@ impl Session {
         host: &str,
     ) -> Result<Option<OpenedBackup>, Failure> {
         Ok(match wanted.goal {
+            _ if self.kept_database.is_some() => Some(OpenedBackup {
+                database: self.kept_database.clone(),
+                ..OpenedBackup::default()
+            }),
             Goal::Bootstrap => Some(self.backup(host)?),
             Goal::Recover | Goal::RollBack if !wanted.servers.is_empty() => {
                 self.backup(host).ok().filter(|it| it.database.is_some())

@@ -7,18 +7,23 @@ use crate::rehearsal::Rehearsal;
 const CONFIG: &str = "/var/lib/kubelet/config.yaml";
 const SCHEDULER: &str = "/etc/kubernetes/manifests/kube-scheduler.yaml";
 
+fn records(cluster: &Rehearsal) -> std::path::PathBuf {
+    crate::cut_off::Operator::state(cluster).join("rrecover/hosts")
+}
+
 async fn lose_the_scheduler(cluster: &Rehearsal) {
     cluster.on("node1", &format!("rm {SCHEDULER}")).await;
     eventually(cluster, "node1", 60, "! pidof kube-scheduler").await;
 }
 
-/// No probe has made a record yet. The webhook fails open, and is never called.
+/// The host has no record. The webhook fails open, and is never called.
 pub(crate) async fn a_mirror_pod_needs_a_name_if_a_webhook_may_change_pods(cluster: &Rehearsal) {
     let webhook = r#"echo '{"apiVersion": "admissionregistration.k8s.io/v1", "kind": "MutatingWebhookConfiguration",
         "metadata": {"name": "a"}, "webhooks": [{"name": "a.example.test", "admissionReviewVersions": ["v1"],
         "sideEffects": "None", "failurePolicy": "Ignore", "clientConfig": {"service": {"namespace": "default", "name": "a"}},
         "rules": [{"apiGroups": [""], "apiVersions": ["v1"], "operations": ["CREATE"], "resources": ["pods"]}]}]}' | kubectl create -f -"#;
     cluster.on("node1", webhook).await;
+    std::fs::remove_dir_all(records(cluster)).unwrap();
     lose_the_scheduler(cluster).await;
     cluster.recover(&[]).exits(3).says("may have changed the mirror pod");
     cluster
@@ -46,7 +51,8 @@ pub(crate) async fn a_kubelet_is_not_restarted_with_a_fatal_edit(cluster: &Rehea
 pub(crate) async fn what_could_not_start_again_is_not_stopped(cluster: &Rehearsal) {
     const COPY: &str = "/etc/kubernetes/manifests/etcd.yaml.bak";
     const EXPIRE: &str = "cd /etc/kubernetes/pki; cp -p front-proxy-client.crt /run
-        openssl x509 -in /run/front-proxy-client.crt -CA front-proxy-ca.crt -CAkey front-proxy-ca.key -days -1 -out front-proxy-client.crt";
+        openssl req -new -key front-proxy-client.key -subj /CN=front-proxy-client |
+        openssl x509 -req -CA front-proxy-ca.crt -CAkey front-proxy-ca.key -days -1 -out front-proxy-client.crt";
     let roll_back = "play restore-cluster-state -e backup=latest --identity backup.key --yes";
     let run = |line: &str| cluster.rrecover(&line.split(' ').collect::<Vec<_>>());
     let before = cluster.on("node1", "pidof etcd kube-apiserver").await;
@@ -134,9 +140,7 @@ pub(crate) async fn no_secret_of_the_configuration_leaks(cluster: &Rehearsal) {
 /// The record gets a fatal line, which the guard takes for what last ran.
 pub(crate) async fn a_repair_that_stops_the_kubelet_is_rolled_back(cluster: &Rehearsal) {
     cluster.rrecover(&["diagnose"]).exits(0);
-    for entry in
-        std::fs::read_dir(crate::cut_off::Operator::state(cluster).join("rrecover/hosts")).unwrap()
-    {
+    for entry in std::fs::read_dir(records(cluster)).unwrap() {
         let (path, kind) = (entry.unwrap().path(), "kind: KubeletConfiguration");
         let text = std::fs::read_to_string(&path).unwrap();
         std::fs::write(path, text.replace(kind, &format!("{kind}\\noomScoreAdj: 5000"))).unwrap();

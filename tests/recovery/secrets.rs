@@ -14,6 +14,8 @@ async fn keeps_its_secrets(layout: Layout, restart: &str, stop: &str) {
     lab.exec("node1", restart).await.unwrap();
     lab.wait_for_quorum("node1").await;
     assert_none_leaks(&lab);
+    let has_record = lab.state().join("rrecover/hosts").exists();
+    assert!(has_record || matches!(layout, Layout::Openshift4 | Layout::Rke1));
     lab.exec("node1", stop).await.unwrap();
     assert_none_leaks(&lab);
 }

@@ -304,7 +304,7 @@ mod tests {
         for (version, key, counts) in [("1", "a", true), ("2", "a", false), ("1", "b", false)] {
             let cluster = whole().host("w1", |kube| {
                 let (versions, files) = state("1", "a");
-                kube.facts.evidence.record = Some(Record { versions, files, ..Record::default() });
+                kube.facts.evidence.record = Some(Record { files, versions, ..Record::default() });
                 (kube.facts.versions, kube.facts.files) = state(version, key);
             });
             let view = KubeView::new(&cluster.wanted, &cluster.status);

@@ -130,9 +130,8 @@ mod tests {
         ];
         let lacks = |own: Rules| {
             let needs = stored.map(|(key, name)| (resource_of(key), name.to_owned()));
-            Vec::from_iter(
-                needs.iter().filter_map(|it| own.lacks(it, &[rules("secrets", "one", "a")])),
-            )
+            let saved = [rules("secrets", "one", "a")];
+            needs.iter().filter_map(|it| own.lacks(it, &saved)).collect::<Vec<_>>()
         };
         assert_eq!(lacks(rules("secrets", "one", "a")), [""; 0]);
         assert_eq!(
