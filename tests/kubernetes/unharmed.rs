@@ -129,8 +129,9 @@ pub(crate) async fn no_secret_of_the_configuration_leaks(cluster: &Rehearsal) {
     eventually(cluster, "node1", 120, "pgrep -f 'kube-scheduler.*canar[y]'").await;
     assert!(cluster.becomes_healthy());
     assert_eq!(assert_none_leaks(cluster), Some(0));
-    let typo = format!("sed -i 's/--vmodule=canary/--vmodul=canary/' {SCHEDULER}");
-    cluster.on("node1", &typo).await;
+    let unknown =
+        format!(r"sed -i 's/^    - kube-scheduler$/&\n    - --site-w=canary-w/' {SCHEDULER}");
+    cluster.on("node1", &unknown).await;
     eventually(cluster, "node1", 120, "grep -rq 'unknown flag' /var/log/pods/*scheduler*").await;
     assert_eq!(assert_none_leaks(cluster), Some(0));
     cluster.on("node1", &format!("cp /run/config.yaml {CONFIG}; systemctl restart kubelet")).await;

@@ -26,7 +26,7 @@ for file in /var/lib/kubelet/config.yaml /etc/rancher/k3s/config.yaml /etc/k0s/k
 done
 # k3s logs the flags of its components.
 add /etc/rancher/k3s/config.yaml 'kube-apiserver-arg: [max-requests-inflight=400, "cors-allowed-origins=^canary-p$"]'
-add /etc/containerd/config.toml '[plugins.site]' 'q = "canary-q"' "r = ['canary-r']"
+add /etc/containerd/config.toml '[plugins."io.containerd.site.v1.site"]' 'q = "canary-q"' "r = ['canary-r']"
 
 pod=/etc/kubernetes/manifests/kube-scheduler.yaml
 [ ! -f $pod ] || sed -i 's/^    - kube-scheduler$/&\n    - --vmodule=canary-s=1\n    - --vmodule\n    - "canary-t=1"/
