@@ -89,7 +89,9 @@ pub(super) fn file_in_the_way(error: &str) -> Option<&str> {
 
 /// Returns the kubelet's `resolvConf` if `error` calls it missing. The kubelet opens no other file to configure a sandbox.
 pub(super) fn missing_resolv_conf(error: &str) -> Option<&str> {
-    let (_, cause) = error.split_once("generate sandbox config")?;
+    // The second wording is that for a pod whose sandbox exists.
+    let words = ["generate sandbox config", "GeneratePodSandboxConfig"];
+    let (_, cause) = words.into_iter().find_map(|it| error.split_once(it))?;
     Some(cause.split_once(": no such file")?.0.rsplit_once("open ")?.1)
 }
 
