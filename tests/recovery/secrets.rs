@@ -32,7 +32,8 @@ async fn etcd_keeps_its_secrets() {
 async fn the_stand_ins_keep_their_secrets() {
     of_unit(Layout::Openshift3, "etcd").await;
     of_unit(Layout::Microshift, "microshift").await;
-    of_unit(Layout::Openshift4, "lab-pods").await;
+    // With its kubelet stopped, a recovery would only wait.
+    keeps_its_secrets(Layout::Openshift4, "systemctl restart lab-pods", "true").await;
     keeps_its_secrets(Layout::Rke1, "docker restart etcd", "docker stop etcd").await;
 }
 
