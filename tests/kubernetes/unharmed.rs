@@ -144,7 +144,8 @@ pub(crate) async fn a_repair_that_stops_the_kubelet_is_rolled_back(cluster: &Reh
     for entry in std::fs::read_dir(records(cluster)).unwrap() {
         let (path, kind) = (entry.unwrap().path(), "kind: KubeletConfiguration");
         let text = std::fs::read_to_string(&path).unwrap();
-        std::fs::write(path, text.replace(kind, &format!("{kind}\\noomScoreAdj: 5000"))).unwrap();
+        std::fs::write(path, text.replace(kind, &format!("{kind}\\nmaxParallelImagePulls: 0")))
+            .unwrap();
     }
     let fault = format!(
         "sed -i /^resolvConf/d {CONFIG}; echo 'resolvConf: /etc/missing.conf' >>{CONFIG}; systemctl restart kubelet
