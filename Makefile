@@ -97,7 +97,7 @@ test-dist:
 lint: setup
 	cargo fmt --check
 	cargo clippy --locked --all-targets --features test-hosts -- -D warnings
-	RUSTDOCFLAGS='-D warnings -A rustdoc::private-intra-doc-links' cargo doc --locked --no-deps --document-private-items
+	RUSTDOCFLAGS='-D warnings -A rustdoc::private-intra-doc-links' cargo doc --locked --lib --no-deps --document-private-items
 	git ls-files -z '*.sh' | xargs -0 shellcheck --shell=sh
 	shellcheck .ci/run
 	./tools/run-tool.sh actionlint

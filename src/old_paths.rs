@@ -1,15 +1,14 @@
 //! Keeps the public paths of items that have moved since a release, hidden from the documentation.
 //!
 //! Each module here is named after the public module that re-exports it with `pub use crate::old_paths::NAME::*`.
-//! Code in this crate uses the new paths; `tests/architecture.rs` checks that.
 
 pub(crate) mod cluster {
     #[doc(hidden)]
     pub mod distribution {
-        pub use crate::distribution::inventory::{
+        pub use rrecover_inventory::distribution::{
             group_missing, nodes, several_clusters, understood, variables, with_nodes,
         };
-        pub use crate::distribution::{OPENSHIFT4, is_openshift3};
+        pub use rrecover_model::distribution::OPENSHIFT4;
         use std::sync::LazyLock;
 
         /// A distribution other than Kubespray.
@@ -22,10 +21,16 @@ pub(crate) mod cluster {
             pub guide: &'static str,
         }
 
+        /// Whether it is the inventory of openshift-ansible.
+        pub fn is_openshift3(inventory: &crate::inventory::Inventory) -> bool {
+            let found = rrecover_inventory::distribution::distribution(inventory);
+            found == Some(rrecover_model::distribution::Distribution::Okd3)
+        }
+
         /// The distribution with that name.
         pub fn named(name: &str) -> Option<&'static Distribution> {
             static ALL: LazyLock<Vec<Distribution>> = LazyLock::new(|| {
-                let all = crate::distribution::Distribution::OTHERS.iter();
+                let all = rrecover_model::distribution::Distribution::OTHERS.iter();
                 all.map(|one| Distribution { name: one.name(), guide: one.conventions().guide })
                     .collect()
             });
@@ -41,45 +46,45 @@ pub(crate) mod cluster {
     }
 
     #[doc(hidden)]
-    pub mod env_file {
-        pub use crate::formats::env_file::*;
-    }
-    #[doc(hidden)]
-    pub mod etcd_json {
-        pub use crate::formats::etcd_json::*;
-    }
-    #[doc(hidden)]
     pub mod probe {
-        pub use crate::probe::*;
+        pub use rrecover_probe::{
+            AccessError, BUSY, CERTIFICATES, EtcdAccess, FrameError, NODE_PARTS, ProbeHost,
+            ProbeLimits, observe, read_certificates,
+        };
     }
     #[doc(hidden)]
-    pub mod snapshot_file {
-        pub use crate::formats::snapshot_file::*;
-    }
+    pub use {
+        rrecover_formats::snapshot_file, rrecover_model::backup_source as spare,
+        rrecover_model::env_file, rrecover_probe::etcd_json,
+    };
 }
 
 pub(crate) mod kube {
     #[doc(hidden)]
     pub mod judge {
-        pub use crate::cluster::chain::{judge, maybe_off};
-        pub use crate::cluster::kube_view::*;
+        pub use rrecover_model::chain::{judge, maybe_off};
+        pub use rrecover_model::kube_view::{
+            KubeDiagnosis, KubeFinding, KubeVerdict, LONGEST_PAUSE, NodeVerdict, apis_to_come,
+        };
     }
     #[doc(hidden)]
-    pub use crate::clients::IMAGES;
-    #[doc(hidden)]
-    pub use crate::clients::kubectl::CLIENT;
-    #[doc(hidden)]
-    pub use crate::probe::NODE_PARTS;
+    pub use {
+        rrecover_clients::IMAGES, rrecover_clients::kubectl::CLIENT, rrecover_probe::NODE_PARTS,
+    };
 }
 
-impl crate::backup::Host {
-    /// Sends the snapshot that OpenShift's own script takes. What else belongs to it comes with the files.
+pub(crate) mod cli {
     #[doc(hidden)]
-    pub async fn openshift_snapshot(
-        &self,
-        into: tokio::sync::mpsc::Sender<bytes::Bytes>,
-    ) -> Result<(), String> {
-        let script = crate::distribution::Distribution::OpenShift4.conventions().shell.snapshot;
-        self.send(script.unwrap_or_default().to_owned(), into).await
+    pub mod catalog {
+        pub use crate::playbook::Modules;
     }
+    #[doc(hidden)]
+    pub mod cycle {
+        #[deprecated(note = "use `recovery::Run`")]
+        pub type Cycle = crate::recovery::Run;
+        #[deprecated(note = "use `recovery::RunOptions`")]
+        pub type Say = crate::recovery::RunOptions;
+    }
+    #[doc(hidden)]
+    pub mod run {}
 }

@@ -1,91 +1,11 @@
-//! Imports never go upward: Cargo holds the walls between the crates, and the tables here those inside of them.
-//! They are the picture in `docs/architecture.md`.
+//! Checks the rules of `docs/architecture.md` that Cargo does not enforce.
 #![expect(clippy::unwrap_used, reason = "a test says what failed by failing")]
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
-/// What each module may import of the others.
-type Table = [(&'static str, &'static [&'static str])];
-
-const RECOVERY: &Table = &[
-    (
-        "backup",
-        &[
-            "clients",
-            "cluster",
-            "error",
-            "etcd_api",
-            "formats",
-            "monitoring",
-            "probe",
-            "redact",
-            "report",
-            "transport",
-        ],
-    ),
-    ("cli", &["*"]),
-    ("clients", &["cluster", "formats", "modules", "probe", "template", "transport"]),
-    // Of `formats` it uses `env_file`, which imports nothing.
-    ("cluster", &["error", "formats", "redact", "yaml"]),
-    (DISTRIBUTION, &["cluster", "error", "inventory", "transport"]),
-    ("error", &[]),
-    ("etcd_api", &[]),
-    ("formats", &["cluster", "transport"]),
-    ("inventory", &["cluster", "error"]),
-    ("lab", &["error", "redact", "template", "transport"]),
-    ("modules", &["steps"]),
-    ("monitoring", &["cluster", "inventory", "journal", "playbook", "redact", "scrubber"]),
-    (OLD_PATHS, &["*"]),
-    ("playbook", &["modules", "template", "yaml"]),
-    ("probe", &["cluster", "etcd_api", "formats", "redact", "scrubber", "transport", "yaml"]),
-    (
-        "recovery",
-        &[
-            "backup",
-            "cluster",
-            "error",
-            "etcd_api",
-            "event",
-            "exec",
-            "formats",
-            "inventory",
-            "journal",
-            "plan",
-            "playbook",
-            "probe",
-            "redact",
-            "report",
-            "steps",
-            "template",
-            "transport",
-            "vault",
-        ],
-    ),
-    ("report", &["cluster", "error", "event", "plan", "redact", "transport"]),
-    ("scrubber", &["cluster", "journal", "redact"]),
-    (
-        "steps",
-        &[
-            "clients",
-            "cluster",
-            "error",
-            "formats",
-            "modules",
-            "probe",
-            "redact",
-            "scrubber",
-            "template",
-            "text",
-            "transport",
-            "yaml",
-        ],
-    ),
-    ("testing", &[]),
-    (UNITS, &[]),
-];
-
-const PLAYBOOK: &Table = &[
+/// What each module of the playbook engine may import of the others.
+const PLAYBOOK: &[(&str, &[&str])] = &[
     ("event", &[]),
     (
         "exec",
@@ -111,103 +31,61 @@ const PLAYBOOK: &Table = &[
     ("program", &[]),
     ("template", &["error", "vault", "yaml"]),
     ("vault", &["error", "program", "redact"]),
-    ("yaml", &["error", "text"]),
 ];
 
-/// The tests of every module may import this one; nothing else can.
-const TESTING: &str = "testing";
-
-/// Every module may import this one.
-const UNITS: &str = "units";
-
-/// Re-exports moved items under their released paths. A module may re-export its part of it, and use nothing of it.
-const OLD_PATHS: &str = "old_paths";
-
-/// Every module may ask a distribution. The steps in its folder count as `steps`.
-const DISTRIBUTION: &str = "distribution";
-
 /// The words that name each family of distributions, and the folders that are its home. Kubespray and kubeadm are the
-/// default, which has no words of its own. `openshift3` is not listed: it is the name of a released field.
+/// default, which has no words of its own.
 const FAMILIES: [(&[&str], &[&str]); 5] = [
     (&["k0s", "k0scontroller", "k0sctl"], &["k0s"]),
     (&["k3s", "rke2", "rancher"], &["k3s", "rke2"]),
     (&["microshift"], &["microshift"]),
-    (&["ocp4", "okd", "okd3", "openshift", "openshift4", "osev3"], &["okd3", "openshift4"]),
+    (
+        &["ocp4", "okd", "okd3", "openshift", "openshift3", "openshift4", "osev3"],
+        &["okd3", "openshift4"],
+    ),
     (&["rke", "rke1"], &["rke1"]),
 ];
 
-/// Where every distribution may be named: the registries of distributions, steps and variables, the support matrix, the
-/// released paths, and the lab.
-const REGISTRIES: [&str; 7] = [
-    "src/playbook/variables.yml",
-    "src/distribution/mod.rs",
-    "src/distribution/support",
-    "src/steps/mod.rs",
-    "src/old_paths.rs",
-    "src/lab",
+/// Where every distribution may be named: the registries of distributions, steps and variables, their detection, the
+/// support matrix, the released paths, and the lab.
+const REGISTRIES: &[&str] = &[
+    "crates/backup/src/old_paths.rs",
+    "crates/lab",
+    "crates/model/src/detect.rs",
+    "crates/model/src/distribution/mod.rs",
+    "crates/model/src/distribution/support",
+    "crates/recovery/src/catalog/variables.yml",
+    "crates/steps/src/lib.rs",
     "src/cli/lab.rs",
+    "src/old_paths.rs",
 ];
 
 #[test]
-fn imports_never_go_upward() {
-    let mut wrong = Vec::new();
-    for (root, table) in [("src", RECOVERY), ("crates/playbook/src", PLAYBOOK)] {
-        let allowed: BTreeMap<_, _> = table.iter().copied().collect();
-        for file in rust_files(Path::new(root)) {
-            let module = module_of(root, &file);
-            if module == "lib" || module == "main" {
-                assert_eq!(imports(&file), [], "{} only declares modules", file.display());
-                continue;
-            }
-            let Some(may) = allowed.get(module.as_str()) else {
-                panic!("`{module}` stands in no row of the table; say what it may import");
-            };
-            for (line, import) in imports(&file) {
-                // What tests of one module share may take its programs from where labs have them.
-                let programs = import == "lab" && file.ends_with("testing.rs");
-                let fits = import == module
-                    || programs
-                    || import == TESTING
-                    || import == UNITS
-                    || import == DISTRIBUTION
-                    || may.contains(&"*")
-                    || may.contains(&import.as_str());
-                if !fits {
-                    wrong.push(format!("{}:{line}: `{module}` uses `{import}`", file.display()));
-                }
+fn imports_of_the_playbook_engine_never_go_upward() {
+    let (root, mut wrong) = ("crates/playbook/src", Vec::new());
+    let allowed: BTreeMap<_, _> = PLAYBOOK.iter().copied().collect();
+    for file in rust_files(Path::new(root)) {
+        let module = module_of(root, &file);
+        let may = allowed.get(module.as_str()).copied().unwrap_or_default();
+        for (line, import) in imports(&file) {
+            if import != module && import != "testing" && !may.contains(&import.as_str()) {
+                wrong.push(format!("{}:{line}: `{module}` uses `{import}`", file.display()));
             }
         }
     }
     assert!(wrong.is_empty(), "imports that go upward:\n{}", wrong.join("\n"));
 }
 
+/// Cargo keeps tokio, SSH and the readers of files out of the model, but not the standard library.
 #[test]
-fn judgement_is_pure() {
-    let mut wrong = Vec::new();
-    for file in rust_files(Path::new("src/cluster")) {
-        if file.ends_with("tests.rs") {
-            continue;
-        }
-        let text = std::fs::read_to_string(&file).unwrap();
-        for (number, line) in text.lines().enumerate() {
-            let impure = [
-                "crate::transport",
-                "tokio::",
-                "std::fs",
-                "std::time",
-                "async fn",
-                "getrandom",
-                "include_str!",
-            ];
-            if let Some(what) = impure.iter().find(|what| line.contains(**what)) {
-                wrong.push(format!("{}:{}: {what}", file.display(), number + 1));
-            }
-        }
-    }
-    assert!(wrong.is_empty(), "the judgement must be pure:\n{}", wrong.join("\n"));
+fn the_model_does_no_io() {
+    let impure = regex::Regex::new(r"std::(env|fs|process|time)|text::read|async fn").unwrap();
+    let mut wrong = product_lines();
+    wrong.retain(|(file, _, line)| file.starts_with("crates/model") && impure.is_match(line));
+    assert!(wrong.is_empty(), "the model must be pure: {wrong:#?}");
 }
 
-/// Comments and tests may name a distribution, and so may the line that imports its plays.
+/// Comments and tests may name a distribution, and so may the line that imports its plays, and a released field.
 #[test]
 fn no_distribution_is_named_outside_its_folder() {
     let mut wrong = Vec::new();
@@ -215,6 +93,7 @@ fn no_distribution_is_named_outside_its_folder() {
         let has = |name: &str| file.iter().any(|part| part == name);
         if REGISTRIES.iter().any(|place| file.starts_with(place))
             || line.starts_with("- import_playbook:")
+            || line == "pub openshift3: bool,"
         {
             continue;
         }
@@ -235,9 +114,13 @@ fn paths_and_ports_come_from_the_layout() {
     let assumed =
         regex::Regex::new(r"/etc/kubernetes|/usr/local/bin|/var/lib/etcd|\b(6443|2379)\b|\bPATH=")
             .unwrap();
-    let places =
-        ["src/distribution", "src/probe/preamble.sh", "src/lab", "src/playbook/variables.yml"]
-            .map(PathBuf::from);
+    let places = [
+        "crates/lab",
+        "crates/model/src/distribution",
+        "crates/model/src/script/preamble.sh",
+        "crates/recovery/src/catalog/variables.yml",
+    ]
+    .map(PathBuf::from);
     let plays = FAMILIES
         .iter()
         .flat_map(|(_, homes)| *homes)
@@ -250,15 +133,15 @@ fn paths_and_ports_come_from_the_layout() {
     assert!(wrong.is_empty(), "take these from the host's layout: {wrong:#?}");
 }
 
-/// The lines of `src` and `playbooks` without tests and comments, trimmed, each with its file and number.
+/// The lines of code and playbooks, without the playbook engine, SSH, tests and comments, each with its file and number.
 fn product_lines() -> Vec<(PathBuf, usize, String)> {
     let mut all = Vec::new();
-    for file in ["src", "playbooks"].into_iter().flat_map(|top| files(Path::new(top))) {
-        let is_test = |part: &str| {
+    for file in ["crates", "src", "playbooks"].into_iter().flat_map(|top| files(Path::new(top))) {
+        let is_exempt = |part: &str| {
             ["tests", "testing", "snapshots"].iter().any(|end| part.ends_with(end))
-                || part == "recorded"
+                || ["recorded", "playbook", "ssh"].contains(&part)
         };
-        if file.with_extension("").iter().any(|part| is_test(&part.to_string_lossy())) {
+        if file.with_extension("").iter().any(|part| is_exempt(&part.to_string_lossy())) {
             continue;
         }
         let text = std::fs::read_to_string(&file).unwrap_or_default();
@@ -272,7 +155,7 @@ fn product_lines() -> Vec<(PathBuf, usize, String)> {
 
 #[test]
 fn imports_form_no_cycle() {
-    for directory in ["src/cluster", "src/cluster/decide", "src/steps"] {
+    for directory in ["crates/model/src", "crates/model/src/decide", "crates/steps/src"] {
         let mut imports = imports_among(Path::new(directory));
         assert!(imports.iter().any(|(from, _)| from != "mod"), "{directory}: no import was found");
         // An import is part of a cycle only if its target imports something and its source is imported.
@@ -290,18 +173,6 @@ fn imports_form_no_cycle() {
     }
 }
 
-/// The old paths would hide an import from the table above.
-#[test]
-fn old_paths_are_only_for_other_crates() {
-    let old =
-        regex::Regex::new(r"\b(cluster::(env_file|etcd_json|probe|snapshot_file)|kube::judge)\b")
-            .unwrap();
-    for file in rust_files(Path::new("src")) {
-        let text = std::fs::read_to_string(&file).unwrap();
-        assert_eq!(old.find(&text).map(|found| found.as_str()), None, "{}", file.display());
-    }
-}
-
 /// What a refusal names is explained in `docs/reference/rules.md`.
 #[test]
 fn every_rule_is_in_the_reference() {
@@ -311,7 +182,7 @@ fn every_rule_is_in_the_reference() {
         number.len() == 2 && number.bytes().all(|byte| byte.is_ascii_digit())
     };
     let mut known = 0;
-    for file in rust_files(Path::new("src/cluster/decide")) {
+    for file in rust_files(Path::new("crates/model/src/decide")) {
         let text = std::fs::read_to_string(&file).unwrap();
         for rule in text.split('"').filter(is_rule) {
             known += 1;
@@ -358,11 +229,8 @@ fn files(dir: &Path) -> Vec<PathBuf> {
     found
 }
 
-/// `src/cluster/decide/mod.rs` belongs to `cluster`, `src/modules.rs` to `modules`.
+/// The module directly below `root` that a file belongs to.
 fn module_of(root: &str, file: &Path) -> String {
-    if file.starts_with("src/distribution") && file.iter().any(|part| part == "steps") {
-        return "steps".to_owned();
-    }
     let first = file.strip_prefix(root).unwrap().components().next().unwrap();
     first.as_os_str().to_string_lossy().trim_end_matches(".rs").to_owned()
 }
@@ -372,9 +240,6 @@ fn imports(file: &Path) -> Vec<(usize, String)> {
     let text = std::fs::read_to_string(file).unwrap();
     let mut found = Vec::new();
     for (number, line) in text.lines().enumerate() {
-        if line.starts_with(&format!("pub use crate::{OLD_PATHS}::")) {
-            continue;
-        }
         let code = line.split("//").next().unwrap_or_default();
         for part in code.split("crate::").skip(1) {
             let name: String =
@@ -387,19 +252,21 @@ fn imports(file: &Path) -> Vec<(usize, String)> {
     found
 }
 
-/// Who imports whom among the modules in `directory`, tests aside. Its `mod.rs` is `mod`, and counts as importing all.
+/// Who imports whom among the modules in `directory`, tests aside. Its root file is `mod`, and counts as importing all.
 fn imports_among(directory: &Path) -> BTreeSet<(String, String)> {
     let path = regex::Regex::new(r"\b(crate::|(?:super::)+)((?:\w+::)*)(\{[^;]*\}|\w+)").unwrap();
     let item =
         regex::Regex::new(r"(?m)^(?:pub\S* )?(?:fn|struct|enum|type|const|static) (\w+)").unwrap();
-    let root = std::fs::read_to_string(directory.join("mod.rs")).unwrap();
+    let source = directory.ancestors().find(|it| it.ends_with("src")).unwrap();
+    let root = if directory == source { "lib.rs" } else { "mod.rs" };
+    let root = std::fs::read_to_string(directory.join(root)).unwrap();
     let in_root: Vec<&str> =
         item.captures_iter(&root).map(|found| found.extract::<1>().1[0]).collect();
     let mut imports = BTreeSet::new();
     for file in rust_files(directory) {
         let from = module_of(directory.to_str().unwrap(), &file);
         let is_test = file.iter().any(|part| part.to_string_lossy().starts_with("test"));
-        if from == "mod" || is_test {
+        if from == "mod" || from == "lib" || is_test {
             continue;
         }
         imports.insert(("mod".to_owned(), from.clone()));
@@ -413,7 +280,7 @@ fn imports_among(directory: &Path) -> BTreeSet<(String, String)> {
         let code: String = lines.flat_map(|line| [line.split("//").next().unwrap(), " "]).collect();
         for (_, [start, middle, last]) in path.captures_iter(&code).map(|found| found.extract()) {
             let up = module.ancestors().nth(start.matches("super").count()).unwrap();
-            let base = if start == "crate::" { Path::new("src") } else { up };
+            let base = if start == "crate::" { source } else { up };
             for name in
                 last.split(['{', ',', '}']).filter_map(|name| name.split_whitespace().next())
             {

@@ -1,4 +1,4 @@
-//! Checks that each script under `src/` declares the variables that it shares with Rust and with the scripts that it is
+//! Checks that each script of a recovery declares the variables that it shares with Rust and with the scripts that it is
 //! concatenated with: `: inputs "${name-}"` and `: outputs "${name-}"`. These lines do nothing on a host. They let
 //! shellcheck report any other name as unassigned or unused.
 #![expect(clippy::unwrap_used, reason = "a test says what failed by failing")]
@@ -11,12 +11,15 @@ use std::process::{Command, Stdio};
 
 type Names = BTreeSet<String>;
 
-/// The path and the text of each file with that extension, except tests.
+/// The path and the text of each file with that extension, except tests, the playbook engine and SSH.
 fn sources(directory: &Path, extension: &str) -> Vec<(String, String)> {
     let mut found = Vec::new();
     for entry in std::fs::read_dir(directory).unwrap() {
         let path = entry.unwrap().path();
-        if path.file_stem().is_some_and(|stem| stem == "tests") {
+        if path
+            .file_stem()
+            .is_some_and(|stem| stem == "tests" || stem == "playbook" || stem == "ssh")
+        {
             continue;
         }
         if path.is_dir() {
@@ -29,7 +32,7 @@ fn sources(directory: &Path, extension: &str) -> Vec<(String, String)> {
 }
 
 fn scripts() -> Vec<(String, String)> {
-    let scripts = sources(Path::new("src"), "sh");
+    let scripts = sources(Path::new("crates"), "sh");
     assert!(!scripts.is_empty());
     scripts
 }
@@ -112,7 +115,8 @@ fn an_optional_input_is_declared_too() {
 /// It does not know which parts Rust concatenates: any Rust file or other script counts.
 #[test]
 fn each_input_is_supplied_and_each_declared_name_is_read() {
-    let rust: Vec<_> = sources(Path::new("src"), "rs").into_iter().map(|(_, text)| text).collect();
+    let rust: Vec<_> =
+        sources(Path::new("crates"), "rs").into_iter().map(|(_, text)| text).collect();
     let rust = rust.join("\n");
     let (set_by_rust, read_by_rust) =
         (names(r#"\(\s*"(\w+)",|(?:\\n|\b)(\w+)=|(\w+): Located,"#, &rust), read(&rust));

@@ -8,8 +8,8 @@ packages='ruff==0.14.0 mypy==1.18.2'
 bin=$(../tests/tools/venv.sh python-lint "$packages" $packages)
 set -- ../benches/client.py ../benches/delay.py ../benches/diagnose.py ../benches/history.py ../benches/manual.py ../benches/outage.py \
     ../benches/page.py
-"$bin/ruff" check --no-cache --config ruff.toml . ../src/lab/scripts "$@" ../tests/tools/locked_storage.py
-"$bin/mypy" --strict --cache-dir="$bin/../cache" ./*.py ../src/lab/scripts/*/*.py
+"$bin/ruff" check --no-cache --config ruff.toml . ../crates/lab/src/scripts "$@" ../tests/tools/locked_storage.py
+"$bin/mypy" --strict --cache-dir="$bin/../cache" ./*.py ../crates/lab/src/scripts/*/*.py
 "$bin/mypy" --strict --cache-dir="$bin/../cache" sweep/*.py
 # What the benchmarks share has no annotations.
 "$bin/mypy" --strict --cache-dir="$bin/../cache" --follow-imports=skip "$@"

@@ -31,7 +31,8 @@ def target(file: Path) -> list[str]:
     """How Cargo builds the tests of a source file. What runs very often is optimized."""
     if file.parts[0] == "tests":
         return ["--release", "--test", Path(file.parts[1]).stem]
-    return ["--lib", *(["--config=profile.test.package.rrecover.opt-level=2"] if "simulation" in file.parts else [])]
+    optimized = ["model", "recovery"] if "simulation" in file.parts else []
+    return ["--lib", *(f"--config=profile.test.package.rrecover-{name}.opt-level=2" for name in optimized)]
 
 
 @cache

@@ -3,6 +3,7 @@
 
 cargo-semver-checks gets rustdoc's JSON from here. Left to itself it would ignore Cargo.lock, and check all dependencies
 six times. It does not compare types, so this script compares those of public functions, fields and constants itself.
+It also requires documentation for new public items: rustc cannot tell them from what only crosses between our crates.
 """
 
 import json
@@ -15,7 +16,8 @@ import tempfile
 import tomllib
 from collections.abc import Iterator
 from pathlib import Path
-from typing import Any
+
+from rustdoc_json import HIDDEN, Item, merge
 
 # It has to support the JSON format of the installed rustdoc.
 VERSION = "0.51.0"
@@ -26,8 +28,6 @@ DEADLINE = 3600
 # JSON output is unstable. Only rustdoc gets the variable that allows it: cargo would recompile dependencies.
 RUSTDOC = '#!/bin/sh\nRUSTC_BOOTSTRAP=1 exec rustdoc "$@"\n'
 FLAGS = "-Zunstable-options --output-format=json --document-private-items --document-hidden-items --cap-lints=allow"
-
-Item = dict[str, Any]
 
 
 def install() -> Path:
@@ -55,16 +55,17 @@ def document(tree: Path, into: Path, *options: str) -> None:
         command = ["cargo", "doc", "--quiet", "--no-deps", "--lib", f"--target-dir={target}", *options]
         variables = {**os.environ, "RUSTDOC": str(rustdoc), "RUSTDOCFLAGS": FLAGS}
         subprocess.run(command, cwd=tree, env=variables, check=True, timeout=DEADLINE)
-        # Old paths are hidden from the documentation, and are promised all the same.
-        for file in (target / "doc").glob("*.json"):
-            file.write_text(file.read_text().replace("#[doc(hidden)]", "#[doc(inline)]"))
-        Path(shutil.move(target / "doc", scratch)).rename(into)
+        crates = merge(sorted((target / "doc").glob("*.json")), tree)
+        (written := Path(scratch, "api")).mkdir()
+        for name in CRATES:
+            (written / f"{name}.json").write_text(json.dumps(crates[name]))
+        written.rename(into)
 
 
 def baseline(commit: str) -> Path:
     """The directory with rustdoc's JSON for a commit, which is generated once for each compiler."""
     compiler = subprocess.check_output(["rustc", "--version"], text=True, timeout=DEADLINE).split()[1]
-    kept = CACHE / f"api-{commit}-{compiler}"
+    kept = CACHE / f"merged-api-{commit}-{compiler}"
     if not kept.exists():
         with tempfile.TemporaryDirectory() as tree:
             archive = subprocess.check_output(["git", "archive", commit], timeout=DEADLINE)
@@ -83,13 +84,16 @@ class Api:
         crate = json.loads(file.read_text())
         self.index: dict[str, Item] = crate["index"]
         self.paths: dict[str, Item] = crate["paths"]
-        # The type of each function, field and constant, by each path under which users can name it.
+        # Each item by the paths under which users can name it.
+        self.items: dict[str, Item] = {}
+        # The type of each function, field and constant, by those paths.
         self.types = dict(self.walk(self.index[str(crate["root"])], (file.stem,)))
 
     def walk(self, item: Item, path: tuple[str, ...]) -> Iterator[tuple[str, object]]:
         """The paths and types of an item and of the public items in it."""
         ((kind, inner),) = item["inner"].items()
         name = "::".join(path)
+        self.items.setdefault(name, item)
         children: list[int | None] = []
         if kind == "function":
             parts = [[one for _, one in inner["sig"]["inputs"]], inner["sig"]["output"], inner["header"]["is_async"]]
@@ -107,7 +111,7 @@ class Api:
             blocks = [self.index[str(one)]["inner"]["impl"] for one in inner["impls"]]
             children = children + [one for block in blocks if not block["trait"] for one in block["items"]]
         for child in filter(None, (self.index.get(str(one)) for one in children)):
-            if child["visibility"] not in ("public", "default"):
+            if child["visibility"] not in ("public", "default") or HIDDEN in child["attrs"]:
                 continue
             if not (use := child["inner"].get("use")):
                 yield from self.walk(child, (*path, child["name"]))
@@ -136,9 +140,14 @@ def incompatibilities(checker: Path, old: Path, new: Path, allowed: set[str]) ->
     failures = re.findall(r"^(--- failure (\w+):.*?)(?=^--- |\Z)", done.stdout, re.MULTILINE | re.DOTALL)
     if done.returncode != 0 and not failures:
         return [done.stdout + done.stderr]
-    before, now = Api(old).types, Api(new).types
-    changed = [f"the type of `{path}` has changed" for path in before if now.get(path, before[path]) != before[path]]
-    return [text for text, lint in failures if lint not in allowed] + changed
+    before, now = Api(old), Api(new)
+    changed = [path for path, was in before.types.items() if now.types.get(path) != was]
+    added = [path for path in now.items if path not in before.items and not path.rpartition(":")[2].isdigit()]
+    return [
+        *(text for text, lint in failures if lint not in allowed),
+        *(f"`{path}` is gone, or its type has changed" for path in changed),
+        *(f"`{path}` is neither documented nor internal" for path in added if not now.items[path]["docs"]),
+    ]
 
 
 def main() -> bool:

@@ -58,8 +58,8 @@ NEWEST_ETCD = "RRECOVER_NEWEST_ETCD=3.7"
 # Tests that a higher tier runs again with variables that make them check more: binary, tier, variables, and the
 # prefixes of their paths.
 REPEATED: list[tuple[str, str, list[str], tuple[str, ...]]] = [
-    ("rrecover", CI, [NEWEST_ETCD], ("backup::", "clients::", "steps::etcd_", "steps::pki::")),
-    ("etcd", CI, [NEWEST_ETCD], ("",)),
+    ("rrecover_steps", CI, [NEWEST_ETCD], ("etcd_", "pki::")),
+    *[(name, CI, [NEWEST_ETCD], ("",)) for name in ("etcd", "rrecover_backup", "rrecover_clients")],
     ("etcd", RELIABILITY, [NEWEST_ETCD, "RRECOVER_ETCD=all"], ("",)),
     *[
         (f"{name}_differential", SLOW, ["RRECOVER_PEERS=check"], ("",))
@@ -73,8 +73,9 @@ SPEED = f"""cargo build {" ".join(CARGO)} --example floor && built=${{CARGO_TARG
     exec benches/speed.py --short "$built/rrecover" "$built/examples/floor" """
 # The million histories run optimized, in parts of this many seeds.
 SEEDS = 250_000
-SIMULATION = ["cargo", "test", *CARGO, "--lib", "--config=profile.test.package.rrecover.opt-level=2", "--"]
-HISTORIES = "recovery::tests::simulation::no_history_breaks_an_invariant"
+OPTIMIZED = [f"--config=profile.test.package.rrecover-{name}.opt-level=2" for name in ("model", "recovery")]
+SIMULATION = ["cargo", "test", *CARGO, "--lib", "--package=rrecover-recovery", *OPTIMIZED, "--"]
+HISTORIES = "tests::simulation::no_history_breaks_an_invariant"
 
 
 @dataclass(eq=False)

@@ -54,7 +54,7 @@ fn words(command: &str) -> Vec<String> {
 #[test]
 fn every_command_in_a_message_can_be_typed() {
     let mut found = Vec::new();
-    for dir in ["src/cluster", "src/report"] {
+    for dir in ["crates/inventory/src", "crates/model/src", "crates/report/src"] {
         commands(Path::new(dir), &mut found);
     }
     assert!(found.len() > 30, "only {} commands were found", found.len());
@@ -68,8 +68,9 @@ fn every_command_in_a_message_can_be_typed() {
             wrong.push(format!("{file}: `rrecover {command}`: {error}"));
         }
         let playbook = words.iter().skip_while(|word| *word != "play").nth(1);
-        let known =
-            |name: &String| name == "node1" || crate::playbook::built_in_text(name).is_some();
+        let known = |name: &String| {
+            name == "node1" || rrecover_recovery::catalog::built_in_text(name).is_some()
+        };
         if !playbook.is_none_or(known) {
             wrong.push(format!("{file}: `rrecover {command}`: there is no such playbook"));
         }

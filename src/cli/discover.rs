@@ -1,13 +1,15 @@
 //! `rrecover inventory discover`: writes a cluster's inventory from what one of its hosts knows.
 
-use super::options::{OutputForm, TargetOptions};
-use super::screen::Screen;
-use super::session::{Opening, Session};
-use super::{files, typed};
-use crate::error::{Failure, Kind};
-use crate::journal::clean_variables;
-use crate::probe::{self, LookError, ProbeHost};
-use crate::transport::quote;
+use super::files;
+use rrecover_base::error::{Failure, Kind};
+use rrecover_base::quote;
+use rrecover_options::shared::{OutputForm, TargetOptions};
+use rrecover_options::typed;
+use rrecover_playbook::journal::clean_variables;
+use rrecover_probe::{self as probe, LookError, ProbeHost};
+use rrecover_recovery::Session;
+use rrecover_recovery::opening::Opening;
+use rrecover_recovery::screen::Screen;
 use serde_json::{Map, Value, json};
 use std::path::PathBuf;
 

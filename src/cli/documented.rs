@@ -1,10 +1,10 @@
 //! Tests that every command in the manual parses, and that its playbook and variables exist.
 
 use super::{Cli, Command};
-use crate::playbook::reference::Reference;
 use clap::Parser;
 use clap::error::{ContextKind, ContextValue, ErrorKind};
 use regex::Regex;
+use rrecover_recovery::catalog::reference::Reference;
 use std::path::{Path, PathBuf};
 
 /// The required options that the guides set through the environment.

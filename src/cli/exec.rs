@@ -1,14 +1,13 @@
 //! `rrecover exec`: runs one module on the matching hosts, like `ansible PATTERN -m MODULE -a ARGS`.
 
-use super::options::{OutputForm, Selection, TargetOptions};
-use super::screen::Screen;
-use super::session::Opening;
-use crate::error::{Failure, Kind};
-use crate::plan;
-use crate::playbook;
-use crate::recovery::{Run, RunOptions};
-use crate::transport::quote;
 use clap::Args;
+use rrecover_base::error::{Failure, Kind};
+use rrecover_base::quote;
+use rrecover_options::shared::{OutputForm, Selection, TargetOptions};
+use rrecover_playbook::{plan, playbook};
+use rrecover_recovery::opening::Opening;
+use rrecover_recovery::screen::Screen;
+use rrecover_recovery::{Run, RunOptions};
 use serde_json::json;
 use std::process::ExitCode;
 use std::sync::Arc;

@@ -1,6 +1,6 @@
 //! Writes the output files of commands atomically.
 
-use crate::error::{Failure, Kind};
+use rrecover_base::error::{Failure, Kind};
 use std::io::Write as _;
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;

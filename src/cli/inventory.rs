@@ -1,14 +1,15 @@
 //! `rrecover inventory`: shows the inventory as rrecover reads it, or edits it.
 
-use super::configuration::Configuration;
 use super::discover::DiscoverArgs;
 use super::inventory_change::Change;
-use crate::error::{Failure, Problem};
-use crate::inventory::{Inventory, to_json, to_yaml};
-use crate::redact::Redactor;
+use rrecover_base::error::{Failure, Problem};
+use rrecover_base::redact::Redactor;
+use rrecover_options::configuration::Configuration;
+use rrecover_playbook::inventory::{Inventory, to_json, to_yaml};
+use rrecover_recovery::opening::explain_gaps;
 use std::path::PathBuf;
 
-pub use super::sources::SourceArgs;
+pub use rrecover_options::sources::SourceArgs;
 
 /// Show, change or discover the inventory
 #[derive(Debug, Clone, clap::Args)]
@@ -62,16 +63,6 @@ impl Args {
     }
 }
 
-/// Says why an inventory may have no hosts, or lack variables.
-pub(super) fn explain_gaps(inventory: &Inventory) {
-    for skipped in inventory.skipped() {
-        tracing::warn!("warning: the inventory has no hosts; {skipped}");
-    }
-    for sentence in inventory.variables_not_read() {
-        tracing::warn!("warning: {sentence}");
-    }
-}
-
 /// Gives what goes to stdout.
 pub fn run(args: &Args) -> Result<String, Failure> {
     if let Some(Command::Change(wanted)) = &args.command {
@@ -111,8 +102,8 @@ pub fn run(args: &Args) -> Result<String, Failure> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::error::Kind;
     use clap::{Args as _, Command, FromArgMatches as _};
+    use rrecover_base::error::Kind;
 
     fn parse(words: &[&str]) -> Result<Args, clap::Error> {
         let command = Args::augment_args(Command::new("inventory"));

@@ -1,15 +1,15 @@
 //! `rrecover inventory mark-broken|unmark|add|remove`: edits the inventory's files and shows the diff.
 
-use super::configuration::Configuration;
-use super::sources::SourceArgs;
-use super::typed;
-use crate::cluster::groups::CONTROL_PLANE;
-use crate::error::Failure;
-use crate::inventory::Inventory;
-use crate::redact::Redactor;
+use rrecover_base::error::Failure;
+use rrecover_base::redact::Redactor;
+use rrecover_model::groups::CONTROL_PLANE;
+use rrecover_options::configuration::Configuration;
+use rrecover_options::sources::SourceArgs;
+use rrecover_options::typed;
+use rrecover_playbook::inventory::Inventory;
 use similar::{ChangeTag, TextDiff};
 
-pub use crate::inventory::Edit;
+pub use rrecover_inventory::Edit;
 
 /// Changes to the inventory's own files, which keep every other byte as it is.
 #[derive(Debug, Clone, clap::Subcommand)]

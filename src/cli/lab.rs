@@ -1,11 +1,11 @@
 //! `rrecover lab`: manages a throw-away cluster of real hosts on this machine.
 
-use crate::error::{Failure, Kind};
-use crate::lab::{
+use clap::{Args, Subcommand, ValueEnum};
+use rrecover_base::error::{Failure, Kind};
+use rrecover_lab::{
     ContainerdRelease, DataDirectory, EtcdVersion, Fault, Kubernetes, KubernetesRelease,
     KubernetesVersion, Kubespray, Lab, LabError, Layout, Runtime, Spec, render_status,
 };
-use clap::{Args, Subcommand, ValueEnum};
 use std::path::PathBuf;
 
 /// Run a throw-away cluster of real hosts on this machine, to practise on
@@ -132,7 +132,7 @@ pub struct KubeArgs {
     #[arg(long)]
     pub upgradable: bool,
     /// Configure the cluster as these sites do, with `--flavour kubeadm`
-    #[arg(long, value_name = "NAME,…", value_delimiter = ',', value_parser = crate::lab::site, conflicts_with_all = ["ipv6", "runtime"])]
+    #[arg(long, value_name = "NAME,…", value_delimiter = ',', value_parser = rrecover_lab::site, conflicts_with_all = ["ipv6", "runtime"])]
     pub site: Vec<String>,
     /// Add a host with haproxy in front of the API servers, with `--flavour kube`
     #[arg(long)]

@@ -4,10 +4,10 @@
 //! in `docs/reference/commands.md`, so that each is documented only once.
 
 use super::playbook_help;
-use crate::error::{Failure, Kind, did_you_mean, near_matches};
-use crate::playbook::reference::Reference;
 use clap::Command;
 use clap_mangen::roff::{Inline, Roff, bold, roman};
+use rrecover_base::error::{Failure, Kind, did_you_mean, near_matches};
+use rrecover_recovery::catalog::reference::Reference;
 use std::path::Path;
 
 const REFERENCE: &str = include_str!("../../docs/reference/commands.md");

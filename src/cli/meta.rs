@@ -2,8 +2,8 @@
 
 use super::completion;
 use super::manual::{self, Page};
-use crate::error::Failure;
 use clap::Args;
+use rrecover_base::error::Failure;
 use std::io::Write;
 use std::path::PathBuf;
 use std::process::{Command, Stdio};

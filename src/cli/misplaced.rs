@@ -1,11 +1,11 @@
 //! Suggests the intended command when an option precedes the subcommand, or an inventory lacks `-i`.
 
 use super::Cli;
-use crate::error::{Failure, Kind};
-use crate::journal::clean_arguments;
-use crate::transport::quote;
 use clap::CommandFactory;
 use clap::error::{ContextKind, ContextValue, ErrorKind};
+use rrecover_base::error::{Failure, Kind};
+use rrecover_base::quote;
+use rrecover_playbook::journal::clean_arguments;
 use std::path::Path;
 
 /// Returns a usage error that suggests the corrected command, if a word is misplaced or `-i` is missing.

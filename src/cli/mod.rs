@@ -4,12 +4,7 @@
 #[cfg(test)]
 mod advised;
 pub mod backup;
-#[doc(hidden)]
-pub mod catalog;
 mod completion;
-pub mod configuration;
-#[doc(hidden)]
-pub mod cycle;
 pub mod diagnose;
 mod discover;
 #[cfg(test)]
@@ -22,25 +17,22 @@ pub mod lab;
 mod manual;
 pub mod meta;
 mod misplaced;
-pub mod options;
 pub mod plan;
 pub mod play;
 mod playbook_help;
 pub mod playbooks;
 pub mod resume;
-pub mod run;
 pub mod runs;
-pub mod screen;
-mod secret;
-pub mod session;
-pub mod sources;
 pub mod state;
-pub mod typed;
 mod undo;
 
-use crate::error::{Failure, Kind};
+pub use crate::old_paths::cli::*;
+pub use rrecover_options::{configuration, shared as options, sources, typed};
+pub use rrecover_recovery::{opening as session, screen};
+
 use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
 use options::OutputForm;
+use rrecover_base::error::{Failure, Kind};
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use screen::Screen;
 use std::io::IsTerminal;
@@ -55,7 +47,8 @@ use std::process::ExitCode;
 /// tested; 10 warning, 11 critical, 12 unknown (only `diagnose --exit-code`).
 #[derive(Debug, Parser)]
 #[command(name = "rrecover", version, max_term_width = 100)]
-struct Cli {
+#[doc(hidden)] // internal
+pub struct Cli {
     #[command(subcommand)]
     command: Command,
 }
@@ -149,11 +142,17 @@ fn allow_many_connections() {
 }
 
 /// The default log filter; `RRECOVER_LOG` overrides it.
-const SHOWN: &str = "rrecover::lab=info,rrecover::cli=warn,rrecover::recovery=warn";
+const SHOWN: &str =
+    "rrecover_lab=info,rrecover::cli=warn,rrecover_options=warn,rrecover_recovery=warn";
 
 /// Sends log messages, such as the lab's progress, to stderr; `RRECOVER_LOG` selects other targets.
 fn show_progress() {
-    let filter = tracing_subscriber::EnvFilter::try_from_env("RRECOVER_LOG")
+    let mut targets = std::env::var("RRECOVER_LOG").unwrap_or_else(|_| SHOWN.to_owned());
+    // A public module's name selects the crate that has its code.
+    for name in ["backup", "lab", "recovery"] {
+        targets = targets.replace(&format!("rrecover::{name}"), &format!("rrecover_{name}"));
+    }
+    let filter = tracing_subscriber::EnvFilter::try_new(targets)
         .unwrap_or_else(|_| tracing_subscriber::EnvFilter::new(SHOWN));
     // Only a second subscriber could fail, and there is none.
     let _ = tracing_subscriber::fmt()

@@ -1,12 +1,12 @@
 //! `rrecover plan`: probes, decides and prints what would be done, without changing anything.
 
 use super::backup::StoredArgs;
-use super::options::{OutputForm, Selection, TargetOptions};
-use super::screen::Screen;
-use super::session::Opening;
-use crate::error::Failure;
-use crate::recovery::{Run, RunOptions};
 use clap::Args;
+use rrecover_base::error::Failure;
+use rrecover_options::shared::{OutputForm, Selection, TargetOptions};
+use rrecover_recovery::opening::Opening;
+use rrecover_recovery::screen::Screen;
+use rrecover_recovery::{Run, RunOptions};
 use std::process::ExitCode;
 use std::sync::Arc;
 

@@ -1,15 +1,15 @@
 //! `rrecover play`: probes, decides, plans, acts and verifies.
 
 use super::backup::StoredArgs;
-use super::options::{OutputForm, Selection, TargetOptions};
 use super::resume::pin_time;
-use super::screen::Screen;
-use super::session::Opening;
 use super::state::StateOption;
-use crate::backup::Point;
-use crate::error::Failure;
-use crate::recovery::{Run, RunOptions};
 use clap::Args;
+use rrecover_backup::Point;
+use rrecover_base::error::Failure;
+use rrecover_options::shared::{OutputForm, Selection, TargetOptions};
+use rrecover_recovery::opening::Opening;
+use rrecover_recovery::screen::Screen;
+use rrecover_recovery::{Run, RunOptions};
 use std::process::ExitCode;
 use std::sync::Arc;
 
@@ -76,9 +76,9 @@ pub async fn run(mut args: PlayArgs) -> Result<ExitCode, Failure> {
         run.ask_nothing();
         let plan = run.compile(None)?;
         let text = match () {
-            () if args.list_hosts => crate::plan::list_hosts(&plan),
-            () if args.list_tasks => crate::plan::list_tasks(&plan),
-            () if args.list_tags => crate::plan::list_tags(&plan),
+            () if args.list_hosts => rrecover_playbook::plan::list_hosts(&plan),
+            () if args.list_tasks => rrecover_playbook::plan::list_tasks(&plan),
+            () if args.list_tags => rrecover_playbook::plan::list_tags(&plan),
             () => String::new(),
         };
         screen.result(&text);

@@ -1,9 +1,10 @@
 //! Renders `rrecover play NAME --help`. The tests of this module generate the reference page from the same text.
 
-use super::{Cli, typed};
-use crate::playbook::reference::{Reference, Variable};
+use super::Cli;
 use clap::CommandFactory as _;
 use clap::error::ErrorKind;
+use rrecover_options::typed;
+use rrecover_recovery::catalog::reference::{Reference, Variable};
 use std::path::Path;
 
 /// The help of the built-in playbooks on a command line that asks for help; `None` if it names none.
@@ -62,13 +63,13 @@ pub(super) fn meaning(variable: &Variable) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::playbook::reference::{Group, groups};
     use clap::Parser as _;
+    use rrecover_recovery::catalog::reference::{Group, groups};
 
     const PAGE: &str = "docs/reference/built-in-playbooks.md";
 
     const INTRODUCTION: &str = "\
-<!-- Generated from playbooks/ and src/playbook/variables.yml by `make snapshots`. -->
+<!-- Generated from playbooks/ and crates/recovery/src/catalog/variables.yml by `make snapshots`. -->
 
 # Built-in playbooks
 

@@ -1,12 +1,12 @@
 //! `rrecover playbooks`: lists, prints and exports the built-in playbooks.
 
-use crate::error::{Failure, Kind, did_you_mean, near_matches};
-use crate::journal::clean_arguments;
-use crate::playbook::reference::Reference;
-use crate::playbook::{built_in_names, built_in_text, built_in_title, export};
-use crate::transport::quote;
 use clap::error::{ContextKind, ContextValue};
 use clap::{Args, Subcommand};
+use rrecover_base::error::{Failure, Kind, did_you_mean, near_matches};
+use rrecover_base::quote;
+use rrecover_playbook::journal::clean_arguments;
+use rrecover_recovery::catalog::reference::Reference;
+use rrecover_recovery::catalog::{built_in_names, built_in_text, built_in_title, export};
 use std::io::Write;
 use std::path::{Path, PathBuf};
 

@@ -4,17 +4,17 @@
 //! starting again (`docs/decisions/0003-rounds.md`).
 
 use super::runs::Standing;
-use super::screen::Screen;
 use super::state::{Runs, StateOption, unknown};
-use crate::error::{Failure, Kind};
-use crate::event::Event;
-use crate::exec::EventSink;
-use crate::journal::{Invocation, Run, STRUCK_OUT};
-use crate::recovery::journal::RESUMES;
-use crate::recovery::shared::LEASE;
-use crate::transport::quote;
-use crate::units::exact_time;
 use clap::{Args, CommandFactory as _};
+use rrecover_base::error::{Failure, Kind};
+use rrecover_base::quote;
+use rrecover_base::units::exact_time;
+use rrecover_playbook::event::Event;
+use rrecover_playbook::exec::EventSink;
+use rrecover_playbook::journal::{Invocation, Run, STRUCK_OUT};
+use rrecover_recovery::journal::RESUMES;
+use rrecover_recovery::screen::Screen;
+use rrecover_recovery::shared::LEASE;
 use std::ffi::OsString;
 use std::os::unix::process::CommandExt;
 use std::path::Path;
@@ -174,7 +174,7 @@ fn with_time_joined(mut words: Vec<String>) -> Option<Vec<String>> {
     let start = own.position(|word| word == "--at" || word == "--since")? + 1;
     let (end, time) = (start + 2..=words.len().min(start + 5)).rev().find_map(|end| {
         let time = words[start..end].join(" ");
-        crate::backup::time(&time).is_ok().then_some((end, time))
+        rrecover_backup::time(&time).is_ok().then_some((end, time))
     })?;
     words.splice(start..end, [time]);
     Some(words)
@@ -184,7 +184,7 @@ fn with_time_joined(mut words: Vec<String>) -> Option<Vec<String>> {
 /// ago`. `resume` and the commands in hints repeat the command line later, and must get the same moment.
 pub(super) fn pin_time(option: &str, time: Option<i64>) -> Result<(), Failure> {
     let words: Vec<String> = std::env::args().collect();
-    let typed = super::typed::values(&super::Cli::command(), &words, option).concat();
+    let typed = rrecover_options::typed::values(&super::Cli::command(), &words, option).concat();
     let Some(time) =
         time.filter(|_| !typed.is_empty() && typed.parse::<jiff::Timestamp>().is_err())
     else {
@@ -217,7 +217,7 @@ pub(super) fn replace_process(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::journal::{Journal, Record, list};
+    use rrecover_playbook::journal::{Journal, Record, list};
 
     /// A run of this playbook, ended with that code or killed.
     fn run(root: &Path, id: u8, playbook: &str, code: Option<u8>) {

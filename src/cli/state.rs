@@ -1,11 +1,11 @@
 //! Defines `--state`, and lists the runs of this machine and those that other machines share through `--state`.
 
-use crate::error::{Failure, Kind};
-use crate::exec::lock::Holder;
-use crate::journal::{JournalError, Run, latest, list};
-use crate::recovery::journal::directory;
-use crate::recovery::shared::SharedState;
 use clap::Args;
+use rrecover_base::error::{Failure, Kind};
+use rrecover_playbook::exec::lock::Holder;
+use rrecover_playbook::journal::{JournalError, Run, latest, list};
+use rrecover_recovery::journal::directory;
+use rrecover_recovery::shared::SharedState;
 use std::path::PathBuf;
 
 /// Where runs are shared.

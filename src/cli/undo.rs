@@ -3,19 +3,20 @@
 //! Like `resume`, `undo` starts again in the run's directory, with the run's inventory and options. So the undo's
 //! journal has a complete command line, which can be resumed and undone.
 
-use super::configuration::Configuration;
-use super::options::{OutputForm, TargetOptions};
+use super::Cli;
 use super::resume::replace_process;
-use super::screen::Screen;
-use super::session::{Opening, Session};
 use super::state::StateOption;
-use super::{Cli, typed};
-use crate::error::{Failure, Kind};
-use crate::journal::STRUCK_OUT;
-use crate::recovery::RunOptions;
-use crate::recovery::journal::RESUMES;
-use crate::recovery::undo::{History, Undo};
 use clap::{Args, CommandFactory as _};
+use rrecover_base::error::{Failure, Kind};
+use rrecover_options::configuration::Configuration;
+use rrecover_options::shared::{OutputForm, TargetOptions};
+use rrecover_options::typed;
+use rrecover_playbook::journal::STRUCK_OUT;
+use rrecover_recovery::journal::RESUMES;
+use rrecover_recovery::opening::Opening;
+use rrecover_recovery::screen::Screen;
+use rrecover_recovery::undo::{History, Undo};
+use rrecover_recovery::{RunOptions, Session};
 use std::path::Path;
 use std::process::ExitCode;
 use std::sync::Arc;

@@ -3,7 +3,6 @@
 use crate::cluster::{Cluster, Way, host};
 use crate::keys::{Keys, said};
 use crate::support::{Process, eventually, one_version, sent};
-use crate::testing::{free_port, newest_etcd};
 use rrecover::backup::{
     Archive, Backup, BackupError, Content, EtcdSource, Host, MANIFEST, Manifest, Store, VERSION,
 };
@@ -11,6 +10,7 @@ use rrecover::cluster::kube::paths::KubePaths;
 use rrecover::cluster::paths::EtcdPaths;
 use rrecover::cluster::snapshot_file::inspect;
 use rrecover::transport::private_key;
+use rrecover_testing::{free_port, newest_etcd};
 use std::path::Path;
 use std::process::{Command, Stdio};
 use std::time::Duration;

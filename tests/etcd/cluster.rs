@@ -1,7 +1,6 @@
 //! Real clusters with TLS on loopback, laid out as Kubespray lays them out.
 
 use crate::support::{Process, eventually, programs};
-use crate::testing::free_port;
 use async_trait::async_trait;
 use rrecover::cluster::env_file::EnvFile;
 use rrecover::cluster::paths::EtcdPaths;
@@ -10,6 +9,7 @@ use rrecover::cluster::status::{ClusterStatus, EtcdHost, MemberView, Reach};
 use rrecover::transport::{
     BoxStream, Command, Connection, LocalConnection, Output, Pool, TransportError,
 };
+use rrecover_testing::free_port;
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
 use std::sync::Arc;

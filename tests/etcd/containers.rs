@@ -85,7 +85,7 @@ fn a_container_that_goes_while_it_is_asked_for_is_left_out() {
 
     let path = format!("{}:{}", directory.path().display(), std::env::var("PATH").unwrap());
     let output = Command::new("sh")
-        .args(["-c", include_str!("../../src/backup/host_containers.sh")])
+        .args(["-c", include_str!("../../crates/backup/src/host_containers.sh")])
         .env("PATH", path)
         .output()
         .unwrap();

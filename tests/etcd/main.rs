@@ -22,8 +22,4 @@ mod storage;
 #[cfg(test)]
 mod support;
 #[cfg(test)]
-#[expect(dead_code, reason = "scripts are written by others")]
-#[path = "../../src/testing.rs"]
-mod testing;
-#[cfg(test)]
 mod wire;

@@ -2,7 +2,6 @@
 
 use crate::cluster::{Cluster, Node, Way, etcd, host, make_ca};
 use crate::support::{eventually, in_time, versions};
-use crate::testing::newest_etcd;
 use rrecover::cluster::decide::decide;
 use rrecover::cluster::decision::{Action, WantedCluster, WantedHost};
 use rrecover::cluster::probe::{AccessError, ProbeLimits, observe};
@@ -10,6 +9,7 @@ use rrecover::cluster::status::{
     Alarm, ClusterStatus, DataContent, LeftoverKind, MemberView, Reach,
 };
 use rrecover::transport::Pool;
+use rrecover_testing::newest_etcd;
 use std::os::unix::fs::MetadataExt as _;
 use std::path::Path;
 use std::time::{Duration, Instant};

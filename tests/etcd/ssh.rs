@@ -2,11 +2,11 @@
 
 use crate::cluster::{Cluster, etcd};
 use crate::support::{Process, eventually, one_version};
-use crate::testing::{free_port, newest_etcd};
 use rrecover::cluster::probe::{EtcdAccess, ProbeHost};
 use rrecover::cluster::status::Reach;
 use rrecover::transport::settings::{Credentials, Endpoint, Route, Trust};
 use rrecover::transport::{HostKeyPolicy, Pool, RunAs, Target};
+use rrecover_testing::{free_port, newest_etcd};
 use std::net::{TcpListener, TcpStream};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};

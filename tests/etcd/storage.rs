@@ -2,7 +2,6 @@
 
 use crate::keys::{Keys, said};
 use crate::support::{Process, eventually};
-use crate::testing::free_port;
 use crate::wire::{Cut, Way, Wire};
 use bytes::Bytes;
 use rrecover::backup::{
@@ -10,6 +9,7 @@ use rrecover::backup::{
     prune,
 };
 use rrecover::transport::private_key;
+use rrecover_testing::free_port;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::time::Duration;

@@ -1,8 +1,8 @@
 //! Real etcd processes on loopback, ended by their process ids.
 
-use crate::testing::{completed, free_port, newest_etcd};
 use clap::ValueEnum as _;
 use rrecover::lab::{EtcdVersion, etcd_programs};
+use rrecover_testing::{completed, free_port, newest_etcd};
 use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Output, Stdio};

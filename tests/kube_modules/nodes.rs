@@ -1,8 +1,8 @@
 //! Tests how `kube_node` inspects, changes and waits for nodes.
 
 use crate::servers::Servers;
-use crate::support::testing::write_script;
 use rrecover::modules::ModuleError;
+use rrecover_testing::write_script;
 use serde_json::{Value, json};
 use std::time::Duration;
 

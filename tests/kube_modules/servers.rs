@@ -1,9 +1,9 @@
 //! Runs etcd, an API server and a controller manager for the tests.
 
 use crate::support::modules::Host;
-use crate::support::testing::{completed, free_port};
 use rrecover::lab::{EtcdVersion, etcd_programs};
 use rrecover::modules::{ModuleError, Outcome};
+use rrecover_testing::{completed, free_port};
 use serde_json::{Value, json};
 use std::io::Write as _;
 use std::path::{Path, PathBuf};

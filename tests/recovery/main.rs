@@ -38,10 +38,6 @@ mod crash_matrix;
 #[path = "../support/promtool.rs"]
 mod promtool;
 
-#[path = "../../src/testing.rs"]
-#[expect(dead_code, reason = "only its ports are needed")]
-mod testing;
-
 #[path = "../support/variation.rs"]
 mod variation;
 

@@ -1,5 +1,5 @@
 //! Histories of the simulation on real hosts: after every event, the members that serve are those of the model, and in the
-//! end the same writes are there. `histories.jsonl` is written by `src/recovery/tests/simulation/replay.rs`.
+//! end the same writes are there. `histories.jsonl` is written by `crates/recovery/src/tests/simulation/replay.rs`.
 
 use super::rehearsal::{ALL, Rehearsal};
 use serde::Deserialize;

@@ -3,8 +3,8 @@
 use crate::cut_off::signal;
 use crate::keys::said;
 use crate::rehearsal::{Ran, Rehearsal, Running, snapshot_in};
-use crate::testing::free_port;
 use rrecover::lab::Spec;
+use rrecover_testing::free_port;
 use std::process::{Command, Stdio};
 
 slow!(backups_are_created_listed_verified_fetched_and_pruned);

@@ -5,8 +5,8 @@
 use crate::keys::said;
 use crate::rehearsal::{Ran, Rehearsal, Running};
 use crate::support::reserve_machine;
-use crate::testing::free_port;
 use rrecover::lab::Spec;
+use rrecover_testing::free_port;
 use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 

@@ -387,7 +387,7 @@ async fn a_host_without_forwarding_is_followed_and_replays_the_changes() {
 
     site.lab.replace("node1").await.unwrap();
     site.lab.exec("node1", harden).await.unwrap();
-    crate::testing::write_script(site.file("timeout"), "#!/bin/sh\nexit 127");
+    rrecover_testing::write_script(site.file("timeout"), "#!/bin/sh\nexit 127");
     site.lab.environment = vec![("PATH", format!("{}:/usr/bin:/bin", site.file("")))];
     let bootstrap =
         ["play", "bootstrap-from-backup", "--at=latest", "--yes", "--identity", &site.file("key")];

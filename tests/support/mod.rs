@@ -5,5 +5,3 @@
 pub(crate) mod dropbear;
 pub(crate) mod modules;
 pub(crate) mod sshd;
-#[path = "../../src/testing.rs"]
-pub(crate) mod testing;

@@ -2,9 +2,9 @@
 
 use super::help::*;
 use super::run_as::{carries_everything, reason};
-use super::support::testing::write_script;
 use rrecover::transport::RunAs;
 use rrecover::transport::RunAsMethod::{Doas, Su, Sudo};
+use rrecover_testing::write_script;
 use std::path::Path;
 
 const WITH_PASSWORD: &str = "@USER@ ALL=(ALL) ALL";

@@ -2,9 +2,9 @@
 
 use super::help::*;
 use super::root_shell::calls_for_everything;
-use super::support::testing::write_script;
 use rrecover::transport::RunAsMethod::{Doas, Su, Sudo};
 use rrecover::transport::{LocalConnection, RunAs, files};
+use rrecover_testing::write_script;
 use std::os::unix::fs::{MetadataExt as _, PermissionsExt as _};
 
 const WITH_PASSWORD: &str = "@USER@ ALL=(ALL) ALL";

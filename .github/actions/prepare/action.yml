@@ -35,5 +35,5 @@ runs:
       uses: actions/cache@v4
       with:
         path: ${{ runner.temp }}/rrecover
-        key: ${{ github.workflow }}-${{ hashFiles('Cargo.lock', 'src/lab/**', 'tools/**') }}
+        key: ${{ github.workflow }}-${{ hashFiles('Cargo.lock', 'crates/lab/src/**', 'tools/**') }}
         restore-keys: ${{ github.workflow }}-

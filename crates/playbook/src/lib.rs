@@ -23,10 +23,11 @@ pub mod playbook;
 pub mod program;
 pub mod template;
 #[cfg(test)]
-#[expect(dead_code, reason = "ports are for servers, and none is started here")]
-#[path = "../../../src/testing.rs"]
+#[expect(dead_code, unreachable_pub, reason = "a file of a crate that depends on this one")]
+#[path = "../../testing/src/local.rs"]
 mod testing;
 pub mod vault;
-pub mod yaml;
 
+#[doc(inline)]
+pub use rrecover_base::yaml;
 use rrecover_ssh::{self as transport, error, redact, text};

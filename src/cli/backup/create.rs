@@ -2,21 +2,21 @@
 
 use super::session;
 use super::store::{HEADING, Located, StoreArgs, lacks};
-use crate::backup::settings::{CLUSTER, RECIPIENTS, SIGN_WITH, STORE};
-use crate::backup::{
+use clap::Args;
+use rrecover_backup::settings::{CLUSTER, RECIPIENTS, SIGN_WITH, STORE};
+use rrecover_backup::{
     Archive, Backup, BackupCreator, BackupError, Manifest, Recipients, Store, Tag, Trusted,
 };
-use crate::cli::options::TargetOptions;
-use crate::cli::screen::{Screen, ask_secret};
-use crate::cluster::decision::WantedCluster;
-use crate::cluster::goal::Goal;
-use crate::cluster::status::ClusterStatus;
-use crate::error::{Failure, Kind};
-use crate::journal::new_id;
-use crate::recovery::Session;
-use crate::transport::private_key;
-use crate::units::mebibytes;
-use clap::Args;
+use rrecover_base::error::{Failure, Kind};
+use rrecover_base::units::mebibytes;
+use rrecover_model::decision::WantedCluster;
+use rrecover_model::goal::Goal;
+use rrecover_model::status::ClusterStatus;
+use rrecover_options::shared::TargetOptions;
+use rrecover_playbook::journal::new_id;
+use rrecover_recovery::Session;
+use rrecover_recovery::screen::{Screen, ask_secret};
+use rrecover_ssh::private_key;
 use russh::keys::PrivateKey;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;

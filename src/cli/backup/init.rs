@@ -3,15 +3,15 @@
 
 use super::store::{Located, SignerArgs, StoreArgs, inventories, must_exist, no_signer};
 use super::units;
-use crate::backup::settings::{
+use crate::cli::files;
+use clap::Args;
+use rrecover_backup::settings::{
     CLUSTER, KEY_FILE, KEY_NAME, RECIPIENTS, SIGN_WITH, SIGNERS, STORE, keys_directory,
 };
-use crate::backup::{Backup, BackupError, KeyFile, NewKeys, Settings, Store, Trusted};
-use crate::cli::files;
-use crate::error::{Failure, Kind};
-use crate::formats::env_file::EnvFile;
-use crate::transport::quote;
-use clap::Args;
+use rrecover_backup::{Backup, BackupError, KeyFile, NewKeys, Settings, Store, Trusted};
+use rrecover_base::error::{Failure, Kind};
+use rrecover_base::quote;
+use rrecover_model::env_file::EnvFile;
 use std::fs::{DirBuilder, OpenOptions};
 use std::io::Write as _;
 use std::os::unix::fs::{DirBuilderExt as _, OpenOptionsExt as _};

@@ -2,17 +2,17 @@
 
 use super::complete;
 use super::store::{InventoryArg, SignerArgs, StoreArgs, named};
-use crate::backup::{
+use crate::cli::runs::times::whole;
+use clap::{ArgGroup, Args};
+use rrecover_backup::{
     Backup, BackupError, Content, Listed, Retention, list as list_backups, merge, newest, prune_by,
     recorded,
 };
-use crate::cli::options::OutputForm;
-use crate::cli::runs::times::whole;
-use crate::cli::screen::Screen;
-use crate::error::Failure;
-use crate::report::table;
-use crate::units::mebibytes;
-use clap::{ArgGroup, Args};
+use rrecover_base::error::Failure;
+use rrecover_base::units::mebibytes;
+use rrecover_options::shared::OutputForm;
+use rrecover_recovery::screen::Screen;
+use rrecover_report::table;
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
 use std::num::NonZeroUsize;
@@ -98,7 +98,7 @@ fn event(listed: &Listed<'_>) -> Value {
     let parts = manifest.iter().flat_map(|manifest| &manifest.parts);
     json!({
         "event": "backup",
-        "version": crate::event::VERSION,
+        "version": rrecover_playbook::event::VERSION,
         "id": listed.id,
         "state": state,
         "error": error,
@@ -118,7 +118,7 @@ fn row(listed: &Listed<'_>) -> Vec<String> {
             let stored = manifest.parts.iter().map(|part| part.stored_bytes).sum::<u64>();
             let etcd = match &manifest.etcd {
                 Some(etcd) => format!("etcd {} from {}", etcd.version, etcd.host),
-                None if manifest.parts.iter().any(crate::backup::Part::is_sqlite) => {
+                None if manifest.parts.iter().any(rrecover_backup::Part::is_sqlite) => {
                     "SQLite".to_owned()
                 }
                 None => "no etcd data".to_owned(),

@@ -2,12 +2,12 @@
 
 use super::source::KeyArgs;
 use super::store::InventoryArg;
-use crate::backup::{Burst, Entry, Selection, Shown, recorded, time, utc};
-use crate::cli::options::OutputForm;
-use crate::cli::screen::Screen;
-use crate::error::{Failure, Kind};
-use crate::units::exact_time;
 use clap::Args;
+use rrecover_backup::{Burst, Entry, Selection, Shown, recorded, time, utc};
+use rrecover_base::error::{Failure, Kind};
+use rrecover_base::units::exact_time;
+use rrecover_options::shared::OutputForm;
+use rrecover_recovery::screen::Screen;
 use serde_json::json;
 
 /// The arguments of `rrecover backup log`.
@@ -70,7 +70,7 @@ pub(super) async fn run(args: &LogArgs, screen: &Screen) -> Result<String, Failu
             return print(burst.add(entry));
         }
         print(burst.close());
-        let gap = json!({"event": "gap", "version": crate::event::VERSION}).to_string();
+        let gap = json!({"event": "gap", "version": rrecover_playbook::event::VERSION}).to_string();
         screen.result(if human { "(a gap: the changes here were not recorded)" } else { &gap });
     };
     let others = unlocked.log().read(&selection, args.since.unwrap_or(0), each).await;
@@ -118,7 +118,7 @@ fn lines(shown: Shown, all: bool) -> Vec<String> {
 
 /// Formats an entry as JSON events. A mass deletion is followed by each of its changes.
 fn events(shown: Shown) -> Vec<String> {
-    let version = crate::event::VERSION;
+    let version = rrecover_playbook::event::VERSION;
     let change = |Entry { at, revision, what, resource, namespace, name, .. }| {
         json!({
             "event": "change", "version": version, "time": utc(at), "revision": revision,

@@ -21,14 +21,13 @@ mod verify;
 pub(super) use source::KeyArgs;
 pub use source::StoredArgs;
 
-use super::options::{OutputForm, TargetOptions};
-use super::screen::Screen;
-use super::session::{Opening, Session};
-use crate::backup::{Console, Manifest};
-use crate::error::{Failure, Kind};
-use crate::recovery::{Answer, Operator};
-use async_trait::async_trait;
 use clap::{Args, Subcommand};
+use rrecover_backup::Manifest;
+use rrecover_base::error::{Failure, Kind};
+use rrecover_options::shared::{OutputForm, TargetOptions};
+use rrecover_recovery::Session;
+use rrecover_recovery::opening::Opening;
+use rrecover_recovery::screen::Screen;
 use std::process::ExitCode;
 
 /// The arguments of `rrecover backup`.
@@ -116,26 +115,6 @@ fn session(target: &TargetOptions) -> Result<Session, Failure> {
     let mut session = Session::load(Opening::of(target)?, target, Vec::new())?;
     session.for_its_cluster()?;
     session.warn_of_unread_variables();
-    super::typed::leave_out(session.unread_variables());
+    rrecover_options::typed::leave_out(session.unread_variables());
     Ok(session)
-}
-
-#[async_trait]
-impl Console for Screen {
-    fn talk(&self, text: &str) {
-        self.talk(text);
-    }
-
-    fn moving(&self, what: &str, of: Option<u64>) {
-        self.moving(what, of);
-    }
-
-    fn idle(&self) {
-        self.idle();
-    }
-
-    async fn confirm(&self, question: &str) -> Option<bool> {
-        let answer = Operator::ask_yes(self, &[question.to_owned()]).await;
-        answer.map(|answer| answer == Answer::Yes)
-    }
 }

@@ -2,12 +2,13 @@
 
 use super::place::PlaceArgs;
 use super::source::StoredArgs;
-use crate::backup::Twin;
-use crate::cli::screen::{Log, Screen};
-use crate::error::{Failure, Kind};
-use crate::transport::{Input, Sink, quote};
 use bytes::Bytes;
 use clap::Args;
+use rrecover_backup::Twin;
+use rrecover_base::error::{Failure, Kind};
+use rrecover_base::quote;
+use rrecover_recovery::screen::{Log, Screen};
+use rrecover_ssh::{Input, Sink};
 use std::io::{IsTerminal as _, Write as _};
 use std::process::ExitCode;
 use tokio::io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader};

@@ -1,17 +1,17 @@
 //! `--on`: selects the control plane on which a snapshot or backup is opened, or the host of a temporary etcd.
 
 use super::session;
-use crate::backup::{ControlPlane, EtcdHosts, Host};
-use crate::cli::options::TargetOptions;
-use crate::cli::session::Opening;
-use crate::cluster::groups::{CONTROL_PLANE, ETCD};
-use crate::cluster::paths::EtcdPaths;
-use crate::error::{Failure, Kind};
-use crate::recovery::Session;
 use async_trait::async_trait;
 use clap::Args;
 use futures_util::future::join_all;
 use indexmap::IndexSet;
+use rrecover_backup::{ControlPlane, EtcdHosts, Host};
+use rrecover_base::error::{Failure, Kind};
+use rrecover_model::groups::{CONTROL_PLANE, ETCD};
+use rrecover_model::paths::EtcdPaths;
+use rrecover_options::shared::TargetOptions;
+use rrecover_recovery::Session;
+use rrecover_recovery::opening::Opening;
 use std::sync::Arc;
 
 /// The error for a cluster without Kubernetes.

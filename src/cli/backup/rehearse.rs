@@ -3,11 +3,11 @@
 use super::place::{NO_CONTROL_PLANE, PlaceArgs};
 use super::source::StoredArgs;
 use super::store::backup;
-use crate::backup::{Point, Rehearsal, Source};
 use crate::cli::files;
-use crate::cli::screen::Screen;
-use crate::error::{Failure, Kind};
 use clap::Args;
+use rrecover_backup::{Point, Rehearsal, Source};
+use rrecover_base::error::{Failure, Kind};
+use rrecover_recovery::screen::Screen;
 use std::path::PathBuf;
 use std::process::ExitCode;
 

@@ -2,13 +2,13 @@
 
 use super::place::PlaceArgs;
 use super::store::{HEADING, SignerArgs, StoreArgs, backup, named};
-use crate::backup::{
+use clap::Args;
+use rrecover_backup::{
     Identities, KeyFile, Log, Manifest, Point, RepairSource, Replay, Settings, Source, Store,
     Survey, Temporary, Trusted, complete, download, inspect, manifest_in, opened, recorded,
 };
-use crate::cli::screen::Screen;
-use crate::error::{Failure, Kind};
-use clap::Args;
+use rrecover_base::error::{Failure, Kind};
+use rrecover_recovery::screen::Screen;
 use std::path::Path;
 
 /// The store, and the keys that open what is in it.

@@ -1,8 +1,8 @@
 //! Writes the systemd units that take backups and record changes, and says how to enable them.
 
 use super::init::{unwritable, whole};
-use crate::error::Failure;
-use crate::transport::quote;
+use rrecover_base::error::Failure;
+use rrecover_base::quote;
 use std::path::Path;
 
 /// The file beside the keys from which the services read the credentials of an object storage.

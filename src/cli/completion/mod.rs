@@ -29,7 +29,7 @@ pub(super) fn script(shell: Shell) -> Option<&'static str> {
 pub(super) fn complete(mut grammar: Command, line: &str) -> String {
     grammar.build();
     let (before, word) = line.rsplit_once(' ').unwrap_or((line, ""));
-    let words = crate::modules::split_words(before).unwrap_or_default();
+    let words = rrecover_playbook::modules::split_words(before).unwrap_or_default();
     let mut position = Position::new(&grammar);
     words.iter().skip(1).for_each(|word| position.pass(word));
     // Shells insert candidates without quoting, and inventories may name hosts as they like.

@@ -1,15 +1,15 @@
 //! Lists the values that an argument can take, without contacting a host, prompting or running a program.
 
 use super::{Candidate, Position, behind};
-use crate::cli::configuration::Configuration;
 use crate::cli::runs::Standing;
-use crate::cli::sources::SourceArgs;
 use crate::cli::state::Runs;
-use crate::inventory::Inventory;
-use crate::journal::Run;
-use crate::playbook::reference::{self, Reference, Variable};
-use crate::vault::Vault;
 use clap::{Arg, CommandFactory as _};
+use rrecover_options::configuration::Configuration;
+use rrecover_options::sources::SourceArgs;
+use rrecover_playbook::inventory::Inventory;
+use rrecover_playbook::journal::Run;
+use rrecover_playbook::vault::Vault;
+use rrecover_recovery::catalog::reference::{self, Reference, Variable};
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;
 
@@ -27,7 +27,9 @@ pub(super) fn of(position: &Position<'_>, argument: &Arg, word: &str) -> Vec<Can
         (_, "limit" | "pattern") => in_list(word, [hosts(position), groups(position)].concat()),
         ("inventory", "host") | (_, "on") => hosts(position),
         (_, "group") => groups(position),
-        ("exec", "module") => plain(crate::modules::REGISTRY.iter().map(|module| module.name())),
+        ("exec", "module") => {
+            plain(rrecover_steps::modules::REGISTRY.iter().map(|module| module.name()))
+        }
         _ => {
             let candidate = |value: &clap::builder::PossibleValue| {
                 let about = value.get_help().map(ToString::to_string).unwrap_or_default();

@@ -2,17 +2,18 @@
 
 use super::Diagnosed;
 use crate::cli::files;
-use crate::cli::screen::Screen;
-use crate::cli::session::Session;
 use crate::cli::state::Runs;
-use crate::cluster::status::HostStatus;
-use crate::error::{Failure, Kind};
-use crate::journal::Run;
-use crate::monitoring::Bundle;
-use crate::playbook::built_in_text;
-use crate::report::Style;
-use crate::transport::{Command, Pool, quote};
 use futures_util::future::join_all;
+use rrecover_base::error::{Failure, Kind};
+use rrecover_base::quote;
+use rrecover_model::status::HostStatus;
+use rrecover_monitoring::Bundle;
+use rrecover_playbook::journal::Run;
+use rrecover_recovery::Session;
+use rrecover_recovery::catalog::built_in_text;
+use rrecover_recovery::screen::Screen;
+use rrecover_report::Style;
+use rrecover_ssh::{Command, Pool};
 use std::fmt::Display;
 use std::path::{Path, PathBuf};
 use std::time::Duration;

@@ -2,10 +2,10 @@
 
 use super::Diagnosed;
 use crate::cli::files;
-use crate::cluster::decision::Severity;
-use crate::error::Failure;
-use crate::monitoring::Metrics;
 use clap::Args;
+use rrecover_base::error::Failure;
+use rrecover_model::decision::Severity;
+use rrecover_monitoring::Metrics;
 use std::path::PathBuf;
 
 /// The heading of these options in the help.

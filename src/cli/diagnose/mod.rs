@@ -10,26 +10,26 @@ mod sites_tests;
 mod sweep_tests;
 
 use super::backup::KeyArgs;
-use super::options::{OutputForm, TargetOptions};
-use super::screen::Screen;
-use super::session::{Opening, Session};
-use super::typed;
-use crate::backup::settings::WARNINGS;
-use crate::backup::{Settings, Survey, is_wrong_key};
-use crate::cluster::assess::assess;
-use crate::cluster::chain::{Conclusion, SERVER_START, conclude, is_starting, judge};
-use crate::cluster::decision::{Diagnosis, Remedy, WantedCluster};
-use crate::cluster::kube::server::Datastore;
-use crate::cluster::kube_view::KubeDiagnosis;
-use crate::cluster::status::ClusterStatus;
-use crate::distribution::{Distribution, Topic};
-use crate::error::{Failure, Kind, Problem};
-use crate::monitoring;
-use crate::recovery::EVENTS;
-use crate::report::{Findings, disagreements, layouts};
-use crate::transport::Pool;
 use clap::Args;
 use futures_util::future::try_join;
+use rrecover_backup::settings::WARNINGS;
+use rrecover_backup::{Settings, Survey, is_wrong_key};
+use rrecover_base::error::{Failure, Kind, Problem};
+use rrecover_model::assess::assess;
+use rrecover_model::chain::{Conclusion, SERVER_START, conclude, is_starting, judge};
+use rrecover_model::decision::{Diagnosis, Remedy, WantedCluster};
+use rrecover_model::distribution::{Distribution, Topic};
+use rrecover_model::kube::server::Datastore;
+use rrecover_model::kube_view::KubeDiagnosis;
+use rrecover_model::status::ClusterStatus;
+use rrecover_monitoring as monitoring;
+use rrecover_options::shared::{OutputForm, TargetOptions};
+use rrecover_options::typed;
+use rrecover_recovery::opening::Opening;
+use rrecover_recovery::screen::Screen;
+use rrecover_recovery::{EVENTS, Session};
+use rrecover_report::{Findings, disagreements, layouts};
+use rrecover_ssh::Pool;
 use serde_json::{Value, json};
 use std::path::PathBuf;
 use std::process::ExitCode;
@@ -223,7 +223,7 @@ impl Diagnosed {
     fn json(&self) -> Value {
         let mut event = json!({
             "event": "diagnosis",
-            "version": crate::event::VERSION,
+            "version": rrecover_playbook::event::VERSION,
             "severity": self.findings().severity(),
             "status": self.status,
             "diagnosis": self.diagnosis,

@@ -1,11 +1,11 @@
 //! Judges the probes that `tools/sites.py` recorded on healthy clusters, each configured as some of the lab's sites.
 
 use super::sweep_tests::wanted_by;
-use crate::cluster::chain::judge;
-use crate::cluster::decision::{Action, Severity, WantedCluster};
-use crate::cluster::layout::KubeLayout;
-use crate::cluster::status::ClusterStatus;
-use crate::cluster::{assess, decide};
+use rrecover_model::chain::judge;
+use rrecover_model::decision::{Action, Severity, WantedCluster};
+use rrecover_model::layout::KubeLayout;
+use rrecover_model::status::ClusterStatus;
+use rrecover_model::{assess, decide};
 
 #[derive(serde::Deserialize)]
 struct Recording {
@@ -28,7 +28,7 @@ fn recorded(site: &str) -> (WantedCluster, ClusterStatus) {
 
 #[test]
 fn no_site_raises_a_false_alarm_or_gets_a_repair() {
-    for site in crate::lab::sites() {
+    for site in rrecover_lab::sites() {
         let (mut wanted, status) = recorded(&site);
         wanted.adopt_layouts(&status, |_| false);
         if status.hosts["node1"]

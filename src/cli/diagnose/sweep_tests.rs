@@ -2,14 +2,14 @@
 #![expect(clippy::print_stdout, reason = "`make reliability` records the results")]
 
 use super::repair_tests::Scene;
-use crate::cluster::chain::{Conclusion, conclude, is_starting, is_stuck, judge};
-use crate::cluster::decision::{Severity, WantedCluster};
-use crate::cluster::status::{ClusterStatus, StoredMoment};
-use crate::cluster::wanted::wanted;
-use crate::cluster::{assess, decide};
-use crate::inventory::{Inventory, Sources};
-use crate::report::{Findings, Style, wrapped};
 use indexmap::IndexMap;
+use rrecover_inventory::wanted::wanted;
+use rrecover_model::chain::{Conclusion, conclude, is_starting, is_stuck, judge};
+use rrecover_model::decision::{Severity, WantedCluster};
+use rrecover_model::status::{ClusterStatus, StoredMoment};
+use rrecover_model::{assess, decide};
+use rrecover_playbook::inventory::{Inventory, Sources};
+use rrecover_report::{Findings, Style, wrapped};
 use serde::Deserialize;
 use std::fmt::Write as _;
 use std::io::Read as _;
@@ -62,7 +62,8 @@ pub(super) fn wanted_by(text: &str) -> WantedCluster {
     std::fs::write(&file, text).unwrap();
     let sources =
         Sources { inventory: vec![file.path().display().to_string()], ..Sources::default() };
-    let inventory = crate::distribution::inventory::understood(Inventory::load(&sources).unwrap());
+    let inventory =
+        rrecover_inventory::distribution::understood(Inventory::load(&sources).unwrap());
     let lookup = |host: &str, name: &str| {
         Ok(inventory.variables(host).get(name).map(|variable| variable.value.clone()))
     };

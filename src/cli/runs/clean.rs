@@ -1,18 +1,19 @@
 //! `rrecover runs clean`: lists the files that runs left on hosts, and removes them after confirmation.
 
 use super::{inventories, times};
-use crate::backup::Settings;
-use crate::cli::configuration::Configuration;
-use crate::cli::options::{OutputForm, TargetOptions};
-use crate::cli::screen::Screen;
-use crate::cli::session::{Opening, Session};
 use crate::cli::state::Runs;
-use crate::error::Failure;
-use crate::recovery::undo::{Cleaning, History};
-use crate::report::table;
-use crate::transport::Pool;
-use crate::units::mebibytes;
 use clap::Args;
+use rrecover_backup::Settings;
+use rrecover_base::error::Failure;
+use rrecover_base::units::mebibytes;
+use rrecover_options::configuration::Configuration;
+use rrecover_options::shared::{OutputForm, TargetOptions};
+use rrecover_recovery::Session;
+use rrecover_recovery::opening::Opening;
+use rrecover_recovery::screen::Screen;
+use rrecover_recovery::undo::{Cleaning, History};
+use rrecover_report::table;
+use rrecover_ssh::Pool;
 use std::sync::Arc;
 
 /// The arguments of `rrecover runs clean`.

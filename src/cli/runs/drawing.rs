@@ -1,10 +1,10 @@
 //! Computes the data for a report's diagrams: the members before and after, and the timeline.
 
 use super::progress::{Outage, Progress, Span};
-use crate::cluster::decision::{Action, Decision, Finding, MemberVerdict};
-use crate::cluster::quorum::needed;
-use crate::journal::TaskNames;
-use crate::report::members::{UNCHANGED, rows};
+use rrecover_model::decision::{Action, Decision, Finding, MemberVerdict};
+use rrecover_model::quorum::needed;
+use rrecover_playbook::journal::TaskNames;
+use rrecover_report::members::{UNCHANGED, rows};
 use serde_json::{Value, json};
 use std::f64::consts::TAU;
 
@@ -104,7 +104,7 @@ pub(super) fn timeline(progress: &Progress, outage: Option<&Outage>, names: &Tas
     let step = TICKS.into_iter().find(|step| f64::from(*step) * 8.0 >= progress.seconds);
     let ticks = step.into_iter().flat_map(|step| (0..8).map(move |index| index * step));
     let tick = |seconds: u32| {
-        let label = crate::report::spoken(std::time::Duration::from_secs(seconds.into()));
+        let label = rrecover_report::spoken(std::time::Duration::from_secs(seconds.into()));
         json!({"left": percent(seconds.into()), "label": label})
     };
     json!({

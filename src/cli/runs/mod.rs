@@ -9,21 +9,22 @@ mod timeline;
 pub(super) mod times;
 mod verify;
 
-use super::options::OutputForm;
+use super::Cli;
 use super::state::{StateOption, unknown};
-use super::{Cli, typed};
-use crate::error::{Failure, Kind};
-use crate::event::Status;
-use crate::journal::{Invocation, JournalError, Record, Run, State, Step, TaskNames};
-use crate::recovery::undo::History;
-use crate::report::table;
 use clap::{Args, CommandFactory as _, Subcommand};
+use rrecover_base::error::{Failure, Kind};
+use rrecover_options::shared::OutputForm;
+use rrecover_options::typed;
+use rrecover_playbook::event::Status;
+use rrecover_playbook::journal::{Invocation, JournalError, Record, Run, State, Step, TaskNames};
+use rrecover_recovery::undo::History;
+use rrecover_report::table;
 use serde_json::{Value, json};
 use std::collections::HashMap;
 use std::io::IsTerminal as _;
 use std::path::{Path, PathBuf};
 
-pub use crate::recovery::journal::directory;
+pub use rrecover_recovery::journal::directory;
 pub use status::Standing;
 
 /// How many characters of a run's ID a terminal shows at least: those that hold its time in milliseconds.
@@ -179,7 +180,7 @@ fn event(run: &Run) -> Value {
     let exit_code = state.and_then(|state| state.finished.as_ref()).map(|(_, code)| code);
     json!({
         "event": "run",
-        "version": crate::event::VERSION,
+        "version": rrecover_playbook::event::VERSION,
         "run": run.id,
         "state": Standing::of(run).word(),
         "exit_code": exit_code,
@@ -270,7 +271,7 @@ fn word(status: Status) -> &'static str {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::journal::Journal;
+    use rrecover_playbook::journal::Journal;
 
     #[test]
     fn on_a_terminal_a_row_fits_80_columns_and_its_id_is_unique() {
@@ -282,7 +283,7 @@ mod tests {
                 Invocation { run: run.to_owned(), playbooks, inventories, ..Invocation::default() };
             Journal::create(root.path(), &call, std::sync::Arc::default()).unwrap();
         }
-        let text = compact(&crate::journal::list(root.path()).unwrap());
+        let text = compact(&rrecover_playbook::journal::list(root.path()).unwrap());
         assert!(text.lines().all(|line| line.len() <= 80) && text.lines().count() == 4, "{text}");
         assert!(text.contains("\n01MACACMH23  ") && text.contains("/production\n"), "{text}");
     }

@@ -2,13 +2,13 @@
 
 use super::progress::{Outage, Progress};
 use super::{Standing, drawing, times};
-use crate::cluster::decision::{Action, Decision, Diagnosis, MemberVerdict, Verdict};
-use crate::error::{Failure, Kind};
-use crate::event::Status;
-use crate::journal::{Line, Record, Run, State, TaskNames};
-use crate::report::{in_short, spoken};
-use crate::transport::quote;
 use minijinja::Environment;
+use rrecover_base::error::{Failure, Kind};
+use rrecover_base::quote;
+use rrecover_model::decision::{Action, Decision, Diagnosis, MemberVerdict, Verdict};
+use rrecover_playbook::event::Status;
+use rrecover_playbook::journal::{Line, Record, Run, State, TaskNames};
+use rrecover_report::{in_short, spoken};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::time::Duration;

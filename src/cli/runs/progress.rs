@@ -1,10 +1,10 @@
 //! Reads from a run's journal which steps ran on each host and when, and how long etcd was down.
 
-use crate::cluster::decision::{Action, Decision};
-use crate::event::Status;
-use crate::journal::{Line, Record, Step, TaskNames};
 use indexmap::IndexMap;
 use jiff::Timestamp;
+use rrecover_model::decision::{Action, Decision};
+use rrecover_playbook::event::Status;
+use rrecover_playbook::journal::{Line, Record, Step, TaskNames};
 use std::collections::HashMap;
 
 /// One step on one host. Times are seconds since the start of the run.
@@ -135,9 +135,17 @@ impl Progress {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::journal::Run;
-    use crate::report::tests::example_decision;
+    use rrecover_model::decision::{EtcdDecision, WantedCluster};
+    use rrecover_model::status::ClusterStatus;
+    use rrecover_playbook::journal::Run;
     use serde_json::{Value, json};
+
+    fn restore() -> Decision {
+        let diagnosis =
+            rrecover_model::assess(&WantedCluster::default(), &ClusterStatus::default());
+        let decision = json!({"diagnosis": diagnosis, "action": Action::Restore, "etcd": EtcdDecision::default(), "warnings": [], "confirm": []});
+        serde_json::from_value(decision).unwrap()
+    }
 
     /// The outage of a journal with a record each second. `quorum` and `lost` are decisions to restore; `MODULE=STATUS`
     /// is a step, which takes two records.
@@ -145,7 +153,7 @@ mod tests {
         let (mut records, mut plan) = (Vec::<Value>::new(), Vec::new());
         for (id, word) in story.split(' ').enumerate() {
             let Some((module, status)) = word.split_once('=') else {
-                let mut decision = Decision { action: Action::Restore, ..example_decision() };
+                let mut decision = restore();
                 decision.diagnosis.quorum.present = word == "quorum";
                 records.push(json!({"kind": "decided", "decision": decision}));
                 continue;

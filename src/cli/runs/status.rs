@@ -1,7 +1,7 @@
 //! Classifies the state of a run in one word.
 
-use crate::error::Kind;
-use crate::journal::Run;
+use rrecover_base::error::Kind;
+use rrecover_playbook::journal::Run;
 use std::fmt;
 
 /// The state of a run.

@@ -1,10 +1,10 @@
 //! `rrecover runs show --timeline`: shows how a run spent its time.
 
 use super::progress::{Progress, Span};
-use crate::event::Status;
-use crate::journal::{JournalError, Line, Record, Run, State, Step, TaskNames};
-use crate::report::table;
 use jiff::Timestamp;
+use rrecover_playbook::event::Status;
+use rrecover_playbook::journal::{JournalError, Line, Record, Run, State, Step, TaskNames};
+use rrecover_report::table;
 use std::collections::BTreeSet;
 
 /// Tasks that took less, in seconds, are only counted.

@@ -1,8 +1,8 @@
 //! Formats a journal's UTC times in the operator's time zone.
 
-use crate::units::local_time;
 use jiff::tz::TimeZone;
 use jiff::{Timestamp, Zoned};
+use rrecover_base::units::local_time;
 use std::time::Duration;
 
 /// A time in the operator's zone; `None` when it cannot be read.
@@ -32,7 +32,7 @@ pub(super) fn between(from: &str, to: Option<&str>) -> Option<String> {
     let from: Timestamp = from.parse().ok()?;
     let to = to.map_or_else(|| Ok(Timestamp::now()), str::parse).ok()?;
     let seconds = u64::try_from((to - from).get_seconds()).unwrap_or_default();
-    Some(crate::report::spoken(Duration::from_secs(seconds)))
+    Some(rrecover_report::spoken(Duration::from_secs(seconds)))
 }
 
 #[cfg(test)]

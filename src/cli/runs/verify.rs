@@ -1,15 +1,16 @@
 //! `rrecover runs verify`: checks that a run's journal has not been altered.
 
 use super::inventories;
-use crate::cli::options::TargetOptions;
-use crate::cli::session::{Opening, Session};
 use crate::cli::state::Runs;
-use crate::error::{Failure, Kind};
-use crate::exec::lock::CHECKPOINTS;
-use crate::journal::{Checkpoint, Run, hashes};
-use crate::transport::{Command, Pool, RunAs};
 use clap::Args;
 use futures_util::future::join_all;
+use rrecover_base::error::{Failure, Kind};
+use rrecover_options::shared::TargetOptions;
+use rrecover_playbook::exec::lock::CHECKPOINTS;
+use rrecover_playbook::journal::{Checkpoint, Run, hashes};
+use rrecover_recovery::Session;
+use rrecover_recovery::opening::Opening;
+use rrecover_ssh::{Command, Pool, RunAs};
 use sha2::{Digest, Sha256};
 use std::time::Duration;
 

@@ -6,8 +6,8 @@ mod verified;
 pub(super) use self::scene::Scene;
 
 use self::scene::{MANIFESTS, healthy};
-use crate::cluster::status::Unit;
-use crate::probe::manifest;
+use rrecover_model::status::Unit;
+use rrecover_probe::manifest;
 
 const NOTHING: [&str; 0] = [];
 const API: &str = "kube-apiserver";

@@ -1,18 +1,18 @@
 //! Gives a recorded fault of the sweep a past. Recordings have no file contents, so those are stand-ins.
 
 use super::super::sweep_tests::recorded;
-use crate::cluster::chain::records;
-use crate::cluster::decide;
-use crate::cluster::decision::{HostRepair, WantedCluster};
-use crate::cluster::kube::facts::{Exit, NodeFacts, PodManifest};
-use crate::cluster::kube::last_ran::{
+use rrecover_formats::kube_object::encryption_key;
+use rrecover_model::chain::records;
+use rrecover_model::decide;
+use rrecover_model::decision::{HostRepair, WantedCluster};
+use rrecover_model::kube::facts::{Exit, NodeFacts, PodManifest};
+use rrecover_model::kube::last_ran::{
     Container, DataDirectory, File, Identity, Mirror, PodSpec, RanPod,
 };
-use crate::cluster::kube::saved::{HostArchive, SavedFiles};
-use crate::cluster::kube::status::KubeHost;
-use crate::cluster::status::{ClusterStatus, DataTime};
-use crate::formats::kube_object::encryption_key;
-use crate::probe::manifest;
+use rrecover_model::kube::saved::{HostArchive, SavedFiles};
+use rrecover_model::kube::status::KubeHost;
+use rrecover_model::status::{ClusterStatus, DataTime};
+use rrecover_probe::manifest;
 use serde_json::json;
 use std::sync::Arc;
 
@@ -36,7 +36,10 @@ fn text_of(pod: &PodManifest) -> String {
     let container =
         json!({"command": flags.collect::<Vec<_>>(), "image": pod.image, "volumeMounts": mounts});
     let pod = json!({"kind": "Pod", "metadata": {"name": pod.name}, "spec": {"containers": [container], "volumes": volumes}});
-    crate::yaml::write(&pod, &crate::yaml::Layout { flow: Some(false), ..Default::default() })
+    rrecover_base::yaml::write(
+        &pod,
+        &rrecover_base::yaml::Layout { flow: Some(false), ..Default::default() },
+    )
 }
 
 /// Returns a pod's manifest without a fault.

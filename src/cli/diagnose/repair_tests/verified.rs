@@ -1,11 +1,11 @@
 //! Tests what the end of a run and `diagnose` say about a cluster that differs from before.
 
 use super::{API, Scene, failing, healthy, lost, with_lines};
-use crate::cluster::chain::{Before, Conclusion, conclude};
-use crate::cluster::goal::Goal;
-use crate::cluster::kube::last_ran::Identity;
-use crate::cluster::kube::status::Outage;
-use crate::cluster::{assess, decide, verify};
+use rrecover_model::chain::{Before, Conclusion, conclude};
+use rrecover_model::goal::Goal;
+use rrecover_model::kube::last_ran::Identity;
+use rrecover_model::kube::status::Outage;
+use rrecover_model::{assess, decide, verify};
 
 fn concluded(Scene { wanted, status }: &Scene) -> Conclusion {
     conclude(wanted, status, &assess(wanted, status))

@@ -1,0 +1,289 @@
+//! Collects the parts of a backup other than the etcd snapshot from a host: files, binaries, images and packages.
+
+use super::images::Export;
+use bytes::Bytes;
+use rrecover_model::distribution::shell;
+use rrecover_model::kube::paths::KubePaths;
+use rrecover_model::layout::{ETCD_BINARIES, KubeLayout, Layout};
+use rrecover_model::paths::EtcdPaths;
+use rrecover_model::script::variables;
+use rrecover_probe as probe;
+use rrecover_probe::{
+    ENDPOINT_PARTS, NODE_EXTRAS, NODE_ORIGINS, NODE_PARTS, ProbeLimits, SAVED_PARTS, SYSCTLS,
+};
+use rrecover_ssh::files::words;
+use rrecover_ssh::{Command, Connection, RunAs, Sink};
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::Duration;
+use tokio::sync::mpsc::Sender;
+
+/// For what is a gigabyte at most. A store that takes it slowly counts as well.
+const DEADLINE: Duration = Duration::from_secs(1800);
+
+/// A host that is reached.
+#[derive(Debug, Clone)]
+pub struct Host {
+    /// The way to it.
+    pub connection: Arc<dyn Connection>,
+    /// As whom: only root reads keys.
+    pub run_as: Option<RunAs>,
+}
+
+impl Host {
+    /// Sends the host's files as a `tar`.
+    pub async fn files(
+        &self,
+        etcd: &EtcdPaths,
+        kube: &KubePaths,
+        into: Sender<Bytes>,
+    ) -> Result<(), String> {
+        self.files_and_gaps(etcd, kube, into).await.map(drop)
+    }
+
+    /// The same, and returns what the host needs, but cannot be saved.
+    pub(super) async fn files_and_gaps(
+        &self,
+        etcd: &EtcdPaths,
+        kube: &KubePaths,
+        into: Sender<Bytes>,
+    ) -> Result<BTreeSet<String>, String> {
+        let kube = self.kube_layout(etcd, kube).await?;
+        let pods = &kube.pods;
+        let inputs = pods.iter().flat_map(|pod| pod.inputs_on_host().chain([pod.path.clone()]));
+        let logs = pods.iter().filter_map(|pod| pod.on_host(pod.flags.get("audit-log-path")?));
+        let [inputs, logs] =
+            [inputs.collect(), logs.collect()].map(|paths: Vec<_>| paths.join("\n"));
+        let layout = self.layout(etcd).await?;
+        let named = layout.settings.iter().filter(|(key, _)| key.ends_with("_FILE"));
+        let named = named.map(|(_, setting)| setting.value.as_str());
+        let etcd_files: Vec<&str> = layout.files.iter().map(String::as_str).chain(named).collect();
+        let settings = variables(&[
+            ("inputs", &inputs),
+            ("logs", &logs),
+            ("cert_dir", &etcd.cert_dir),
+            ("unit", &etcd.unit),
+            ("etcd_cert_dir", &layout.cert_dir),
+            ("env_file", &etcd.env_file),
+            ("etcd_files", &etcd_files.join(" ")),
+            ("proxy", &"no".to_owned()),
+        ]);
+        let extras = format!(
+            "node_extras() (\n{SYSCTLS}{NODE_EXTRAS})\nendpoint() (\n{ENDPOINT_PARTS}endpoint_parts)\n"
+        );
+        let script = concat!(include_str!("host_inputs.sh"), include_str!("host_files.sh"));
+        let remarks = self
+            .send_with_remarks(
+                kube.script()
+                    + &settings
+                    + &extras
+                    + &probe::server_layout()
+                    + &shell::backup()
+                    + script,
+                into,
+            )
+            .await?;
+        Ok(remarks
+            .lines()
+            .filter_map(|line| Some(line.strip_prefix("unsaved ")?.to_owned()))
+            .collect())
+    }
+
+    /// Sends what etcd holds for its old API, where that is on.
+    pub async fn etcd_v2(&self, etcd: &EtcdPaths, into: Sender<Bytes>) -> Result<(), String> {
+        let layout = self.layout(etcd).await?;
+        let data = variables(&[("data", &layout.data_dir)]);
+        let paths = layout.script(etcd, self.connection.host());
+        self.send(data + &paths + include_str!("host_v2.sh"), into).await
+    }
+
+    /// Sends a consistent copy of a SQLite database that is in use, as a `tar`.
+    pub(super) async fn sqlite(&self, path: &str, into: Sender<Bytes>) -> Result<(), String> {
+        self.send(variables(&[("database", path)]) + include_str!("host_sqlite.sh"), into).await
+    }
+
+    /// Sends how the containers were started that no kubelet starts, as JSON.
+    pub async fn containers(&self, into: Sender<Bytes>) -> Result<(), String> {
+        self.send(include_str!("host_containers.sh").to_owned(), into).await
+    }
+
+    /// Sends what makes the host a node and a member, as a `tar`.
+    pub async fn programs(
+        &self,
+        etcd: &EtcdPaths,
+        kube: &KubePaths,
+        into: Sender<Bytes>,
+    ) -> Result<(), String> {
+        let layout = self.layout(etcd).await?;
+        let binaries = ETCD_BINARIES.iter().filter_map(|name| layout.binaries.get(*name));
+        let settings = variables(&[
+            ("etcd_binaries", &binaries.cloned().collect::<Vec<_>>().join("\n")),
+            ("proxy", &"no".to_owned()),
+            ("saved_parts", &SAVED_PARTS.to_owned()),
+        ]);
+        // It ends where no kubelet runs.
+        let parts = format!(
+            "node_parts() (\n{NODE_PARTS}\n{ENDPOINT_PARTS}endpoint_parts)\n{NODE_ORIGINS}"
+        );
+        let start = self.kube_layout(etcd, kube).await?.script();
+        self.send(
+            start + &settings + &parts + &shell::backup() + include_str!("host_programs.sh"),
+            into,
+        )
+        .await
+    }
+
+    /// Sends the images of the host's containers, as their runtime exports them. Fails if the control plane needs one
+    /// that cannot be exported.
+    pub async fn images(
+        &self,
+        etcd: &EtcdPaths,
+        kube: &KubePaths,
+        into: Sender<Bytes>,
+    ) -> Result<(), String> {
+        let layout = self.kube_layout(etcd, kube).await?;
+        let export = Export::prepare(self, &layout).await?;
+        export.send(into).await?;
+        export.lost_essentials().map_or(Ok(()), Err)
+    }
+
+    /// Sends the list of the host's packages.
+    pub async fn packages(&self, into: Sender<Bytes>) -> Result<(), String> {
+        self.send(include_str!("host_packages.sh").to_owned(), into).await
+    }
+
+    /// The layout of the etcd that `declared` means.
+    pub(super) async fn layout(&self, declared: &EtcdPaths) -> Result<Layout, String> {
+        let layout = probe::layout(&*self.connection, self.run_as.clone(), declared).await;
+        layout.map_err(|error| error.to_string())
+    }
+
+    /// The layout of Kubernetes, starting from the inventory's paths.
+    pub(super) async fn kube_layout(
+        &self,
+        etcd: &EtcdPaths,
+        kube: &KubePaths,
+    ) -> Result<Box<KubeLayout>, String> {
+        let (declared, limits) =
+            (Box::new(KubeLayout::declared(kube, &etcd.bin_dir)), ProbeLimits::patient());
+        let layout = probe::kube_layout(&*self.connection, self.run_as.clone(), &declared, &limits);
+        Box::pin(layout).await.map_err(|error| error.to_string())
+    }
+
+    /// Sends what a script prints.
+    pub(crate) async fn send(&self, script: String, into: Sender<Bytes>) -> Result<(), String> {
+        self.send_with_remarks(script, into).await.map(drop)
+    }
+
+    /// The same, and returns its standard error.
+    async fn send_with_remarks(
+        &self,
+        script: String,
+        into: Sender<Bytes>,
+    ) -> Result<String, String> {
+        let command = Command::new(script)
+            .run_as(self.run_as.clone())
+            .stdout(Sink::Pieces(into))
+            .deadline(DEADLINE);
+        match self.connection.run(command).await {
+            Ok(output) if output.success() => Ok(output.stderr_text()),
+            Ok(output) => Err(words(&output)),
+            Err(error) => Err(error.to_string()),
+        }
+    }
+}
+
+#[cfg(test)]
+#[cfg(feature = "test-hosts")]
+mod tests {
+    use super::*;
+    use crate::saved_files::list;
+    use rrecover_ssh::LocalConnection;
+
+    /// A site in the current directory. The key is behind two links, and one configuration names another.
+    const SITE: &str = r#"mkdir -p k/manifests srv/keys admission far audit data/member; chmod 700 far
+        printf 'kind: EncryptionConfiguration\n- kms: {}\n' >srv/keys/2.yaml; ln -s 2.yaml srv/keys/keys.yaml; ln -s srv/keys enc
+        printf '%s\n' "kubeConfigFile: $PWD/far/webhook" " # $PWD/far/old" /etc/shadow "$PWD//enc/./2.yaml" >admission/main
+        for file in far/webhook far/old far/linked audit/policy audit/events data/member/db; do echo x >$file; done
+        ln -s far hop; ln -s ../hop/linked k/linked
+        cat >k/manifests/api.yaml <<END
+{"kind": "Pod", "apiVersion": "v1", "metadata": {"name": "kube-apiserver"}, "spec": {"containers": [{"name": "a", "image": "a",
+ "command": ["kube-apiserver", "--encryption-provider-config=/keys/keys.yaml", "--audit-log-path=/audit/events", "--other=$PWD/admission/main"],
+ "volumeMounts": [{"name": "e", "mountPath": "/keys"}, {"name": "a", "mountPath": "/audit"}]}],
+ "volumes": [{"name": "e", "hostPath": {"path": "$PWD/enc"}}, {"name": "a", "hostPath": {"path": "$PWD/audit"}}, {"hostPath": {"path": "$PWD/data"}}]}}
+END"#;
+
+    #[tokio::test]
+    async fn what_a_pod_reads_is_saved_through_links_but_no_log_or_data() {
+        let directory = tempfile::tempdir().unwrap();
+        let at = |path: &str| directory.path().join(path).display().to_string();
+        let shell = |script| {
+            std::process::Command::new("sh")
+                .args(["-ec", script])
+                .current_dir(&directory)
+                .status()
+                .unwrap()
+        };
+        assert!(shell(SITE).success());
+        let kube = KubePaths {
+            config_dir: at("k"),
+            manifest_dir: at("k/manifests"),
+            ..KubePaths::default()
+        };
+        let host = Host { connection: Arc::new(LocalConnection::new("here")), run_as: None };
+        let (into, mut pieces) = tokio::sync::mpsc::channel(100_000);
+        let unsaved = host.files_and_gaps(&EtcdPaths::default(), &kube, into).await.unwrap();
+        assert!(unsaved.first().unwrap().starts_with("the KMS that"), "{unsaved:?}");
+        let pieces: Vec<Bytes> = std::iter::from_fn(|| pieces.try_recv().ok()).collect();
+        std::fs::write(at("saved.tar"), pieces.concat()).unwrap();
+
+        let archive = list(at("saved.tar").as_ref()).unwrap();
+        for path in ["enc/keys.yaml", "far/webhook", "k/linked", "audit/policy"] {
+            assert!(archive.has(&at(path)), "{path}: {:#?}", archive.files);
+        }
+        for path in ["far/old", "audit/events", "data/member/db", "/etc/shadow", "enc/other.yaml"] {
+            assert!(!archive.has(&at(path)), "{path}");
+        }
+        assert!(
+            shell(
+                r#"mkdir new; tar -C new -xpf saved.tar; [ "$(stat -c %a "new$PWD/far")" = 700 ]"#
+            )
+            .success()
+        );
+    }
+
+    #[tokio::test]
+    async fn a_database_that_is_written_to_is_copied_with_every_committed_row() {
+        use std::sync::atomic::{AtomicI64, Ordering::SeqCst};
+        let directory = tempfile::tempdir().unwrap();
+        let [path, archive] = ["live.db", "copy.tar"].map(|name| directory.path().join(name));
+        let database = rusqlite::Connection::open(&path).unwrap();
+        let schema = "PRAGMA journal_mode=WAL; PRAGMA synchronous=OFF;
+            CREATE TABLE kine (id INTEGER PRIMARY KEY, name UNIQUE, deleted, value); INSERT INTO kine VALUES (1, '/', 0, '')";
+        database.execute_batch(schema).unwrap();
+        let committed = Arc::new(AtomicI64::new(1));
+        let counter = Arc::downgrade(&committed);
+        std::thread::spawn(move || {
+            while let Some(counter) = counter.upgrade() {
+                let row = "INSERT INTO kine VALUES (NULL, '/' || random(), 0, zeroblob(9000))";
+                database.execute(row, []).unwrap();
+                counter.fetch_add(1, SeqCst);
+                // The rate of a busy cluster. The log then starts over about once a second.
+                std::thread::sleep(Duration::from_millis(5));
+            }
+        });
+        let host = Host { connection: Arc::new(LocalConnection::new("here")), run_as: None };
+        while let before @ ..800 = committed.load(SeqCst) {
+            let (into, mut pieces) = tokio::sync::mpsc::channel(100_000);
+            host.sqlite(path.to_str().unwrap(), into).await.unwrap();
+            let pieces: Vec<Bytes> = std::iter::from_fn(|| pieces.try_recv().ok()).collect();
+            std::fs::write(&archive, pieces.concat()).unwrap();
+            let opened = tempfile::tempdir().unwrap();
+            let copy = rrecover_formats::sqlite::unpack(&archive, opened.path()).await.unwrap();
+            assert!(
+                copy.revision >= before && copy.keys == copy.revision.unsigned_abs(),
+                "{copy:?}"
+            );
+        }
+    }
+}

@@ -1,0 +1,199 @@
+//! Opens a snapshot or a backup in a sandbox API server on a control plane.
+
+use super::{Material, Twin, TwinError};
+use crate::console::{Console, fetch};
+use crate::{
+    Api, Backup, Comparison, Content, Host, Identities, Living, Manifest, Part, Replay, Store,
+    Temporary, Trusted, manifest_in, opened,
+};
+use rrecover_base::error::{Failure, Kind};
+use rrecover_model::decision::OpenedBackup;
+use rrecover_model::kube::paths::KubePaths;
+use rrecover_model::paths::EtcdPaths;
+use rrecover_ssh::Pool;
+use std::path::{Path, PathBuf};
+use tokio::io::{AsyncWriteExt as _, DuplexStream, duplex};
+
+/// What may wait between the store and the host.
+const AHEAD: usize = 1 << 20;
+
+/// What a sandbox is started from.
+pub enum Source {
+    /// The file of a snapshot.
+    Snapshot(PathBuf),
+    /// What `backup fetch` made of a backup.
+    Fetched(OpenedBackup),
+    /// The same for a recorded moment, with its manifest and the temporary directory that it is in.
+    Replayed(OpenedBackup, Box<(Manifest, Temporary)>),
+    /// A backup in the store, the newest one without an ID.
+    Stored { store: Store, signers: Trusted, identities: Identities, id: String },
+}
+
+impl Source {
+    /// The cluster at the point that `replay` names.
+    pub async fn replayed(replay: Replay<'_>) -> Result<Self, Failure> {
+        let directory = Temporary::new()?;
+        let into = directory.path().join("opened");
+        let said = Replay { contents: &[Content::EtcdSnapshot, Content::Files], ..replay }
+            .fetch(&into)
+            .await?;
+        replay.console.talk(said.lines().last().unwrap_or_default());
+        Ok(Self::Replayed(opened(&into)?, Box::new((manifest_in(&into)?, directory))))
+    }
+}
+
+/// A connected control plane host, which can run a sandbox.
+pub struct ControlPlane {
+    pub pool: std::sync::Arc<Pool>,
+    pub host: Host,
+    pub etcd: EtcdPaths,
+    pub kube: KubePaths,
+    /// All control planes of the inventory.
+    pub planes: Vec<String>,
+}
+
+impl ControlPlane {
+    /// Its own API server.
+    pub fn living(&self) -> Living<'_> {
+        Living { host: &self.host, etcd: &self.etcd, kube: &self.kube }
+    }
+
+    /// Opens a snapshot or a backup.
+    pub async fn open(&self, source: &Source, console: &dyn Console) -> Result<Twin, Failure> {
+        let twin = match source {
+            Source::Snapshot(path) => self.open_files(None, path, true).await?,
+            Source::Fetched(backup) | Source::Replayed(backup, _) => {
+                self.open_fetched(backup, true).await?
+            }
+            Source::Stored { store, signers, identities, id } => {
+                let backup = Backup::trusted(store, id, signers).await?;
+                self.open_backup(&backup, identities, true, console).await?
+            }
+        };
+        if let Some(path) = &twin.lacks {
+            console.talk(&format!(
+                "the backup lacks `{path}`, which has the encryption keys: Secrets cannot be read"
+            ));
+        }
+        Ok(twin)
+    }
+
+    /// Compares `source` with `other`, or with the running cluster. `all` includes what the cluster generates itself.
+    pub async fn compare(
+        &self,
+        source: &Source,
+        other: Option<&Source>,
+        all: bool,
+        console: &dyn Console,
+    ) -> Result<Comparison, Failure> {
+        let twin = self.open(source, console).await?;
+        let snapshot = Api::Twin(&twin);
+        let compared = async {
+            let Some(other) = other else {
+                return Ok(Comparison::of(&snapshot, &Api::Living(self.living()), all).await?);
+            };
+            let other = self.open(other, console).await?;
+            let compared = Comparison::of(&snapshot, &Api::Twin(&other), all).await;
+            other.close().await?;
+            Ok::<_, Failure>(compared?)
+        }
+        .await;
+        let closed = twin.close().await;
+        let comparison = compared?;
+        closed?;
+        Ok(comparison)
+    }
+
+    /// Opens what was fetched of a backup; `host_keys` as for [`Self::open_backup`].
+    pub async fn open_fetched(
+        &self,
+        backup: &OpenedBackup,
+        host_keys: bool,
+    ) -> Result<Twin, Failure> {
+        let snapshot = backup.snapshot.as_ref().ok_or_else(|| without_etcd(&backup.id))?;
+        let files = self.of_plane(&backup.hosts, |host| &host.host);
+        self.open_files(files.map(|host| Path::new(&host.files)), Path::new(snapshot), host_keys)
+            .await
+    }
+
+    async fn open_files(
+        &self,
+        files: Option<&Path>,
+        snapshot: &Path,
+        host_keys: bool,
+    ) -> Result<Twin, Failure> {
+        let size = |path: &Path| std::fs::metadata(path).map(|file| file.len());
+        let unreadable = |path: &Path, error: &std::io::Error| {
+            Failure::new(Kind::Usage, format!("cannot read `{}`: {error}", path.display()))
+        };
+        let sized = |path| size(path).map_err(|error| unreadable(path, &error));
+        let size = files.map_or(Ok(0), sized)?;
+        let material = Material { files: size, snapshot: sized(snapshot)?, host_keys };
+        let fill = async |into: &mut DuplexStream| {
+            for path in files.into_iter().chain([snapshot]) {
+                let mut file =
+                    tokio::fs::File::open(path).await.map_err(|error| unreadable(path, &error))?;
+                let copied = tokio::io::copy(&mut file, into).await;
+                copied.map_err(|error| unreadable(path, &error))?;
+            }
+            Ok(())
+        };
+        self.start(material, fill).await
+    }
+
+    /// Opens a backup. One without keys is opened with those of the host, unless it has to do without.
+    pub async fn open_backup(
+        &self,
+        backup: &Backup<'_>,
+        identities: &Identities,
+        host_keys: bool,
+        console: &dyn Console,
+    ) -> Result<Twin, Failure> {
+        let manifest = &backup.manifest;
+        console.talk(&format!("backup {}, taken at {}", manifest.id, manifest.taken_at));
+        let of = |content| manifest.parts.iter().filter(move |part| part.content == content);
+        let snapshot = of(Content::EtcdSnapshot)
+            .find(|it| !it.is_sqlite())
+            .ok_or_else(|| without_etcd(&manifest.id))?;
+        let files: Vec<&Part> = of(Content::Files).collect();
+        let files = self.of_plane(&files, |part| &part.host).copied();
+        let size = files.map_or(0, |part| part.bytes);
+        let material = Material { files: size, snapshot: snapshot.bytes, host_keys };
+        let fill = async |into: &mut DuplexStream| {
+            for part in files.into_iter().chain([snapshot]) {
+                fetch(backup, part, identities, into, console).await?;
+            }
+            Ok(())
+        };
+        self.start(material, fill).await
+    }
+
+    /// Of what a backup has of hosts, that of a control plane. Without one, the keys of the live host are taken.
+    fn of_plane<'a, T>(&self, all: &'a [T], host: impl Fn(&T) -> &String) -> Option<&'a T> {
+        all.iter().find(|one| self.planes.contains(host(one)))
+    }
+
+    async fn start(
+        &self,
+        material: Material,
+        fill: impl AsyncFnOnce(&mut DuplexStream) -> Result<(), Failure>,
+    ) -> Result<Twin, Failure> {
+        let (mut into, from) = duplex(AHEAD);
+        let filling = async {
+            let filled = fill(&mut into).await;
+            // A host that takes no more says why.
+            let _ = into.shutdown().await;
+            filled
+        };
+        let opening = Twin::open(self.host.clone(), (&self.etcd, &self.kube), material, from);
+        match tokio::join!(filling, opening) {
+            (Err(failure), Ok(_) | Err(TwinError::Cut(_))) => Err(failure),
+            (_, twin) => Ok(twin?),
+        }
+    }
+}
+
+fn without_etcd(id: &str) -> Failure {
+    Failure::new(Kind::Refused, format!("the backup {id} has no etcd snapshot"))
+        .hint("`rrecover backup list` shows which backups have a snapshot")
+}

@@ -1,0 +1,115 @@
+//! Tests whether a backup can bring back the control plane's images.
+
+use super::*;
+use async_trait::async_trait;
+use rrecover_base::error::Failure;
+use serde_json::json;
+
+struct Nobody;
+
+#[async_trait]
+impl Console for Nobody {
+    fn talk(&self, _: &str) {}
+    fn moving(&self, _: &str, _: Option<u64>) {}
+    fn idle(&self) {}
+    async fn confirm(&self, _: &str) -> Option<bool> {
+        None
+    }
+}
+
+#[async_trait]
+impl EtcdHosts for Nobody {
+    async fn reached(&self) -> Result<Vec<(Host, EtcdPaths)>, Failure> {
+        Ok(Vec::new())
+    }
+}
+
+fn tar(path: &str, content: &[u8]) -> Bytes {
+    let (mut builder, mut header) = (tar::Builder::new(Vec::new()), tar::Header::new_gnu());
+    header.set_size(content.len() as u64);
+    builder.append_data(&mut header, path, content).unwrap();
+    builder.into_inner().unwrap().into()
+}
+
+/// The files of a control plane whose API server has this image and annotation.
+fn files(image: &str, annotation: &str) -> (&'static str, Content, Bytes) {
+    let pod = json!({
+        "apiVersion": "v1", "kind": "Pod",
+        "metadata": {"name": "kube-apiserver", "annotations": {annotation: ""}},
+        "spec": {"containers": [{"name": "kube-apiserver", "image": image}]},
+    });
+    (
+        "a",
+        Content::Files,
+        tar("etc/kubernetes/manifests/kube-apiserver.yaml", pod.to_string().as_bytes()),
+    )
+}
+
+fn of_kubeadm(image: &str) -> (&'static str, Content, Bytes) {
+    files(image, "kubeadm.kubernetes.io/kube-apiserver.advertise-address.endpoint")
+}
+
+impl Site {
+    /// Takes a backup with a snapshot and these parts, and returns what it lacks.
+    async fn lacks(
+        &self,
+        id: &str,
+        parts: &[(&str, Content, Bytes)],
+        missing: &[Missing],
+    ) -> Vec<String> {
+        let parts = [parts, &[("a", Content::EtcdSnapshot, "saved".into())]].concat();
+        let change =
+            |it: &mut Manifest| (it.cluster_uid, it.missing) = (Some("uid".into()), missing.into());
+        self.take_with(id, OURS, &["a"], &parts, change).await;
+        let (store, trusted, identities) = (&self.store, &self.trusted(), &self.identities);
+        let (console, hosts) = (&Nobody, &Nobody);
+        let replay = Replay {
+            store,
+            trusted,
+            identities,
+            console,
+            hosts,
+            at: Point::Latest,
+            base: None,
+            contents: &[],
+        };
+        replay.lacks(&Backup::trusted(store, id, trusted).await.unwrap().manifest).await.unwrap()
+    }
+}
+
+#[tokio::test]
+async fn the_images_of_the_control_plane_have_to_be_in_this_backup_or_an_older_one() {
+    let index = json!({"manifests": [{"annotations": {"io.containerd.image.name": "docker.io/library/api:1"}}]});
+    let containerd = tar("index.json", index.to_string().as_bytes());
+    let docker = tar("manifest.json", br#"[{"RepoTags": ["api:1"]}, {"RepoTags": null}]"#);
+    for images in [containerd, tar("./1.tar", &docker), docker] {
+        let site = Site::new();
+        let none = site.lacks("a", &[of_kubeadm("api:1")], &[]).await;
+        assert_eq!(
+            none,
+            ["no backup has the control plane's images, which the tag `programs` saves"]
+        );
+        let programs = [("a", Content::Programs, "saved".into()), ("a", Content::Images, images)];
+        assert_eq!(site.lacks("b", &programs, &[]).await, [""; 0]);
+        assert_eq!(site.lacks("c", &[of_kubeadm("api:1")], &[]).await, [""; 0]);
+        let upgraded = site.lacks("d", &[of_kubeadm("api:2")], &[]).await;
+        assert_eq!(
+            upgraded,
+            ["backup b lacks the image docker.io/library/api:2, which kube-apiserver on a runs"]
+        );
+
+        let (what, reason) = (Content::Images.words(), "the control plane needs pause".to_owned());
+        let reason = BackupError::Source { host: "a".into(), what, reason }.to_string();
+        site.lacks("e", &programs, &[Missing { host: "a".into(), reason }]).await;
+        let sandbox = site.lacks("f", &[of_kubeadm("api:1")], &[]).await.concat();
+        assert!(
+            sandbox.starts_with("in backup e,") && sandbox.ends_with("needs pause"),
+            "{sandbox}"
+        );
+    }
+}
+
+#[tokio::test]
+async fn a_distribution_that_brings_its_own_images_needs_none() {
+    assert_eq!(Site::new().lacks("a", &[files("api:1", "other")], &[]).await, [""; 0]);
+}

@@ -1,0 +1,64 @@
+//! Verifies that a snapshot can be restored, by starting a temporary etcd on the snapshot and counting the keys.
+
+use super::Host;
+use rrecover_clients::SCRATCH_ETCD;
+use rrecover_model::paths::EtcdPaths;
+use rrecover_ssh::files::words;
+use rrecover_ssh::{Command, Input};
+use serde_json::Value;
+use std::path::Path;
+use std::time::Duration;
+
+/// For carrying, restoring and starting; large databases take their time.
+const DEADLINE: Duration = Duration::from_secs(3600);
+
+/// The exit code of `trial.sh` on a host that lacks one of etcd's binaries.
+const NO_BINARY: i32 = 69;
+
+/// Why a trial restore did not succeed, each with its message.
+pub(super) enum TrialError {
+    /// The host lacks one of etcd's binaries, so nothing was tried.
+    NoBinary(String),
+    Failed(String),
+}
+
+impl From<String> for TrialError {
+    fn from(reason: String) -> Self {
+        Self::Failed(reason)
+    }
+}
+
+impl Host {
+    /// Restores `snapshot` in a scratch directory of this host, which is removed again, and gives how
+    /// many keys etcd finds in it.
+    pub async fn try_restore(&self, paths: &EtcdPaths, snapshot: &Path) -> Result<u64, String> {
+        let tried = self.trial(paths, snapshot).await;
+        tried.map_err(|(TrialError::NoBinary(reason) | TrialError::Failed(reason))| reason)
+    }
+
+    /// The same, with an error that tells a missing binary from a failed restore.
+    pub(super) async fn trial(
+        &self,
+        paths: &EtcdPaths,
+        snapshot: &Path,
+    ) -> Result<u64, TrialError> {
+        let size = std::fs::metadata(snapshot).map_err(|error| error.to_string())?.len();
+        let limits = format!("kilobytes={} seconds={}\n", size.div_ceil(1024), DEADLINE.as_secs());
+        let on_host = self.layout(paths).await?.script(paths, self.connection.host());
+        let script = limits + &on_host + SCRATCH_ETCD + include_str!("trial.sh");
+        let command = Command::new(script)
+            .run_as(self.run_as.clone())
+            .stdin(Input::File(snapshot.to_owned()))
+            .deadline(DEADLINE);
+        let output = self.connection.run(command).await.map_err(|error| error.to_string())?;
+        match output.rc {
+            0 => {}
+            NO_BINARY => return Err(TrialError::NoBinary(words(&output))),
+            _ => return Err(TrialError::Failed(words(&output))),
+        }
+        let answer: Value = serde_json::from_str(output.stdout_text().trim())
+            .map_err(|error| format!("etcd's response cannot be parsed: {error}"))?;
+        // An empty store says nothing of a count.
+        Ok(answer["count"].as_u64().unwrap_or(0))
+    }
+}

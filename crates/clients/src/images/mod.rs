@@ -1,0 +1,109 @@
+//! Describes the container images of a host, from what `look` in `images.sh` prints.
+
+mod name;
+
+pub use name::whole;
+
+use rrecover_ssh::Output;
+use std::collections::BTreeSet;
+
+/// The exit code of `timeout` when the time is over.
+const TIMED_OUT: i32 = 124;
+
+/// The images of a host's container runtime.
+#[derive(Debug, Clone, Default)]
+pub struct Images {
+    /// The runtime's client, such as `ctr`.
+    pub client: String,
+    /// The images that the host has, as its runtime spells them.
+    pub present: Vec<String>,
+    /// The images of the host's containers. This and the following have fully qualified names.
+    pub used: BTreeSet<String>,
+    /// The digests of images that are in `present` with a tag.
+    aliases: BTreeSet<String>,
+    partial: BTreeSet<String>,
+    static_pods: BTreeSet<String>,
+    sandboxes: BTreeSet<String>,
+}
+
+/// Why an image cannot be exported from a host.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+pub enum Obstacle {
+    #[error("the host does not have it")]
+    Absent,
+    #[error("the host has neither `skopeo` for CRI-O nor `ctr` for containerd; install that")]
+    NoClient,
+    #[error("Docker and CRI-O cannot export an image with its digest")]
+    Digest,
+    #[error("containerd has discarded its layers")]
+    Discarded,
+}
+
+impl Images {
+    /// Parses the output of `look`.
+    pub fn read(text: &str) -> Self {
+        let lines = |word: &'static str| {
+            text.lines().filter_map(move |line| line.strip_prefix(word)?.strip_prefix(' '))
+        };
+        let names = |word| lines(word).filter(|name| !is_id(name)).map(whole).collect();
+        Self {
+            client: lines("client").collect(),
+            present: lines("image").filter(|name| !is_id(name)).map(str::to_owned).collect(),
+            used: names("used"),
+            aliases: names("alias"),
+            partial: names("partial"),
+            static_pods: names("static"),
+            sandboxes: names("sandbox"),
+        }
+    }
+
+    /// Whether the host has the image with this fully qualified name.
+    pub fn has(&self, image: &str) -> bool {
+        self.spelling(image).is_some()
+    }
+
+    /// Returns the sandbox image, and `with_static_pods` also the images of those. It leaves out an image that nothing
+    /// here has ever run.
+    pub fn essential(&self, with_static_pods: bool) -> BTreeSet<String> {
+        let pods = self.static_pods.iter().filter(|_| with_static_pods);
+        let pods = pods.filter(|image| self.has(image) || self.used.contains(*image));
+        // A sandbox that has stopped may be of an earlier version, whose image is gone.
+        pods.chain(self.sandboxes.iter().filter(|image| self.has(image))).cloned().collect()
+    }
+
+    /// Returns the name with which the client exports the image with this fully qualified name.
+    pub fn exportable(&self, image: &str) -> Result<&str, Obstacle> {
+        let name = self.spelling(image).ok_or(Obstacle::Absent)?;
+        match self.client.as_str() {
+            "crictl" => Err(Obstacle::NoClient),
+            "docker" | "skopeo" if image.contains('@') => Err(Obstacle::Digest),
+            _ if self.partial.contains(image) => Err(Obstacle::Discarded),
+            _ => Ok(name),
+        }
+    }
+
+    /// Returns the runtime's own name for an image.
+    pub fn spelling(&self, image: &str) -> Option<&str> {
+        let mut all = self.present.iter().chain(&self.aliases).map(String::as_str);
+        all.clone().find(|name| *name == image).or_else(|| all.find(|name| whole(name) == image))
+    }
+}
+
+/// Whether this is an image's ID, by which no pod can ask for it. containerd derives it again from an import.
+fn is_id(name: &str) -> bool {
+    let is_hex = name.len() >= 12 && name.bytes().all(|it| it.is_ascii_hexdigit());
+    is_hex || name.starts_with("sha256:") || name == "-"
+}
+
+/// Returns why a runtime's client has failed: the last line of its standard error.
+pub fn reason(output: &Output) -> String {
+    if output.rc == TIMED_OUT {
+        return "it timed out".to_owned();
+    }
+    last_line(&output.stderr_text()).to_owned()
+}
+
+/// Returns the last line that is not empty.
+pub fn last_line(text: &str) -> &str {
+    text.lines().rev().map(str::trim).find(|line| !line.is_empty()).unwrap_or("no reason was given")
+}

@@ -1,0 +1,40 @@
+//! Provides the tools that steps use on a host: etcdctl, kubectl, the signer, paths, templates and shell functions.
+//!
+//! Nothing here is a step, and nothing here imports one.
+#![expect(missing_docs, reason = "`tools/semver.py` requires them for the public API")]
+#![cfg_attr(all(test, not(feature = "test-hosts")), allow(dead_code, unused_imports))]
+
+pub mod data_dir;
+pub mod etcdctl;
+pub mod images;
+pub mod kube_layout;
+pub mod kubectl;
+pub mod signer;
+pub mod templates;
+#[cfg(test)]
+#[cfg(feature = "test-hosts")]
+mod tests;
+
+use rrecover_playbook::modules::ModuleError;
+use rrecover_ssh::files::FileError;
+
+/// Shell functions for the images of a host's container runtime.
+pub const IMAGES: &str =
+    concat!(include_str!("../../model/src/script/preamble.sh"), include_str!("images.sh"));
+
+/// The shell function `relabel`.
+pub const RELABEL: &str = include_str!("relabel.sh");
+
+/// Shell functions that run a temporary etcd. The script sets `scratch` and `seconds`, and includes `ca.sh`.
+pub const SCRATCH_ETCD: &str = include_str!("scratch_etcd.sh");
+
+/// The shell function `sync_disks`.
+pub const SYNC_DISKS: &str = include_str!("sync_disks.sh");
+
+/// A failed file transfer as the error of a step. A lost connection stays a transport error.
+pub fn file_error(error: FileError) -> ModuleError {
+    match error {
+        FileError::Transport(error) => error.into(),
+        other => ModuleError::Failed(other.to_string()),
+    }
+}

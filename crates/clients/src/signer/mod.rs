@@ -1,0 +1,113 @@
+//! Signs certificates on the host that has the CA's key. Only requests and certificates are transferred.
+
+mod certificate;
+#[cfg(test)]
+#[cfg(feature = "test-hosts")]
+mod tests;
+
+pub use certificate::{Certificate, ip_address};
+
+use indexmap::IndexMap;
+use rrecover_model::script::CA;
+use rrecover_playbook::modules::host_script::HostScript;
+use rrecover_playbook::modules::{Context, ModuleError};
+use rrecover_ssh::Input;
+
+/// The shell functions `first_certificate` and `with_certificate`.
+pub const PEM: &str = include_str!("pem.sh");
+
+/// The CAs of one host.
+pub struct Signer<'a> {
+    host: &'a Context,
+    cas: &'a [String],
+    chain: &'a str,
+}
+
+impl<'a> Signer<'a> {
+    /// `cas` are the absolute paths of CA certificates on `host`. Each has its key next to it, and need not exist.
+    pub fn new(host: &'a Context, cas: &'a [String]) -> Self {
+        Self { host, cas, chain: "" }
+    }
+
+    /// Adds intermediate CAs, as PEM, to which the key may belong instead.
+    #[must_use]
+    pub fn with_chain(self, chain: &'a str) -> Self {
+        Self { chain, ..self }
+    }
+
+    /// Signs a request with the first CA that exists, and returns PEM. `extensions` are lines of openssl's
+    /// configuration; those that the request asks for are ignored.
+    ///
+    /// # Errors
+    /// No CA exists, its key is missing, or openssl fails.
+    pub async fn sign(
+        &self,
+        request: &str,
+        extensions: &str,
+        days: u64,
+    ) -> Result<String, ModuleError> {
+        self.run(("request", request), extensions, days, None).await?.ok_or_else(|| self.no_ca())
+    }
+
+    /// Signs another CA's certificate with the first CA that exists. Subject, key and extensions stay.
+    ///
+    /// # Errors
+    /// As for [`Self::sign`].
+    pub async fn cross_sign(&self, ca: &Certificate) -> Result<String, ModuleError> {
+        let signed =
+            self.run(("certificate", &ca.pem), &ca.extensions(), ca.lifetime(), None).await?;
+        signed.ok_or_else(|| self.no_ca())
+    }
+
+    /// Reissues a certificate, which may have expired, with the same subject, key and extensions. Only its issuer
+    /// signs, so that no certificate gains the trust of another CA. `None` if the issuer's key is not on this host.
+    ///
+    /// # Errors
+    /// openssl is missing, or fails.
+    pub async fn reissue(
+        &self,
+        old: &Certificate,
+        days: u64,
+    ) -> Result<Option<String>, ModuleError> {
+        self.run(("certificate", &old.pem), &old.extensions(), days, Some(old.not_before() + 1))
+            .await
+    }
+
+    fn no_ca(&self) -> ModuleError {
+        let host = self.host.connection.host();
+        ModuleError::Failed(format!("`{host}` has no CA in {}", self.cas.join(" or ")))
+    }
+
+    /// Runs `sign.sh`, which explains the arguments.
+    async fn run(
+        &self,
+        (kind, input): (&str, &str),
+        extensions: &str,
+        days: u64,
+        valid_at: Option<u64>,
+    ) -> Result<Option<String>, ModuleError> {
+        let input = Input::Bytes(input.to_owned().into());
+        let output = HostScript::default()
+            .set("input", kind)
+            .set("cas", &self.cas.join("\n"))
+            .set("chain", self.chain)
+            .set("extensions", extensions)
+            .set("days", &days.to_string())
+            .set("valid_at", &valid_at.map(|time| time.to_string()).unwrap_or_default())
+            .then(CA)
+            .then(include_str!("sign.sh"))
+            .run_with(self.host, "signing a certificate", "openssl x509 -req", input)
+            .await?;
+        Ok(Some(output.stdout_text()).filter(|certificate| !certificate.is_empty()))
+    }
+}
+
+/// Certificates as PEM, by the paths of their files.
+pub type Certificates = IndexMap<String, String>;
+
+/// Reads a script's output in which each certificate follows a line `file PATH`.
+pub fn listed(output: &str) -> Certificates {
+    let output = format!("\n{output}");
+    let files = output.split("\nfile ").skip(1).map(|it| it.split_once('\n').unwrap_or((it, "")));
+    files.map(|(path, pem)| (path.to_owned(), pem.to_owned())).collect()
+}

@@ -1,0 +1,174 @@
+//! Checks the links of the host itself: access, addresses, hostname, clock, disks and certificates.
+
+use super::api::not_ready;
+use super::finding::{Fault, Pod, State, on_hosts};
+use super::{Host, Node};
+use crate::decision::{Remedy, WantedNode};
+use crate::kube::certificates::{Issuer, day};
+use crate::kube::server::ServerFacts;
+use crate::kube::status::{Certificate, Disk};
+use crate::kube_view::NodeVerdict;
+use crate::status::{Reach, Unit};
+use crate::url::host_of;
+use crate::words::{PLAY, listed};
+use rrecover_base::units::mebibytes;
+use std::net::IpAddr;
+
+/// The free space, in bytes, below which a file system counts as full. The kubelet evicts pods much earlier.
+const FULL_BYTES: u64 = 64 << 20;
+
+pub(super) fn access(host: &Host<'_>) -> Option<State> {
+    let wanted = host.wanted?;
+    let not_checked = |why: &str| Some(State::NotChecked(why.to_owned()));
+    let Some(status) = host.status else { return not_checked("the host was not probed") };
+    let fault = match (&status.reach, &status.kube, host.object()) {
+        (Reach::Unreachable { reason }, _, Some(node)) if node.ready == "True" => Fault::new(
+            "there is no SSH access to WHO, whose node is ready",
+            "restore SSH access to WHO",
+        )
+        .seen([reason.clone(), "the kubelet still reports to the API server".to_owned()])
+        .verdict(NodeVerdict::ServingWithoutSsh),
+        (Reach::Unreachable { reason }, _, node) => {
+            // Its kubelet would register the deleted node again.
+            let is_retired = wanted.declared_broken && !wanted.control_plane && !wanted.worker;
+            let remedy = if is_retired && node.is_none() && host.cluster.lists_nodes() {
+                Remedy::from("keep WHO offline until it is wiped, and take it out of the inventory")
+                    .by(format!("rrecover inventory remove {}", host.name))
+            } else {
+                "bring WHO back online".into()
+            };
+            Fault::new("WHO ARE unreachable", remedy)
+                .seen([reason.clone()])
+                .seen(node.map(not_ready))
+                .verdict(NodeVerdict::HostDown)
+        }
+        (Reach::Denied { reason }, ..) => Fault::new(
+            "WHO can't be probed",
+            "fix the access to WHO, or retry if the probe timed out",
+        )
+        .seen([reason.clone()])
+        .verdict(NodeVerdict::Denied),
+        (Reach::Reached, None, _) => return not_checked("Kubernetes was not probed"),
+        (Reach::Reached, Some(Err(reason)), _) => return not_checked(reason),
+        (Reach::Reached, Some(Ok(kube)), _) => {
+            if let Some(other) = host.other_distribution() {
+                let name = other.name();
+                return not_checked(&format!(
+                    "on hosts installed by `{name}`, rrecover checks only etcd"
+                ));
+            }
+            let is_new = |it: &ServerFacts| it.state == Unit::Absent && it.born.is_none();
+            kube.facts.server.as_ref().map_or(kube.is_fresh(), is_new).then_some(())?;
+            not_a_node(wanted).verdict(NodeVerdict::Fresh)
+        }
+    };
+    Some(fault.into())
+}
+
+pub(super) fn not_a_node(wanted: &WantedNode) -> Fault {
+    let join = if wanted.control_plane { PLAY } else { "rrecover play scale" };
+    Fault::new("WHO ARE not a node yet", Remedy::from("have WHO join").by(join))
+        .seen(["the host isn't a node of any cluster".to_owned()])
+}
+
+pub(super) fn identity(node: &Node<'_>) -> Option<State> {
+    let seen = "its API and etcd know no other host, while the other control planes have quorum and the data";
+    let fault = || {
+        Fault::new("WHO has become another cluster", "run `kubeadm reset` on WHO")
+            .seen([seen.to_owned()])
+    };
+    node.host
+        .cluster
+        .status
+        .is_second_cluster(&node.host.name)
+        .then(|| fault().verdict(NodeVerdict::NotJoined).into())
+}
+
+/// Only listen addresses are compared: an advertised address may belong to a NAT gateway.
+pub(super) fn address(node: &Node<'_>) -> Option<State> {
+    let facts = &node.kube.facts;
+    let own: Vec<IpAddr> = facts.addresses.iter().filter_map(|it| it.parse().ok()).collect();
+    let manifest = facts.manifests_of(Pod::Etcd.name()).next().filter(|_| !own.is_empty())?;
+    let flags = ["listen-peer-urls", "listen-client-urls"].map(|flag| manifest.flags.get(flag));
+    let urls = flags.into_iter().flatten().flat_map(|urls| urls.split(','));
+    let mut listens = urls.filter_map(|url| host_of(url).parse::<IpAddr>().ok());
+    let gone = listens.find(|ip| !ip.is_unspecified() && !ip.is_loopback() && !own.contains(ip))?;
+    let is_global = |ip: &&IpAddr| !ip.is_loopback() && ip.is_ipv4() == gone.is_ipv4();
+    let has: Vec<String> = own.iter().filter(is_global).map(ToString::to_string).collect();
+    let in_inventory = node.host.wanted?.address.as_ref().is_some_and(|it| has.contains(it));
+    let what = if in_inventory {
+        "move the cluster to the address in the inventory"
+    } else {
+        "give WHO the old address back; or put the new address in the inventory, and move the cluster to it"
+    };
+    let has = if has.is_empty() { "no other address".to_owned() } else { listed(&has, "and") };
+    let remedy = Remedy::from(what).by("rrecover play change-addresses");
+    let seen = format!("{} uses {gone}, but the host now has {has}", manifest.path);
+    Some(Fault::new("the IP address of WHO has changed", remedy).seen([seen]).into())
+}
+
+/// A node name that differs from the hostname is normal with `--hostname-override`, so the kubelet's log must confirm.
+pub(super) fn hostname(node: &Node<'_>) -> Option<State> {
+    let facts = &node.kube.facts;
+    let (name, hostname) = (node.kube.node.as_ref()?, &facts.hostname);
+    let quoted = format!("\"{hostname}\"");
+    let error = facts.kubelet_errors.iter().rfind(|it| name != hostname && it.contains(&quoted))?;
+    let remedy = format!("set the hostname of WHO back to `{name}`, then restart the kubelet");
+    let seen =
+        format!("the hostname is `{hostname}`, but the kubelet's certificate is for `{name}`");
+    Some(Fault::new("the hostname of WHO has changed", remedy).seen([seen, error.clone()]).into())
+}
+
+pub(super) fn clock(node: &Node<'_>) -> Option<State> {
+    let ours = node.host.cluster.now();
+    let theirs = ours + node.host.status?.clock_offset_ms? / 1000;
+    let valid = |one: &Certificate, at| (one.not_before..=one.not_after).contains(&at);
+    let one = needed(node).find(|one| valid(one, ours) && !valid(one, theirs))?;
+    let seen = format!("the host's date is {}, on which {} is not valid", day(theirs), one.path);
+    let remedy = "set the clock of WHO (chrony or systemd-timesyncd)";
+    Some(Fault::new("the clock of WHO is wrong", remedy).seen([seen]).into())
+}
+
+pub(super) fn disks(node: &Node<'_>) -> Option<State> {
+    let full: Vec<String> = node.kube.disks.iter().filter_map(full).collect();
+    if !full.is_empty() {
+        let fault = Fault::new("the disk of WHO is full", "free up disk space on WHO");
+        return Some(fault.seen(full).verdict(NodeVerdict::DiskFull).into());
+    }
+    let read_only = Some(&node.kube.facts.read_only).filter(|paths| !paths.is_empty())?;
+    let remedy = on_hosts(
+        "check the disk of WHO for errors, then remount it read-write",
+        "dmesg --level err",
+    );
+    let seen = format!("cannot write to {}", listed(read_only, "and"));
+    Some(Fault::new("a file system on WHO is read-only", remedy).seen([seen]).into())
+}
+
+fn full(disk: &Disk) -> Option<String> {
+    if disk.free_bytes < FULL_BYTES.min(disk.size_bytes / 50) {
+        let free = mebibytes(disk.free_bytes);
+        return Some(format!("the file system at {} has {free} left", disk.mount));
+    }
+    let used = disk.inodes_used_percent.filter(|used| *used >= 99)?;
+    Some(format!("the file system at {} has {used} % of its inodes in use", disk.mount))
+}
+
+pub(super) fn certificates(node: &Node<'_>) -> Option<State> {
+    let mut expired = needed(node).filter(|one| one.not_after < node.host.cluster.now());
+    let first = expired.next()?;
+    let more = match expired.count() {
+        0 => String::new(),
+        more => format!(", and {more} more have expired"),
+    };
+    let seen =
+        format!("the certificate in {} expired on {}{more}", first.path, day(first.not_after));
+    let remedy = Remedy::from("check that the clock of WHO is right, then renew the certificates")
+        .by("rrecover play recover-certificates");
+    let fault = Fault::new("certificates on WHO have expired", remedy).seen([seen]);
+    Some(fault.verdict(NodeVerdict::CertExpired).into())
+}
+
+/// Returns the certificates that the cluster depends on.
+fn needed<'a>(node: &Node<'a>) -> impl Iterator<Item = &'a Certificate> {
+    node.kube.certificates.iter().filter(|one| one.issuer() != Issuer::Other)
+}

@@ -1,0 +1,315 @@
+//! Finds the causes of a failure by checking, in order, everything that a working Kubernetes API depends on.
+//!
+//! [`CHAIN`] is that list. Each link holds, is broken, or was not checked. A broken link is a cause, unless a link that
+//! it depends on is broken too: then it is a consequence. `summary` turns the result into a verdict and advice, and
+//! `repair` finds the change that repairs a cause. Repairs go back to what `reference` says that the host last ran.
+
+mod api;
+mod before;
+mod changes;
+mod copies;
+mod edges;
+mod etcd;
+mod evidence;
+mod finding;
+mod host;
+mod known_errors;
+mod mounts;
+mod pods;
+mod progress;
+mod reference;
+mod repair;
+mod server;
+mod services;
+mod shared;
+mod stale;
+mod summary;
+mod templates;
+#[cfg(test)]
+mod tests;
+mod transaction;
+mod unread;
+
+pub(super) use self::api::original_data;
+pub use self::api::started_empty;
+pub use self::before::Before;
+pub(super) use self::etcd::{log_command, obstacles};
+pub use self::evidence::{Gap, gaps, records};
+pub use self::finding::Link;
+pub(super) use self::mounts::unmounted;
+pub use self::progress::{SERVER_START, is_settling, is_starting, is_stuck};
+pub(super) use self::progress::{repairs, unrepaired};
+pub(super) use self::repair::confirming;
+pub(super) use self::summary::does_not_work;
+pub use self::summary::{Cause, Conclusion, conclude};
+pub use self::summary::{judge, maybe_off};
+pub use self::transaction::Transaction;
+pub(super) use self::unread::{Unread, unread_files, unstartable_members};
+
+use self::finding::{Fault, Pod, State};
+use super::decision::WantedNode;
+use super::etcd_view::{EtcdNode, EtcdView};
+use super::kube::server::ServerFacts;
+use super::kube::status::{KubeHost, NodeView};
+use super::kube_view::{KubeView, NodeVerdict};
+use super::status::HostStatus;
+use crate::distribution::{Distribution, Manager};
+use indexmap::IndexMap;
+
+/// Checks one link; `None` means that it holds.
+enum Check {
+    /// For every host.
+    Host(fn(&Host<'_>) -> Option<State>),
+    /// For every Kubernetes node that was probed.
+    Node(fn(&Node<'_>) -> Option<State>),
+    /// For every server that was probed.
+    Server(fn(&Node<'_>, &ServerFacts) -> Option<State>),
+    /// Once for the cluster.
+    Cluster(fn(&KubeView<'_>, &EtcdView<'_>) -> Option<State>),
+}
+
+use Link::{
+    Access, Addons, Address, AdminKubeconfig, Admission, ApiServer, Certificates, Clock,
+    Controller, Database, Disks, Edge, Endpoint, EtcdPod, EtcdUnit, Hostname, Identity, Kubelet,
+    Leases, Manifest, Mounts, Objects, Quorum, Role, Runtime, Server, Shared, Stale,
+};
+
+/// The links in the order of their dependencies: each with its check, and the earlier links that it needs.
+#[rustfmt::skip]
+const CHAIN: &[(Link, Check, &[Link])] = &[
+    (Access, Check::Host(host::access), &[]),
+    (Mounts, Check::Host(mounts::check), &[]),
+    (Identity, Check::Node(host::identity), &[]),
+    (Address, Check::Node(host::address), &[]),
+    (Hostname, Check::Node(host::hostname), &[]),
+    (Clock, Check::Node(host::clock), &[]),
+    (Disks, Check::Node(host::disks), &[]),
+    (Disks, Check::Server(|node, _| host::disks(node)), &[]),
+    (Certificates, Check::Node(host::certificates), &[]),
+    (Shared, Check::Node(shared::check), &[]),
+    (Runtime, Check::Node(services::runtime), &[Disks]),
+    (Kubelet, Check::Node(services::kubelet), &[Clock, Disks, Certificates, Runtime]),
+    (Manifest(Pod::Etcd), Check::Node(|node| pods::manifest(node, Pod::Etcd)), &[]),
+    (Manifest(Pod::ApiServer), Check::Node(|node| pods::manifest(node, Pod::ApiServer)), &[]),
+    (Manifest(Pod::ControllerManager), Check::Node(|node| pods::manifest(node, Pod::ControllerManager)), &[]),
+    (Manifest(Pod::Scheduler), Check::Node(|node| pods::manifest(node, Pod::Scheduler)), &[]),
+    (Database, Check::Server(server::database), &[Disks]),
+    (Server, Check::Server(server::unit), &[Disks, Database]),
+    (EtcdUnit, Check::Host(etcd::unit), &[Access, Server]),
+    (EtcdPod, Check::Host(etcd::pod), &[Access, Address, Clock, Disks, Certificates, Runtime, Kubelet, Manifest(Pod::Etcd)]),
+    (Quorum, Check::Cluster(etcd::quorum), &[Server, EtcdUnit, EtcdPod]),
+    (Edge(Pod::ApiServer), Check::Node(edges::to_etcd),
+        &[Clock, Disks, Certificates, Runtime, Kubelet, Manifest(Pod::ApiServer), EtcdPod, Quorum]),
+    (ApiServer, Check::Node(pods::api_server), &[Clock, Disks, Certificates, Runtime, Kubelet, Manifest(Pod::ApiServer), EtcdPod, Quorum, Edge(Pod::ApiServer)]),
+    (ApiServer, Check::Server(server::api), &[Disks, Database, Server, EtcdUnit, Quorum]),
+    (Objects, Check::Cluster(api::objects), &[Manifest(Pod::Etcd)]),
+    (AdminKubeconfig, Check::Node(api::admin_kubeconfig), &[Access, Clock, Certificates, Manifest(Pod::ApiServer), ApiServer, Objects]),
+    (Endpoint, Check::Node(api::endpoint), &[Access, Address, Clock, Certificates, Runtime, Kubelet, Manifest(Pod::ApiServer), ApiServer, Objects]),
+    (Endpoint, Check::Node(edges::unchecked), &[]),
+    (Admission, Check::Cluster(api::admission), &[Database, Quorum, Objects]),
+    (Edge(Pod::ControllerManager), Check::Node(|node| Some(edges::to_api(node, Pod::ControllerManager.name())?.into())),
+        &[Access, Address, Clock, Certificates, Manifest(Pod::ControllerManager), Manifest(Pod::ApiServer), ApiServer, Objects]),
+    (Edge(Pod::Scheduler), Check::Node(|node| Some(edges::to_api(node, Pod::Scheduler.name())?.into())),
+        &[Access, Address, Clock, Certificates, Manifest(Pod::Scheduler), Manifest(Pod::ApiServer), ApiServer, Objects]),
+    (Controller(Pod::ControllerManager), Check::Node(|node| pods::controller(node, Pod::ControllerManager)), &[Clock, Disks, Certificates, Runtime, Kubelet, Manifest(Pod::ControllerManager), Manifest(Pod::ApiServer), Edge(Pod::ControllerManager), ApiServer, Objects, Admission]),
+    (Controller(Pod::Scheduler), Check::Node(|node| pods::controller(node, Pod::Scheduler)), &[Clock, Disks, Certificates, Runtime, Kubelet, Manifest(Pod::Scheduler), Manifest(Pod::ApiServer), Edge(Pod::Scheduler), ApiServer, Objects, Admission]),
+    (Stale(None), Check::Node(stale::kubelet), &[Runtime, Kubelet, Admission]),
+    (Stale(Some(Pod::ApiServer)), Check::Node(stale::api_server), &[Shared, Kubelet, Manifest(Pod::ApiServer)]),
+    (Stale(Some(Pod::ControllerManager)), Check::Node(|node| stale::controller(node, Pod::ControllerManager)),
+        &[Shared, Kubelet, Manifest(Pod::ControllerManager), Admission]),
+    (Stale(Some(Pod::Scheduler)), Check::Node(|node| stale::controller(node, Pod::Scheduler)),
+        &[Shared, Kubelet, Manifest(Pod::Scheduler), Admission]),
+    (Leases, Check::Cluster(api::leases), &[Server, Quorum, Objects, Admission, Controller(Pod::ControllerManager), Controller(Pod::Scheduler),
+        Edge(Pod::ControllerManager), Edge(Pod::Scheduler), Stale(Some(Pod::ControllerManager)), Stale(Some(Pod::Scheduler))]),
+    (Link::Node, Check::Node(api::node), &[Address, Hostname, Clock, Disks, Certificates, Runtime, Kubelet, ApiServer, Objects, Endpoint, Admission, Stale(None)]),
+    (Link::Node, Check::Server(server::node), &[Disks, Database, Server, ApiServer, Objects, Admission]),
+    (Role, Check::Node(api::role), &[ApiServer, Objects, AdminKubeconfig, Admission]),
+    (Addons, Check::Cluster(api::addons), &[Quorum, Objects, Admission, Leases]),
+];
+
+/// A host of the inventory, or an etcd member that has none.
+struct Host<'a> {
+    name: String,
+    cluster: &'a KubeView<'a>,
+    status: Option<&'a HostStatus>,
+    /// The host's entry among the Kubernetes nodes of the inventory.
+    wanted: Option<&'a WantedNode>,
+    /// The host's etcd member, with the view of the cluster that it belongs to.
+    etcd: Option<(&'a EtcdView<'a>, &'a EtcdNode<'a>)>,
+}
+
+/// A host that is a Kubernetes node or a server, and was probed.
+struct Node<'a> {
+    host: &'a Host<'a>,
+    kube: &'a KubeHost,
+    /// The Node object, if an API server lists one.
+    object: Option<&'a NodeView>,
+}
+
+impl<'a> Host<'a> {
+    fn new(cluster: &'a KubeView<'a>, name: String) -> Self {
+        Self { status: cluster.status.hosts.get(&name), name, cluster, wanted: None, etcd: None }
+    }
+
+    /// Returns the etcd hosts and the nodes, by name.
+    fn all(cluster: &'a KubeView<'a>, etcd: &'a EtcdView<'a>) -> IndexMap<String, Self> {
+        let mut hosts: IndexMap<String, Host<'_>> = IndexMap::new();
+        let new = |name: &String| Host::new(cluster, name.clone());
+        for node in &etcd.nodes {
+            hosts.entry(node.label()).or_insert_with_key(new).etcd = Some((etcd, node));
+        }
+        for node in cluster.hosts() {
+            hosts.entry(node.host.clone()).or_insert_with_key(new).wanted = Some(node);
+        }
+        hosts
+    }
+
+    fn object(&self) -> Option<&'a NodeView> {
+        self.cluster.node(&self.cluster.name(self.wanted?))
+    }
+
+    /// Returns the distribution that installed the host, if rrecover checks only etcd there.
+    fn other_distribution(&self) -> Option<Distribution> {
+        let found = Distribution::recognized(self.status?.etcd.as_ref()?)?;
+        (found.strategy().manager != Manager::Operator).then_some(found)
+    }
+
+    /// Returns the host as a node; `None` if it is none, or if only its etcd is checked.
+    fn node(&self) -> Option<Node<'_>> {
+        let kube = self.wanted.and(self.status)?.kube()?;
+        let is_checked =
+            !kube.is_fresh() && kube.facts.server.is_none() && self.other_distribution().is_none();
+        is_checked.then(|| Node { host: self, kube, object: self.object() })
+    }
+
+    fn check(&self, check: &Check) -> Option<State> {
+        match check {
+            Check::Host(check) => check(self),
+            Check::Node(check) => check(&self.node()?),
+            Check::Server(check) => {
+                let kube = self.wanted.and(self.status)?.kube()?;
+                check(
+                    &Node { host: self, kube, object: self.object() },
+                    kube.facts.server.as_ref()?,
+                )
+            }
+            Check::Cluster(_) => None,
+        }
+    }
+
+    /// Like [`Self::check`], and plans the repair of a broken link.
+    fn examine(&self, link: Link, check: &Check) -> Option<State> {
+        let mut state = self.check(check)?;
+        if let State::Broken(fault) = &mut state {
+            repair::of_host(self, link, fault);
+        }
+        Some(state)
+    }
+}
+
+/// A broken link.
+struct Broken {
+    /// `None` for a link of the whole cluster.
+    host: Option<String>,
+    link: Link,
+    fault: Fault,
+    /// The index of the broken link that is the root cause of this one; `None` if this one is a cause.
+    cause: Option<usize>,
+}
+
+/// The links that do not hold, in the order of [`CHAIN`].
+#[derive(Default)]
+struct Chain {
+    broken: Vec<Broken>,
+    /// The indexes in `broken` for each host.
+    of_host: IndexMap<Option<String>, Vec<usize>>,
+    /// The links that were not checked, each with its host and the reason.
+    unchecked: Vec<(Option<String>, Link, String)>,
+}
+
+impl Chain {
+    /// Checks every link of every host and of the cluster.
+    fn of(cluster: &KubeView<'_>, etcd: &EtcdView<'_>) -> Self {
+        let hosts = Host::all(cluster, etcd);
+        let mut chain = Self::default();
+        for (link, check, needs) in CHAIN {
+            if let Check::Cluster(check) = check {
+                let mut state = check(cluster, etcd);
+                if let Some(State::Broken(fault)) = &mut state {
+                    repair::of_cluster(cluster, *link, fault);
+                }
+                chain.add(None, *link, needs, state);
+            }
+            for host in hosts.values() {
+                chain.add(Some(&host.name), *link, needs, host.examine(*link, check));
+            }
+        }
+        chain
+    }
+
+    /// Checks only the links of one host.
+    fn of_one(host: &Host<'_>) -> Self {
+        let mut chain = Self::default();
+        for (link, check, needs) in CHAIN {
+            chain.add(Some(&host.name), *link, needs, host.examine(*link, check));
+        }
+        chain
+    }
+
+    fn add(&mut self, host: Option<&String>, link: Link, needs: &[Link], state: Option<State>) {
+        let fault = match state {
+            None => return,
+            Some(State::NotChecked(why)) => return self.unchecked.push((host.cloned(), link, why)),
+            Some(State::Broken(fault)) => *fault,
+        };
+        let host = host.cloned();
+        let explains = |at: &usize| {
+            let earlier = &self.broken[*at];
+            let same_file = fault.file.is_some() && earlier.fault.file == fault.file;
+            let is_near = host.is_some() || matches!(link, Quorum | Objects);
+            same_file
+                || (is_near && earlier.link.explains_all())
+                || (!fault.independent && needs.contains(&earlier.link))
+        };
+        let earlier = if host.is_some() {
+            let near = [&host, &None, &fault.via];
+            near.into_iter()
+                .filter_map(|host| self.of_host.get(host))
+                .flatten()
+                .copied()
+                .find(explains)
+        } else {
+            (0..self.broken.len()).find(explains)
+        };
+        let cause = earlier.map(|at| self.broken[at].cause.unwrap_or(at));
+        self.of_host.entry(host.clone()).or_default().push(self.broken.len());
+        self.broken.push(Broken { host, link, fault, cause });
+    }
+
+    fn causes(&self) -> impl Iterator<Item = &Broken> {
+        self.broken.iter().filter(|broken| broken.cause.is_none())
+    }
+
+    fn is_broken(&self, link: Link) -> bool {
+        self.broken.iter().any(|broken| broken.link == link)
+    }
+}
+
+impl KubeView<'_> {
+    /// Returns the verdict on an inventory host, with the reasons. Its first broken link decides.
+    pub(super) fn judged(&self, wanted: &WantedNode) -> (NodeVerdict, Vec<String>) {
+        let host = Host { wanted: Some(wanted), ..Host::new(self, wanted.host.clone()) };
+        let chain = Chain::of_one(&host);
+        let mut faults = chain.broken.into_iter().map(|broken| broken.fault);
+        if let Some((verdict, fault)) = faults.find_map(|fault| Some((fault.verdict?, fault))) {
+            return (verdict, fault.evidence);
+        }
+        let is_essential = |link: Link| {
+            matches!(link, Access | Link::Node) || (link == ApiServer && self.has_servers())
+        };
+        match chain.unchecked.into_iter().find(|(_, link, _)| is_essential(*link)) {
+            Some((.., why)) => (NodeVerdict::Unknown, vec![why]),
+            None => (NodeVerdict::Healthy, self.remarks(wanted)),
+        }
+    }
+}

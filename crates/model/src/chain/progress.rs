@@ -1,0 +1,116 @@
+//! Tells a recovery which repairs are due, when they have taken effect, and what is still broken.
+
+use super::finding::Link;
+use super::templates::summaries;
+use super::{Broken, Chain};
+use crate::decision::{Fix, HostRepair, WantedCluster};
+use crate::etcd_view::EtcdView;
+use crate::kube::status::KubeHost;
+use crate::kube_view::{KubeView, NodeVerdict};
+use crate::status::{ClusterStatus, Unit};
+
+/// How many seconds a server may take from its start until its node and controllers work.
+pub const SERVER_START: u32 = 60;
+
+/// Returns the repairs of all causes, in the order of the chain, without those that the run has tried.
+pub(crate) fn repairs(view: &EtcdView<'_>) -> Vec<HostRepair> {
+    let chain = Chain::of(&KubeView::new(view.wanted, view.status), view);
+    let mut all: Vec<HostRepair> = Vec::new();
+    for repair in chain.causes().flat_map(|broken| &broken.fault.repairs) {
+        if all.iter().all(|known| (&known.host, &known.fix) != (&repair.host, &repair.fix)) {
+            all.push(repair.clone());
+        }
+    }
+    all
+}
+
+/// Whether the run has repaired the host of this fault. What the operator has chosen, and not confirmed, does not count.
+fn was_repaired(wanted: &WantedCluster, broken: &Broken) -> bool {
+    let is_left = |it: &HostRepair| it.is_choice && !it.is_confirmed(&wanted.confirmed_repairs);
+    !broken.fault.repairs.iter().any(is_left)
+        && wanted.repaired.iter().any(|repair| broken.host.as_ref() == Some(&repair.host))
+}
+
+/// Whether what was just repaired may still be starting, and no further repair is certain to be needed.
+///
+/// A process's last error stays on record until it runs again. A repair that such an error suggests, and that the
+/// operator would have to confirm, is therefore no reason to stop waiting.
+pub fn is_settling(wanted: &WantedCluster, status: &ClusterStatus) -> bool {
+    let chain = Chain::of(&KubeView::new(wanted, status), &EtcdView::new(wanted, status));
+    let is_stopped = |broken: &Broken| {
+        let etcd = broken.host.as_ref().and_then(|host| status.hosts.get(host)?.etcd.as_ref());
+        broken.link.is_etcd() && etcd.is_some_and(|etcd| etcd.unit == Unit::Inactive)
+    };
+    let may_heal = |broken: &Broken| match broken.link {
+        Link::Quorum | Link::Admission | Link::Leases => true,
+        Link::Server if broken.fault.verdict == Some(NodeVerdict::ApiServerCrash) => false,
+        Link::Access
+        | Link::Database
+        | Link::Address
+        | Link::Hostname
+        | Link::Clock
+        | Link::Disks
+        | Link::Certificates => false,
+        _ => was_repaired(wanted, broken) && broken.fault.file.is_none() && !is_stopped(broken),
+    };
+    let is_due = |broken: &Broken| {
+        was_repaired(wanted, broken)
+            && broken.fault.repairs.iter().any(|it| it.is_confirmed(&wanted.confirmed_repairs))
+    };
+    // A host that was reset starts nothing until it joins.
+    let was_reset = wanted.repaired.last().is_some_and(|it| matches!(it.fix, Fix::Reset { .. }));
+    !was_reset && chain.causes().any(may_heal) && !chain.causes().any(is_due)
+}
+
+/// Whether a server has just started and already answers, and all causes may end with that start.
+pub fn is_starting(wanted: &WantedCluster, status: &ClusterStatus) -> bool {
+    let is_young = |kube: &KubeHost| {
+        let service =
+            kube.facts.server.as_ref().map(|it| &it.service).filter(|it| it.restarts == 0);
+        matches!(kube.api, Some(Ok(_)))
+            && service
+                .and_then(|it| it.started)
+                .is_some_and(|at| kube.facts.now - at < SERVER_START.into())
+    };
+    if !status.hosts.values().filter_map(|host| host.kube()).any(is_young) {
+        return false;
+    }
+    let chain = Chain::of(&KubeView::new(wanted, status), &EtcdView::new(wanted, status));
+    let may_end = |it: &Broken| {
+        !it.fault.independent && matches!(it.link, Link::ApiServer | Link::Leases | Link::Node)
+    };
+    !chain.broken.is_empty() && chain.causes().all(may_end)
+}
+
+/// Whether the control plane fails for a cause that no waiting ends: a damaged file, a disk, or an empty etcd.
+pub fn is_stuck(wanted: &WantedCluster, status: &ClusterStatus) -> bool {
+    let chain = Chain::of(&KubeView::new(wanted, status), &EtcdView::new(wanted, status));
+    let down =
+        chain.broken.iter().filter(|it| matches!(it.link, Link::ApiServer | Link::Controller(_)));
+    let mut causes = down.filter_map(|it| chain.broken.get(it.cause?));
+    // A server with peers may have exited for lack of a quorum that has just returned.
+    let mut servers = status.hosts.values().filter_map(|host| host.server());
+    let keeps_exiting = wanted.servers.len() == 1
+        && servers.any(|it| it.service.restarts > 2 && it.service.started.is_none());
+    let is_final = |it: &Broken| {
+        it.fault.independent || keeps_exiting || matches!(it.link, Link::Database | Link::Objects)
+    };
+    (!wanted.servers.is_empty() && chain.causes().any(is_final))
+        || causes.any(|it| matches!(it.link, Link::Mounts | Link::Disks) || it.fault.file.is_some())
+        || status
+            .hosts
+            .values()
+            .filter_map(|host| host.kube())
+            .any(|kube| kube.facts.lacks_kubeadm_config)
+}
+
+/// Describes the causes that remain on repaired hosts.
+pub(crate) fn unrepaired(view: &EtcdView<'_>) -> Vec<String> {
+    let cluster = KubeView::new(view.wanted, view.status);
+    let chain = Chain::of(&cluster, view);
+    let left = chain.causes().filter(|broken| was_repaired(view.wanted, broken));
+    let describe = |broken: &Broken| {
+        format!("{}: {}", summaries([broken], &cluster).concat(), broken.fault.evidence.join("; "))
+    };
+    left.map(describe).collect()
+}

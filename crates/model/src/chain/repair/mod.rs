@@ -1,0 +1,289 @@
+//! Chooses the smallest change that repairs a broken link.
+//!
+//! `units`, `pods`, `manifests` and `ports` tell from a host's facts what has to change, and `files` lists where a lost
+//! file may come from. None of them decides whether a repair needs consent: `effect` and `contents` derive what it would
+//! do, and `guard::repair` compares that with what the host last ran.
+
+mod contents;
+mod effect;
+mod files;
+mod fit;
+mod manifests;
+mod pods;
+mod ports;
+mod scope;
+#[cfg(test)]
+mod tests;
+mod units;
+
+pub(super) use self::contents::encryption_configuration;
+
+use self::scope::Scope;
+use super::finding::{Fault, Link, Pod};
+use super::{Host, api};
+use crate::decision::{Fix, HostRepair, MemberVerdict, REPAIR, Remedy, Source};
+use crate::distribution::Distribution;
+use crate::guard::repair::{Objection, objections, only_in};
+use crate::kube::adapt::is_pem;
+use crate::kube::facts::{DryRun, Service};
+use crate::kube::last_ran::digest;
+use crate::kube_view::KubeView;
+use crate::paths::Deployment;
+use crate::replica::Replica;
+use crate::words::{PLAY, shell_word};
+use indexmap::IndexSet;
+
+/// How many repairs of one fault its remedy names.
+const MOST_NAMED: usize = 2;
+
+/// Adds the repairs to the fault of a host's link, and makes them its remedy.
+pub(super) fn of_host(host: &Host<'_>, link: Link, fault: &mut Fault) {
+    let listener = ports::name_listener(host, fault);
+    let starts_etcd = matches!(link, Link::EtcdUnit | Link::Manifest(Pod::Etcd) | Link::EtcdPod)
+        || (matches!(link, Link::Runtime | Link::Kubelet) && has_etcd_pod(host));
+    if let Some(why) = must_not_start(host).filter(|_| starts_etcd) {
+        if matches!(link, Link::Runtime | Link::Kubelet) && !fault.independent {
+            fault.remedy = format!("recover etcd before you start anything on WHO: {why}").into();
+        }
+    } else if link == Link::Database {
+        offer(host, fault, units::undelete(host).as_slice());
+    } else if link == Link::Server {
+        offer(host, fault, &units::server(host).unwrap_or_default());
+    } else if is_ours(host) || link == Link::Identity {
+        let repairs = listener.and_then(|listener| ports::free(host, link, listener));
+        offer(host, fault, &repairs.or_else(|| planned(host, link)).unwrap_or_default());
+    }
+}
+
+/// Adds the repair of a webhook that cannot be called. One that denies requests is somebody's policy.
+pub(super) fn of_cluster(cluster: &KubeView<'_>, link: Link, fault: &mut Fault) {
+    let failing = cluster.ready_apis().find_map(|host| {
+        let facts = &cluster.status.hosts.get(host)?.kube()?.facts;
+        let Some(DryRun::Failed(error)) = &facts.write else { return None };
+        Some((
+            host,
+            api::webhook_in(facts, error)
+                .filter(|_| error.starts_with("failed calling webhook"))?,
+        ))
+    });
+    let Some((host, (webhook, object))) =
+        failing.filter(|_| link == Link::Admission && !cluster.has_servers())
+    else {
+        return;
+    };
+    let repair = HostRepair {
+        caveat: "its policy is not enforced while its server is down".to_owned(),
+        ..HostRepair::new(
+            host,
+            format!("set `failurePolicy: Ignore` for the webhook {webhook}"),
+            Fix::IgnoreWebhook { object: object.clone(), webhook: webhook.clone() },
+        )
+    };
+    offer(&Host::new(cluster, host.to_owned()), fault, &[repair]);
+}
+
+fn planned(host: &Host<'_>, link: Link) -> Option<Vec<HostRepair>> {
+    if link == Link::EtcdUnit {
+        return units::etcd(host);
+    }
+    let node = host.node()?;
+    match link {
+        Link::Runtime => units::runtime(&node),
+        Link::Kubelet => units::kubelet(&node),
+        Link::Manifest(pod) => pods::manifest(&node, pod),
+        Link::EtcdPod => pods::container(&node, Pod::Etcd),
+        Link::ApiServer => pods::container(&node, Pod::ApiServer),
+        Link::Controller(pod) | Link::Edge(pod) => pods::container(&node, pod),
+        Link::Identity => Some(vec![fit::reset(&node)?]),
+        Link::Shared => fit::shared(&node),
+        Link::Stale(pod) => Some(vec![fit::restart(&node, pod)]),
+        Link::Role => Some(vec![fit::role(&node)?]),
+        Link::AdminKubeconfig => {
+            let (path, _) =
+                node.kube.facts.damaged.get_key_value(&node.kube.layout.admin_conf())?;
+            Some(vec![files::restore(host, path)?])
+        }
+        _ => None,
+    }
+}
+
+/// Passes a repair through the guard, and returns it with the names that it needs and the number of objections. Returns
+/// `None` if it is forbidden, or if the run has tried it. The repairs `beside` it are made in the same round.
+fn vetted(
+    host: &Host<'_>,
+    mut repair: HostRepair,
+    beside: &[HostRepair],
+) -> Option<(HostRepair, usize)> {
+    (!was_tried(host.cluster, &repair)).then_some(())?;
+    let (effect, pod) = effect::of(host, &repair, beside);
+    let (subjects, mut names) = match scope::of(&repair) {
+        Scope::Settings(subjects) => (subjects, IndexSet::new()),
+        Scope::Override(name) => (Vec::new(), IndexSet::from([name])),
+        Scope::Prerequisite | Scope::Decision(..) => Default::default(),
+    };
+    let objections = objections(&effect);
+    for objection in objections.iter().cloned() {
+        match objection {
+            Objection::Forbidden => return None,
+            Objection::Differs(lines) => {
+                names.extend(subjects.clone());
+                repair.differences.extend(lines);
+            }
+            Objection::Choice(name, why) => {
+                names.insert(name);
+                repair.differences.push(why);
+                repair.is_choice = true;
+            }
+        }
+    }
+    repair.consent = (!names.is_empty()).then(|| Vec::from_iter(names).join(","));
+    repair.starts_etcd = effect.start.is_some();
+    if let Some(settings) = effect.settings {
+        // A copy that equals what last ran lacks only the edits since then. A backup says that with its date.
+        if objections.is_empty()
+            && !matches!(
+                repair.fix,
+                Fix::SetFlags { .. } | Fix::Restore { source: Source::Archive(_), .. }
+            )
+        {
+            let edits: Vec<_> =
+                only_in(&settings.present, settings.result.as_deref().unwrap_or_default())
+                    .collect();
+            repair.caveat = if edits.is_empty() {
+                String::new()
+            } else {
+                format!("without `{}`", edits.join("`, `"))
+            };
+        }
+        repair.leaves = pod.map(|pod| (pod.name(), settings.result));
+    }
+    Some((repair, objections.len()))
+}
+
+/// Adds a restart of the kubelet, which ends its back-off of up to five minutes and stops no pod. A repair works without
+/// that, so it is left out if the kubelet would load a file that it has never run.
+fn ending_back_off(host: &Host<'_>, mut repairs: Vec<HostRepair>) -> Vec<HostRepair> {
+    let mut unread = host.unread_by("kubelet");
+    unread.retain(|path| !was_changed(host, path) && repairs.iter().all(|it| !it.fix.writes(path)));
+    for repair in &mut repairs {
+        let is_read = |service: &Service| {
+            service.needs.iter().any(|path| repair.fix.writes(path) && !is_pem(path))
+        };
+        match unread.first().filter(|_| !host.facts().any(|it| is_read(&it.kubelet))) {
+            None => repair.units.push("kubelet".to_owned()),
+            Some(path) => repair.differences.push(format!(
+                "the kubelet is not restarted, because it has not read {path} yet; a pod may take five minutes to start"
+            )),
+        }
+    }
+    repairs
+}
+
+/// Returns the first of the alternatives to which the guard has the fewest objections.
+fn best(host: &Host<'_>, alternatives: impl IntoIterator<Item = HostRepair>) -> Option<HostRepair> {
+    let rated =
+        alternatives.into_iter().filter_map(|it| Some((vetted(host, it.clone(), &[])?.1, it)));
+    rated.min_by_key(|(objections, _)| *objections).map(|(_, repair)| repair)
+}
+
+fn offer(host: &Host<'_>, fault: &mut Fault, planned: &[HostRepair]) {
+    let vet = |beside: &[HostRepair]| -> Vec<HostRepair> {
+        planned.iter().filter_map(|it| Some(vetted(host, it.clone(), beside)?.0)).collect()
+    };
+    let mut repairs = vet(planned);
+    // A restart can count on another repair only if both are certain to be made.
+    let names = &host.cluster.wanted.confirmed_repairs;
+    if repairs.len() < planned.len() || repairs.iter().any(|it| it.consent != repairs[0].consent) {
+        repairs.retain(|it| it.is_confirmed(names));
+        repairs = vet(&repairs);
+    }
+    repairs.dedup_by(|one, other| one.fix == other.fix);
+    if repairs.is_empty() {
+        return;
+    }
+    let mut named: Vec<String> =
+        repairs.iter().take(MOST_NAMED).map(|it| it.what.clone()).collect();
+    named.extend(
+        (repairs.len() > MOST_NAMED).then(|| format!("and {} more", repairs.len() - MOST_NAMED)),
+    );
+    let of_host = !matches!(repairs[0].fix, Fix::IgnoreWebhook { .. });
+    let place = if of_host { "on WHO, " } else { "" };
+    fault.remedy = Remedy::from(format!("{place}{}", named.join(", "))).by(command(&repairs));
+    fault.repaired_by_start &= repairs.iter().all(|repair| repair.consent.is_none());
+    fault.repairs = repairs;
+}
+
+/// Returns the command that makes these repairs.
+pub(super) fn command<'r>(repairs: impl IntoIterator<Item = &'r HostRepair>) -> String {
+    let option = confirming(repairs.into_iter().flat_map(HostRepair::names));
+    option.map_or(PLAY.to_owned(), |option| format!("{PLAY} {option}"))
+}
+
+/// Returns the option that confirms these names; `None` if there are none.
+pub(crate) fn confirming<'n>(names: impl Iterator<Item = &'n str>) -> Option<String> {
+    let names: IndexSet<String> = names.map(shell_word).collect();
+    (!names.is_empty()).then(|| format!("-e {REPAIR}={}", Vec::from_iter(names).join(",")))
+}
+
+fn was_tried(cluster: &KubeView<'_>, repair: &HostRepair) -> bool {
+    cluster.wanted.repaired.iter().any(|tried| tried.host == repair.host && tried.fix == repair.fix)
+}
+
+/// Whether the run has repaired this file. A process's last error may then be from before the repair.
+fn was_changed(host: &Host<'_>, path: &str) -> bool {
+    let mut own = host.cluster.wanted.repaired.iter().filter(|tried| tried.host == host.name);
+    own.any(|tried| tried.fix.path().is_some_and(|it| it == path))
+}
+
+/// Returns a repair that writes `text`. Without `permissions`, only root can read the file.
+fn writing(
+    host: &str,
+    what: String,
+    path: &str,
+    text: String,
+    permissions: Option<[String; 3]>,
+) -> HostRepair {
+    let permissions = permissions.unwrap_or_else(|| ["600", "root", "root"].map(str::to_owned));
+    let fix = Fix::Write { path: path.to_owned(), sha256: digest(&text), permissions };
+    HostRepair { content: Some(text), ..HostRepair::new(host, what, fix) }
+}
+
+/// Whether the host is left to repairs: not to another distribution, a replacement, a join, or somebody's maintenance.
+pub(super) fn is_ours(host: &Host<'_>) -> bool {
+    let wanted = host.cluster.wanted;
+    let is_marked = host.wanted.is_some_and(|it| it.declared_broken)
+        || wanted.hosts.iter().any(|it| it.host == host.name && it.declared_broken);
+    let is_unfinished = host.node().is_some_and(|node| node.kube.joining || node.kube.rebuilding);
+    let is_drained = host.wanted.is_some_and(|it| !it.control_plane)
+        && host.object().is_some_and(|it| it.unschedulable);
+    let declared = wanted.distribution.as_deref().and_then(Distribution::named);
+    let found = host.status.and_then(|it| it.etcd.as_ref()).and_then(Distribution::recognized);
+    declared.or(found).is_none() && !is_marked && !is_unfinished && !is_drained
+}
+
+/// Whether a running kubelet would start etcd on this host.
+fn has_etcd_pod(host: &Host<'_>) -> bool {
+    host.etcd.is_some_and(|(_, node)| {
+        node.is_run(Deployment::Kubeadm) && node.etcd().is_some_and(|it| it.enabled)
+    })
+}
+
+/// Returns why the host's member must stay down, or must not be restarted; `None` if it may start.
+fn must_not_start(host: &Host<'_>) -> Option<&'static str> {
+    let (view, node) = host.etcd?;
+    let etcd = node.etcd()?;
+    let replica = Replica { host: &host.name, etcd };
+    let belongs = if view.quorum.present {
+        node.member.is_some() && node.verdict != MemberVerdict::ForeignCluster
+    } else {
+        view.nodes.len() == 1 || replica.belongs(view.status)
+    };
+    if !etcd.has_data() {
+        Some("without its data, the member may form an empty cluster")
+    } else if !etcd.unsafe_settings.is_empty() {
+        Some("the member's configuration would split the cluster")
+    } else {
+        (!belongs && etcd.running_for.is_none())
+            .then_some("the member's data may belong to another cluster")
+    }
+}

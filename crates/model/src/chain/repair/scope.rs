@@ -1,0 +1,57 @@
+//! States what each kind of repair changes, apart from its restarts. A new kind does not compile without its line here.
+
+use super::pods::RESOLVED;
+use crate::decision::{Fix, HostRepair};
+
+/// What a repair changes. Each variant has the names that confirm it.
+pub(super) enum Scope {
+    /// No setting and no data: only what the host's own configuration asks for is provided.
+    Prerequisite,
+    /// Settings, which have to equal those that last ran. If they cannot be compared, they count as unknown.
+    Settings(Vec<String>),
+    /// Something of which there is no record.
+    Override(String),
+    /// What may be the operator's decision, with the reason to ask.
+    Decision(String, String),
+}
+
+#[deny(clippy::wildcard_enum_match_arm)]
+pub(super) fn of(repair: &HostRepair) -> Scope {
+    match &repair.fix {
+        Fix::Start { unit } if unit == RESOLVED => Scope::Override(unit.clone()),
+        Fix::Start { .. }
+        | Fix::Restart { .. }
+        | Fix::Directory { .. }
+        | Fix::Permissions { .. }
+        | Fix::Role { .. }
+        | Fix::Image { .. }
+        | Fix::SavedImages { .. } => Scope::Prerequisite,
+        Fix::MoveAside { path }
+        | Fix::UseManifest { path, .. }
+        | Fix::Write { path, .. }
+        | Fix::Restore { path, .. } => Scope::Settings(vec![path.clone()]),
+        Fix::SetFlags { flags, .. } => Scope::Settings(flags.keys().cloned().collect()),
+        Fix::RemoveFlag { flag, .. } => Scope::Settings(vec![flag.clone()]),
+        Fix::Revert { of } => self::of(&HostRepair { fix: (**of).clone(), ..repair.clone() }),
+        Fix::SwapOff => Scope::Override("swap".to_owned()),
+        Fix::Stop { unit: name }
+        | Fix::IgnoreWebhook { webhook: name, .. }
+        | Fix::Database { path: name, .. } => Scope::Override(name.clone()),
+        Fix::Unmask { unit } => {
+            Scope::Decision(unit.clone(), format!("{unit} may have been masked on purpose"))
+        }
+        Fix::Undelete { path, .. } => Scope::Decision(
+            path.clone(),
+            "it may have been deleted or replaced on purpose".to_owned(),
+        ),
+        Fix::Share { name, .. } => Scope::Decision(
+            name.clone(),
+            "it may be the first step of a rotation; what its key has signed stops working"
+                .to_owned(),
+        ),
+        Fix::Reset { .. } => Scope::Decision(
+            format!("reset/{}", repair.host),
+            "whatever was created in that cluster is lost".to_owned(),
+        ),
+    }
+}

@@ -1,0 +1,101 @@
+//! Warns early about expiring certificates, a database near its quota, and a disk that is slow or nearly full.
+
+use super::space;
+use crate::decision::Remedy;
+use crate::etcd_view::{EtcdNode, EtcdView, names};
+use crate::kube::certificates::Issuer;
+use crate::kube::status::Certificate;
+use crate::kube_view::KubeView;
+use crate::warning::Warning;
+use rrecover_base::units::RENEW_BEFORE_SECONDS;
+
+pub(super) fn soon(view: &EtcdView<'_>) -> Vec<Remedy> {
+    let raise = |warning: Warning, remedy: Option<Remedy>| {
+        Some(Remedy {
+            what: warning.raise(&view.wanted.acknowledged, &remedy.as_ref()?.what)?,
+            ..remedy?
+        })
+    };
+    let disks = full_disks(view).or_else(|| raise(Warning::DISK, disks(view)));
+    [raise(Warning::CERTIFICATES, certificates(view)), raise(Warning::QUOTA, quota(view)), disks]
+        .into_iter()
+        .flatten()
+        .collect()
+}
+
+/// Warns of etcd certificates that expire soon. In a Kubernetes cluster, the Kubernetes diagnosis reports them instead.
+fn certificates(view: &EtcdView<'_>) -> Option<Remedy> {
+    let due = certificates_due(view, RENEW_BEFORE_SECONDS);
+    let first =
+        due.iter().flat_map(|node| own_certificates(node)).min_by_key(|one| one.not_after)?;
+    let end = first.expiry(KubeView::new(view.wanted, view.status).now());
+    let what = format!("renew the etcd certificates on {}, the first of which {end}", names(&due));
+    Some(Remedy::from(what).by("rrecover play recover-certificates"))
+}
+
+/// Returns the members with a certificate that expires within `seconds`.
+pub(super) fn certificates_due<'p, 'a>(
+    view: &'p EtcdView<'a>,
+    seconds: i64,
+) -> Vec<&'p EtcdNode<'a>> {
+    let now = KubeView::new(view.wanted, view.status).now();
+    let is_due = |node: &&EtcdNode<'_>| own_certificates(node).any(|one| one.is_due(now, seconds));
+    view.members().filter(is_due).collect()
+}
+
+fn own_certificates<'a>(node: &EtcdNode<'a>) -> impl Iterator<Item = &'a Certificate> {
+    let all = node.etcd().into_iter().flat_map(|etcd| &etcd.certificates);
+    all.filter(|one| one.issuer() != Issuer::Nobody)
+}
+
+/// Warns at 80% of the quota, which leaves time to act: at 100%, etcd rejects writes.
+fn quota(view: &EtcdView<'_>) -> Option<Remedy> {
+    let near = |node: &&EtcdNode<'_>| {
+        let seen = node.view.filter(|view| view.db_size_quota > 0);
+        seen.is_some_and(|view| view.db_size >= view.db_size_quota / 5 * 4)
+    };
+    let near: Vec<&EtcdNode<'_>> = view.members().filter(near).collect();
+    let room = space::make_room(view);
+    (!near.is_empty()).then(|| Remedy {
+        what: format!(
+            "the database on {} has nearly reached its quota, at which point etcd takes no writes: {}",
+            names(&near),
+            room.what
+        ),
+        ..room
+    })
+}
+
+fn full_disks(view: &EtcdView<'_>) -> Option<Remedy> {
+    let list = names(&Some(view.full_disks()).filter(|full| !full.is_empty())?);
+    Some(
+        format!(
+            "free up disk space on {list}: etcd has no space for its next WAL file, and will stop"
+        )
+        .into(),
+    )
+}
+
+fn disks(view: &EtcdView<'_>) -> Option<Remedy> {
+    let short = |node: &&EtcdNode<'_>| {
+        node.etcd().is_some_and(|etcd| etcd.data.free_bytes < etcd.data.size_bytes / 10)
+    };
+    let short: Vec<&EtcdNode<'_>> = view.members().filter(short).collect();
+    let list = names(&short);
+    (!short.is_empty()).then(|| {
+        format!("free up disk space on {list}: less than a tenth of etcd's data disk is free")
+            .into()
+    })
+}
+
+/// Warns of a disk on which writes time out and leaders change, whatever state the cluster is in at the moment.
+pub(super) fn slow_disks(view: &EtcdView<'_>) -> Option<Remedy> {
+    let slow: Vec<&EtcdNode<'_>> =
+        view.members().filter(|it| it.etcd().is_some_and(|it| it.slow_disk.is_some())).collect();
+    let advice =
+        format!("give etcd on {} a faster disk, or one that nothing else writes to", names(&slow));
+    Warning::SLOW_DISK
+        .raise(&view.wanted.acknowledged, &advice)
+        .filter(|_| !slow.is_empty())
+        .map(Remedy::from)
+}

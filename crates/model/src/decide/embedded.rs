@@ -1,0 +1,72 @@
+//! Plans restores and renewals for embedded etcd (k3s, RKE2, k0s). In a restore, one server becomes a new single-member
+//! cluster, and the others join it when they start without data.
+
+use super::draft::{DecisionBuilder, RefusalBuilder};
+use super::grow::{self, Base};
+use super::restore_checks::{room, usable_snapshot};
+use super::restore_consent::{confirm, confirm_unseen};
+use super::{early_warnings, names as identities, repair, seed};
+use crate::decision::{Action, EmbeddedEtcd};
+use crate::etcd_view::{EtcdNode, EtcdView, names};
+use crate::kube::decision::KubeDecision;
+
+/// Plans a restore after quorum loss, or a rollback to a snapshot; `None` if etcd is not embedded.
+pub(super) fn restore(view: &EtcdView<'_>) -> Option<Result<DecisionBuilder, RefusalBuilder>> {
+    view.embedded().then(|| reset(view))
+}
+
+fn reset(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuilder> {
+    let (node, survivors) = match view.snapshot {
+        None => seed::choose(view)?,
+        Some(_) => (seed::any(view)?, Vec::new()),
+    };
+    let identity = identities::identity(node, &[])?;
+    let mut draft = DecisionBuilder::new(Action::Restore);
+    if let Some(etcd) = node.etcd() {
+        room(view, node, etcd)?;
+        if let Some(snapshot) = view.snapshot {
+            usable_snapshot(view, snapshot, etcd, &mut draft)?;
+        }
+    }
+    draft.etcd.coordinator = Some(identity.host.clone());
+    draft.etcd.retire = repair::retire(view, std::slice::from_ref(&identity));
+    draft.etcd.embedded = Some(EmbeddedEtcd {
+        reset: Some(identity.host.clone()),
+        snapshot: view.snapshot.map(|snapshot| snapshot.path.clone()),
+        aside: node
+            .etcd()
+            .filter(|etcd| view.snapshot.is_none() && !etcd.has_data())
+            .map(seed::source_dir),
+        ..EmbeddedEtcd::default()
+    });
+    confirm(view, node, &survivors, &mut draft);
+    confirm_unseen(view, &mut draft);
+    if view.snapshot.is_some() {
+        draft.warn("the server can't raise the revision: afterwards, restart the agents, and the pods that watch the API (I-13)");
+    }
+    let base = Base { kept: vec![identity], version: None, db_bytes: seed::db_bytes(node) };
+    grow::grow(view, &base, &mut draft)?;
+    Ok(draft)
+}
+
+/// Plans to renew certificates by restarting the servers. On startup, a server reissues certificates from its existing
+/// CAs: k0s reissues all certificates, and k3s and RKE2 reissue those that expire soon.
+pub(super) fn renew(view: &EtcdView<'_>, days: u32) -> DecisionBuilder {
+    let ending = early_warnings::certificates_due(view, i64::from(days) * 86_400);
+    let is_due = |node: &&EtcdNode<'_>| {
+        node.reached() && (node.is_refused() || ending.iter().any(|one| one.host == node.host))
+    };
+    let due: Vec<&EtcdNode<'_>> = view.members().filter(is_due).collect();
+    let mut draft = DecisionBuilder::new(Action::Nothing);
+    if !due.is_empty() {
+        draft.action = Action::Renew;
+        let hosts = names(&due);
+        draft.confirm.push(format!(
+            "restart the servers on {hosts}, which renews their certificates; pods keep running"
+        ));
+    }
+    let renew = due.iter().map(|node| node.label()).collect();
+    draft.etcd.embedded = Some(EmbeddedEtcd { renew, ..EmbeddedEtcd::default() });
+    draft.kube = Some(KubeDecision::default());
+    draft
+}

@@ -1,0 +1,212 @@
+//! Decides what a run does, as a pure function of the desired and the probed state.
+//!
+//! A run works in rounds. Each round probes, decides and acts; after [`Action::Start`], the next round probes and
+//! decides again. All state between rounds and runs is read from the hosts, so a run that was killed at any point is
+//! finished by repeating the command.
+//!
+//! `guards` is the ordered list of the safety rules. `toward_goal` calls the planner of each goal. For a recovery,
+//! `host_repairs` comes first, `quorum_kept` and `quorum_lost` choose among `start`, `repair` and `restore`, and `grow`
+//! adds members back. `advice` computes the next steps that a diagnosis recommends. Imports among these files form no cycle.
+
+mod advice;
+mod api_endpoint;
+mod approve;
+mod at_once;
+mod authority;
+mod datastore;
+mod divergence;
+mod draft;
+mod drift;
+mod early_warnings;
+mod embedded;
+mod endpoints;
+mod forecast;
+mod grow;
+mod guards;
+mod host_repairs;
+mod in_place;
+mod join;
+mod join_address;
+mod last_resort;
+mod moved;
+mod names;
+mod no_data;
+mod operator;
+mod promote;
+mod quorum_kept;
+mod quorum_lost;
+mod readdress;
+mod rebuild;
+mod recovery;
+mod refuse;
+mod remedy;
+mod remove;
+mod renew;
+mod repair;
+mod replace;
+mod restarts;
+mod restore;
+mod restore_checks;
+mod restore_consent;
+mod seed;
+mod space;
+mod start;
+mod tidy;
+mod two_quorums;
+mod unfinished;
+mod unsafe_settings;
+mod upgrade;
+
+#[cfg(test)]
+mod tests;
+
+pub(super) use authority::strangers;
+#[doc(hidden)] // internal
+pub use forecast::restore_after;
+pub(super) use remedy::take_out;
+pub use restore_consent::RESTART_CONTROL_PLANE;
+#[doc(hidden)] // internal
+pub use unfinished::run_of_restore;
+
+use self::draft::{DecisionBuilder, Outcome, RefusalBuilder};
+use self::guards::Stage;
+use super::decision::{
+    Action, Decision, Diagnosis, EtcdDecision, EtcdPlaces, Refusal, Remedy, WantedCluster,
+};
+use super::diagnosis::diagnosis;
+use super::etcd_view::EtcdView;
+use super::goal::{Goal, Removal};
+use super::status::ClusterStatus;
+use indexmap::IndexMap;
+
+/// Decides what to do, from the desired and the probed state. Pure: it uses no clock, randomness or network.
+///
+/// # Errors
+/// A [`Refusal`] with the safety rule that applies, the evidence, and the operator's options.
+pub fn decide(wanted: &WantedCluster, status: &ClusterStatus) -> Result<Decision, Box<Refusal>> {
+    let view = EtcdView::new(wanted, status);
+    if let Some(why) = rebuild::superseded(&view) {
+        let mut decision = decide(&WantedCluster { snapshot: None, ..wanted.clone() }, status)?;
+        // Tell the operator why the snapshot is skipped: in the confirmation prompt, if any, or else in a warning.
+        let asks = !decision.confirm.is_empty();
+        let said = if asks { &mut decision.confirm } else { &mut decision.warnings };
+        said.push(why);
+        return Ok(decision);
+    }
+    let diagnosis = diagnose(&view);
+    match guarded(&view) {
+        Ok(mut draft) => {
+            draft.etcd.stacked = view.stacked();
+            let place = |host: &String| wanted.hosts.iter().position(|one| one.host == *host);
+            draft.etcd.converge.sort_by_key(place);
+            draft.etcd.places = places(&view, &draft.etcd);
+            if view.operated() {
+                operator::leave_to_operators(&mut draft);
+            }
+            let mut layout = status
+                .layouts(matches!(wanted.goal, Goal::ReplaceAuthority | Goal::RetireAuthority));
+            for (host, layout) in &mut layout {
+                // Earlier tasks of the run change these settings, so the probed values would be stale.
+                layout.settings.clear();
+                draft
+                    .warnings
+                    .extend(layout.disagreements.iter().map(|it| format!("{host}: {it}")));
+            }
+            let distribution = view.distribution.name().to_owned();
+            Ok(Decision { distribution, layout, ..draft.decision(diagnosis) })
+        }
+        Err(refusal) => {
+            let mut way_out: Vec<String> =
+                last_resort::ways_out(&view, &refusal).iter().map(ToString::to_string).collect();
+            if refusal.only_unattended {
+                way_out.push("or leave out `--yes`, and confirm at the prompt".to_owned());
+            }
+            let RefusalBuilder { rule, reason, evidence, .. } = refusal;
+            Err(Box::new(Refusal { diagnosis, rule: rule.to_owned(), reason, evidence, way_out }))
+        }
+    }
+}
+
+/// Returns why a run with `--yes` would be refused, and the remediations; `None` if the run would proceed.
+#[doc(hidden)] // internal
+pub fn refused_unattended(
+    wanted: &WantedCluster,
+    status: &ClusterStatus,
+) -> Option<(String, Vec<Remedy>)> {
+    let mut wanted = WantedCluster { unattended: true, ..wanted.clone() };
+    if rebuild::superseded(&EtcdView::new(&wanted, status)).is_some() {
+        wanted.snapshot = None;
+    }
+    let refusal = guarded(&EtcdView::new(&wanted, status)).err()?;
+    Some((refusal.reason, refusal.way_out))
+}
+
+/// Plans the changes for the run's goal, and checks the safety rules before and after planning.
+fn guarded(view: &EtcdView<'_>) -> Outcome {
+    if !view.has_etcd() {
+        return restarts::vetted(view, datastore::decide(view)?);
+    }
+    let outcome = guards::before(Stage::Goal, view).and_then(|()| toward_goal(view));
+    let outcome = outcome.and_then(|draft| api_endpoint::complete(view, draft));
+    restarts::vetted(view, guards::after(Stage::Decided, view, outcome)?)
+}
+
+fn toward_goal(view: &EtcdView<'_>) -> Outcome {
+    match &view.wanted.goal {
+        Goal::Remove(removal) => {
+            remove::decide(view, removal, DecisionBuilder::new(Action::Nothing))
+        }
+        Goal::Scale => join::workers(view),
+        Goal::AddControlPlane => join::more_control_planes(view),
+        Goal::GrowEtcd => join::more_members(view),
+        Goal::Replace(removal) => replace::decide(view, removal),
+        Goal::Follow => {
+            let draft = DecisionBuilder::new(Action::Nothing);
+            api_endpoint::change(view, remove::decide(view, &Removal::default(), draft)?)
+        }
+        Goal::Promote(host) => promote::decide(view, host),
+        Goal::RepairPeerUrls => readdress::decide(view),
+        Goal::Move => moved::decide(view),
+        Goal::RestartProxies => endpoints::proxies(view),
+        Goal::Renew { .. } if view.operated() => Ok(operator::renew(view)),
+        Goal::Renew { days } if view.embedded() => Ok(embedded::renew(view, *days)),
+        Goal::Renew { days } => renew::decide(view, *days),
+        Goal::Approve if view.operated() => operator::approve(view),
+        Goal::Approve => approve::decide(view),
+        Goal::ReplaceAuthority => authority::replace(view),
+        Goal::RetireAuthority => authority::retire(view),
+        Goal::Tidy => tidy::decide(view),
+        Goal::CheckUpgrade => upgrade::decide(view),
+        Goal::Recover => host_repairs::first(view, recovery::decide(view)),
+        Goal::RollBack => recovery::decide(view),
+        Goal::Bootstrap => rebuild::decide(view)?.map_or_else(|| recovery::decide(view), Ok),
+    }
+}
+
+pub(super) fn diagnose(view: &EtcdView<'_>) -> Diagnosis {
+    if !view.has_etcd() {
+        return datastore::diagnose(view);
+    }
+    let mut diagnosis = diagnosis(view, advice::ways_out(view));
+    if let Some(refusal) = no_data::all_mounted(view).err().filter(|_| !view.quorum.present) {
+        diagnosis.sentence = format!("etcd has no quorum: {}", refusal.reason);
+    }
+    if unfinished::is_in_place(view) {
+        "etcd has no quorum: a restore was started, but not completed"
+            .clone_into(&mut diagnosis.sentence);
+    }
+    diagnosis
+}
+
+/// Returns etcd's file locations on each host that leaves, is restored, joins, or provides the binaries.
+fn places(view: &EtcdView<'_>, etcd: &EtcdDecision) -> IndexMap<String, EtcdPlaces> {
+    let restored = etcd.restore.iter().map(|restore| &restore.host);
+    let joining = etcd.joining.iter().map(|member| &member.host);
+    let model = &etcd.programs_from;
+    let hosts = etcd.retire.iter().chain(restored).chain(joining).chain(model);
+    let seen = hosts.filter_map(|host| {
+        let etcd = view.status.hosts.get(host)?.etcd.as_ref()?;
+        Some((host.clone(), EtcdPlaces::of(etcd)))
+    });
+    seen.collect()
+}

@@ -1,0 +1,377 @@
+//! Plans the renewal of certificates that have expired or expire soon.
+
+mod doubts;
+
+use super::draft::{DecisionBuilder, RefusalBuilder};
+use super::{approve, grow};
+use crate::decision::{Action, MemberVerdict, Remedy, WantedNode};
+use crate::distribution::{Conventions, Distribution, Topic};
+use crate::etcd_view::{EtcdNode, EtcdView, names};
+use crate::kube::certificates::{Issuer, due};
+use crate::kube::decision::{CopiedCertificate, KubeDecision, Renewal};
+use crate::kube::status::{Certificate, KubeHost};
+use crate::kube_view::KubeView;
+use crate::paths::Deployment;
+use crate::words::listed;
+use indexmap::IndexMap;
+
+/// Plans to renew the certificates that expire within `days`.
+pub(super) fn decide(view: &EtcdView<'_>, days: u32) -> Result<DecisionBuilder, RefusalBuilder> {
+    let kube_view = KubeView::new(view.wanted, view.status);
+    let ending = Ending { view, kube_view, seconds: i64::from(days) * 86_400 };
+    let mut draft = DecisionBuilder::new(Action::Renew);
+    ending.all_seen(&mut draft)?;
+    ending.clocks()?;
+    ending.authorities()?;
+    let renew = ending.renewal(&mut draft)?;
+    let restart = ending.restart(&renew);
+    let ready = ending.kube_view.ready_apis().next();
+    if !restart.is_empty() {
+        draft.confirm.push(format!("restart the control plane on {}", listed(&restart, "and")));
+    }
+    if draft.confirm.is_empty() {
+        draft.action = Action::Nothing;
+        if ready.is_none() && !view.wanted.nodes.is_empty() {
+            draft
+                .warn("no API server is ready, but certificates are not the reason: see `rrecover diagnose`");
+        }
+    }
+    draft.kube = Some(KubeDecision {
+        coordinator: ready.or(restart.first().map(String::as_str)).map(str::to_owned),
+        control_plane: restart.clone(),
+        restart,
+        nodes: approve::expected(view),
+        renew,
+        ..KubeDecision::default()
+    });
+    Ok(draft)
+}
+
+struct Ending<'p, 'a> {
+    view: &'p EtcdView<'a>,
+    kube_view: KubeView<'a>,
+    seconds: i64,
+}
+
+impl<'a> Ending<'_, 'a> {
+    fn hosts(&self) -> impl Iterator<Item = (&'a str, &'a KubeHost)> {
+        let hosts = self.view.status.hosts.iter();
+        hosts.filter_map(|(name, host)| Some((name.as_str(), host.kube()?)))
+    }
+
+    /// Returns each probed host with its certificates and, if it has one, its Kubernetes state.
+    fn certificates(
+        &self,
+    ) -> impl Iterator<Item = (&'a str, &'a [Certificate], Option<&'a KubeHost>)> {
+        let hosts = self.view.status.hosts.iter();
+        hosts.filter_map(|(name, host)| {
+            let of_etcd = || Some(host.etcd.as_ref()?.certificates.as_slice());
+            let kube = host.kube();
+            let all = kube.map(|kube| kube.certificates.as_slice()).or_else(of_etcd)?;
+            Some((name.as_str(), all, kube))
+        })
+    }
+
+    fn within_limit(&self, host: &str) -> bool {
+        let limit = self.view.wanted.limit.as_ref();
+        limit.is_none_or(|limit| limit.iter().any(|one| one == host))
+    }
+
+    /// Returns the certificates to renew on a host. Leftover certificates of removed hosts are left to expire.
+    fn due(&self, host: &str, certificates: &'a [Certificate]) -> Vec<&'a Certificate> {
+        let is_node = self.view.wanted.nodes.iter().any(|node| node.host == host);
+        let all = due(certificates, self.kube_view.now(), self.seconds);
+        all.filter(|one| match one.issuer() {
+            Issuer::Etcd => self.view.status.hosts.contains_key(one.owner()),
+            // Skip certificates that the operator obtained from a CA outside the cluster.
+            Issuer::Installer => self.authorities_of(one).next().is_some(),
+            _ => is_node,
+        })
+        .collect()
+    }
+
+    fn renewal(&self, draft: &mut DecisionBuilder) -> Result<Renewal, RefusalBuilder> {
+        let mut renew = Renewal::default();
+        for (host, certificates, kube) in self.certificates() {
+            let due = self.due(host, certificates);
+            let Some(first) = due.iter().min_by_key(|one| one.not_after) else { continue };
+            if !self.within_limit(host) {
+                draft.warn(format!("`--limit` excludes {host}: its certificates are not renewed"));
+                continue;
+            }
+            self.of_etcd(host, &due, &mut renew);
+            for one in due.iter().filter(|one| one.issuer() == Issuer::Installer) {
+                if !self.authorities_of(one).any(|authority| authority.has_key) {
+                    return Err(of_installer(one));
+                }
+                renew.again.entry(host.to_owned()).or_default().push(one.path.clone());
+            }
+            if let Some(kube) = kube {
+                self.of_kubernetes(host, kube, &due, &mut renew)?;
+            }
+            let (path, end) = (&first.path, first.expiry(self.kube_view.now()));
+            let more = match due.len() - 1 {
+                0 => String::new(),
+                more => format!(", and {more} more"),
+            };
+            draft.confirm.push(format!("renew on {host}: {path}, which {end}{more}"));
+        }
+        self.configured(&mut renew, draft);
+        self.refused(&mut renew, draft);
+        self.unread(&mut renew, draft);
+        self.signers(&mut renew)?;
+        Ok(renew)
+    }
+
+    /// Plans to restart non-kubeadm control planes that still use old certificates. This happens if a run was
+    /// interrupted after it renewed the certificate files.
+    fn unread(&self, renew: &mut Renewal, draft: &mut DecisionBuilder) {
+        for (host, kube) in self.hosts().filter(|(host, _)| self.within_limit(host)) {
+            let outdated = kube.outdated(self.kube_view.now()).next().is_some();
+            let is_ours = kube.manifests.contains_key("kube-apiserver");
+            if outdated && !is_ours && !renew.again.contains_key(host) {
+                renew.again.insert(host.to_owned(), Vec::new());
+                draft
+                    .confirm
+                    .push(format!("restart components on {host} that use old certificates"));
+            }
+        }
+    }
+
+    /// Plans to renew the other due certificates in a member's configuration, which may have any name. For one that
+    /// rrecover cannot sign it only warns, so that the rest is still renewed.
+    fn configured(&self, renew: &mut Renewal, draft: &mut DecisionBuilder) {
+        let has_key = grow::ca_host(self.view, None).is_some();
+        for node in self.view.members().filter(|node| node.is_run(Deployment::Host)) {
+            let Some((host, etcd)) = node.host.zip(node.etcd()) else { continue };
+            let Some(layout) = etcd.layout.as_ref().filter(|_| self.within_limit(host)) else {
+                continue;
+            };
+            let is_due = |one: &&Certificate| {
+                one.is_due(self.kube_view.now(), self.seconds)
+                    && one.issuer() != Issuer::Etcd
+                    && layout.certificates().any(|path| path == one.path)
+                    && !renew.again.get(host).is_some_and(|paths| paths.contains(&one.path))
+            };
+            let due: Vec<&Certificate> = etcd.certificates.iter().filter(is_due).collect();
+            let Some(first) = due.first() else { continue };
+            // The key that the probe reports is that of the peer certificate's CA.
+            let path = layout.setting("ETCD_PEER_CERT_FILE");
+            let peer = etcd.certificates.iter().find(|one| Some(one.path.as_str()) == path);
+            let same_ca = due.iter().all(|one| peer.is_none_or(|it| it.issued_by == one.issued_by));
+            let (path, end) = (&first.path, first.expiry(self.kube_view.now()));
+            let obstacles = [
+                (!has_key, "no etcd host has the key of etcd's CA"),
+                (!same_ca, "this member's certificates have different CAs"),
+                (layout.in_container, "etcd runs in a container"),
+            ];
+            if let Some((_, reason)) = obstacles.iter().find(|(applies, _)| *applies) {
+                draft.warn(format!(
+                    "{path} on {host} {end}, and rrecover cannot renew it: {reason}; renew it with the tool that \
+                     issued it, and restart etcd"
+                ));
+            } else if renew.etcd.insert(host.to_owned(), self.addresses(host)).is_none() {
+                draft.confirm.push(format!("renew on {host}: {path}, which {end}"));
+            }
+        }
+    }
+
+    /// Plans new certificates for members that their peers reject, regardless of expiry. This applies only to
+    /// Kubespray's etcd; other distributions issue certificates their own way.
+    fn refused(&self, renew: &mut Renewal, draft: &mut DecisionBuilder) {
+        let refused = self.view.members().filter(|node| {
+            node.verdict == MemberVerdict::CertMismatch && node.is_run(Deployment::Host)
+        });
+        for host in refused.filter_map(|node| node.host).filter(|host| self.within_limit(host)) {
+            if renew.etcd.insert(host.to_owned(), self.addresses(host)).is_none() {
+                draft.confirm.push(format!(
+                    "issue new etcd certificates on {host}: the other members reject its certificates"
+                ));
+            }
+        }
+    }
+
+    /// Returns the control planes to restart so that they reload their certificates. An API server that etcd rejected
+    /// would recover by itself, but may wait long before it retries.
+    fn restart(&self, renew: &Renewal) -> Vec<String> {
+        let of_etcd = !renew.etcd.is_empty() || !renew.copies.is_empty();
+        let planes = self.hosts().filter(|(host, kube)| {
+            let renewed = self
+                .due(host, &kube.certificates)
+                .iter()
+                .any(|one| one.issuer() == Issuer::Kubeadm);
+            let outdated = kube.outdated(self.kube_view.now()).next().is_some();
+            // A kubelet with an expired certificate exits, so its API server has to be started and waited for.
+            let refused = (of_etcd || renew.hosts.contains_key(*host))
+                && self.kube_view.ready_apis().all(|ready| ready != *host);
+            kube.manifests.contains_key("kube-apiserver")
+                && self.within_limit(host)
+                && (renewed || outdated || refused)
+        });
+        planes.map(|(host, _)| host.to_owned()).collect()
+    }
+
+    /// Plans to renew a host's etcd certificates. The host's own certificates are reissued. Copies of another host's
+    /// certificates are copied again; for example, API servers use copies from the first control plane.
+    fn of_etcd(&self, host: &str, due: &[&Certificate], renew: &mut Renewal) {
+        for one in due.iter().filter(|one| one.issuer() == Issuer::Etcd) {
+            let owner = one.owner();
+            if owner == host {
+                renew.etcd.insert(host.to_owned(), self.addresses(host));
+            } else {
+                renew.copies.push(CopiedCertificate {
+                    host: host.to_owned(),
+                    from: owner.to_owned(),
+                    path: one.path.clone(),
+                });
+            }
+        }
+    }
+
+    fn addresses(&self, host: &str) -> Vec<String> {
+        let wanted = self.view.wanted;
+        let member = wanted.hosts.iter().find(|one| one.host == host);
+        let node = wanted.nodes.iter().find(|one| one.host == host);
+        let urls = member.into_iter().flat_map(|one| [&one.peer_url, &one.client_url]);
+        let all = urls.chain(node.and_then(|one| one.address.as_ref()));
+        all.filter(|one| !one.is_empty()).cloned().collect()
+    }
+
+    fn of_kubernetes(
+        &self,
+        host: &str,
+        kube: &KubeHost,
+        due: &[&Certificate],
+        renew: &mut Renewal,
+    ) -> Result<(), RefusalBuilder> {
+        let of = |issuer| due.iter().filter(move |one| one.issuer() == issuer);
+        for one in of(Issuer::Kubeadm) {
+            let mut here = kube.certificates.iter().filter(|it| it.issuer() == Issuer::Nobody);
+            if !here.any(|it| it.authority() == one.authority() && it.has_key) {
+                let reason = format!(
+                    "{host} lacks the key of the CA `{}`, which signs the new certificate",
+                    one.authority()
+                );
+                return Err(RefusalBuilder::new("P18", reason)
+                    .seen([format!("{} {}", one.path, one.expiry(self.kube_view.now()))])
+                    .remedy("copy the CA key from another control plane or a backup")
+                    .remedy(
+                        "or have the certificates signed elsewhere: `kubeadm certs generate-csr`",
+                    ));
+            }
+        }
+        let mut nodes = self.view.wanted.nodes.iter().filter(|node| node.host == host);
+        let node = nodes.find(|_| due.iter().any(|one| one.issuer() != Issuer::Etcd));
+        renew.hosts.extend(node.map(|node| node_of(node, kube)).transpose()?);
+        Ok(())
+    }
+
+    /// Refuses if all members reject each other's certificates and have different CAs: the correct CA is unknown.
+    fn one_authority(&self) -> Result<(), RefusalBuilder> {
+        let mismatch =
+            |node: &&EtcdNode<'_>| node.verdict == MemberVerdict::CertMismatch && !node.declared();
+        let at_odds: Vec<&EtcdNode<'_>> = self.view.members().filter(mismatch).collect();
+        let runs =
+            |node: &EtcdNode<'_>| node.healthy() || node.verdict == MemberVerdict::NoQuorumSurvivor;
+        let mut authorities: Vec<_> = at_odds.iter().filter_map(|node| authority(node)).collect();
+        authorities.sort_unstable();
+        authorities.dedup();
+        if authorities.len() < 2 || self.view.members().any(runs) {
+            return Ok(());
+        }
+        let list = names(&at_odds);
+        Err(RefusalBuilder::new("P18", format!(
+            "{list} reject each other's certificates, and rrecover can't tell which host has the cluster's CA"
+        ))
+        .seen(at_odds.iter().flat_map(|node| node.reasons.clone()))
+        .remedy(
+            "mark the host with the wrong certificates as broken, `rrecover inventory mark-broken HOST`, then run \
+             again: the marked host gets new certificates from the other host's CA",
+        ))
+    }
+
+    /// Returns every host's copy of the CA certificate that issued `signed`.
+    fn authorities_of<'c>(
+        &'c self,
+        signed: &'c Certificate,
+    ) -> impl Iterator<Item = &'a Certificate> + 'c {
+        let all = self.certificates().flat_map(|(_, certificates, _)| certificates);
+        all.filter(|one| one.issuer() == Issuer::Nobody && one.common_name == signed.issued_by)
+    }
+
+    /// Maps each host to the paths of the CA certificates whose private key it has.
+    fn authorities_with_keys(&self) -> IndexMap<String, Vec<String>> {
+        let hosts = self.certificates().map(|(host, certificates, _)| {
+            let signs = |one: &&Certificate| one.issuer() == Issuer::Nobody && one.has_key;
+            let paths = certificates.iter().filter(signs).map(|one| one.path.clone());
+            (host.to_owned(), paths.collect::<Vec<_>>())
+        });
+        hosts.filter(|(_, paths)| !paths.is_empty()).collect()
+    }
+
+    /// Picks the hosts that sign the certificates that kubeadm does not renew. Refuses if the hosts' clocks differ.
+    fn signers(&self, renew: &mut Renewal) -> Result<(), RefusalBuilder> {
+        let signs = |kube: &KubeHost| {
+            let mut authorities =
+                kube.certificates.iter().filter(|one| one.issuer() == Issuer::Nobody);
+            authorities.any(|one| one.authority() == "ca" && one.has_key)
+        };
+        if !renew.hosts.is_empty() {
+            let signer = self.hosts().find(|(_, kube)| signs(kube));
+            let lost = || no_key("ca.key").remedy("or replace the CA: `rrecover play replace-ca`");
+            renew.ca_host = Some(signer.ok_or_else(lost)?.0.to_owned());
+        }
+        if !renew.etcd.is_empty() {
+            let signer = grow::ca_host(self.view, None);
+            renew.etcd_ca_host = Some(signer.ok_or_else(|| no_key("ca-key.pem"))?);
+            self.one_authority()?;
+        }
+        if !renew.again.is_empty() {
+            renew.authorities = self.authorities_with_keys();
+        }
+        let hosts = renew.hosts.keys().chain(renew.etcd.keys()).chain(renew.again.keys());
+        let signers =
+            renew.ca_host.iter().chain(&renew.etcd_ca_host).chain(renew.authorities.keys());
+        grow::clocks(self.view, hosts.chain(signers).map(String::as_str))
+    }
+}
+
+/// Builds the refusal for an installer-issued certificate that can't be renewed because no host has the CA key.
+fn of_installer(one: &Certificate) -> RefusalBuilder {
+    let issues =
+        |own: &Conventions| own.certificates.iter().any(|place| one.path.starts_with(place));
+    let strategy = Distribution::find(issues).unwrap_or_default().strategy();
+    let advice = (strategy.advice)(Topic::LostCaKey { certificate: &one.path });
+    let is_pem = one.path.rsplit('.').next() == Some("pem");
+    no_key(if is_pem { "kube-ca-key.pem" } else { "ca.key" }).ways(advice.map(Remedy::from))
+}
+
+/// Returns the validity period of the CA that a member trusts. Callers compare these periods to tell CAs apart.
+fn authority(node: &EtcdNode<'_>) -> Option<(i64, i64)> {
+    let certificates = &node.etcd()?.certificates;
+    let ca = certificates.iter().find(|one| one.path.ends_with("/ca.pem"))?;
+    Some((ca.not_before, ca.not_after))
+}
+
+fn no_key(file: &str) -> RefusalBuilder {
+    RefusalBuilder::new("I-19", format!("no reachable host has the CA key `{file}`"))
+        .remedy("restore the CA key on one host, from a backup or from a powered-off host")
+}
+
+/// Returns the host and its node name from the inventory. Refuses if the kubelet uses a different node name.
+fn node_of(wanted: &WantedNode, kube: &KubeHost) -> Result<(String, String), RefusalBuilder> {
+    match &kube.node {
+        Some(node) if *node != wanted.node => {
+            let reason = format!(
+                "the kubelet on {} runs as node `{node}`, not as `{}`",
+                wanted.host, wanted.node
+            );
+            Err(RefusalBuilder::new("P19", reason)
+                .seen([format!("the node name in the inventory is `{}`", wanted.node)])
+                .remedy(format!(
+                    "if the kubelet's name is correct, set `kube_override_hostname: {node}` for that host"
+                )))
+        }
+        _ => Ok((wanted.host.clone(), wanted.node.clone())),
+    }
+}

@@ -1,0 +1,148 @@
+//! Defines the changes that a decision makes to etcd's members.
+
+use super::{Action, EtcdPlaces, Quorum, Restore};
+use crate::status::UnsafeSetting;
+use indexmap::IndexMap;
+use serde::{Deserialize, Serialize};
+
+/// The etcd part of a decision. Every list is in execution order.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct EtcdDecision {
+    /// The kind of operation, as in [`super::Decision::action`].
+    pub action: Option<Action>,
+    /// The voter counts, and whether quorum is present.
+    pub quorum: Quorum,
+    /// Whether kubeadm runs etcd. Members then join with their control planes; `joining` and `converge` are empty.
+    #[serde(default)]
+    pub stacked: bool,
+    /// The host that sends requests to etcd: a healthy voter or the restored host, regardless of inventory order.
+    pub coordinator: Option<String>,
+    /// The host with the newest data. A restore backs this data up, and uses it as the source unless given a snapshot.
+    pub survivor: Option<String>,
+    /// The hosts on which the run starts a stopped etcd member.
+    pub start: Vec<String>,
+    /// Settings that would split the cluster, by host. The run first removes them from etcd's configuration.
+    #[serde(default)]
+    pub unsafe_settings: IndexMap<String, Vec<UnsafeSetting>>,
+    /// The hosts on which the run stops and disables etcd and moves its data aside. In a repair, these are reachable
+    /// hosts with a dead member or another cluster's data; in a restore, all reachable etcd hosts but the restored one.
+    pub retire: Vec<String>,
+    /// Members to be removed from the member list, one at a time.
+    pub dead: Vec<DeadMember>,
+    /// Whether to remove diverged members before stopping them, because stopping them first would lose quorum.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub remove_first: bool,
+    /// The restore parameters, if the action is a restore.
+    pub restore: Option<Restore>,
+    /// The restore that OpenShift 4's own scripts perform. The etcd Operator then adds the other members.
+    #[serde(default)]
+    pub by_installer: Option<InstallerRestore>,
+    /// The changes that OpenShift 4's etcd Operator makes; `None` on other distributions.
+    #[serde(default)]
+    pub operator: Option<EtcdOperator>,
+    /// The changes to the embedded etcd of k3s, RKE2 or k0s.
+    #[serde(default)]
+    pub embedded: Option<EmbeddedEtcd>,
+    /// Members whose peer URL is updated, one at a time.
+    pub readdress: Vec<ReaddressedMember>,
+    /// Hosts to be added, one at a time.
+    pub joining: Vec<JoiningMember>,
+    /// The members that the cluster must have at the end of the run.
+    pub promised: Vec<JoiningMember>,
+    /// The reachable members whose `/etc/etcd.env` is updated at the end of the run. Empty for stacked etcd: an update
+    /// would restart etcd, which reads the configured member list only when it has no data.
+    pub converge: Vec<String>,
+    /// The cluster token that an interrupted restore did not write to every member's configuration.
+    #[serde(default)]
+    pub unwritten_token: Option<String>,
+    /// The host that has the etcd CA's key and signs new certificates.
+    pub ca_host: Option<String>,
+    /// Permanently removed hosts. Their certificates, and no others, are deleted from the remaining hosts.
+    pub forget_certificates_of: Vec<String>,
+    /// A reachable host from which joining hosts copy etcd's binaries and unit file.
+    pub programs_from: Option<String>,
+    /// The etcd container image on the host `programs_from`, if that host's systemd unit runs etcd in Docker.
+    #[serde(default)]
+    pub image: Option<String>,
+    /// The location of etcd's files on each host whose data is moved, so that the plan can show the paths.
+    #[serde(default)]
+    pub places: IndexMap<String, EtcdPlaces>,
+    /// The highest expected revision of each host's data. `etcd_restore` refuses to move newer data aside.
+    #[serde(default)]
+    pub revision_limits: IndexMap<String, i64>,
+}
+
+/// A restore that the distribution's own script performs.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct InstallerRestore {
+    /// The host on which the script runs.
+    pub host: String,
+    /// The local path of a snapshot from the distribution's backup script; `None` restores the host's own data.
+    pub snapshot: Option<String>,
+    /// The other reachable hosts. etcd is stopped on them, because no old member may run next to the restored one.
+    pub stop: Vec<String>,
+}
+
+/// The work left to OpenShift 4's etcd Operator, which issues certificates and adds members while none is dead.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct EtcdOperator {
+    /// The hosts that the etcd Operator adds as members.
+    pub adds: Vec<String>,
+}
+
+/// The changes to the etcd embedded in k3s, RKE2 or k0s. Their servers issue etcd's certificates and add its members.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct EmbeddedEtcd {
+    /// The host whose server becomes a new cluster of one member.
+    pub reset: Option<String>,
+    /// The local path of the snapshot to restore on the host `reset`; `None` uses that host's own data.
+    pub snapshot: Option<String>,
+    /// The directory to which an earlier run moved the host's data, if the data directory is now empty.
+    pub aside: Option<String>,
+    /// Hosts whose servers join, one at a time.
+    pub join: Vec<String>,
+    /// Hosts whose servers are restarted, which makes them reissue their certificates.
+    #[serde(default)]
+    pub renew: Vec<String>,
+}
+
+/// A member to be removed.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct DeadMember {
+    /// The member ID in hexadecimal, as etcdctl expects it.
+    pub id: String,
+    /// The member's name; empty if it never started.
+    pub name: String,
+    /// The member's peer URLs.
+    pub peer_urls: Vec<String>,
+    /// The inventory name of the member's host, if known.
+    pub host: Option<String>,
+}
+
+/// A member whose registered peer URL is wrong and has to be updated.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ReaddressedMember {
+    /// The member ID in hexadecimal, as etcdctl expects it.
+    pub id: String,
+    /// The inventory name of the member's host.
+    pub host: String,
+    /// The peer URLs that are currently registered.
+    pub from: Vec<String>,
+    /// The correct peer URL.
+    pub peer_url: String,
+}
+
+/// A member to be added, or one that the cluster must have at the end of the run.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct JoiningMember {
+    /// The host's inventory name.
+    pub host: String,
+    /// The member's name.
+    pub name: String,
+    /// The member's peer URL.
+    pub peer_url: String,
+    /// The member's client URL.
+    pub client_url: String,
+    /// Whether the member joins as a non-voting learner. Not set in `promised`.
+    pub learner: bool,
+}

@@ -1,0 +1,254 @@
+//! Turns what one host knows about its cluster into an inventory.
+//!
+//! The host is not trusted. Only plain names and addresses are taken from it, so it cannot add variables or templates.
+
+use super::groups::{CONTROL_PLANE, ETCD, WORKERS};
+use super::kube::status::{KubeHost, NodeView};
+use super::status::{EtcdHost, Member};
+use super::url::{host_of, is_local, url_at};
+use crate::distribution::Distribution;
+use crate::distribution::kubespray::defaults::{ETCD_CLIENT_PORT, ETCD_PEER_PORT};
+use indexmap::IndexMap;
+use std::net::IpAddr;
+
+/// What one host knows about its cluster.
+#[derive(Debug, Default)]
+pub struct Discovered {
+    /// The addresses and names under which the host itself appears among the nodes and members.
+    pub own: Vec<String>,
+    /// Whether kubeadm runs a member on every control plane.
+    pub stacked: bool,
+    /// The distribution, if its servers run the control plane.
+    pub servers: Option<Distribution>,
+    pub members: Vec<Member>,
+    pub nodes: Vec<NodeView>,
+    /// The port of the API servers, unless it is the default.
+    pub api_port: Option<u16>,
+    /// What could not be found, a sentence each.
+    pub gaps: Vec<String>,
+}
+
+#[derive(Default)]
+struct Host {
+    address: String,
+    groups: Vec<&'static str>,
+    variables: IndexMap<&'static str, String>,
+}
+
+impl Discovered {
+    /// Returns the groups and hosts as an INI inventory. `login` is the address at which the host itself was reached.
+    /// Adds to `gaps` what is left out.
+    pub fn inventory(&mut self, login: &str) -> String {
+        let mut hosts: IndexMap<String, Host> = IndexMap::new();
+        for node in &self.nodes {
+            let address = node.addresses.first().unwrap_or(&node.name).clone();
+            let roles = [
+                (CONTROL_PLANE[0], node.control_plane),
+                (WORKERS[0], !node.control_plane || (!node.tainted && self.servers.is_none())),
+            ];
+            let groups =
+                roles.into_iter().filter_map(|(group, has)| has.then_some(group)).collect();
+            hosts.insert(node.name.clone(), Host { address, groups, ..Host::default() });
+        }
+        for member in &self.members {
+            self.add(member, &mut hosts);
+        }
+        let listed = hosts.len();
+        hosts.retain(|name, host| {
+            is_plain(name)
+                && is_plain(&host.address)
+                && host.variables.values().all(|it| is_plain_url(it))
+        });
+        if hosts.len() < listed {
+            self.gaps.push(format!("{} hosts are left out: their names or addresses have other than letters, digits and `.:_-`", listed - hosts.len()));
+        }
+        hosts.sort_keys();
+        let mut text = String::from("[all]\n");
+        for (name, Host { address, variables, .. }) in &hosts {
+            let is_own = self.own.contains(name) || self.own.contains(address);
+            text += &format!("{name} ansible_host={}", if is_own { login } else { address });
+            if is_own && login != address && address.parse::<IpAddr>().is_ok() {
+                text += &format!(" ip={address}");
+            }
+            text.extend(variables.iter().map(|(name, value)| format!(" {name}={value}")));
+            text.push('\n');
+        }
+        let mut children = Vec::new();
+        for group in [CONTROL_PLANE[0], ETCD, WORKERS[0]] {
+            let names = hosts.iter().filter(|(_, host)| host.groups.contains(&group));
+            let names: Vec<&str> = names.map(|(name, _)| name.as_str()).collect();
+            if !names.is_empty() {
+                let group = self.name_of(group);
+                text += &format!("\n[{group}]\n{}\n", names.join("\n"));
+                children.push(group);
+            }
+        }
+        let parent =
+            self.servers.and_then(|it| it.conventions().group).filter(|it| !children.contains(it));
+        text.extend(parent.map(|group| format!("\n[{group}:children]\n{}\n", children.join("\n"))));
+        text
+    }
+
+    /// Returns the name that the distribution's inventory has for one of Kubespray's groups.
+    fn name_of(&self, group: &'static str) -> &'static str {
+        let own = self.servers.unwrap_or_default().conventions();
+        own.server
+            .as_ref()
+            .map_or(group, |it| if group == WORKERS[0] { it.agents } else { own.etcd_group })
+    }
+
+    /// Adds a member to the node that has its address or, with stacked etcd, its name. Otherwise the member is a host.
+    fn add(&self, member: &Member, hosts: &mut IndexMap<String, Host>) {
+        let Some(url) = member.peer_urls.iter().chain(&member.client_urls).next() else { return };
+        let address = host_of(url).to_owned();
+        let is_its = |node: &&NodeView| {
+            node.addresses.contains(&address)
+                || node.name == address
+                || (self.stacked && node.name == member.name)
+        };
+        // In an inventory, `localhost` is this machine.
+        let named = Some(&member.name)
+            .filter(|name| is_plain(name) && !hosts.contains_key(*name) && *name != "localhost");
+        let name = self
+            .nodes
+            .iter()
+            .find(is_its)
+            .map(|node| &node.name)
+            .or(named)
+            .unwrap_or(&address)
+            .clone();
+        let host = hosts
+            .entry(name)
+            .or_insert_with(|| Host { address: address.clone(), ..Host::default() });
+        if self.servers.is_some() {
+            host.groups = vec![CONTROL_PLANE[0]];
+            return;
+        }
+        host.groups.push(if self.stacked { CONTROL_PLANE[0] } else { ETCD });
+        if self.stacked {
+            host.variables
+                .extend((host.address != address).then_some(("kube_apiserver_address", address)));
+            return;
+        }
+        host.variables.extend(member.started().then(|| ("etcd_member_name", member.name.clone())));
+        for (variable, urls, port) in [
+            ("etcd_peer_url", &member.peer_urls, ETCD_PEER_PORT),
+            ("etcd_client_url", &member.client_urls, ETCD_CLIENT_PORT),
+        ] {
+            let usual = host.address.parse::<IpAddr>().ok().map(|_| url_at(&host.address, port));
+            let unusual = urls.first().filter(|url| Some(*url) != usual.as_ref());
+            host.variables.extend(unusual.map(|url| (variable, url.clone())));
+        }
+    }
+}
+
+/// Whether a host with kubeadm's etcd certificates is a control plane with its own member. With kubeadm's external etcd,
+/// the members' hosts are not nodes, and the control planes have only the CA.
+pub fn is_stacked(kube: &KubeHost, etcd: &EtcdHost) -> bool {
+    let has_member = etcd.config.is_some() || etcd.has_data();
+    match kube.manifests.get("kube-apiserver") {
+        Some(server) => has_member || server.etcd_servers.iter().all(|url| is_local(url)),
+        None => kube.is_node(),
+    }
+}
+
+fn is_plain(text: &str) -> bool {
+    let is_name = text.starts_with(|it: char| it.is_ascii_alphanumeric())
+        && text.chars().all(|it| it.is_ascii_alphanumeric() || "._-".contains(it));
+    is_name || text.parse::<IpAddr>().is_ok()
+}
+
+fn is_plain_url(text: &str) -> bool {
+    !text.is_empty() && text.chars().all(|it| it.is_ascii_alphanumeric() || "._-:/[]".contains(it))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn node(name: &str, address: &str, control_plane: bool) -> NodeView {
+        NodeView {
+            name: name.into(),
+            addresses: vec![address.into()],
+            control_plane,
+            tainted: control_plane,
+            ..NodeView::default()
+        }
+    }
+
+    fn member(name: &str, peer_url: &str) -> Member {
+        Member {
+            id: 1,
+            name: name.into(),
+            peer_urls: vec![peer_url.into()],
+            client_urls: Vec::new(),
+            learner: false,
+        }
+    }
+
+    #[test]
+    fn a_stacked_member_is_a_control_plane_even_without_a_node() {
+        let mut found = Discovered {
+            own: vec!["a".into()],
+            stacked: true,
+            members: vec![
+                member("a", "https://10.0.0.1:2380"),
+                member("b", "https://10.0.0.2:2380"),
+            ],
+            nodes: vec![node("w", "10.0.0.9", false), node("a", "10.0.0.1", true)],
+            ..Discovered::default()
+        };
+        assert_eq!(
+            found.inventory("alias"),
+            "[all]\na ansible_host=alias ip=10.0.0.1\nb ansible_host=10.0.0.2\nw ansible_host=10.0.0.9\n\n\
+             [kube_control_plane]\na\nb\n\n[kube_node]\nw\n"
+        );
+    }
+
+    #[test]
+    fn kubeadms_external_etcd_is_not_stacked_from_either_side() {
+        use crate::kube_view::tests::{bare, kube};
+        let member =
+            EtcdHost { config: Some(crate::status::EtcdConfig::default()), ..EtcdHost::default() };
+        let mut plane = kube("a", true);
+        plane.manifests["kube-apiserver"].etcd_servers = vec!["https://10.0.0.7:2379".into()];
+        assert!(is_stacked(&plane, &member));
+        assert!(!is_stacked(&bare(), &member));
+        assert!(!is_stacked(&plane, &EtcdHost::default()));
+    }
+
+    #[test]
+    fn an_external_member_keeps_its_name_and_an_unusual_url() {
+        let members =
+            vec![member("etcd1", "https://10.0.0.1:2380"), member("etcd2", "http://10.0.0.2:7001")];
+        let mut found = Discovered {
+            members,
+            nodes: vec![node("a", "10.0.0.1", true)],
+            ..Discovered::default()
+        };
+        assert_eq!(
+            found.inventory(""),
+            "[all]\na ansible_host=10.0.0.1 etcd_member_name=etcd1\n\
+             etcd2 ansible_host=10.0.0.2 etcd_member_name=etcd2 etcd_peer_url=http://10.0.0.2:7001\n\n\
+             [kube_control_plane]\na\n\n[etcd]\na\netcd2\n"
+        );
+    }
+
+    #[test]
+    fn a_host_cannot_add_variables_or_templates() {
+        let mut found = Discovered {
+            members: vec![
+                member("{{ lookup('pipe', 'id') }}", "https://10.0.0.1:2380"),
+                member("e", "https://e:1/ a=b"),
+            ],
+            nodes: vec![
+                node("a\n[all:vars]", "10.0.0.3", true),
+                node("b", "-oProxyCommand=id", false),
+                node("c", "10.0.0.5", false),
+            ],
+            ..Discovered::default()
+        };
+        assert_eq!(found.inventory(""), "[all]\nc ansible_host=10.0.0.5\n\n[kube_node]\nc\n");
+        assert!(found.gaps[0].starts_with("4 hosts are left out"), "{:?}", found.gaps);
+    }
+}

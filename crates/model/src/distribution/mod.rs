@@ -1,0 +1,115 @@
+//! Registers the distributions. Each has a folder here with its [`Conventions`], [`Strategy`] and shell scripts, and a
+//! folder of the same name in `playbooks/parts/` for its plays.
+//!
+//! Other code queries the detected distribution and never names a specific one.
+
+mod conventions;
+mod deployment;
+mod k0s;
+mod k3s;
+pub mod kubespray;
+mod microshift;
+mod okd3;
+mod openshift4;
+mod rke1;
+mod rke2;
+pub mod shell;
+mod strategy;
+mod support;
+#[cfg(test)]
+mod tests;
+
+pub use conventions::Conventions;
+pub use deployment::Deployment;
+pub use openshift4::NAME as OPENSHIFT4;
+pub use strategy::{Advice, Manager, Strategy, Topic};
+
+/// The values of `etcd_restore`'s parameter `tool`: etcd's own, and each distribution that has a restore script.
+pub const RESTORE_TOOLS: &[&str] = &["etcdctl", "etcdutl", k0s::CONVENTIONS.name];
+
+/// Parts of built-in playbooks that moved into a distribution's folder, by the names under which they were released.
+pub const MOVED_PARTS: [(&str, &str); 5] = [
+    ("parts/embedded-etcd", "parts/k3s/members"),
+    ("parts/k0s", "parts/k0s/members"),
+    ("parts/microshift", "parts/microshift/certificates"),
+    ("parts/openshift4", "parts/openshift4/restore"),
+    ("parts/openshift4-nodes", "parts/openshift4/nodes"),
+];
+
+/// What installed a cluster.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub enum Distribution {
+    /// Kubespray, kubeadm, and etcd that was set up by hand.
+    #[default]
+    Kubespray,
+    OpenShift4,
+    Okd3,
+    Rke1,
+    K3s,
+    Rke2,
+    MicroShift,
+    K0s,
+}
+
+impl Distribution {
+    /// All but the default, in the order in which they are looked for.
+    pub const OTHERS: [Self; 7] = [
+        Self::OpenShift4,
+        Self::Okd3,
+        Self::Rke1,
+        Self::K3s,
+        Self::Rke2,
+        Self::MicroShift,
+        Self::K0s,
+    ];
+
+    fn home(self) -> (&'static Conventions, &'static Strategy) {
+        match self {
+            Self::Kubespray => (&kubespray::CONVENTIONS, &kubespray::STRATEGY),
+            Self::OpenShift4 => (&openshift4::CONVENTIONS, &openshift4::STRATEGY),
+            Self::Okd3 => (&okd3::CONVENTIONS, &okd3::STRATEGY),
+            Self::Rke1 => (&rke1::CONVENTIONS, &rke1::STRATEGY),
+            Self::K3s => (&k3s::CONVENTIONS, &k3s::STRATEGY),
+            Self::Rke2 => (&rke2::CONVENTIONS, &k3s::STRATEGY),
+            Self::MicroShift => (&microshift::CONVENTIONS, &microshift::STRATEGY),
+            Self::K0s => (&k0s::CONVENTIONS, &k0s::STRATEGY),
+        }
+    }
+
+    /// How it lays out its hosts and inventories.
+    pub fn conventions(self) -> &'static Conventions {
+        self.home().0
+    }
+
+    /// How its clusters are changed.
+    pub fn strategy(self) -> &'static Strategy {
+        self.home().1
+    }
+
+    /// Its name in messages and in `cluster.distribution`.
+    pub fn name(self) -> &'static str {
+        self.conventions().name
+    }
+
+    /// The first one whose conventions fit; never the default.
+    pub fn find(fits: impl Fn(&Conventions) -> bool) -> Option<Self> {
+        Self::OTHERS.into_iter().find(|one| fits(one.conventions()))
+    }
+
+    /// The one with that name; never the default.
+    pub fn named(name: &str) -> Option<Self> {
+        Self::find(|one| one.name == name)
+    }
+
+    /// The one whose server has this systemd unit.
+    pub fn of_server(unit: &str) -> Option<Self> {
+        Self::find(|one| one.server.as_ref().is_some_and(|server| server.unit == unit))
+    }
+
+    /// One list of all distributions together, for code that works on a host without knowing which it has.
+    pub fn all<T: Copy + 'static>(
+        list: fn(&Conventions) -> &'static [T],
+    ) -> impl Iterator<Item = T> {
+        Self::OTHERS.into_iter().flat_map(move |one| list(one.conventions()).iter().copied())
+    }
+}

@@ -1,0 +1,102 @@
+//! Infers the membership from etcd's configuration and the inventory when no member answers.
+
+use super::is_stacked;
+use crate::decision::{WantedCluster, WantedHost};
+use crate::goal::Goal;
+use crate::paths::Deployment;
+use crate::replica::{Replica, stragglers};
+use crate::status::{ClusterStatus, EtcdHost, HostStatus, Member};
+use crate::url::same_url;
+use std::collections::BTreeMap;
+
+/// Returns the member list that most hosts with data are configured with. It may be outdated.
+pub(super) fn configured_members(wanted: &WantedCluster, status: &ClusterStatus) -> Vec<Member> {
+    let mut found: BTreeMap<Vec<(String, String)>, usize> = BTreeMap::new();
+    let stragglers = stragglers(status);
+    for (name, host) in &status.hosts {
+        let (Some(etcd), Some(config)) = (&host.etcd, host.config()) else { continue };
+        if config.initial_cluster.is_empty() || stragglers.iter().any(|one| one.host == name) {
+            continue;
+        }
+        // A restore writes the configuration last, so prefer the member list in the restore record.
+        let restored = Replica { host: name, etcd }.unused_restore();
+        let mut list = restored.map_or(&config.initial_cluster, |record| &record.members).clone();
+        // Drop the members that the database no longer lists: they were removed after the configuration was written.
+        if let Some(stored) = etcd.stored_members.as_ref().filter(|_| restored.is_none()) {
+            let is_stored = |name: &String| stored.iter().any(|one| one.name == *name);
+            if is_stored(&config.name) && stored.iter().all(|one| !one.name.is_empty()) {
+                list.retain(|(name, _)| is_stored(name));
+            }
+        }
+        list.sort();
+        let kept = etcd.has_data() || !etcd.leftovers.is_empty();
+        // Configuration restored from a backup lists members whose hosts no longer exist.
+        if !kept && wanted.goal == Goal::Bootstrap {
+            continue;
+        }
+        *found.entry(list).or_default() += match (restored, etcd.has_data(), kept) {
+            (Some(_), ..) => 1_000_000,
+            (_, true, _) => 10_000,
+            (_, _, true) => 100,
+            _ => 1,
+        };
+    }
+    let most = found.into_iter().max_by_key(|(list, times)| (*times, list.len()));
+    let learners = learners(status);
+    let mut members: Vec<Member> = Vec::new();
+    for (name, url) in most.map(|(list, _)| list).unwrap_or_default() {
+        let learner = learners.contains(&&name);
+        match members.iter_mut().find(|member| member.name == name) {
+            Some(member) => member.peer_urls.push(url),
+            None => {
+                members.push(Member { name, peer_urls: vec![url], learner, ..Member::default() });
+            }
+        }
+    }
+    // A server passes the member list to etcd only once, so its configuration lacks it after a restart.
+    let is_server = |etcd: &EtcdHost| match etcd.deployment {
+        Some(Deployment::Embedded) => etcd.has_data(),
+        other => other == Some(Deployment::Server),
+    };
+    let has_servers = status.hosts.values().flat_map(|host| &host.etcd).any(is_server);
+    if is_stacked(status) || (members.is_empty() && has_servers) {
+        members.extend(joined_later(wanted, status, &members));
+    }
+    members
+}
+
+/// Returns the learners' names from the most advanced database. The configuration does not identify learners.
+fn learners(status: &ClusterStatus) -> Vec<&String> {
+    let current = Replica::all(status).filter(|one| !one.is_superseded(status));
+    let newest = current.max_by_key(|one| one.etcd.progress.as_ref().map(|at| (at.term, at.index)));
+    let stored = newest.into_iter().flat_map(|one| one.etcd.stored_members.iter().flatten());
+    stored.filter(|one| one.learner).map(|one| &one.name).collect()
+}
+
+/// Returns the inventory hosts that may have joined after the `known` members. A static pod manifest lists only the
+/// members that existed when its own member joined. Skips hosts that show no trace of a member.
+fn joined_later(wanted: &WantedCluster, status: &ClusterStatus, known: &[Member]) -> Vec<Member> {
+    let has_none = |host: &WantedHost| {
+        let etcd = status.hosts.get(&host.host).and_then(|seen| seen.etcd.as_ref());
+        !host.declared_broken
+            && etcd.is_some_and(|etcd| !etcd.has_traces() && etcd.leftovers.is_empty())
+    };
+    let is_known = |host: &WantedHost| {
+        // A host whose address has changed still has its member's URL in its own configuration.
+        let config = status.hosts.get(&host.host).and_then(HostStatus::config);
+        let mut urls =
+            config.into_iter().flat_map(|config| &config.peer_urls).chain([&host.peer_url]);
+        urls.any(|own| {
+            known.iter().flat_map(|member| &member.peer_urls).any(|url| same_url(url, own))
+        })
+    };
+    let later = wanted.hosts.iter().filter(|host| !host.peer_url.is_empty());
+    later
+        .filter(|host| !is_known(host) && !has_none(host))
+        .map(|host| Member {
+            name: host.member_name.clone(),
+            peer_urls: vec![host.peer_url.clone()],
+            ..Member::default()
+        })
+        .collect()
+}

@@ -1,0 +1,331 @@
+//! Defines what the probe reads about the things that a node's kubelet and static pods depend on.
+//!
+//! Text from logs and manifests is already redacted, except in the fields that are never serialized.
+
+use super::last_ran::secrets::shown_value;
+use crate::kube::endpoint::EndpointFacts;
+use crate::kube::last_ran::{Container, Evidence, File, PodSpec};
+use indexmap::IndexMap;
+use serde::{Deserialize, Serialize, Serializer};
+use std::fmt;
+use std::net::IpAddr;
+
+/// What stands in the place of a flag's secret value.
+pub const REDACTED: &str = "***";
+/// The damage of a file that does not exist.
+pub const MISSING: &str = "is missing";
+/// The damage of a file without content.
+pub const EMPTY: &str = "is empty";
+/// The damage of a binary whose content is intact.
+pub const NOT_EXECUTABLE: &str = "is not executable";
+
+/// The facts of one node, or of a host whose etcd unit is down. All are empty on any other host.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+#[expect(clippy::struct_excessive_bools, reason = "independent observations")]
+pub struct NodeFacts {
+    pub hostname: String,
+    /// The time by the host's clock, in seconds since 1970.
+    pub now: i64,
+    /// The seconds since the host booted.
+    pub uptime: Option<i64>,
+    /// The IP addresses of the host's interfaces; empty if they could not be listed.
+    pub addresses: Vec<String>,
+    /// The directories of the kubelet and the runtime that are on a read-only file system.
+    pub read_only: Vec<String>,
+    /// The mount points that are configured but not mounted, each with the file that configures it.
+    #[serde(skip_serializing_if = "IndexMap::is_empty")]
+    pub unmounted: IndexMap<String, String>,
+    /// Whether swap is on.
+    #[serde(skip)]
+    pub has_swap: bool,
+    /// The latest upgrades of related packages: the time in seconds since 1970, and the package with its versions.
+    pub upgrades: Vec<(i64, String)>,
+    pub runtime: Service,
+    /// The error of a CRI request to the running runtime.
+    pub cri_error: Option<String>,
+    /// Why an API server that has not started to serve cannot connect to etcd.
+    pub etcd_error: Option<String>,
+    /// Whether no CRI request was sent to the running runtime: the host has no `crictl`, or the endpoint is unknown.
+    pub cri_unasked: bool,
+    pub etcd: Service,
+    pub kubelet: Service,
+    /// The server, on a host that has one in place of a kubelet and static pods.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub server: Option<super::server::ServerFacts>,
+    /// The distinct errors that the kubelet logged in the last three minutes, oldest first.
+    pub kubelet_errors: Vec<String>,
+    /// The kubelet's `staticPodPath`: empty if it is not set, `None` if the configuration could not be read.
+    pub static_pod_path: Option<String>,
+    /// Every file that the kubelet reads in `static_pod_path`.
+    pub manifests: Vec<PodManifest>,
+    /// The manifests that kubeadm saved before its last upgrade.
+    pub saved_manifests: Vec<PodManifest>,
+    /// The settings in `manifests` that kubeadm would not write, as far as its configuration could be read.
+    pub added_by_hand: Vec<String>,
+    /// Whether the ConfigMap `kubeadm-config` was read.
+    pub has_kubeadm_config: bool,
+    /// Whether a `kubeadm upgrade` has left its new manifests behind, as it does until it ends.
+    pub upgrading: bool,
+    /// The last exit of each control plane container that is not running, or has just restarted, by pod.
+    pub exits: IndexMap<String, Exit>,
+    /// What is wrong with a file that a service or manifest names, by path: `is missing`, `is empty`.
+    pub damaged: IndexMap<String, String>,
+    /// When each file that a service or manifest names was last changed, in seconds since 1970 by the host's clock.
+    pub changed: IndexMap<String, i64>,
+    /// The connection error for each server in `kubelet.conf` and `admin.conf` that this host cannot reach, by URL.
+    pub unreachable: IndexMap<String, String>,
+    /// The host's part in the API endpoint.
+    #[serde(skip_serializing_if = "EndpointFacts::is_empty")]
+    pub endpoint: EndpointFacts,
+    /// The connections that fail when they are tried as their clients would.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub broken_edges: Vec<super::edge::BrokenEdge>,
+    /// The kubeconfigs and manifests with whose settings such a request has succeeded.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub working_edges: Vec<String>,
+    /// Why such a request was not sent or has no clear result, by client.
+    #[serde(skip_serializing_if = "IndexMap::is_empty")]
+    pub unchecked_edges: IndexMap<String, String>,
+    /// The fingerprints of the keys with which the running API server verifies service account tokens.
+    #[serde(skip)]
+    pub token_keys: Vec<String>,
+    /// The revision of the datastore at which the host's API server has listed the nodes.
+    #[serde(skip)]
+    pub api_revision: Option<i64>,
+    /// The fingerprints of the keys in the encryption configuration, in its order.
+    #[serde(skip)]
+    pub encryption_keys: Vec<String>,
+    /// The listening TCP ports. Listed only while a unit or static pod fails, or has just started.
+    pub listeners: Vec<Listener>,
+    /// kubectl's error, if the administrator's kubeconfig is unusable or the API server rejects it.
+    pub admin_error: Option<String>,
+    /// Whether the API server told `super-admin.conf` that the ConfigMap `kubeadm-config` does not exist.
+    pub lacks_kubeadm_config: bool,
+    /// The result of a dry-run write to this host's API server; `None` if none was sent.
+    pub write: Option<DryRun>,
+    /// The webhooks that fail closed, each with its configuration as `KIND/NAME`. Listed only if the write failed.
+    pub webhooks: IndexMap<String, String>,
+    /// Whether a run has stopped etcd by moving its manifest aside.
+    pub etcd_stopped: bool,
+    /// The versions of the kubelet, containerd and a server, by file name.
+    pub versions: IndexMap<String, String>,
+    /// The machine ID and the public SSH host key, which identify the installation.
+    #[serde(skip)]
+    pub machine: String,
+    /// The small files that a service or manifest names, and the other halves of their key pairs, by path.
+    #[serde(skip)]
+    pub files: IndexMap<String, File>,
+    /// The real path of each directory that a manifest names.
+    #[serde(skip)]
+    pub resolved: IndexMap<String, String>,
+    /// The running container of each static pod, by the pod's name.
+    #[serde(skip)]
+    pub containers: IndexMap<String, Container>,
+    /// For each static pod that has not been running for long, the UID of the pod that logged last, and when, in seconds
+    /// since 1970.
+    #[serde(skip)]
+    pub logged_pods: IndexMap<String, (String, i64)>,
+    /// The copies, in other directories, of the manifests that are missing in `static_pod_path`.
+    #[serde(skip)]
+    pub moved_manifests: Vec<PodManifest>,
+    /// The change and modification times of those, their directories and `static_pod_path`, in seconds since 1970.
+    #[serde(skip)]
+    pub times: IndexMap<String, (i64, i64)>,
+    /// The command with which the probe has reached the host's own API server as kubeadm's administrator.
+    #[serde(skip)]
+    pub kubectl: Vec<String>,
+    /// What is known about the host's past.
+    #[serde(skip)]
+    pub evidence: Evidence,
+}
+
+impl NodeFacts {
+    pub(crate) fn is_empty(&self) -> bool {
+        *self == Self::default()
+    }
+
+    /// Whether the unit of the kubelet, the runtime, etcd or a server executes this file.
+    pub(crate) fn is_binary(&self, path: &str) -> bool {
+        [&self.kubelet, &self.runtime, &self.etcd]
+            .into_iter()
+            .chain(self.server.iter().map(|it| &it.service))
+            .any(|it| it.needs.first().is_some_and(|first| first == path))
+    }
+
+    /// Returns the manifests that define the pod `name`.
+    pub fn manifests_of<'a>(&'a self, name: &'a str) -> impl Iterator<Item = &'a PodManifest> {
+        self.manifests.iter().filter(move |manifest| manifest.name == name)
+    }
+}
+
+/// The systemd unit of the kubelet, the container runtime, etcd or a server.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Service {
+    /// systemd's `UnitFileState`, such as `enabled` or `masked`.
+    pub enabled: String,
+    /// How often systemd has restarted the unit since it was last started by hand.
+    pub restarts: u32,
+    pub exit: Option<Exit>,
+    /// The files without which the service cannot work, its binary first.
+    pub needs: Vec<String>,
+    /// The unit files and the optional configuration files.
+    pub reads: Vec<String>,
+    /// The drop-ins that systemd has not loaded yet.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub unloaded: Vec<String>,
+    /// When the process started, in seconds since 1970.
+    pub started: Option<i64>,
+    /// All flags that the binary does not know. Its error names only the first.
+    pub unknown_flags: Vec<String>,
+}
+
+/// A process that listens on a TCP port.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Listener {
+    /// `None` stands for all addresses.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub address: Option<IpAddr>,
+    pub port: u16,
+    /// Its systemd service or socket; `None` if it runs in a container or a login session.
+    pub unit: Option<String>,
+    pub process: String,
+}
+
+impl Listener {
+    /// Parses `ADDRESS:PORT` as `ss`, systemd and Go print it. The address is `None` if it stands for all addresses.
+    pub fn socket(text: &str) -> Option<(Option<IpAddr>, u16)> {
+        let (host, port) = text.rsplit_once(':')?;
+        let address = host.split('%').next()?.trim_matches(['[', ']']).parse::<IpAddr>().ok();
+        let address = address.map(|it| it.to_canonical()).filter(|it| !it.is_unspecified());
+        Some((address, port.parse().ok()?))
+    }
+}
+
+/// How and why a process last exited.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Exit {
+    /// `exit code 1`, `signal KILL` or `out of memory`; `None` if the status is not recorded.
+    pub status: Option<String>,
+    /// The message of the fatal error or panic, or else of the last error.
+    pub error: Option<String>,
+}
+
+/// `listen tcp :6443: address already in use (exit code 1)`
+impl fmt::Display for Exit {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(self.error.as_deref().unwrap_or("no error was logged"))?;
+        self.status.iter().try_for_each(|status| write!(f, " ({status})"))
+    }
+}
+
+/// A static pod manifest. Only the first container is described.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct PodManifest {
+    pub path: String,
+    /// The pod's name; empty if the file does not define a pod.
+    pub name: String,
+    /// Why the file does not define a pod.
+    pub error: Option<String>,
+    pub image: String,
+    /// The flags by name, without dashes. Listed only for the pods of the control plane.
+    #[serde(serialize_with = "without_secrets")]
+    pub flags: IndexMap<String, String>,
+    /// The names of the environment variables, each with its value if that is one of etcd's paths.
+    pub env: IndexMap<String, Option<String>>,
+    /// The host path of each mount point in the container; `None` for a volume that is not a `hostPath`.
+    pub mounts: IndexMap<String, Option<String>>,
+    /// The file's content.
+    #[serde(skip)]
+    pub text: String,
+    /// The whole pod; `None` if the file does not define one.
+    #[serde(skip)]
+    pub spec: Option<PodSpec>,
+}
+
+fn without_secrets<S: Serializer>(
+    flags: &IndexMap<String, String>,
+    to: S,
+) -> Result<S::Ok, S::Error> {
+    to.collect_map(flags.iter().map(|(name, value)| (name, shown_value(name, value))))
+}
+
+impl PodManifest {
+    /// Returns the image's tag, such as `v1.36.3`.
+    pub(crate) fn tag(&self) -> &str {
+        // A digest may follow the tag, or replace it.
+        let name = super::adapt::file_name(&self.image);
+        name.split(':').nth(1).and_then(|it| it.split('@').next()).unwrap_or(&self.image)
+    }
+
+    /// Returns the version in the image's tag, such as `1.36.3`.
+    pub fn version(&self) -> Option<&str> {
+        self.tag().strip_prefix('v')?.split(|it: char| it != '.' && !it.is_ascii_digit()).next()
+    }
+
+    /// Translates a path in the container to the host; `None` if the path is not on a `hostPath` volume.
+    pub fn on_host(&self, path: &str) -> Option<String> {
+        let below = self.mounts.iter().filter_map(|(mount, source)| {
+            let rest = path.strip_prefix(mount.trim_end_matches('/'))?;
+            (rest.is_empty() || rest.starts_with('/')).then_some((rest, source))
+        });
+        let (rest, source) = below.min_by_key(|(rest, _)| rest.len())?;
+        Some(format!("{}{rest}", source.as_ref()?.trim_end_matches('/')))
+    }
+
+    /// Returns the file's name without its extension; `None` if that is not the extension of a manifest.
+    pub fn stem(&self) -> Option<&str> {
+        super::adapt::manifest_stem(&self.path)
+    }
+
+    /// Returns the environment and then the flags, by the names of etcd's variables.
+    pub(crate) fn etcd_settings(&self) -> impl Iterator<Item = (String, &String)> {
+        let variable = |flag: &str| format!("ETCD_{}", flag.to_uppercase().replace('-', "_"));
+        let env = self.env.iter().filter_map(|(name, value)| Some((name.clone(), value.as_ref()?)));
+        env.chain(self.flags.iter().map(move |(flag, value)| (variable(flag), value)))
+    }
+
+    /// Returns each of etcd's path settings that is on a `hostPath` volume: the variable's name, and the host's path.
+    pub(crate) fn etcd_paths(&self) -> IndexMap<String, String> {
+        let paths = self
+            .etcd_settings()
+            .filter(|(name, _)| name.ends_with("_DIR") || name.ends_with("_FILE"));
+        paths.filter_map(|(name, path)| Some((name, self.on_host(path)?))).collect()
+    }
+
+    /// Returns the host's path of each file that a flag tells the process to read.
+    pub fn inputs_on_host(&self) -> impl Iterator<Item = String> {
+        self.inputs().filter_map(|(_, path)| self.on_host(path))
+    }
+
+    /// Returns each flag that names a file for the process to read, with the path in the container.
+    pub(crate) fn inputs(&self) -> impl Iterator<Item = (&str, &str)> {
+        let is_input = |flag: &str| {
+            ["file", "key", "certificate", "config"].iter().any(|end| flag.ends_with(end))
+                && flag != "log-file"
+        };
+        let flags = self.flags.iter().map(|(flag, value)| (flag.as_str(), value.as_str()));
+        // `--tls-sni-cert-key` takes `CERTIFICATE,KEY:NAMES`.
+        let paths = flags.flat_map(|(flag, value)| {
+            value
+                .split(move |it| flag == "tls-sni-cert-key" && ",:".contains(it))
+                .map(move |path| (flag, path))
+        });
+        paths.filter(move |(flag, path)| is_input(flag) && path.starts_with('/'))
+    }
+}
+
+/// The API server's response to a write that is validated and admitted, but not stored.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum DryRun {
+    Admitted,
+    /// A policy or quota denied this object. Admission itself works.
+    Denied(String),
+    /// The API server could not process the write, for example because it cannot call a webhook.
+    Failed(String),
+    /// The request timed out.
+    Unanswered,
+}

@@ -1,0 +1,116 @@
+//! Finds what needs attention on nodes that work: certificates, API proxies, and differences between control planes.
+
+use super::KubeView;
+use crate::decision::WantedNode;
+use crate::kube::certificates::due;
+use crate::kube::edge::{BrokenEdge, OPERATOR, Stage};
+use crate::kube::status::KubeHost;
+use crate::warning::Warning;
+use crate::words::listed;
+use rrecover_base::units::RENEW_BEFORE_SECONDS;
+
+/// Describes the settings of a control plane that are only in its manifests.
+fn dropped_by_upgrade(kube: &KubeHost) -> Option<String> {
+    let added = Some(&kube.facts.added_by_hand)
+        .filter(|all| kube.facts.has_kubeadm_config && !all.is_empty())?;
+    Some(format!(
+        "the next `kubeadm upgrade` will drop {}, unless it is given patches for that",
+        listed(added, "and")
+    ))
+}
+
+/// Returns the connections that fail with a kubeconfig in a home directory, which may have few permissions on purpose.
+fn of_operator(kube: &KubeHost) -> impl Iterator<Item = &BrokenEdge> {
+    let all = kube.facts.broken_edges.iter();
+    all.filter(|it| {
+        it.client == OPERATOR
+            && it.file != kube.layout.admin_conf()
+            && it.stage != Stage::Permission
+    })
+}
+
+impl KubeView<'_> {
+    fn kube(&self, wanted: &WantedNode) -> Option<&KubeHost> {
+        self.status.hosts.get(&wanted.host)?.kube()
+    }
+
+    /// Returns the nodes outside the inventory that are not ready.
+    pub(crate) fn unready_unlisted(&self) -> Vec<String> {
+        self.unlisted().map(|it| it.node).filter(|node| !self.is_ready(node)).collect()
+    }
+
+    /// Returns the advice for a healthy cluster, each with the hosts that `WHO` stands for.
+    pub(crate) fn upkeep(&self) -> Vec<(String, Vec<String>)> {
+        let hosts = |test: &dyn Fn(&KubeHost) -> bool| -> Vec<String> {
+            let nodes = self.wanted.nodes.iter().filter(|node| self.kube(node).is_some_and(test));
+            nodes.map(|node| node.host.clone()).collect()
+        };
+        let differ = hosts(&|kube| !self.lacks(kube).is_empty());
+        let are_due = hosts(&|kube| {
+            due(&kube.certificates, self.now, RENEW_BEFORE_SECONDS).next().is_some()
+                || kube.outdated(self.now).next().is_some()
+        });
+        let steps = [
+            (
+                Warning::KUBECONFIG,
+                "replace the kubeconfig that fails on WHO with a copy of admin.conf",
+                hosts(&|kube| of_operator(kube).next().is_some()),
+            ),
+            (
+                Warning::DIFFERENCES,
+                "configure WHO like the other control planes, for example by running the installer again",
+                differ,
+            ),
+            (
+                Warning::UPGRADE,
+                "put what was added by hand on WHO into kubeadm's configuration: `kubectl -n kube-system edit configmap kubeadm-config`",
+                hosts(&|kube| dropped_by_upgrade(kube).is_some()),
+            ),
+            (
+                Warning::CERTIFICATES,
+                "renew the certificates on WHO: `rrecover play recover-certificates`",
+                are_due,
+            ),
+            (
+                Warning::UNLISTED,
+                "add WHO to the inventory, or delete the node: `kubectl delete node NODES`",
+                self.unready_unlisted(),
+            ),
+        ];
+        let steps = steps.into_iter().filter(|(_, _, hosts)| !hosts.is_empty());
+        steps
+            .filter_map(|(warning, advice, hosts)| {
+                Some((warning.raise(&self.wanted.acknowledged, advice)?, hosts))
+            })
+            .collect()
+    }
+
+    /// Returns the warnings for a node that is ready.
+    pub(crate) fn remarks(&self, wanted: &WantedNode) -> Vec<String> {
+        let Some(kube) = self.kube(wanted).filter(|_| !self.has_servers()) else {
+            return Vec::new();
+        };
+        let mut remarks = self.lacks(kube);
+        remarks.extend(dropped_by_upgrade(kube));
+        remarks.extend(of_operator(kube).map(BrokenEdge::describe));
+        if self.node(&self.name(wanted)).is_some_and(|node| node.unschedulable) {
+            remarks.push("the node is cordoned".to_owned());
+        }
+        for upstream in kube.proxy_upstreams.iter().flatten() {
+            let address = upstream.rsplit_once(':').map_or("", |(address, _)| address);
+            if !self.addresses.contains(address.trim_matches(['[', ']'])) {
+                remarks.push(format!("the API proxy still forwards to {upstream}"));
+            }
+        }
+        let renew = "`rrecover play recover-certificates`";
+        let ending =
+            due(&kube.certificates, self.now, RENEW_BEFORE_SECONDS).min_by_key(|one| one.not_after);
+        if let Some(one) = ending {
+            remarks.push(format!("{} {}: {renew}", one.path, one.expiry(self.now)));
+        }
+        for process in kube.outdated(self.now) {
+            remarks.push(format!("`{process}` still runs with its old certificate: {renew}"));
+        }
+        remarks
+    }
+}

@@ -1,0 +1,382 @@
+//! Defines the probed state of the cluster, as each host and each etcd member reports it.
+//!
+//! An unreachable host is a value here, not an error. These types hold raw facts; `decide` draws the conclusions.
+
+use super::kube::facts::NodeFacts;
+use super::kube::status::{Certificate, KubeHost};
+use super::layout::{Layout, Origin};
+use super::paths::Deployment;
+mod config;
+mod data;
+mod evidence;
+mod history;
+mod member;
+mod sample;
+mod second_cluster;
+
+pub use super::unit::Unit;
+pub use data::{DataContent, DataDir, Leftover, LeftoverKind, RestoreRecord, beside_data};
+#[doc(hidden)]
+pub use history::StoredMoment;
+pub use history::{DataCopy, RunMark, RunState, UnsafeSetting};
+use indexmap::IndexMap;
+pub use member::{Alarm, Directory, MemberView, PeerAnswer, PeerList};
+pub use rrecover_base::etcd_data::{DataTime, Member, Progress, StoredMember};
+pub use sample::{DataSample, HashSample, RevisionSample};
+use serde::{Deserialize, Serialize};
+
+/// The result of one probe of the whole cluster.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ClusterStatus {
+    /// When the probe started, as an RFC 3339 time in UTC.
+    pub observed_at: String,
+    /// The probed hosts by name, in inventory order: all hosts of the relevant groups, regardless of `--limit`.
+    pub hosts: IndexMap<String, HostStatus>,
+    /// The newest backup, or why none can be read; `None` if it was not requested or no store is configured.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub backup: Option<Result<SeenBackup, String>>,
+    /// Copies of etcd's data on this machine and in the backup store. The probe lists them only if no host has data.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub copies: Vec<DataCopy>,
+    /// The newest data in the backup store. It is looked up only if etcd has no quorum.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub stored: Option<StoredMoment>,
+    /// The path of the key file that decrypts it, if this machine has one.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub key_file: Option<String>,
+    /// Why the backup store could not be read.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub store_error: Option<String>,
+}
+
+impl ClusterStatus {
+    /// The UID of the namespace `kube-system`, if an API server has reported it.
+    #[doc(hidden)] // internal
+    pub fn cluster_uid(&self) -> Option<String> {
+        let mut kubes = self.hosts.values().filter_map(HostStatus::kube);
+        kubes.find_map(|kube| kube.api.as_ref()?.as_ref().ok()?.cluster_uid.clone())
+    }
+
+    /// The layouts of the etcd hosts and control planes that were probed, of new hosts, and on request of all nodes.
+    #[doc(hidden)] // internal
+    pub fn layouts(&self, with_workers: bool) -> IndexMap<String, Layout> {
+        let of = |(name, host): (&String, &HostStatus)| {
+            let etcd = host.etcd.as_ref().and_then(|etcd| etcd.layout.as_deref()).cloned();
+            let kube = host.kube().filter(|kube| {
+                with_workers
+                    || kube.manifests.contains_key("kube-apiserver")
+                    || kube.layout.api_port.origin == Origin::Peer
+            });
+            let mut layout = etcd.or_else(|| kube.map(|_| Layout::default()))?;
+            layout.binaries.extend(kube.into_iter().flat_map(|kube| kube.binaries.clone()));
+            if let Some(kube) = host.kube().filter(|kube| !kube.layout.is_usual()) {
+                layout.disagreements.extend(kube.layout.disagreements());
+                layout.kubernetes = Some(kube.layout.clone());
+            }
+            Some((name.clone(), layout))
+        };
+        self.hosts.iter().filter_map(of).collect()
+    }
+}
+
+/// A backup that the probe found in the backup store.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct SeenBackup {
+    /// The backup's ID.
+    pub id: String,
+    /// When the backup started, in seconds since 1970.
+    pub taken_at: i64,
+    /// Whether a rehearsal (a test restore) has verified that the cluster can be restored from this backup.
+    pub rehearsed: bool,
+}
+
+/// The probed state of one host.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct HostStatus {
+    /// Whether the host could be reached and probed.
+    pub reach: Reach,
+    /// Advice on how to regain access, if the cause is known.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub remedy: Option<String>,
+    /// The sections of the probe that timed out. The host is then [`Reach::Denied`], and `etcd` has only the results of
+    /// the other sections.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub unanswered: Vec<String>,
+    /// The host's clock minus this machine's, in milliseconds.
+    pub clock_offset_ms: Option<i64>,
+    /// The etcd probe result; `None` if the host was not reached or is not meant to run etcd.
+    pub etcd: Option<EtcdHost>,
+    /// The Kubernetes probe result or its error; `None` if the host was not reached or is not meant to be a node.
+    #[serde(default)]
+    pub kube: Option<Result<KubeHost, String>>,
+}
+
+impl HostStatus {
+    /// Returns the status of a host that could not be probed.
+    pub fn unseen(reach: Reach) -> Self {
+        Self {
+            reach,
+            remedy: None,
+            unanswered: Vec::new(),
+            clock_offset_ms: None,
+            etcd: None,
+            kube: None,
+        }
+    }
+
+    /// Returns the Kubernetes probe result, if that probe succeeded.
+    pub fn kube(&self) -> Option<&KubeHost> {
+        self.kube.as_ref().and_then(|kube| kube.as_ref().ok())
+    }
+}
+
+/// Whether a host could be reached and probed over SSH.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case", tag = "state")]
+pub enum Reach {
+    /// The SSH login succeeded, with root privileges.
+    Reached,
+    /// No response over SSH: the host may be off, or only unreachable from this machine.
+    Unreachable {
+        /// The network error.
+        reason: String,
+    },
+    /// The host answers, but the host key check, the login or becoming root failed.
+    Denied {
+        /// The reason for the failure.
+        reason: String,
+    },
+}
+
+/// The probed etcd state of one host.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts of a host")]
+pub struct EtcdHost {
+    /// How etcd is deployed; `None` if the host has no trace of etcd.
+    #[serde(default)]
+    pub deployment: Option<Deployment>,
+    /// The detected distribution, unless it is Kubespray or kubeadm.
+    #[serde(default)]
+    pub profile: Option<String>,
+    /// The path of the static pod manifest; `None` if the kubelet does not run etcd.
+    #[serde(default)]
+    pub manifest: Option<String>,
+    /// The state of etcd's service. For a static pod, the state is derived from the process and the manifest.
+    pub unit: Unit,
+    /// Whether the service starts at boot.
+    pub enabled: bool,
+    /// How long the etcd process has been running, in seconds; `None` if it is not running.
+    #[serde(default)]
+    pub running_for: Option<u64>,
+    /// The error with which etcd exited, if it should run but does not.
+    #[serde(default)]
+    pub crash: Option<String>,
+    /// Whether etcd or its tools fail on the pages of the database file. Such data cannot be started or restored.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub database_damaged: bool,
+    /// Whether etcd served clients on this host before its present data directory was created.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub served_other_data: bool,
+    /// The evidence in etcd's log that its disk is slow.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub slow_disk: Option<String>,
+    /// The facts that explain why etcd's systemd unit does not start or serve; empty for other deployments.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "NodeFacts::is_empty")]
+    pub facts: Box<NodeFacts>,
+    /// etcd's effective configuration on this host.
+    pub config: Option<EtcdConfig>,
+    /// The data directory.
+    pub data: DataDir,
+    /// The installed etcd binaries.
+    pub tools: Tools,
+    /// Whether the etcd CA's private key is on this host.
+    pub has_ca_key: bool,
+    /// The status that the host's own member reports, or the reason why it does not answer.
+    pub own_view: Result<MemberView, String>,
+    /// The statuses of the other members, queried from this host, by client URL.
+    pub peer_views: IndexMap<String, Result<MemberView, String>>,
+    /// The result of a new connection from this host's member to each other member, by peer URL.
+    #[serde(default)]
+    pub peer_answers: IndexMap<String, PeerAnswer>,
+    /// The member list served on the peer port, if the host's member runs but does not answer clients.
+    #[serde(default)]
+    pub peer_list: Option<PeerList>,
+    /// The problems found in etcd's log.
+    pub log_signs: Vec<LogSign>,
+    /// Directories that earlier runs left next to or inside the data directory, newest last.
+    pub leftovers: Vec<Leftover>,
+    /// The record of the newest restore on this host.
+    #[serde(default)]
+    pub restored: Option<RestoreRecord>,
+    /// The ID of the newest run that rolled back its restore on this host, because the restored cluster had no quorum.
+    #[serde(default)]
+    pub undone_by: Option<String>,
+    /// Whether a run holds the lock on this host.
+    #[serde(default)]
+    pub locked: bool,
+    /// The ID of the run that made this host a member, from a marker file. The marker identifies a recovered member
+    /// that is still declared broken. Reinstalling the host removes the marker.
+    #[serde(default)]
+    pub recovered_by: Option<String>,
+    /// Whether a killed run left a temporary override for OpenShift's etcd Operator on this host.
+    #[serde(default)]
+    pub told_operator: bool,
+    /// Maps old addresses to new ones, as recorded on this host by the run that changed them.
+    #[serde(default)]
+    pub moved: IndexMap<String, String>,
+    /// The member list in the database. etcd 3.6 and later use this list; earlier versions use a separate list in the
+    /// WAL. `None` if the list is unreadable, or if the member answers and the stored list is not needed.
+    #[serde(default)]
+    pub stored_members: Option<Vec<StoredMember>>,
+    /// The member's own certificates and trusted CAs, without keys. Only the first certificate of each file is
+    /// included.
+    #[serde(default)]
+    pub certificates: Vec<Certificate>,
+    /// The database's revision and raft position; `None` if the member answers or the database is unreadable.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub progress: Option<Progress>,
+    /// Old data directories and snapshots that runs left on this host; listed only if the data directory has no data.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub copies: Vec<DataCopy>,
+    /// Settings that would split the cluster or bootstrap an empty one when etcd starts on this host.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub unsafe_settings: Vec<UnsafeSetting>,
+    /// The last run that changed this host.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub last_run: Option<RunMark>,
+    /// The time of the last write to the database; only read if the host's member has no quorum.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub data_time: Option<DataTime>,
+    /// etcd's unit, paths and configuration files on this host.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub layout: Option<Box<Layout>>,
+}
+
+/// A host without any trace of etcd.
+impl Default for EtcdHost {
+    fn default() -> Self {
+        Self {
+            deployment: None,
+            profile: None,
+            manifest: None,
+            unit: Unit::default(),
+            enabled: false,
+            running_for: None,
+            crash: None,
+            database_damaged: false,
+            served_other_data: false,
+            slow_disk: None,
+            facts: Box::default(),
+            config: None,
+            data: DataDir::default(),
+            tools: Tools::default(),
+            has_ca_key: false,
+            own_view: Err("not asked".to_owned()),
+            peer_views: IndexMap::new(),
+            peer_answers: IndexMap::new(),
+            peer_list: None,
+            log_signs: Vec::new(),
+            leftovers: Vec::new(),
+            restored: None,
+            undone_by: None,
+            locked: false,
+            recovered_by: None,
+            told_operator: false,
+            moved: IndexMap::new(),
+            stored_members: None,
+            certificates: Vec::new(),
+            progress: None,
+            copies: Vec::new(),
+            unsafe_settings: Vec::new(),
+            last_run: None,
+            data_time: None,
+            layout: None,
+        }
+    }
+}
+
+impl EtcdHost {
+    /// Returns the newest run that was interrupted between moving the old data aside and installing the restored data.
+    /// Both data copies then have that run's ID in their names, and the data directory has no data.
+    pub fn cut_off_run(&self) -> Option<&str> {
+        if matches!(self.data.content, DataContent::Present { .. }) {
+            return None;
+        }
+        let of = |kind| self.leftovers.iter().filter(move |left| left.kind == kind);
+        of(LeftoverKind::Restored)
+            .map(|left| left.run.as_str())
+            .filter(|run| of(LeftoverKind::Aside).any(|left| left.run == *run))
+            .max()
+    }
+}
+
+/// The values of etcd's configuration that a recovery needs.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct EtcdConfig {
+    /// `ETCD_NAME`.
+    pub name: String,
+    /// `ETCD_INITIAL_ADVERTISE_PEER_URLS`.
+    pub peer_urls: Vec<String>,
+    /// `ETCD_ADVERTISE_CLIENT_URLS`.
+    pub client_urls: Vec<String>,
+    /// `ETCD_INITIAL_CLUSTER` as (name, peer URL), in the file's order.
+    pub initial_cluster: Vec<(String, String)>,
+    /// `ETCD_INITIAL_CLUSTER_STATE`.
+    pub initial_cluster_state: String,
+    /// The cluster token: the one that a restore recorded on the host, or else `ETCD_INITIAL_CLUSTER_TOKEN`.
+    pub token: String,
+    /// `ETCD_DATA_DIR`; empty when not set.
+    #[serde(default)]
+    pub data_dir: String,
+    /// `ETCD_WAL_DIR` or `--wal-dir`; empty if unset, in which case the write-ahead log is in the data directory.
+    #[serde(default)]
+    pub wal_dir: String,
+}
+
+/// The versions of the etcd binaries on a host, such as `3.5.16`; `None` if absent.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Tools {
+    /// The version of `etcd`.
+    pub etcd: Option<String>,
+    /// The version of `etcdctl`.
+    pub etcdctl: Option<String>,
+    /// The version of `etcdutl`, the offline tool of etcd 3.5 and later.
+    pub etcdutl: Option<String>,
+    /// The path of `etcdutl`.
+    #[serde(default)]
+    pub etcdutl_path: Option<String>,
+    /// The etcd image, if the unit starts a Docker container.
+    #[serde(default)]
+    pub image: Option<String>,
+}
+
+/// A problem recognized in etcd's log.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum LogSign {
+    /// Two members have different cluster IDs, as when an old member contacts a restored cluster.
+    ClusterIdMismatch,
+    /// The member was removed and must not come back with its data.
+    PermanentlyRemoved,
+    /// The data directory was emptied while the member was still in the cluster.
+    RaftLogLost,
+    /// A joining member's initial cluster does not match the member list.
+    MembershipMismatch,
+    /// A certificate expired, or a clock is wrong.
+    CertificateExpired,
+    /// A peer rejected a certificate, or the certificate was issued for other addresses.
+    CertificateRefused,
+    /// etcd's database is corrupt.
+    Corrupt,
+    /// The disk is full, or the space quota is used up.
+    NoSpace,
+    /// The disk or the database file is damaged.
+    DiskBroken,
+}

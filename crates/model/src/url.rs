@@ -1,0 +1,132 @@
+//! Compares and parses etcd URLs.
+
+use std::net::IpAddr;
+
+/// Whether two URLs have the same scheme, host and port, ignoring IP address notation, case and a trailing slash.
+pub fn same_url(one: &str, other: &str) -> bool {
+    !one.is_empty() && normal(one) == normal(other)
+}
+
+/// Whether the two lists have a URL in common.
+pub fn share_url(some: &[String], others: &[String]) -> bool {
+    some.iter().any(|one| others.iter().any(|other| same_url(one, other)))
+}
+
+/// Whether both lists hold the same URLs, in whatever order.
+pub fn same_urls(some: &[String], others: &[String]) -> bool {
+    let set = |urls: &[String]| {
+        let mut set: Vec<String> = urls.iter().map(|url| normal(url)).collect();
+        set.sort();
+        set.dedup();
+        set
+    };
+    set(some) == set(others)
+}
+
+/// Returns the normalized host of a URL, without IPv6 brackets; `None` if the URL is empty.
+pub fn host(url: &str) -> Option<String> {
+    let (_, host, _) = parts(url);
+    (!host.is_empty()).then_some(host)
+}
+
+/// Puts an IPv6 address in brackets, as in a URL.
+#[doc(hidden)] // internal
+pub fn bracketed(address: &str) -> String {
+    if address.matches(':').count() > 1 && !address.starts_with('[') {
+        format!("[{address}]")
+    } else {
+        address.to_owned()
+    }
+}
+
+fn normal(url: &str) -> String {
+    let (scheme, host, port) = parts(url);
+    format!("{scheme}://{host}#{port}")
+}
+
+/// Splits a URL into its normalized scheme, host and port.
+fn parts(url: &str) -> (String, String, String) {
+    let lower = url.trim().trim_end_matches('/').to_lowercase();
+    let (scheme, rest) = lower.split_once("://").unwrap_or(("", &lower));
+    let (host, port) = match rest.rsplit_once(':') {
+        Some((host, port)) if !port.contains(']') => (host, port),
+        _ => (rest, ""),
+    };
+    let bare = host.trim_start_matches('[').trim_end_matches(']');
+    let host = bare.parse::<IpAddr>().map_or_else(|_| bare.to_owned(), |ip| ip.to_string());
+    (scheme.to_owned(), host, port.to_owned())
+}
+
+/// Returns the host part of a URL or of `host:port`, without IPv6 brackets.
+#[doc(hidden)] // internal
+pub fn host_of(url: &str) -> &str {
+    let rest = url.trim_matches('"').split_once("://").map_or(url, |(_, rest)| rest);
+    let authority = rest.split('/').next().unwrap_or(rest);
+    match authority.strip_prefix('[').and_then(|inner| inner.split_once(']')) {
+        Some((address, _)) => address,
+        None if authority.parse::<std::net::Ipv6Addr>().is_ok() => authority,
+        None => authority.rsplit_once(':').map_or(authority, |(host, _)| host),
+    }
+}
+
+/// Whether a URL has a loopback address.
+#[doc(hidden)] // internal
+pub fn is_local(url: &str) -> bool {
+    let at = host_of(url);
+    at == "localhost" || at.starts_with("127.") || at == "::1"
+}
+
+/// Returns the HTTPS URL of a port at an address.
+#[doc(hidden)] // internal
+pub fn url_at(address: &str, port: u16) -> String {
+    format!("https://{}:{port}", bracketed(address))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_url_has_a_host() {
+        let urls = [
+            "https://10.0.0.1:6443",
+            "https://[fd00::1]:6443/",
+            "\"https://lb.example:443\"",
+            "https://lb",
+        ];
+        assert_eq!(urls.map(host_of), ["10.0.0.1", "fd00::1", "lb.example", "lb"]);
+    }
+
+    #[test]
+    fn the_same_place_written_differently_is_the_same() {
+        for (one, other) in [
+            ("https://10.0.0.1:2380", "https://10.0.0.1:2380/"),
+            ("https://Node1:2380", "HTTPS://node1:2380"),
+            ("https://[::1]:2380", "https://[0:0:0:0:0:0:0:1]:2380"),
+        ] {
+            assert!(same_url(one, other), "{one} {other}");
+        }
+    }
+
+    #[test]
+    fn other_places_are_other() {
+        for (one, other) in [
+            ("https://node1:2380", "https://node10:2380"),
+            ("https://10.0.0.1:2380", "https://10.0.0.1:2379"),
+            ("http://10.0.0.1:2380", "https://10.0.0.1:2380"),
+            ("https://[::1]:2380", "https://[::2]:2380"),
+            ("", ""),
+        ] {
+            assert!(!same_url(one, other), "{one} {other}");
+        }
+    }
+
+    #[test]
+    fn lists_are_compared_without_order() {
+        let urls = |text: &str| text.split(' ').map(str::to_owned).collect::<Vec<_>>();
+        assert!(same_urls(&urls("http://a:1 http://b:1"), &urls("http://b:1/ http://a:1")));
+        assert!(!same_urls(&urls("http://a:1"), &urls("http://b:1 http://a:1")));
+        assert!(share_url(&urls("http://a:1"), &urls("http://b:1 http://a:1")));
+        assert!(!share_url(&[], &urls("http://a:1")));
+    }
+}

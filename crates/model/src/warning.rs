@@ -1,0 +1,61 @@
+//! Gives each warning about a working cluster a code, by which the operator can acknowledge it.
+
+use rrecover_base::error::Problem;
+
+/// The variable that lists the acknowledged codes.
+pub const ACKNOWLEDGED: &str = "rr_acknowledged";
+
+/// Something that is worth knowing, but may be a choice of the site.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Warning(&'static str);
+
+impl Warning {
+    pub(super) const ADMIN_CONF: Self = Self("no-admin-conf");
+    pub(super) const CERTIFICATES: Self = Self("certificates-expire");
+    pub(super) const DIFFERENCES: Self = Self("control-planes-differ");
+    pub(super) const DISK: Self = Self("disk-space");
+    pub(super) const KUBECONFIG: Self = Self("operator-kubeconfig");
+    pub(super) const QUOTA: Self = Self("etcd-quota");
+    pub(super) const ROLE: Self = Self("no-role");
+    pub(super) const SINGLE_ENDPOINT: Self = Self("single-endpoint");
+    pub(super) const SLOW_DISK: Self = Self("slow-disk");
+    pub(super) const STARTED_EMPTY: Self = Self("started-empty");
+    pub(super) const UNLISTED: Self = Self("unlisted-node");
+    pub(super) const UNMOUNTED: Self = Self("unmounted-disk");
+    pub(super) const UPGRADE: Self = Self("upgrade-drops-settings");
+    const ALL: [Self; 13] = [
+        Self::ADMIN_CONF,
+        Self::CERTIFICATES,
+        Self::DIFFERENCES,
+        Self::DISK,
+        Self::KUBECONFIG,
+        Self::QUOTA,
+        Self::ROLE,
+        Self::SINGLE_ENDPOINT,
+        Self::SLOW_DISK,
+        Self::STARTED_EMPTY,
+        Self::UNLISTED,
+        Self::UNMOUNTED,
+        Self::UPGRADE,
+    ];
+
+    /// Returns the advice with this code; `None` if the code is among `acknowledged`.
+    pub(super) fn raise(self, acknowledged: &[String], advice: &str) -> Option<String> {
+        acknowledged.iter().all(|code| code != self.0).then(|| format!("{advice} [{}]", self.0))
+    }
+
+    /// Checks the codes that the operator has acknowledged.
+    ///
+    /// # Errors
+    /// One of them belongs to no warning.
+    pub fn check(codes: &[String]) -> Result<(), Problem> {
+        let known = Self::ALL.map(|it| it.0);
+        let Some(unknown) = codes.iter().find(|code| !known.contains(&code.as_str())) else {
+            return Ok(());
+        };
+        Err(Problem::new(format!(
+            "`{ACKNOWLEDGED}` has `{unknown}`, which is not the code of a warning"
+        ))
+        .hint(format!("the codes are {}", known.join(", "))))
+    }
+}

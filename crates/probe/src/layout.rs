@@ -1,0 +1,122 @@
+//! Reads etcd's systemd units and configuration files on a host, and follows their references to other files.
+
+use super::host::LookError;
+use super::sections::Sections;
+use super::{ProbeLimits, kube_layout, script};
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
+use indexmap::IndexSet;
+use rrecover_model::layout::{
+    BINARIES, Configuration, Facts, File, Layout, UnitFacts, files_needed,
+};
+use rrecover_model::paths::{Deployment, EtcdPaths};
+use rrecover_model::script::{PREAMBLE, variables};
+use rrecover_ssh::{Connection, RunAs};
+
+/// The maximum number of round trips to a host. Each fetches the files that the previously fetched files refer to.
+pub(super) const MOST_ROUND_TRIPS: usize = 6;
+
+/// Reads etcd's configuration on a host. `declared` holds the inventory's unit name and paths. Changes nothing.
+///
+/// # Errors
+/// The host did not answer, or systemd did not answer in time.
+pub async fn configuration(
+    connection: &dyn Connection,
+    run_as: Option<RunAs>,
+    declared: &EtcdPaths,
+    limits: &ProbeLimits,
+) -> Result<Configuration, LookError> {
+    let mut files = IndexSet::new();
+    let mut round_trips = 0;
+    // If etcd is not a systemd service, any unit that could be found runs a Kubernetes server.
+    let is_service = declared.deployment.is_none_or(|how| how == Deployment::Host);
+    loop {
+        let list = files.iter().map(String::as_str).collect::<Vec<_>>().join("\n");
+        let inputs = [
+            ("is_service", &is_service.to_string()),
+            ("unit", &declared.unit),
+            ("env_file", &declared.env_file),
+            ("bin_dir", &declared.bin_dir),
+            ("binaries", &BINARIES.join(" ")),
+            ("files", &list),
+        ];
+        let text =
+            script::prelude(limits) + &variables(&inputs) + PREAMBLE + include_str!("layout.sh");
+        let answer = script::run(connection, run_as.clone(), text, limits).await?.complete()?;
+        let mut facts = facts(&Sections::parse(&answer)?);
+        let configuration = Configuration::find(&facts, declared);
+        let mut needed = files_needed(&configuration);
+        needed.retain(|path| *path != declared.env_file && !files.contains(path));
+        round_trips += 1;
+        if needed.is_empty() || round_trips == MOST_ROUND_TRIPS {
+            let may_be_pod = declared.unit == "etcd"
+                && declared.deployment.is_none_or(|how| how == Deployment::Kubeadm);
+            if configuration.is_member() || !may_be_pod {
+                return Ok(configuration);
+            }
+            facts.kubernetes =
+                Some(kube_layout(connection, run_as, &Box::new(declared.into()), limits).await?);
+            return Ok(Configuration::find(&facts, declared));
+        }
+        files.extend(needed);
+    }
+}
+
+/// Finds etcd's unit and paths on a host. Uses the inventory's values if they say that a server or Docker runs etcd.
+///
+/// # Errors
+/// Fails in the same cases as [`configuration`].
+pub async fn layout(
+    connection: &dyn Connection,
+    run_as: Option<RunAs>,
+    declared: &EtcdPaths,
+) -> Result<Layout, LookError> {
+    if declared.deployment.is_some_and(|how| !matches!(how, Deployment::Host | Deployment::Kubeadm))
+    {
+        return Ok(Layout::declared(declared));
+    }
+    let limits = ProbeLimits::patient();
+    let found = Box::pin(configuration(connection, run_as, declared, &limits)).await?;
+    Ok(Layout::of(&found, declared))
+}
+
+fn facts(sections: &Sections<'_>) -> Facts {
+    let machine = |line: usize| sections.lines("machine").get(line).copied().unwrap_or_default();
+    let (hostname, architecture) = machine(0).split_once(' ').unwrap_or_default();
+    let mut route = machine(2).split_whitespace().skip_while(|word| *word != "src");
+    let binary = |path: &&str| Some((path.rsplit_once('/')?.1.to_owned(), (*path).to_owned()));
+    let file = |(name, lines): (&str, &[&str])| {
+        let (permissions, content) = lines.split_first()?;
+        let permissions: Vec<String> = permissions.split(' ').map(str::to_owned).collect();
+        let file = File::new(STANDARD.decode(content.concat()).ok()?, permissions.try_into().ok());
+        Some((name.strip_prefix("file ")?.to_owned(), file))
+    };
+    let mut facts = Facts {
+        hostname: hostname.to_owned(),
+        architecture: architecture.to_owned(),
+        machine_id: machine(1).to_owned(),
+        address: route.nth(1).map(str::to_owned),
+        binaries: sections.lines("binaries").iter().filter_map(binary).collect(),
+        files: sections.all().filter_map(file).collect(),
+        ..Facts::default()
+    };
+    let units = sections.lines("units").split(|line| line.is_empty());
+    facts.units = units.filter_map(|properties| unit(properties, &facts)).collect();
+    facts
+}
+
+/// Parses a unit from its `systemctl show` properties; `None` unless it is loaded.
+fn unit(properties: &[&str], facts: &Facts) -> Option<(String, UnitFacts)> {
+    let property = |name: &str| properties.iter().find_map(|line| line.strip_prefix(name));
+    let id = property("Id=").filter(|_| property("LoadState=") == Some("loaded"))?;
+    // Includes drop-ins that systemd has not loaded yet: they take effect at the next start.
+    let directory = format!("/etc/systemd/system/{id}.d/");
+    let added = facts.files.keys().map(String::as_str).filter(|path| path.starts_with(&directory));
+    let loaded = property("DropInPaths=").unwrap_or_default().split_whitespace();
+    let mut drop_ins: Vec<&str> = added.chain(loaded).collect();
+    drop_ins.sort_by_key(|path| path.rsplit('/').next());
+    drop_ins.dedup_by_key(|path| path.rsplit('/').next());
+    let files = property("FragmentPath=").into_iter().chain(drop_ins).map(str::to_owned).collect();
+    let pid = property("MainPID=").and_then(|pid| pid.parse().ok()).filter(|pid| *pid != 0);
+    Some((id.strip_suffix(".service")?.to_owned(), UnitFacts { files, pid }))
+}

@@ -1,0 +1,97 @@
+//! Reads evidence of what a host last ran from etcd's data: its directories, and the objects in one of them.
+
+use super::read_copy;
+use super::stored::{progress_of, time_of};
+use indexmap::{IndexMap, IndexSet};
+use rrecover_base::quote;
+use rrecover_formats::snapshot_file::bolt::{BoltError, Database};
+use rrecover_formats::{kube_object, kube_pod};
+use rrecover_model::kube::last_ran::{DataDirectory, Mirror, Objects};
+use rrecover_ssh::{Command, Connection, RunAs};
+use std::time::Duration;
+
+/// The timeout for searching a host, and reading the revisions of what is found.
+const SEARCH: Duration = Duration::from_secs(60);
+
+/// The resources that configure mutating admission.
+pub(super) const MUTATORS: [&str; 2] =
+    ["mutatingwebhookconfigurations", "mutatingadmissionpolicies"];
+
+/// Finds every directory with etcd's data on a host, starting with those that are `named`; `None` after a timeout.
+pub async fn data_directories(
+    connection: &dyn Connection,
+    run_as: Option<RunAs>,
+    named: &[String],
+) -> Option<Vec<DataDirectory>> {
+    let words: Vec<_> = named.iter().collect::<IndexSet<_>>().iter().map(|it| quote(it)).collect();
+    let script = format!("set -- {}\n{}", words.join(" "), include_str!("data_directories.sh"));
+    let search = async {
+        let output = connection.run(Command::new(script).run_as(run_as.clone())).await.ok()?;
+        let text = output.success().then(|| output.stdout_text())?;
+        let (mut known, mut found) = (IndexMap::new(), IndexMap::new());
+        for (file, path) in text.lines().filter_map(|line| line.split_once(' ')) {
+            if !known.contains_key(file) {
+                let database = format!("{path}/member/snap/db");
+                let (progress, written) = tokio::join!(
+                    progress_of(connection, run_as.clone(), &database),
+                    time_of(connection, run_as.clone(), &database)
+                );
+                known.insert(file, (progress.map(|it| it.revision), written));
+            }
+            let (revision, written) = *known.get(file)?;
+            found.insert(path, DataDirectory { path: path.to_owned(), revision, written });
+        }
+        Some(found.into_values().collect())
+    };
+    tokio::time::timeout(SEARCH, search).await.ok()?
+}
+
+/// Reads the mirror pods, the nodes' versions and the encryption keys in use from a copy of a data directory.
+///
+/// # Errors
+/// The reason why the database could not be copied or read.
+pub async fn stored_objects(
+    connection: &dyn Connection,
+    run_as: Option<RunAs>,
+    directory: &str,
+) -> Result<Objects, String> {
+    read_copy(connection, run_as, &format!("{directory}/member/snap/db"), objects).await
+}
+
+fn objects(database: &mut Database<'_>) -> Result<Objects, BoltError> {
+    let (mut mirrors, mut versions, mut keys) = (IndexMap::new(), IndexMap::new(), IndexMap::new());
+    let mut mutates_pods = false;
+    database.revisions("/", |key, value| {
+        let value = value.unwrap_or_default();
+        if key.contains("/pods/kube-system/") {
+            let decoded = kube_pod::pod(&value);
+            if let Some(mut new) = decoded
+                .and_then(|(pod, is_partial)| Some(Mirror { is_partial, ..Mirror::of(&pod)? }))
+            {
+                new.was_ready |=
+                    mirrors.shift_remove(&new.pod.uid).is_some_and(|old: Mirror| old.was_ready);
+                mirrors.insert(new.pod.uid.clone(), new);
+            }
+        } else if MUTATORS.iter().any(|kind| key.contains(&format!("/{kind}/"))) {
+            // A rule's resources are field 3 of its protobuf message. Encrypted or in JSON, it may name anything.
+            let has = |field: &[u8]| value.windows(field.len()).any(|it| it == field);
+            mutates_pods |= (!value.is_empty() && !value.starts_with(b"k8s\0"))
+                || [&b"\x1a\x04pods"[..], b"\x1a\x06pods/*", b"\x1a\x01*", b"\x1a\x03*/*"]
+                    .into_iter()
+                    .any(has);
+        } else if key.contains("/minions/") {
+            versions.extend(kube_object::node_versions(&value));
+        }
+        match kube_object::encryption_key(&value) {
+            Some(name) => keys.insert(key, name),
+            None => keys.swap_remove(&key),
+        };
+    })?;
+    let keys: IndexSet<String> = keys.into_values().collect();
+    Ok(Objects {
+        mirrors: mirrors.into_values().rev().collect(),
+        mutates_pods,
+        versions,
+        encryption_keys: Some(Vec::from_iter(keys)),
+    })
+}

@@ -1,0 +1,58 @@
+//! Runs playbooks in rounds: probe, decide, plan, confirm, act, verify.
+//!
+//! A [`Session`] holds the inventory and each host's SSH route. A [`Run`] executes playbooks in a session and talks to
+//! an [`Operator`]. The CLI implements that trait for a terminal, and the tests implement it with scripted answers.
+#![expect(missing_docs, reason = "`tools/semver.py` requires them for the public API")]
+
+mod active_run;
+pub mod catalog;
+mod claim;
+mod consent;
+mod copies;
+mod cost;
+mod events;
+mod evidence;
+mod exclusive;
+mod extra_vars;
+mod fence;
+mod goals;
+mod guarded;
+mod integrity;
+pub mod journal;
+mod keys;
+mod last_run;
+mod live;
+mod load;
+mod magic;
+mod observe;
+pub mod opening;
+mod operator;
+mod origin;
+mod overruled;
+mod play;
+mod preflight;
+mod prompts;
+mod records;
+mod rounds;
+mod routes;
+mod run;
+pub mod screen;
+mod selection;
+pub mod session;
+mod settling;
+pub mod shared;
+mod standstill;
+mod targets;
+#[cfg(test)]
+mod tests;
+pub mod undo;
+mod variables;
+mod wanted;
+
+pub use events::EVENTS;
+pub(crate) use observe::Patience;
+pub use operator::{Answer, Operator};
+pub(crate) use overruled::Given;
+pub use run::{Run, RunOptions};
+pub use selection::Selection;
+pub use session::Session;

@@ -1,0 +1,113 @@
+//! Implements the `plan` and `play` operations of a run.
+
+use super::active_run::{ActiveRun, Begin};
+use super::consent::{Question, interrupted, left_before, refused};
+use super::guarded::guarded;
+use super::preflight::Planned;
+use super::run::Run;
+use rrecover_base::error::Failure;
+use rrecover_model::decision::WantedCluster;
+use rrecover_model::guard::Guard;
+use rrecover_report::may_run;
+use rrecover_ssh::Pool;
+use std::sync::Arc;
+
+impl Run {
+    /// Probes the cluster, makes a decision and prints the plan.
+    pub async fn plan(&mut self) -> Result<(), Failure> {
+        self.ask()?;
+        // Creating the pool registers the passwords with the redactor, so that the plan does not show them.
+        let pool = Arc::new(self.session.pool()?);
+        self.plan_on(pool).await
+    }
+
+    /// Like [`Self::plan`], with an existing connection pool.
+    pub(super) async fn plan_on(&mut self, pool: Arc<Pool>) -> Result<(), Failure> {
+        let Some(goal) = self.goal.clone() else {
+            self.need_hosts_of_plays()?;
+            let plan = self.compile(None)?;
+            self.operator.plan(&plan);
+            return Ok(());
+        };
+        let planned = Box::pin(self.plan_parts(&goal, &pool)).await;
+        pool.close().await;
+        planned
+    }
+
+    /// Shows the decision and the plan for one etcd cluster.
+    pub(super) async fn plan_one(
+        &mut self,
+        mut wanted: WantedCluster,
+        pool: &Pool,
+    ) -> Result<(), Failure> {
+        let status = self.first_look(pool, &mut wanted).await?;
+        self.succeed_unfinished(&status, &mut wanted);
+        let decided =
+            guarded(Some(&mut Guard::default()), &wanted, &status).map(|plan| plan.decision);
+        self.report(&status, decided.as_ref().map_err(AsRef::as_ref));
+        let decision = decided.map_err(|refusal| refused(&refusal, false))?;
+        let plan = self.compile(Some(&decision))?;
+        self.preflight(pool, Planned { plan: &plan, decision: &decision, status: &status }, false)
+            .await?;
+        self.operator.plan(&plan);
+        self.operator.decision(&decision, true);
+        self.tell_cost(pool, &status, &decision).await;
+        Ok(())
+    }
+
+    /// Runs the playbooks and returns the exit code.
+    pub async fn play(&mut self) -> Result<u8, Failure> {
+        self.ask()?;
+        let pool = Arc::new(self.session.pool()?);
+        self.play_on(pool).await
+    }
+
+    /// Like [`Self::play`], with an existing connection pool.
+    pub(super) async fn play_on(&mut self, pool: Arc<Pool>) -> Result<u8, Failure> {
+        let (begun, operator) = (Arc::clone(&self.begun), Arc::clone(&self.operator));
+        let run = Box::pin(async {
+            match self.goal.clone() {
+                Some(goal) => Box::pin(self.recover(&goal, &pool)).await,
+                None => self.run_plain(&pool).await,
+            }
+        });
+        let result = tokio::select! {
+            biased;
+            result = run => result,
+            () = left_before(&begun, &*operator) => Err(interrupted(false)),
+        };
+        pool.close().await;
+        result
+    }
+
+    /// Runs playbooks that have no `decide:` goal. They run once, without recovery rounds.
+    async fn run_plain(&mut self, pool: &Arc<Pool>) -> Result<u8, Failure> {
+        self.need_hosts_of_plays()?;
+        let plan = self.compile(None)?;
+        self.check_origin_of_files(pool).await?;
+        let destructive = plan
+            .plays
+            .iter()
+            .filter(|play| !play.batches.is_empty() || play.undecided_hosts.is_some())
+            .flat_map(|play| play.tasks().into_iter().chain(&play.handlers))
+            .filter(|task| task.destructive)
+            .collect::<Vec<_>>();
+        let lock_hosts =
+            if destructive.is_empty() { Vec::new() } else { self.session.control_plane() };
+        if !destructive.is_empty() {
+            self.not_locked(pool, &lock_hosts).await?;
+            self.operator.propose(&plan, None, true);
+            self.remarks.iter().for_each(|remark| self.notice(remark));
+            let mut about = vec!["Run these destructive tasks?".to_owned()];
+            // Built-in playbooks have tasks for every distribution, so the prompt lists only those that may run.
+            let built_in = self.playbooks.iter().all(|playbook| playbook.directory.is_none());
+            let named = destructive.iter().filter(|task| !built_in || may_run(task));
+            about.extend(named.map(|task| format!("  - {}", task.name)));
+            self.confirm(Question { about, changed: false, unattended: None }).await?;
+        }
+        let begin = Begin { run: self, pool, lock_hosts, known: None };
+        let mut active = ActiveRun::begin(begin).await?;
+        let outcome = active.run(&plan).await?;
+        active.finish(&outcome, outcome.exit_code()).await
+    }
+}

@@ -1,0 +1,268 @@
+//! `api_proxy`: updates the proxy or load balancer between kubelets and the API servers.
+//!
+//! Kubespray runs nginx or haproxy as a static pod on every worker; a load balancer is one that systemd runs. A
+//! host with neither is left unchanged, unless `type` requests a proxy.
+
+mod created;
+#[cfg(test)]
+mod tests;
+pub(super) mod upstreams;
+
+use super::args::whole_number;
+use super::host_script::{HostScript, given, run_directory};
+use super::peer_copy::read;
+use super::static_pod::CONTAINER;
+use super::{Args, Context, Module, ModuleError, Outcome, Parameter};
+use async_trait::async_trait;
+use rrecover_clients::kube_layout::{kube_layout, script_of};
+use rrecover_clients::{RELABEL, etcdctl};
+use rrecover_probe::ENDPOINT;
+use rrecover_ssh::Input;
+use serde_json::Value;
+use upstreams::{Proxy, Server, with_servers};
+
+pub(super) struct ApiProxy;
+
+/// Seconds to wait for the kubelet to restart the proxy. The first restart is immediate; later ones have a back-off.
+const WAIT: u64 = 120;
+
+/// Reloads the unit `$SERVICE`. Open connections stay with the old process.
+const RELOAD: &str = r#"systemctl reload "$SERVICE" || systemctl restart "$SERVICE""#;
+
+/// Prints `UNIT PATH` of the running load balancer and its list of API servers. A host that is no node may not know
+/// their port, so haproxy counts even without such a list.
+const FIND: &str = r#"runs() { systemctl is-active --quiet "$1" 2>/dev/null; }
+for name in haproxy nginx; do runs "$name" && path=$(upstream_file "$name") && echo "$name $path" && exit; done
+! runs haproxy || upstream_files haproxy >/dev/null || echo 'haproxy '"#;
+
+const PARAMETERS: &[Parameter] = &[
+    Parameter::optional("servers"),
+    Parameter::optional("state").one_of(&["present", "restarted"]),
+    Parameter::optional("config"),
+    Parameter::optional("type").one_of(&["nginx", "haproxy"]),
+    Parameter::optional("like"),
+    Parameter::optional("declared"),
+    Parameter::optional("image"),
+    Parameter::optional("port"),
+    Parameter::optional("healthcheck_port"),
+    Parameter::optional("kube_config_dir"),
+    etcdctl::BIN_DIR,
+    Parameter::optional("manifest_dir"),
+    Parameter::optional("deadline"),
+    Parameter::optional("remote_dir"),
+];
+
+#[async_trait]
+impl Module for ApiProxy {
+    fn name(&self) -> &'static str {
+        "api_proxy"
+    }
+
+    fn parameters(&self) -> &'static [Parameter] {
+        PARAMETERS
+    }
+
+    async fn run(&self, context: &Context, args: &Args) -> Result<Outcome, ModuleError> {
+        let servers = servers(args)?;
+        let restart = given(args, "state")?.as_deref() == Some("restarted");
+        let Some(found) = look(context, args, servers.as_deref().unwrap_or_default()).await? else {
+            return created::if_wanted(context, args, servers.as_deref()).await;
+        };
+        let Found { proxy, service, path, text: before } = found;
+        let after = match &servers {
+            None => before.clone(),
+            Some(servers) => with_servers(proxy, &before, servers).map_err(|error| {
+                ModuleError::Failed(format!("{path} cannot be changed: {error}"))
+            })?,
+        };
+        let is_new = after != before || restart;
+        if !is_new && (service || !is_outdated(context, proxy, &path).await?) {
+            return Ok(Outcome::ok(format!("{path} is up to date")).with("found", true));
+        }
+        let would = if context.check { "would restart" } else { "restarted" };
+        let unit = if service { proxy.process() } else { "" };
+        let message = format!("{would} {}", if service { unit } else { proxy.pod() });
+        let mut outcome = Outcome::changed(message).with("found", true);
+        if context.diff {
+            outcome.diff = super::diff::lines(&path, &before, &after);
+        }
+        if context.check {
+            return Ok(outcome);
+        }
+        let pod = Pod { proxy, wait: whole_number(args, "deadline")?.unwrap_or(WAIT) };
+        let was_up = after != before && !service && pod.is_up(context).await?;
+        if after != before {
+            replace(context, args, &path, &after, unit).await?;
+        } else if service {
+            let reload = HostScript::default().set("SERVICE", unit).then(RELOAD);
+            reload.run(context, &format!("reloading {unit}"), "systemctl reload").await?;
+        }
+        if service {
+            return Ok(outcome);
+        }
+        match pod.restart(context).await {
+            Ok(()) => pod.update_checksum(context, args, &path).await.map(|()| outcome),
+            // The connection was lost, so it is unknown whether the proxy runs.
+            Err(ModuleError::Transport(error)) => Err(error.into()),
+            Err(error) if was_up => {
+                // Roll back: without the proxy, this host's kubelet cannot reach any API server.
+                replace(context, args, &path, &before, unit).await?;
+                let name = proxy.pod();
+                Err(ModuleError::Failed(match pod.restart(context).await {
+                    Ok(()) => {
+                        format!("{error}; the old {path} was restored, and {name} runs again")
+                    }
+                    Err(why) => {
+                        format!(
+                            "{error}; the old {path} was restored, but {name} is not running: {why}"
+                        )
+                    }
+                }))
+            }
+            Err(error) => Err(error),
+        }
+    }
+}
+
+struct Pod {
+    proxy: Proxy,
+    /// Seconds to wait for the kubelet to restart the pod.
+    wait: u64,
+}
+
+impl Pod {
+    fn script(&self) -> HostScript {
+        HostScript::default()
+            .set("PROCESS", self.proxy.process())
+            .set("WAIT", &self.wait.to_string())
+            .then(CONTAINER)
+    }
+
+    async fn is_up(&self, context: &Context) -> Result<bool, ModuleError> {
+        Ok(self.script().then("mains | grep -q .").output(context).await?.success())
+    }
+
+    /// Updates the configuration's SHA-1 in the manifest. With a stale SHA-1, the next Kubespray playbook run would
+    /// restart the proxy. Call this after the restart: the kubelet needs an API server connection to replace a pod.
+    async fn update_checksum(
+        &self,
+        context: &Context,
+        args: &Args,
+        config: &str,
+    ) -> Result<(), ModuleError> {
+        let manifest =
+            format!("{}/{}", kube_layout(context, args).await?.manifest_dir, self.proxy.pod());
+        let script = self.script().set("CONFIG", config).set("MANIFEST", &manifest);
+        let script = script.then(RELABEL).then(include_str!("checksum.sh"));
+        script.run(context, "updating the API proxy's manifest", "sed").await.map(drop)
+    }
+
+    /// Restarts the proxy and checks that it stays up: with an invalid configuration it exits immediately.
+    async fn restart(&self, context: &Context) -> Result<(), ModuleError> {
+        let stays =
+            "running=$(mains); sleep 2; [ -n \"$running\" ] && [ \"$(mains)\" = \"$running\" ]";
+        let what = format!("restarting {}", self.proxy.pod());
+        let script = self.script().then("restart || exit 1").then(stays);
+        script.run(context, &what, "kill -TERM").await.map(drop)
+    }
+}
+
+struct Found {
+    proxy: Proxy,
+    /// Whether systemd runs the proxy, rather than the kubelet.
+    service: bool,
+    /// The path of the configuration file, whose contents are in `text`.
+    path: String,
+    text: String,
+}
+
+/// Finds the host's proxy: a static pod, or else an haproxy or nginx service that acts as a load balancer.
+async fn look(
+    context: &Context,
+    args: &Args,
+    servers: &[Server],
+) -> Result<Option<Found>, ModuleError> {
+    let layout = kube_layout(context, args).await?;
+    let config = given(args, "config")?;
+    let found = async |proxy: Proxy, service, path: &str| {
+        let path = config.clone().unwrap_or_else(|| path.to_owned());
+        Ok(Some(Found { proxy, service, text: read(context, &path).await?, path }))
+    };
+    for proxy in [Proxy::Nginx, Proxy::HaProxy] {
+        if layout.pods.iter().any(|pod| pod.stem() == Some(proxy.pod())) {
+            return found(proxy, false, proxy.config()).await;
+        }
+    }
+    let addresses: Vec<&str> = servers.iter().map(|it| it.address.as_str()).collect();
+    let script = script_of(&layout).set("api_servers", &addresses.join("\n"));
+    let output = script.then(ENDPOINT).then(FIND).output(context).await?;
+    match output.stdout_text().trim_end_matches('\n').split_once(' ') {
+        Some(("haproxy", "")) => found(Proxy::HaProxy, true, Proxy::HaProxy.config()).await,
+        Some(("haproxy", path)) => found(Proxy::HaProxy, true, path).await,
+        Some(("nginx", path)) => found(Proxy::Nginx, true, path).await,
+        _ => Ok(None),
+    }
+}
+
+/// Returns whether the proxy started before its configuration file last changed. Neither nginx nor haproxy reloads the
+/// file by itself.
+async fn is_outdated(context: &Context, proxy: Proxy, path: &str) -> Result<bool, ModuleError> {
+    let script = HostScript::default()
+        .set("PROCESS", proxy.process())
+        .set("CONFIG", path)
+        .then(CONTAINER)
+        .then("if started_before \"$CONFIG\"; then echo outdated; fi");
+    let output = script.run(context, "inspecting the API proxy's process", "cat").await?;
+    Ok(output.stdout_text().contains("outdated"))
+}
+
+/// Replaces the configuration, keeping its owner and mode, and saves the old file in the run's directory. The file is
+/// overwritten in place, because a container that mounts the file rather than its directory would not see a rename. For
+/// the `unit` of a load balancer, the same script validates the file and reloads the unit: if a run died between writing
+/// and reloading, the next run could not tell that a reload is still due.
+async fn replace(
+    context: &Context,
+    args: &Args,
+    path: &str,
+    text: &str,
+    unit: &str,
+) -> Result<(), ModuleError> {
+    let script = HostScript::default()
+        .set("SERVICE", unit)
+        .set("CONFIG", path)
+        .set("directory", &run_directory(context, args)?)
+        .then(ENDPOINT)
+        .then(include_str!("replace.sh"))
+        .then(if unit.is_empty() { "" } else { RELOAD });
+    let input = Input::Bytes(text.as_bytes().to_vec().into());
+    script.run_with(context, &format!("replacing {path}"), "cat", input).await.map(drop)
+}
+
+/// Parses `servers`, a list of `{name, address}`. `None` means that the servers stay unchanged.
+fn servers(args: &Args) -> Result<Option<Vec<Server>>, ModuleError> {
+    let wrong = |reason: String| ModuleError::Argument { name: "servers".to_owned(), reason };
+    let list = match args.0.get("servers") {
+        None | Some(Value::Null) => return Ok(None),
+        Some(Value::Array(list)) if !list.is_empty() => list,
+        Some(other) => {
+            return Err(wrong(format!(
+                "must be a non-empty list of `{{name: HOST, address: HOST:PORT}}`, not {other}"
+            )));
+        }
+    };
+    let usable = |text: &str| {
+        !text.is_empty() && text.chars().all(|c| c.is_ascii_alphanumeric() || "-_.:[]".contains(c))
+    };
+    let server = |item: &Value| {
+        let text = |key: &str| item.get(key)?.as_str().filter(|text| usable(text));
+        let (name, address) = (text("name")?, text("address")?);
+        let (_, port) = address.rsplit_once(':')?;
+        port.parse::<u16>().ok()?;
+        Some(Server { name: name.to_owned(), address: address.to_owned() })
+    };
+    let read = |item: &Value| {
+        server(item)
+            .ok_or_else(|| wrong(format!("has {item}, not `{{name: HOST, address: HOST:PORT}}`")))
+    };
+    list.iter().map(read).collect::<Result<Vec<_>, _>>().map(Some)
+}

@@ -1,0 +1,135 @@
+//! Adapts a peer's etcd configuration to another host.
+
+use rrecover_model::layout::Configuration;
+use rrecover_model::url::bracketed;
+
+/// The name and addresses of the member that receives a copy of a peer's configuration.
+pub(super) struct Identity {
+    /// The host names to replace, as pairs of (the peer's name, this host's name).
+    pub(super) hosts: Vec<(String, String)>,
+    pub(super) name: String,
+    pub(super) peer_url: String,
+    pub(super) client_url: String,
+    /// The address that etcd binds to, if it differs from the address in the peer URL.
+    pub(super) listen_address: Option<String>,
+}
+
+/// The variables that hold listen URLs. A copied URL gets this host's address, unless it is a loopback or wildcard URL.
+const LISTEN: &[&str] = &[
+    "ETCD_LISTEN_CLIENT_HTTP_URLS",
+    "ETCD_LISTEN_CLIENT_URLS",
+    "ETCD_LISTEN_METRICS_URLS",
+    "ETCD_LISTEN_PEER_URLS",
+];
+
+/// Rewrites the configuration's names, URLs and certificate paths for `identity`.
+pub(super) fn adapt(file: &mut Configuration, identity: &Identity) -> Result<(), String> {
+    let listen = match &identity.listen_address {
+        Some(address) => bracketed(address),
+        None => split(&identity.peer_url)?.1.to_owned(),
+    };
+    let peer_name = file.get("ETCD_NAME").unwrap_or_default().to_owned();
+    if file.in_container() {
+        // Kubespray names the container after the member.
+        let commands = ["--name=", "docker rm -f ", "docker stop "];
+        let names =
+            commands.map(|it| (format!("{it}{peer_name}"), format!("{it}{}", identity.name)));
+        file.rewrite(|text| names.iter().fold(text.to_owned(), |text, it| replaced(&text, it)));
+    }
+    let names = [&identity.hosts[..], &[(peer_name, identity.name.clone())]].concat();
+    for key in file.keys() {
+        let Some(value) = file.get(&key) else { continue };
+        if LISTEN.contains(&key.as_str()) {
+            file.set(&key, &rebound(value, &listen)?)?;
+        } else if is_own_certificate(&key) {
+            let (directory, name) = value.split_at(value.rfind('/').unwrap_or(0));
+            file.set(&key, &format!("{directory}{}", renamed(name, &names)))?;
+        }
+    }
+    file.set("ETCD_NAME", &identity.name)?;
+    file.set("ETCD_INITIAL_ADVERTISE_PEER_URLS", &identity.peer_url)?;
+    file.set("ETCD_ADVERTISE_CLIENT_URLS", &identity.client_url)
+}
+
+/// Sets the host of the listen URLs to `address`. Without `address`, replaces only the old advertised peer address
+/// with the host of `peer_url`. Variables that list several addresses are left unchanged.
+pub(super) fn relocate(
+    file: &mut Configuration,
+    peer_url: &str,
+    address: Option<&str>,
+) -> Result<(), String> {
+    let told = file.get("ETCD_INITIAL_ADVERTISE_PEER_URLS").unwrap_or_default();
+    let told = split(told).map(|(_, host, _)| host.to_owned()).unwrap_or_default();
+    let new = match address {
+        Some(address) => bracketed(address),
+        None => split(peer_url)?.1.to_owned(),
+    };
+    for key in LISTEN {
+        let Some(urls) = file.get(key) else { continue };
+        let hosts: Result<Vec<&str>, String> =
+            urls.split(',').map(|url| Ok(split(url.trim())?.1)).collect();
+        // Leave invalid URLs for etcd to report.
+        let mut hosts = hosts.unwrap_or_default();
+        hosts.retain(|host| !is_everywhere(host));
+        hosts.dedup();
+        if matches!(hosts[..], [host] if host != new && (address.is_some() || host == told)) {
+            file.set(key, &rebound(urls, &new)?)?;
+        }
+    }
+    Ok(())
+}
+
+/// Returns whether the address is loopback or a wildcard, and so valid on every host.
+fn is_everywhere(host: &str) -> bool {
+    host.starts_with("127.") || ["localhost", "[::1]", "0.0.0.0", "[::]"].contains(&host)
+}
+
+/// Replaces the host of each URL with `address`, except for loopback and wildcard addresses.
+fn rebound(urls: &str, address: &str) -> Result<String, String> {
+    let one = |url: &str| {
+        let (scheme, host, rest) = split(url)?;
+        let host = if is_everywhere(host) { host } else { address };
+        Ok(format!("{scheme}://{host}{rest}"))
+    };
+    let urls: Result<Vec<String>, String> = urls.split(',').map(str::trim).map(one).collect();
+    Ok(urls?.join(","))
+}
+
+/// Splits a URL into scheme, host (an IPv6 address keeps its brackets) and the rest, such as `:2380`.
+pub(crate) fn split(url: &str) -> Result<(&str, &str, &str), String> {
+    let (scheme, rest) = url.split_once("://").ok_or_else(|| format!("`{url}` is not a URL"))?;
+    let end = match rest.strip_prefix('[') {
+        Some(inside) => inside.find(']').map(|at| at + 2),
+        None => Some(rest.find([':', '/']).unwrap_or(rest.len())),
+    };
+    let end = end.filter(|end| *end > 0).ok_or_else(|| format!("`{url}` has no host"))?;
+    Ok((scheme, &rest[..end], &rest[end..]))
+}
+
+/// Returns whether this etcd or etcdctl variable holds the path of the host's own certificate or key.
+fn is_own_certificate(key: &str) -> bool {
+    let key = key.trim_end_matches("_FILE");
+    key.starts_with("ETCD") && (key.ends_with("_CERT") || key.ends_with("_KEY"))
+}
+
+/// Applies the first `(old, new)` pair whose old name occurs in `text`, trying full names before short ones.
+pub(crate) fn renamed(text: &str, names: &[(String, String)]) -> String {
+    let short = |name: &str| name.split('.').next().unwrap_or(name).to_owned();
+    let short = names.iter().map(|(old, new)| (short(old), short(new)));
+    let mut results = names.iter().cloned().chain(short).map(|names| replaced(text, &names));
+    results.find(|result| result != text).unwrap_or_else(|| text.to_owned())
+}
+
+/// Replaces `old` with `new` in `text`, matching whole names only: `node1` does not match `node10`.
+fn replaced(text: &str, (old, new): &(String, String)) -> String {
+    let (mut result, mut end) = (String::new(), 0);
+    for (at, _) in text.match_indices(old.as_str()).filter(|_| !old.is_empty()) {
+        let rest = &text[at + old.len()..];
+        if !text[..at].ends_with(char::is_alphanumeric) && !rest.starts_with(char::is_alphanumeric)
+        {
+            result.extend([&text[end..at], new]);
+            end = at + old.len();
+        }
+    }
+    result + &text[end..]
+}

@@ -1,0 +1,255 @@
+//! `etcd_health`: waits until etcd is healthy or has quorum, or verifies that it has no quorum.
+
+#[cfg(test)]
+#[cfg(feature = "test-hosts")]
+mod tests;
+
+use super::args::whole_number;
+use super::host_script::{HostScript, given};
+use super::{Args, Context, Module, ModuleError, Outcome, Parameter};
+use async_trait::async_trait;
+use rrecover_clients::etcdctl::{self, Etcdctl, ExitWatch, GOOD_POLLS, LISTENER, View, has_peer};
+use std::time::Duration;
+
+pub(super) struct EtcdHealth;
+
+/// The default wait in seconds. An election takes up to three election timeouts; starting a member takes a bit longer.
+const DEADLINE: u64 = 60;
+
+/// A script that prints "none" if etcd has no leader and elects none within a second. It uses a watch, which fails
+/// immediately without a leader, whereas a read would block until its timeout.
+const LEADERLESS: &str = "\
+leaderless() { timeout 2 etcdctl watch rrecover/quorum 2>&1 | grep -q 'etcdserver: no leader'; }
+leaderless && sleep 1 && leaderless && echo none
+";
+
+const PARAMETERS: &[Parameter] = &[
+    Parameter::optional("state").one_of(&["healthy", "no_quorum", "quorum"]),
+    Parameter::optional("members"),
+    Parameter::optional("cluster_id_not"),
+    Parameter::optional("min_revision"),
+    Parameter::optional("write_probe"),
+    Parameter::optional("allow_full"),
+    Parameter::optional("fail_on_exit"),
+    Parameter::optional("polls"),
+    Parameter::optional("deadline"),
+    etcdctl::ENDPOINT,
+    etcdctl::CERT_DIR,
+    etcdctl::ENV_FILE,
+    etcdctl::BIN_DIR,
+];
+
+#[async_trait]
+impl Module for EtcdHealth {
+    fn name(&self) -> &'static str {
+        "etcd_health"
+    }
+
+    fn parameters(&self) -> &'static [Parameter] {
+        PARAMETERS
+    }
+
+    fn preview(&self, args: &Args) -> Vec<String> {
+        let mut commands = vec![
+            "etcdctl member list -w json".to_owned(),
+            "etcdctl endpoint health -w json".to_owned(),
+            "etcdctl endpoint status -w json".to_owned(),
+        ];
+        if args.boolean("write_probe", false).unwrap_or(false) {
+            commands.extend(
+                ["etcdctl put rrecover/probe …", "etcdctl del rrecover/probe"].map(String::from),
+            );
+        }
+        commands
+    }
+
+    async fn run(&self, context: &Context, args: &Args) -> Result<Outcome, ModuleError> {
+        let on_host = etcdctl::on_host(context, args).await?;
+        let etcdctl = Etcdctl::located(context, args, on_host.clone())?;
+        let wanted = WantedHealth::read(args)?;
+        let state = given(args, "state")?.unwrap_or_else(|| "healthy".to_owned());
+        if state == "no_quorum" {
+            return no_quorum(context, args, on_host, &etcdctl).await;
+        }
+        let whole = state == "healthy";
+        if context.check {
+            // In check mode earlier steps changed nothing, so report the current state instead of waiting.
+            let seen = etcdctl.view().await?;
+            return Ok(Outcome::ok(match seen.map(|view| wanted.holds(&view, whole)) {
+                Ok(Ok(())) => "etcd is in the desired state".to_owned(),
+                Ok(Err(reason)) => format!("would wait: {reason}"),
+                Err(answer) => format!("would wait: {answer}"),
+            }));
+        }
+        let deadline = Duration::from_secs(whole_number(args, "deadline")?.unwrap_or(DEADLINE));
+        let polls = whole_number(args, "polls")?.unwrap_or(GOOD_POLLS).max(1);
+        let watch = args.boolean("fail_on_exit", false)?.then(ExitWatch::new);
+        let view = etcdctl
+            .settle_watching(deadline, polls, |view| wanted.holds(view, whole), watch)
+            .await?;
+        let mut outcome = Outcome::ok(format!(
+            "{} of {} voters healthy at revision {}",
+            view.voters.len() - view.faults().len(),
+            view.voters.len(),
+            view.revision()
+        ));
+        if args.boolean("write_probe", false)? {
+            write_probe(context, &etcdctl).await?;
+            outcome.msg.push_str(", a key was written, read and deleted");
+        }
+        Ok(outcome
+            .with("revision", view.revision())
+            .with("cluster_id", format!("{:x}", view.cluster_id))
+            .with("leader", view.leader().map(|id| format!("{id:x}")).unwrap_or_default()))
+    }
+}
+
+struct WantedHealth {
+    /// The exact set of voters, as peer URLs or names. If empty, any membership is accepted.
+    members: Vec<String>,
+    cluster_id_not: Option<String>,
+    min_revision: i64,
+    /// Whether the health check tolerates the `NOSPACE` alarm.
+    allow_full: bool,
+}
+
+impl WantedHealth {
+    fn read(args: &Args) -> Result<Self, ModuleError> {
+        let min_revision = whole_number(args, "min_revision")?.unwrap_or(0);
+        Ok(Self {
+            members: args.list("members")?,
+            cluster_id_not: given(args, "cluster_id_not")?,
+            min_revision: i64::try_from(min_revision).unwrap_or(i64::MAX),
+            allow_full: args.boolean("allow_full", false)?,
+        })
+    }
+
+    fn holds(&self, view: &View, whole: bool) -> Result<(), String> {
+        self.membership(view)?;
+        match (whole, self.allow_full) {
+            (true, true) => view.all_healthy_or_full()?,
+            (true, false) => view.all_healthy()?,
+            (false, true) => view.quorum_or_full()?,
+            (false, false) => view.quorum()?,
+        }
+        if self.cluster_id_not.as_deref() == Some(format!("{:x}", view.cluster_id).as_str()) {
+            return Err(format!("the cluster id is still {:x}", view.cluster_id));
+        }
+        if view.revision() < self.min_revision {
+            return Err(format!(
+                "the revision is {}, at least {} is required",
+                view.revision(),
+                self.min_revision
+            ));
+        }
+        Ok(())
+    }
+
+    fn membership(&self, view: &View) -> Result<(), String> {
+        if self.members.is_empty() {
+            return Ok(());
+        }
+        let is = |wanted: &String, member| {
+            if wanted.contains("://") { has_peer(member, wanted) } else { &member.name == wanted }
+        };
+        for wanted in &self.members {
+            let found = view.members.iter().find(|member| is(wanted, member));
+            match found {
+                None => return Err(format!("{wanted} is not a member")),
+                Some(member) if member.learner => return Err(format!("{wanted} is a learner")),
+                Some(_) => {}
+            }
+        }
+        let strange = view.members.iter().find(|one| !self.members.iter().any(|w| is(w, one)));
+        strange.map_or(Ok(()), |member| Err(format!("{} is an unexpected member", member.hex_id())))
+    }
+}
+
+/// Verifies that etcd has no quorum, right before a step that is unsafe with quorum. Also refuses if etcdctl fails for
+/// an unrelated reason, such as a rejected certificate, because quorum is then unknown.
+async fn no_quorum(
+    context: &Context,
+    args: &Args,
+    on_host: HostScript,
+    etcdctl: &Etcdctl<'_>,
+) -> Result<Outcome, ModuleError> {
+    let listener = on_host
+        .set("endpoint", &given(args, "endpoint")?.unwrap_or_default())
+        .then(LISTENER)
+        .then("! nobody_listens || echo none\n")
+        .output(context)
+        .await?;
+    if listener.success() && listener.stdout_text().trim() == "none" {
+        return Ok(Outcome::ok("etcd is not running: no process listens on its client port"));
+    }
+    let leader = etcdctl.script(LEADERLESS).output(context).await?;
+    if leader.stdout_text().trim() == "none" {
+        return Ok(Outcome::ok("there is no quorum: etcd has no leader"));
+    }
+    // Without `--debug`, etcdctl 3.4 prints the same error for a refused connection and a rejected certificate.
+    let read = etcdctl.call(&["--debug", "get", "rrecover/quorum"]).await?;
+    if read.success() {
+        return Err(ModuleError::Refused {
+            reason: "a linearizable read succeeded: the cluster has quorum again (I-03)".to_owned(),
+            hint: "run the command again to probe the cluster and make a new plan".to_owned(),
+        });
+    }
+    let doubt = match evidence(&read.stderr_text()) {
+        Ok(proof) => return Ok(Outcome::ok(format!("there is no quorum: {proof}"))),
+        Err(doubt) => doubt,
+    };
+    Err(ModuleError::Refused {
+        reason: format!("cannot tell whether there is a quorum: {doubt} (I-03)"),
+        hint:
+            "make `etcdctl` work on the host (check the certificates and endpoint), or stop etcd on the host"
+                .to_owned(),
+    })
+}
+
+/// Interprets a failed linearizable read: `Ok` with the evidence that there is no quorum, or `Err` with the reason why
+/// the failure is inconclusive.
+fn evidence(stderr: &str) -> Result<&'static str, String> {
+    // Error messages that mean etcd is running but rejected this client.
+    const DOUBTS: [&str; 4] = ["x509", "tls: ", "certificate", "auth token"];
+    // Connection errors that mean etcd is down. Any other connection error is inconclusive.
+    const DOWN: [&str; 3] = ["connection refused", "i/o timeout", "context deadline exceeded"];
+    const PROOFS: [(&str, &str); 5] = [
+        ("connection refused", "etcd is not listening"),
+        ("etcdserver: no leader", "etcd has no leader"),
+        ("etcdserver: request timed out", "a linearizable read is not answered in time"),
+        ("Error: context deadline exceeded", "a linearizable read is not answered in time"),
+        // Under load, etcdctl 3.4 reports the timeout as `rpc error: code = Unknown desc = …`.
+        ("desc = context deadline exceeded", "a linearizable read is not answered in time"),
+    ];
+    let has = |line: &str, signs: &[&str]| signs.iter().any(|sign| line.contains(sign));
+    let lines = || stderr.lines().filter(|line| !line.starts_with("ETCDCTL_"));
+    let failed = ["failed to connect", "last connection error"];
+    let doubt =
+        lines().find(|line| has(line, &DOUBTS) || (has(line, &failed) && !has(line, &DOWN)));
+    if let Some(line) = doubt {
+        return Err(line.trim().to_owned());
+    }
+    if !lines().any(|line| has(line, &failed)) && stderr.contains("TransientFailure") {
+        return Err("etcdctl could not connect and does not say why".to_owned());
+    }
+    let proof = PROOFS.iter().find(|(sign, _)| lines().any(|line| line.contains(sign)));
+    let last = || lines().rfind(|line| !line.trim().is_empty()).unwrap_or("etcdctl gave no reason");
+    proof.map(|(_, meaning)| *meaning).ok_or_else(|| last().trim().to_owned())
+}
+
+/// Writes, reads and deletes a key outside Kubernetes' prefix.
+async fn write_probe(context: &Context, etcdctl: &Etcdctl<'_>) -> Result<(), ModuleError> {
+    let script = "client put \"$key\" \"$value\" >/dev/null\n\
+                  read_back=$(client get \"$key\" --print-value-only)\n\
+                  client del \"$key\" >/dev/null\n\
+                  [ \"$read_back\" = \"$value\" ] || { echo \"read back: $read_back\" >&2; exit 1; }\n";
+    let key = format!("rrecover/probe/{}", context.run_id);
+    etcdctl
+        .script("set -eu\n")
+        .set("key", &key)
+        .set("value", &context.run_id)
+        .then(script)
+        .run(context, "writing and reading a key", &format!("etcdctl put {key}"))
+        .await?;
+    Ok(())
+}

@@ -1,0 +1,188 @@
+//! `etcd_service`: starts and enables, or stops and disables, etcd on this host, for every type of deployment.
+//!
+//! A systemd unit is handled by the `service` module. With kubeadm, OpenShift 4 and OpenShift 3.10 masters, etcd is a
+//! static pod, which runs while its manifest is in the static pod manifest directory. With RKE, etcd is a container,
+//! and its restart policy decides whether Docker starts it at boot.
+//!
+//! Settings that would split the cluster are removed before etcd starts. `state: restartable` does nothing else.
+
+#[cfg(test)]
+mod tests;
+mod unsafe_settings;
+
+use super::args::whole_number;
+use super::host_script::HostScript;
+use super::service::Service;
+use super::{Args, Context, Module, ModuleError, Outcome, Parameter, SYNC_DISKS};
+use async_trait::async_trait;
+use futures_util::future::join;
+use rrecover_base::quote;
+use rrecover_clients::RELABEL;
+use rrecover_clients::etcdctl::{self, LISTENER};
+use rrecover_model::paths::Deployment;
+use rrecover_model::unsafe_settings::FORCE;
+use serde_json::{Map, json};
+
+pub(super) struct EtcdService;
+
+/// Shell functions that stop and start etcd; other modules use them too.
+pub(super) const SERVICE: &str = include_str!("service.sh");
+
+/// Where `service.sh` keeps the manifest while etcd is stopped.
+const STOPPED: &str = "/var/lib/rrecover/stopped/";
+
+/// Prepares the unit for a start: resets systemd's start rate limit, and reloads the unit if it changed on disk.
+const PREPARE: &str = r#"systemctl reset-failed "$unit" 2>/dev/null
+[ "$(systemctl show -p NeedDaemonReload "$unit" 2>/dev/null)" != NeedDaemonReload=yes ] || systemctl daemon-reload"#;
+
+/// A script that runs alongside `systemctl stop` and kills etcd after `$grace` seconds. Otherwise etcd waits for the
+/// API servers' watches (15 seconds with Kubespray). A wrapper such as `docker run` is not killed.
+const HURRY: &str = r#"process=$(systemctl show -p MainPID "$unit" | sed 's/^MainPID=//')
+is_etcd() { grep -qsx etcd "/proc/$process/comm"; }
+tries=0 stopping=0
+while is_etcd && [ $((tries += 1)) -le 100 ]; do
+    [ "$(systemctl is-active "$unit")" != deactivating ] || [ $((stopping += 1)) -le $((grace * 5)) ] || kill -KILL "$process"
+    sleep 0.2
+done 2>/dev/null"#;
+
+const PARAMETERS: &[Parameter] = &[
+    Parameter::required("state").one_of(&["restartable", "started", "stopped"]),
+    Parameter::optional("stacked"),
+    Parameter::optional("grace"),
+    etcdctl::UNIT,
+    etcdctl::MANIFEST_DIR,
+];
+
+#[async_trait]
+impl Module for EtcdService {
+    fn name(&self) -> &'static str {
+        "etcd_service"
+    }
+
+    fn parameters(&self) -> &'static [Parameter] {
+        PARAMETERS
+    }
+
+    fn preview(&self, args: &Args) -> Vec<String> {
+        if state(args) == "restartable" {
+            return vec![format!("remove {FORCE} from etcd's configuration, if it is set")];
+        }
+        if !args.boolean("stacked", false).unwrap_or(false) {
+            let unit = args.text("unit").ok().flatten();
+            return Service("service").preview(&of_unit(args, unit.as_deref().unwrap_or("etcd")));
+        }
+        // Do not guess the static pod manifest directory: the host's variables may override the default.
+        let directory = args.text("manifest_dir").ok().flatten();
+        let directory = directory.as_deref().unwrap_or("(the kubelet's manifests)");
+        vec![if is_started(args) {
+            format!("copy etcd.yaml back to {directory}")
+        } else {
+            format!("mv {directory}/etcd.yaml {STOPPED}")
+        }]
+    }
+
+    async fn run(&self, context: &Context, args: &Args) -> Result<Outcome, ModuleError> {
+        let layout = etcdctl::layout(context, args).await?;
+        let on_host = etcdctl::script_of(&layout, context, args)?;
+        let edited = match state(args).as_str() {
+            "stopped" => Vec::new(),
+            _ => unsafe_settings::remove(context, args, &on_host).await?,
+        };
+        let outcome = match state(args).as_str() {
+            "restartable" => Outcome::ok("etcd can be restarted safely"),
+            _ => start_or_stop(context, args, &layout.unit, on_host).await?,
+        };
+        if edited.is_empty() {
+            return Ok(outcome);
+        }
+        let verb = if context.check { "would remove" } else { "removed" };
+        let msg = format!("{verb} an unsafe setting from {}; {}", edited.join(", "), outcome.msg);
+        Ok(Outcome { changed: true, msg, ..outcome })
+    }
+}
+
+async fn start_or_stop(
+    context: &Context,
+    args: &Args,
+    unit: &str,
+    on_host: HostScript,
+) -> Result<Outcome, ModuleError> {
+    let paths = etcdctl::paths(context, args)?;
+    if is_started(args) && !context.check {
+        context.must("preparing the unit", format!("unit={}\n{PREPARE}", quote(unit))).await?;
+    }
+    let unit = || change_unit(context, args, unit);
+    if paths.deployment == Some(Deployment::Host) && !paths.may_be_a_pod() {
+        return unit().await;
+    }
+    let script = on_host
+        .clone()
+        .then("by=${pod:-$deployment}; echo \"$by\"; [ \"$by\" = host ] || service_state")
+        .run(context, "checking how etcd is run", "systemctl show etcd")
+        .await?;
+    let seen = script.stdout_text();
+    let Some(what @ ("pod" | "container")) = seen.lines().next() else {
+        return unit().await;
+    };
+    let says = |line: &str| seen.lines().any(|one| one == line);
+    // Check both enabled and running: the kubelet may back off for minutes before it starts a pod.
+    let (on, runs) = (says("UnitFileState=enabled"), says("ActiveState=active"));
+    let started = is_started(args);
+    if (on, runs) == (started, started) {
+        return Ok(Outcome::ok("etcd is already in the desired state"));
+    }
+    let (verb, done, step) =
+        if started { ("start", "started", "start_etcd") } else { ("stop", "stopped", "stop_etcd") };
+    if context.check {
+        return Ok(Outcome::changed(format!("would {verb} etcd's {what}")));
+    }
+    let did = format!("{done} etcd's {what}");
+    let grace = whole_number(args, "grace")?.map(|seconds| seconds.to_string());
+    on_host
+        .set("grace", &grace.unwrap_or_default())
+        .then("set -eu")
+        .then(LISTENER)
+        .then(RELABEL)
+        .then(SYNC_DISKS)
+        .then(SERVICE)
+        .then(step)
+        .run(context, &did, step)
+        .await?;
+    Ok(Outcome::changed(did))
+}
+
+async fn change_unit(context: &Context, args: &Args, unit: &str) -> Result<Outcome, ModuleError> {
+    let (of_unit, grace) = (of_unit(args, unit), whole_number(args, "grace")?);
+    let change = Service("service").run(context, &of_unit);
+    let Some(grace) = grace.filter(|_| !is_started(args) && !context.check) else {
+        return change.await;
+    };
+    let unit = quote(unit);
+    let (stopped, hurried) =
+        join(change, context.sh(format!("unit={unit} grace={grace}\n{HURRY}"))).await;
+    let (stopped, _) = (stopped?, hurried?);
+    // Clear the failed state that systemd records if etcd was killed.
+    context.sh(format!("systemctl reset-failed {unit}")).await?;
+    Ok(stopped)
+}
+
+fn state(args: &Args) -> String {
+    args.text("state").ok().flatten().unwrap_or_default()
+}
+
+fn is_started(args: &Args) -> bool {
+    state(args) == "started"
+}
+
+/// Builds the arguments for `service`. The unit is enabled if started and disabled if stopped. The start does not
+/// block, because without quorum etcd never reports that it is ready.
+fn of_unit(args: &Args, unit: &str) -> Args {
+    let started = is_started(args);
+    Args(Map::from_iter([
+        ("name".to_owned(), json!(unit)),
+        ("state".to_owned(), json!(if started { "started" } else { "stopped" })),
+        ("enabled".to_owned(), json!(started)),
+        ("no_block".to_owned(), json!(started)),
+        ("missing_ok".to_owned(), json!(true)),
+    ]))
+}

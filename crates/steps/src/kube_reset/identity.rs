@@ -1,0 +1,192 @@
+//! Verifies from the kubelet's certificate that the host is the node that should be reset.
+
+use crate::ModuleError;
+use x509_cert::Certificate;
+use x509_cert::der::asn1::{ObjectIdentifier, PrintableStringRef, Utf8StringRef};
+use x509_cert::der::{DecodePem as _, Tag, Tagged as _};
+
+const COMMON_NAME: ObjectIdentifier = ObjectIdentifier::new_unwrap("2.5.4.3");
+
+/// The parsed output of `identity.sh`.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+#[expect(clippy::struct_excessive_bools, reason = "each is a line of the script's answer")]
+pub(super) struct Identity {
+    root: bool,
+    /// Whether the host has a `kubelet.conf`.
+    conf: bool,
+    etcd: bool,
+    /// Whether the configuration directory has any files.
+    files: bool,
+    /// Whether any file in the configuration directory belongs to Kubernetes.
+    kubernetes: bool,
+    /// The common names of the kubelet's certificates; `Err` says why one cannot be read.
+    names: Vec<Result<String, String>>,
+}
+
+/// The identity that the task expects the host to have.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Claim<'a> {
+    pub(super) host: &'a str,
+    pub(super) node: &'a str,
+    pub(super) config_dir: &'a str,
+    pub(super) stacked_etcd_removed: bool,
+}
+
+impl Identity {
+    pub(super) fn read(text: &str) -> Self {
+        let says = |word: &str| text.lines().any(|line| line.strip_prefix("is ") == Some(word));
+        let begin = "-----BEGIN CERTIFICATE-----";
+        let certificates = text.split(begin).skip(1);
+        let pem = |rest: &str| common_name(&format!("{begin}{rest}"));
+        Self {
+            root: says("root"),
+            conf: says("conf"),
+            etcd: says("etcd"),
+            files: says("files"),
+            kubernetes: says("kubernetes"),
+            names: certificates.map(pem).collect(),
+        }
+    }
+
+    /// Refuses a host that cannot be verified as the claimed node. A host without a kubelet configuration belongs to no
+    /// node and is accepted: an earlier reset was interrupted there, or a join failed early.
+    pub(super) fn prove(&self, claim: Claim<'_>) -> Result<(), ModuleError> {
+        let Claim { host, node, config_dir, .. } = claim;
+        let refuse = |reason: String, hint: String| {
+            Err(ModuleError::Refused {
+                reason: format!("`{host}`: {reason}; nothing was changed"),
+                hint,
+            })
+        };
+        if !self.root {
+            let hint = "set `become: true` on the task".to_owned();
+            return refuse("only root can reset a node".to_owned(), hint);
+        }
+        let wanted = format!("system:node:{node}");
+        for name in &self.names {
+            match name {
+                Ok(name) if *name == wanted => {}
+                Ok(name) => {
+                    return refuse(
+                        format!("the kubelet's certificate is for `{name}`, not `{wanted}`"),
+                        "correct `node`, or run the task on the host of that node".to_owned(),
+                    );
+                }
+                Err(reason) => {
+                    return refuse(
+                        format!("the kubelet's certificate cannot be read: {reason}"),
+                        format!(
+                            "move {config_dir}/kubelet.conf and /var/lib/kubelet/pki aside if this is the host of `{node}`"
+                        ),
+                    );
+                }
+            }
+        }
+        if self.conf && self.names.is_empty() {
+            return refuse(
+                format!(
+                    "{config_dir}/kubelet.conf references no certificate that identifies the node"
+                ),
+                format!("move kubelet.conf aside if this is the host of `{node}`"),
+            );
+        }
+        if self.files && !self.kubernetes {
+            return refuse(
+                format!("{config_dir} is not empty but contains no Kubernetes files"),
+                "correct `kube_config_dir`".to_owned(),
+            );
+        }
+        if self.etcd && !claim.stacked_etcd_removed {
+            return refuse(
+                "this host runs an etcd member as a static pod".to_owned(),
+                "remove the member from the cluster first, then set `stacked_etcd_removed: true`; etcd's \
+                 data is not removed"
+                    .to_owned(),
+            );
+        }
+        Ok(())
+    }
+}
+
+fn common_name(pem: &str) -> Result<String, String> {
+    let end =
+        pem.find("-----END CERTIFICATE-----").map(|at| at + "-----END CERTIFICATE-----".len());
+    let pem = end.and_then(|end| pem.get(..end)).ok_or("the PEM block is truncated")?;
+    let certificate = Certificate::from_pem(pem).map_err(|error| error.to_string())?;
+    let subject = certificate.tbs_certificate().subject();
+    let mut names = subject.iter().filter(|part| part.oid == COMMON_NAME);
+    match (names.next(), names.next()) {
+        (Some(part), None) => {
+            let value = &part.value;
+            let text = match value.tag() {
+                Tag::Utf8String => value.decode_as::<Utf8StringRef<'_>>().map(|it| it.to_string()),
+                _ => value.decode_as::<PrintableStringRef<'_>>().map(|it| it.to_string()),
+            };
+            text.map_err(|error| error.to_string())
+        }
+        _ => Err("the certificate must have exactly one common name".to_owned()),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Of a node of the lab, `O = system:nodes, CN = system:node:node3`.
+    const NODE3: &str = include_str!("node3.pem");
+
+    fn claim(node: &str) -> Claim<'_> {
+        Claim { host: "h", node, config_dir: "/etc/kubernetes", stacked_etcd_removed: false }
+    }
+
+    fn refusal(text: &str, node: &str) -> String {
+        match Identity::read(text).prove(claim(node)) {
+            Err(ModuleError::Refused { reason, hint }) => format!("{reason} | {hint}"),
+            other => panic!("{text}: {other:?}"),
+        }
+    }
+
+    #[test]
+    fn a_host_is_reset_only_as_the_node_that_its_certificate_names() {
+        let proof = format!("is root\nis conf\n{NODE3}{NODE3}is files\nis kubernetes\n");
+        assert_eq!(Identity::read(&proof).prove(claim("node3")), Ok(()));
+        for other in ["node30", "node", "node2"] {
+            let said = refusal(&proof, other);
+            assert!(
+                said.contains("the kubelet's certificate is for `system:node:node3`"),
+                "{said}"
+            );
+        }
+        // Without a kubelet.conf, what is left of its certificates still tells.
+        assert!(refusal(&format!("is root\n{NODE3}"), "node2").contains("certificate is for"));
+    }
+
+    #[test]
+    fn a_host_that_says_nothing_is_reset_only_without_a_kubelet_conf() {
+        assert_eq!(Identity::read("is root\n").prove(claim("node3")), Ok(()));
+        assert_eq!(
+            Identity::read("is root\nis files\nis kubernetes\n").prove(claim("node3")),
+            Ok(())
+        );
+        assert!(
+            refusal("is root\nis conf\nis files\nis kubernetes\n", "node3")
+                .contains("no certificate")
+        );
+        let cut = &NODE3[..200];
+        assert!(refusal(&format!("is root\nis conf\n{cut}\n"), "node3").contains("cannot be read"));
+    }
+
+    #[test]
+    fn who_is_not_root_and_what_is_not_kubernetes_is_refused() {
+        assert!(refusal(&format!("is conf\n{NODE3}"), "node3").contains("become: true"));
+        assert!(refusal("is root\nis files\n", "node3").contains("correct `kube_config_dir`"));
+    }
+
+    #[test]
+    fn a_stacked_member_has_to_be_out_of_the_cluster_first() {
+        let proof = format!("is root\nis conf\n{NODE3}is etcd\nis files\nis kubernetes\n");
+        assert!(refusal(&proof, "node3").contains("stacked_etcd_removed: true"));
+        let removed = Claim { stacked_etcd_removed: true, ..claim("node3") };
+        assert_eq!(Identity::read(&proof).prove(removed), Ok(()));
+    }
+}

@@ -1,0 +1,192 @@
+//! Declares what each step needs on a host, so that a plan can be refused before its first change.
+//!
+//! Free space and etcd's binaries are checked earlier, during planning, when another host can still be chosen. A
+//! step must not require what an earlier step may supply, such as the `kubeadm` that `kube_install` copies. Otherwise a
+//! recovery that would work is refused.
+
+use super::kubeadm::SHARED_FILES;
+use rrecover_base::quote;
+use rrecover_probe::{ENDPOINT_PARTS, NODE_EXTRAS, NODE_PARTS, SYSCTLS};
+use serde_json::{Map, Value};
+
+/// A prerequisite that a step has on a host.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Need {
+    /// A binary in `PATH`.
+    Binary(&'static str),
+    /// A file that must exist, because a step copies it from this host.
+    File(String),
+    /// Permission to create a file that does not exist yet.
+    Creatable(String),
+    /// Permission to replace a file, or the target of a symbolic link.
+    Replaceable(String),
+    RunDirectory,
+    /// Permission to rename the data directory and its write-ahead log.
+    MovableData,
+    CertificateDirectory,
+    /// etcd must have a configuration, and its files must be replaceable.
+    Configuration,
+    /// etcd's systemd unit must exist and not be masked.
+    Unit,
+    /// Permission to write the Kubernetes and kubelet configuration.
+    NodeDirectories,
+    /// An administrator's kubeconfig, on a control plane that has only the controller manager's.
+    Administrator,
+    /// kubeadm and a writable certificate directory, required only if certificates expire within this many days.
+    KubeadmRenewal(u64),
+    /// This host must have the peer node's tools, no swap if the peer has none, and permission to create copied files.
+    LikeNode {
+        peer: String,
+        /// Whether only Docker is copied from the peer.
+        docker: bool,
+    },
+    /// The files that all control planes share must exist on this peer, because they are copied from it.
+    SharedFiles {
+        peer: String,
+        /// Whether certificates are signed outside the cluster, so that CAs need no key.
+        external: bool,
+    },
+    /// Reports a peer's unpackaged files that this host will not get. This only causes a [`NOTE`], not a refusal.
+    Uncopied {
+        peer: String,
+        /// Whether this host becomes a worker.
+        worker: bool,
+    },
+}
+
+/// Lists a step's prerequisites, each with its host (`None` is the task's host). Pass empty `args` if none are known.
+pub fn needs(module: &str, args: &Map<String, Value>) -> Vec<(Option<String>, Need)> {
+    use Need::{Binary, CertificateDirectory, Configuration, MovableData, RunDirectory};
+    let text = |name: &str| args.get(name).and_then(Value::as_str);
+    let is = |name: &str| args.get(name) == Some(&Value::Bool(true));
+    let list = |name: &str| match args.get(name) {
+        Some(Value::Array(paths)) => paths.iter().filter_map(Value::as_str).collect(),
+        _ => Vec::from_iter(text(name)),
+    };
+    let keys = |name: &str| -> Vec<&str> {
+        let map = args.get(name).and_then(Value::as_object);
+        map.into_iter().flat_map(Map::keys).map(String::as_str).collect()
+    };
+    let own = match module {
+        "etcd_config" => vec![Configuration, RunDirectory],
+        "etcd_restore" => vec![MovableData, RunDirectory],
+        "etcd_service" if text("state") == Some("started") => vec![Need::Unit],
+        "etcd_snapshot" => vec![Binary("awk"), Binary("cksum"), RunDirectory],
+        "kube_certificates" if text("state") == Some("renewed") => {
+            let days = args.get("days").map(|days| days.to_string().trim_matches('"').parse());
+            let renewal = Need::KubeadmRenewal(days.and_then(Result::ok).unwrap_or(0));
+            vec![Binary("openssl"), RunDirectory, renewal]
+        }
+        "certificate_renewal" => {
+            let files = list("paths").into_iter().map(|path| Need::Replaceable(path.to_owned()));
+            files.chain([Binary("awk"), RunDirectory]).collect()
+        }
+        "cross_sign" => {
+            let dest = text("dest").map(|path| Need::Creatable(path.to_owned()));
+            dest.into_iter().chain([Binary("openssl")]).collect()
+        }
+        "kube_install" => Vec::from_iter(text("from").map(str::to_owned).map(|peer| {
+            if is("extras") {
+                return Need::Uncopied { peer, worker: is("proxy") };
+            }
+            Need::LikeNode { peer, docker: is("docker") }
+        })),
+        "kubeadm" if text("state") == Some("joined") => {
+            let peer = text("api_host").filter(|_| is("control_plane"));
+            let external = text("signing_dir").is_some_and(|directory| !directory.is_empty());
+            let shared = peer.map(|peer| Need::SharedFiles { peer: peer.to_owned(), external });
+            shared.into_iter().chain([Need::NodeDirectories, RunDirectory]).collect()
+        }
+        "pki" if text("action") != Some("forget") => vec![Binary("openssl"), CertificateDirectory],
+        "restore_files" | "kept_files" | "host_addresses" => {
+            let openssl = keys("addresses").first().map(|_| Binary("openssl"));
+            openssl.into_iter().chain([Binary("awk"), Binary("tar"), RunDirectory]).collect()
+        }
+        _ => Vec::new(),
+    };
+    let mut needs: Vec<_> = own.into_iter().map(|need| (None, need)).collect();
+    needs.extend(administrator(module, args));
+    let signers = keys("authorities").into_iter().chain(text("ca_host"));
+    needs.extend(signers.map(|host| (Some(host.to_owned()), Binary("openssl"))));
+    if let ("peer_copy", Some(from), None) = (module, text("from"), text("src")) {
+        let is_optional = |path: &&str| is("optional") || list("optional").contains(path);
+        for path in list("path").into_iter().filter(|path| !is_optional(path)) {
+            needs.push((Some(from.to_owned()), Need::File(path.to_owned())));
+            needs.push((None, Need::Creatable(path.to_owned())));
+        }
+    }
+    needs
+}
+
+/// Returns the need of a step that adds or deletes a node, on the host that runs kubectl for it.
+fn administrator(module: &str, args: &Map<String, Value>) -> Option<(Option<String>, Need)> {
+    let text = |name: &str| args.get(name).and_then(Value::as_str);
+    let writes =
+        matches!((module, text("state")?), ("kubeadm", "joined") | ("kube_node", "absent"));
+    (writes && text("kubeconfig").is_none())
+        .then(|| (text("api_host").map(str::to_owned), Need::Administrator))
+}
+
+impl Need {
+    /// Returns the peer that this need depends on, and a read-only script to run there after `needs.sh`. If the script
+    /// fails, the peer may not be ready yet, and the check is left to the step itself.
+    pub fn survey(&self) -> Option<(&str, String)> {
+        match self {
+            Self::LikeNode { peer, docker } => {
+                let docker = if *docker { "yes" } else { "no" };
+                Some((peer, format!("proxy=no docker={docker}\n{NODE_PARTS}")))
+            }
+            Self::SharedFiles { peer, external } => {
+                let external = if *external { "yes" } else { "" };
+                Some((
+                    peer,
+                    format!(
+                        "control_plane=yes external={external}\n(\n{SHARED_FILES}) | missing_files"
+                    ),
+                ))
+            }
+            Self::Uncopied { peer, worker } => {
+                let proxy = if *worker { "yes" } else { "no" };
+                let both = format!(
+                    "{SYSCTLS}(\n{NODE_PARTS}) || exit\n(\n{ENDPOINT_PARTS}endpoint_parts)\n{NODE_EXTRAS}"
+                );
+                Some((peer, format!("proxy={proxy} docker=no\n{both}")))
+            }
+            _ => None,
+        }
+    }
+
+    /// Returns shell code that prints this need if unmet. Run it after `needs.sh`. `survey` is the peer's output.
+    pub fn check(&self, survey: &str) -> String {
+        match self {
+            Self::Binary(name) => format!("need_binary {name}"),
+            Self::File(path) => format!("need_file {}", quote(path)),
+            Self::Creatable(path) => format!("need_creatable {}", quote(path)),
+            Self::Replaceable(path) => format!("need_replaceable {}", quote(path)),
+            Self::RunDirectory => "need_writable /var/lib/rrecover".to_owned(),
+            Self::MovableData => "need_movable_data".to_owned(),
+            Self::CertificateDirectory => "need_writable \"$cert_dir\"".to_owned(),
+            Self::Configuration => "need_configuration".to_owned(),
+            Self::Administrator => "need_administrator".to_owned(),
+            Self::Unit => "need_unit".to_owned(),
+            Self::NodeDirectories => "need_node_directories".to_owned(),
+            Self::KubeadmRenewal(days) => {
+                format!("need_kubeadm_renewal {}", days.saturating_mul(86_400))
+            }
+            Self::LikeNode { peer, .. } => {
+                format!("need_like_node {} {}", quote(peer), quote(survey))
+            }
+            Self::SharedFiles { peer, .. } => {
+                format!("need_shared_files {} {}", quote(peer), quote(survey))
+            }
+            Self::Uncopied { peer, .. } => {
+                format!("note_uncopied {} {}", quote(peer), quote(survey))
+            }
+        }
+    }
+}
+
+/// The shell functions that [`Need::check`] calls. They require the variables that describe the host's layout.
+pub const CHECKS: &str = include_str!("needs.sh");
+/// Marks an output line of [`Need::check`] as a note, which is shown with the plan and causes no refusal.
+pub const NOTE: &str = "note: ";

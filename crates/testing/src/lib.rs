@@ -1,0 +1,13 @@
+//! Provides the tests of the other crates with ports, scripts, and real etcd and containerd processes.
+#![expect(
+    clippy::unwrap_used,
+    clippy::missing_panics_doc,
+    reason = "a test says what failed by failing"
+)]
+#![expect(missing_docs, reason = "`tools/semver.py` requires them for the public API")]
+
+pub mod containerd;
+pub mod etcd;
+mod local;
+
+pub use local::{completed, fake_host, free_port, newest_etcd, write_script};
