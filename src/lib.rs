@@ -11,11 +11,13 @@ pub use rrecover_ssh::{self as transport, redact, text};
 
 /// Creates, stores and opens encrypted, signed backups.
 pub mod backup {
+    #[doc(hidden)]
+    pub use ManifestAuthor as Signer;
     pub use rrecover_backup::{
         Access, Api, Archive, Backup, BackupError, Chosen, Comparison, Content, Difference,
         EtcdSource, Host, Identities, Inventory, Kind, Listed, Living, MANIFEST, Manifest,
-        Material, Missing, Object, Part, Pruned, REHEARSED, ReadError, Recipients, SIGNATURE,
-        SavedHost, Selection, Signer, Store, Trusted, Twin, TwinError, VERSION, commands, kinds,
+        ManifestAuthor, Material, Missing, Object, Part, Pruned, REHEARSED, ReadError, Recipients,
+        SIGNATURE, SavedHost, Selection, Store, Trusted, Twin, TwinError, VERSION, commands, kinds,
         list, opened, prune, sign,
     };
 }

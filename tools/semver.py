@@ -22,6 +22,8 @@ from rustdoc_json import HIDDEN, Item, merge
 # It has to support the JSON format of the installed rustdoc.
 VERSION = "0.51.0"
 CRATES = ["rrecover_ssh", "rrecover_playbook", "rrecover"]
+# Types that have another name than at the baseline, and keep the old one as an alias.
+RENAMED = {"Disk": "FileSystem", "Signer": "ManifestAuthor"}
 CACHE = Path(os.environ.get("RRECOVER_CACHE", Path.home() / ".cache/rrecover"))
 # Seconds for each command.
 DEADLINE = 3600
@@ -123,12 +125,12 @@ class Api:
         if isinstance(value, list):
             return [self.normalized(one, owner) for one in value]
         if value == {"generic": "Self"}:
-            return {"resolved_path": [owner, None]}
+            return {"resolved_path": [RENAMED.get(owner, owner), None]}
         if not isinstance(value, dict):
             return value
         if "id" in value:
             path = self.paths.get(str(value["id"]), {"path": value["path"].split("::")})["path"]
-            return [path[-1], self.normalized(value["args"], owner)]
+            return [RENAMED.get(path[-1], path[-1]), self.normalized(value["args"], owner)]
         return {key: self.normalized(one, owner) for key, one in value.items()}
 
 

@@ -10,7 +10,7 @@
     rr_phase: Set up etcd members
     promised: "{{ cluster.etcd.promised | map(attribute='host') | list }}"
   tasks:
-    # In the inventory's order, as an installer's next run writes them: it restarts a member whose file changes.
+    # Keep inventory order, or the installer's next run restarts etcd.
     - name: List all members in etcd's configuration
       etcd_config:
         shown_as: "{{ cluster.layout[inventory_hostname].members_file }}"

@@ -183,7 +183,7 @@ impl<'o, O: Operator> Journals<'o, O> {
         Self { last: None, ..journals }
     }
 
-    /// The records since the last call, each by what is the same in every run.
+    /// Returns run-independent keys of new journal records.
     fn news(&mut self) -> BTreeSet<String> {
         let mut news = BTreeSet::new();
         for run in run_directories(&self.operator.state()) {

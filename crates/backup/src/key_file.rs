@@ -5,7 +5,7 @@
 //! file's secret, and every copy of the file trusts it.
 
 use super::settings::{CLUSTER, SIGNERS, STORE};
-use super::{BackupError, Identities, Settings, Signer, Store, Trusted, sign};
+use super::{BackupError, Identities, ManifestAuthor, Settings, Store, Trusted, sign};
 use rrecover_base::redact::Secret;
 use rrecover_model::env_file::EnvFile;
 use russh::keys::PrivateKey;
@@ -111,7 +111,8 @@ impl KeyFile {
         let verified = |text: &String| {
             let (signer, signature) = text.split_once('\n')?;
             let by =
-                Signer::of("", statement(store, signer).as_bytes(), signature.as_bytes()).ok()?;
+                ManifestAuthor::of("", statement(store, signer).as_bytes(), signature.as_bytes())
+                    .ok()?;
             endorsers.iter().any(|own| own.check("", &by).is_ok()).then(|| signer.to_owned())
         };
         Ok(store.endorsements().await?.iter().filter_map(verified).collect())

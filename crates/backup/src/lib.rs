@@ -76,7 +76,7 @@ pub use sandbox::{ControlPlane, Source};
 pub use sandbox::{Material, Twin, TwinError};
 pub use saved_files::{RepairSource, files_in};
 pub use settings::Settings;
-pub use signature::{Signer, Trusted, sign};
+pub use signature::{ManifestAuthor, Trusted, sign};
 pub use store::Store;
 pub use stored::Backup;
 pub use survey::Survey;

@@ -40,13 +40,16 @@ impl Trusted {
     /// The keys as in `id_ed25519.pub`, without their comments.
     #[doc(hidden)] // internal
     pub fn public_keys(&self) -> Vec<String> {
-        self.0.iter().map(|key| Signer(key.key_data().clone().into()).public_key()).collect()
+        self.0
+            .iter()
+            .map(|key| ManifestAuthor(key.key_data().clone().into()).public_key())
+            .collect()
     }
 
     /// Whether the signatures of this key count.
     #[doc(hidden)] // internal
     pub fn has(&self, key: &PrivateKey) -> bool {
-        self.check("", &Signer(key.public_key().clone())).is_ok()
+        self.check("", &ManifestAuthor(key.public_key().clone())).is_ok()
     }
 
     /// Reads public keys from the text of the file `path`.
@@ -72,7 +75,7 @@ impl Trusted {
     }
 
     /// Refuses the manifest of `id` unless its signer is one of these.
-    pub fn check(&self, id: &str, signer: &Signer) -> Result<(), BackupError> {
+    pub fn check(&self, id: &str, signer: &ManifestAuthor) -> Result<(), BackupError> {
         if self.0.iter().any(|key| key.key_data() == signer.0.key_data()) {
             return Ok(());
         }
@@ -85,9 +88,9 @@ impl Trusted {
 
 /// Who signed a manifest. That somebody did proves nothing yet: see [`Trusted`].
 #[derive(Debug, Clone)]
-pub struct Signer(PublicKey);
+pub struct ManifestAuthor(PublicKey);
 
-impl Signer {
+impl ManifestAuthor {
     /// The signer, if the signature is one of this manifest.
     pub fn of(id: &str, manifest: &[u8], signature: &[u8]) -> Result<Self, BackupError> {
         let wrong =
@@ -101,7 +104,7 @@ impl Signer {
     }
 }
 
-impl Signer {
+impl ManifestAuthor {
     /// The key as a line of `id_ed25519.pub`.
     #[doc(hidden)] // internal
     pub fn public_key(&self) -> String {
@@ -109,7 +112,7 @@ impl Signer {
     }
 }
 
-impl std::fmt::Display for Signer {
+impl std::fmt::Display for ManifestAuthor {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         self.0.fingerprint(HashAlg::Sha256).fmt(f)
     }
@@ -128,13 +131,13 @@ mod tests {
     fn only_a_trusted_signature_of_exactly_this_text_counts() {
         let signature = sign(&key(1), b"text").unwrap();
         let trusted = Trusted(vec![key(2).public_key().clone(), key(1).public_key().clone()]);
-        let signer = Signer::of("a", b"text", signature.as_bytes()).unwrap();
+        let signer = ManifestAuthor::of("a", b"text", signature.as_bytes()).unwrap();
         trusted.check("a", &signer).unwrap();
-        let changed = Signer::of("a", b"texts", signature.as_bytes()).unwrap_err();
+        let changed = ManifestAuthor::of("a", b"texts", signature.as_bytes()).unwrap_err();
         assert!(changed.to_string().contains("changed after it was signed"), "{changed}");
         let stranger = Trusted(vec![key(2).public_key().clone()]);
         let refused = stranger.check("a", &signer).unwrap_err();
         assert!(refused.to_string().contains("not a trusted key"), "{refused}");
-        assert!(Signer::of("a", b"text", b"nothing").is_err());
+        assert!(ManifestAuthor::of("a", b"text", b"nothing").is_err());
     }
 }

@@ -2,7 +2,8 @@
 
 use super::seal::{Passed, open};
 use super::{
-    BackupError, Identities, MANIFEST, Manifest, Part, REHEARSED, SIGNATURE, Signer, Store, Trusted,
+    BackupError, Identities, MANIFEST, Manifest, ManifestAuthor, Part, REHEARSED, SIGNATURE, Store,
+    Trusted,
 };
 use futures_util::io::{AsyncRead, AsyncReadExt as _};
 use futures_util::{StreamExt as _, TryStreamExt as _};
@@ -20,7 +21,7 @@ pub struct Backup<'a> {
     /// What it holds.
     pub manifest: Manifest,
     /// Who signed that.
-    pub signer: Signer,
+    pub signer: ManifestAuthor,
     /// The sizes of the objects that are there.
     objects: BTreeMap<String, u64>,
 }
@@ -30,7 +31,7 @@ impl<'a> Backup<'a> {
     pub async fn read(store: &'a Store, id: &str) -> Result<Self, BackupError> {
         let text = store.read(id, MANIFEST).await?;
         let signature = store.read(id, SIGNATURE).await?;
-        let signer = Signer::of(id, &text, &signature)?;
+        let signer = ManifestAuthor::of(id, &text, &signature)?;
         let manifest = Manifest::read(&text, id, store.cluster())?;
         Ok(Self { store, manifest, signer, objects: store.objects(id).await? })
     }

@@ -19,7 +19,7 @@ pub use etcd::*;
 #[doc(hidden)]
 pub use repair::HostRepair;
 #[doc(hidden)] // internal
-pub use repair::{Fix, REPAIR, Regeneration, Source};
+pub use repair::{REPAIR, Regeneration, RepairAction, Source};
 pub use restore::*;
 pub use severity::Severity;
 pub use wanted::*;

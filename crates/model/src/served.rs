@@ -1,6 +1,6 @@
 //! Shows that the datastore which rrecover has saved or restored is the one that the API serves.
 
-use super::decision::{Fix, WantedCluster};
+use super::decision::{RepairAction, WantedCluster};
 use super::status::{ClusterStatus, HostStatus};
 
 /// Returns each API server's host, with the revision that it has shown.
@@ -35,7 +35,7 @@ pub fn other_than_etcd(earlier: &ClusterStatus, later: &ClusterStatus) -> Vec<St
 /// Describes why the API does not serve the SQLite database that the run has restored. That restore raises the revision
 /// to its time in milliseconds, which no other database of the cluster has reached.
 pub(super) fn other_than_sqlite(wanted: &WantedCluster, status: &ClusterStatus) -> Option<String> {
-    wanted.repaired.iter().find(|it| matches!(it.fix, Fix::Database { .. }))?;
+    wanted.repaired.iter().find(|it| matches!(it.fix, RepairAction::Database { .. }))?;
     let Some((host, shown)) = api_revisions(status).next() else {
         return Some("no API server has shown that it serves the restored database".to_owned());
     };
@@ -60,7 +60,8 @@ mod tests {
 
     #[test]
     fn only_the_restored_sqlite_database_has_a_revision_from_after_the_start_of_the_run() {
-        let fix = Fix::Database { path: "a".into(), archive: "b".into(), unit: "c".into() };
+        let fix =
+            RepairAction::Database { path: "a".into(), archive: "b".into(), unit: "c".into() };
         let wanted = WantedCluster {
             repaired: vec![HostRepair::new("w1", String::new(), fix)],
             baseline: Some(Baseline { at: 7, ..Baseline::default() }),

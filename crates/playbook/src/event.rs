@@ -15,7 +15,7 @@ pub const VERSION: u32 = 1;
 pub enum Status {
     /// It was so already.
     Ok,
-    /// It was made so.
+    /// The task changed the host.
     Changed,
     /// Its condition did not hold.
     Skipped,

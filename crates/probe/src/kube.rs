@@ -12,7 +12,7 @@ use indexmap::IndexMap;
 use rrecover_base::quote;
 use rrecover_model::distribution::{Distribution, shell};
 use rrecover_model::kube::paths::KubePaths;
-use rrecover_model::kube::status::{ApiView, Disk, KubeHost, Manifest, PodLog};
+use rrecover_model::kube::status::{ApiView, FileSystem, KubeHost, Manifest, PodLog};
 use rrecover_model::layout::KubeLayout;
 use rrecover_model::paths::EtcdPaths;
 use rrecover_model::script::variables;
@@ -263,8 +263,8 @@ fn processes(lines: &[(&str, &str)]) -> IndexMap<String, i64> {
 }
 
 /// Parses lines of `df -Pk` and `df -Pi` output, separated by a tab. Returns each file system once.
-fn disks(lines: &[&str]) -> Vec<Disk> {
-    let mut disks: Vec<Disk> = Vec::new();
+fn disks(lines: &[&str]) -> Vec<FileSystem> {
+    let mut disks: Vec<FileSystem> = Vec::new();
     for (space, inodes) in lines.iter().filter_map(|line| line.split_once('\t')) {
         // The file system's name may contain spaces, so columns are counted back from the one with `%`.
         let columns: Vec<&str> = space.split_whitespace().collect();
@@ -284,7 +284,7 @@ fn disks(lines: &[&str]) -> Vec<Disk> {
             continue;
         }
         let used = inodes.split_whitespace().find_map(|column| column.strip_suffix('%'));
-        disks.push(Disk {
+        disks.push(FileSystem {
             mount,
             size_bytes: size.saturating_mul(1024),
             free_bytes: free.saturating_mul(1024),

@@ -56,7 +56,11 @@ pub(super) fn guarded(
             Some((format!("{condition}restore from {source}"), losses))
         });
         let outsiders = Guard::outsiders(wanted, status);
-        let repair = ("if quorum returns: set aside the data of non-members".to_owned(), outsiders);
+        let repair = (
+            "if quorum returns: move aside etcd data on hosts that are no longer members"
+                .to_owned(),
+            outsiders,
+        );
         for (what, losses) in restore.into_iter().chain([repair]).filter(|(_, all)| !all.is_empty())
         {
             let list: Vec<String> = losses.iter().map(ToString::to_string).collect();

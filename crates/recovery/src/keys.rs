@@ -9,7 +9,7 @@ use rrecover_base::error::{Failure, Kind};
 use rrecover_base::quote;
 use rrecover_formats::snapshot_file::bolt::{BoltError, Database};
 use rrecover_formats::{kube_object, sqlite};
-use rrecover_model::decision::{Action, Decision, Fix, REPAIR, SnapshotFile};
+use rrecover_model::decision::{Action, Decision, REPAIR, RepairAction, SnapshotFile};
 use rrecover_model::kube::encryption::{self, IDENTITY, Rules};
 use rrecover_model::kube::facts::PodManifest;
 use rrecover_model::script::{PREAMBLE, variables};
@@ -107,7 +107,8 @@ fn of_snapshot(snapshot: &SnapshotFile) -> Result<Needed, Failure> {
 
 /// Returns nothing for a decision that restores no SQLite database.
 async fn of_sqlite(decision: &Decision) -> Result<Needed, Failure> {
-    let Some(Fix::Database { archive, .. }) = decision.repairs.first().map(|it| &it.fix) else {
+    let Some(RepairAction::Database { archive, .. }) = decision.repairs.first().map(|it| &it.fix)
+    else {
         return Ok(Needed::default());
     };
     let directory = Temporary::new()?;

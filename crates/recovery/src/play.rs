@@ -51,7 +51,7 @@ impl Run {
             .await?;
         self.operator.plan(&plan);
         self.operator.decision(&decision, true);
-        self.tell_cost(pool, &status, &decision).await;
+        self.tell_loss(pool, &status, &decision).await;
         Ok(())
     }
 

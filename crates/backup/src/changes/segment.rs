@@ -4,7 +4,7 @@
 //! Protocol Buffers messages, compressed and encrypted like a backup's parts.
 
 use crate::seal::{Seal, open};
-use crate::{BackupError, Identities, Recipients, Signer, Trusted, sign};
+use crate::{BackupError, Identities, ManifestAuthor, Recipients, Trusted, sign};
 use bytes::{Buf as _, Bytes};
 use futures_util::io::AsyncReadExt as _;
 use prost::Message;
@@ -144,7 +144,7 @@ impl Segment {
             BackupError::Signature { reason, .. } => format!("cannot be trusted: {reason}"),
             error => error.to_string(),
         };
-        let signer = Signer::of("", text, &object[line + 1..end]).map_err(untrusted)?;
+        let signer = ManifestAuthor::of("", text, &object[line + 1..end]).map_err(untrusted)?;
         trusted.check("", &signer).map_err(untrusted)?;
         let header: serde_json::Value = serde_json::from_slice(text).unwrap_or_default();
         if header["version"] != VERSION {

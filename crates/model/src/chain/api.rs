@@ -247,7 +247,7 @@ pub(super) fn node(node: &Node<'_>) -> Option<State> {
         }
         None => Fault::new(
             "WHO ARE running a kubelet, but not registered as a node",
-            on_hosts("restart the kubelet, which registers the node; `recover-control-plane` then gives a control plane its role and taint back", "systemctl restart kubelet"),
+            on_hosts("restart the kubelet, which registers the node; `recover-control-plane` then restores the control-plane label and taint", "systemctl restart kubelet"),
         )
         .seen([format!("the kubelet runs, but the API has no node `{}`", node.host.wanted?.node)])
         .verdict(NodeVerdict::NotJoined),

@@ -3,7 +3,7 @@
 use super::Host;
 use super::finding::Pod;
 use super::repair::is_ours;
-use crate::decision::{Action, Decision, Fix, WantedCluster};
+use crate::decision::{Action, Decision, RepairAction, WantedCluster};
 use crate::etcd_view::EtcdView;
 use crate::goal::Goal;
 use crate::guard::Change;
@@ -63,7 +63,7 @@ impl Before {
             self.pods.retain(|(host, _), _| host != joining);
         }
         for repair in &decision.repairs {
-            if matches!(repair.fix, Fix::Reset { .. }) {
+            if matches!(repair.fix, RepairAction::Reset { .. }) {
                 self.pods.retain(|(host, _), _| *host != repair.host);
             }
             match repair.leaves.clone() {

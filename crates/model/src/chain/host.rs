@@ -6,7 +6,7 @@ use super::{Host, Node};
 use crate::decision::{Remedy, WantedNode};
 use crate::kube::certificates::{Issuer, day};
 use crate::kube::server::ServerFacts;
-use crate::kube::status::{Certificate, Disk};
+use crate::kube::status::{Certificate, FileSystem};
 use crate::kube_view::NodeVerdict;
 use crate::status::{Reach, Unit};
 use crate::url::host_of;
@@ -144,7 +144,7 @@ pub(super) fn disks(node: &Node<'_>) -> Option<State> {
     Some(Fault::new("a file system on WHO is read-only", remedy).seen([seen]).into())
 }
 
-fn full(disk: &Disk) -> Option<String> {
+fn full(disk: &FileSystem) -> Option<String> {
     if disk.free_bytes < FULL_BYTES.min(disk.size_bytes / 50) {
         let free = mebibytes(disk.free_bytes);
         return Some(format!("the file system at {} has {free} left", disk.mount));

@@ -3,7 +3,7 @@
 use super::finding::Link;
 use super::templates::summaries;
 use super::{Broken, Chain};
-use crate::decision::{Fix, HostRepair, WantedCluster};
+use crate::decision::{HostRepair, RepairAction, WantedCluster};
 use crate::etcd_view::EtcdView;
 use crate::kube::status::KubeHost;
 use crate::kube_view::{KubeView, NodeVerdict};
@@ -58,7 +58,8 @@ pub fn is_settling(wanted: &WantedCluster, status: &ClusterStatus) -> bool {
             && broken.fault.repairs.iter().any(|it| it.is_confirmed(&wanted.confirmed_repairs))
     };
     // A host that was reset starts nothing until it joins.
-    let was_reset = wanted.repaired.last().is_some_and(|it| matches!(it.fix, Fix::Reset { .. }));
+    let was_reset =
+        wanted.repaired.last().is_some_and(|it| matches!(it.fix, RepairAction::Reset { .. }));
     !was_reset && chain.causes().any(may_heal) && !chain.causes().any(is_due)
 }
 

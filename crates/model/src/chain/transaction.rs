@@ -3,7 +3,7 @@
 use super::finding::{Link, Pod};
 use super::templates::summaries;
 use super::{Broken, CHAIN, Chain, Host};
-use crate::decision::{Fix, HostRepair, WantedCluster};
+use crate::decision::{HostRepair, RepairAction, WantedCluster};
 use crate::etcd_view::EtcdView;
 use crate::kube_view::KubeView;
 use crate::status::{ClusterStatus, HostStatus};
@@ -32,7 +32,7 @@ impl Transaction {
         for (name, host) in &Host::all(&cluster, &etcd) {
             let own: Vec<_> = repairs.iter().filter(|it| it.host == *name).collect();
             // A reset announces that nothing on the host works afterwards.
-            if own.is_empty() || own.iter().any(|it| matches!(it.fix, Fix::Reset { .. })) {
+            if own.is_empty() || own.iter().any(|it| matches!(it.fix, RepairAction::Reset { .. })) {
                 continue;
             }
             let near =
@@ -126,7 +126,7 @@ impl Transaction {
 }
 
 fn is_restore(repair: &HostRepair) -> bool {
-    matches!(repair.fix, Fix::Database { .. })
+    matches!(repair.fix, RepairAction::Database { .. })
 }
 
 /// Whether the probe has evidence that a link works. One that is not broken may just not have been reached.
@@ -181,7 +181,8 @@ mod tests {
 
     #[test]
     fn a_repair_is_rolled_back_if_something_on_its_host_stops_working() {
-        let repair = [HostRepair::new("c1", String::new(), Fix::MoveAside { path: "/a".into() })];
+        let repair =
+            [HostRepair::new("c1", String::new(), RepairAction::MoveAside { path: "/a".into() })];
         let with_key =
             |key: &str| whole().host("c1", |kube| kube.facts.token_keys = vec![key.into()]);
         let without_runtime =

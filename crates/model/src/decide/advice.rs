@@ -3,7 +3,7 @@
 //! The advice comes from planning a real recovery, so the recommended commands are not refused.
 
 use super::draft::{DecisionBuilder, RefusalBuilder};
-use super::guards::{self, Stage};
+use super::refusal_rules::{self, Stage};
 use super::remedy::take_out;
 use super::{
     drift, early_warnings, join, last_resort, no_data, recovery, refuse, unfinished,
@@ -75,8 +75,8 @@ fn left_to_installer(view: &EtcdView<'_>) -> Option<Remedy> {
 
 /// Plans the etcd part of a recovery, with the safety rules applied.
 fn etcd(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuilder> {
-    guards::before(Stage::Goal, view)?;
-    guards::after(Stage::Decided, view, recovery::etcd(view))
+    refusal_rules::before(Stage::Goal, view)?;
+    refusal_rules::after(Stage::Decided, view, recovery::etcd(view))
 }
 
 /// Returns the remediations for a cluster that needs a recovery. Bringing unreachable hosts online comes first.

@@ -5,7 +5,7 @@ use super::draft::{DecisionBuilder, Outcome, RefusalBuilder};
 use super::{host_repairs, no_data, rebuild};
 use crate::chain::conclude;
 use crate::decision::{
-    Action, Diagnosis, Fix, HostRepair, OpenedBackup, Remedy, Severity, Verdict,
+    Action, Diagnosis, HostRepair, OpenedBackup, Remedy, RepairAction, Severity, Verdict,
 };
 use crate::diagnosis::diagnosis;
 use crate::etcd_view::EtcdView;
@@ -99,8 +99,11 @@ fn from_backup(
         return Err(RefusalBuilder::new("P12", reason)
             .remedy("on an empty host, use `bootstrap-from-backup`"));
     };
-    let fix =
-        Fix::Database { path: path.clone(), archive: archive.clone(), unit: server.unit.clone() };
+    let fix = RepairAction::Database {
+        path: path.clone(),
+        archive: archive.clone(),
+        unit: server.unit.clone(),
+    };
     if wanted.repaired.iter().any(|it| it.fix == fix) {
         return Ok(None);
     }

@@ -2,7 +2,7 @@
 
 use super::draft::{DecisionBuilder, Outcome, RefusalBuilder};
 use crate::chain::{confirming, repairs};
-use crate::decision::{Action, Fix, HostRepair, REPAIR, Remedy};
+use crate::decision::{Action, HostRepair, REPAIR, Remedy, RepairAction};
 use crate::etcd_view::EtcdView;
 use crate::guard::repair::{Effect, Objection, Start, objections};
 use crate::kube_view::KubeView;
@@ -22,7 +22,7 @@ pub(super) fn first(view: &EtcdView<'_>, way: Outcome) -> Outcome {
         let is_worker = wanted.hosts.iter().all(|it| it.host != *host)
             && wanted.nodes.iter().all(|it| it.host != *host || !it.control_plane);
         // Starting a stacked member starts its kubelet.
-        let starts = repair.fix == Fix::Start { unit: "kubelet".to_owned() }
+        let starts = repair.fix == RepairAction::Start { unit: "kubelet".to_owned() }
             && view.stacked()
             && repair.consent.is_none()
             && way.as_ref().is_ok_and(|it| it.etcd.start.contains(host));
@@ -135,7 +135,7 @@ pub(super) fn planned(repairs: Vec<HostRepair>) -> DecisionBuilder {
     let mut draft = DecisionBuilder::new(Action::Start);
     draft.confirm = repairs.iter().flat_map(HostRepair::lines).collect();
     for repair in &repairs {
-        if let Fix::IgnoreWebhook { webhook, .. } = &repair.fix {
+        if let RepairAction::IgnoreWebhook { webhook, .. } = &repair.fix {
             draft.warn(format!("once the server of {webhook} works again, `rrecover undo` restores its `failurePolicy`"));
         }
     }

@@ -4,7 +4,7 @@
 //! decides again. All state between rounds and runs is read from the hosts, so a run that was killed at any point is
 //! finished by repeating the command.
 //!
-//! `guards` is the ordered list of the safety rules. `toward_goal` calls the planner of each goal. For a recovery,
+//! `refusal_rules` is the ordered list of the safety rules. `toward_goal` calls the planner of each goal. For a recovery,
 //! `host_repairs` comes first, `quorum_kept` and `quorum_lost` choose among `start`, `repair` and `restore`, and `grow`
 //! adds members back. `advice` computes the next steps that a diagnosis recommends. Imports among these files form no cycle.
 
@@ -22,7 +22,6 @@ mod embedded;
 mod endpoints;
 mod forecast;
 mod grow;
-mod guards;
 mod host_repairs;
 mod in_place;
 mod join;
@@ -38,6 +37,7 @@ mod quorum_lost;
 mod readdress;
 mod rebuild;
 mod recovery;
+mod refusal_rules;
 mod refuse;
 mod remedy;
 mod remove;
@@ -69,7 +69,7 @@ pub use restore_consent::RESTART_CONTROL_PLANE;
 pub use unfinished::run_of_restore;
 
 use self::draft::{DecisionBuilder, Outcome, RefusalBuilder};
-use self::guards::Stage;
+use self::refusal_rules::Stage;
 use super::decision::{
     Action, Decision, Diagnosis, EtcdDecision, EtcdPlaces, Refusal, Remedy, WantedCluster,
 };
@@ -146,9 +146,9 @@ fn guarded(view: &EtcdView<'_>) -> Outcome {
     if !view.has_etcd() {
         return restarts::vetted(view, datastore::decide(view)?);
     }
-    let outcome = guards::before(Stage::Goal, view).and_then(|()| toward_goal(view));
+    let outcome = refusal_rules::before(Stage::Goal, view).and_then(|()| toward_goal(view));
     let outcome = outcome.and_then(|draft| api_endpoint::complete(view, draft));
-    restarts::vetted(view, guards::after(Stage::Decided, view, outcome)?)
+    restarts::vetted(view, refusal_rules::after(Stage::Decided, view, outcome)?)
 }
 
 fn toward_goal(view: &EtcdView<'_>) -> Outcome {

@@ -1,7 +1,7 @@
 //! Chooses the action when etcd has quorum: start stopped members, repair the cluster, or roll it back.
 
 use super::draft::{DecisionBuilder, RefusalBuilder};
-use super::guards::{self, Stage};
+use super::refusal_rules::{self, Stage};
 use super::repair::finishes;
 use super::{repair, restore, start};
 use crate::decision::Action;
@@ -14,12 +14,12 @@ pub(super) fn decide(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuil
     if view.wanted.snapshot.is_some() && continued.is_none() {
         return roll_back(view);
     }
-    guards::before(Stage::Quorum, view)?;
+    refusal_rules::before(Stage::Quorum, view)?;
     if let Some(draft) = start::stopped_members(view) {
         return Ok(draft);
     }
-    guards::before(Stage::Repair, view)?;
-    let mut draft = guards::after(Stage::MembersPlanned, view, repair::repair(view))?;
+    refusal_rules::before(Stage::Repair, view)?;
+    let mut draft = refusal_rules::after(Stage::MembersPlanned, view, repair::repair(view))?;
     match continued {
         None => {}
         Some(run) if draft.action == Action::Repair => draft.confirm.push(format!(
@@ -44,7 +44,7 @@ pub(super) fn decide(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuil
 /// Plans a rollback to the snapshot, if that is the run's goal. Every member must have been probed, because a member
 /// that keeps running unnoticed would form a second cluster.
 fn roll_back(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuilder> {
-    guards::before(Stage::RollBack, view)?;
+    refusal_rules::before(Stage::RollBack, view)?;
     restore::restore(view)
 }
 

@@ -1,7 +1,7 @@
 //! Chooses the action when etcd has no verified quorum: start stopped members, or restore the cluster.
 
 use super::draft::{DecisionBuilder, RefusalBuilder};
-use super::guards::{self, Stage};
+use super::refusal_rules::{self, Stage};
 use super::{rebuild, restore, start};
 use crate::etcd_view::EtcdView;
 use crate::quorum_options::QuorumOptions;
@@ -12,9 +12,9 @@ pub(super) fn decide(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuil
     if starts && let Some(draft) = start::back_to_quorum(view, &options) {
         return Ok(draft);
     }
-    guards::before(Stage::Restore, view)?;
+    refusal_rules::before(Stage::Restore, view)?;
     if starts && let Some(draft) = start::put_in_place(view, &options) {
         return Ok(draft);
     }
-    guards::after(Stage::MembersPlanned, view, restore::restore(view))
+    refusal_rules::after(Stage::MembersPlanned, view, restore::restore(view))
 }

@@ -3,7 +3,7 @@
 //! A normal recovery follows: etcd is restored on that host from the backup's snapshot, and the other new hosts join.
 
 use super::draft::{DecisionBuilder, Outcome, RefusalBuilder};
-use super::guards::{self, Stage};
+use super::refusal_rules::{self, Stage};
 use super::restore_consent::highest;
 use super::{refuse, seed, unfinished};
 use crate::decision::{
@@ -120,7 +120,7 @@ pub(super) fn decide(view: &EtcdView<'_>) -> Result<Option<DecisionBuilder>, Ref
     if hosts.is_empty() {
         return compared(view).map(|()| None);
     }
-    guards::before(Stage::Rebuild, view)?;
+    refusal_rules::before(Stage::Rebuild, view)?;
     let has_server = |host: &&str| {
         let etcd = view.status.hosts.get(*host).and_then(|seen| seen.etcd.as_ref());
         etcd.is_some_and(|etcd| etcd.unit != Unit::Absent)

@@ -1,4 +1,4 @@
-//! Implements the safety rules that stop a run before it changes anything. `guards` defines their order.
+//! Implements the safety rules that stop a run before it changes anything. `refusal_rules` defines their order.
 
 use super::draft::{DecisionBuilder, LastResort, RefusalBuilder};
 use super::remedy::{last_resort, remedies, unmark};

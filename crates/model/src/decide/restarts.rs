@@ -4,7 +4,7 @@
 
 use super::draft::{DecisionBuilder, Outcome, RefusalBuilder};
 use crate::chain::{Unread, confirming, unread_files, unstartable_members};
-use crate::decision::{Action, Fix, Remedy};
+use crate::decision::{Action, Remedy, RepairAction};
 use crate::etcd_view::EtcdView;
 use crate::goal::Goal;
 use crate::words::PLAY;
@@ -49,7 +49,7 @@ pub(super) fn vetted(view: &EtcdView<'_>, mut draft: DecisionBuilder) -> Outcome
 /// kubeconfigs themselves, so those do not count.
 fn is_loaded(view: &EtcdView<'_>, draft: &DecisionBuilder, unread: &Unread) -> bool {
     let Unread { host, process, .. } = unread;
-    if draft.repairs.iter().any(|it| matches!(it.fix, Fix::Database { .. }))
+    if draft.repairs.iter().any(|it| matches!(it.fix, RepairAction::Database { .. }))
         || draft.etcd.embedded.iter().any(|it| it.renew.contains(host))
     {
         return true;

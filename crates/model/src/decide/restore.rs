@@ -3,7 +3,7 @@
 use super::at_once::is_second_attempt;
 use super::draft::{DecisionBuilder, RefusalBuilder};
 use super::grow::{self, Base};
-use super::guards::{self, Stage};
+use super::refusal_rules::{self, Stage};
 use super::restore_checks::{room, snapshot_bytes, usable_snapshot};
 use super::restore_consent::{confirm, confirm_unseen, expected_loss, highest, warn_of_caches};
 use super::seed::{self, db_bytes, tool};
@@ -25,8 +25,8 @@ pub(super) fn as_named(view: &EtcdView<'_>) -> Option<Result<DecisionBuilder, Re
     if view.quorum.present && serves && view.rival_leaders().is_empty() {
         return None;
     }
-    let safe = guards::before(Stage::NamedRestore, view);
-    Some(safe.and_then(|()| guards::after(Stage::MembersPlanned, view, restore(view))))
+    let safe = refusal_rules::before(Stage::NamedRestore, view);
+    Some(safe.and_then(|()| refusal_rules::after(Stage::MembersPlanned, view, restore(view))))
 }
 
 pub(super) fn restore(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuilder> {

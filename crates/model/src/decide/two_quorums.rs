@@ -2,7 +2,7 @@
 
 use super::draft::RefusalBuilder;
 use crate::chain::{confirming, repairs};
-use crate::decision::{Fix, Remedy};
+use crate::decision::{Remedy, RepairAction};
 use crate::etcd_view::{Cluster, EtcdView};
 use crate::words::{PLAY, listed};
 
@@ -32,7 +32,7 @@ pub(super) fn second_cluster(view: &EtcdView<'_>) -> Result<(), RefusalBuilder> 
     let Some(host) = view.status.hosts.keys().find(|it| view.status.is_second_cluster(it)) else {
         return Ok(());
     };
-    let reset = repairs(view).into_iter().find(|it| matches!(it.fix, Fix::Reset { .. }));
+    let reset = repairs(view).into_iter().find(|it| matches!(it.fix, RepairAction::Reset { .. }));
     let way = reset.and_then(|it| {
         Some(Remedy::from(it.to_string()).by(format!("{PLAY} {}", confirming(it.names())?)))
     });

@@ -21,7 +21,7 @@ pub struct HostRepair {
     /// If `--yes` does not cover the change, the names that the operator has to confirm, separated by commas.
     pub(crate) consent: Option<String>,
     #[doc(hidden)] // internal
-    pub fix: Fix,
+    pub fix: RepairAction,
     /// The systemd units to restart afterwards.
     #[doc(hidden)] // internal
     pub units: Vec<String>,
@@ -41,7 +41,7 @@ pub struct HostRepair {
     /// The static pod whose manifest changes, with its settings afterwards if those are known.
     #[serde(skip)]
     pub(crate) leaves: Option<(&'static str, Option<Vec<String>>)>,
-    /// The text of [`Fix::Write`]. It may contain secrets.
+    /// The text of [`RepairAction::Write`]. It may contain secrets.
     #[serde(skip)]
     #[doc(hidden)] // internal
     pub content: Option<String>,
@@ -49,7 +49,7 @@ pub struct HostRepair {
 
 impl HostRepair {
     /// Returns a repair that needs no consent by name, and restarts nothing.
-    pub(crate) fn new(host: &str, what: String, fix: Fix) -> Self {
+    pub(crate) fn new(host: &str, what: String, fix: RepairAction) -> Self {
         Self {
             host: host.to_owned(),
             what,
@@ -70,15 +70,17 @@ impl HostRepair {
     /// it has changed.
     pub(crate) fn reverted(&self) -> Option<Self> {
         let mut units = self.units.clone();
-        if let Fix::Stop { unit } = &self.fix {
+        if let RepairAction::Stop { unit } = &self.fix {
             units.insert(0, unit.clone());
         } else if !matches!(
             self.fix,
-            Fix::RemoveFlag { .. } | Fix::Share { .. } | Fix::Database { .. }
+            RepairAction::RemoveFlag { .. }
+                | RepairAction::Share { .. }
+                | RepairAction::Database { .. }
         ) {
             self.fix.path()?;
         }
-        let fix = Fix::Revert { of: Box::new(self.fix.clone()) };
+        let fix = RepairAction::Revert { of: Box::new(self.fix.clone()) };
         Some(Self {
             units,
             pod: self.pod.clone(),
@@ -117,7 +119,7 @@ impl fmt::Display for HostRepair {
 /// What the step `host_repair` does.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case", tag = "kind")]
-pub enum Fix {
+pub enum RepairAction {
     /// Enables a unit. The restart that follows the repairs starts it.
     Start {
         unit: String,
@@ -222,7 +224,7 @@ pub enum Fix {
     },
 }
 
-impl Fix {
+impl RepairAction {
     /// Whether the repair replaces this file, or corrects its mode.
     pub(crate) fn writes(&self, file: &String) -> bool {
         self.path() == Some(file)

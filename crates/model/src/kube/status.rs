@@ -6,6 +6,9 @@ use crate::unit::Unit;
 use indexmap::IndexMap;
 use serde::{Deserialize, Serialize};
 
+#[doc(hidden)]
+pub use FileSystem as Disk;
+
 /// The probed Kubernetes state of one host.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct KubeHost {
@@ -25,7 +28,7 @@ pub struct KubeHost {
     /// The name and state of the container runtime's service; `None` if there is none.
     pub runtime: Option<(String, Unit)>,
     /// The file systems that Kubernetes and etcd write to.
-    pub disks: Vec<Disk>,
+    pub disks: Vec<FileSystem>,
     /// Static pod manifests, by file name without extension.
     pub manifests: IndexMap<String, Manifest>,
     /// Running control plane, proxy and kubeadm processes by name, with their start times in Unix seconds.
@@ -95,7 +98,7 @@ impl KubeHost {
 
 /// One file system.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Disk {
+pub struct FileSystem {
     /// The mount point.
     pub mount: String,
     /// The file system's size in bytes.

@@ -4,7 +4,7 @@ use super::{KubeDiagnosis, KubeVerdict, NodeVerdict};
 use crate::chain::judge;
 use crate::decision::{WantedCluster, WantedNode};
 use crate::kube::facts::Exit;
-use crate::kube::status::{ApiView, Certificate, Disk, KubeHost, Manifest, NodeView, PodLog};
+use crate::kube::status::{ApiView, Certificate, FileSystem, KubeHost, Manifest, NodeView, PodLog};
 use crate::status::{ClusterStatus, HostStatus, Reach, Unit};
 use indexmap::IndexMap;
 
@@ -48,7 +48,7 @@ fn reached(kube: KubeHost) -> HostStatus {
 /// A host of Kubernetes on which all is well.
 pub(crate) fn kube(name: &str, control_plane: bool) -> KubeHost {
     let manifest = if control_plane { "kube-apiserver" } else { "nginx-proxy" };
-    let disk = Disk {
+    let disk = FileSystem {
         mount: "/".to_owned(),
         size_bytes: 100 << 30,
         free_bytes: 50 << 30,
@@ -264,7 +264,7 @@ fn a_full_disk_is_the_cause_of_what_comes_after_it() {
     // A file system of 50 MiB, of which most is free, is not full.
     let small = whole().host("w1", |kube| {
         kube.disks[0] =
-            Disk { size_bytes: 50 << 20, free_bytes: 40 << 20, ..kube.disks[0].clone() };
+            FileSystem { size_bytes: 50 << 20, free_bytes: 40 << 20, ..kube.disks[0].clone() };
     });
     expect(&small, KubeVerdict::Ok, "w1", NodeVerdict::Healthy, "healthy");
 }

@@ -1,7 +1,7 @@
 //! Loads task lists, passing the keywords of blocks, imports and roles down to their tasks.
 
-use super::around::Around;
 use super::fields::{boolean, string, title};
+use super::inherited::InheritedKeywords;
 use super::keys::{BLOCK, SHARED, TASK_REFUSED, entries, refused, short_name, unknown};
 use super::load::Loader;
 use super::model::{Block, Step, Task};
@@ -19,7 +19,7 @@ const MAX_DEPTH: usize = 20;
 #[derive(Default)]
 struct Frame<'a> {
     name: Option<String>,
-    inside: Around,
+    inside: InheritedKeywords,
     body: Option<&'a Node>,
     rescue: Option<&'a Node>,
     always: Option<&'a Node>,
@@ -33,7 +33,7 @@ impl Loader {
         &mut self,
         node: &Node,
         what: &str,
-        around: &Around,
+        around: &InheritedKeywords,
         steps: &mut Vec<Step>,
     ) {
         if node.is_null() {
@@ -53,7 +53,12 @@ impl Loader {
     }
 
     /// Reads a list of handlers. They are tasks: Ansible has no blocks of handlers.
-    pub(super) fn handlers(&mut self, node: &Node, around: &Around, handlers: &mut Vec<Arc<Task>>) {
+    pub(super) fn handlers(
+        &mut self,
+        node: &Node,
+        around: &InheritedKeywords,
+        handlers: &mut Vec<Arc<Task>>,
+    ) {
         if let NodeKind::Sequence(items) = &node.kind {
             for item in items {
                 if let Some(block) = item.get("block") {
@@ -65,7 +70,7 @@ impl Loader {
             }
         }
         let mut steps = Vec::new();
-        let around = Around { handler: true, ..around.clone() };
+        let around = InheritedKeywords { handler: true, ..around.clone() };
         self.tasks(node, "`handlers`", &around, &mut steps);
         handlers.extend(steps.into_iter().filter_map(|step| match step {
             Step::Task(task) => Some(task),
@@ -73,7 +78,7 @@ impl Loader {
         }));
     }
 
-    fn frame(&mut self, node: &Node, around: &Around, steps: &mut Vec<Step>) {
+    fn frame(&mut self, node: &Node, around: &InheritedKeywords, steps: &mut Vec<Step>) {
         if around.depth >= MAX_DEPTH {
             return self.problems.push(Problem::at(
                 node.location.clone(),
@@ -103,8 +108,8 @@ impl Loader {
         steps.push(Step::Block(Arc::new(Block { location, name, body, rescue, always })));
     }
 
-    fn read_frame<'a>(&mut self, node: &'a Node, around: &Around) -> Frame<'a> {
-        let inside = Around { depth: around.depth + 1, ..around.clone() };
+    fn read_frame<'a>(&mut self, node: &'a Node, around: &InheritedKeywords) -> Frame<'a> {
+        let inside = InheritedKeywords { depth: around.depth + 1, ..around.clone() };
         let mut frame = Frame { inside, ..Frame::default() };
         let problems = &mut self.problems;
         for (key, name, value) in entries(node, "a block", problems) {
@@ -147,17 +152,23 @@ impl Loader {
         frame
     }
 
-    fn import_tasks(&mut self, file: &str, place: &Node, inside: &Around, steps: &mut Vec<Step>) {
+    fn import_tasks(
+        &mut self,
+        file: &str,
+        place: &Node,
+        inside: &InheritedKeywords,
+        steps: &mut Vec<Step>,
+    ) {
         let Some((documents, source)) = self.tasks_file(file, place, inside) else { return };
         let before = self.enter(source);
         for document in &documents {
-            let around = Around { directory: self.source.directory(), ..inside.clone() };
+            let around = InheritedKeywords { directory: self.source.directory(), ..inside.clone() };
             self.tasks(document, "a task file", &around, steps);
         }
         self.source = before;
     }
 
-    fn import_role(&mut self, node: &Node, mut inside: Around, steps: &mut Vec<Step>) {
+    fn import_role(&mut self, node: &Node, mut inside: InheritedKeywords, steps: &mut Vec<Step>) {
         let node = &*spelled_out(node);
         let Some(named) = role_name(node) else {
             return self

@@ -3,7 +3,7 @@
 //! An include stores what it inherits, so that its file can be read again for each use. Files whose names are known in
 //! advance are also read when the playbook is loaded, so that their errors are reported early.
 
-use super::around::Around;
+use super::inherited::InheritedKeywords;
 use super::library::Source;
 use super::load::{Brought, Loader};
 use super::means::Means;
@@ -23,7 +23,7 @@ pub struct Include {
     /// What is included.
     pub target: Target,
     /// What the included tasks inherit.
-    pub(super) around: Arc<Around>,
+    pub(super) around: Arc<InheritedKeywords>,
     /// The file in which the include stands.
     pub(super) source: Source,
     /// The directory of the playbook.
@@ -136,7 +136,8 @@ impl Loader {
             return included;
         };
         self.enter(source);
-        let around = Around { directory: self.source.directory(), ..(*include.around).clone() };
+        let around =
+            InheritedKeywords { directory: self.source.directory(), ..(*include.around).clone() };
         for document in &documents {
             if include.handler {
                 let mut handlers = Vec::new();

@@ -1,7 +1,7 @@
 //! Loads a [`Playbook`] from files.
 
-use super::around::Around;
 use super::fields::{conditions, data, is_name, string, tags, templated, title, vars};
+use super::inherited::InheritedKeywords;
 use super::keys::{entries, unknown};
 use super::library::{Library, Source};
 use super::means::Means;
@@ -207,7 +207,7 @@ impl Loader {
         &mut self,
         name: &str,
         place: &Node,
-        around: &Around,
+        around: &InheritedKeywords,
     ) -> Option<(Vec<Node>, Source)> {
         if !self.known_name(name, place) {
             return None;

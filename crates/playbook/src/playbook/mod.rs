@@ -6,12 +6,12 @@
 //! checks and renders templates later. Files that are included at run time are read again by their [`Include`].
 
 mod arguments;
-mod around;
 mod block;
 mod catalog;
 mod fields;
 mod include;
 mod include_arguments;
+mod inherited;
 mod keys;
 mod library;
 mod load;

@@ -1,8 +1,8 @@
 //! Parses one play.
 
-use super::around::Around;
 use super::catalog::LoadedWith;
 use super::fields::{keyword, string, templated, title, vars};
+use super::inherited::InheritedKeywords;
 use super::keys::{PLAY, PLAY_REFUSED, SHARED, entries, refused, unknown};
 use super::load::{Brought, Loader};
 use super::model::{Play, Sections};
@@ -58,10 +58,10 @@ impl Loader {
 
     fn lists(&mut self, lists: &Lists<'_>, play: &mut Play) {
         drop(self.take_brought());
-        let around = Around {
+        let around = InheritedKeywords {
             directory: self.source.directory(),
             when: play.when.clone(),
-            ..Around::default()
+            ..InheritedKeywords::default()
         };
         let mut of_roles = Vec::new();
         if let Some(roles) = lists.roles {
@@ -87,7 +87,7 @@ impl Loader {
         play.roles.extend(roles);
         play.handlers = of_roles;
         if let Some(list) = lists.handlers {
-            let around = Around { when: Vec::new(), ..around };
+            let around = InheritedKeywords { when: Vec::new(), ..around };
             self.handlers(list, &around, &mut play.handlers);
         }
         play.handlers.extend(handlers);

@@ -1,7 +1,7 @@
 //! Loads a role with its dependencies, and applies the variables and keywords given where the role is used.
 
-use super::around::Around;
 use super::fields::{boolean, data, is_name, string};
+use super::inherited::InheritedKeywords;
 use super::keys::{entries, refused};
 use super::library::Source;
 use super::load::Loader;
@@ -31,7 +31,7 @@ pub(super) struct Use<'a> {
     pub(super) allow_duplicates: Option<bool>,
     /// `when` and `tags` of this use: part of what tells two uses apart.
     pub(super) words: String,
-    pub(super) around: Around,
+    pub(super) around: InheritedKeywords,
 }
 
 /// A role that was read.
@@ -102,7 +102,8 @@ impl Loader {
             used.files.tasks.as_deref(),
             used.place,
             |loader, nodes| {
-                let around = Around { directory: loader.source.directory(), ..around.clone() };
+                let around =
+                    InheritedKeywords { directory: loader.source.directory(), ..around.clone() };
                 for node in nodes {
                     loader.tasks(node, "a role's tasks", &around, &mut own);
                 }
@@ -114,7 +115,8 @@ impl Loader {
             used.files.handlers.as_deref(),
             used.place,
             |loader, nodes| {
-                let around = Around { directory: loader.source.directory(), ..around.clone() };
+                let around =
+                    InheritedKeywords { directory: loader.source.directory(), ..around.clone() };
                 for node in nodes {
                     loader.handlers(node, &around, &mut handlers);
                 }
@@ -126,7 +128,7 @@ impl Loader {
     }
 
     /// Reads a list of roles: `roles` of a play, `dependencies` of a role.
-    pub(super) fn role_entries(&mut self, node: &Node, around: &Around) -> Vec<Loaded> {
+    pub(super) fn role_entries(&mut self, node: &Node, around: &InheritedKeywords) -> Vec<Loaded> {
         if node.is_null() {
             return Vec::new();
         }
@@ -139,7 +141,7 @@ impl Loader {
         }
     }
 
-    fn role_entry(&mut self, node: &Node, around: &Around) -> Option<Loaded> {
+    fn role_entry(&mut self, node: &Node, around: &InheritedKeywords) -> Option<Loaded> {
         if let Some(name) = node.as_str() {
             return self.role(Use::plain(name, node, around.clone()));
         }
@@ -228,7 +230,7 @@ struct Meta {
 }
 
 impl<'a> Use<'a> {
-    pub(super) fn plain(name: &'a str, place: &'a Node, around: Around) -> Self {
+    pub(super) fn plain(name: &'a str, place: &'a Node, around: InheritedKeywords) -> Self {
         Self {
             name,
             place,

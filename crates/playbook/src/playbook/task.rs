@@ -1,12 +1,12 @@
 //! Parses one task.
 
 use super::arguments::Arguments;
-use super::around::Around;
 use super::catalog::{Catalog, Signature};
 use super::fields::{
     boolean, conditions, keyword, names, notified, string, templated, title, variable, vars,
 };
 use super::include::Include;
+use super::inherited::InheritedKeywords;
 use super::keys::{INCLUDE, SHARED, TASK, TASK_REFUSED, entries, refused, short_name, unknown};
 use super::load::Loader;
 use super::loops::{control, repeat};
@@ -35,7 +35,7 @@ impl Action<'_> {
 
 impl Loader {
     /// Reads a task; what is around it is handed down to it.
-    pub(super) fn task(&mut self, node: &Node, around: &Around) -> Option<Task> {
+    pub(super) fn task(&mut self, node: &Node, around: &InheritedKeywords) -> Option<Task> {
         let mut reader = Reader::new(node, around);
         let mut action: Option<Action<'_>> = None;
         // What is no mapping has been said already.
@@ -127,11 +127,11 @@ impl Loader {
     fn inside(
         &mut self,
         task: &Task,
-        around: &Around,
+        around: &InheritedKeywords,
         own_vars: &serde_json::Map<String, Value>,
         apply: Option<&Node>,
-    ) -> Around {
-        let mut inside = Around { depth: around.depth + 1, ..around.clone() };
+    ) -> InheritedKeywords {
+        let mut inside = InheritedKeywords { depth: around.depth + 1, ..around.clone() };
         inside.vars.extend(own_vars.clone());
         inside.params.extend(own_vars.clone());
         inside.places.clone_from(&task.places);
@@ -255,11 +255,11 @@ struct Reader<'a> {
     repeat: Option<super::model::Loop>,
     keywords: Keywords,
     own_vars: serde_json::Map<String, Value>,
-    around: &'a Around,
+    around: &'a InheritedKeywords,
 }
 
 impl<'a> Reader<'a> {
-    fn new(node: &Node, around: &'a Around) -> Self {
+    fn new(node: &Node, around: &'a InheritedKeywords) -> Self {
         Self {
             task: around.task(node.location.clone()),
             args: None,

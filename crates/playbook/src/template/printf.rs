@@ -248,7 +248,7 @@ pub(super) fn braces(text: &str, call: &Call) -> Result<String, Error> {
     engine_format(FormatStyle::StrFormat, text, &arguments)
 }
 
-/// The engine makes fields as wide as they are asked for.
+/// Rejects excessive field widths.
 fn not_too_wide(text: &str) -> Result<(), Error> {
     for part in text.split('{').skip(1) {
         let Some((_, form)) = part.split('}').next().and_then(|inside| inside.split_once(':'))

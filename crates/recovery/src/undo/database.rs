@@ -3,7 +3,7 @@
 use super::history::{Change, Operation};
 use super::{Preparation, Prepared, Undo, refused};
 use rrecover_base::error::Failure;
-use rrecover_model::decision::Fix;
+use rrecover_model::decision::RepairAction;
 use rrecover_model::script::variables;
 use rrecover_playbook::playbook;
 use rrecover_probe::save_output;
@@ -20,7 +20,7 @@ cd "$kept" && tar -chf - state.db*"#;
 /// Returns the host and path of the database that an operation has replaced.
 pub(super) fn replaced(operation: &Operation) -> Option<(&str, &str)> {
     operation.attempts().flat_map(|attempt| &attempt.repairs).find_map(|it| match &it.fix {
-        Fix::Database { path, .. } => Some((&*it.host, &**path)),
+        RepairAction::Database { path, .. } => Some((&*it.host, &**path)),
         _ => None,
     })
 }
@@ -33,7 +33,7 @@ pub(super) async fn prepare(
 ) -> Result<Prepared, Failure> {
     let (operation, label) = (undo.operation, undo.operation.label());
     let last = operation.attempts().flat_map(|attempt| &attempt.repairs).next_back();
-    if last.is_some_and(|it| matches!(it.fix, Fix::Revert { .. })) {
+    if last.is_some_and(|it| matches!(it.fix, RepairAction::Revert { .. })) {
         return Err(refused(format!("{label} has put the earlier database back itself")));
     }
     let runs: Vec<&str> = operation.attempts().map(|attempt| &*attempt.run.id).collect();

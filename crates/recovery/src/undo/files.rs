@@ -8,7 +8,7 @@ use futures_util::future::join_all;
 use indexmap::IndexSet;
 use rrecover_base::error::{Failure, Kind};
 use rrecover_model::assess;
-use rrecover_model::decision::{Diagnosis, Fix, HostRepair, MemberVerdict};
+use rrecover_model::decision::{Diagnosis, HostRepair, MemberVerdict, RepairAction};
 use rrecover_model::layout::Layout;
 use rrecover_model::status::HostStatus;
 use rrecover_playbook::playbook;
@@ -51,7 +51,7 @@ pub(super) async fn prepare(undo: &Undo<'_>, with: &Preparation<'_>) -> Result<P
     let repairs: Vec<&HostRepair> =
         operation.attempts().flat_map(|attempt| &attempt.repairs).collect();
     let webhooks: Vec<_> =
-        repairs.iter().filter(|it| matches!(it.fix, Fix::IgnoreWebhook { .. })).collect();
+        repairs.iter().filter(|it| matches!(it.fix, RepairAction::IgnoreWebhook { .. })).collect();
     if hosts.is_empty() && webhooks.is_empty() {
         return Err(refused(format!("the files that {label} saved match the current files"))
             .hint("the run was undone already, `rrecover runs clean` removed its files, or it only restarted services"));
@@ -78,7 +78,7 @@ pub(super) async fn prepare(undo: &Undo<'_>, with: &Preparation<'_>) -> Result<P
         remarks.extend(host.files.iter().map(|file| format!("  {}: {file}", host.name)));
     }
     remarks.extend(
-        repairs.iter().filter(|it| !matches!(it.fix, Fix::Revert { .. })).map(|repair| {
+        repairs.iter().filter(|it| !matches!(it.fix, RepairAction::Revert { .. })).map(|repair| {
             format!("warning: this reverts a repair, and its fault returns: {repair}")
         }),
     );

@@ -19,7 +19,7 @@ use async_trait::async_trait;
 use rrecover_base::quote;
 use rrecover_clients::RELABEL;
 use rrecover_clients::kubectl::{self, Answer, Kubectl};
-use rrecover_model::decision::{Fix, Source};
+use rrecover_model::decision::{RepairAction, Source};
 use rrecover_model::kube::last_ran::digest;
 use rrecover_ssh::Input;
 use serde_json::{Value, json};
@@ -51,46 +51,50 @@ impl Module for HostRepair {
     async fn run(&self, context: &Context, args: &Args) -> Result<Outcome, ModuleError> {
         let (task, fix) = (Task { context, args }, fix(args)?);
         let script = match &fix {
-            Fix::SetFlags { path, flags } => return flags::set(task, path, flags).await,
-            Fix::RemoveFlag { paths, flag } => return flags::remove(task, paths, flag).await,
-            Fix::Restore { path, source } => {
+            RepairAction::SetFlags { path, flags } => return flags::set(task, path, flags).await,
+            RepairAction::RemoveFlag { paths, flag } => {
+                return flags::remove(task, paths, flag).await;
+            }
+            RepairAction::Restore { path, source } => {
                 return restore::restore(task, &absolute("fix", path)?, source).await;
             }
-            Fix::Share { path, from, .. } => {
+            RepairAction::Share { path, from, .. } => {
                 return restore::restore(task, &absolute("fix", path)?, &Source::copy(from, path))
                     .await;
             }
-            Fix::Write { path, sha256, permissions } => {
+            RepairAction::Write { path, sha256, permissions } => {
                 return content::write(task, &absolute("fix", path)?, sha256, permissions).await;
             }
-            Fix::Image { image, from } => {
+            RepairAction::Image { image, from } => {
                 return task
                     .delegate("container_images", json!({"from": from, "images": [image]}))
                     .await;
             }
-            Fix::SavedImages { archive } => {
+            RepairAction::SavedImages { archive } => {
                 return task.delegate("container_images", json!({"archive": archive})).await;
             }
             _ if context.check => {
                 return Ok(Outcome::changed(format!("would run: {}", command(&fix))));
             }
-            Fix::Database { path, archive, unit } => {
+            RepairAction::Database { path, archive, unit } => {
                 return database::restore(task, &absolute("fix", path)?, archive, unit).await;
             }
-            Fix::Undelete { path, from } => {
+            RepairAction::Undelete { path, from } => {
                 return database::undelete(task, &absolute("fix", path)?, from).await;
             }
-            Fix::Revert { of } => match &**of {
-                Fix::Database { path, unit, .. } => {
+            RepairAction::Revert { of } => match &**of {
+                RepairAction::Database { path, unit, .. } => {
                     return database::put_back(task, &absolute("fix", path)?, unit).await;
                 }
                 _ => script(&fix)?,
             },
-            Fix::IgnoreWebhook { object, webhook } => {
+            RepairAction::IgnoreWebhook { object, webhook } => {
                 return ignore_webhook(task, object, webhook).await;
             }
-            Fix::Role { node, taint } => return node::role(task, node, *taint).await,
-            Fix::Reset { node, data_dir } => return node::reset(task, node, data_dir).await,
+            RepairAction::Role { node, taint } => return node::role(task, node, *taint).await,
+            RepairAction::Reset { node, data_dir } => {
+                return node::reset(task, node, data_dir).await;
+            }
             _ => script(&fix)?,
         };
         task.script()?.then(&script).run(context, "repairing the host", &command(&fix)).await?;
@@ -99,25 +103,25 @@ impl Module for HostRepair {
 }
 
 /// Returns the calls of `keep.sh` that make a repair; none for one that only restarts, or that is no script.
-fn script(fix: &Fix) -> Result<String, ModuleError> {
+fn script(fix: &RepairAction) -> Result<String, ModuleError> {
     Ok(match fix {
-        Fix::Start { unit } => format!("enable_unit {}", quote(unit)),
-        Fix::Unmask { unit } => format!("unmask {0}; enable_unit {0}", quote(unit)),
-        Fix::Stop { unit } => format!("disable_unit {}", quote(unit)),
-        Fix::Directory { path } => {
+        RepairAction::Start { unit } => format!("enable_unit {}", quote(unit)),
+        RepairAction::Unmask { unit } => format!("unmask {0}; enable_unit {0}", quote(unit)),
+        RepairAction::Stop { unit } => format!("disable_unit {}", quote(unit)),
+        RepairAction::Directory { path } => {
             format!("keep {0}/; mkdir -p -m 0755 -- {0}", quote(&absolute("fix", path)?))
         }
-        Fix::UseManifest { path, from, aside } => {
+        RepairAction::UseManifest { path, from, aside } => {
             let paths =
                 [path, from].into_iter().chain(aside).map(|it| Ok(quote(&absolute("fix", it)?)));
             format!("use_manifest {}", paths.collect::<Result<Vec<_>, ModuleError>>()?.join(" "))
         }
-        Fix::Revert { .. } => "revert".to_owned(),
-        Fix::SwapOff => "swap_off".to_owned(),
-        Fix::MoveAside { path } => {
+        RepairAction::Revert { .. } => "revert".to_owned(),
+        RepairAction::SwapOff => "swap_off".to_owned(),
+        RepairAction::MoveAside { path } => {
             format!("keep {0}; rm -f -- {0}", quote(&absolute("fix", path)?))
         }
-        Fix::Permissions { path, owner } => {
+        RepairAction::Permissions { path, owner } => {
             format!(
                 "permit {} {}",
                 quote(&absolute("fix", path)?),
@@ -128,7 +132,7 @@ fn script(fix: &Fix) -> Result<String, ModuleError> {
     })
 }
 
-fn fix(args: &Args) -> Result<Fix, ModuleError> {
+fn fix(args: &Args) -> Result<RepairAction, ModuleError> {
     let given = args.0.get("fix").cloned().unwrap_or_default();
     serde_json::from_value(given).map_err(|error| {
         wrong("fix", format!("must be the `fix` of an item of `cluster.repairs`: {error}"))
@@ -136,42 +140,46 @@ fn fix(args: &Args) -> Result<Fix, ModuleError> {
 }
 
 /// Returns the essence of a repair as a command.
-fn command(fix: &Fix) -> String {
+fn command(fix: &RepairAction) -> String {
     match fix {
-        Fix::Start { unit } => format!("systemctl enable {unit}"),
-        Fix::Unmask { unit } => format!("systemctl unmask {unit}"),
-        Fix::Stop { unit } => format!("systemctl disable --now {unit}"),
-        Fix::Directory { path } => format!("mkdir {path}"),
-        Fix::Database { path, .. } => format!("mv {path}.new {path}"),
-        Fix::Undelete { path, from } => format!("cp {} {path}", from.database),
-        Fix::Restart { name } => format!("restart {name}"),
-        Fix::Role { node, .. } => format!("kubectl label node {node}"),
-        Fix::Reset { data_dir, .. } => {
+        RepairAction::Start { unit } => format!("systemctl enable {unit}"),
+        RepairAction::Unmask { unit } => format!("systemctl unmask {unit}"),
+        RepairAction::Stop { unit } => format!("systemctl disable --now {unit}"),
+        RepairAction::Directory { path } => format!("mkdir {path}"),
+        RepairAction::Database { path, .. } => format!("mv {path}.new {path}"),
+        RepairAction::Undelete { path, from } => format!("cp {} {path}", from.database),
+        RepairAction::Restart { name } => format!("restart {name}"),
+        RepairAction::Role { node, .. } => format!("kubectl label node {node}"),
+        RepairAction::Reset { data_dir, .. } => {
             format!("stop the node; move {data_dir} and its configuration aside")
         }
-        Fix::Revert { of } => format!("roll back: {}", command(of)),
-        Fix::SwapOff => "swapoff -a".to_owned(),
-        Fix::MoveAside { path } => format!("mv {path} /var/lib/rrecover/RUN/replaced/"),
-        Fix::Permissions { path, owner: Some(owner) } => format!("chown -R {owner} {path}"),
-        Fix::Permissions { path, owner: None } => format!("chmod 0755 {path}"),
-        Fix::UseManifest { path, from, aside } if path == from => {
+        RepairAction::Revert { of } => format!("roll back: {}", command(of)),
+        RepairAction::SwapOff => "swapoff -a".to_owned(),
+        RepairAction::MoveAside { path } => format!("mv {path} /var/lib/rrecover/RUN/replaced/"),
+        RepairAction::Permissions { path, owner: Some(owner) } => {
+            format!("chown -R {owner} {path}")
+        }
+        RepairAction::Permissions { path, owner: None } => format!("chmod 0755 {path}"),
+        RepairAction::UseManifest { path, from, aside } if path == from => {
             format!("mv {} /var/lib/rrecover/RUN/replaced/", aside.join(" "))
         }
-        Fix::UseManifest { path, from, .. } => format!("mv {from} {path}"),
-        Fix::Write { path, .. } => format!("write {path}"),
-        Fix::SetFlags { path, .. } => format!("edit {path}"),
-        Fix::RemoveFlag { flag, .. } => format!("remove --{flag}"),
-        Fix::Restore { source: Source::Host { host, path, .. }, .. }
-        | Fix::Share { from: host, path, .. } => {
+        RepairAction::UseManifest { path, from, .. } => format!("mv {from} {path}"),
+        RepairAction::Write { path, .. } => format!("write {path}"),
+        RepairAction::SetFlags { path, .. } => format!("edit {path}"),
+        RepairAction::RemoveFlag { flag, .. } => format!("remove --{flag}"),
+        RepairAction::Restore { source: Source::Host { host, path, .. }, .. }
+        | RepairAction::Share { from: host, path, .. } => {
             format!("copy {path} from `{host}`")
         }
-        Fix::Restore { path, source: Source::Archive(_) } => format!("tar -x {path}"),
-        Fix::Restore { source: Source::Kubeadm(how), .. } => {
+        RepairAction::Restore { path, source: Source::Archive(_) } => format!("tar -x {path}"),
+        RepairAction::Restore { source: Source::Kubeadm(how), .. } => {
             format!("kubeadm init phase {}", how.phase)
         }
-        Fix::Image { from, .. } => format!("ctr images export (on `{from}`) | ctr images import"),
-        Fix::SavedImages { .. } => "ctr images import".to_owned(),
-        Fix::IgnoreWebhook { object, .. } => format!("kubectl patch {object}"),
+        RepairAction::Image { from, .. } => {
+            format!("ctr images export (on `{from}`) | ctr images import")
+        }
+        RepairAction::SavedImages { .. } => "ctr images import".to_owned(),
+        RepairAction::IgnoreWebhook { object, .. } => format!("kubectl patch {object}"),
     }
 }
 
@@ -187,7 +195,7 @@ impl Task<'_> {
         let script =
             HostScript::default().set("directory", &run_directory(self.context, self.args)?);
         let fix = match fix(self.args)? {
-            Fix::Revert { of } => *of,
+            RepairAction::Revert { of } => *of,
             fix => fix,
         };
         Ok(script

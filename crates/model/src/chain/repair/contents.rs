@@ -2,7 +2,7 @@
 
 use super::super::finding::Pod;
 use super::super::{Host, Node, pods};
-use crate::decision::{Fix, HostRepair, Regeneration, Source, WantedNode};
+use crate::decision::{HostRepair, Regeneration, RepairAction, Source, WantedNode};
 use crate::guard::repair::{Effect, Settings};
 use crate::kube::adapt::{adapted, file_name, is_authority, is_pem, other_half};
 use crate::kube::encryption;
@@ -32,7 +32,7 @@ impl<'a> Copy<'a> {
         let mut copy =
             Self { path, file: None, other: None, version: None, peer: None, regeneration: None };
         match &repair.fix {
-            Fix::Write { .. } => {
+            RepairAction::Write { .. } => {
                 let text = repair.content.clone();
                 let digest = text.as_ref().map(digest).unwrap_or_default();
                 let record = host
@@ -45,7 +45,10 @@ impl<'a> Copy<'a> {
                     record.and_then(|it| it.files.get(&half)),
                 );
             }
-            Fix::Restore { source: Source::Host { host: name, path, replace, .. }, .. } => {
+            RepairAction::Restore {
+                source: Source::Host { host: name, path, replace, .. },
+                ..
+            } => {
                 let peer = Host::new(host.cluster, name.clone());
                 let own = |text: &Option<String>| text.as_ref().map(|it| adapted(it, replace));
                 copy.file = peer.file(path).map(|it| File {
@@ -56,7 +59,7 @@ impl<'a> Copy<'a> {
                 (copy.other, copy.version, copy.peer) =
                     (peer.file(&half), peer.versions().swap_remove(binary), Some(name.as_str()));
             }
-            Fix::Restore { source: Source::Archive(tar), .. } => {
+            RepairAction::Restore { source: Source::Archive(tar), .. } => {
                 let saved = host.cluster.wanted.saved_files.iter();
                 let mut all = saved.flat_map(|saved| saved.hosts.values().chain(&saved.programs));
                 if let Some(archive) = all.find(|archive| archive.path == *tar) {
@@ -66,7 +69,9 @@ impl<'a> Copy<'a> {
                         archive.record.as_ref().and_then(|it| it.versions.get(binary).cloned());
                 }
             }
-            Fix::Restore { source: Source::Kubeadm(how), .. } => copy.regeneration = Some(how),
+            RepairAction::Restore { source: Source::Kubeadm(how), .. } => {
+                copy.regeneration = Some(how)
+            }
             _ => return None,
         }
         Some(copy)

@@ -1,11 +1,11 @@
-//! Derives what a repair would do from its [`Fix`] and the probed files, for the guard. It takes no claim from the planner.
+//! Derives what a repair would do from its [`RepairAction`] and the probed files, for the guard. It takes no claim from the planner.
 
 use super::super::finding::Pod;
 use super::super::{Host, Node, pods};
 use super::contents::{self, Copy};
 use super::manifests::parked;
 use super::scope::{self, Scope};
-use crate::decision::{Fix, HostRepair, Source};
+use crate::decision::{HostRepair, RepairAction, Source};
 use crate::env_file::EnvFile;
 use crate::guard::repair::{Effect, Settings, Start};
 use crate::kube::adapt::{adapted, file_name, without_flag};
@@ -27,7 +27,7 @@ pub(super) fn of(
     let mut effect = copy.as_ref().map(|copy| contents::effect(host, copy)).unwrap_or_default();
     if let Some((node, (pod, result))) = node.as_ref().zip(changed.as_ref()) {
         effect.settings = Some(of_pod(node, *pod, result.as_ref()));
-    } else if let Fix::RemoveFlag { paths, flag } = &repair.fix {
+    } else if let RepairAction::RemoveFlag { paths, flag } = &repair.fix {
         effect.settings = Some(of_unit(host, paths, flag));
     } else if copy.is_none() && matches!(scope::of(repair), Scope::Settings(_)) {
         effect.settings = Some(Settings::default());
@@ -78,7 +78,7 @@ fn unread(
     let repairs: Vec<_> = earlier.chain(beside).chain([repair]).collect();
     let is_vetted = |process: &str, path: &String| {
         // The process fails with the kubeconfig that it has read, and the probe has succeeded with this one.
-        let is_cure = matches!(&repair.fix, Fix::Restart { name } if name == process)
+        let is_cure = matches!(&repair.fix, RepairAction::Restart { name } if name == process)
             && host.facts().any(|it| it.working_edges.contains(path));
         is_cure || repairs.iter().any(|it| it.fix.writes(path))
     };
@@ -103,10 +103,12 @@ fn manifest_after(node: &Node<'_>, repair: &HostRepair) -> Option<(Pod, Option<P
         all.into_iter().flatten().find(|it| it.path == path)
     };
     let result = || match &repair.fix {
-        Fix::Write { .. } => PodSpec::parse(repair.content.as_ref()?),
-        Fix::SetFlags { flags, .. } => Some(on(&host.name, path)?.spec.as_ref()?.with_flags(flags)),
-        Fix::UseManifest { from, .. } => on(&host.name, from)?.spec.clone(),
-        Fix::Restore { source: Source::Host { host, path, replace, .. }, .. } => {
+        RepairAction::Write { .. } => PodSpec::parse(repair.content.as_ref()?),
+        RepairAction::SetFlags { flags, .. } => {
+            Some(on(&host.name, path)?.spec.as_ref()?.with_flags(flags))
+        }
+        RepairAction::UseManifest { from, .. } => on(&host.name, from)?.spec.clone(),
+        RepairAction::Restore { source: Source::Host { host, path, replace, .. }, .. } => {
             let spec = PodSpec::parse(&adapted(&on(host, path)?.text, replace))?;
             let joins = [("initial-cluster-state".to_owned(), Some("existing".to_owned()))];
             Some(if pod == Pod::Etcd && !replace.is_empty() {
@@ -115,7 +117,7 @@ fn manifest_after(node: &Node<'_>, repair: &HostRepair) -> Option<(Pod, Option<P
                 spec
             })
         }
-        Fix::Restore { source: Source::Archive(_), .. } => {
+        RepairAction::Restore { source: Source::Archive(_), .. } => {
             host.archive()?.manifests.iter().find(|it| it.path == *path)?.spec.clone()
         }
         _ => None,
@@ -180,7 +182,7 @@ fn data_directories(
     repair: &HostRepair,
     text: Option<String>,
 ) -> Option<Vec<String>> {
-    let (_, member) = host.etcd.filter(|_| !matches!(repair.fix, Fix::Reset { .. }))?;
+    let (_, member) = host.etcd.filter(|_| !matches!(repair.fix, RepairAction::Reset { .. }))?;
     let etcd = member.etcd()?;
     if member.is_run(Deployment::Kubeadm) {
         let node = host.node().filter(|_| etcd.has_data())?;

@@ -8,7 +8,7 @@ use super::super::reference::Origin;
 use super::super::{Host, Node};
 use super::contents::{encryption_configuration, replaced_by_kubeadm};
 use super::{best, was_changed, writing};
-use crate::decision::{Fix, HostRepair, Regeneration, Source};
+use crate::decision::{HostRepair, Regeneration, RepairAction, Source};
 use crate::kube::adapt::{is_authority, is_pem, manifest_stem, other_half};
 use crate::kube::certificates::day;
 use crate::kube::facts::PodManifest;
@@ -62,7 +62,7 @@ pub(super) fn restore(host: &Host<'_>, path: &str) -> Option<HostRepair> {
 /// Returns the host or archive that a repair copies from.
 fn origin_of(repair: &HostRepair) -> Option<&String> {
     match &repair.fix {
-        Fix::Restore {
+        RepairAction::Restore {
             source: Source::Host { host: origin, .. } | Source::Archive(origin),
             ..
         } => Some(origin),
@@ -82,7 +82,7 @@ pub(super) fn replace(host: &Host<'_>, path: &str) -> Option<HostRepair> {
 /// A peer with another role comes last.
 pub(super) fn candidates(host: &Host<'_>, path: &str) -> Vec<HostRepair> {
     let repair = |Way { how, caveat, source }| {
-        let fix = Fix::Restore { path: path.to_owned(), source };
+        let fix = RepairAction::Restore { path: path.to_owned(), source };
         HostRepair { caveat, ..HostRepair::new(&host.name, format!("restore {path} {how}"), fix) }
     };
     let of_peers = |is_alike: bool| -> Vec<HostRepair> {

@@ -3,7 +3,7 @@
 use super::super::finding::Pod;
 use super::super::shared::{ENCRYPTION, odd};
 use super::super::{Host, Node};
-use crate::decision::{Fix, HostRepair};
+use crate::decision::{HostRepair, RepairAction};
 use crate::kube::adapt::other_half;
 
 /// Copies a shared file from the majority, with its key. Not if the host's own may have encrypted objects, or has
@@ -23,7 +23,7 @@ pub(super) fn shared(node: &Node<'_>) -> Option<Vec<HostRepair>> {
     let copy = |(path, pod): (String, Pod)| {
         Host::new(host.cluster, from.to_owned()).file(&path)?;
         let what = format!("replace {path} with that of {from}, and restart {}", pod.name());
-        let fix = Fix::Share { path, from: from.to_owned(), name: odd.path.clone() };
+        let fix = RepairAction::Share { path, from: from.to_owned(), name: odd.path.clone() };
         Some(HostRepair {
             pod: Some(pod.name().to_owned()),
             ..HostRepair::new(&host.name, what, fix)
@@ -38,7 +38,11 @@ pub(super) fn restart(node: &Node<'_>, pod: Option<Pod>) -> HostRepair {
     HostRepair {
         units: Vec::from_iter(pod.is_none().then(|| name.clone())),
         pod: pod.map(|_| name.clone()),
-        ..HostRepair::new(&node.host.name, format!("restart {name}"), Fix::Restart { name })
+        ..HostRepair::new(
+            &node.host.name,
+            format!("restart {name}"),
+            RepairAction::Restart { name },
+        )
     }
 }
 
@@ -53,7 +57,7 @@ pub(super) fn role(node: &Node<'_>) -> Option<HostRepair> {
         "give the node the role{} of a control plane",
         if taint { " and taint" } else { "" }
     );
-    let repair = HostRepair::new(&node.host.name, what, Fix::Role { node: name, taint });
+    let repair = HostRepair::new(&node.host.name, what, RepairAction::Role { node: name, taint });
     node.kube.layout.has_administrator().then_some(repair)
 }
 
@@ -65,6 +69,6 @@ pub(super) fn reset(node: &Node<'_>) -> Option<HostRepair> {
     Some(HostRepair::new(
         &node.host.name,
         what,
-        Fix::Reset { node: node.kube.node.clone()?, data_dir },
+        RepairAction::Reset { node: node.kube.node.clone()?, data_dir },
     ))
 }

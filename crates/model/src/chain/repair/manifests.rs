@@ -4,7 +4,7 @@ use super::super::Node;
 use super::super::finding::Pod;
 use super::super::reference::Origin;
 use super::{best, files, writing};
-use crate::decision::{Fix, HostRepair};
+use crate::decision::{HostRepair, RepairAction};
 use crate::kube::facts::PodManifest;
 use crate::kube::last_ran::{PodSpec, damaged};
 use crate::layout::parent;
@@ -17,7 +17,7 @@ pub(super) fn restored(node: &Node<'_>, pod: Pod) -> Option<HostRepair> {
         return Some(HostRepair::new(
             &host.name,
             what,
-            Fix::UseManifest { path, from, aside: Vec::new() },
+            RepairAction::UseManifest { path, from, aside: Vec::new() },
         ));
     }
     best(host, as_it_last_ran(node, pod, &path).into_iter().chain(files::candidates(host, &path)))
@@ -67,7 +67,7 @@ pub(super) fn deduplicated(node: &Node<'_>, pod: Pod, all: &[&PodManifest]) -> O
         HostRepair::new(
             &node.host.name,
             what,
-            Fix::UseManifest { path: path.clone(), from: (*from).clone(), aside },
+            RepairAction::UseManifest { path: path.clone(), from: (*from).clone(), aside },
         )
     };
     best(node.host, paths.iter().map(keeping))

@@ -21,7 +21,7 @@ pub(super) use self::contents::encryption_configuration;
 use self::scope::Scope;
 use super::finding::{Fault, Link, Pod};
 use super::{Host, api};
-use crate::decision::{Fix, HostRepair, MemberVerdict, REPAIR, Remedy, Source};
+use crate::decision::{HostRepair, MemberVerdict, REPAIR, Remedy, RepairAction, Source};
 use crate::distribution::Distribution;
 use crate::guard::repair::{Objection, objections, only_in};
 use crate::kube::adapt::is_pem;
@@ -76,7 +76,7 @@ pub(super) fn of_cluster(cluster: &KubeView<'_>, link: Link, fault: &mut Fault) 
         ..HostRepair::new(
             host,
             format!("set `failurePolicy: Ignore` for the webhook {webhook}"),
-            Fix::IgnoreWebhook { object: object.clone(), webhook: webhook.clone() },
+            RepairAction::IgnoreWebhook { object: object.clone(), webhook: webhook.clone() },
         )
     };
     offer(&Host::new(cluster, host.to_owned()), fault, &[repair]);
@@ -143,7 +143,8 @@ fn vetted(
         if objections.is_empty()
             && !matches!(
                 repair.fix,
-                Fix::SetFlags { .. } | Fix::Restore { source: Source::Archive(_), .. }
+                RepairAction::SetFlags { .. }
+                    | RepairAction::Restore { source: Source::Archive(_), .. }
             )
         {
             let edits: Vec<_> =
@@ -206,7 +207,7 @@ fn offer(host: &Host<'_>, fault: &mut Fault, planned: &[HostRepair]) {
     named.extend(
         (repairs.len() > MOST_NAMED).then(|| format!("and {} more", repairs.len() - MOST_NAMED)),
     );
-    let of_host = !matches!(repairs[0].fix, Fix::IgnoreWebhook { .. });
+    let of_host = !matches!(repairs[0].fix, RepairAction::IgnoreWebhook { .. });
     let place = if of_host { "on WHO, " } else { "" };
     fault.remedy = Remedy::from(format!("{place}{}", named.join(", "))).by(command(&repairs));
     fault.repaired_by_start &= repairs.iter().all(|repair| repair.consent.is_none());
@@ -244,7 +245,7 @@ fn writing(
     permissions: Option<[String; 3]>,
 ) -> HostRepair {
     let permissions = permissions.unwrap_or_else(|| ["600", "root", "root"].map(str::to_owned));
-    let fix = Fix::Write { path: path.to_owned(), sha256: digest(&text), permissions };
+    let fix = RepairAction::Write { path: path.to_owned(), sha256: digest(&text), permissions };
     HostRepair { content: Some(text), ..HostRepair::new(host, what, fix) }
 }
 

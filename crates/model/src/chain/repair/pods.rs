@@ -5,7 +5,7 @@ use super::super::known_errors::{is_missing_image, missing_resolv_conf, rejected
 use super::super::pods::{error, not_started, runs};
 use super::super::{Node, changes};
 use super::{ending_back_off, files, manifests, was_changed, was_tried};
-use crate::decision::{Fix, HostRepair, Source};
+use crate::decision::{HostRepair, RepairAction, Source};
 use crate::guard::repair::blames;
 use crate::kube::facts::{NodeFacts, PodManifest, REDACTED};
 use crate::status::{ClusterStatus, HostStatus, Unit};
@@ -127,7 +127,9 @@ fn rolled_back(node: &Node<'_>, pod: Pod, own: &PodManifest) -> Option<HostRepai
         ),
     );
     let source = Source::copy(host, &saved.path);
-    is_due.then(|| HostRepair::new(host, what, Fix::Restore { path: own.path.clone(), source }))
+    is_due.then(|| {
+        HostRepair::new(host, what, RepairAction::Restore { path: own.path.clone(), source })
+    })
 }
 
 fn image(node: &Node<'_>, pod: Pod, own: &PodManifest) -> Option<HostRepair> {
@@ -141,12 +143,12 @@ fn image(node: &Node<'_>, pod: Pod, own: &PodManifest) -> Option<HostRepair> {
         node.last_ran(pod).is_none_or(|last| last.spec.image() == image).then_some(())?;
         let archive = node.host.cluster.wanted.saved_files.as_ref()?.images.clone()?;
         let what = format!("import the images of the newest backup, to get {image}");
-        return Some(HostRepair::new(host, what, Fix::SavedImages { archive }));
+        return Some(HostRepair::new(host, what, RepairAction::SavedImages { archive }));
     };
     Some(HostRepair::new(
         host,
         format!("copy the image {image} from {from}"),
-        Fix::Image { image, from },
+        RepairAction::Image { image, from },
     ))
 }
 
@@ -164,7 +166,7 @@ fn resolver(node: &Node<'_>, pod: Pod) -> Option<HostRepair> {
         ..HostRepair::new(
             &host.name,
             format!("start {RESOLVED}"),
-            Fix::Start { unit: RESOLVED.to_owned() },
+            RepairAction::Start { unit: RESOLVED.to_owned() },
         )
     };
     if path.starts_with("/run/systemd/resolve/") && !was_tried(host.cluster, &start) {
@@ -204,7 +206,11 @@ fn reverted(node: &Node<'_>, pod: Pod, own: &PodManifest) -> Option<HostRepair> 
         None => format!("remove `--{flag}`"),
     });
     let what = format!("{} in {}", said.collect::<Vec<_>>().join(", "), own.path);
-    Some(HostRepair::new(&node.host.name, what, Fix::SetFlags { path: own.path.clone(), flags }))
+    Some(HostRepair::new(
+        &node.host.name,
+        what,
+        RepairAction::SetFlags { path: own.path.clone(), flags },
+    ))
 }
 
 /// Reverts all edits of a failing pod's manifest. Another image is reverted only if it cannot have run.

@@ -2,7 +2,7 @@
 
 use super::super::Host;
 use super::super::finding::{Fault, Link};
-use crate::decision::{Fix, HostRepair};
+use crate::decision::{HostRepair, RepairAction};
 use crate::distribution::Distribution;
 use crate::kube::facts::Listener;
 
@@ -39,6 +39,6 @@ pub(super) fn free(host: &Host<'_>, link: Link, listener: &Listener) -> Option<V
     Some(vec![HostRepair {
         caveat: "whatever it serves is down afterwards".to_owned(),
         units: vec![restarted],
-        ..HostRepair::new(&host.name, what, Fix::Stop { unit: unit.clone() })
+        ..HostRepair::new(&host.name, what, RepairAction::Stop { unit: unit.clone() })
     }])
 }

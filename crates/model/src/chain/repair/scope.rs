@@ -1,7 +1,7 @@
 //! States what each kind of repair changes, apart from its restarts. A new kind does not compile without its line here.
 
 use super::pods::RESOLVED;
-use crate::decision::{Fix, HostRepair};
+use crate::decision::{HostRepair, RepairAction};
 
 /// What a repair changes. Each variant has the names that confirm it.
 pub(super) enum Scope {
@@ -18,38 +18,40 @@ pub(super) enum Scope {
 #[deny(clippy::wildcard_enum_match_arm)]
 pub(super) fn of(repair: &HostRepair) -> Scope {
     match &repair.fix {
-        Fix::Start { unit } if unit == RESOLVED => Scope::Override(unit.clone()),
-        Fix::Start { .. }
-        | Fix::Restart { .. }
-        | Fix::Directory { .. }
-        | Fix::Permissions { .. }
-        | Fix::Role { .. }
-        | Fix::Image { .. }
-        | Fix::SavedImages { .. } => Scope::Prerequisite,
-        Fix::MoveAside { path }
-        | Fix::UseManifest { path, .. }
-        | Fix::Write { path, .. }
-        | Fix::Restore { path, .. } => Scope::Settings(vec![path.clone()]),
-        Fix::SetFlags { flags, .. } => Scope::Settings(flags.keys().cloned().collect()),
-        Fix::RemoveFlag { flag, .. } => Scope::Settings(vec![flag.clone()]),
-        Fix::Revert { of } => self::of(&HostRepair { fix: (**of).clone(), ..repair.clone() }),
-        Fix::SwapOff => Scope::Override("swap".to_owned()),
-        Fix::Stop { unit: name }
-        | Fix::IgnoreWebhook { webhook: name, .. }
-        | Fix::Database { path: name, .. } => Scope::Override(name.clone()),
-        Fix::Unmask { unit } => {
+        RepairAction::Start { unit } if unit == RESOLVED => Scope::Override(unit.clone()),
+        RepairAction::Start { .. }
+        | RepairAction::Restart { .. }
+        | RepairAction::Directory { .. }
+        | RepairAction::Permissions { .. }
+        | RepairAction::Role { .. }
+        | RepairAction::Image { .. }
+        | RepairAction::SavedImages { .. } => Scope::Prerequisite,
+        RepairAction::MoveAside { path }
+        | RepairAction::UseManifest { path, .. }
+        | RepairAction::Write { path, .. }
+        | RepairAction::Restore { path, .. } => Scope::Settings(vec![path.clone()]),
+        RepairAction::SetFlags { flags, .. } => Scope::Settings(flags.keys().cloned().collect()),
+        RepairAction::RemoveFlag { flag, .. } => Scope::Settings(vec![flag.clone()]),
+        RepairAction::Revert { of } => {
+            self::of(&HostRepair { fix: (**of).clone(), ..repair.clone() })
+        }
+        RepairAction::SwapOff => Scope::Override("swap".to_owned()),
+        RepairAction::Stop { unit: name }
+        | RepairAction::IgnoreWebhook { webhook: name, .. }
+        | RepairAction::Database { path: name, .. } => Scope::Override(name.clone()),
+        RepairAction::Unmask { unit } => {
             Scope::Decision(unit.clone(), format!("{unit} may have been masked on purpose"))
         }
-        Fix::Undelete { path, .. } => Scope::Decision(
+        RepairAction::Undelete { path, .. } => Scope::Decision(
             path.clone(),
             "it may have been deleted or replaced on purpose".to_owned(),
         ),
-        Fix::Share { name, .. } => Scope::Decision(
+        RepairAction::Share { name, .. } => Scope::Decision(
             name.clone(),
             "it may be the first step of a rotation; what its key has signed stops working"
                 .to_owned(),
         ),
-        Fix::Reset { .. } => Scope::Decision(
+        RepairAction::Reset { .. } => Scope::Decision(
             format!("reset/{}", repair.host),
             "whatever was created in that cluster is lost".to_owned(),
         ),

@@ -2,7 +2,7 @@
 
 use crate::chain::repairs;
 use crate::decide::decide;
-use crate::decision::{Fix, HostRepair, Source};
+use crate::decision::{HostRepair, RepairAction, Source};
 use crate::etcd_view::EtcdView;
 use crate::kube::facts::{Exit, Listener, MISSING, NodeFacts, PodManifest};
 use crate::kube::status::KubeHost;
@@ -62,7 +62,8 @@ fn a_host_that_is_marked_broken_is_left_to_its_replacement() {
 #[test]
 fn a_configuration_comes_from_a_peer_with_the_hosts_own_name_and_address() {
     let [repair] = &planned(&without("/var/lib/kubelet/config.yaml"))[..] else { panic!() };
-    let Fix::Restore { source: Source::Host { host, replace, .. }, .. } = &repair.fix else {
+    let RepairAction::Restore { source: Source::Host { host, replace, .. }, .. } = &repair.fix
+    else {
         panic!("{repair:?}")
     };
     assert_eq!((&**host, &*replace["w2"], &*replace["10.0.0.5"]), ("w2", "w1", "10.0.0.4"));
@@ -141,7 +142,10 @@ fn yes_alone_does_not_turn_swap_off() {
     let refusal = decide(&cluster.wanted, &cluster.status).unwrap_err();
     assert!(refusal.way_out[0].contains("-e rr_repair=swap"), "{refusal:?}");
     cluster.wanted.confirmed_repairs = vec!["swap".into()];
-    assert_eq!(decide(&cluster.wanted, &cluster.status).unwrap().repairs[0].fix, Fix::SwapOff);
+    assert_eq!(
+        decide(&cluster.wanted, &cluster.status).unwrap().repairs[0].fix,
+        RepairAction::SwapOff
+    );
 }
 
 const CONFIG: &str = "/var/lib/kubelet/config.yaml";

@@ -4,7 +4,7 @@ use super::super::known_errors::{SWAP, file_in_the_way, rejected_flag};
 use super::super::services::{lost_files, unconfigured};
 use super::super::{Host, Node};
 use super::{ending_back_off, files};
-use crate::decision::{Fix, HostRepair};
+use crate::decision::{HostRepair, RepairAction};
 use crate::kube::facts::{EMPTY, NOT_EXECUTABLE, NodeFacts, Service};
 use crate::kube::server::Datastore;
 use crate::status::Unit;
@@ -57,7 +57,7 @@ pub(super) fn undelete(host: &Host<'_>) -> Option<HostRepair> {
     let server = host.status?.server()?;
     let Datastore::Sqlite { path, .. } = &server.datastore else { return None };
     let what = format!("write {path} back from the open file, and restart {}", server.unit);
-    let fix = Fix::Undelete { path: path.clone(), from: server.deleted.clone()? };
+    let fix = RepairAction::Undelete { path: path.clone(), from: server.deleted.clone()? };
     Some(HostRepair { units: vec![server.unit.clone()], ..HostRepair::new(&host.name, what, fix) })
 }
 
@@ -79,7 +79,7 @@ pub(super) fn etcd(host: &Host<'_>) -> Option<Vec<HostRepair>> {
         Some(vec![HostRepair::new(
             &host.name,
             what,
-            Fix::Permissions { path, owner: Some(owner.clone()) },
+            RepairAction::Permissions { path, owner: Some(owner.clone()) },
         )])
     };
     // A start on other data than etcd last ran on has to pass the guard.
@@ -116,7 +116,7 @@ impl Broken<'_> {
                 HostRepair::new(
                     &host.name,
                     format!("unmask {unit}"),
-                    Fix::Unmask { unit: unit.to_owned() },
+                    RepairAction::Unmask { unit: unit.to_owned() },
                 )
             };
             return Some(vec![
@@ -132,7 +132,7 @@ impl Broken<'_> {
             let repair = HostRepair::new(
                 &host.name,
                 "turn swap off, also in /etc/fstab".to_owned(),
-                Fix::SwapOff,
+                RepairAction::SwapOff,
             );
             return Some(vec![repair]);
         }
@@ -145,7 +145,7 @@ impl Broken<'_> {
     /// Returns the repair of a damaged file.
     fn replaced(&self, path: &String, damage: &str) -> Option<HostRepair> {
         if damage == NOT_EXECUTABLE {
-            let fix = Fix::Permissions { path: path.clone(), owner: None };
+            let fix = RepairAction::Permissions { path: path.clone(), owner: None };
             return Some(HostRepair::new(&self.host.name, format!("make {path} executable"), fix));
         }
         files::restore(self.host, path)
@@ -158,7 +158,7 @@ impl Broken<'_> {
             self.service.needs.iter().all(|path| !self.facts.damaged.contains_key(path));
         let (what, unit) = (format!("start {}", self.unit), self.unit.to_owned());
         (is_stopped && can_start)
-            .then(|| vec![HostRepair::new(&self.host.name, what, Fix::Start { unit })])
+            .then(|| vec![HostRepair::new(&self.host.name, what, RepairAction::Start { unit })])
     }
 
     fn without_flag(&self, error: &str) -> Option<Vec<HostRepair>> {
@@ -169,7 +169,10 @@ impl Broken<'_> {
             HostRepair::new(
                 &self.host.name,
                 what,
-                Fix::RemoveFlag { paths: self.service.reads.clone(), flag: flag.to_owned() },
+                RepairAction::RemoveFlag {
+                    paths: self.service.reads.clone(),
+                    flag: flag.to_owned(),
+                },
             )
         };
         Some(flags.into_iter().map(removal).collect())
@@ -182,7 +185,7 @@ impl Broken<'_> {
         let caveat = "without the files that were in it".to_owned();
         Some(vec![HostRepair {
             caveat,
-            ..HostRepair::new(&self.host.name, what, Fix::Directory { path })
+            ..HostRepair::new(&self.host.name, what, RepairAction::Directory { path })
         }])
     }
 

@@ -15,7 +15,7 @@ pub(super) type Places = BTreeMap<String, Location>;
 
 /// What blocks, imports and roles hand down to the tasks inside them.
 #[derive(Debug, Clone, Default, PartialEq)]
-pub(super) struct Around {
+pub(super) struct InheritedKeywords {
     pub(super) when: Vec<Text>,
     pub(super) vars: Map<String, Value>,
     /// What includes hand over; it wins over facts and results.
@@ -32,7 +32,7 @@ pub(super) struct Around {
     pub(super) handler: bool,
 }
 
-impl Around {
+impl InheritedKeywords {
     /// Reads a key that blocks, imports and uses of roles share; `false` when it is none.
     pub(super) fn key(&mut self, name: &str, value: &Node, problems: &mut Problems) -> bool {
         match name {

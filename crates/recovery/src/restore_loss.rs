@@ -22,14 +22,14 @@ impl Run {
         changed: bool,
     ) -> Result<bool, Failure> {
         if !self.options.yes {
-            self.tell_cost(pool, status, decision).await;
+            self.tell_loss(pool, status, decision).await;
         }
         self.remarks.iter().for_each(|remark| self.notice(remark));
         self.confirm(question(decision, wanted, status, changed)).await
     }
 
     /// Shows how the snapshot differs from the live cluster, if an API server is ready. This is only informational.
-    pub(super) async fn tell_cost(&self, pool: &Pool, status: &ClusterStatus, decision: &Decision) {
+    pub(super) async fn tell_loss(&self, pool: &Pool, status: &ClusterStatus, decision: &Decision) {
         let restore = decision.etcd.restore.as_ref();
         let Some(snapshot) = restore.and_then(|restore| restore.snapshot.as_ref()) else { return };
         let ready = |host: &HostStatus| {

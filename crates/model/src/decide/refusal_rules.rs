@@ -1,6 +1,6 @@
 //! Lists the safety rules that can refuse a run, in the order in which they are checked.
 //!
-//! A decision passes through several [`Stage`]s. At each stage, its guards run from top to bottom until one refuses. A
+//! A decision passes through several [`Stage`]s. At each stage, its rules run from top to bottom until one refuses. A
 //! planner refuses only what it cannot plan, such as a restore without a source.
 
 use self::Check::{Outcome, Plan, State};
@@ -12,8 +12,8 @@ use super::draft::{self, DecisionBuilder, RefusalBuilder};
 use super::{divergence, join_address, no_data, refuse, two_quorums, unsafe_settings};
 use crate::etcd_view::EtcdView;
 
-/// All guards, each with the stages at which it runs. `docs/reference/rules.md` explains their refusal codes.
-const GUARDS: &[(Check, &[Stage])] = &[
+/// All rules, each with the stages at which it runs. `docs/reference/rules.md` explains their refusal codes.
+const RULES: &[(Check, &[Stage])] = &[
     (State(two_quorums::split_brain), &[Goal]),
     (State(refuse::etcd_alone), &[Goal]),
     (State(unsafe_settings::refuse_restarts), &[Goal]),
@@ -44,7 +44,7 @@ const GUARDS: &[(Check, &[Stage])] = &[
     (Plan(refuse::outside_limit), &[Decided]),
 ];
 
-/// A point in a decision at which guards are checked.
+/// A point in a decision at which rules are checked.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Stage {
     /// Before planning starts, whatever the goal.
@@ -82,12 +82,12 @@ enum Check {
     Outcome(fn(&EtcdView<'_>, Option<&DecisionBuilder>) -> Passed),
 }
 
-/// Runs the guards of `stage` before planning, and returns the first refusal.
+/// Runs the rules of `stage` before planning, and returns the first refusal.
 pub(super) fn before(stage: Stage, view: &EtcdView<'_>) -> Passed {
     check(stage, view, None)
 }
 
-/// Runs the guards of `stage` after planning. Returns the first refusal, or else `outcome` unchanged.
+/// Runs the rules of `stage` after planning. Returns the first refusal, or else `outcome` unchanged.
 pub(super) fn after(stage: Stage, view: &EtcdView<'_>, outcome: draft::Outcome) -> draft::Outcome {
     // A refused recovery was already checked at an earlier stage, which gave a more specific reason.
     if stage == Decided && outcome.is_err() && view.wanted.goal == crate::goal::Goal::Recover {
@@ -97,10 +97,10 @@ pub(super) fn after(stage: Stage, view: &EtcdView<'_>, outcome: draft::Outcome) 
 }
 
 fn check(stage: Stage, view: &EtcdView<'_>, plan: Option<&DecisionBuilder>) -> Passed {
-    let mut guards = GUARDS.iter().filter(|(_, stages)| stages.contains(&stage));
-    guards.try_for_each(|(check, _)| match check {
-        State(guard) => guard(view),
-        Plan(guard) => plan.map_or(Ok(()), |plan| guard(view, plan)),
-        Outcome(guard) => guard(view, plan),
+    let mut rules = RULES.iter().filter(|(_, stages)| stages.contains(&stage));
+    rules.try_for_each(|(check, _)| match check {
+        State(rule) => rule(view),
+        Plan(rule) => plan.map_or(Ok(()), |plan| rule(view, plan)),
+        Outcome(rule) => rule(view, plan),
     })
 }
