@@ -3,6 +3,7 @@
 mod troubles;
 
 use self::troubles::troubles;
+use super::chain::health::{may_have_quorum, severity, verdict};
 use super::chain::{judge, obstacles};
 use super::decision::{Diagnosis, Finding, MemberVerdict, Remedy, Severity, Verdict};
 use super::etcd_view::{EtcdNode, EtcdView, names, not_checked};
@@ -35,18 +36,6 @@ pub(super) fn diagnosis(view: &EtcdView<'_>, ways: Vec<Remedy>) -> Diagnosis {
             .filter(|_| has_no_data(view))
             .cloned()
             .collect(),
-    }
-}
-
-fn severity(view: &EtcdView<'_>, verdict: Verdict, ways: &[Remedy]) -> Severity {
-    let diverged = view.nodes.iter().any(|node| !node.differs_from.is_empty());
-    let endangered =
-        diverged || view.is_emptied() || !view.alarms().is_empty() || !view.full_disks().is_empty();
-    match verdict {
-        Verdict::Unknown if may_have_quorum(view) => Severity::Unknown,
-        _ if endangered || !view.quorum.present || view.split_brain() => Severity::Critical,
-        Verdict::Ok if ways.is_empty() => Severity::Ok,
-        _ => Severity::Warning,
     }
 }
 
@@ -83,45 +72,6 @@ fn unchecked(view: &EtcdView<'_>) -> Vec<String> {
     let slow: Vec<&EtcdNode<'_>> = view.nodes.iter().filter(|node| node.slow()).collect();
     let slow = (!slow.is_empty()).then(|| format!("the probe of {} timed out", names(&slow)));
     [slow, not_checked(&view.nodes), hashes].into_iter().flatten().collect()
-}
-
-fn verdict(view: &EtcdView<'_>, options: &QuorumOptions<'_, '_>) -> Verdict {
-    if view.split_brain() {
-        return Verdict::SplitBrain;
-    }
-    if view.quorum.present {
-        return if view.cut_off().next().is_some() {
-            Verdict::SplitPartition
-        } else if all_well(view) {
-            Verdict::Ok
-        } else {
-            Verdict::DegradedQuorumKept
-        };
-    }
-    if options.start_suffices(view) {
-        return Verdict::QuorumLostRecoverable;
-    }
-    if view.quorum.voters > 0 && options.answering >= view.quorum.needed {
-        return Verdict::SplitPartition;
-    }
-    if options.fixing_suffices(view) {
-        return Verdict::QuorumLostRecoverable;
-    }
-    let seen = view.nodes.iter().any(EtcdNode::reached);
-    let denied = view.nodes.iter().any(|node| node.denied().is_some());
-    if !seen || denied || !options.unknown(view).is_empty() {
-        return Verdict::Unknown;
-    }
-    if with_data(view).is_empty() { Verdict::QuorumLostNoData } else { Verdict::QuorumLostSurvivor }
-}
-
-/// Whether etcd matches the inventory: every etcd host has a healthy member.
-fn all_well(view: &EtcdView<'_>) -> bool {
-    let well = |node: &EtcdNode<'_>| match &node.member {
-        Some(_) => node.healthy(),
-        None => !node.in_etcd(),
-    };
-    view.nodes.iter().all(well) && view.stale_alarms().is_none()
 }
 
 fn finding(view: &EtcdView<'_>, node: &EtcdNode<'_>) -> Finding {
@@ -244,12 +194,6 @@ fn lost(view: &EtcdView<'_>, options: &QuorumOptions<'_, '_>) -> String {
         }
         None => format!("quorum is permanently lost; there is data on {data}"),
     }
-}
-
-/// Whether the voters that could not be probed might have a quorum among themselves.
-fn may_have_quorum(view: &EtcdView<'_>) -> bool {
-    let unseen = view.voters().filter(|node| !node.reached() && node.view.is_none());
-    !view.membership_seen || unseen.count() >= view.quorum.needed
 }
 
 /// Describes a cluster for which the probe returned too little to reach a verdict.

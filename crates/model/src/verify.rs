@@ -91,12 +91,14 @@ fn certificates(decision: &Decision, view: &EtcdView<'_>, findings: &mut Vec<Str
         Err(refusal) => findings.push(refusal.reason),
     }
     let kube_view = KubeView::new(view.wanted, view.status);
-    for host in &kube.restart {
-        if kube_view.ready_apis().all(|ready| ready != host) {
-            findings.push(format!("the API server of {host} is not ready"));
-        }
-    }
+    findings.extend(not_serving(&kube_view, &kube.restart));
     findings.extend(unready(&kube_view, kube.renew.hosts.values()));
+}
+
+/// Reports each of `hosts` whose API server is not ready.
+fn not_serving(kube_view: &KubeView<'_>, hosts: &[String]) -> Vec<String> {
+    let down = hosts.iter().filter(|host| !kube_view.serves(host));
+    down.map(|host| format!("the API server of {host} is not ready")).collect()
 }
 
 /// Reports each of `nodes` that is not ready. A missing node list is reported by [`nodes_listed`].
@@ -109,9 +111,7 @@ fn unready<'a>(kube_view: &KubeView<'_>, nodes: impl Iterator<Item = &'a String>
 fn trusting(decision: &Decision, view: &EtcdView<'_>, findings: &mut Vec<String>) {
     let Some(kube) = &decision.kube else { return };
     let kube_view = KubeView::new(view.wanted, view.status);
-    let down =
-        kube.control_plane.iter().filter(|host| kube_view.ready_apis().all(|one| one != *host));
-    findings.extend(down.map(|host| format!("the API server of {host} is not ready")));
+    findings.extend(not_serving(&kube_view, &kube.control_plane));
     findings.extend(unready(&kube_view, kube.authority.nodes.values().map(|one| &one.node)));
 }
 
@@ -276,7 +276,7 @@ fn converged(decision: &Decision, view: &EtcdView<'_>, findings: &mut Vec<String
 fn nodes_left(decision: &Decision, view: &EtcdView<'_>, findings: &mut Vec<String>) {
     let Some(kube) = &decision.kube else { return };
     let kube_view = KubeView::new(view.wanted, view.status);
-    if !view.wanted.nodes.is_empty() && kube_view.ready_apis().next().is_none() {
+    if !view.wanted.nodes.is_empty() && !kube_view.has_api() {
         findings.push("no API server is ready".to_owned());
     }
     for node in kube.remove.iter().filter(|node| kube_view.node(&node.node).is_some()) {
@@ -348,14 +348,11 @@ fn nodes_joined(decision: &Decision, view: &EtcdView<'_>, findings: &mut Vec<Str
         if seen.is_some_and(|kube| kube.kubelet != Unit::Active) {
             findings.push(format!("the kubelet on {} does not run", joined.host));
         }
-        if joined.control_plane && !kube_view.ready_apis().any(|host| host == joined.host) {
+        if joined.control_plane && !kube_view.serves(&joined.host) {
             findings.push(format!("the API server of {} is not ready", joined.host));
         }
     }
-    for host in kube.restart.iter().filter(|host| !kube_view.ready_apis().any(|one| one == **host))
-    {
-        findings.push(format!("the API server of {host} is not ready"));
-    }
+    findings.extend(not_serving(&kube_view, &kube.restart));
     let joined = |name: &&String| kube.joining.iter().any(|one| one.node == **name);
     for name in kube.forget.iter().filter(|name| !joined(name)) {
         if kube_view.node(name).is_some() {
@@ -379,7 +376,7 @@ fn planes_ready(decision: &Decision, view: &EtcdView<'_>, findings: &mut Vec<Str
     let mut unready = Vec::new();
     for node in wanted.nodes.iter().filter(|node| node.control_plane) {
         let (verdict, reasons) = kube_view.judged(node);
-        let serves = kube_view.ready_apis().any(|host| host == node.host);
+        let serves = kube_view.serves(&node.host);
         let passes = match verdict {
             NodeVerdict::Unknown | NodeVerdict::Denied | NodeVerdict::ServingWithoutSsh => true,
             NodeVerdict::HostDown => node.declared_broken,
@@ -390,7 +387,7 @@ fn planes_ready(decision: &Decision, view: &EtcdView<'_>, findings: &mut Vec<Str
         }
     }
     let kube = decision.kube.as_ref();
-    if kube.is_none() && !unready.is_empty() && kube_view.ready_apis().next().is_none() {
+    if kube.is_none() && !unready.is_empty() && !kube_view.has_api() {
         findings.push("no API server is ready".to_owned());
     }
     let left_out = |host: &String| wanted.limit.as_ref().is_some_and(|limit| !limit.contains(host));

@@ -114,8 +114,7 @@ pub(super) fn model<'a>(node: &Node<'a>, pod: Pod) -> Option<Model<'a>> {
     if let Some(last) = node.last_ran(pod).filter(|last| last.origin != Origin::Container) {
         return Some(own("the pod that last ran", Cow::Owned(last.spec.masked().summary())));
     }
-    let is_ready =
-        |peer: &Peer<'_>| node.host.cluster.ready_apis().any(|host| host == peer.wanted.host);
+    let is_ready = |peer: &Peer<'_>| node.host.cluster.serves(&peer.wanted.host);
     let peer = node.host.peers().filter(is_ready).find_map(|peer| {
         Some(Model {
             who: &peer.wanted.host,

@@ -15,15 +15,14 @@ pub(super) fn to_api(node: &Node<'_>, client: &str) -> Option<Fault> {
     // A server that shows its certificate runs, even if the probe cannot ask it either.
     let has_answered =
         matches!(edge.stage, Stage::ServerCa | Stage::ServerCertificate | Stage::ClientCertificate);
-    let counts =
-        node.host.cluster.ready_apis().next().is_some() || (has_answered && client == OPERATOR);
+    let counts = node.host.cluster.has_api() || (has_answered && client == OPERATOR);
     counts.then(|| fault(node, edge, "the API"))
 }
 
 /// An API server needs only one member. A member that is down is a fault of its own.
 pub(super) fn to_etcd(node: &Node<'_>) -> Option<State> {
     let facts = &node.kube.facts;
-    node.host.cluster.ready_apis().all(|it| it != node.host.name).then_some(())?;
+    (!node.host.cluster.serves(&node.host.name)).then_some(())?;
     let is_its = |it: &&BrokenEdge| {
         it.client == Pod::ApiServer.name() && !facts.working_edges.contains(&it.file)
     };
@@ -57,7 +56,7 @@ pub(super) fn unchecked(node: &Node<'_>) -> Option<State> {
     cluster.ready_apis().next()?;
     let is_proven = |client: &str| match client {
         "kubelet" => node.object.is_some_and(|it| it.ready == "True"),
-        _ => client == Pod::ApiServer.name() && cluster.ready_apis().any(|it| it == node.host.name),
+        _ => client == Pod::ApiServer.name() && cluster.serves(&node.host.name),
     };
     let open = node.kube.facts.unchecked_edges.iter().filter(|(client, _)| !is_proven(client));
     let open: Vec<_> =

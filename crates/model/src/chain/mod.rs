@@ -12,6 +12,7 @@ mod edges;
 mod etcd;
 mod evidence;
 mod finding;
+pub(crate) mod health;
 mod host;
 mod known_errors;
 mod mounts;

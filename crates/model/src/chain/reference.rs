@@ -159,7 +159,7 @@ impl Node<'_> {
         let host = self.host;
         match pod {
             Pod::Etcd => host.status.is_some_and(|status| status.own().is_some()),
-            Pod::ApiServer => host.cluster.ready_apis().any(|name| name == host.name),
+            Pod::ApiServer => host.cluster.serves(&host.name),
             _ => started(self, pod).is_some_and(|at| self.kube.facts.now - at >= PROVEN),
         }
     }

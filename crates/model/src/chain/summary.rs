@@ -1,12 +1,13 @@
 //! Turns the state of the chain into one verdict, its causes, and the next steps.
 
-use super::finding::{Fault, Link, Pod, State};
+use super::finding::{Fault, Link, State};
+use super::health::Overall;
 use super::templates::{fill, remedies, summaries};
 use super::{Broken, Chain, api};
-use crate::decision::{Diagnosis, Remedy, Severity, WantedCluster, WantedNode};
+use crate::decision::{Diagnosis, Remedy, WantedCluster, WantedNode};
 use crate::etcd_view::EtcdView;
 use crate::goal::Goal;
-use crate::kube_view::{KubeDiagnosis, KubeFinding, KubeVerdict, KubeView, NodeVerdict};
+use crate::kube_view::{KubeDiagnosis, KubeFinding, KubeView, NodeVerdict};
 use crate::status::ClusterStatus;
 use indexmap::IndexSet;
 use serde::Serialize;
@@ -113,15 +114,7 @@ pub fn judge(wanted: &WantedCluster, status: &ClusterStatus) -> Option<KubeDiagn
     if summary.chain.broken.iter().any(needs_etcd) {
         steps.insert(0, "repair etcd first: the API server depends on etcd".to_owned());
     }
-    let (verdict, severity) = match summary.state() {
-        Overall::Healthy if steps.is_empty() => (KubeVerdict::Ok, Severity::Ok),
-        Overall::Healthy => (KubeVerdict::Ok, Severity::Warning),
-        Overall::Degraded => (KubeVerdict::Degraded, Severity::Warning),
-        Overall::Unconfirmed => (KubeVerdict::Degraded, Severity::Unknown),
-        Overall::Unusable => (KubeVerdict::Degraded, Severity::Critical),
-        Overall::ApiDown => (KubeVerdict::ApiDown, Severity::Critical),
-        Overall::Unseen => (KubeVerdict::Unknown, Severity::Unknown),
-    };
+    let (verdict, severity) = summary.state.verdict(&steps);
     Some(KubeDiagnosis {
         verdict,
         severity,
@@ -146,25 +139,11 @@ pub fn maybe_off(wanted: &WantedCluster, status: &ClusterStatus) -> Vec<String> 
     silent.map(|node| node.host.clone()).collect()
 }
 
-/// The state of Kubernetes as a whole.
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Overall {
-    Healthy,
-    /// The evidence shows that the cluster works, but something is broken or missing.
-    Degraded,
-    /// No link shows that the cluster is unusable, but an essential one was not checked.
-    Unconfirmed,
-    /// An API server is ready, but a client would fail anyway.
-    Unusable,
-    ApiDown,
-    /// No control plane host could be probed.
-    Unseen,
-}
-
 struct Summary<'a> {
     cluster: KubeView<'a>,
     chain: Chain,
     findings: Vec<KubeFinding>,
+    state: Overall,
 }
 
 impl<'a> Summary<'a> {
@@ -178,7 +157,7 @@ impl<'a> Summary<'a> {
             chain.add(Some(&other.node), Link::Node, &[], fault.map(State::from));
             findings.push(other);
         }
-        Self { cluster, chain, findings }
+        Self { state: Overall::of(&cluster, &chain, &findings), cluster, chain, findings }
     }
 
     fn causes(&self) -> impl Iterator<Item = &Broken> {
@@ -200,53 +179,6 @@ impl<'a> Summary<'a> {
         })
     }
 
-    fn state(&self) -> Overall {
-        let Self { cluster, chain, findings } = self;
-        let planes = || cluster.hosts().iter().filter(|node| node.control_plane);
-        let seen = || {
-            planes().filter(|node| {
-                cluster.status.hosts.get(&node.host).is_some_and(|it| it.kube().is_some())
-            })
-        };
-        let is_unchecked =
-            |links: &[Link]| chain.unchecked.iter().any(|(_, link, _)| links.contains(link));
-        let down_everywhere =
-            |link| chain.broken.iter().filter(|it| it.link == link).count() == planes().count();
-        // Servers need not be nodes, so their cluster may have none.
-        let has_nodes = findings
-            .iter()
-            .any(|it| cluster.node(&it.node).is_some() || it.verdict == NodeVerdict::NotJoined);
-        let is_well = |one: &KubeFinding| {
-            matches!(one.verdict, NodeVerdict::Healthy | NodeVerdict::Unlisted)
-                && !one.declared_broken
-        };
-        let runs_pods = |one: &KubeFinding| cluster.is_ready(&one.node);
-        if seen().next().is_none() && cluster.ready_apis().next().is_none() {
-            Overall::Unseen
-        } else if cluster.ready_apis().next().is_none() {
-            if is_unchecked(&[Link::ApiServer]) { Overall::Unconfirmed } else { Overall::ApiDown }
-        } else if chain.broken.iter().any(|broken| broken.fault.fatal)
-            || [
-                Link::Controller(Pod::ControllerManager),
-                Link::Controller(Pod::Scheduler),
-                Link::Server,
-            ]
-            .into_iter()
-            .any(down_everywhere)
-            || (cluster.lists_nodes()
-                && (has_nodes || !cluster.has_servers())
-                && !findings.iter().any(runs_pods))
-        {
-            Overall::Unusable
-        } else if is_unchecked(&[Link::Objects, Link::Admission, Link::Addons]) {
-            Overall::Unconfirmed
-        } else if findings.iter().all(is_well) && chain.broken.iter().all(|it| it.link.is_etcd()) {
-            Overall::Healthy
-        } else {
-            Overall::Degraded
-        }
-    }
-
     /// Describes Kubernetes in one sentence that names `causes`.
     fn sentence(&self, causes: &[&Broken]) -> String {
         let cluster = &self.cluster;
@@ -259,7 +191,7 @@ impl<'a> Summary<'a> {
         let mut told = summaries(causes.iter().copied(), cluster);
         told.extend(cluster.clients_of(&lost));
         let marked: Vec<String> = self.marked().cloned().collect();
-        let state = match self.state() {
+        let state = match self.state {
             Overall::Healthy => {
                 let which =
                     if cluster.unready_unlisted().is_empty() { "" } else { " of the inventory" };
@@ -298,7 +230,7 @@ impl<'a> Summary<'a> {
         let mut steps = Vec::new();
         let unmark = "WHO is healthy, but still marked broken: `rrecover inventory unmark WHO`";
         steps.extend(self.marked().map(|host| fill(unmark, std::slice::from_ref(host))));
-        match self.state() {
+        match self.state {
             Overall::Healthy => {
                 steps.extend(self.cluster.upkeep().iter().map(|(step, hosts)| fill(step, hosts)));
             }
@@ -348,7 +280,7 @@ fn finding(cluster: &KubeView<'_>, wanted: &WantedNode) -> KubeFinding {
 /// Returns the verdict if an API server is ready, but a client would fail anyway; or if no server's API is ready.
 pub(crate) fn does_not_work(wanted: &WantedCluster, status: &ClusterStatus) -> Option<String> {
     let summary = Summary::new(wanted, status);
-    let fails = match summary.state() {
+    let fails = match summary.state {
         Overall::ApiDown => summary.cluster.has_servers(),
         state => state == Overall::Unusable && !summary.cluster.hosts().is_empty(),
     };

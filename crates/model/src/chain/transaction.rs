@@ -132,8 +132,7 @@ fn is_restore(repair: &HostRepair) -> bool {
 /// Whether the probe has evidence that a link works. One that is not broken may just not have been reached.
 fn is_seen_to_work(host: &Host<'_>, link: Link) -> bool {
     if host.status.is_some_and(|it| it.server().is_some()) {
-        return matches!(link, Link::Server | Link::ApiServer)
-            && host.cluster.ready_apis().any(|name| name == host.name);
+        return matches!(link, Link::Server | Link::ApiServer) && host.cluster.serves(&host.name);
     }
     let Some(node) = host.node() else { return false };
     match link {

@@ -144,7 +144,7 @@ pub(super) fn listens(view: &EtcdView<'_>, host: &str, members: &[JoiningMember]
     let servers = manifest.map_or(&[][..], |manifest| &manifest.etcd_servers);
     let is_there = |url: &String| members.iter().any(|member| same_url(&member.client_url, url));
     let astray = !view.stacked() && !servers.is_empty() && !servers.iter().any(is_there);
-    kube_view.ready_apis().any(|ready| ready == host) || (astray && !members.is_empty())
+    kube_view.serves(host) || (astray && !members.is_empty())
 }
 
 /// Warns of control planes that are not updated because their API server is not ready.

@@ -219,7 +219,7 @@ impl<'p, 'a> Joining<'p, 'a> {
     /// Returns whether to update the endpoints on this control plane. Always true if no API server is ready, because
     /// the control plane's own health is then unknown.
     fn is_told(&self, node: &WantedNode, restart: &[String], draft: &DecisionBuilder) -> bool {
-        self.kube_view.ready_apis().next().is_none()
+        !self.kube_view.has_api()
             || restart.contains(&node.host)
             || endpoints::listens(self.view, &node.host, &draft.etcd.promised)
     }
@@ -240,7 +240,7 @@ impl<'p, 'a> Joining<'p, 'a> {
             let limited = wanted.limit.as_ref().is_some_and(|limit| !limit.contains(host));
             let name = self.kube_view.name(node);
             let ready = self.kube_view.is_ready(&name);
-            let answers = self.kube_view.ready_apis().next().is_some();
+            let answers = self.kube_view.has_api();
             // For a while after a host is reinstalled, Kubernetes still reports its node as ready.
             let runs = |kube: &KubeHost| kube.is_node() || (ready && !kube.is_fresh());
             match self.kube(node) {
@@ -309,7 +309,7 @@ impl<'p, 'a> Joining<'p, 'a> {
 
     /// Picks the control plane to send requests to, preferring one that is ready and not marked broken.
     fn coordinator(&self, works: &[&'a WantedNode]) -> Option<&'a WantedNode> {
-        let ready = |node: &WantedNode| self.kube_view.ready_apis().any(|host| host == node.host);
+        let ready = |node: &WantedNode| self.kube_view.serves(&node.host);
         works
             .iter()
             .copied()
@@ -345,7 +345,7 @@ impl<'p, 'a> Joining<'p, 'a> {
             )
             .remedy(format!("set `access_ip` or `ip` of {host} in the inventory")));
         }
-        if draft.action != Action::Restore && self.kube_view.ready_apis().next().is_none() {
+        if draft.action != Action::Restore && !self.kube_view.has_api() {
             return Err(RefusalBuilder::new(
                 "P22",
                 format!("{names} cannot join: no API server is ready"),

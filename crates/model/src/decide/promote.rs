@@ -11,7 +11,7 @@ use crate::kube_view::KubeView;
 pub(super) fn decide(view: &EtcdView<'_>, host: &str) -> Result<DecisionBuilder, RefusalBuilder> {
     let mut draft =
         remove::decide(view, &Removal::default(), DecisionBuilder::new(Action::Nothing))?;
-    let ready = KubeView::new(view.wanted, view.status).ready_apis().any(|one| one == host);
+    let ready = KubeView::new(view.wanted, view.status).serves(host);
     let Some(kube) = draft.kube.as_mut().filter(|_| ready) else {
         return Err(RefusalBuilder::new("P23", format!("the API server on {host} is not ready"))
             .remedy("name a host whose API server is ready: `-e node=NAME`")

@@ -219,7 +219,7 @@ impl<'a> Leaving<'_, 'a> {
         }
         let stays = || wanted.iter().filter(|node| !self.nodes().contains(&node.host));
         let planes: Vec<&WantedNode> = stays().filter(|node| node.control_plane).collect();
-        let ready = |node: &&&WantedNode| self.kube_view.ready_apis().any(|host| host == node.host);
+        let ready = |node: &&&WantedNode| self.kube_view.serves(&node.host);
         let coordinator = planes.iter().find(ready).map(|node| node.host.clone());
         if coordinator.is_none() {
             return Err(RefusalBuilder::new("P20", "none of the remaining API servers is ready")

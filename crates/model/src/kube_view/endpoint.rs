@@ -135,7 +135,7 @@ impl<'a> KubeView<'a> {
         }
         let clients = self.clients();
         let depends = |client: &&Client<'_>| match client.route.hosts() {
-            [only] => *only != client.node.host && self.ready_apis().any(|host| host == *only),
+            [only] => *only != client.node.host && self.serves(only),
             _ => false,
         };
         let first = clients.iter().find(depends)?;

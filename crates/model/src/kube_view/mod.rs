@@ -120,7 +120,7 @@ pub fn apis_to_come(wanted: &WantedCluster, status: &ClusterStatus) -> Vec<Strin
     let comes = |node: &&WantedNode| {
         let kube = status.hosts.get(&node.host).and_then(HostStatus::kube);
         let runs = kube.is_some_and(|kube| kube.is_node() && kube.kubelet == Unit::Active);
-        runs && !kube_view.ready_apis().any(|host| host == node.host)
+        runs && !kube_view.serves(&node.host)
     };
     let planes = wanted.nodes.iter().filter(|node| node.control_plane);
     planes.filter(comes).map(|node| node.host.clone()).collect()
@@ -187,6 +187,16 @@ impl<'a> KubeView<'a> {
     /// The hosts whose API server answers and is ready.
     pub(super) fn ready_apis(&self) -> impl Iterator<Item = &'a str> {
         self.apis.iter().filter(|(_, api)| api.failing.is_empty()).map(|(host, _)| *host)
+    }
+
+    /// Whether this host's API server is ready.
+    pub(super) fn serves(&self, host: &str) -> bool {
+        self.ready_apis().any(|ready| ready == host)
+    }
+
+    /// Whether any API server is ready.
+    pub(super) fn has_api(&self) -> bool {
+        self.ready_apis().next().is_some()
     }
 
     /// Returns a host's node name: from the kubelet's certificate, or else from the inventory.

@@ -70,7 +70,7 @@ impl<'a> Copy<'a> {
                 }
             }
             RepairAction::Restore { source: Source::Kubeadm(how), .. } => {
-                copy.regeneration = Some(how)
+                copy.regeneration = Some(how);
             }
             _ => return None,
         }
@@ -178,8 +178,7 @@ fn credential(host: &Host<'_>, copy: &Copy<'_>) -> Effect {
     let own = host.file(&half);
     // Control planes share their CAs, so a working one is a later reference than the record. Neither counts if it has
     // another key pair, as after a rotation.
-    let is_ready =
-        |name: &str| is_authority(path) && host.cluster.ready_apis().any(|it| it == name);
+    let is_ready = |name: &str| is_authority(path) && host.cluster.serves(name);
     let peers =
         host.peers().filter(|peer| is_ready(&peer.wanted.host) && peer.kube.facts.has_intact(path));
     let mut references =

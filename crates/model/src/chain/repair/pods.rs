@@ -67,7 +67,7 @@ fn runs_in_vain(node: &Node<'_>, pod: Pod) -> bool {
     pod == Pod::Etcd
         && runs(node, pod)
         && host.etcd.is_some_and(|(_, it)| !it.healthy())
-        && host.cluster.ready_apis().all(|name| name != host.name)
+        && !host.cluster.serves(&host.name)
 }
 
 fn exists(node: &Node<'_>, pod: Pod) -> bool {

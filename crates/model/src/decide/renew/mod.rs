@@ -202,8 +202,8 @@ impl<'a> Ending<'_, 'a> {
                 .any(|one| one.issuer() == Issuer::Kubeadm);
             let outdated = kube.outdated(self.kube_view.now()).next().is_some();
             // A kubelet with an expired certificate exits, so its API server has to be started and waited for.
-            let refused = (of_etcd || renew.hosts.contains_key(*host))
-                && self.kube_view.ready_apis().all(|ready| ready != *host);
+            let refused =
+                (of_etcd || renew.hosts.contains_key(*host)) && !self.kube_view.serves(host);
             kube.manifests.contains_key("kube-apiserver")
                 && self.within_limit(host)
                 && (renewed || outdated || refused)
