@@ -35,13 +35,7 @@ const PARAMETERS: &[Parameter] = &[
 
 #[async_trait]
 impl Module for CniConfig {
-    fn name(&self) -> &'static str {
-        "cni_config"
-    }
-
-    fn parameters(&self) -> &'static [Parameter] {
-        PARAMETERS
-    }
+    signature!("cni_config", PARAMETERS);
 
     async fn run(&self, context: &Context, args: &Args) -> Result<Outcome, ModuleError> {
         let from = args.required_text("from")?;

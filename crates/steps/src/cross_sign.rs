@@ -15,13 +15,7 @@ const PARAMETERS: &[Parameter] =
 
 #[async_trait]
 impl Module for CrossSign {
-    fn name(&self) -> &'static str {
-        "cross_sign"
-    }
-
-    fn parameters(&self) -> &'static [Parameter] {
-        PARAMETERS
-    }
+    signature!("cross_sign", PARAMETERS);
 
     async fn run(&self, context: &Context, args: &Args) -> Result<Outcome, ModuleError> {
         let path = |name| absolute(name, &args.required_text(name)?);

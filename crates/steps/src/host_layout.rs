@@ -8,13 +8,7 @@ pub(super) struct HostLayout;
 
 #[async_trait::async_trait]
 impl Module for HostLayout {
-    fn name(&self) -> &'static str {
-        "host_layout"
-    }
-
-    fn parameters(&self) -> &'static [Parameter] {
-        &[]
-    }
+    signature!("host_layout", &[]);
 
     async fn run(&self, context: &Context, args: &Args) -> Result<Outcome, ModuleError> {
         let mut layout =

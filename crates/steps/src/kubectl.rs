@@ -19,13 +19,7 @@ const PARAMETERS: &[Parameter] = &[
 
 #[async_trait]
 impl Module for KubectlCommand {
-    fn name(&self) -> &'static str {
-        "kubectl"
-    }
-
-    fn parameters(&self) -> &'static [Parameter] {
-        PARAMETERS
-    }
+    signature!("kubectl", PARAMETERS);
 
     fn free_form(&self) -> Option<&'static str> {
         Some("cmd")

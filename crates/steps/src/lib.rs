@@ -2,6 +2,19 @@
 #![expect(missing_docs, reason = "`tools/semver.py` requires them for the public API")]
 #![cfg_attr(all(test, not(feature = "test-hosts")), allow(dead_code, unused_imports))]
 
+/// Implements the methods of [`Module`] that return a step's name and its parameters.
+macro_rules! signature {
+    ($name:literal, $parameters:expr) => {
+        fn name(&self) -> &'static str {
+            $name
+        }
+
+        fn parameters(&self) -> &'static [Parameter] {
+            $parameters
+        }
+    };
+}
+
 mod api_clients;
 mod api_endpoint;
 mod api_proxy;

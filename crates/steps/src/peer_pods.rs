@@ -27,13 +27,7 @@ const PARAMETERS: &[Parameter] = &[
 
 #[async_trait]
 impl Module for PeerPods {
-    fn name(&self) -> &'static str {
-        "peer_pods"
-    }
-
-    fn parameters(&self) -> &'static [Parameter] {
-        PARAMETERS
-    }
+    signature!("peer_pods", PARAMETERS);
 
     async fn run(&self, context: &Context, args: &Args) -> Result<Outcome, ModuleError> {
         let from = args.required_text("from")?;

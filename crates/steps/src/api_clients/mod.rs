@@ -26,13 +26,7 @@ const PARAMETERS: &[Parameter] = &[
 
 #[async_trait]
 impl Module for ApiClients {
-    fn name(&self) -> &'static str {
-        "api_clients"
-    }
-
-    fn parameters(&self) -> &'static [Parameter] {
-        PARAMETERS
-    }
+    signature!("api_clients", PARAMETERS);
 
     async fn run(&self, context: &Context, args: &Args) -> Result<Outcome, ModuleError> {
         let (server, gone) = (args.required_text("server")?, args.words("gone")?);

@@ -33,13 +33,7 @@ const PARAMETERS: &[Parameter] = &[
 
 #[async_trait]
 impl Module for ApiEndpoint {
-    fn name(&self) -> &'static str {
-        "api_endpoint"
-    }
-
-    fn parameters(&self) -> &'static [Parameter] {
-        PARAMETERS
-    }
+    signature!("api_endpoint", PARAMETERS);
 
     async fn run(&self, context: &Context, args: &Args) -> Result<Outcome, ModuleError> {
         let host = Host { context, args, layout: kube_layout(context, args).await? };

@@ -54,13 +54,7 @@ const PARAMETERS: &[Parameter] = &[
 
 #[async_trait]
 impl Module for ApiProxy {
-    fn name(&self) -> &'static str {
-        "api_proxy"
-    }
-
-    fn parameters(&self) -> &'static [Parameter] {
-        PARAMETERS
-    }
+    signature!("api_proxy", PARAMETERS);
 
     async fn run(&self, context: &Context, args: &Args) -> Result<Outcome, ModuleError> {
         let servers = servers(args)?;

@@ -25,13 +25,7 @@ const PARAMETERS: &[Parameter] = &[
 
 #[async_trait]
 impl Module for CertificateRenewal {
-    fn name(&self) -> &'static str {
-        "certificate_renewal"
-    }
-
-    fn parameters(&self) -> &'static [Parameter] {
-        PARAMETERS
-    }
+    signature!("certificate_renewal", PARAMETERS);
 
     fn preview(&self, args: &Args) -> Vec<String> {
         let paths = args.list("paths").unwrap_or_default();

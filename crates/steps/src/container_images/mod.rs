@@ -41,13 +41,7 @@ const PARAMETERS: &[Parameter] = &[
 
 #[async_trait]
 impl Module for ContainerImages {
-    fn name(&self) -> &'static str {
-        "container_images"
-    }
-
-    fn parameters(&self) -> &'static [Parameter] {
-        PARAMETERS
-    }
+    signature!("container_images", PARAMETERS);
 
     fn preview(&self, args: &Args) -> Vec<String> {
         let from = args.text("from").ok().flatten().unwrap_or_default();

@@ -25,13 +25,7 @@ const PARAMETERS: &[Parameter] = &[
 
 #[async_trait]
 impl Module for EmbeddedEtcd {
-    fn name(&self) -> &'static str {
-        "embedded_etcd"
-    }
-
-    fn parameters(&self) -> &'static [Parameter] {
-        PARAMETERS
-    }
+    signature!("embedded_etcd", PARAMETERS);
 
     fn preview(&self, args: &Args) -> Vec<String> {
         let unit = args.text("unit").ok().flatten();

@@ -50,13 +50,7 @@ const PARAMETERS: &[Parameter] = &[
 
 #[async_trait]
 impl Module for EtcdAddress {
-    fn name(&self) -> &'static str {
-        "etcd_address"
-    }
-
-    fn parameters(&self) -> &'static [Parameter] {
-        PARAMETERS
-    }
+    signature!("etcd_address", PARAMETERS);
 
     fn preview(&self, args: &Args) -> Vec<String> {
         let url = args.text("peer_url").ok().flatten().unwrap_or_default();

@@ -49,13 +49,7 @@ const NEVER: &[&str] = &[
 
 #[async_trait]
 impl Module for EtcdConfig {
-    fn name(&self) -> &'static str {
-        "etcd_config"
-    }
-
-    fn parameters(&self) -> &'static [Parameter] {
-        PARAMETERS
-    }
+    signature!("etcd_config", PARAMETERS);
 
     fn preview(&self, args: &Args) -> Vec<String> {
         let settings = settings(args).unwrap_or_default();

@@ -41,13 +41,7 @@ const PARAMETERS: &[Parameter] = &[
 
 #[async_trait]
 impl Module for EtcdHealth {
-    fn name(&self) -> &'static str {
-        "etcd_health"
-    }
-
-    fn parameters(&self) -> &'static [Parameter] {
-        PARAMETERS
-    }
+    signature!("etcd_health", PARAMETERS);
 
     fn preview(&self, args: &Args) -> Vec<String> {
         let mut commands = vec![
@@ -83,7 +77,7 @@ impl Module for EtcdHealth {
         }
         let deadline = Duration::from_secs(whole_number(args, "deadline")?.unwrap_or(DEADLINE));
         let polls = whole_number(args, "polls")?.unwrap_or(GOOD_POLLS).max(1);
-        let watch = args.boolean("fail_on_exit", false)?.then(ExitWatch::new);
+        let watch = args.boolean("fail_on_exit", false)?.then(ExitWatch::default);
         let view = etcdctl
             .settle_watching(deadline, polls, |view| wanted.holds(view, whole), watch)
             .await?;

@@ -52,13 +52,7 @@ const PARAMETERS: &[Parameter] = &[
 
 #[async_trait]
 impl Module for EtcdMember {
-    fn name(&self) -> &'static str {
-        "etcd_member"
-    }
-
-    fn parameters(&self) -> &'static [Parameter] {
-        PARAMETERS
-    }
+    signature!("etcd_member", PARAMETERS);
 
     fn preview(&self, args: &Args) -> Vec<String> {
         let text = |name| args.text(name).ok().flatten().unwrap_or_default();

@@ -54,13 +54,7 @@ const PARAMETERS: &[Parameter] = &[
 
 #[async_trait]
 impl Module for EtcdRestore {
-    fn name(&self) -> &'static str {
-        "etcd_restore"
-    }
-
-    fn parameters(&self) -> &'static [Parameter] {
-        PARAMETERS
-    }
+    signature!("etcd_restore", PARAMETERS);
 
     fn preview(&self, args: &Args) -> Vec<String> {
         let planned = Planned::read(args);

@@ -55,13 +55,7 @@ const PARAMETERS: &[Parameter] = &[
 
 #[async_trait]
 impl Module for EtcdService {
-    fn name(&self) -> &'static str {
-        "etcd_service"
-    }
-
-    fn parameters(&self) -> &'static [Parameter] {
-        PARAMETERS
-    }
+    signature!("etcd_service", PARAMETERS);
 
     fn preview(&self, args: &Args) -> Vec<String> {
         if state(args) == "restartable" {

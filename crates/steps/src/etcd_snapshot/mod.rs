@@ -58,13 +58,7 @@ const PARAMETERS: &[Parameter] = &[
 
 #[async_trait]
 impl Module for EtcdSnapshot {
-    fn name(&self) -> &'static str {
-        "etcd_snapshot"
-    }
-
-    fn parameters(&self) -> &'static [Parameter] {
-        PARAMETERS
-    }
+    signature!("etcd_snapshot", PARAMETERS);
 
     fn preview(&self, args: &Args) -> Vec<String> {
         let text = |name| args.text(name).ok().flatten().unwrap_or_default();

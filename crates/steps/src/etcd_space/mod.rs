@@ -35,13 +35,7 @@ const PARAMETERS: &[Parameter] =
 
 #[async_trait]
 impl Module for EtcdSpace {
-    fn name(&self) -> &'static str {
-        "etcd_space"
-    }
-
-    fn parameters(&self) -> &'static [Parameter] {
-        PARAMETERS
-    }
+    signature!("etcd_space", PARAMETERS);
 
     fn preview(&self, _args: &Args) -> Vec<String> {
         ["endpoint status -w json", "defrag", "alarm disarm"]

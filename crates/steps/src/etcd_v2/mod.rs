@@ -23,13 +23,7 @@ const PARAMETERS: &[Parameter] = &[
 
 #[async_trait]
 impl Module for EtcdV2 {
-    fn name(&self) -> &'static str {
-        "etcd_v2"
-    }
-
-    fn parameters(&self) -> &'static [Parameter] {
-        PARAMETERS
-    }
+    signature!("etcd_v2", PARAMETERS);
 
     fn preview(&self, args: &Args) -> Vec<String> {
         let from = args.text("from").ok().flatten().unwrap_or_default();

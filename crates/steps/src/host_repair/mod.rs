@@ -36,13 +36,7 @@ const PARAMETERS: &[Parameter] = &[
 
 #[async_trait]
 impl Module for HostRepair {
-    fn name(&self) -> &'static str {
-        "host_repair"
-    }
-
-    fn parameters(&self) -> &'static [Parameter] {
-        PARAMETERS
-    }
+    signature!("host_repair", PARAMETERS);
 
     fn preview(&self, args: &Args) -> Vec<String> {
         fix(args).iter().map(command).collect()

@@ -39,13 +39,7 @@ const CONFLICTS: usize = 5;
 
 #[async_trait]
 impl Module for KubeAddresses {
-    fn name(&self) -> &'static str {
-        "kube_addresses"
-    }
-
-    fn parameters(&self) -> &'static [Parameter] {
-        PARAMETERS
-    }
+    signature!("kube_addresses", PARAMETERS);
 
     fn preview(&self, _: &Args) -> Vec<String> {
         vec!["kubectl replace each ConfigMap and workload that contains an old address".to_owned()]

@@ -52,13 +52,7 @@ const PARAMETERS: &[Parameter] = &[
 
 #[async_trait]
 impl Module for KubeCertificates {
-    fn name(&self) -> &'static str {
-        "kube_certificates"
-    }
-
-    fn parameters(&self) -> &'static [Parameter] {
-        PARAMETERS
-    }
+    signature!("kube_certificates", PARAMETERS);
 
     fn preview(&self, args: &Args) -> Vec<String> {
         if given(args, "state").ok().flatten().as_deref() != Some("renewed") {

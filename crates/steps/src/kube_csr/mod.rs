@@ -40,13 +40,7 @@ const PATH: &str = "/apis/certificates.k8s.io/v1/certificatesigningrequests";
 
 #[async_trait]
 impl Module for KubeCsr {
-    fn name(&self) -> &'static str {
-        "kube_csr"
-    }
-
-    fn parameters(&self) -> &'static [Parameter] {
-        PARAMETERS
-    }
+    signature!("kube_csr", PARAMETERS);
 
     fn preview(&self, _args: &Args) -> Vec<String> {
         vec![

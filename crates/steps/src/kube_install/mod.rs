@@ -60,13 +60,7 @@ const PARAMETERS: &[Parameter] = &[
 
 #[async_trait]
 impl Module for KubeInstall {
-    fn name(&self) -> &'static str {
-        "kube_install"
-    }
-
-    fn parameters(&self) -> &'static [Parameter] {
-        PARAMETERS
-    }
+    signature!("kube_install", PARAMETERS);
 
     fn preview(&self, args: &Args) -> Vec<String> {
         let from = args.text("from").ok().flatten().unwrap_or_default();

@@ -70,13 +70,7 @@ const ATTEMPTS: usize = 5;
 
 #[async_trait]
 impl Module for KubeNode {
-    fn name(&self) -> &'static str {
-        "kube_node"
-    }
-
-    fn parameters(&self) -> &'static [Parameter] {
-        PARAMETERS
-    }
+    signature!("kube_node", PARAMETERS);
 
     fn preview(&self, args: &Args) -> Vec<String> {
         let text = |name| args.text(name).ok().flatten().unwrap_or_default();

@@ -52,13 +52,7 @@ const PARAMETERS: &[Parameter] = &[
 
 #[async_trait]
 impl Module for KubeReset {
-    fn name(&self) -> &'static str {
-        "kube_reset"
-    }
-
-    fn parameters(&self) -> &'static [Parameter] {
-        PARAMETERS
-    }
+    signature!("kube_reset", PARAMETERS);
 
     fn preview(&self, args: &Args) -> Vec<String> {
         let node = args.text("node").ok().flatten().unwrap_or_default();

@@ -40,13 +40,7 @@ const PARAMETERS: &[Parameter] = &[
 
 #[async_trait]
 impl Module for KubeStrays {
-    fn name(&self) -> &'static str {
-        "kube_strays"
-    }
-
-    fn parameters(&self) -> &'static [Parameter] {
-        PARAMETERS
-    }
+    signature!("kube_strays", PARAMETERS);
 
     fn preview(&self, _args: &Args) -> Vec<String> {
         vec!["kubectl get --raw /api/v1/pods?…".to_owned(), "systemctl restart kubelet".to_owned()]

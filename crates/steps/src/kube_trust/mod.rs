@@ -27,13 +27,7 @@ const AGGREGATION: &str = "kube-system/configmaps/extension-apiserver-authentica
 
 #[async_trait]
 impl Module for KubeTrust {
-    fn name(&self) -> &'static str {
-        "kube_trust"
-    }
-
-    fn parameters(&self) -> &'static [Parameter] {
-        PARAMETERS
-    }
+    signature!("kube_trust", PARAMETERS);
 
     async fn run(&self, context: &Context, args: &Args) -> Result<Outcome, ModuleError> {
         let directory = absolute("directory", &args.required_text("directory")?)?;

@@ -69,13 +69,7 @@ const PARAMETERS: &[Parameter] = &[
 
 #[async_trait]
 impl Module for Kubeadm {
-    fn name(&self) -> &'static str {
-        "kubeadm"
-    }
-
-    fn parameters(&self) -> &'static [Parameter] {
-        PARAMETERS
-    }
+    signature!("kubeadm", PARAMETERS);
 
     fn preview(&self, args: &Args) -> Vec<String> {
         if args.text("state").ok().flatten().is_some_and(|state| state != "joined") {

@@ -70,13 +70,7 @@ relabel \"$file\"
 
 #[async_trait]
 impl Module for KubeadmConfig {
-    fn name(&self) -> &'static str {
-        "kubeadm_config"
-    }
-
-    fn parameters(&self) -> &'static [Parameter] {
-        PARAMETERS
-    }
+    signature!("kubeadm_config", PARAMETERS);
 
     fn preview(&self, args: &Args) -> Vec<String> {
         let Ok(wanted) = WantedConfig::read(args) else { return Vec::new() };

@@ -28,13 +28,7 @@ const PARAMETERS: &[Parameter] = &[Parameter::required("from"), etcdctl::BIN_DIR
 
 #[async_trait]
 impl Module for NodeCompare {
-    fn name(&self) -> &'static str {
-        "node_compare"
-    }
-
-    fn parameters(&self) -> &'static [Parameter] {
-        PARAMETERS
-    }
+    signature!("node_compare", PARAMETERS);
 
     async fn run(&self, context: &Context, args: &Args) -> Result<Outcome, ModuleError> {
         let from = args.required_text("from")?;

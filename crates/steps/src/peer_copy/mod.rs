@@ -29,13 +29,7 @@ const PARAMETERS: &[Parameter] = &[
 
 #[async_trait]
 impl Module for PeerCopy {
-    fn name(&self) -> &'static str {
-        "peer_copy"
-    }
-
-    fn parameters(&self) -> &'static [Parameter] {
-        PARAMETERS
-    }
+    signature!("peer_copy", PARAMETERS);
 
     fn preview(&self, args: &Args) -> Vec<String> {
         let from = args.text("from").ok().flatten().unwrap_or_default();

@@ -46,13 +46,7 @@ const PARAMETERS: &[Parameter] = &[
 
 #[async_trait]
 impl Module for Pki {
-    fn name(&self) -> &'static str {
-        "pki"
-    }
-
-    fn parameters(&self) -> &'static [Parameter] {
-        PARAMETERS
-    }
+    signature!("pki", PARAMETERS);
 
     fn preview(&self, args: &Args) -> Vec<String> {
         let cert_dir = text_or(args, "cert_dir", DEFAULT_CERT_DIR).unwrap_or_default();

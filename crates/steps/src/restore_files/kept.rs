@@ -14,13 +14,7 @@ const PARAMETERS: &[Parameter] = &[Parameter::required("runs"), Parameter::optio
 
 #[async_trait]
 impl Module for KeptFiles {
-    fn name(&self) -> &'static str {
-        "kept_files"
-    }
-
-    fn parameters(&self) -> &'static [Parameter] {
-        PARAMETERS
-    }
+    signature!("kept_files", PARAMETERS);
 
     fn preview(&self, args: &Args) -> Vec<String> {
         let runs = args.words("runs").unwrap_or_default();

@@ -39,13 +39,7 @@ const RESTORE: &str =
 
 #[async_trait]
 impl Module for RestoreFiles {
-    fn name(&self) -> &'static str {
-        "restore_files"
-    }
-
-    fn parameters(&self) -> &'static [Parameter] {
-        PARAMETERS
-    }
+    signature!("restore_files", PARAMETERS);
 
     fn preview(&self, args: &Args) -> Vec<String> {
         let src = args.text("src").ok().flatten().unwrap_or_default();

@@ -18,13 +18,7 @@ const PARAMETERS: &[Parameter] = &[
 
 #[async_trait]
 impl Module for HostAddresses {
-    fn name(&self) -> &'static str {
-        "host_addresses"
-    }
-
-    fn parameters(&self) -> &'static [Parameter] {
-        PARAMETERS
-    }
+    signature!("host_addresses", PARAMETERS);
 
     async fn run(&self, context: &Context, args: &Args) -> Result<Outcome, ModuleError> {
         let (layout, paths) =

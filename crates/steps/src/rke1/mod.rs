@@ -31,13 +31,7 @@ const PARAMETERS: &[Parameter] =
 
 #[async_trait]
 impl Module for RkeState {
-    fn name(&self) -> &'static str {
-        "rke_state"
-    }
-
-    fn parameters(&self) -> &'static [Parameter] {
-        PARAMETERS
-    }
+    signature!("rke_state", PARAMETERS);
 
     fn preview(&self, args: &Args) -> Vec<String> {
         let file = args.text("file").ok().flatten().unwrap_or_default();

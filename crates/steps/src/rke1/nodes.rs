@@ -15,13 +15,7 @@ const PARAMETERS: &[Parameter] = &[Parameter::required("file"), Parameter::requi
 
 #[async_trait]
 impl Module for RkeNodes {
-    fn name(&self) -> &'static str {
-        "rke_nodes"
-    }
-
-    fn parameters(&self) -> &'static [Parameter] {
-        PARAMETERS
-    }
+    signature!("rke_nodes", PARAMETERS);
 
     fn preview(&self, args: &Args) -> Vec<String> {
         let file = args.text("file").ok().flatten().unwrap_or_default();

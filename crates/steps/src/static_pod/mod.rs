@@ -48,13 +48,7 @@ const PARAMETERS: &[Parameter] = &[
 
 #[async_trait]
 impl Module for StaticPod {
-    fn name(&self) -> &'static str {
-        "static_pod"
-    }
-
-    fn parameters(&self) -> &'static [Parameter] {
-        PARAMETERS
-    }
+    signature!("static_pod", PARAMETERS);
 
     async fn run(&self, context: &Context, args: &Args) -> Result<Outcome, ModuleError> {
         let mut pod = Pod::read(context, args).await?;
