@@ -173,9 +173,9 @@ hosts_dir() (
 from_registry() (
 	seconds=$1 image=$2
 	shift 2
-	pid=$(systemctl show -p MainPID containerd 2>/dev/null)
+	pid=$(unit_property containerd MainPID)
 	set -f
-	for one in $(grep -aiszE '^(https?|no)_proxy=' "/proc/${pid#*=}/environ" | tr -d ' ' | tr '\0' '\n'); do export "${one?}"; done
+	for one in $(grep -aiszE '^(https?|no)_proxy=' "/proc/$pid/environ" | tr -d ' ' | tr '\0' '\n'); do export "${one?}"; done
 	for one in --local --skip-metadata; do
 		if ctr "$1" "$2" --help 2>/dev/null | grep -q -e "^ *$one "; then set -- "$@" "$one"; fi
 	done

@@ -246,10 +246,7 @@ fn clock_ms(lines: &[&str]) -> Option<i64> {
 }
 
 fn unit(lines: &[&str]) -> (Unit, bool) {
-    let property = |name: &str| {
-        let value = lines.iter().find_map(|line| line.strip_prefix(name)?.strip_prefix('='));
-        value.unwrap_or_default()
-    };
+    let property = |name| super::sections::property(lines, name).unwrap_or_default();
     let state = match (property("LoadState"), property("ActiveState")) {
         ("not-found", "inactive") => Unit::Absent,
         // The process still exists while the unit stops or reloads.

@@ -58,15 +58,7 @@ fn sources(sections: &Sections<'_>) -> Sources {
             .all()
             .filter_map(move |(name, lines)| Some((name.strip_prefix(prefix)?.to_owned(), lines)))
     };
-    let loaded = sections
-        .lines("units")
-        .split(|line| line.is_empty())
-        .filter(|it| !it.contains(&"LoadState=not-found"));
-    let name = |unit: &[&str]| {
-        Some(
-            unit.iter().find_map(|it| it.strip_prefix("Id=")?.strip_suffix(".service"))?.to_owned(),
-        )
-    };
+    let loaded = sections.services().filter(|(_, it)| !it.contains(&"LoadState=not-found"));
     let texts = |kind| {
         named(kind)
             .map(|(path, lines)| (path, lines.iter().flat_map(|it| [it, "\n"]).collect()))
@@ -79,7 +71,7 @@ fn sources(sections: &Sections<'_>) -> Sources {
             .iter()
             .filter_map(|it| Interface::parse(it))
             .collect(),
-        units: loaded.filter_map(|unit| Some((name(unit)?, owned(unit)))).collect(),
+        units: loaded.map(|(name, lines)| (name.to_owned(), owned(lines))).collect(),
         processes: named("process ").map(|(name, lines)| (name, owned(lines))).collect(),
         files: texts("file "),
         kubeconfigs: texts("kubeconfig "),

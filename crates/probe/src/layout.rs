@@ -100,23 +100,22 @@ fn facts(sections: &Sections<'_>) -> Facts {
         files: sections.all().filter_map(file).collect(),
         ..Facts::default()
     };
-    let units = sections.lines("units").split(|line| line.is_empty());
-    facts.units = units.filter_map(|properties| unit(properties, &facts)).collect();
+    let loaded = sections.services().filter(|(_, it)| it.contains(&"LoadState=loaded"));
+    facts.units = loaded.map(|(name, it)| (name.to_owned(), unit(name, it, &facts))).collect();
     facts
 }
 
-/// Parses a unit from its `systemctl show` properties; `None` unless it is loaded.
-fn unit(properties: &[&str], facts: &Facts) -> Option<(String, UnitFacts)> {
-    let property = |name: &str| properties.iter().find_map(|line| line.strip_prefix(name));
-    let id = property("Id=").filter(|_| property("LoadState=") == Some("loaded"))?;
+/// Parses a unit from its `systemctl show` properties.
+fn unit(name: &str, properties: &[&str], facts: &Facts) -> UnitFacts {
+    let property = |name| super::sections::property(properties, name);
     // Includes drop-ins that systemd has not loaded yet: they take effect at the next start.
-    let directory = format!("/etc/systemd/system/{id}.d/");
+    let directory = format!("/etc/systemd/system/{name}.service.d/");
     let added = facts.files.keys().map(String::as_str).filter(|path| path.starts_with(&directory));
-    let loaded = property("DropInPaths=").unwrap_or_default().split_whitespace();
+    let loaded = property("DropInPaths").unwrap_or_default().split_whitespace();
     let mut drop_ins: Vec<&str> = added.chain(loaded).collect();
     drop_ins.sort_by_key(|path| path.rsplit('/').next());
     drop_ins.dedup_by_key(|path| path.rsplit('/').next());
-    let files = property("FragmentPath=").into_iter().chain(drop_ins).map(str::to_owned).collect();
-    let pid = property("MainPID=").and_then(|pid| pid.parse().ok()).filter(|pid| *pid != 0);
-    Some((id.strip_suffix(".service")?.to_owned(), UnitFacts { files, pid }))
+    let files = property("FragmentPath").into_iter().chain(drop_ins).map(str::to_owned).collect();
+    let pid = property("MainPID").and_then(|pid| pid.parse().ok()).filter(|pid| *pid != 0);
+    UnitFacts { files, pid }
 }

@@ -11,7 +11,6 @@
 cluster='kube|k8s|etcd|calico|cilium|flannel|containerd|crictl|nerdctl'
 
 say() { printf '%s\t%s\n' "$1" "$2"; }
-property() { systemctl show "$1" --property="$2" 2>/dev/null | sed -n "s/^$2=//p"; }
 
 # Prints the paths on standard input that belong to no OS package.
 unpackaged() {
@@ -48,15 +47,15 @@ find /etc/systemd/system -maxdepth 1 -type f \( -name '*.timer' -o -name '*.serv
 	while IFS= read -r path; do
 		unit=${path##*/}
 		systemctl is-enabled "$unit" 2>/dev/null | grep -qx enabled || continue
-		service=$(property "$unit" Unit)
-		commands=$(property "${service:-$unit}" ExecStart)
+		service=$(unit_property "$unit" Unit)
+		commands=$(unit_property "${service:-$unit}" ExecStart)
 		program=$(printf '%s\n' "$commands" | sed -n '1s/^{ path=\([^ ]*\).*/\1/p')
 		if [ -z "$service" ] || ! printf '%s\n' "$commands" | grep -Iqs kubeadm - "$program"; then
 			case $unit in etcd* | kubelet.*) ;; *) say other "$path" ;; esac
 		elif [ "$proxy" = no ]; then
 			say timer "$unit"
 			say file "$path"
-			say file "$(property "$service" FragmentPath)"
+			say file "$(unit_property "$service" FragmentPath)"
 			printf '%s\n' "$program" | unpackaged | sed 's/^/file	/'
 		fi
 	done
@@ -64,6 +63,6 @@ find /etc/systemd/system -maxdepth 1 -type f \( -name '*.timer' -o -name '*.serv
 [ "$proxy" = yes ] || [ ! -f "$config_dir/kubeadm-config.yaml" ] || say own "$config_dir/kubeadm-config.yaml"
 configured_sysctls | sed 's/^/configured	/'
 
-arguments=$(tr '\0' '\n' 2>/dev/null <"/proc/$(property kubelet.service MainPID)/cmdline")
+arguments=$(tr '\0' '\n' 2>/dev/null <"/proc/$(unit_property kubelet.service MainPID)/cmdline")
 say address "$(printf '%s\n' "$arguments" | sed -n 's/^--node-ip=//p' | tail -n 1)"
 say name "$(printf '%s\n' "$arguments" | sed -n 's/^--hostname-override=//p' | tail -n 1)"

@@ -10,12 +10,11 @@
 : inputs "${runtime_binary-} ${runtime_files-}"
 
 say() { printf '%s\t%s\n' "$1" "$2"; }
-property() { systemctl show "$1" --property="$2" 2>/dev/null | sed -n "s/^$2=//p"; }
 found() { path=$(command -v "$1") && [ "${path#/}" != "$path" ]; }
 files() { find -L "$@" -type f 2>/dev/null; }
 
 docker=${docker:-no}
-pid=$(property kubelet.service MainPID)
+pid=$(unit_property kubelet.service MainPID)
 if [ "$docker" = no ] && [ "${pid:-0}" = 0 ]; then
 	echo "the kubelet is not running on this host" >&2
 	exit 1
@@ -50,7 +49,7 @@ containerd)
 *)
 	services='containerd docker'
 	for one in cri-dockerd cri-docker; do
-		[ "$(property "$one.service" LoadState)" != loaded ] || services="$services $one"
+		[ "$(unit_property "$one.service" LoadState)" != loaded ] || services="$services $one"
 	done
 	programs="$containerd docker dockerd docker-init docker-proxy cri-dockerd"
 	set -- /etc/containerd /etc/docker/daemon.json
@@ -72,13 +71,13 @@ providers=$([ "$docker" = yes ] || argument image-credential-provider-bin-dir)
 (IFS=: && files ${cni_path:-/opt/cni/bin}) | sort -u | sed 's/^/program	/'
 
 for one in $services; do
-	[ "$(property "$one.service" LoadState)" = loaded ] || continue
+	[ "$(unit_property "$one.service" LoadState)" = loaded ] || continue
 	say service "$one"
-	[ "$(property "$one.socket" UnitFileState)" != enabled ] || say socket "$one.socket"
+	[ "$(unit_property "$one.socket" UnitFileState)" != enabled ] || say socket "$one.socket"
 done
 case $services in
 # Docker does not start without the group that owns its socket.
-*docker*) say group "$(property docker.socket SocketGroup)" ;;
+*docker*) say group "$(unit_property docker.socket SocketGroup)" ;;
 esac
 # shellcheck disable=SC2086 # names without spaces
 systemctl show --property=FragmentPath,DropInPaths,EnvironmentFiles kubelet.service $services docker.socket \

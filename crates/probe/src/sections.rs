@@ -51,7 +51,18 @@ impl<'a> Sections<'a> {
         self.get(name).unwrap_or_default()
     }
 
+    /// Returns the name and the lines of each service in the section `units`, which is the output of `systemctl show`.
+    pub(super) fn services(&self) -> impl Iterator<Item = (&'a str, &[&'a str])> {
+        let units = self.lines("units").split(|line| line.is_empty());
+        units.filter_map(|lines| Some((property(lines, "Id")?.strip_suffix(".service")?, lines)))
+    }
+
     pub(super) fn text(&self, name: &str) -> Option<String> {
         self.get(name).map(|lines| lines.iter().flat_map(|line| [*line, "\n"]).collect())
     }
+}
+
+/// Returns a unit's property from the lines of `systemctl show`.
+pub(super) fn property<'a>(lines: &[&'a str], name: &str) -> Option<&'a str> {
+    lines.iter().find_map(|line| line.strip_prefix(name)?.strip_prefix('='))
 }

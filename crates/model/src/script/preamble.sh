@@ -18,3 +18,5 @@ if [ -S "${runtime_socket-}" ]; then
 	export CONTAINER_RUNTIME_ENDPOINT="unix://$runtime_socket"
 	[ "$runtime" != containerd ] || export CONTAINERD_ADDRESS="$runtime_socket"
 fi
+
+unit_property() { systemctl show "$1" --property="$2" 2>/dev/null | sed -n "s/^$2=//p"; }

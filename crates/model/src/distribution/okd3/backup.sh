@@ -8,8 +8,8 @@ if [ -d /etc/origin ]; then
 		find /usr/local/bin -name 'master-*' -type f
 		systemctl list-unit-files --no-legend 'origin-*.service' 'atomic-openshift*.service' etcd.service |
 			while read -r unit _; do
-				systemctl show "$unit" --property=FragmentPath | sed 's/^FragmentPath=//'
-				systemctl show "$unit" --property=ExecStart | sed -n 's/.*{ path=\([^ ]*\) .*/\1/p'
+				unit_property "$unit" FragmentPath
+				unit_property "$unit" ExecStart | sed -n 's/.*{ path=\([^ ]*\) .*/\1/p'
 			done
 	}
 fi
