@@ -79,7 +79,9 @@ fn imports_of_the_playbook_engine_never_go_upward() {
 /// Cargo keeps tokio, SSH and the readers of files out of the model, but not the standard library.
 #[test]
 fn the_model_does_no_io() {
-    let impure = regex::Regex::new(r"std::(env|fs|process|time)|text::read|async fn").unwrap();
+    let impure =
+        regex::Regex::new(r"std::(env|fs|process|time)|text::read|tokio|getrandom|async fn")
+            .unwrap();
     let mut wrong = product_lines();
     wrong.retain(|(file, _, line)| file.starts_with("crates/model") && impure.is_match(line));
     assert!(wrong.is_empty(), "the model must be pure: {wrong:#?}");
@@ -108,12 +110,13 @@ fn no_distribution_is_named_outside_its_folder() {
     assert!(wrong.is_empty(), "ask the distribution instead:\n{}", wrong.join("\n"));
 }
 
-/// `PATH="$PATH"` only passes the preamble's value on to an empty environment.
+/// `PATH="$PATH"` only passes the preamble's value on to an empty environment. `except` names paths in an archive.
 #[test]
 fn paths_and_ports_come_from_the_layout() {
-    let assumed =
-        regex::Regex::new(r"/etc/kubernetes|/usr/local/bin|/var/lib/etcd|\b(6443|2379)\b|\bPATH=")
-            .unwrap();
+    let assumed = regex::Regex::new(
+        r"/etc/kubernetes|/usr/local/bin|/var/lib/(etcd|kubelet)|\b(6443|2379)\b|\bPATH=",
+    )
+    .unwrap();
     let places = [
         "crates/lab",
         "crates/model/src/distribution",
@@ -127,7 +130,8 @@ fn paths_and_ports_come_from_the_layout() {
         .map(|home| Path::new("playbooks/parts").join(home));
     let allowed: Vec<PathBuf> = plays.chain(places).collect();
     let mut wrong = product_lines();
-    wrong.retain(|(_, _, line)| assumed.is_match(&line.replace(r#"PATH="$PATH""#, "")));
+    let exempt = regex::Regex::new(r#"PATH="\$PATH"|^except: .{5}'/var/lib/kubelet'"#).unwrap();
+    wrong.retain(|(_, _, line)| assumed.is_match(&exempt.replace_all(line, "")));
     assert!(wrong.iter().any(|(file, ..)| file.ends_with("kubespray/defaults.rs")));
     wrong.retain(|(file, ..)| !allowed.iter().any(|place| file.starts_with(place)));
     assert!(wrong.is_empty(), "take these from the host's layout: {wrong:#?}");

@@ -1,6 +1,7 @@
 //! Connections, commands and streams.
 
 use super::help::*;
+use futures_util::stream::{FuturesUnordered, StreamExt as _};
 use std::path::PathBuf;
 
 #[tokio::test]
@@ -193,7 +194,7 @@ async fn a_host_that_is_off_costs_one_timeout_however_many_ask() {
     let address = free_address();
     let socket = tokio::net::TcpSocket::new_v4().unwrap();
     socket.bind(format!("{address}:2222").parse().unwrap()).unwrap();
-    let _listener = socket.listen(1).unwrap();
+    let listener = socket.listen(1).unwrap();
     let mut full = Vec::new();
     for _ in 0..8 {
         let connecting = tokio::net::TcpStream::connect((address.as_str(), 2222));
@@ -204,14 +205,15 @@ async fn a_host_that_is_off_costs_one_timeout_however_many_ask() {
     off.address = address;
     off.connect_timeout = Duration::from_secs(1);
     let pool = Pool::new(vec![target(off)]);
-    let before = Instant::now();
-    let tries = futures_util::future::join_all((0..20).map(|_| pool.connect("h"))).await;
-    for error in tries.into_iter().map(Result::unwrap_err) {
-        assert!(error.no_sign_of_life(), "{error}");
+    let mut tries: FuturesUnordered<_> = (0..20).map(|_| pool.connect("h")).collect();
+    let first = tries.next().await.unwrap().unwrap_err();
+    assert!(first.no_sign_of_life(), "{first}");
+    // A further attempt would now be refused, which is another error.
+    drop(listener);
+    let others: Vec<_> = tries.collect().await;
+    for other in others.into_iter().chain([pool.connect("h").await]) {
+        assert_eq!(other.unwrap_err().to_string(), first.to_string());
     }
-    assert!(pool.connect("h").await.is_err());
-    let took = before.elapsed();
-    assert!(took >= Duration::from_secs(1) && took < Duration::from_secs(10), "{took:?}");
 }
 
 #[tokio::test]

@@ -5,7 +5,7 @@
 #   etcd_cert_dir etcd_files    from etcd's configuration
 # The caller also defines node_extras, endpoint, and adapt_backup, in which distributions add to `files`. Follows host_inputs.sh.
 : inputs "${api_manifest-} ${cert_dir-} ${config_dir-} ${env_file-} ${etcd_cert_dir-} ${etcd_files-} ${kube_cert_dir-}"
-: inputs "${kubelet_cert_dir-} ${kubelet_config_dir-} ${manifest_dir-} ${unit-}"
+: inputs "${kubelet_cert_dir-} ${kubelet_config_dir-} ${manifest_dir-} ${unit-} ${kubeadm_files-}"
 
 # What services read beside it; it may name this host.
 environment() {
@@ -26,7 +26,7 @@ adapt_backup
 list() {
 	for path in "$config_dir" "$manifest_dir" "$kube_cert_dir" "$cert_dir" "$etcd_cert_dir" "$env_file" \
 		/etc/ssl/etcd /etc/etcd /etc/etcd*.env \
-		/var/lib/kubelet/*.yaml /var/lib/kubelet/kubeadm-flags.env "$kubelet_cert_dir" "$kubelet_config_dir" \
+		"$kubeadm_files"/*.yaml "$kubeadm_files"/kubeadm-flags.env "$kubelet_cert_dir" "$kubelet_config_dir" \
 		/etc/systemd/system/kubelet* /etc/systemd/system/etcd* /etc/systemd/system/containerd* \
 		/etc/systemd/system/crio* /etc/systemd/system/docker* /etc/systemd/system/k8s-certs-renew* \
 		/etc/systemd/system/*.wants/k8s-certs-renew* "$(renewal_script)" /etc/calico/certs /etc/cilium/certs \

@@ -10,7 +10,7 @@
 #   serves            a virtual address or the API servers' port: a file that names one is set up for the endpoint
 #
 # `proxy` is `yes` if the list is for a worker, which needs only a load balancer that its kubelet reaches locally.
-: inputs "${api_endpoint-} ${api_port-} ${config_dir-} ${kube_cert_dir-} ${pod_mounts-} ${proxy-}"
+: inputs "${api_endpoint-} ${api_port-} ${config_dir-} ${kube_cert_dir-} ${pod_mounts-} ${proxy-} ${kubeadm_files-}"
 
 say() { printf '%s\t%s\n' "$1" "$2"; }
 is_text() { [ ! -s "$1" ] || grep -Iq . "$1"; }
@@ -29,7 +29,7 @@ transferable() {
 	sort -u | while IFS= read -r path; do
 		case $path in
 		/proc/* | /sys/* | /dev/* | /run/* | /var/run/* | /var/log/* | /tmp/* | *.log | *.pid) ;;
-		"${config_dir-}"/*.conf | "${kube_cert_dir:-/dev}"/* | /var/lib/kubelet/*) ;;
+		"${config_dir-}"/*.conf | "${kube_cert_dir:-/dev}"/* | "$kubeadm_files"/*) ;;
 		*) [ ! -f "$path" ] || printf '%s\n' "$path" ;;
 		esac
 	done

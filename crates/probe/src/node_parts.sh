@@ -7,7 +7,7 @@
 #   link           a symbolic link and its target
 #   service, socket, group, user, tool, module, sysctl, address, name, swap  other properties of this host
 : inputs "${cni_path-} ${config_dir-} ${kubelet_config-} ${kubelet_config_dir-} ${manifest_dir-} ${proxy-} ${runtime-}"
-: inputs "${runtime_binary-} ${runtime_files-}"
+: inputs "${runtime_binary-} ${runtime_files-} ${kubeadm_files-}"
 
 say() { printf '%s\t%s\n' "$1" "$2"; }
 found() { path=$(command -v "$1") && [ "${path#/}" != "$path" ]; }
@@ -84,13 +84,13 @@ systemctl show --property=FragmentPath,DropInPaths,EnvironmentFiles kubelet.serv
 	cri-docker.socket cri-dockerd.socket containerd.socket crio.socket 2>/dev/null | while IFS='=' read -r name value; do
 	case $name:$value in
 	# kubeadm writes these itself.
-	Environment*:/var/lib/kubelet/*) ;;
+	Environment*:"$kubeadm_files"/*) ;;
 	Environment*) [ ! -f "${value% (*}" ] || say own "${value% (*}" ;;
 	*) for path in $value; do case $path in /run/*) ;; *) say file "$path" ;; esac done ;;
 	esac
 done
 [ "$docker" = yes ] || for one in ${kubelet_config-$(argument config)} ${kubelet_config_dir:+"$kubelet_config_dir"/*.conf}; do
-	case $one in /var/lib/kubelet/config.yaml | *'*'*) ;; *) say own "$one" ;; esac
+	case $one in "$kubeadm_files"/config.yaml | *'*'*) ;; *) say own "$one" ;; esac
 done
 files /etc/crictl.yaml "$@" | sed 's/^/file	/'
 [ "$docker" = no ] || exit 0

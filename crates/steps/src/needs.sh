@@ -1,7 +1,7 @@
 # shellcheck shell=sh
 # Prints a line for each need of a plan that this host does not meet. Read-only. Requires on_host.sh.
 : inputs "${config_dir-} ${configured_by-} ${data_parent-} ${deployment-} ${env_file-} ${joins-} ${kube_cert_dir-}"
-: inputs "${kubeconfig-} ${pod-} ${unit-} ${wal_dir-}"
+: inputs "${kubeconfig-} ${pod-} ${unit-} ${wal_dir-} ${kubeadm_files-}"
 
 : "${deployment?}" "${pod?}" "${unit?}" "${env_file?}" "${configured_by?}" "${wal_dir?}"
 # The directory that the data is renamed in; empty if there is no data to move.
@@ -58,7 +58,7 @@ need_administrator() {
 
 need_node_directories() {
 	need_writable "$config_dir"
-	need_writable /var/lib/kubelet
+	need_writable "$kubeadm_files"
 }
 
 # need_kubeadm_renewal SECONDS: applies only if apiserver.crt exists (a control plane) and expires within SECONDS.

@@ -2,6 +2,7 @@
 # The start of every script that runs binaries of etcd or Kubernetes, so that all of them find the same ones: first
 # those next to what the units run, then those in bin_dir, in the host's PATH, and in the usual directories.
 : inputs "${bin_dir-} ${binary_path-} ${runtime-} ${runtime_socket-}"
+: outputs "${kubeadm_files-}"
 
 prepend_path() { PATH=${1:+$1:}$PATH; }
 append_path() { PATH=$PATH:$1; }
@@ -20,3 +21,5 @@ if [ -S "${runtime_socket-}" ]; then
 fi
 
 unit_property() { systemctl show "$1" --property="$2" 2>/dev/null | sed -n "s/^$2=//p"; }
+# kubeadm writes the kubelet's files here, whatever the kubelet's `--root-dir`.
+kubeadm_files=/var/lib/kubelet

@@ -1,6 +1,7 @@
 //! Verifies from the kubelet's certificate that the host is the node that should be reset.
 
 use crate::ModuleError;
+use rrecover_model::distribution::kubespray::defaults::KUBELET_DIR;
 use x509_cert::Certificate;
 use x509_cert::der::asn1::{ObjectIdentifier, PrintableStringRef, Utf8StringRef};
 use x509_cert::der::{DecodePem as _, Tag, Tagged as _};
@@ -76,7 +77,7 @@ impl Identity {
                     return refuse(
                         format!("the kubelet's certificate cannot be read: {reason}"),
                         format!(
-                            "move {config_dir}/kubelet.conf and /var/lib/kubelet/pki aside if this is the host of `{node}`"
+                            "move {config_dir}/kubelet.conf and {KUBELET_DIR}/pki aside if this is the host of `{node}`"
                         ),
                     );
                 }

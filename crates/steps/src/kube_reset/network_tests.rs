@@ -6,6 +6,7 @@ use std::process::Command;
 
 /// What Cilium and kube-proxy in nftables mode leave behind, next to things of the host's own.
 const NODE: &str = r#"set -e
+kubeadm_files=/var/lib/kubelet
 mount -t sysfs none /sys
 for path in /run /var/lib /sys/fs/bpf; do mount -t tmpfs none $path; done
 ip link add cilium_host type veth peer name cilium_net

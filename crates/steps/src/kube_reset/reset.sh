@@ -3,11 +3,11 @@
 # flush, and calls `look` or `step NAME`. Each `look_…` function prints the pending actions, one per line; the matching
 # `do_…` function performs them.
 : inputs "${config_dir-} ${flush-} ${kept-} ${kubelet_root-} ${limit-} ${manifest_dir-}"
-: inputs "${kubelet_cert_dir-} ${kubelet_kubeconfig-}"
+: inputs "${kubelet_cert_dir-} ${kubelet_kubeconfig-} ${kubeadm_files-}"
 
 umask 077
 
-kubelet_dir=$(readlink -f -- /var/lib/kubelet 2>/dev/null) || kubelet_dir=/var/lib/kubelet
+kubelet_dir=$(readlink -f -- "$kubeadm_files" 2>/dev/null) || kubelet_dir=${kubeadm_files:?}
 containerd=${CONTAINERD_ADDRESS:-/run/containerd/containerd.sock}
 
 # --- the kubelet ---------------------------------------------------------------------------------
@@ -317,7 +317,7 @@ files() {
 	printf '%s\n' /etc/cni/net.d "$kubelet_dir/config.yaml" "$kubelet_dir/kubeadm-flags.env" \
 		"$kubelet_dir/pki" /var/lib/rrecover/stopped
 	for one in "$kubelet_kubeconfig" "$kubelet_cert_dir"/kubelet-*.pem; do
-		case $one in "$config_dir"/* | /var/lib/kubelet/pki/*) ;; *) printf '%s\n' "$one" ;; esac
+		case $one in "$config_dir"/* | "$kubeadm_files"/pki/*) ;; *) printf '%s\n' "$one" ;; esac
 	done
 	case $manifest_dir in
 	"$config_dir"/*) ;;

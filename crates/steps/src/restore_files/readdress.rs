@@ -4,6 +4,7 @@ use crate::host_script::HostScript;
 use crate::{Args, Context, ModuleError};
 use rrecover_base::quote;
 use rrecover_clients::signer::{Certificate, PEM, Signer, listed};
+use rrecover_model::distribution::kubespray::defaults::KUBELET_DIR;
 use rrecover_model::layout::parent;
 use rrecover_ssh::Input;
 use serde_json::Value;
@@ -53,6 +54,7 @@ impl Moves {
     ) -> Result<String, ModuleError> {
         let lines: Vec<String> = self.0.iter().map(|(old, new)| format!("{old} {new}")).collect();
         let script = HostScript::default().set("addresses", &lines.join("\n"));
+        let script = script.set("kubeadm_files", KUBELET_DIR);
         let script = script.then(unpack.text()).then(PEM).then(include_str!("readdress.sh"));
         let output = script.run_with(context, "changing addresses in files", "tar -x", archive);
         let output = output.await?.stdout_text();

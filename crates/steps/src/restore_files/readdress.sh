@@ -2,7 +2,7 @@
 # Replaces old addresses in the text files that unpack.sh unpacked, and keeps the directory. Prints `work DIRECTORY`,
 # `has ADDRESS` for each old address that this host still has, then each certificate after a line `file PATH`. Requires
 # unpack.sh and pem.sh. `addresses` has lines `OLD NEW`.
-: inputs "${addresses-} ${work-}"
+: inputs "${addresses-} ${work-} ${kubeadm_files-}"
 
 # Replaces whole addresses only: 10.0.0.1 does not match in 10.0.0.10.
 replace_addresses() {
@@ -27,7 +27,7 @@ replace_addresses() {
 }
 
 # Delete the kubelet's serving certificates; it obtains new ones.
-rm -f ./var/lib/kubelet/pki/kubelet-server-* ./var/lib/kubelet/pki/kubelet.crt ./var/lib/kubelet/pki/kubelet.key
+rm -f ".$kubeadm_files"/pki/kubelet-server-* ".$kubeadm_files"/pki/kubelet.crt ".$kubeadm_files"/pki/kubelet.key
 old=$(printf '%s\n' "$addresses" | cut -d ' ' -f 1)
 find . -type f -exec grep -lF -e "$old" {} + | while IFS= read -r text; do
 	replace_addresses "$text" >"$work/text"
