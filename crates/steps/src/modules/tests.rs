@@ -31,9 +31,10 @@ fn the_reference_has_every_module_with_every_option() {
     }
 }
 
-/// The options in the first column of a table's row, without their other names.
+/// The options in the first column of a table's row, without their other names, or in a list of common options.
 fn options(row: &str) -> Vec<&str> {
-    let Some(cell) = row.strip_prefix("| `").and_then(|row| row.split(" |").next()) else {
+    let row = row.strip_prefix("| `").or_else(|| row.strip_prefix("Common options: `"));
+    let Some(cell) = row.and_then(|row| row.split(" |").next()) else {
         return Vec::new();
     };
     let names = cell.split(" (").next().unwrap_or_default();
