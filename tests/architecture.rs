@@ -56,6 +56,7 @@ const REGISTRIES: &[&str] = &[
     "crates/model/src/distribution/support",
     "crates/recovery/src/catalog/variables.yml",
     "crates/steps/src/lib.rs",
+    "crates/steps/src/modules.rs",
     "src/cli/lab.rs",
     "src/old_paths.rs",
 ];

@@ -9,7 +9,6 @@ use super::sections::{FrameError, Sections};
 use super::{CANDIDATES, ProbeHost, ProbeLimits, history, log, script};
 use crate::etcd_json::snapshot_status;
 use indexmap::IndexMap;
-use rrecover_base::quote;
 use rrecover_base::redact::Secret;
 use rrecover_model::env_file::EnvFile;
 use rrecover_model::layout::Layout;
@@ -18,7 +17,7 @@ use rrecover_model::status::{
     DataContent, DataDir, EtcdConfig, EtcdHost, Leftover, LeftoverKind, LogSign, Tools, Unit,
     beside_data,
 };
-use rrecover_ssh::{Connection, RunAs, TransportError};
+use rrecover_ssh::{Connection, RunAs, TransportError, quote};
 
 const SCRIPT: &str = include_str!("host.sh");
 /// The probe script for the many hosts that do not run etcd. It reports only the user ID and the time.

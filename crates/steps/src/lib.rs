@@ -1,4 +1,4 @@
-//! Registers the recovery steps. Each runs on hosts, and playbooks call it like an Ansible module.
+//! Implements the recovery steps. Each runs on hosts, and playbooks call it like an Ansible module.
 #![expect(missing_docs, reason = "`tools/semver.py` requires them for the public API")]
 #![cfg_attr(all(test, not(feature = "test-hosts")), allow(dead_code, unused_imports))]
 
@@ -58,6 +58,7 @@ mod static_pod;
 #[cfg(test)]
 mod testing;
 
+#[cfg(test)]
 use modules::find;
 use rrecover_clients::SYNC_DISKS;
 use rrecover_playbook::modules::{
@@ -67,47 +68,3 @@ use rrecover_playbook::modules::{
 
 pub use etcd_snapshot::snapshot_of_aside;
 pub use restore_files::kept_files_that_differ;
-
-/// The steps of a recovery, sorted by name.
-static STEPS: &[&dyn Module] = &[
-    &api_clients::ApiClients,
-    &api_endpoint::ApiEndpoint,
-    &api_proxy::ApiProxy,
-    &certificate_renewal::CertificateRenewal,
-    &cni_config::CniConfig,
-    &container_images::ContainerImages,
-    &cross_sign::CrossSign,
-    &embedded_etcd::EmbeddedEtcd,
-    &etcd_address::EtcdAddress,
-    &etcd_config::EtcdConfig,
-    &etcd_health::EtcdHealth,
-    &etcd_member::EtcdMember,
-    &etcd_restore::EtcdRestore,
-    &etcd_service::EtcdService,
-    &etcd_snapshot::EtcdSnapshot,
-    &etcd_space::EtcdSpace,
-    &etcd_v2::EtcdV2,
-    &restore_files::HostAddresses,
-    &host_layout::HostLayout,
-    &host_repair::HostRepair,
-    &restore_files::KeptFiles,
-    &kube_addresses::KubeAddresses,
-    &kube_certificates::KubeCertificates,
-    &kube_csr::KubeCsr,
-    &kube_install::KubeInstall,
-    &kube_node::KubeNode,
-    &kube_reset::KubeReset,
-    &kube_strays::KubeStrays,
-    &kube_trust::KubeTrust,
-    &kubeadm::Kubeadm,
-    &kubeadm_config::KubeadmConfig,
-    &kubectl::KubectlCommand,
-    &node_compare::NodeCompare,
-    &peer_copy::PeerCopy,
-    &peer_pods::PeerPods,
-    &pki::Pki,
-    &restore_files::RestoreFiles,
-    &rke1::RkeNodes,
-    &rke1::RkeState,
-    &static_pod::StaticPod,
-];

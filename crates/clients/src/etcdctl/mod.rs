@@ -6,7 +6,6 @@ mod view;
 pub use exit_watch::ExitWatch;
 pub use view::{View, has_peer, label};
 
-use rrecover_base::quote;
 use rrecover_model::layout::Layout;
 use rrecover_model::paths::{Deployment, EtcdPaths, env_file};
 use rrecover_model::status::Member;
@@ -14,7 +13,7 @@ use rrecover_playbook::modules::host_script::{HostScript, given, path_or};
 use rrecover_playbook::modules::{Args, Context, ModuleError, Parameter};
 use rrecover_probe::etcd_json::{self, JsonError, MemberList};
 use rrecover_probe::{self as probe};
-use rrecover_ssh::Output;
+use rrecover_ssh::{Output, quote};
 use serde_json::Value;
 use std::time::Duration;
 use tokio::time::Instant;

@@ -17,13 +17,12 @@ pub use pod::{Pod, labels};
 use crate::etcdctl;
 use crate::kube_layout::kube_script;
 use jiff::Timestamp;
-use rrecover_base::quote;
 use rrecover_model::distribution::shell;
 use rrecover_playbook::modules::args::wrong;
 use rrecover_playbook::modules::host_script::HostScript;
 use rrecover_playbook::modules::{Args, Context, ModuleError, Parameter};
 use rrecover_probe::REQUEST;
-use rrecover_ssh::{Input, Output};
+use rrecover_ssh::{Input, Output, quote};
 use serde_json::Value;
 use std::time::Duration;
 

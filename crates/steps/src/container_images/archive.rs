@@ -2,8 +2,7 @@
 
 use crate::host_script::HostScript;
 use crate::{Context, ModuleError};
-use rrecover_base::quote;
-use rrecover_ssh::Sink;
+use rrecover_ssh::{Sink, quote};
 use std::collections::HashMap;
 use std::path::PathBuf;
 use std::sync::{Arc, LazyLock, Mutex, PoisonError, Weak};

@@ -6,11 +6,10 @@
 use super::archive::Archive;
 use crate::host_script::HostScript;
 use crate::{Args, Context, ModuleError, Outcome};
-use rrecover_base::quote;
 use rrecover_clients::IMAGES;
 use rrecover_clients::images::{Images, last_line, reason};
 use rrecover_clients::kube_layout::kube_script;
-use rrecover_ssh::Input;
+use rrecover_ssh::{Input, quote};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 

@@ -3,9 +3,8 @@
 
 use crate::{Context, ModuleError};
 use bytes::Bytes;
-use rrecover_base::quote;
 use rrecover_formats::snapshot_file::{Digests, PassingDigest};
-use rrecover_ssh::{Sink, files};
+use rrecover_ssh::{Sink, files, quote};
 use std::io::{BufWriter, Write as _};
 use std::path::Path;
 use tempfile::NamedTempFile;

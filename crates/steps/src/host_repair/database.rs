@@ -5,6 +5,7 @@ use crate::{ModuleError, Outcome};
 use rrecover_base::quote;
 use rrecover_formats::sqlite;
 use rrecover_model::kube::server::DeletedDatabase;
+use rrecover_playbook::modules::find;
 use serde_json::json;
 
 /// Calls a function of `database.sh`.
@@ -32,7 +33,8 @@ pub(super) async fn restore(
     copy.raise_revision(jiff::Timestamp::now().as_millisecond()).map_err(unusable)?;
     let bytes = std::fs::metadata(&copy.path).map_err(|error| unusable(error.into()))?.len();
     call(task, path, &["make_room", &bytes.div_ceil(1024).to_string()]).await?;
-    task.delegate("copy", json!({"src": copy.path, "dest": format!("{path}.new"), "mode": "0600"}))
+    let upload = find("copy").ok_or_else(|| ModuleError::Failed("no `copy` module".into()))?;
+    task.delegate(upload, json!({"src": copy.path, "dest": format!("{path}.new"), "mode": "0600"}))
         .await?;
     call(task, path, &["install_database", unit]).await?;
     Ok(Outcome::changed(format!("restored {path} at revision {}", copy.revision)))

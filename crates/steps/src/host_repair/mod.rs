@@ -14,14 +14,13 @@ pub use content::provide_contents;
 use super::args::wrong;
 use super::host_script::{HostScript, absolute, run_directory};
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter, SYNC_DISKS};
-use crate::find;
+use crate::container_images::ContainerImages;
 use async_trait::async_trait;
-use rrecover_base::quote;
 use rrecover_clients::RELABEL;
 use rrecover_clients::kubectl::{self, Answer, Kubectl};
 use rrecover_model::decision::{RepairAction, Source};
 use rrecover_model::kube::last_ran::digest;
-use rrecover_ssh::Input;
+use rrecover_ssh::{Input, quote};
 use serde_json::{Value, json};
 
 pub(super) struct HostRepair;
@@ -61,11 +60,11 @@ impl Module for HostRepair {
             }
             RepairAction::Image { image, from } => {
                 return task
-                    .delegate("container_images", json!({"from": from, "images": [image]}))
+                    .delegate(&ContainerImages, json!({"from": from, "images": [image]}))
                     .await;
             }
             RepairAction::SavedImages { archive } => {
-                return task.delegate("container_images", json!({"archive": archive})).await;
+                return task.delegate(&ContainerImages, json!({"archive": archive})).await;
             }
             _ if context.check => {
                 return Ok(Outcome::changed(format!("would run: {}", command(&fix))));
@@ -216,8 +215,7 @@ impl Task<'_> {
     }
 
     /// Runs another step in this task's place.
-    async fn delegate(self, name: &str, args: Value) -> Result<Outcome, ModuleError> {
-        let step = find(name).ok_or_else(|| ModuleError::Failed(format!("no `{name}` module")))?;
+    async fn delegate(self, step: &dyn Module, args: Value) -> Result<Outcome, ModuleError> {
         let mut args = args.as_object().cloned().unwrap_or_default();
         args.extend(self.args.0.get("remote_dir").map(|it| ("remote_dir".to_owned(), it.clone())));
         step.run(self.context, &Args(args)).await

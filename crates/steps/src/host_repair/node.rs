@@ -1,6 +1,8 @@
 //! Repairs a host's place in its cluster: the role of its Node, or a second cluster that it runs.
 
 use super::Task;
+use crate::etcd_restore::EtcdRestore;
+use crate::kube_reset::KubeReset;
 use crate::{ModuleError, Outcome};
 use rrecover_formats::kube_object::CONTROL_PLANE_ROLES;
 use serde_json::json;
@@ -23,7 +25,7 @@ pub(super) async fn reset(
     data_dir: &str,
 ) -> Result<Outcome, ModuleError> {
     let outcome =
-        task.delegate("kube_reset", json!({"node": node, "stacked_etcd_removed": true})).await?;
-    task.delegate("etcd_restore", json!({"state": "aside", "data_dir": data_dir})).await?;
+        task.delegate(&KubeReset, json!({"node": node, "stacked_etcd_removed": true})).await?;
+    task.delegate(&EtcdRestore, json!({"state": "aside", "data_dir": data_dir})).await?;
     Ok(outcome)
 }

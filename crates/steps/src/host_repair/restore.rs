@@ -3,6 +3,7 @@
 use super::Task;
 use super::regenerate::regenerate;
 use crate::peer_copy::{Seen, carry, directories, look, read, write};
+use crate::restore_files::RestoreFiles;
 use crate::static_pod::set_arguments;
 use crate::{Context, ModuleError, Outcome, diff};
 use indexmap::IndexMap;
@@ -131,7 +132,7 @@ async fn extract(task: Task<'_>, archive: &str, path: &str) -> Result<(), Module
     for path in &only {
         task.keep(path).await?;
     }
-    task.delegate("restore_files", json!({"src": archive, "only": only})).await?;
+    task.delegate(&RestoreFiles, json!({"src": archive, "only": only})).await?;
     let restarted = task.script()?.then("rm -f \"${directory%/*}/unread\"");
     restarted.run(task.context, "removing the restart mark", "rm").await.map(drop)
 }

@@ -9,10 +9,9 @@ use crate::host_script::{given, remote_directory};
 use crate::peer_copy::{carry, directories, look};
 use crate::pki::Exchange;
 use crate::{Args, Context, ModuleError, Outcome};
-use rrecover_base::quote;
 use rrecover_clients::kube_layout::{kube_layout, script_of};
 use rrecover_model::url::bracketed;
-use rrecover_ssh::Input;
+use rrecover_ssh::{Input, quote};
 
 /// The signed files of a new control plane, on its peer.
 pub(super) struct Signed {
