@@ -58,7 +58,7 @@ NEWEST_ETCD = "RRECOVER_NEWEST_ETCD=3.7"
 # Tests that a higher tier runs again with variables that make them check more: binary, tier, variables, and the
 # prefixes of their paths.
 REPEATED: list[tuple[str, str, list[str], tuple[str, ...]]] = [
-    ("rrecover_steps", CI, [NEWEST_ETCD], ("etcd_", "pki::")),
+    ("rrecover_steps", CI, [NEWEST_ETCD], ("etcd_",)),
     *[(name, CI, [NEWEST_ETCD], ("",)) for name in ("etcd", "rrecover_backup", "rrecover_clients")],
     ("etcd", RELIABILITY, [NEWEST_ETCD, "RRECOVER_ETCD=all"], ("",)),
     *[

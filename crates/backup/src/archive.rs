@@ -1,6 +1,6 @@
 //! Writes one backup to the store: first its parts, then the manifest that completes it.
 
-use super::seal::{Passed, Seal};
+use super::encryption::{Passed, Seal};
 use super::{BackupError, Content, MANIFEST, Manifest, Part, Recipients, SIGNATURE, Store, sign};
 use bytes::Bytes;
 use object_store::WriteMultipart;

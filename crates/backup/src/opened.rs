@@ -1,7 +1,7 @@
 //! Reads and verifies a fetched backup: a local directory with the decrypted parts and their manifest.
 
+use super::encryption::Passed;
 use super::saved_files::list;
-use super::seal::Passed;
 use super::{BackupError, Content, MANIFEST, Manifest, Part};
 use rrecover_model::decision::{OpenedBackup, OpenedHost, SnapshotFile};
 use std::fs::File;

@@ -1,6 +1,6 @@
 //! Reads, verifies and fetches a backup that is in the store.
 
-use super::seal::{Passed, open};
+use super::encryption::{Passed, open};
 use super::{
     BackupError, Identities, MANIFEST, Manifest, ManifestAuthor, Part, REHEARSED, SIGNATURE, Store,
     Trusted,

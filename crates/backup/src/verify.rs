@@ -1,7 +1,7 @@
 //! Verifies a backup: its checksums, its decryption, and a trial restore that etcd starts from.
 
 use super::console::{Console, Transfer, fetch};
-use super::trial::TrialError;
+use super::trial_restore::TrialError;
 use super::{Backup, BackupError, Content, Host, Identities, Part, Temporary};
 use rrecover_base::error::{Failure, Kind};
 use rrecover_formats::{snapshot_file, sqlite};

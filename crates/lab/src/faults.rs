@@ -1,6 +1,6 @@
 //! Injects faults into a lab's hosts, and repairs them.
 
-use super::host::{self, Power};
+use super::container::{self, Power};
 use super::network::{Subnet, object};
 use super::process::Process;
 use super::state::Role;
@@ -142,7 +142,7 @@ impl Lab {
     /// Runs a Docker command that ends with SIGKILL, and returns once the host has exited.
     async fn power_off(&self, host: &str, command: &[&str]) -> Result<(), LabError> {
         match self.docker(host, command).await {
-            Err(_) if freezer::release(&host::container(self.name(), host)).await => Ok(()),
+            Err(_) if freezer::release(&container::container(self.name(), host)).await => Ok(()),
             result => result,
         }
     }
@@ -154,7 +154,7 @@ impl Lab {
             return self.exec(host, kube::START_ALL).await.map(drop);
         }
         self.docker(host, &["start"]).await?;
-        host::wait_for_login(self.name(), host).await
+        container::wait_for_login(self.name(), host).await
     }
 
     /// Stops etcd on a host.
@@ -171,7 +171,7 @@ impl Lab {
     /// Lets a host go on that stands still, puts it back on the network where it was cut off, and frees a
     /// disk that was filled.
     pub async fn heal(&self, host: &str) -> Result<(), LabError> {
-        let (power, connected) = host::power(self.name(), host).await?;
+        let (power, connected) = container::power(self.name(), host).await?;
         if power == Power::Hanging {
             self.docker(host, &["unpause"]).await?;
         }
@@ -250,13 +250,13 @@ impl Lab {
 
     async fn act(&self, host: &str, script: &str) -> Result<(), LabError> {
         self.host(host)?;
-        host::script(self.name(), host, script).deadline(PODS).output().await.map(drop)
+        container::script(self.name(), host, script).deadline(PODS).output().await.map(drop)
     }
 
     async fn docker(&self, host: &str, command: &[&str]) -> Result<(), LabError> {
         self.host(host)?;
-        let container = host::container(self.name(), host);
+        let container = container::container(self.name(), host);
         let process = Process::docker().args(command).arg(container);
-        host::one_at_a_time(process.deadline(SHUTDOWN)).await
+        container::one_at_a_time(process.deadline(SHUTDOWN)).await
     }
 }

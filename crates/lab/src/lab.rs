@@ -1,12 +1,12 @@
 //! Defines [`Lab`], the handle to a running lab.
 
-use super::boot::{public_key, saved_password};
+use super::install_etcd::ETCDCTL;
 use super::inventory::{add_host, write_all, write_ssh_files};
-use super::member::ETCDCTL;
+use super::lifecycle::{public_key, saved_password};
 use super::network::{self, Subnet};
 use super::process::Finished;
 use super::state::{Groups, Host, Role, State, find};
-use super::{LabError, Layout, host, kube};
+use super::{LabError, Layout, container, kube};
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -86,13 +86,13 @@ impl Lab {
     /// Runs a script as root on a host, whatever its network; the exit status is the caller's.
     pub async fn run(&self, host: &str, script: &str) -> Result<Finished, LabError> {
         self.host(host)?;
-        host::script(self.name(), host, script).finish().await
+        container::script(self.name(), host, script).finish().await
     }
 
     /// Runs a script as root on a host and gives its output; a bad exit is an error.
     pub async fn exec(&self, host: &str, script: &str) -> Result<String, LabError> {
         self.host(host)?;
-        host::script(self.name(), host, script).output().await
+        container::script(self.name(), host, script).output().await
     }
 
     /// Runs `etcdctl ARGUMENTS` on a member with Kubespray's CLI settings (its own endpoint); in its
@@ -164,7 +164,7 @@ impl Lab {
     /// Host keys and disk are new, and known_hosts follows.
     pub async fn replace(&mut self, host: &str) -> Result<(), LabError> {
         let replaced = self.host(host)?.clone();
-        host::remove(&self.state.spec, &replaced).await?;
+        container::remove(&self.state.spec, &replaced).await?;
         self.boot_fresh(&replaced).await?;
         self.save()
     }
@@ -172,8 +172,8 @@ impl Lab {
     async fn boot_fresh(&mut self, new: &Host) -> Result<(), LabError> {
         let key = public_key(&self.directory)?;
         let password = saved_password(&self.directory, &self.state.spec)?;
-        host::create(&self.state, new).await?;
-        let keys = host::prepare(&self.state.spec, new, &key, password.as_ref()).await?;
+        container::create(&self.state, new).await?;
+        let keys = container::prepare(&self.state.spec, new, &key, password.as_ref()).await?;
         self.state.host_keys.insert(new.name.clone(), keys);
         Ok(())
     }

@@ -15,21 +15,21 @@
 //! are cached in `$RRECOVER_CACHE`, else `~/.cache/rrecover`. A build of the same name in
 //! `$RRECOVER_LAB_PROGRAMS` takes precedence over the cache.
 
-mod boot;
 mod cache;
+mod container;
 mod debian;
-mod docker;
 mod error;
 mod faults;
 mod freezer;
-mod host;
 mod image;
+mod install_docker;
+mod install_etcd;
 mod inventory;
 mod keys;
 mod kube;
 mod kubespray;
 mod lab;
-mod member;
+mod lifecycle;
 mod network;
 mod openshift3;
 mod plan;
@@ -44,9 +44,9 @@ mod upstream;
 mod versions;
 mod writer;
 
+pub use container::{Power, RIGHTS};
 pub use error::LabError;
 pub use faults::Fault;
-pub use host::{Power, RIGHTS};
 pub use image::need as host_image;
 pub use kube::programs as kubernetes_programs;
 pub use kube::sites::{site, sites};

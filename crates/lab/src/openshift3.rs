@@ -1,6 +1,6 @@
 //! Sets up OKD 3 masters and nodes with a real API server, and the load balancer in front of them.
 
-use super::host::{container, script};
+use super::container::{container, script};
 use super::process::Process;
 use super::state::{Host, Role};
 use super::{Lab, LabError, Spec, kube};

@@ -1,6 +1,6 @@
 //! Builds and installs k3s and k0s, whose servers run etcd themselves.
 
-use super::host::container;
+use super::container::container;
 use super::process::Process;
 use super::{LabError, Layout, cache, prerequisites};
 use std::path::{Path, PathBuf};

@@ -1,9 +1,9 @@
 //! Reports the state of a lab's hosts, through Docker instead of SSH.
 
-use super::host::Power;
-use super::member::ETCDCTL;
+use super::container::Power;
+use super::install_etcd::ETCDCTL;
 use super::state::Role;
-use super::{Lab, LabError, host, kube};
+use super::{Lab, LabError, container, kube};
 use futures_util::future::try_join_all;
 
 /// How one host is.
@@ -44,7 +44,7 @@ impl Lab {
     /// How one host is now.
     pub async fn host_status(&self, name: &str) -> Result<HostStatus, LabError> {
         let known = self.host(name)?;
-        let (power, _) = host::power(self.name(), name).await?;
+        let (power, _) = container::power(self.name(), name).await?;
         let mut status = HostStatus {
             name: known.name.clone(),
             address: known.address.clone(),

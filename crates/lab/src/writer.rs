@@ -3,7 +3,7 @@
 use super::network::{Subnet, label, object};
 use super::process::Process;
 use super::spec::check_name;
-use super::{Lab, LabError, host, programs};
+use super::{Lab, LabError, container, programs};
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::time::Duration;
@@ -133,7 +133,7 @@ impl Writer {
 
     /// Stops writing and gives every key that was acknowledged, with its value.
     pub async fn stop(self) -> Result<BTreeMap<String, String>, LabError> {
-        host::remove_containers(&[&self.container]).await?;
+        container::remove_containers(&[&self.container]).await?;
         let acknowledged = self.acknowledged()?;
         let directory = &self.directory;
         std::fs::remove_dir_all(directory).map_err(LabError::file("remove", directory))?;

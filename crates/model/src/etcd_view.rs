@@ -3,7 +3,7 @@
 mod clusters;
 mod configured;
 mod divergence;
-mod judge;
+mod member_health;
 mod peers;
 mod trouble;
 mod words;
@@ -319,7 +319,7 @@ impl<'a> EtcdView<'a> {
             reasons,
             differs_from,
         };
-        (node.verdict, node.reasons) = judge::judge(self, &node);
+        (node.verdict, node.reasons) = member_health::judge(self, &node);
         node
     }
 

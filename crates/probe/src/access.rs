@@ -3,7 +3,7 @@
 use super::credentials::Credentials;
 use super::error::AccessError;
 use super::tunnel::{self, Questions};
-use super::{ProbeLimits, acceptance, etcdctl, host, peer};
+use super::{ProbeLimits, etcdctl, host, peer, peer_trust};
 use futures_util::future::join_all;
 use indexmap::IndexMap;
 use rrecover_base::redact::Secret;
@@ -152,21 +152,21 @@ impl EtcdAccess {
     pub(super) async fn peer_answers(&self, urls: &[String]) -> IndexMap<String, PeerAnswer> {
         let own = self.peer_credentials.as_ref();
         let asked =
-            urls.iter().map(|url| acceptance::ask(&*self.connection, url, own, self.deadline));
+            urls.iter().map(|url| peer_trust::ask(&*self.connection, url, own, self.deadline));
         let answers = join_all(asked).await;
         let again = urls.iter().zip(&answers).filter_map(|(url, answer)| {
             let error = answer.as_ref().err()?;
-            acceptance::is_worth_a_second_way(error).then(|| url.clone())
+            peer_trust::is_worth_a_second_way(error).then(|| url.clone())
         });
         let again: Vec<String> = again.collect();
 
         let answers = answers
             .into_iter()
-            .map(|answer| answer.unwrap_or_else(|error| acceptance::not_checked(&error)));
+            .map(|answer| answer.unwrap_or_else(|error| peer_trust::not_checked(&error)));
         let mut answers: IndexMap<_, _> = urls.iter().cloned().zip(answers).collect();
         if let (Some(own), false) = (own, again.is_empty()) {
             let run_as = self.run_as.clone();
-            let second = acceptance::ask_with_programs(
+            let second = peer_trust::ask_with_programs(
                 &*self.connection,
                 run_as,
                 &again,
@@ -176,7 +176,7 @@ impl EtcdAccess {
             answers.extend(again.iter().cloned().zip(second.await));
         }
         for answer in answers.values_mut() {
-            *answer = acceptance::explained(answer.clone(), own);
+            *answer = peer_trust::explained(answer.clone(), own);
         }
         answers
     }

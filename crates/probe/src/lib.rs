@@ -7,7 +7,6 @@
 #![expect(missing_docs, reason = "`tools/semver.py` requires them for the public API")]
 #![cfg_attr(all(test, not(feature = "test-hosts")), allow(dead_code, unused_imports))]
 
-mod acceptance;
 mod access;
 mod api;
 mod certificates;
@@ -22,11 +21,11 @@ pub mod etcd_json;
 mod etcdctl;
 pub mod exits;
 mod files;
-mod fullest;
 mod history;
 mod host;
 mod kube;
 mod kube_layout;
+mod largest_prefix;
 mod layout;
 mod log;
 mod node;
@@ -34,6 +33,7 @@ mod objects;
 mod past;
 mod peer;
 mod peer_port;
+mod peer_trust;
 pub mod relay;
 mod sample;
 mod script;
@@ -420,7 +420,7 @@ async fn size_up(etcd: &mut EtcdHost, quota: i64, access: &EtcdAccess, target: &
         if view.db_size_quota == 0 {
             view.db_size_quota = quota;
         }
-        view.fullest = fullest::fullest(access, &urls, view).await;
+        view.fullest = largest_prefix::fullest(access, &urls, view).await;
     }
 }
 

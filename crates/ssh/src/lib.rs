@@ -8,7 +8,7 @@ mod connection;
 mod failure;
 pub mod fake;
 pub mod files;
-mod jump;
+mod jump_list;
 mod known_hosts;
 mod local;
 mod pattern;
@@ -24,7 +24,7 @@ pub use connection::{
     BoxStream, Command, Connection, Duplex, Input, Output, RunAs, RunAsMethod, Sink,
 };
 pub use failure::TransportError;
-pub use jump::Jump;
+pub use jump_list::Jump;
 pub use local::LocalConnection;
 pub use pool::Pool;
 #[doc(inline)]

@@ -3,7 +3,7 @@
 //! A stored segment is a one-line JSON header, the header's SSH signature, and the revisions as length-delimited
 //! Protocol Buffers messages, compressed and encrypted like a backup's parts.
 
-use crate::seal::{Seal, open};
+use crate::encryption::{Seal, open};
 use crate::{BackupError, Identities, ManifestAuthor, Recipients, Trusted, sign};
 use bytes::{Buf as _, Bytes};
 use futures_util::io::AsyncReadExt as _;

@@ -3,7 +3,7 @@
 
 use super::artefacts::{IMAGE_FUNCTIONS, make_images};
 use super::install::load_images;
-use crate::host::{container, here_document, script};
+use crate::container::{container, here_document, script};
 use crate::process::Process;
 use crate::{Lab, LabError, Spec, cache};
 use futures_util::future::try_join_all;

@@ -2,7 +2,7 @@
 
 use super::Artefacts;
 use crate::LabError;
-use crate::host::{container, here_document};
+use crate::container::{container, here_document};
 use crate::process::Process;
 use crate::state::{Host, Role};
 

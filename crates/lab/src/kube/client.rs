@@ -76,7 +76,7 @@ impl Lab {
     pub async fn wait_workload(&self, host: &str) -> Result<(), LabError> {
         let wait = "kubectl --kubeconfig /etc/kubernetes/admin.conf rollout status \
                     deployment/workload --timeout=280s";
-        let process = crate::host::script(self.name(), host, wait);
+        let process = crate::container::script(self.name(), host, wait);
         process.deadline(READY).output().await.map(drop)
     }
 }

@@ -2,8 +2,8 @@
 
 use super::config::Cluster;
 use super::packaged;
-use crate::host::{self, here_document, script};
-use crate::member::events_servers;
+use crate::container::{self, here_document, script};
+use crate::install_etcd::events_servers;
 use crate::network::Subnet;
 use crate::process::Process;
 use crate::state::{Host, Role};
@@ -107,7 +107,7 @@ async fn run_kubeadm(
     let input =
         format!("set -eu\numask 077\n{files}\numask 022\n{command}\nSERVER={server}\n{FINISH}");
     Process::docker()
-        .args(["exec", "--interactive", &host::container(&spec.name, &host.name), "sh", "-s"])
+        .args(["exec", "--interactive", &container::container(&spec.name, &host.name), "sh", "-s"])
         .input(input)
         .deadline(KUBEADM)
         .output()

@@ -2,7 +2,7 @@
 
 use super::packaged::BALANCER_PORT;
 use super::release::Release;
-use crate::host::{BALANCER_NAME, here_document};
+use crate::container::{BALANCER_NAME, here_document};
 use crate::state::{Host, Role};
 use crate::{ContainerdRelease, Kubernetes, LabError, Runtime, Spec};
 use rrecover_base::redact::Secret;

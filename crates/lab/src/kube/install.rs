@@ -5,7 +5,7 @@ use super::config::{
     Layout, kubelet_configuration, kubelet_environment, nginx, pod_network_template,
 };
 use super::{Artefacts, balancer, packaged, runtime};
-use crate::host::{container, here_document, script};
+use crate::container::{container, here_document, script};
 use crate::process::Process;
 use crate::state::{Host, Role};
 use crate::{Kubernetes, LabError, Runtime, Spec};

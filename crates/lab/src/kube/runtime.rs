@@ -1,12 +1,12 @@
 //! Builds and starts the container runtime of a lab's nodes. containerd is packed with the Kubernetes binaries; any
 //! other runtime is built once and replaces containerd.
 
-use crate::host::{container, unpack};
+use crate::container::{container, unpack};
 use crate::process::Process;
 use crate::state::Host;
 use crate::{
-    ContainerdRelease, KubernetesVersion, LabError, Runtime, Spec, cache, debian, docker, image,
-    prerequisites,
+    ContainerdRelease, KubernetesVersion, LabError, Runtime, Spec, cache, debian, image,
+    install_docker, prerequisites,
 };
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -104,7 +104,7 @@ pub(super) async fn start(spec: &Spec, host: &Host) -> Result<(), LabError> {
     let mut input = format!("set -eu\nPAUSE={}/pause:{}\n", release.registry, release.pause);
     if let Some(files) = need(spec.runtime).await? {
         if spec.runtime == Runtime::Docker {
-            docker::install(lab, host).await?;
+            install_docker::install(lab, host).await?;
         }
         unpack(lab, host, &files).await?;
         input += LAB_RUNC;

@@ -1,7 +1,7 @@
 //! Caches the hosts of a finished cluster, so that the same lab can start again without Kubespray.
 
 use super::{DEADLINE, copy};
-use crate::host::{container, unpack};
+use crate::container::{container, unpack};
 use crate::process::Process;
 use crate::state::{Host, Role};
 use crate::{Lab, LabError, cache};

@@ -1,7 +1,7 @@
 //! Checks the links of etcd. The state of each member comes from [`EtcdView`], which recoveries also decide on.
 
 use super::finding::{Fault, Link, Pod, State};
-use super::templates::{remedies, summaries};
+use super::messages::{remedies, summaries};
 use super::{Broken, Chain, Host, Node, changes, known_errors, pods, services};
 use crate::decision::{MemberVerdict, Remedy};
 use crate::distribution::kubespray::defaults;

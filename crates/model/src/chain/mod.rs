@@ -15,6 +15,7 @@ mod finding;
 pub(crate) mod health;
 mod host;
 mod known_errors;
+mod messages;
 mod mounts;
 mod pods;
 mod progress;
@@ -22,10 +23,9 @@ mod reference;
 mod repair;
 mod server;
 mod services;
-mod shared;
+mod shared_keys;
 mod stale;
 mod summary;
-mod templates;
 #[cfg(test)]
 mod tests;
 mod transaction;
@@ -87,7 +87,7 @@ const CHAIN: &[(Link, Check, &[Link])] = &[
     (Disks, Check::Node(host::disks), &[]),
     (Disks, Check::Server(|node, _| host::disks(node)), &[]),
     (Certificates, Check::Node(host::certificates), &[]),
-    (Shared, Check::Node(shared::check), &[]),
+    (Shared, Check::Node(shared_keys::check), &[]),
     (Runtime, Check::Node(services::runtime), &[Disks]),
     (Kubelet, Check::Node(services::kubelet), &[Clock, Disks, Certificates, Runtime]),
     (Manifest(Pod::Etcd), Check::Node(|node| pods::manifest(node, Pod::Etcd)), &[]),

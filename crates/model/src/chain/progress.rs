@@ -1,7 +1,7 @@
 //! Tells a recovery which repairs are due, when they have taken effect, and what is still broken.
 
 use super::finding::Link;
-use super::templates::summaries;
+use super::messages::summaries;
 use super::{Broken, Chain};
 use crate::decision::{HostRepair, RepairAction, WantedCluster};
 use crate::etcd_view::EtcdView;

@@ -3,7 +3,7 @@
 //! A file may be written again with the same content, so its time counts only if the process fails where the file works.
 
 use super::finding::{Fault, Pod, State};
-use super::{Node, shared};
+use super::{Node, shared_keys};
 use crate::kube::status::ROUNDED;
 
 pub(super) fn kubelet(node: &Node<'_>) -> Option<State> {
@@ -28,7 +28,8 @@ pub(super) fn api_server(node: &Node<'_>) -> Option<State> {
 
 /// Returns the file of the service accounts' keys, if it has one that the API server says it has not loaded.
 pub(super) fn token_keys(node: &Node<'_>) -> Option<String> {
-    let (facts, (path, keys)) = (&node.kube.facts, shared::keys(node.kube, shared::TOKEN_KEYS)?);
+    let (facts, (path, keys)) =
+        (&node.kube.facts, shared_keys::keys(node.kube, shared_keys::TOKEN_KEYS)?);
     let is_bare = facts.files.get(&path)?.identities.iter().all(|it| it.not_after.is_none());
     let is_stale =
         !facts.token_keys.is_empty() && keys.iter().any(|it| !facts.token_keys.contains(it));

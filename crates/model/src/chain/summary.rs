@@ -2,7 +2,7 @@
 
 use super::finding::{Fault, Link, State};
 use super::health::Overall;
-use super::templates::{fill, remedies, summaries};
+use super::messages::{fill, remedies, summaries};
 use super::{Broken, Chain, api};
 use crate::decision::{Diagnosis, Remedy, WantedCluster, WantedNode};
 use crate::etcd_view::EtcdView;

@@ -1,7 +1,7 @@
 //! Notes what works before a round of repairs, and plans the rollback of those that do harm or cure nothing.
 
 use super::finding::{Link, Pod};
-use super::templates::summaries;
+use super::messages::summaries;
 use super::{Broken, CHAIN, Chain, Host};
 use crate::decision::{HostRepair, RepairAction, WantedCluster};
 use crate::etcd_view::EtcdView;

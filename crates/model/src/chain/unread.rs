@@ -1,9 +1,9 @@
 //! Finds what a restart would load: the differences between the disk and what a running process has read.
 
 use super::finding::{Link, Pod};
+use super::messages::summaries;
 use super::pods::started;
 use super::services::{JUST_STARTED, is_absent};
-use super::templates::summaries;
 use super::{Broken, Chain, Host, Node, stale};
 use crate::etcd_view::EtcdView;
 use crate::kube::adapt::{file_name, is_pem};

@@ -1,6 +1,6 @@
 //! Warns early about expiring certificates, a database near its quota, and a disk that is slow or nearly full.
 
-use super::space;
+use super::quota;
 use crate::decision::Remedy;
 use crate::etcd_view::{EtcdNode, EtcdView, names};
 use crate::kube::certificates::Issuer;
@@ -55,7 +55,7 @@ fn quota(view: &EtcdView<'_>) -> Option<Remedy> {
         seen.is_some_and(|view| view.db_size >= view.db_size_quota / 5 * 4)
     };
     let near: Vec<&EtcdNode<'_>> = view.members().filter(near).collect();
-    let room = space::make_room(view);
+    let room = quota::make_room(view);
     (!near.is_empty()).then(|| Remedy {
         what: format!(
             "the database on {} has nearly reached its quota, at which point etcd takes no writes: {}",

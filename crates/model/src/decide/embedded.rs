@@ -5,7 +5,7 @@ use super::draft::{DecisionBuilder, RefusalBuilder};
 use super::grow::{self, Base};
 use super::restore_checks::{room, usable_snapshot};
 use super::restore_consent::{confirm, confirm_unseen};
-use super::{early_warnings, names as identities, repair, seed};
+use super::{dead_members, early_warnings, names as identities, restore_source};
 use crate::decision::{Action, EmbeddedEtcd};
 use crate::etcd_view::{EtcdNode, EtcdView, names};
 use crate::kube::decision::KubeDecision;
@@ -17,8 +17,8 @@ pub(super) fn restore(view: &EtcdView<'_>) -> Option<Result<DecisionBuilder, Ref
 
 fn reset(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuilder> {
     let (node, survivors) = match view.snapshot {
-        None => seed::choose(view)?,
-        Some(_) => (seed::any(view)?, Vec::new()),
+        None => restore_source::choose(view)?,
+        Some(_) => (restore_source::any(view)?, Vec::new()),
     };
     let identity = identities::identity(node, &[])?;
     let mut draft = DecisionBuilder::new(Action::Restore);
@@ -29,14 +29,14 @@ fn reset(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuilder> {
         }
     }
     draft.etcd.coordinator = Some(identity.host.clone());
-    draft.etcd.retire = repair::retire(view, std::slice::from_ref(&identity));
+    draft.etcd.retire = dead_members::retire(view, std::slice::from_ref(&identity));
     draft.etcd.embedded = Some(EmbeddedEtcd {
         reset: Some(identity.host.clone()),
         snapshot: view.snapshot.map(|snapshot| snapshot.path.clone()),
         aside: node
             .etcd()
             .filter(|etcd| view.snapshot.is_none() && !etcd.has_data())
-            .map(seed::source_dir),
+            .map(restore_source::source_dir),
         ..EmbeddedEtcd::default()
     });
     confirm(view, node, &survivors, &mut draft);
@@ -44,7 +44,8 @@ fn reset(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuilder> {
     if view.snapshot.is_some() {
         draft.warn("the server can't raise the revision: afterwards, restart the agents, and the pods that watch the API (I-13)");
     }
-    let base = Base { kept: vec![identity], version: None, db_bytes: seed::db_bytes(node) };
+    let base =
+        Base { kept: vec![identity], version: None, db_bytes: restore_source::db_bytes(node) };
     grow::grow(view, &base, &mut draft)?;
     Ok(draft)
 }

@@ -8,12 +8,14 @@
 //! `host_repairs` comes first, `quorum_kept` and `quorum_lost` choose among `start`, `repair` and `restore`, and `grow`
 //! adds members back. `advice` computes the next steps that a diagnosis recommends. Imports among these files form no cycle.
 
+mod address_change;
 mod advice;
 mod api_endpoint;
-mod approve;
+mod approve_csrs;
 mod at_once;
-mod authority;
+mod ca_rotation;
 mod datastore;
+mod dead_members;
 mod divergence;
 mod draft;
 mod drift;
@@ -27,14 +29,14 @@ mod in_place;
 mod join;
 mod join_address;
 mod last_resort;
-mod moved;
 mod names;
 mod no_data;
 mod operator;
+mod peer_urls;
 mod promote;
 mod quorum_kept;
 mod quorum_lost;
-mod readdress;
+mod quota;
 mod rebuild;
 mod recovery;
 mod refusal_rules;
@@ -42,17 +44,15 @@ mod refuse;
 mod remedy;
 mod remove;
 mod renew;
-mod repair;
 mod replace;
 mod restarts;
 mod restore;
 mod restore_checks;
 mod restore_consent;
-mod seed;
-mod space;
+mod restore_source;
+mod split_brain;
 mod start;
 mod tidy;
-mod two_quorums;
 mod unfinished;
 mod unsafe_settings;
 mod upgrade;
@@ -60,7 +60,7 @@ mod upgrade;
 #[cfg(test)]
 mod tests;
 
-pub(super) use authority::strangers;
+pub(super) use ca_rotation::strangers;
 #[doc(hidden)] // internal
 pub use forecast::restore_after;
 pub(super) use remedy::take_out;
@@ -165,16 +165,16 @@ fn toward_goal(view: &EtcdView<'_>) -> Outcome {
             api_endpoint::change(view, remove::decide(view, &Removal::default(), draft)?)
         }
         Goal::Promote(host) => promote::decide(view, host),
-        Goal::RepairPeerUrls => readdress::decide(view),
-        Goal::Move => moved::decide(view),
+        Goal::RepairPeerUrls => peer_urls::decide(view),
+        Goal::Move => address_change::decide(view),
         Goal::RestartProxies => endpoints::proxies(view),
         Goal::Renew { .. } if view.operated() => Ok(operator::renew(view)),
         Goal::Renew { days } if view.embedded() => Ok(embedded::renew(view, *days)),
         Goal::Renew { days } => renew::decide(view, *days),
         Goal::Approve if view.operated() => operator::approve(view),
-        Goal::Approve => approve::decide(view),
-        Goal::ReplaceAuthority => authority::replace(view),
-        Goal::RetireAuthority => authority::retire(view),
+        Goal::Approve => approve_csrs::decide(view),
+        Goal::ReplaceAuthority => ca_rotation::replace(view),
+        Goal::RetireAuthority => ca_rotation::retire(view),
         Goal::Tidy => tidy::decide(view),
         Goal::CheckUpgrade => upgrade::decide(view),
         Goal::Recover => host_repairs::first(view, recovery::decide(view)),

@@ -1,9 +1,9 @@
 //! Chooses the action when etcd has quorum: start stopped members, repair the cluster, or roll it back.
 
+use super::dead_members::finishes;
 use super::draft::{DecisionBuilder, RefusalBuilder};
 use super::refusal_rules::{self, Stage};
-use super::repair::finishes;
-use super::{repair, restore, start};
+use super::{dead_members, restore, start};
 use crate::decision::Action;
 use crate::distribution::Topic;
 use crate::etcd_view::EtcdView;
@@ -19,7 +19,7 @@ pub(super) fn decide(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuil
         return Ok(draft);
     }
     refusal_rules::before(Stage::Repair, view)?;
-    let mut draft = refusal_rules::after(Stage::MembersPlanned, view, repair::repair(view))?;
+    let mut draft = refusal_rules::after(Stage::MembersPlanned, view, dead_members::repair(view))?;
     match continued {
         None => {}
         Some(run) if draft.action == Action::Repair => draft.confirm.push(format!(

@@ -9,18 +9,18 @@ use self::Stage::{
     Restore, RollBack,
 };
 use super::draft::{self, DecisionBuilder, RefusalBuilder};
-use super::{divergence, join_address, no_data, refuse, two_quorums, unsafe_settings};
+use super::{divergence, join_address, no_data, refuse, split_brain, unsafe_settings};
 use crate::etcd_view::EtcdView;
 
 /// All rules, each with the stages at which it runs. `docs/reference/rules.md` explains their refusal codes.
 const RULES: &[(Check, &[Stage])] = &[
-    (State(two_quorums::split_brain), &[Goal]),
+    (State(split_brain::split_brain), &[Goal]),
     (State(refuse::etcd_alone), &[Goal]),
     (State(unsafe_settings::refuse_restarts), &[Goal]),
     (State(refuse::unsupported), &[Goal]),
     (State(refuse::no_snapshot), &[Goal]),
-    (State(two_quorums::second_cluster), &[Recovery]),
-    (State(two_quorums::rival_leaders), &[Recovery]),
+    (State(split_brain::second_cluster), &[Recovery]),
+    (State(split_brain::rival_leaders), &[Recovery]),
     (State(refuse::unasked_rollback), &[RollBack]),
     (State(refuse::partition), &[Quorum, RollBack]),
     (State(refuse::denied_members), &[Quorum]),

@@ -1,7 +1,7 @@
 //! Suggests fixes for members that are unhealthy, but neither dead nor marked broken.
 
 use super::draft::LastResort;
-use super::space;
+use super::quota;
 use crate::chain::{log_command, obstacles};
 use crate::decision::{MemberVerdict, Remedy};
 use crate::distribution::Topic;
@@ -12,11 +12,11 @@ use crate::words::{PLAY, are, listed};
 
 /// Returns a remediation for each unhealthy member. None of them replaces a member; `last_resort` offers that.
 pub(super) fn remedies(view: &EtcdView<'_>, unwell: &[&EtcdNode<'_>]) -> Vec<Remedy> {
-    let full = unwell.iter().any(|node| space::is_used_up(node));
-    let mut ways: Vec<Remedy> = full.then(|| space::make_room(view)).into_iter().collect();
+    let full = unwell.iter().any(|node| quota::is_used_up(node));
+    let mut ways: Vec<Remedy> = full.then(|| quota::make_room(view)).into_iter().collect();
     ways.extend(obstacles(view, unwell).remedies);
     let others = unwell.iter().filter(|node| obstacles(view, &[node]).remedies.is_empty());
-    let others: Vec<_> = others.filter(|node| !space::is_used_up(node)).collect();
+    let others: Vec<_> = others.filter(|node| !quota::is_used_up(node)).collect();
     ways.extend(others.iter().map(|node| remedy(view, node)));
     // A member that waits for quorum can't tell whether the others are powered off or partitioned.
     if !view.quorum.present && others.iter().any(|node| node.verdict == MemberVerdict::Unknown) {
@@ -36,7 +36,7 @@ fn is_unclear(node: &EtcdNode<'_>) -> bool {
 
 /// Offers to replace the members whose failure has no known cause, if all of them are in the inventory.
 pub(super) fn last_resort(unwell: &[&EtcdNode<'_>]) -> Option<LastResort> {
-    let unclear = unwell.iter().filter(|node| !space::is_used_up(node) && is_unclear(node));
+    let unclear = unwell.iter().filter(|node| !quota::is_used_up(node) && is_unclear(node));
     let hosts: Option<Box<[String]>> =
         unclear.map(|node| Some(node.wanted?.host.clone())).collect();
     hosts.filter(|hosts| !hosts.is_empty()).map(LastResort::Replace)

@@ -1,8 +1,8 @@
 //! Plans the permanent removal of workers, control planes and etcd members.
 
+use super::dead_members::{dead_member, is_converged};
 use super::draft::{DecisionBuilder, RefusalBuilder};
 use super::names::coordinator;
-use super::repair::{dead_member, is_converged};
 use super::{api_endpoint, endpoints, grow, names};
 use crate::decision::{Action, EmbeddedEtcd, JoiningMember, WantedNode};
 use crate::etcd_view::{EtcdNode, EtcdView, names as names_of, seen};

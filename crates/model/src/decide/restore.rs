@@ -6,8 +6,8 @@ use super::grow::{self, Base};
 use super::refusal_rules::{self, Stage};
 use super::restore_checks::{room, snapshot_bytes, usable_snapshot};
 use super::restore_consent::{confirm, confirm_unseen, expected_loss, highest, warn_of_caches};
-use super::seed::{self, db_bytes, tool};
-use super::{embedded, names as identities, operator, repair};
+use super::restore_source::{self, db_bytes, tool};
+use super::{dead_members, embedded, names as identities, operator};
 use crate::decision::{Action, Restore, ToolSource};
 use crate::etcd_view::{EtcdNode, EtcdView};
 use crate::replica::Replica;
@@ -33,7 +33,7 @@ pub(super) fn restore(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBui
     if let Some(way) = operator::restore(view).or_else(|| embedded::restore(view)) {
         return way;
     }
-    let (node, others) = seed::choose(view)?;
+    let (node, others) = restore_source::choose(view)?;
     let Some(etcd) = node.etcd() else {
         return Err(RefusalBuilder::new(
             "I-02",
@@ -57,7 +57,7 @@ pub(super) fn restore(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBui
         peer_url: identity.peer_url.clone(),
         client_url: identity.client_url.clone(),
         data_dir: etcd.data.path.clone(),
-        source_dir: seed::source_dir(etcd),
+        source_dir: restore_source::source_dir(etcd),
         token: token(view, etcd),
         snapshot: view.snapshot.cloned(),
         tool: program.to_owned(),
@@ -76,7 +76,7 @@ pub(super) fn restore(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBui
     // Even when the operator's snapshot is restored, existing data is saved first.
     let saved = view.snapshot.is_none() || etcd.has_data();
     draft.etcd.survivor = saved.then(|| identity.host.clone());
-    draft.etcd.retire = repair::retire(view, std::slice::from_ref(&identity));
+    draft.etcd.retire = dead_members::retire(view, std::slice::from_ref(&identity));
     confirm(view, node, &others, &mut draft);
     confirm_unseen(view, &mut draft);
     warn_of_caches(view, etcd, &mut draft);
@@ -101,14 +101,15 @@ fn usable_tool(
         Ok((program, version)) => return Ok((program, version, None)),
         Err(why) => why,
     };
-    if let Some((version, source)) = seed::tool_elsewhere(view, etcd) {
+    if let Some((version, source)) = restore_source::tool_elsewhere(view, etcd) {
         return Ok(("etcdutl", version, Some(source)));
     }
     let host = node.label();
     let reason = format!("{host} has no tool that can restore a snapshot: {why}");
-    Err(RefusalBuilder::new("I-11", reason)
-        .seen([format!("{host}: {why}")])
-        .remedy(format!("install {} on {host}, then try again", seed::missing_tools(etcd).0)))
+    Err(RefusalBuilder::new("I-11", reason).seen([format!("{host}: {why}")]).remedy(format!(
+        "install {} on {host}, then try again",
+        restore_source::missing_tools(etcd).0
+    )))
 }
 
 /// Returns a new cluster token. The token changes the cluster ID, so that no member of the old cluster can join.

@@ -1,7 +1,7 @@
 //! Plans the cleanup after a restore: stops pods unknown to the API server, and registers missing nodes again.
 
 use super::draft::{DecisionBuilder, RefusalBuilder};
-use super::{approve, endpoints};
+use super::{approve_csrs, endpoints};
 use crate::decision::Action;
 use crate::etcd_view::EtcdView;
 use crate::kube::decision::KubeDecision;
@@ -11,7 +11,7 @@ use crate::status::Unit;
 /// Plans to clean up each host with a running kubelet. Deletes a node outside the inventory only if declared off.
 pub(super) fn decide(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuilder> {
     let kube_view = KubeView::new(view.wanted, view.status);
-    let coordinator = approve::coordinator(&kube_view)?;
+    let coordinator = approve_csrs::coordinator(&kube_view)?;
     let mut draft = DecisionBuilder::new(Action::Tidy);
     let mut kube =
         KubeDecision { coordinator: Some(coordinator.to_owned()), ..KubeDecision::default() };

@@ -2,7 +2,7 @@
 
 use super::draft::{DecisionBuilder, RefusalBuilder};
 use super::grow::{self, Base};
-use super::{repair, seed};
+use super::{dead_members, restore_source};
 use crate::decision::{Action, JoiningMember, Remedy, Restore, WantedCluster};
 use crate::etcd_view::{EtcdNode, EtcdView};
 use crate::goal::Goal;
@@ -81,7 +81,7 @@ pub(super) fn restore(view: &EtcdView<'_>) -> Option<Result<DecisionBuilder, Ref
     let mut draft = DecisionBuilder::new(Action::Restore);
     draft.etcd.coordinator = Some(first.host.clone());
     draft.etcd.survivor = record.snapshot.is_none().then(|| first.host.clone());
-    draft.etcd.retire = repair::retire(view, &[]);
+    draft.etcd.retire = dead_members::retire(view, &[]);
     draft.etcd.retire.retain(|host| !in_place.contains(host));
     let base = Base { kept: vec![first.clone()], version: None, db_bytes: 0 };
     if let Err(refusal) = grow::grow(view, &base, &mut draft) {
@@ -102,7 +102,7 @@ pub(super) fn restore(view: &EtcdView<'_>) -> Option<Result<DecisionBuilder, Ref
         source_dir: source.etcd.data.path.clone(),
         token: record.token.clone(),
         snapshot: view.wanted.snapshot.clone(),
-        tool: seed::tool(source.etcd).ok()?.0.to_owned(),
+        tool: restore_source::tool(source.etcd).ok()?.0.to_owned(),
         bump_revision: record.bump_revision?,
         revision_before: source.revision()?,
         at_once: true,

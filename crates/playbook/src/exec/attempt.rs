@@ -1,14 +1,14 @@
 //! Runs one loop item of a task on one host: prepares it, retries it as needed and evaluates the result.
 
+use super::add_host::grow;
 use super::background::Background;
 use super::cancel::Level;
-use super::growing::grow;
-use super::host_task::HostTask;
+use super::conditions::all_hold;
+use super::delegation::Place;
 use super::journaled::{Journaled, JournaledPeers};
-use super::keywords::all_hold;
-use super::place::Place;
 use super::result::{End, Tried, after, failed, registered};
 use super::search::search_path;
+use super::task_context::HostTask;
 use super::variables::{TaskTemplates, explained};
 use crate::event::{Event, Status};
 use crate::journal::{Record, Step};

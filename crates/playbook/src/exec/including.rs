@@ -4,7 +4,8 @@
 //! run in the order in which they were included.
 
 use super::batch::{Batch, Left, Nesting};
-use super::keywords::{Keyed, all_hold, item_names};
+use super::conditions::all_hold;
+use super::keywords::{Keyed, item_names};
 use super::result::{End, of_loop};
 use super::search::searching;
 use super::state::locked;

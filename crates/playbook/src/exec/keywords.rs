@@ -2,7 +2,7 @@
 
 use super::background::{Limits, POLL};
 use super::variables::explained;
-use crate::plan::{Loop, Play, Task, Templated, Text};
+use crate::plan::{Loop, Play, Task, Templated};
 use crate::template::{OMIT, Scope};
 use serde_json::{Map, Value, json};
 use std::time::Duration;
@@ -298,19 +298,4 @@ fn text(scope: &Scope, keyword: Option<&Templated>, name: &str) -> Result<Option
         Some(Value::Number(number)) => Ok(Some(number.to_string())),
         Some(other) => Err(format!("`{name}` must be text, not {other}")),
     }
-}
-
-/// Whether all conditions hold; the first that does not, else.
-pub(super) fn all_hold<'a>(
-    scope: &Scope,
-    conditions: &'a [Text],
-) -> Result<Result<(), &'a Text>, String> {
-    for condition in conditions {
-        match scope.condition(&condition.text) {
-            Ok(true) => {}
-            Ok(false) => return Ok(Err(condition)),
-            Err(error) => return Err(format!("{}: {}", condition.location, explained(&error))),
-        }
-    }
-    Ok(Ok(()))
 }

@@ -10,21 +10,21 @@
 //!                        journal: started, on disk  <-  Journaled connection  <-+-> host
 //! ```
 
+mod add_host;
 mod attempt;
 mod background;
 mod batch;
 mod cancel;
-mod control;
-mod growing;
+mod conditions;
+mod delegation;
 mod handlers;
-mod host_task;
 mod including;
 mod journaled;
 mod keywords;
 mod liveness;
 pub mod lock;
+mod meta;
 mod outcome;
-mod place;
 mod result;
 mod runner;
 mod search;
@@ -32,6 +32,7 @@ mod services;
 mod state;
 mod step;
 mod task;
+mod task_context;
 mod variables;
 
 pub use cancel::{Cancel, Level};

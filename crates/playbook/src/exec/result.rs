@@ -1,6 +1,6 @@
 //! Converts a module's outcome into the result that is registered, counted and displayed.
 
-use super::growing::ADDED;
+use super::add_host::ADDED;
 use crate::event::Status;
 use crate::modules::{CACHEABLE, FACTS, ModuleError, Outcome, fact_variables};
 use crate::plan::{PlannedTask, Text};

@@ -2,10 +2,11 @@
 
 use super::attempt::Attempt;
 use super::cancel::Level;
-use super::host_task::HostTask;
-use super::keywords::{all_hold, item_names, number};
-use super::place::Place;
+use super::conditions::all_hold;
+use super::delegation::Place;
+use super::keywords::{item_names, number};
 use super::result::{End, after, of_loop};
+use super::task_context::HostTask;
 use super::variables::explained;
 use crate::event::{Event, HostResult, Status};
 use crate::plan::{Loop, NoItems, loop_items};

@@ -1,11 +1,11 @@
 //! Runs one task on all active hosts in parallel, waits for them and applies the results.
 
 use super::batch::{Batch, Left, Nesting};
-use super::host_task::HostTask;
 use super::keywords::{Keyed, number};
 use super::result::{Brought, End};
 use super::search::searching;
 use super::state::{RoleState, locked, once_each};
+use super::task_context::HostTask;
 use super::variables::PlayVariables;
 use crate::event::{Event, Status};
 use crate::plan::{PlannedTask, task_name};

@@ -1,6 +1,6 @@
 //! Builds variable scopes from data known before execution: the inventory, the recovery decision and run metadata.
 
-use super::layers::Layers;
+use super::precedence::Layers;
 use crate::inventory::{Inventory, LOCALHOST, Variable};
 use crate::playbook::Play;
 use crate::template::{HostVariables, Scope};

@@ -9,10 +9,10 @@ mod compile;
 mod hosts;
 mod known;
 mod later;
-mod layers;
 mod loops;
 mod model;
 mod names;
+mod precedence;
 mod reached;
 mod settle;
 mod tags;
@@ -25,12 +25,12 @@ pub use crate::playbook::{Keywords, Loop, Play, Task, Templated, Text};
 pub use compile::{PlanInput, compile};
 pub use hosts::PlayHosts;
 pub use known::{HostScopes, Known, Magic, is_local};
-pub use layers::Layers;
 pub use loops::{NoItems, loop_items};
 pub use model::{
     Plan, PlannedBlock, PlannedHost, PlannedPlay, PlannedRole, PlannedStep, PlannedTask, Settled,
 };
 pub use names::task_name;
+pub use precedence::Layers;
 pub use reached::Reached;
 pub use tags::Tags;
 pub use text::{list_hosts, list_tags, list_tasks, text};

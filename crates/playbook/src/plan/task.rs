@@ -2,9 +2,9 @@
 
 use super::known::{Known, is_local, playbook_dir};
 use super::later::Later;
-use super::layers::Layers;
 use super::model::{PlannedHost, PlannedTask, Settled};
 use super::names::{rendered, step_id, task_name};
+use super::precedence::Layers;
 use super::reached::Reached;
 use super::settle::{conditions, items, with_item};
 use crate::error::{Problem, Problems, did_you_mean, near_matches};

@@ -4,13 +4,13 @@
 //! `route` follows the jump hosts, and `endpoint` reads the options for one sshd. No host is contacted here: every
 //! mistake is reported as a [`Problem`](crate::error::Problem) before the first packet.
 
+mod bastion_route;
 mod endpoint;
-mod route;
 #[cfg(test)]
 mod tests;
 mod vars;
 
-pub use super::jump::Jump;
+pub use super::jump_list::Jump;
 pub use super::ssh_config::{Options, SshConfig};
 
 use super::RunAs;

@@ -168,7 +168,7 @@ impl Vars<'_> {
         let jump = match route.jump {
             Some(jump) => defaults.believed(jump),
             None if !defaults.jump.is_empty() => defaults.own_jump(&endpoint).map_err(named)?,
-            None => super::route::until(defaults.bastion.clone(), &endpoint),
+            None => super::bastion_route::until(defaults.bastion.clone(), &endpoint),
         };
         Ok(Route::Ssh { endpoint: Box::new(endpoint), jump })
     }

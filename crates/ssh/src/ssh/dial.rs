@@ -1,7 +1,7 @@
 //! Establishes an SSH session: connects, exchanges keys, verifies the host key and authenticates.
 
 use super::algorithms::{self, NoOffer};
-use super::carried::Carried;
+use super::bastion_tunnel::Carried;
 use super::client::{Client, HandshakeError, plain};
 use super::host_quirks::HostQuirks;
 use super::keys::KeyRing;

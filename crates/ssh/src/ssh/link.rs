@@ -1,6 +1,6 @@
 //! Provides the byte stream for an SSH session: a TCP socket, a channel through a bastion, or a `ProxyCommand`.
 
-use super::carried::Carried;
+use super::bastion_tunnel::Carried;
 use std::io::{Error, ErrorKind, Result};
 use std::pin::Pin;
 use std::sync::Arc;

@@ -6,7 +6,7 @@
 
 mod algorithms;
 mod auth;
-mod carried;
+mod bastion_tunnel;
 mod client;
 mod dial;
 mod exchange;

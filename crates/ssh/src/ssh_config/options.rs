@@ -5,7 +5,7 @@ use super::file::{Directive, Line};
 use super::keywords::{self, Meaning};
 use super::paths::{Home, Tokens, fill, fill_environment};
 use crate::error::{Location, Problem};
-use crate::jump::Jump;
+use crate::jump_list::Jump;
 use crate::pattern;
 use indexmap::IndexMap;
 use std::path::PathBuf;

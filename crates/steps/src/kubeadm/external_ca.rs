@@ -5,9 +5,9 @@
 use super::Join;
 use super::shared::Shared;
 use super::stored::{Stored, for_init};
+use crate::etcd_certificates::Exchange;
 use crate::host_script::{given, remote_directory};
 use crate::peer_copy::{carry, directories, look};
-use crate::pki::Exchange;
 use crate::{Args, Context, ModuleError, Outcome};
 use rrecover_clients::kube_layout::{kube_layout, script_of};
 use rrecover_model::url::bracketed;

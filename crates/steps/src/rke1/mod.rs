@@ -9,7 +9,7 @@ mod tests;
 
 pub(crate) use nodes::RkeNodes;
 
-use crate::certificate_renewal::{Certificates, signed};
+use crate::certificate_reissue::{Certificates, signed};
 use async_trait::async_trait;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;

@@ -1,5 +1,5 @@
 use super::*;
-use crate::certificate_renewal::tests::{MAKE, sh};
+use crate::certificate_reissue::tests::{MAKE, sh};
 use crate::testing::task;
 use rrecover_testing::etcd::context;
 use serde_json::json;

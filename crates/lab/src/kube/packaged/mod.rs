@@ -9,7 +9,7 @@
 pub(super) mod repository;
 
 use super::{balancer, config};
-use crate::host::{container, here_document};
+use crate::container::{container, here_document};
 use crate::network::Subnet;
 use crate::process::Process;
 use crate::state::{Host, Role};

@@ -1,7 +1,7 @@
 //! Plans the repairs of a node whose parts all run, but do not fit its cluster.
 
 use super::super::finding::Pod;
-use super::super::shared::{ENCRYPTION, odd};
+use super::super::shared_keys::{ENCRYPTION, odd};
 use super::super::{Host, Node};
 use crate::decision::{HostRepair, RepairAction};
 use crate::kube::adapt::other_half;

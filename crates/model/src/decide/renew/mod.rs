@@ -3,7 +3,7 @@
 mod doubts;
 
 use super::draft::{DecisionBuilder, RefusalBuilder};
-use super::{approve, grow};
+use super::{approve_csrs, grow};
 use crate::decision::{Action, MemberVerdict, Remedy, WantedNode};
 use crate::distribution::{Conventions, Distribution, Topic};
 use crate::etcd_view::{EtcdNode, EtcdView, names};
@@ -40,7 +40,7 @@ pub(super) fn decide(view: &EtcdView<'_>, days: u32) -> Result<DecisionBuilder, 
         coordinator: ready.or(restart.first().map(String::as_str)).map(str::to_owned),
         control_plane: restart.clone(),
         restart,
-        nodes: approve::expected(view),
+        nodes: approve_csrs::expected(view),
         renew,
         ..KubeDecision::default()
     });

@@ -1,7 +1,7 @@
 //! Plans to update the cluster after the IP addresses of its hosts have changed.
 
 use super::draft::{DecisionBuilder, RefusalBuilder};
-use super::{endpoints, names, readdress};
+use super::{endpoints, names, peer_urls};
 use crate::decision::{Action, JoiningMember};
 use crate::etcd_view::{EtcdNode, EtcdView, names as names_of, seen};
 use crate::kube::decision::{ApiServer, KubeDecision, Moved};
@@ -18,7 +18,7 @@ pub(super) fn decide(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuil
     {
         return Ok(draft);
     }
-    let mut draft = readdress::decide(view)?;
+    let mut draft = peer_urls::decide(view)?;
     let addresses = addresses(view);
     if addresses.is_empty() {
         return Ok(DecisionBuilder::new(Action::Nothing));

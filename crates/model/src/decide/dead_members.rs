@@ -2,7 +2,7 @@
 
 use super::draft::{DecisionBuilder, RefusalBuilder};
 use super::grow::{self, Base};
-use super::{divergence, names, refuse, remedy, space};
+use super::{divergence, names, quota, refuse, remedy};
 use crate::decision::{Action, DeadMember, JoiningMember, MemberVerdict, Remedy};
 use crate::distribution::Manager;
 use crate::etcd_view::{EtcdNode, EtcdView, names as names_of, seen};
@@ -124,8 +124,8 @@ fn removable(view: &EtcdView<'_>, dead: &[&EtcdNode<'_>]) -> Result<(), RefusalB
 
 /// Advises keeping members that still work, and freeing space first if they have reached their quota.
 fn keep(view: &EtcdView<'_>, working: &[&EtcdNode<'_>]) -> Vec<Remedy> {
-    let full = working.iter().any(|node| space::is_used_up(node));
-    let room = full.then(|| space::make_room(view));
+    let full = working.iter().any(|node| quota::is_used_up(node));
+    let room = full.then(|| quota::make_room(view));
     room.into_iter().chain([remedy::unmark(view, working)]).collect()
 }
 

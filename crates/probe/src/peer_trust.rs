@@ -18,7 +18,7 @@ use std::time::Duration;
 use tokio_rustls::rustls::pki_types::UnixTime;
 use tokio_rustls::rustls::{AlertDescription as Alert, CertificateError, Error as TlsError};
 
-const SCRIPT: &str = include_str!("acceptance.sh");
+const SCRIPT: &str = include_str!("peer_trust.sh");
 
 /// Extra time for starting one process per request, which is slow on a loaded host.
 const FOR_PROCESSES: Duration = Duration::from_secs(2);

@@ -131,7 +131,8 @@ async fn other_tokens(
         }
         let inputs =
             variables(&[("unit", &*server.unit), ("joins", if joins { "yes" } else { "no" })]);
-        let script = [PREAMBLE, &inputs, &server_layout(), include_str!("keys.sh")].concat();
+        let script =
+            [PREAMBLE, &inputs, &server_layout(), include_str!("decryption_check.sh")].concat();
         let tokens =
             output(pool, name, script).await.map(|it| it.stdout_text()).unwrap_or_default();
         let fits =

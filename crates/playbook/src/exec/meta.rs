@@ -1,7 +1,7 @@
 //! Executes `meta` actions, which control the run itself.
 
 use super::batch::{Batch, Left, Nesting};
-use super::keywords::all_hold;
+use super::conditions::all_hold;
 use super::state::locked;
 use crate::event::{Event, Status};
 use crate::plan::PlannedTask;

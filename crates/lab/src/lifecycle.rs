@@ -6,8 +6,8 @@ use super::process::Process;
 use super::server::Server;
 use super::state::{Host, Role, State};
 use super::{
-    Lab, LabError, Layout, Spec, host, image, keys, kube, kubespray, member, network, openshift3,
-    plan, prerequisites, programs,
+    Lab, LabError, Layout, Spec, container, image, install_etcd, keys, kube, kubespray, network,
+    openshift3, plan, prerequisites, programs,
 };
 use futures_util::future::try_join_all;
 use rrecover_base::redact::Secret;
@@ -156,7 +156,7 @@ async fn boot(
     } else {
         those(|host| host.role == Role::ControlPlane && !host.member)
     };
-    let create = state.hosts.iter().map(|one| host::create(&state, one));
+    let create = state.hosts.iter().map(|one| container::create(&state, one));
     let keys = keys::make(&spec.name, directory, &state.image, &members, &clients);
     tokio::try_join!(try_join_all(create), keys)?;
     if let Some(password) = &password {
@@ -166,11 +166,11 @@ async fn boot(
     let pki = directory.join("pki");
     let key = public_key(directory)?;
     let prepare = state.hosts.iter().map(|one| async {
-        let keys = host::prepare(&spec, one, &key, password.as_ref()).await?;
+        let keys = container::prepare(&spec, one, &key, password.as_ref()).await?;
         if members.contains(one) {
-            member::install(&spec, one, &members, &artefacts.etcd, &pki).await?;
+            install_etcd::install(&spec, one, &members, &artefacts.etcd, &pki).await?;
         } else if clients.contains(one) {
-            member::install_client(&spec.name, one, &pki).await?;
+            install_etcd::install_client(&spec.name, one, &pki).await?;
         }
         if let (Some(kubernetes), Some(artefacts)) = (&spec.kubernetes, &artefacts.kubernetes) {
             if spec.layout == Layout::Openshift3 {
@@ -182,7 +182,7 @@ async fn boot(
         Ok::<_, LabError>((one.name.clone(), keys))
     });
     state.host_keys = try_join_all(prepare).await?.into_iter().collect();
-    try_join_all(members.iter().map(|one| member::start(&spec, one))).await?;
+    try_join_all(members.iter().map(|one| install_etcd::start(&spec, one))).await?;
     write_all(directory, &state)?;
     state.save(directory)?;
     let lab = Lab { directory: directory.to_owned(), state };
@@ -240,7 +240,7 @@ fn save_password(directory: &Path, password: &Secret) -> Result<(), LabError> {
 
 /// Removes every container and volume that carries the lab's label.
 async fn remove_hosts(lab: &str) -> Result<(), LabError> {
-    host::remove_containers(&list(&["ps", "--all", "--quiet"], lab).await?).await?;
+    container::remove_containers(&list(&["ps", "--all", "--quiet"], lab).await?).await?;
     let volumes = list(&["volume", "ls", "--quiet"], lab).await?;
     if !volumes.is_empty() {
         Process::docker().args(["volume", "rm"]).args(&volumes).output().await?;

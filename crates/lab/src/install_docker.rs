@@ -1,6 +1,6 @@
 //! Installs Debian's Docker on a lab's hosts.
 
-use super::host::unpack;
+use super::container::unpack;
 use super::process::Process;
 use super::state::Host;
 use super::{LabError, cache, debian, image};

@@ -1,7 +1,7 @@
 //! Determines the host that a task runs on (the inventory host or its `delegate_to`) and how to connect to it.
 
-use super::host_task::HostTask;
 use super::services::TaskRoute;
+use super::task_context::HostTask;
 use super::variables::explained;
 use crate::plan::Reached;
 use crate::template::{OMIT, Scope};

@@ -1,6 +1,6 @@
 //! Installs and starts etcd on a host, by default exactly as Kubespray's `host` deployment does.
 
-use super::host::{container, script};
+use super::container::{container, script};
 use super::process::Process;
 use super::server::Server;
 use super::state::Host;
@@ -87,7 +87,7 @@ pub(super) async fn install(
     match spec.layout {
         Layout::Host => {}
         Layout::Docker => {
-            super::docker::install(lab, host).await?;
+            super::install_docker::install(lab, host).await?;
             input += IN_DOCKER;
         }
         Layout::Openshift3 => {
@@ -96,7 +96,7 @@ pub(super) async fn install(
         }
         Layout::Openshift4 => input += OPENSHIFT4,
         Layout::Rke1 => {
-            super::docker::install(lab, host).await?;
+            super::install_docker::install(lab, host).await?;
             input += RKE1;
         }
         Layout::K3s => input += K3S,

@@ -12,7 +12,7 @@ use std::time::Duration;
 /// For carrying, restoring and starting; large databases take their time.
 const DEADLINE: Duration = Duration::from_secs(3600);
 
-/// The exit code of `trial.sh` on a host that lacks one of etcd's binaries.
+/// The exit code of `trial_restore.sh` on a host that lacks one of etcd's binaries.
 const NO_BINARY: i32 = 69;
 
 /// Why a trial restore did not succeed, each with its message.
@@ -45,7 +45,7 @@ impl Host {
         let size = std::fs::metadata(snapshot).map_err(|error| error.to_string())?.len();
         let limits = format!("kilobytes={} seconds={}\n", size.div_ceil(1024), DEADLINE.as_secs());
         let on_host = self.layout(paths).await?.script(paths, self.connection.host());
-        let script = limits + &on_host + SCRATCH_ETCD + include_str!("trial.sh");
+        let script = limits + &on_host + SCRATCH_ETCD + include_str!("trial_restore.sh");
         let command = Command::new(script)
             .run_as(self.run_as.clone())
             .stdin(Input::File(snapshot.to_owned()))
