@@ -6,7 +6,6 @@ use super::kube::facts::NodeFacts;
 use super::kube::status::{Certificate, KubeHost};
 use super::layout::{Layout, Origin};
 use super::paths::Deployment;
-mod config;
 mod data;
 mod evidence;
 mod history;

@@ -120,8 +120,13 @@ fn tidied(decision: &Decision, view: &EtcdView<'_>, findings: &mut Vec<String>) 
     let Some(kube) = &decision.kube else { return };
     let kube_view = KubeView::new(view.wanted, view.status);
     findings.extend(unready(&kube_view, kube.tidy.values()));
-    let left = kube.forget.iter().filter(|node| kube_view.node(node).is_some());
-    findings.extend(left.map(|node| format!("node `{node}` is still in the cluster")));
+    findings.extend(remaining(&kube_view, kube.forget.iter()));
+}
+
+/// Reports each of the deleted `nodes` that the API still lists.
+fn remaining<'a>(kube_view: &KubeView<'_>, nodes: impl Iterator<Item = &'a String>) -> Vec<String> {
+    let left = nodes.filter(|node| kube_view.node(node).is_some());
+    left.map(|node| format!("node `{node}` is still in the cluster")).collect()
 }
 
 fn started(decision: &Decision, view: &EtcdView<'_>, findings: &mut Vec<String>) {
@@ -279,9 +284,7 @@ fn nodes_left(decision: &Decision, view: &EtcdView<'_>, findings: &mut Vec<Strin
     if !view.wanted.nodes.is_empty() && !kube_view.has_api() {
         findings.push("no API server is ready".to_owned());
     }
-    for node in kube.remove.iter().filter(|node| kube_view.node(&node.node).is_some()) {
-        findings.push(format!("node `{}` is still in the cluster", node.node));
-    }
+    findings.extend(remaining(&kube_view, kube.remove.iter().map(|it| &it.node)));
     let seen = |host: &String| view.status.hosts.get(host).and_then(HostStatus::kube);
     for host in &kube.proxies {
         let upstreams = seen(host).and_then(|kube| kube.proxy_upstreams.as_ref());
@@ -354,11 +357,7 @@ fn nodes_joined(decision: &Decision, view: &EtcdView<'_>, findings: &mut Vec<Str
     }
     findings.extend(not_serving(&kube_view, &kube.restart));
     let joined = |name: &&String| kube.joining.iter().any(|one| one.node == **name);
-    for name in kube.forget.iter().filter(|name| !joined(name)) {
-        if kube_view.node(name).is_some() {
-            findings.push(format!("node `{name}` is still in the cluster"));
-        }
-    }
+    findings.extend(remaining(&kube_view, kube.forget.iter().filter(|name| !joined(name))));
     let (before, now) = (&kube.cluster_uid, kube_view.cluster_uid());
     if before.is_some() && now.is_some() && *before != now {
         findings.push("the API servers serve a different cluster than before".to_owned());

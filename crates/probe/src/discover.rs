@@ -123,12 +123,9 @@ fn add_stored(found: &mut Discovered, members: Vec<(Member, bool)>, nodes: &[Vec
             members.into_iter().filter(|(_, removed)| !removed).map(|(member, _)| member).collect();
     }
     if found.nodes.is_empty() {
-        let view = |kube_object::StoredNode { name, control_plane, tainted, addresses }| NodeView {
-            name,
-            control_plane,
-            tainted,
-            addresses,
-            ..NodeView::default()
+        let view = |stored| {
+            let kube_object::StoredNode { name, control_plane, tainted, addresses } = stored;
+            NodeView { name, control_plane, tainted, addresses, ..NodeView::default() }
         };
         found.nodes = nodes.iter().filter_map(|value| kube_object::node(value)).map(view).collect();
         if found.nodes.len() < nodes.len() {

@@ -64,13 +64,10 @@ fn sources(sections: &Sections<'_>) -> Sources {
             .map(|(path, lines)| (path, lines.iter().flat_map(|it| [it, "\n"]).collect()))
             .collect()
     };
+    let addresses = sections.lines("addresses").iter();
     Sources {
         hostname: sections.lines("hostname").concat(),
-        interfaces: sections
-            .lines("addresses")
-            .iter()
-            .filter_map(|it| Interface::parse(it))
-            .collect(),
+        interfaces: addresses.filter_map(|it| Interface::parse(it)).collect(),
         units: loaded.map(|(name, lines)| (name.to_owned(), owned(lines))).collect(),
         processes: named("process ").map(|(name, lines)| (name, owned(lines))).collect(),
         files: texts("file "),

@@ -120,13 +120,8 @@ impl Unlocked {
         let said = if let Some(at) = self.moment(at).await? {
             Box::pin(self.replay(at, id, hosts, screen).fetch(into)).await?
         } else {
-            download(
-                &backup(&self.store, &self.trusted, id, screen).await?,
-                &self.identities,
-                into,
-                screen,
-            )
-            .await?
+            let chosen = backup(&self.store, &self.trusted, id, screen).await?;
+            download(&chosen, &self.identities, into, screen).await?
         };
         if at != Some(Point::Latest) {
             self.warn_of_unused(&manifest_in(into)?, screen).await;
