@@ -87,11 +87,18 @@ pub(in crate::chain) fn encryption_configuration(node: &Node<'_>) -> Option<Stri
     encryption::configuration(node.kube.facts.manifests_of(Pod::ApiServer.name()).next()?)
 }
 
+/// Returns a version as a Node reports it: the kubelet drops a suffix that is not valid in a semantic version.
+pub(super) fn as_reported(version: &str) -> &str {
+    let suffix = version.trim_start_matches(|it: char| it.is_ascii_digit() || it == '.');
+    let is_valid = suffix.starts_with(['-', '+']) && !suffix.contains(['~', '_']);
+    if is_valid || suffix == version { version } else { &version[..version.len() - suffix.len()] }
+}
+
 pub(super) fn effect(host: &Host<'_>, copy: &Copy<'_>) -> Effect {
     let (path, file) = (copy.path, copy.file.as_ref());
     let recorded = host.record().and_then(|record| record.files.get(path));
     if host.is_binary(path) && recorded.is_none() {
-        let line = |version| vec![format!("version {} {version}", file_name(path))];
+        let line = |it: String| vec![format!("version {} {}", file_name(path), as_reported(&it))];
         return comparing(
             host.last_version(file_name(path)).map(line),
             copy.version.clone().map(line),

@@ -38,6 +38,17 @@ fn without(path: &str) -> Cluster {
 }
 
 #[test]
+fn a_binarys_version_is_compared_as_its_node_reports_it() {
+    use super::contents::as_reported;
+    for own in ["1.7.24", "1.7.24~ds1", "1.7.24-0ubuntu1~22.04.1", "1.7.24_1"] {
+        assert_eq!(as_reported(own), "1.7.24");
+    }
+    for own in ["1.7.24-k3s1", "2.0.0-rc.1", "1.33.1+k0s", "unknown"] {
+        assert_eq!(as_reported(own), own);
+    }
+}
+
+#[test]
 fn a_healthy_cluster_needs_no_repair() {
     assert_eq!(planned(&whole()), []);
 }
