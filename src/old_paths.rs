@@ -8,6 +8,7 @@ pub(crate) mod cluster {
         pub use rrecover_inventory::distribution::{
             group_missing, nodes, several_clusters, understood, variables, with_nodes,
         };
+        use rrecover_model::distribution::Distribution as Known;
         pub use rrecover_model::distribution::OPENSHIFT4;
         use std::sync::LazyLock;
 
@@ -23,16 +24,15 @@ pub(crate) mod cluster {
 
         /// Whether it is the inventory of openshift-ansible.
         pub fn is_openshift3(inventory: &crate::inventory::Inventory) -> bool {
-            let found = rrecover_inventory::distribution::distribution(inventory);
-            found == Some(rrecover_model::distribution::Distribution::Okd3)
+            rrecover_inventory::distribution::distribution(inventory) == Some(Known::Okd3)
         }
 
         /// The distribution with that name.
         pub fn named(name: &str) -> Option<&'static Distribution> {
             static ALL: LazyLock<Vec<Distribution>> = LazyLock::new(|| {
-                let all = rrecover_model::distribution::Distribution::OTHERS.iter();
-                all.map(|one| Distribution { name: one.name(), guide: one.conventions().guide })
-                    .collect()
+                let old =
+                    |it: Known| Distribution { name: it.name(), guide: it.conventions().guide };
+                Known::OTHERS.map(old).into()
             });
             ALL.iter().find(|one| one.name == name)
         }

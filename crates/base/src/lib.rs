@@ -3,11 +3,32 @@
 pub mod error;
 pub mod etcd_data;
 pub mod redact;
-mod shell;
-mod space;
 pub mod text;
 pub mod units;
 pub mod yaml;
 
-pub use shell::quote;
-pub use space::is_out_of_space;
+/// Whether the text of an I/O error is that of `ENOSPC` or `EDQUOT`.
+pub fn is_out_of_space(reason: &str) -> bool {
+    reason.contains("No space left") || reason.to_lowercase().contains("quota exceeded")
+}
+
+/// Quotes `text`, if necessary, so that `sh` reads it as one word.
+pub fn quote(text: &str) -> String {
+    let plain = |b: u8| b.is_ascii_alphanumeric() || b"_-./:=@%+,".contains(&b);
+    if !text.is_empty() && text.bytes().all(plain) {
+        return text.to_owned();
+    }
+    format!("'{}'", text.replace('\'', r"'\''"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::quote;
+
+    #[test]
+    fn quotes_only_what_needs_it() {
+        assert_eq!(quote("a-b/c"), "a-b/c");
+        assert_eq!(quote(""), "''");
+        assert_eq!(quote("it's $HOME"), r"'it'\''s $HOME'");
+    }
+}

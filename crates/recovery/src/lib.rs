@@ -29,7 +29,6 @@ mod operator;
 mod overruled;
 mod play;
 mod preflight;
-mod prompts;
 mod records;
 mod restore_loss;
 mod rounds;
@@ -47,6 +46,7 @@ mod targets;
 mod tests;
 pub mod undo;
 mod variables;
+mod vars_prompt;
 mod wanted;
 
 pub use events_etcd::EVENTS;

@@ -58,8 +58,6 @@ mod static_pod;
 #[cfg(test)]
 mod testing;
 
-#[cfg(test)]
-use modules::find;
 use rrecover_clients::SYNC_DISKS;
 use rrecover_playbook::modules::{
     Args, Context, Module, ModuleError, Outcome, Parameter, args, diff, host_script, service,

@@ -1,6 +1,7 @@
 //! Runs steps by name in tests.
 
-use crate::{Args, Context, ModuleError, Outcome, find};
+use crate::modules::find;
+use crate::{Args, Context, ModuleError, Outcome};
 use rrecover_testing::etcd::Cluster;
 use serde_json::Value;
 

@@ -1,21 +1,17 @@
-//! Checks the links of the host itself: access, addresses, hostname, clock, disks and certificates.
+//! Checks the links of the host itself: access, addresses, hostname, clock and certificates.
 
 use super::api::not_ready;
-use super::finding::{Fault, Pod, State, on_hosts};
+use super::finding::{Fault, Pod, State};
 use super::{Host, Node};
 use crate::decision::{Remedy, WantedNode};
 use crate::kube::certificates::{Issuer, day};
 use crate::kube::server::ServerFacts;
-use crate::kube::status::{Certificate, FileSystem};
+use crate::kube::status::Certificate;
 use crate::kube_view::NodeVerdict;
 use crate::status::{Reach, Unit};
 use crate::url::host_of;
 use crate::words::{PLAY, listed};
-use rrecover_base::units::mebibytes;
 use std::net::IpAddr;
-
-/// The free space, in bytes, below which a file system counts as full. The kubelet evicts pods much earlier.
-const FULL_BYTES: u64 = 64 << 20;
 
 pub(super) fn access(host: &Host<'_>) -> Option<State> {
     let wanted = host.wanted?;
@@ -127,30 +123,6 @@ pub(super) fn clock(node: &Node<'_>) -> Option<State> {
     let seen = format!("the host's date is {}, on which {} is not valid", day(theirs), one.path);
     let remedy = "set the clock of WHO (chrony or systemd-timesyncd)";
     Some(Fault::new("the clock of WHO is wrong", remedy).seen([seen]).into())
-}
-
-pub(super) fn disks(node: &Node<'_>) -> Option<State> {
-    let full: Vec<String> = node.kube.disks.iter().filter_map(full).collect();
-    if !full.is_empty() {
-        let fault = Fault::new("the disk of WHO is full", "free up disk space on WHO");
-        return Some(fault.seen(full).verdict(NodeVerdict::DiskFull).into());
-    }
-    let read_only = Some(&node.kube.facts.read_only).filter(|paths| !paths.is_empty())?;
-    let remedy = on_hosts(
-        "check the disk of WHO for errors, then remount it read-write",
-        "dmesg --level err",
-    );
-    let seen = format!("cannot write to {}", listed(read_only, "and"));
-    Some(Fault::new("a file system on WHO is read-only", remedy).seen([seen]).into())
-}
-
-fn full(disk: &FileSystem) -> Option<String> {
-    if disk.free_bytes < FULL_BYTES.min(disk.size_bytes / 50) {
-        let free = mebibytes(disk.free_bytes);
-        return Some(format!("the file system at {} has {free} left", disk.mount));
-    }
-    let used = disk.inodes_used_percent.filter(|used| *used >= 99)?;
-    Some(format!("the file system at {} has {used} % of its inodes in use", disk.mount))
 }
 
 pub(super) fn certificates(node: &Node<'_>) -> Option<State> {

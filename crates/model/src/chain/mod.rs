@@ -8,6 +8,7 @@ mod api;
 mod before;
 mod changes;
 mod copies;
+pub(crate) mod disks;
 mod edges;
 mod etcd;
 mod evidence;
@@ -16,7 +17,6 @@ pub(crate) mod health;
 mod host;
 mod known_errors;
 mod messages;
-mod mounts;
 mod pods;
 mod progress;
 mod reference;
@@ -34,10 +34,10 @@ mod unread;
 pub(super) use self::api::original_data;
 pub use self::api::started_empty;
 pub use self::before::Before;
+pub(super) use self::disks::unmounted;
 pub(super) use self::etcd::{log_command, obstacles};
 pub use self::evidence::{Gap, gaps, records};
 pub use self::finding::Link;
-pub(super) use self::mounts::unmounted;
 pub use self::progress::{SERVER_START, is_settling, is_starting, is_stuck};
 pub(super) use self::progress::{repairs, unrepaired};
 pub(super) use self::repair::confirming;
@@ -79,13 +79,13 @@ use Link::{
 #[rustfmt::skip]
 const CHAIN: &[(Link, Check, &[Link])] = &[
     (Access, Check::Host(host::access), &[]),
-    (Mounts, Check::Host(mounts::check), &[]),
+    (Mounts, Check::Host(disks::mounted), &[]),
     (Identity, Check::Node(host::identity), &[]),
     (Address, Check::Node(host::address), &[]),
     (Hostname, Check::Node(host::hostname), &[]),
     (Clock, Check::Node(host::clock), &[]),
-    (Disks, Check::Node(host::disks), &[]),
-    (Disks, Check::Server(|node, _| host::disks(node)), &[]),
+    (Disks, Check::Node(disks::writable), &[]),
+    (Disks, Check::Server(|node, _| disks::writable(node)), &[]),
     (Certificates, Check::Node(host::certificates), &[]),
     (Shared, Check::Node(shared_keys::check), &[]),
     (Runtime, Check::Node(services::runtime), &[Disks]),

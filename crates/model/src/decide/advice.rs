@@ -5,10 +5,7 @@
 use super::draft::{DecisionBuilder, RefusalBuilder};
 use super::refusal_rules::{self, Stage};
 use super::remedy::take_out;
-use super::{
-    drift, early_warnings, join, last_resort, no_data, recovery, refuse, unfinished,
-    unsafe_settings,
-};
+use super::{drift, join, last_resort, no_data, recovery, refuse, unfinished, unsafe_settings};
 use crate::chain::obstacles;
 use crate::decision::{Action, MemberVerdict, Remedy, WantedCluster};
 use crate::distribution::Topic;
@@ -49,7 +46,7 @@ pub(super) fn ways_out(view: &EtcdView<'_>) -> Vec<Remedy> {
         no_data::advise(&view, &mut ways);
     }
     unfinished::advise(&view, &mut ways);
-    ways.into_iter().chain(early_warnings::slow_disks(&view)).map(whole).collect()
+    ways.into_iter().chain(crate::chain::disks::slow(&view)).map(whole).collect()
 }
 
 /// Returns the advice for removed hosts that the inventory still lists: a recovery would add them back.

@@ -1,7 +1,7 @@
 //! Finds problems that a recovery would not fix, in a cluster that has quorum.
 
 use super::grow::left_to_installer;
-use super::restore_source::{missing_tools, tool};
+use super::survivor::{missing_tools, tool};
 use super::{early_warnings, remedy};
 use crate::chain::{log_command, original_data};
 use crate::decision::{INITIAL_CLUSTER, Remedy};

@@ -1,6 +1,7 @@
-//! Warns early about expiring certificates, a database near its quota, and a disk that is slow or nearly full.
+//! Warns early about expiring certificates, a database near its quota, and a disk that is nearly full.
 
 use super::quota;
+use crate::chain::disks::{full_for_etcd, nearly_full};
 use crate::decision::Remedy;
 use crate::etcd_view::{EtcdNode, EtcdView, names};
 use crate::kube::certificates::Issuer;
@@ -16,7 +17,7 @@ pub(super) fn soon(view: &EtcdView<'_>) -> Vec<Remedy> {
             ..remedy?
         })
     };
-    let disks = full_disks(view).or_else(|| raise(Warning::DISK, disks(view)));
+    let disks = full_for_etcd(view).or_else(|| raise(Warning::DISK, nearly_full(view)));
     [raise(Warning::CERTIFICATES, certificates(view)), raise(Warning::QUOTA, quota(view)), disks]
         .into_iter()
         .flatten()
@@ -64,38 +65,4 @@ fn quota(view: &EtcdView<'_>) -> Option<Remedy> {
         ),
         ..room
     })
-}
-
-fn full_disks(view: &EtcdView<'_>) -> Option<Remedy> {
-    let list = names(&Some(view.full_disks()).filter(|full| !full.is_empty())?);
-    Some(
-        format!(
-            "free up disk space on {list}: etcd has no space for its next WAL file, and will stop"
-        )
-        .into(),
-    )
-}
-
-fn disks(view: &EtcdView<'_>) -> Option<Remedy> {
-    let short = |node: &&EtcdNode<'_>| {
-        node.etcd().is_some_and(|etcd| etcd.data.free_bytes < etcd.data.size_bytes / 10)
-    };
-    let short: Vec<&EtcdNode<'_>> = view.members().filter(short).collect();
-    let list = names(&short);
-    (!short.is_empty()).then(|| {
-        format!("free up disk space on {list}: less than a tenth of etcd's data disk is free")
-            .into()
-    })
-}
-
-/// Warns of a disk on which writes time out and leaders change, whatever state the cluster is in at the moment.
-pub(super) fn slow_disks(view: &EtcdView<'_>) -> Option<Remedy> {
-    let slow: Vec<&EtcdNode<'_>> =
-        view.members().filter(|it| it.etcd().is_some_and(|it| it.slow_disk.is_some())).collect();
-    let advice =
-        format!("give etcd on {} a faster disk, or one that nothing else writes to", names(&slow));
-    Warning::SLOW_DISK
-        .raise(&view.wanted.acknowledged, &advice)
-        .filter(|_| !slow.is_empty())
-        .map(Remedy::from)
 }

@@ -5,7 +5,7 @@ use super::draft::{DecisionBuilder, RefusalBuilder};
 use super::grow::{self, Base};
 use super::restore_checks::{room, usable_snapshot};
 use super::restore_consent::{confirm, confirm_unseen};
-use super::{dead_members, early_warnings, names as identities, restore_source};
+use super::{dead_members, early_warnings, names as identities, survivor};
 use crate::decision::{Action, EmbeddedEtcd};
 use crate::etcd_view::{EtcdNode, EtcdView, names};
 use crate::kube::decision::KubeDecision;
@@ -17,8 +17,8 @@ pub(super) fn restore(view: &EtcdView<'_>) -> Option<Result<DecisionBuilder, Ref
 
 fn reset(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuilder> {
     let (node, survivors) = match view.snapshot {
-        None => restore_source::choose(view)?,
-        Some(_) => (restore_source::any(view)?, Vec::new()),
+        None => survivor::choose(view)?,
+        Some(_) => (survivor::any(view)?, Vec::new()),
     };
     let identity = identities::identity(node, &[])?;
     let mut draft = DecisionBuilder::new(Action::Restore);
@@ -36,7 +36,7 @@ fn reset(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuilder> {
         aside: node
             .etcd()
             .filter(|etcd| view.snapshot.is_none() && !etcd.has_data())
-            .map(restore_source::source_dir),
+            .map(survivor::source_dir),
         ..EmbeddedEtcd::default()
     });
     confirm(view, node, &survivors, &mut draft);
@@ -44,8 +44,7 @@ fn reset(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuilder> {
     if view.snapshot.is_some() {
         draft.warn("the server can't raise the revision: afterwards, restart the agents, and the pods that watch the API (I-13)");
     }
-    let base =
-        Base { kept: vec![identity], version: None, db_bytes: restore_source::db_bytes(node) };
+    let base = Base { kept: vec![identity], version: None, db_bytes: survivor::db_bytes(node) };
     grow::grow(view, &base, &mut draft)?;
     Ok(draft)
 }

@@ -1,6 +1,6 @@
 //! Predicts whether a restore will be needed after the run has started members or rebuilt a host.
 
-use super::{rebuild, restore_source};
+use super::{rebuild, survivor};
 use crate::decision::WantedCluster;
 use crate::etcd_view::EtcdView;
 use crate::guard::Change;
@@ -19,7 +19,7 @@ pub fn restore_after(wanted: &WantedCluster, status: &ClusterStatus) -> Option<(
         let change = Change { restores_on: Some(host), from_snapshot: true, ..Change::default() };
         return Some((change, format!("`{}`", snapshot.path)));
     }
-    let host = restore_source::choose(&view).ok()?.0.label();
+    let host = survivor::choose(&view).ok()?.0.label();
     let change = Change { restores_on: Some(host.clone()), ..Change::default() };
     QuorumOptions::of(&view).unknown(&view).is_empty().then_some((change, host))
 }

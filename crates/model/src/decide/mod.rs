@@ -5,7 +5,7 @@
 //! finished by repeating the command.
 //!
 //! `refusal_rules` is the ordered list of the safety rules. `toward_goal` calls the planner of each goal. For a recovery,
-//! `host_repairs` comes first, `quorum_kept` and `quorum_lost` choose among `start`, `repair` and `restore`, and `grow`
+//! `host_repairs` comes first, `recovery` and `quorum_kept` choose among `start`, `dead_members` and `restore`, and `grow`
 //! adds members back. `advice` computes the next steps that a diagnosis recommends. Imports among these files form no cycle.
 
 mod address_change;
@@ -35,7 +35,6 @@ mod operator;
 mod peer_urls;
 mod promote;
 mod quorum_kept;
-mod quorum_lost;
 mod quota;
 mod rebuild;
 mod recovery;
@@ -49,9 +48,9 @@ mod restarts;
 mod restore;
 mod restore_checks;
 mod restore_consent;
-mod restore_source;
 mod split_brain;
 mod start;
+mod survivor;
 mod tidy;
 mod unfinished;
 mod unsafe_settings;

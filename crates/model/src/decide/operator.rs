@@ -4,7 +4,7 @@
 use super::draft::{DecisionBuilder, RefusalBuilder};
 use super::restore_checks::usable_snapshot;
 use super::restore_consent::{confirm, confirm_unseen};
-use super::{approve_csrs as requests, names as identities, restore_source};
+use super::{approve_csrs as requests, names as identities, survivor};
 use crate::decision::{Action, InstallerRestore, WantedNode};
 use crate::etcd_view::{EtcdNode, EtcdView};
 use crate::kube::certificates::Issuer;
@@ -22,9 +22,9 @@ pub(super) fn restore(view: &EtcdView<'_>) -> Option<Result<DecisionBuilder, Ref
 
 fn of_one_host(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuilder> {
     let (node, survivors) = match view.snapshot {
-        None => restore_source::choose(view)?,
+        None => survivor::choose(view)?,
         // The distribution's script provides the restore tool, so any host will do.
-        Some(_) => (restore_source::any(view)?, Vec::new()),
+        Some(_) => (survivor::any(view)?, Vec::new()),
     };
     let identity = identities::identity(node, &[])?;
     let mut draft = DecisionBuilder::new(Action::Restore);
@@ -33,10 +33,8 @@ fn of_one_host(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuilder> {
     }
     draft.etcd.coordinator = Some(identity.host.clone());
     // A new machine does not run etcd yet, so it is not stopped.
-    let others = view
-        .nodes
-        .iter()
-        .filter(|one| restore_source::is_its_own(one) && one.label() != identity.host);
+    let others =
+        view.nodes.iter().filter(|one| survivor::is_its_own(one) && one.label() != identity.host);
     draft.etcd.by_installer = Some(InstallerRestore {
         host: identity.host.clone(),
         snapshot: view.snapshot.map(|snapshot| snapshot.path.clone()),

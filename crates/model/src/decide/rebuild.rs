@@ -5,7 +5,7 @@
 use super::draft::{DecisionBuilder, Outcome, RefusalBuilder};
 use super::refusal_rules::{self, Stage};
 use super::restore_consent::highest;
-use super::{refuse, restore_source, unfinished};
+use super::{refuse, survivor, unfinished};
 use crate::decision::{
     Action, OpenedBackup, OpenedHost, Rebuilt, SnapshotFile, WantedHost, WantedNode,
 };
@@ -200,7 +200,7 @@ fn has_binaries(view: &EtcdView<'_>, hosts: &[&str]) -> Result<(), RefusalBuilde
         } else {
             let is_native =
                 |etcd: &&EtcdHost| etcd.deployment.is_none_or(|how| how == Deployment::Host);
-            restore_source::tool(etcd.filter(is_native).filter(|_| !view.operated())?).err()?
+            survivor::tool(etcd.filter(is_native).filter(|_| !view.operated())?).err()?
         };
         Some(format!("{host}: {what}"))
     };
@@ -222,7 +222,7 @@ fn in_vain(view: &EtcdView<'_>, backup: &OpenedBackup, host: &str) -> RefusalBui
         "{host} was rebuilt from the backup, but still can't replace the old host{programs}"
     );
     RefusalBuilder::new("P12", reason)
-        .seen(etcd.and_then(|etcd| restore_source::tool(etcd).err()))
+        .seen(etcd.and_then(|etcd| survivor::tool(etcd).err()))
         .remedy("fetch a backup that was taken with the tag `programs`, then run again with that backup")
         .remedy(format!(
             "or install etcd with its tools on {host} (and the kubelet, if it is a node), then run the \
@@ -317,7 +317,7 @@ fn no_etcd(view: &EtcdView<'_>) -> Result<bool, RefusalBuilder> {
     };
     // Servers with embedded etcd can restore without etcd's tools.
     let restores = |etcd: &EtcdHost| {
-        restore_source::tool(etcd).is_ok() || (view.embedded() && etcd.unit != Unit::Absent)
+        survivor::tool(etcd).is_ok() || (view.embedded() && etcd.unit != Unit::Absent)
     };
     let lives = |node: &EtcdNode<'_>| {
         node.view.is_some()

@@ -6,7 +6,7 @@ use super::grow::{self, Base};
 use super::refusal_rules::{self, Stage};
 use super::restore_checks::{room, snapshot_bytes, usable_snapshot};
 use super::restore_consent::{confirm, confirm_unseen, expected_loss, highest, warn_of_caches};
-use super::restore_source::{self, db_bytes, tool};
+use super::survivor::{self, db_bytes, tool};
 use super::{dead_members, embedded, names as identities, operator};
 use crate::decision::{Action, Restore, ToolSource};
 use crate::etcd_view::{EtcdNode, EtcdView};
@@ -33,7 +33,7 @@ pub(super) fn restore(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBui
     if let Some(way) = operator::restore(view).or_else(|| embedded::restore(view)) {
         return way;
     }
-    let (node, others) = restore_source::choose(view)?;
+    let (node, others) = survivor::choose(view)?;
     let Some(etcd) = node.etcd() else {
         return Err(RefusalBuilder::new(
             "I-02",
@@ -57,7 +57,7 @@ pub(super) fn restore(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBui
         peer_url: identity.peer_url.clone(),
         client_url: identity.client_url.clone(),
         data_dir: etcd.data.path.clone(),
-        source_dir: restore_source::source_dir(etcd),
+        source_dir: survivor::source_dir(etcd),
         token: token(view, etcd),
         snapshot: view.snapshot.cloned(),
         tool: program.to_owned(),
@@ -101,15 +101,14 @@ fn usable_tool(
         Ok((program, version)) => return Ok((program, version, None)),
         Err(why) => why,
     };
-    if let Some((version, source)) = restore_source::tool_elsewhere(view, etcd) {
+    if let Some((version, source)) = survivor::tool_elsewhere(view, etcd) {
         return Ok(("etcdutl", version, Some(source)));
     }
     let host = node.label();
     let reason = format!("{host} has no tool that can restore a snapshot: {why}");
-    Err(RefusalBuilder::new("I-11", reason).seen([format!("{host}: {why}")]).remedy(format!(
-        "install {} on {host}, then try again",
-        restore_source::missing_tools(etcd).0
-    )))
+    Err(RefusalBuilder::new("I-11", reason)
+        .seen([format!("{host}: {why}")])
+        .remedy(format!("install {} on {host}, then try again", survivor::missing_tools(etcd).0)))
 }
 
 /// Returns a new cluster token. The token changes the cluster ID, so that no member of the old cluster can join.

@@ -1,7 +1,7 @@
 //! Checks the preconditions of every restore: a usable snapshot and enough disk space.
 
 use super::draft::{DecisionBuilder, RefusalBuilder};
-use super::restore_source::db_bytes;
+use super::survivor::db_bytes;
 use crate::decision::{Remedy, SnapshotFile};
 use crate::etcd_view::{EtcdNode, EtcdView};
 use crate::status::EtcdHost;

@@ -1,7 +1,7 @@
 //! Builds the warnings and confirmations that the operator sees before a restore.
 
 use super::draft::DecisionBuilder;
-use super::restore_source::{Source, source};
+use super::survivor::{Source, source};
 use crate::etcd_view::{EtcdNode, EtcdView, names, rank};
 use crate::paths::Deployment;
 use crate::quorum_options::{QuorumOptions, fenced, only_unstarted, survivors};

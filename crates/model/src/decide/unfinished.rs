@@ -2,7 +2,7 @@
 
 use super::draft::{DecisionBuilder, RefusalBuilder};
 use super::grow::{self, Base};
-use super::{dead_members, restore_source};
+use super::{dead_members, survivor};
 use crate::decision::{Action, JoiningMember, Remedy, Restore, WantedCluster};
 use crate::etcd_view::{EtcdNode, EtcdView};
 use crate::goal::Goal;
@@ -102,7 +102,7 @@ pub(super) fn restore(view: &EtcdView<'_>) -> Option<Result<DecisionBuilder, Ref
         source_dir: source.etcd.data.path.clone(),
         token: record.token.clone(),
         snapshot: view.wanted.snapshot.clone(),
-        tool: restore_source::tool(source.etcd).ok()?.0.to_owned(),
+        tool: survivor::tool(source.etcd).ok()?.0.to_owned(),
         bump_revision: record.bump_revision?,
         revision_before: source.revision()?,
         at_once: true,

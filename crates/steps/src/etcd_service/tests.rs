@@ -16,7 +16,7 @@ async fn a_manifest_in_another_place_goes_where_the_plan_says() {
     std::fs::create_dir(&manifests).unwrap();
     std::fs::write(manifests.join("etcd.yaml"), MANIFEST).unwrap();
     let args = json!({"state": "stopped", "stacked": true, "manifest_dir": manifests});
-    let module = crate::find("etcd_service").unwrap();
+    let module = crate::modules::find("etcd_service").unwrap();
     let plan = module.preview(&Args(args.as_object().unwrap().clone()));
     let [_, from, to] = plan[0].split(' ').collect::<Vec<_>>()[..] else { panic!("{plan:?}") };
     assert_eq!(Path::new(from), manifests.join("etcd.yaml"));
@@ -33,7 +33,7 @@ async fn a_manifest_in_another_place_goes_where_the_plan_says() {
 
 #[test]
 fn a_plan_that_knows_no_directory_names_none() {
-    let module = crate::find("etcd_service").unwrap();
+    let module = crate::modules::find("etcd_service").unwrap();
     for state in ["started", "stopped"] {
         let args = json!({"state": state, "stacked": true});
         let plan = module.preview(&Args(args.as_object().unwrap().clone())).concat();

@@ -7,7 +7,7 @@ use std::path::Path;
 
 /// What the plan says that a task does.
 fn planned(args: &Value) -> Vec<String> {
-    let module = crate::find("etcd_restore").unwrap();
+    let module = crate::modules::find("etcd_restore").unwrap();
     module.preview(&crate::Args(args.as_object().unwrap().clone()))
 }
 
