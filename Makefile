@@ -53,6 +53,7 @@ bench: setup
 	cargo build --release --locked --features test-hosts --bin rrecover --example floor --example writer
 	./benches/outage.py $${CARGO_TARGET_DIR:-target}/release/rrecover "$(RRECOVER_KUBESPRAY)"
 	./benches/diagnose.py $${CARGO_TARGET_DIR:-target}/release/rrecover "$(RRECOVER_RELEASED)"
+	[ -z "$(RRECOVER_RELEASED)" ] || ./benches/release.py $${CARGO_TARGET_DIR:-target}/release/rrecover "$(RRECOVER_RELEASED)"
 	./benches/follow.sh $${CARGO_TARGET_DIR:-target}/release/rrecover $${CARGO_TARGET_DIR:-target}/release/examples/writer
 	./benches/history.py $${CARGO_TARGET_DIR:-target}/release/rrecover
 	./benches/recovery.py $${CARGO_TARGET_DIR:-target}/release/rrecover

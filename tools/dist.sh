@@ -34,7 +34,8 @@ install_tools() {
 # The only compilation. maturin links with zig against glibc 2.17, and checks that the binary needs nothing newer.
 # The binary and the SBOM are taken from the wheel, so all packages have the same.
 wheel() {
-    maturin build --release --locked --zig --bindings bin --compatibility manylinux2014 \
+    # Packages are built once and ahead of time, so all their code is optimized.
+    RUSTFLAGS="${RUSTFLAGS-} -C opt-level=2" maturin build --release --locked --zig --bindings bin --compatibility manylinux2014 \
         --target "$arch-unknown-linux-gnu" --out "$out"
     python3 -m zipfile --extract "$out"/*_"$arch".whl "$work/wheel-$arch"
     install "$work/wheel-$arch"/*.data/scripts/rrecover "$work/rrecover"

@@ -108,17 +108,10 @@ pub fn main_with_version(version: &'static str) -> ExitCode {
     typed::remember(Cli::command(), std::env::args_os());
     show_progress();
     allow_many_connections();
-    let runtime = match tokio::runtime::Builder::new_current_thread().enable_all().build() {
-        Ok(runtime) => runtime,
-        Err(error) => {
-            let failure = Failure::new(Kind::Usage, "cannot start the async runtime").cause(error);
-            return screen.fail(&failure);
-        }
-    };
-    match runtime.block_on(run(cli.command, &screen)) {
-        Ok(code) => code,
-        Err(failure) => screen.fail(&failure),
-    }
+    let work = async { run(cli.command, &screen).await.unwrap_or_else(|it| screen.fail(&it)) };
+    rrecover_ssh::block_on(Box::pin(work).as_mut()).unwrap_or_else(|error| {
+        screen.fail(&Failure::new(Kind::Usage, "cannot start the async runtime").cause(error))
+    })
 }
 
 /// Starts again with `HOME` from the password database if it is not set, as under systemd without `User=`. SSH's files,

@@ -16,7 +16,6 @@ mod credentials;
 mod discover;
 mod edges;
 mod error;
-pub mod etcd_api;
 pub mod etcd_json;
 mod etcdctl;
 pub mod exits;
@@ -68,7 +67,7 @@ pub use past::{data_directories, stored_objects};
 pub use sections::FrameError;
 pub use server::server_layout;
 pub use stored::progress_of;
-pub use tunnel::{one_connection, with_causes};
+pub use tunnel::with_causes;
 
 use futures_util::FutureExt as _;
 use futures_util::future::{join, join_all};

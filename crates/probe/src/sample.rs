@@ -2,9 +2,9 @@
 
 use super::access::{EtcdAccess, is_denied};
 use super::{ProbeHost, own_urls, tunnel};
-use crate::etcd_api::Client;
 use futures_util::future::join_all;
 use indexmap::IndexMap;
+use rrecover_etcd_api::Client;
 use rrecover_model::status::{DataSample, HashSample, HostStatus, MemberView, RevisionSample};
 use std::time::Duration;
 use tokio::time::{Instant, timeout};

@@ -3,8 +3,8 @@
 use super::access::{EtcdAccess, is_denied};
 use super::error::AccessError;
 use super::{relay, tunnel};
-use crate::etcd_api::{Client, RangeRequest};
 use bytes::Bytes;
+use rrecover_etcd_api::{Client, RangeRequest};
 use rrecover_formats::snapshot_file::PassingDigest;
 use std::time::Duration;
 use tokio::sync::mpsc::Sender;

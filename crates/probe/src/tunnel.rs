@@ -2,13 +2,11 @@
 
 use super::credentials::Credentials;
 use super::error::AccessError;
-use crate::etcd_api::{self, Client, RangeRequest, StatusResponse};
 use crate::etcd_json::alarm_in_error;
-use hyper_util::rt::TokioIo;
+use rrecover_etcd_api::{Client, RangeRequest, StatusResponse};
 use rrecover_model::status::{Member, MemberView};
 use rrecover_ssh::{BoxStream, Connection, TransportError};
 use std::error::Error;
-use std::sync::{Arc, Mutex};
 use std::time::Duration;
 use tokio::time::{Instant, timeout_at};
 use tonic::transport::{Certificate, ClientTlsConfig, Endpoint, Identity, Uri};
@@ -91,7 +89,7 @@ pub(super) fn view(status: &StatusResponse) -> MemberView {
     }
 }
 
-fn member(member: etcd_api::Member) -> Member {
+fn member(member: rrecover_etcd_api::Member) -> Member {
     Member {
         id: member.id,
         name: member.name,
@@ -140,11 +138,7 @@ pub(super) async fn connect_through<Opening: Future<Output = Result<BoxStream, T
         endpoint = endpoint.tls_config(tls).map_err(|error| handshake(&error))?;
     }
     let stream = open(address, port).await?;
-    let channel = endpoint
-        .connect_with_connector(tower::service_fn(one_connection(stream)))
-        .await
-        .map_err(|error| handshake(&error))?;
-    Ok(Client(channel))
+    Client::connect(endpoint, stream).await.map_err(|error| handshake(&error))
 }
 
 fn tls(credentials: &Credentials, address: &str) -> ClientTlsConfig {
@@ -152,18 +146,6 @@ fn tls(credentials: &Credentials, address: &str) -> ClientTlsConfig {
         .domain_name(address)
         .ca_certificate(Certificate::from_pem(&credentials.ca))
         .identity(Identity::from_pem(&credentials.certificate, credentials.key.expose()))
-}
-
-/// Returns a connector that hands out the stream once, so that a lost connection is never silently reopened.
-pub fn one_connection(
-    stream: BoxStream,
-) -> impl FnMut(Uri) -> std::future::Ready<Result<TokioIo<BoxStream>, std::io::Error>> {
-    let slot = Arc::new(Mutex::new(Some(stream)));
-    move |_| {
-        let stream = slot.lock().ok().and_then(|mut slot| slot.take());
-        let lost = || std::io::Error::other("the connection to the member was lost");
-        std::future::ready(stream.map(TokioIo::new).ok_or_else(lost))
-    }
 }
 
 pub(super) fn refused(url: &str, error: &tonic::Status) -> AccessError {

@@ -11,6 +11,9 @@ use std::pin::Pin;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use tokio::sync::Mutex as AsyncMutex;
 
+type Dial<'a> =
+    Pin<Box<dyn Future<Output = Result<Arc<SshConnection>, TransportError>> + Send + 'a>>;
+
 /// All hosts of a run and the connections to them.
 pub struct Pool {
     /// By name; those that tasks reach by another route by a name of their own.
@@ -221,27 +224,25 @@ impl Pool {
         result
     }
 
-    async fn dial_through(
-        &self,
-        name: &str,
-        endpoint: &Endpoint,
-        jump: &[Endpoint],
-    ) -> Result<Arc<SshConnection>, TransportError> {
-        let via = match jump.len() {
-            0 => None,
-            hops => Some(
-                self.bastion(&jump[..hops]).await.map_err(|error| behind(name, endpoint, error))?,
-            ),
-        };
-        Ok(Arc::new(dial(name, endpoint, via, &self.keys).await?))
+    /// Boxed, or each crate that awaits a connection would compile the SSH client again.
+    fn dial_through<'a>(
+        &'a self,
+        name: &'a str,
+        to: &'a Endpoint,
+        jump: &'a [Endpoint],
+    ) -> Dial<'a> {
+        Box::pin(async move {
+            let via = match jump {
+                [] => None,
+                _ => Some(self.bastion(jump).await.map_err(|error| behind(name, to, error))?),
+            };
+            Ok(Arc::new(dial(name, to, via, &self.keys).await?))
+        })
     }
 
     /// The shared connection to the last bastion of a chain. Boxed, since a chain goes through
     /// its own beginning.
-    fn bastion<'a>(
-        &'a self,
-        chain: &'a [Endpoint],
-    ) -> Pin<Box<dyn Future<Output = Result<Arc<SshConnection>, TransportError>> + Send + 'a>> {
+    fn bastion<'a>(&'a self, chain: &'a [Endpoint]) -> Dial<'a> {
         Box::pin(async move {
             let Some((last, before)) = chain.split_last() else { return Err(unknown_reach()) };
             let slot = Arc::clone(self.bastions().entry(chain_key(chain)).or_default());

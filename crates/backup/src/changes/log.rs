@@ -8,7 +8,7 @@ use crate::{Identities, Selection, Store, Trusted};
 use futures_util::TryStreamExt as _;
 use prost::Message;
 use rrecover_base::error::{Failure, Kind};
-use rrecover_probe::etcd_api::Event;
+use rrecover_etcd_api::Event;
 use std::pin::pin;
 
 /// What Kubernetes writes all the time; shown only if it is asked for.

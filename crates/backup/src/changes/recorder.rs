@@ -4,7 +4,7 @@ use super::segment::{Header, Name, Revision};
 use super::timeline::Timeline;
 use jiff::Timestamp;
 use prost::Message as _;
-use rrecover_probe::etcd_api::{Client, Event, RangeRequest, WatchResponse};
+use rrecover_etcd_api::{Client, Event, RangeRequest, WatchResponse};
 use sha2::{Digest as _, Sha256};
 use std::collections::HashMap;
 use std::time::Duration;

@@ -5,11 +5,11 @@ use crate::Host;
 use async_trait::async_trait;
 use rrecover_base::error::Failure;
 use rrecover_clients::SCRATCH_ETCD;
+use rrecover_etcd_api::Client;
 use rrecover_model::layout::ETCD_BINARIES;
 use rrecover_model::paths::EtcdPaths;
-use rrecover_probe::etcd_api::Client;
 use rrecover_probe::relay::{self, Piped};
-use rrecover_probe::{one_connection, with_causes};
+use rrecover_probe::with_causes;
 use rrecover_ssh::{Command, quote};
 use std::error::Error;
 use std::path::Path;
@@ -69,9 +69,7 @@ impl Scratch {
             let stream = relay::open(&host.connection, "127.0.0.1", port.parse()?).await?;
             let endpoint = Endpoint::from_static("https://localhost:1")
                 .tls_config(tls(pem.as_bytes(), pem.as_bytes()))?;
-            let client = Client(
-                endpoint.connect_with_connector(tower::service_fn(one_connection(stream))).await?,
-            );
+            let client = Client::connect(endpoint, stream).await?;
             Ok::<_, Box<dyn Error + Send + Sync>>(Self { client, script: Script::OnHost(script) })
         };
         let started = timeout(START, starting)

@@ -11,8 +11,8 @@ use crate::{Backup, Console, Content, Identities, Part, Store, Trusted, inspect}
 use futures_util::StreamExt as _;
 use rrecover_base::error::{Failure, Kind};
 use rrecover_base::units::exact_time;
+use rrecover_etcd_api::{Client, RangeRequest, RequestOp};
 use rrecover_model::version::Version;
-use rrecover_probe::etcd_api::{Client, RangeRequest, RequestOp};
 use std::cmp::Reverse;
 use std::collections::{BTreeSet, HashSet};
 use std::path::Path;

@@ -1,10 +1,9 @@
 //! Runs a temporary etcd on this machine, on a copy of a snapshot. Only the operator's account can connect.
 
-use hyper_util::rt::TokioIo;
 use rrecover_clients::SCRATCH_ETCD;
+use rrecover_etcd_api::{Client, RangeRequest};
 use rrecover_model::script::CA;
 use rrecover_model::version::Version;
-use rrecover_probe::etcd_api::{Client, RangeRequest};
 use rrecover_probe::relay::Piped;
 use std::fs::File;
 use std::os::fd::AsRawFd as _;
@@ -138,12 +137,9 @@ async fn connect(directory: &Path, tls: Option<ClientTlsConfig>) -> Result<Clien
         Some(tls) => Endpoint::from_static("https://localhost:1").tls_config(tls),
         None => Ok(Endpoint::from_static("http://localhost:1")),
     };
-    let connector = tower::service_fn(move |_| {
-        let socket = socket.clone();
-        async move { UnixStream::connect(socket).await.map(TokioIo::new) }
-    });
-    let channel = async { endpoint?.connect_with_connector(connector).await };
-    channel.await.map(Client).map_err(|error| rrecover_probe::with_causes(&error))
+    let stream = UnixStream::connect(socket).await.map_err(|error| error.to_string())?;
+    let client = async { Client::connect(endpoint?, Box::new(stream)).await };
+    client.await.map_err(|error| rrecover_probe::with_causes(&error))
 }
 
 #[cfg(test)]

@@ -8,7 +8,7 @@ use crate::{BackupError, Identities, ManifestAuthor, Recipients, Trusted, sign};
 use bytes::{Buf as _, Bytes};
 use futures_util::io::AsyncReadExt as _;
 use prost::Message;
-use rrecover_probe::etcd_api::Event;
+use rrecover_etcd_api::Event;
 use russh::keys::PrivateKey;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};

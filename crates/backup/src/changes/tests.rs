@@ -7,7 +7,7 @@ use super::{Burst, Log, Point, Shown};
 use crate::{Console, Identities, NewKeys, Recipients, Selection, Store, Trusted};
 use futures_util::TryStreamExt as _;
 use prost::Message as _;
-use rrecover_probe::etcd_api::Event;
+use rrecover_etcd_api::Event;
 use russh::keys::PrivateKey;
 use std::fs;
 use std::path::PathBuf;

@@ -1,7 +1,7 @@
 //! Sends requests to the etcd that holds the shared state, with a deadline and failover between members.
 
 use super::address::Address;
-use rrecover_probe::etcd_api::{Client, RangeRequest};
+use rrecover_etcd_api::{Client, RangeRequest};
 use rrecover_probe::with_causes;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;

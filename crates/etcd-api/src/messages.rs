@@ -101,7 +101,7 @@ pub(super) struct HashKvRequest {
 
 /// The hash of the revisions after `compact_revision`.
 #[derive(Clone, Message)]
-pub(crate) struct HashKvResponse {
+pub struct HashKvResponse {
     #[prost(message, required, tag = "1")]
     pub header: ResponseHeader,
     #[prost(uint32, tag = "2")]

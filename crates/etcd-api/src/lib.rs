@@ -1,6 +1,8 @@
 //! Implements a client for the few calls of etcd's gRPC API that rrecover makes.
 //!
-//! The crate `etcd-client` needs `protoc` to build, so only tests use it.
+//! The crate `etcd-client` needs `protoc` to build, so only tests use it. The calls that a replay depends on return boxed
+//! futures, so that they are compiled here, with full optimization, and not in the crate that awaits them.
+#![expect(missing_docs, reason = "the fields are those of etcd's API")]
 
 mod messages;
 
@@ -8,7 +10,9 @@ pub use messages::{
     Compare, Event, Member, RangeRequest, RequestOp, StatusResponse, TxnRequest, WatchResponse,
 };
 
+use futures_util::future::{BoxFuture, ready};
 use futures_util::{StreamExt as _, stream};
+use hyper_util::rt::TokioIo;
 use messages::{
     AlarmMember, AlarmRequest, AlarmResponse, CompactionRequest, HashKvRequest, HashKvResponse,
     Lease, LeaseGrantRequest, LeaseLeasesResponse, LeaseRequest, LeaseResponse,
@@ -16,10 +20,11 @@ use messages::{
     WatchCreateRequest, WatchRequest,
 };
 use prost::Message;
+use rrecover_ssh::BoxStream;
 use tokio::sync::oneshot;
 use tonic::client::Grpc;
 use tonic::codegen::http::uri::PathAndQuery;
-use tonic::transport::Channel;
+use tonic::transport::{Channel, Endpoint, Error};
 use tonic::{Request, Status, Streaming};
 use tonic_prost::ProstCodec;
 
@@ -34,19 +39,27 @@ const LARGEST: usize = 64 << 20;
 pub struct Client(pub Channel);
 
 impl Client {
+    /// Connects over `stream`, which is used once, so that a lost connection is never silently reopened.
+    pub fn connect(to: Endpoint, stream: BoxStream) -> BoxFuture<'static, Result<Self, Error>> {
+        let mut stream = Some(TokioIo::new(stream));
+        let lost = || std::io::Error::other("the connection to the member was lost");
+        let connector = tower::service_fn(move |_| ready(stream.take().ok_or_else(lost)));
+        Box::pin(async move { to.connect_with_connector(connector).await.map(Self) })
+    }
+
     /// The member's own state. It needs no quorum.
-    pub(crate) async fn status(&self) -> Result<StatusResponse, Status> {
+    pub async fn status(&self) -> Result<StatusResponse, Status> {
         self.call("/etcdserverpb.Maintenance/Status", ()).await
     }
 
     /// The member list as this member knows it. The request is not linearizable, so it needs no quorum.
-    pub(crate) async fn members(&self) -> Result<Vec<Member>, Status> {
+    pub async fn members(&self) -> Result<Vec<Member>, Status> {
         let list: MemberListResponse = self.call("/etcdserverpb.Cluster/MemberList", ()).await?;
         Ok(list.members)
     }
 
     /// The hash of the member's keys up to `revision`, where 0 is the current one.
-    pub(crate) async fn hash_kv(&self, revision: i64) -> Result<HashKvResponse, Status> {
+    pub async fn hash_kv(&self, revision: i64) -> Result<HashKvResponse, Status> {
         self.call("/etcdserverpb.Maintenance/HashKV", HashKvRequest { revision }).await
     }
 
@@ -100,10 +113,10 @@ impl Client {
     }
 
     /// Commits writes together, and returns the revision after them.
-    pub async fn write(&self, success: Vec<RequestOp>) -> Result<i64, Status> {
+    pub fn write(&self, success: Vec<RequestOp>) -> BoxFuture<'_, Result<i64, Status>> {
         let request = TxnRequest { compare: Vec::new(), success };
-        let response: TxnResponse = self.call("/etcdserverpb.KV/Txn", request).await?;
-        Ok(response.header.revision)
+        let response = self.call::<_, TxnResponse>("/etcdserverpb.KV/Txn", request);
+        Box::pin(async { Ok(response.await?.header.revision) })
     }
 
     /// Discards the history before `revision`.
