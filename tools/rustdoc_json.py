@@ -1,4 +1,4 @@
-"""Merges rustdoc's JSON for the crates of a workspace, because cargo-semver-checks follows no re-export between them."""
+"""Merges rustdoc's JSON for the crates of a workspace: cargo-semver-checks follows no re-export between them."""
 
 import json
 from collections.abc import Callable
@@ -34,7 +34,7 @@ def is_internal(item: Item, tree: Path) -> bool:
 
 
 def merge(files: list[Path], tree: Path) -> dict[str, Item]:
-    """Returns, by crate name, JSON in which the items of all crates are that crate's own. Only internal ones are hidden."""
+    """Returns JSON by crate name, in which all crates' items are that crate's own. Only internal ones are hidden."""
     crates = [(IDS_PER_CRATE * number, json.loads(file.read_text())) for number, file in enumerate(files)]
     defined = {
         (*entry["path"], entry["kind"]): first + int(key)

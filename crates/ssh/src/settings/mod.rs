@@ -1,7 +1,7 @@
 //! Determines how to reach each host, from its variables and the command line.
 //!
 //! Variables override the command line, as in Ansible. `vars` builds the command line that Ansible would pass to `ssh`,
-//! `route` follows the jump hosts, and `endpoint` reads the options for one sshd. No host is contacted here: every
+//! `bastion_route` follows the jump hosts, and `endpoint` reads the options for one sshd. No host is contacted here: every
 //! mistake is reported as a [`Problem`](crate::error::Problem) before the first packet.
 
 mod bastion_route;
