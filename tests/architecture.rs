@@ -123,6 +123,7 @@ fn paths_and_ports_come_from_the_layout() {
         "crates/model/src/distribution",
         "crates/model/src/script/preamble.sh",
         "crates/recovery/src/catalog/variables.yml",
+        "crates/steps/src/rke1",
     ]
     .map(PathBuf::from);
     let plays = FAMILIES

@@ -1,4 +1,4 @@
-//! Defines what an etcd database says about itself. The readers of files fill these types, and the model evaluates them.
+//! Defines what etcd's files say about a member. The readers of files fill these types, and the model evaluates them.
 
 use serde::{Deserialize, Serialize};
 
@@ -96,4 +96,27 @@ impl SnapshotFile {
             self.path
         )
     }
+}
+
+/// The values of etcd's configuration that a recovery needs.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct EtcdConfig {
+    /// `ETCD_NAME`.
+    pub name: String,
+    /// `ETCD_INITIAL_ADVERTISE_PEER_URLS`.
+    pub peer_urls: Vec<String>,
+    /// `ETCD_ADVERTISE_CLIENT_URLS`.
+    pub client_urls: Vec<String>,
+    /// `ETCD_INITIAL_CLUSTER` as (name, peer URL), in the file's order.
+    pub initial_cluster: Vec<(String, String)>,
+    /// `ETCD_INITIAL_CLUSTER_STATE`.
+    pub initial_cluster_state: String,
+    /// The cluster token: the one that a restore recorded on the host, or else `ETCD_INITIAL_CLUSTER_TOKEN`.
+    pub token: String,
+    /// `ETCD_DATA_DIR`; empty when not set.
+    #[serde(default)]
+    pub data_dir: String,
+    /// `ETCD_WAL_DIR` or `--wal-dir`; empty if unset, in which case the write-ahead log is in the data directory.
+    #[serde(default)]
+    pub wal_dir: String,
 }

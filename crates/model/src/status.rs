@@ -20,7 +20,7 @@ pub use history::StoredMoment;
 pub use history::{DataCopy, RunMark, RunState, UnsafeSetting};
 use indexmap::IndexMap;
 pub use member::{Alarm, Directory, MemberView, PeerAnswer, PeerList};
-pub use rrecover_base::etcd_data::{DataTime, Member, Progress, StoredMember};
+pub use rrecover_base::etcd_data::{DataTime, EtcdConfig, Member, Progress, StoredMember};
 pub use sample::{DataSample, HashSample, RevisionSample};
 use serde::{Deserialize, Serialize};
 
@@ -314,29 +314,6 @@ impl EtcdHost {
             .filter(|run| of(LeftoverKind::Aside).any(|left| left.run == *run))
             .max()
     }
-}
-
-/// The values of etcd's configuration that a recovery needs.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct EtcdConfig {
-    /// `ETCD_NAME`.
-    pub name: String,
-    /// `ETCD_INITIAL_ADVERTISE_PEER_URLS`.
-    pub peer_urls: Vec<String>,
-    /// `ETCD_ADVERTISE_CLIENT_URLS`.
-    pub client_urls: Vec<String>,
-    /// `ETCD_INITIAL_CLUSTER` as (name, peer URL), in the file's order.
-    pub initial_cluster: Vec<(String, String)>,
-    /// `ETCD_INITIAL_CLUSTER_STATE`.
-    pub initial_cluster_state: String,
-    /// The cluster token: the one that a restore recorded on the host, or else `ETCD_INITIAL_CLUSTER_TOKEN`.
-    pub token: String,
-    /// `ETCD_DATA_DIR`; empty when not set.
-    #[serde(default)]
-    pub data_dir: String,
-    /// `ETCD_WAL_DIR` or `--wal-dir`; empty if unset, in which case the write-ahead log is in the data directory.
-    #[serde(default)]
-    pub wal_dir: String,
 }
 
 /// The versions of the etcd binaries on a host, such as `3.5.16`; `None` if absent.

@@ -5,7 +5,7 @@
 #[cfg(test)]
 mod tests;
 
-use crate::status::EtcdConfig;
+use rrecover_base::etcd_data::EtcdConfig;
 
 /// An environment file, line by line.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
