@@ -27,7 +27,12 @@ def renumbered(value: object, new: Callable[[int], int], key: str = "") -> Any: 
 
 def is_internal(item: Item, tree: Path) -> bool:
     """Whether an item's source marks it as internal. Other hidden items, such as old paths, are part of the API."""
-    lines = (tree / item["span"]["filename"]).read_text().splitlines()[: item["span"]["begin"][0]]
+    file = tree / item["span"]["filename"]
+    if "module" in item["inner"]:
+        # A module's span is its own file, and its attributes are in its parent's.
+        parents = [*file.parent.glob("*.rs"), *file.parent.parent.glob("*.rs")]
+        return any(f"{INTERNAL}\npub mod {item['name']};" in one.read_text() for one in parents)
+    lines = file.read_text().splitlines()[: item["span"]["begin"][0]]
     # The span of an import can begin inside its list.
     starts = [number for number, line in enumerate(lines) if line.lstrip().startswith("pub ")]
     return bool(starts) and lines[starts[-1] - 1].strip() == INTERNAL

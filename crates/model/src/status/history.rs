@@ -28,6 +28,7 @@ pub struct DataCopy {
 pub struct StoredMoment {
     #[doc(hidden)] // internal
     pub cluster_id: u64,
+    /// etcd's revision at that moment.
     pub revision: i64,
     /// In seconds since 1970.
     pub at: i64,
