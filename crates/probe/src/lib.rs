@@ -39,6 +39,7 @@ mod script;
 pub mod scrubber;
 mod sections;
 mod server;
+mod shared_scripts;
 mod snapshot;
 mod stored;
 mod tunnel;
@@ -52,8 +53,7 @@ mod tests;
 
 pub use access::EtcdAccess;
 pub use api::ApiServer;
-pub use certificates::certificate;
-pub use certificates::{CERTIFICATES, read_certificates};
+pub use certificates::{CERTIFICATES, certificate, read_certificates};
 pub use copied::{download, read_copy, save_output};
 pub use discover::discover;
 pub use error::AccessError;
@@ -66,6 +66,7 @@ pub use node::manifest;
 pub use past::{data_directories, stored_objects};
 pub use sections::FrameError;
 pub use server::server_layout;
+pub use shared_scripts::*;
 pub use stored::progress_of;
 pub use tunnel::with_causes;
 
@@ -87,30 +88,6 @@ use std::collections::BTreeMap;
 use std::pin::pin;
 use std::sync::OnceLock;
 use std::time::Duration;
-
-/// A shell script that lists a Kubernetes node's files and services. The script's header documents inputs and output.
-pub const NODE_PARTS: &str =
-    concat!(include_str!("../../model/src/script/preamble.sh"), include_str!("node_parts.sh"));
-/// A shell script that lists a node's extra files that belong to no package. It must run after [`SYSCTLS`].
-pub const NODE_EXTRAS: &str = include_str!("node_extras.sh");
-/// Defines the shell functions that find the services of the API endpoint.
-pub const ENDPOINT: &str = include_str!("endpoint.sh");
-/// Defines those, and the shell function `endpoint_parts`, which lists these services as [`NODE_PARTS`] does a node.
-pub const ENDPOINT_PARTS: &str =
-    concat!(include_str!("endpoint.sh"), include_str!("endpoint_parts.sh"));
-/// Defines the shell function `with_origins`, which adds packages and libraries to the output of [`NODE_PARTS`].
-pub const NODE_ORIGINS: &str = include_str!("node_origins.sh");
-/// The directory in a backup's archive of binaries with the output of [`NODE_ORIGINS`] as `list`. Below `optional`, it
-/// has the libraries and tools that only a host that lacks them gets.
-pub const SAVED_PARTS: &str = "var/lib/rrecover/parts";
-/// Defines the shell function `configured_sysctls`, which prints the sysctls that the host applies at boot.
-pub const SYSCTLS: &str = include_str!("sysctls.sh");
-
-/// Defines the shell function `request`, which asks the host's API server with curl.
-pub const REQUEST: &str = include_str!("request.sh");
-
-/// Defines the shell function `print_unsafe_candidates`. It must follow the script that `EtcdPaths::script` returns.
-pub const CANDIDATES: &str = include_str!("candidates.sh");
 
 /// A host to probe.
 #[derive(Debug, Clone, PartialEq, Eq)]
