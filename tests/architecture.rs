@@ -143,11 +143,14 @@ fn paths_and_ports_come_from_the_layout() {
 fn product_lines() -> Vec<(PathBuf, usize, String)> {
     let mut all = Vec::new();
     for file in ["crates", "src", "playbooks"].into_iter().flat_map(|top| files(Path::new(top))) {
-        let is_exempt = |part: &str| {
+        let is_test = |part: &str| {
             ["tests", "testing", "snapshots"].iter().any(|end| part.ends_with(end))
-                || ["recorded", "playbook", "ssh"].contains(&part)
+                || part == "recorded"
         };
-        if file.with_extension("").iter().any(|part| is_exempt(&part.to_string_lossy())) {
+        if file.starts_with("crates/playbook")
+            || file.starts_with("crates/ssh")
+            || file.with_extension("").iter().any(|part| is_test(&part.to_string_lossy()))
+        {
             continue;
         }
         let text = std::fs::read_to_string(&file).unwrap_or_default();

@@ -16,9 +16,9 @@ fn sources(directory: &Path, extension: &str) -> Vec<(String, String)> {
     let mut found = Vec::new();
     for entry in std::fs::read_dir(directory).unwrap() {
         let path = entry.unwrap().path();
-        if path
-            .file_stem()
-            .is_some_and(|stem| stem == "tests" || stem == "playbook" || stem == "ssh")
+        if path.file_stem().is_some_and(|stem| stem == "tests")
+            || path.starts_with("crates/playbook")
+            || path.starts_with("crates/ssh")
         {
             continue;
         }
