@@ -59,7 +59,7 @@ NEWEST_ETCD = "RRECOVER_NEWEST_ETCD=3.7"
 # prefixes of their paths.
 REPEATED: list[tuple[str, str, list[str], tuple[str, ...]]] = [
     ("rrecover_steps", CI, [NEWEST_ETCD], ("etcd_",)),
-    *[(name, CI, [NEWEST_ETCD], ("",)) for name in ("etcd", "rrecover_backup", "rrecover_clients")],
+    *[(name, CI, [NEWEST_ETCD], ("",)) for name in ("etcd", "rrecover_backup", "rrecover_clients", "rrecover_salvage")],
     ("etcd", RELIABILITY, [NEWEST_ETCD, "RRECOVER_ETCD=all"], ("",)),
     *[
         (f"{name}_differential", SLOW, ["RRECOVER_PEERS=check"], ("",))

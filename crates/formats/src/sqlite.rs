@@ -1,5 +1,7 @@
 //! Opens the copy of a server's SQLite database: the database and its write-ahead log, usually in a tar file.
+//! Also writes a new one.
 
+use crate::snapshot_file::bolt;
 use rusqlite::{Connection, ErrorCode, OpenFlags};
 use std::fs::File;
 use std::io;
@@ -61,6 +63,61 @@ impl Database {
         ))?;
         database.close().map_err(|(_, error)| error)?;
         Ok(revision)
+    }
+}
+
+/// Writes a new database with the table of a server, which adds the indexes when it starts.
+pub struct Writer(Connection);
+
+impl Writer {
+    /// Creates the database, which only this user can read.
+    pub fn create(path: &Path) -> Result<Self, Error> {
+        create(path)?;
+        let database = Connection::open(path)?;
+        database.execute_batch(
+            "PRAGMA journal_mode=OFF; PRAGMA synchronous=OFF; BEGIN;
+            CREATE TABLE kine (id INTEGER PRIMARY KEY AUTOINCREMENT, name TEXT, created INTEGER, deleted INTEGER,
+                create_revision INTEGER, prev_revision INTEGER, lease INTEGER, value BLOB, old_value BLOB)",
+        )?;
+        Ok(Self(database))
+    }
+
+    /// Adds a row. `numbers` are its columns from `created` to `lease`.
+    pub fn insert(
+        &self,
+        id: i64,
+        name: &[u8],
+        numbers: [i64; 5],
+        value: &[u8],
+    ) -> Result<(), Error> {
+        let (name, [a, b, c, d, e]) = (String::from_utf8_lossy(name), numbers);
+        self.0.execute(
+            "INSERT INTO kine VALUES (?, ?, ?, ?, ?, ?, ?, ?, x'')",
+            (id, name, a, b, c, d, e, value),
+        )?;
+        Ok(())
+    }
+
+    /// Adds the keys of an etcd snapshot that has no history, and does [`Self::finish`].
+    pub fn copy_snapshot(self, snapshot: &Path) -> Result<(), Error> {
+        let (file, mut id, mut result) = (File::open(snapshot)?, 1, Ok(()));
+        let read = bolt::Database::open(&file, file.metadata()?.len()).and_then(|mut database| {
+            database.revisions("/", |key, value| {
+                if let (Some(value), Ok(())) = (value, &result) {
+                    id += 1;
+                    result = self.insert(id, key.as_bytes(), [1, 0, 0, 0, 0], &value);
+                }
+            })
+        });
+        read.map_err(|error| Error::Damaged(error.to_string())).and(result)?;
+        self.finish(id + 1)
+    }
+
+    /// Marks all revisions before this new one as compacted, and closes the database.
+    pub fn finish(self, revision: i64) -> Result<(), Error> {
+        self.insert(revision, b"compact_rev_key", [1, 0, 0, revision, 0], &[])?;
+        self.0.execute_batch("COMMIT")?;
+        Ok(self.0.close().map_err(|(_, error)| error)?)
     }
 }
 

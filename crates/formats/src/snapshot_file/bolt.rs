@@ -6,8 +6,11 @@
 //! checked against the file, a walk visits no more pages than exist, and only one window of bytes is kept in memory.
 
 mod keys;
+mod meta;
 mod progress;
 mod time;
+
+pub use meta::{Meta, metas};
 
 use rrecover_base::etcd_data::{Member, StoredMember};
 use serde::Deserialize;
@@ -15,20 +18,14 @@ use std::fs::File;
 use std::os::unix::fs::FileExt;
 
 pub(super) const MAGIC: u32 = 0xED0C_DAED;
-const FORMAT_VERSION: u32 = 2;
 const PAGE_HEADER: u64 = 16;
 const ELEMENT: u64 = 16;
-const META_BYTES: usize = 64;
-/// The checksum is over everything in the meta data before itself.
-const META_CHECKED: usize = 56;
 const IS_BRANCH: u16 = 0x01;
 const IS_LEAF: u16 = 0x02;
 const IS_BUCKET: u32 = 0x01;
 const BUCKET_HEADER: u64 = 16;
 /// Deeper than any tree of 2^64 keys can be.
 const DEEPEST: usize = 64;
-/// Page sizes that operating systems have; bbolt takes theirs.
-const PAGE_SIZES: std::ops::RangeInclusive<u32> = 1024..=65_536;
 /// How much is read at a time: a few pages, as most pages are read whole.
 const WINDOW: u64 = 16 * 1024;
 /// No name of a bucket and no key that matters here is longer.
@@ -120,24 +117,8 @@ struct Entry {
 impl<'a> Database<'a> {
     /// Reads the meta pages of the first `bytes` bytes of a file.
     pub fn open(file: &'a dyn Bytes, bytes: u64) -> Result<Self, BoltError> {
-        let mut window = Window { file, bytes, start: 0, held: Vec::new() };
-        let mut best: Option<Meta> = None;
-        let mut consider = |meta: Option<Meta>| {
-            if let Some(meta) = meta
-                && best.as_ref().is_none_or(|known| meta.transaction > known.transaction)
-            {
-                best = Some(meta);
-            }
-        };
-        consider(Meta::read(&mut window, 0));
-        // Where the second one stands depends on the page size, which only the first one says.
-        let mut page_size = *PAGE_SIZES.start();
-        while page_size <= *PAGE_SIZES.end() {
-            let second = Meta::read(&mut window, u64::from(page_size));
-            consider(second.filter(|meta| meta.page_size == page_size));
-            page_size *= 2;
-        }
-        let meta = best.ok_or(BoltError::NoMeta)?;
+        let window = Window { file, bytes, start: 0, held: Vec::new() };
+        let meta = metas(file, bytes).into_iter().next().ok_or(BoltError::NoMeta)?;
         let page_size = u64::from(meta.page_size);
         Ok(Self { window, page_size, pages: meta.pages, root: meta.root })
     }
@@ -370,39 +351,6 @@ fn version_text(window: &mut Window<'_>, entry: &Entry) -> Result<Option<String>
     let text = std::str::from_utf8(text).unwrap_or_default();
     let plain = |c: char| c.is_ascii_alphanumeric() || ".-+".contains(c);
     Ok((!text.is_empty() && text.chars().all(plain)).then(|| text.to_owned()))
-}
-
-/// What a meta page says.
-struct Meta {
-    page_size: u32,
-    root: u64,
-    pages: u64,
-    transaction: u64,
-}
-
-impl Meta {
-    /// The meta data of the page at `offset`; `None` when there is none with a right checksum.
-    fn read(window: &mut Window<'_>, offset: u64) -> Option<Self> {
-        let all = 0..window.bytes;
-        let bytes = window.get(offset + PAGE_HEADER, META_BYTES as u64, &all, 0).ok()?;
-        let u32_at = |at: usize| Some(u32::from_le_bytes(*bytes.get(at..)?.first_chunk()?));
-        let u64_at = |at: usize| Some(u64::from_le_bytes(*bytes.get(at..)?.first_chunk()?));
-        let page_size = u32_at(8)?;
-        let valid = u32_at(0)? == MAGIC
-            && u32_at(4)? == FORMAT_VERSION
-            && u64_at(META_CHECKED)? == fnv_1a(bytes.get(..META_CHECKED)?)
-            && PAGE_SIZES.contains(&page_size)
-            && page_size.is_power_of_two();
-        valid.then_some(())?;
-        Some(Self { page_size, root: u64_at(16)?, pages: u64_at(40)?, transaction: u64_at(48)? })
-    }
-}
-
-/// FNV-1a with 64 bits.
-fn fnv_1a(bytes: &[u8]) -> u64 {
-    bytes.iter().fold(0xcbf2_9ce4_8422_2325, |hash, byte| {
-        (hash ^ u64::from(*byte)).wrapping_mul(0x0000_0100_0000_01b3)
-    })
 }
 
 /// The only way to the file: a few pages of it in memory, every access checked.

@@ -5,9 +5,12 @@
 //! the gap, and the records after it do not count. But etcd writes entries, then the state, and syncs before it writes
 //! more. So no gap can precede the sequence "entry, state, any record", and the tail must contain that sequence.
 
+mod entries;
 mod record;
 #[cfg(test)]
 mod tests;
+
+pub use entries::Entries;
 
 use prost::Message as _;
 use record::{CRC, ENTRY, Entry, HardState, Record, STATE, WORD, crc32c, lengths};

@@ -3,16 +3,18 @@
 //! A frame is an 8-byte length field, whose highest byte gives the padding size, and a protobuf message padded to a
 //! multiple of eight bytes. Each record has the CRC-32C of all data in the log so far.
 
+use crc_fast::{CrcAlgorithm, Digest};
 use prost::Message;
 
 /// The size of a frame's length field, and the alignment of frames, in bytes.
 pub(super) const WORD: usize = 8;
 
-/// Record types. Metadata (1) and snapshots (5) only count for the CRC.
+/// Record types. Metadata (1) only counts for the CRC.
 pub(super) const ENTRY: i64 = 2;
 pub(super) const STATE: i64 = 3;
 /// The first record of a segment, which carries over the CRC of the previous one.
 pub(super) const CRC: i64 = 4;
+pub(super) const SNAPSHOT: i64 = 5;
 
 /// etcd's `walpb.Record`.
 #[derive(Message)]
@@ -28,6 +30,8 @@ pub(super) struct Record {
 /// Raft's `Entry`, without its payload.
 #[derive(Message)]
 pub(super) struct Entry {
+    #[prost(uint64, tag = "2")]
+    pub(super) term: u64,
     #[prost(uint64, required, tag = "3")]
     pub(super) index: u64,
 }
@@ -70,6 +74,7 @@ pub(super) fn lengths(field: [u8; WORD]) -> (usize, usize) {
 
 /// Continues a CRC-32C (Castagnoli) over `data`.
 pub(super) fn crc32c(previous: u32, data: &[u8]) -> u32 {
-    let bit = |crc: u32, _| (crc >> 1) ^ (0x82f6_3b78 * (crc & 1));
-    !data.iter().fold(!previous, |crc, byte| (0..8).fold(crc ^ u32::from(*byte), bit))
+    let mut crc = Digest::new_with_init_state(CrcAlgorithm::Crc32Iscsi, u64::from(!previous));
+    crc.update(data);
+    crc.finalize().try_into().unwrap_or_default()
 }

@@ -54,7 +54,7 @@ impl Log {
     }
 
     fn entry(self, index: u64, payload: &[u8]) -> Self {
-        let mut data = Entry { index }.encode_to_vec();
+        let mut data = Entry { term: 0, index }.encode_to_vec();
         prost::encoding::bytes::encode(4, &payload.to_vec(), &mut data);
         self.record(ENTRY, data)
     }
