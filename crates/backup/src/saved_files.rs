@@ -8,7 +8,7 @@ use rrecover_model::kube::saved::{HostArchive, SavedFiles};
 use rrecover_probe::{describe, manifest};
 use std::borrow::Cow;
 use std::io::{self, Read as _};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use tokio::io::AsyncWriteExt as _;
 
 /// The size up to which a file is read, in bytes.
@@ -58,18 +58,38 @@ impl RepairSource {
         Ok((saved, backup.manifest))
     }
 
+    /// Decrypts the snapshot of etcd, and returns its path; `None` if the backup has none.
+    ///
+    /// # Errors
+    /// The store or the key fails, or the file cannot be written.
+    #[doc(hidden)] // internal
+    pub async fn snapshot(&self) -> Result<Option<PathBuf>, Failure> {
+        let backup = Backup::trusted(&self.store, &self.id, &self.trusted).await?;
+        let mut parts = backup.manifest.parts.iter();
+        let part = parts.find(|it| it.content == Content::EtcdSnapshot && !it.is_sqlite());
+        let Some(part) = part else { return Ok(None) };
+        self.open(&backup, part).await.map(Some)
+    }
+
     async fn decrypt(&self, backup: &Backup<'_>, part: &Part) -> Result<HostArchive, Failure> {
+        let path = self.open(backup, part).await?;
+        list(&path).map_err(|error| unusable(&path, &error))
+    }
+
+    async fn open(&self, backup: &Backup<'_>, part: &Part) -> Result<PathBuf, Failure> {
         let path = self.directory.path().join(part.opened());
-        let unusable = |error: io::Error| {
-            Failure::new(Kind::Usage, format!("cannot unpack `{}`: {error}", path.display()))
-        };
+        let unusable = |error| unusable(&path, &error);
         if !path.exists() {
             let mut file = super::download::create(&path).await.map_err(unusable)?;
             backup.fetch(part, &self.identities, &mut file).await?;
             file.flush().await.map_err(unusable)?;
         }
-        list(&path).map_err(unusable)
+        Ok(path)
     }
+}
+
+fn unusable(path: &Path, error: &io::Error) -> Failure {
+    Failure::new(Kind::Usage, format!("cannot unpack `{}`: {error}", path.display()))
 }
 
 /// Reads the hosts' archives of files among the decrypted parts in `directory`.

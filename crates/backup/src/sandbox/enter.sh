@@ -7,9 +7,9 @@
 # Files that the command leaves vanish with the sandbox. An operator's kubectl defaults must not change its meaning.
 HOME=/mnt TMPDIR=/mnt KUBECONFIG=/mnt/kubeconfig KUBERC=off
 export HOME TMPDIR KUBECONFIG KUBERC
-# Another process may have its number by now.
+# A distribution may define `kubectl` in client.sh. Another process may have its number by now.
 [ -e "/proc/$process/root/mnt/kubeconfig" ] || {
 	echo 'the sandbox has stopped' >&2
 	exit 1
 }
-exec nsenter --target "$process" --mount --net --ipc --pid sh -c "cd /mnt || exit; $inside"
+exec nsenter --target "$process" --mount --net --ipc --pid sh -c "cd /mnt || exit; [ ! -e client.sh ] || . ./client.sh; $inside"

@@ -1,13 +1,9 @@
 # shellcheck shell=sh
-# Checks that this host has the binaries and the memory for a sandbox, and starts it. Follows on_host.sh, which finds
-# etcd's binaries. Variables:
+# Finds this host's API server, its options and its keys, for start.sh. Follows on_host.sh, which finds etcd's binaries.
 #   written        the flags in the API server's manifest, one a line; `server_version` is that of its image
-#   files_bytes    the size of the `tar` of a control plane's files that comes first on standard input; 0 if none does
-#   host_keys      `yes`: without that `tar`, decrypt with this host's own keys
-#   bytes          the size of the snapshot, which comes next
-#   lifetime       the seconds after which the sandbox stops by itself
-#   sealed         the script that runs in the sandbox's namespaces
-: inputs "${bin_dir-} ${host_keys-} ${sealed-} ${server_version-} ${unpacked-} ${written-}"
+#   host_keys      `yes`: without a `tar` of a control plane's files, decrypt with this host's own keys
+: inputs "${bin_dir-} ${host_keys-} ${server_version-} ${unpacked-} ${written-}"
+: outputs "${keys-} ${program-} ${same-}"
 
 set -eu
 umask 077
@@ -17,7 +13,7 @@ refuse() {
 	exit 1
 }
 
-for program in unshare nsenter ip mount timeout kubectl etcdctl; do
+for program in kubectl etcdctl; do
 	command -v "$program" >/dev/null 2>&1 || refuse "there is no $program on this host"
 done
 has_etcd || refuse "there is no etcd on this host"
@@ -72,34 +68,3 @@ same=$(options | grep -E '^--(etcd-prefix|feature-gates|runtime-config|service-c
 keys=$(options | sed -n 's/^--encryption-provider-config=//p')
 [ "$host_keys" = yes ] || keys=
 if [ -n "$keys" ] && [ -e "$server/root$keys" ]; then keys=$server/root$keys; fi
-
-# In KiB. The snapshot, the database that is made of it, and the log that etcd allocates ahead; then the two programs.
-room=$(((bytes * 2 + files_bytes) / 1024 + 204800))
-programs=$((1024 * 1024))
-free=$(awk '$1 == "MemAvailable:" { print $2 }' /proc/meminfo)
-# A control plane that has lost its memory is worse off than one without a sandbox.
-free=$((free - 256 * 1024))
-needed=$((room + programs))
-disk=
-if [ "$free" -lt "$needed" ]; then
-	# Too large for the memory: a file that has no name, which is gone with the sandbox, too.
-	disk=/var/tmp needed=$programs
-	[ "$free" -ge "$needed" ] || refuse "the sandbox needs $((needed / 1024)) MiB of memory, but only $((free / 1024)) MiB are available"
-	left=$(df -Pk "$disk" | awk 'NR == 2 { print $4 }')
-	# etcd may live on the same disk, and kubelets remove pods from a full one.
-	[ "$left" -ge $((room * 2)) ] ||
-		refuse "the sandbox needs $((room / 1024)) MiB in memory or in $disk, which has $((left / 1024)) MiB free"
-fi
-
-# Where there is systemd, a memory limit and a tenth of the usual share of the CPU. An old systemd refuses the first
-# pair of names, and a new one ignores the second.
-for pair in MemoryMax:CPUWeight=10 MemoryLimit:CPUShares=100; do
-	set -- systemd-run --quiet --scope --property="${pair%:*}=${needed}K" --property="${pair#*:}"
-	if "$@" true >/dev/null 2>&1; then break; fi
-	set --
-done
-kill=
-if unshare --help | grep -q -e --kill-child; then kill=--kill-child; fi
-export program same keys manifest_dir files_bytes bytes room disk lifetime etcd_port server_port
-# shellcheck disable=SC2086 # one word or none
-exec "$@" unshare --mount --net --ipc --pid --fork $kill sh -c "$sealed"

@@ -18,10 +18,11 @@ use rrecover_model::distribution::kubespray::defaults;
 use rrecover_model::kube::paths::KubePaths;
 use rrecover_model::layout::{KubeLayout, Layout};
 use rrecover_model::paths::EtcdPaths;
-use rrecover_model::script::{CA, variables};
+use rrecover_model::script::{CA, PREAMBLE, variables};
 use rrecover_probe::relay::Piped;
+use rrecover_probe::server_layout;
 use rrecover_ssh::files::words;
-use rrecover_ssh::{Command, Input, Output, Sink, TransportError};
+use rrecover_ssh::{Command, Input, Output, Sink, TransportError, quote};
 use std::time::Duration;
 use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::unix::pipe::Sender;
@@ -30,6 +31,7 @@ use tokio::task::{JoinError, JoinHandle};
 use tokio::time::{MissedTickBehavior, interval, timeout};
 
 const HOST: &str = include_str!("host.sh");
+const START: &str = include_str!("start.sh");
 const SEALED: &str = include_str!("sealed.sh");
 const ENTER: &str = include_str!("enter.sh");
 
@@ -92,7 +94,7 @@ impl Twin {
         host: Host,
         (etcd, kube): (&EtcdPaths, &KubePaths),
         material: Material,
-        mut from: impl AsyncRead + Unpin,
+        from: impl AsyncRead + Unpin,
     ) -> Result<Self, TwinError> {
         let name = host.connection.host();
         let layout = host
@@ -100,12 +102,36 @@ impl Twin {
             .await
             .map_err(|reason| TwinError::Host { host: name.to_owned(), reason })?;
         let preamble = layout.script();
-        let command =
-            Command::new(script(name, etcd, layout, material)).run_as(host.run_as.clone());
+        let script = script(name, etcd, layout, material);
+        Self::start(host, (preamble, script), material.files + material.snapshot, from).await
+    }
+
+    /// Starts one with the binary of the server `unit` on `host`, from the `bytes` bytes of a SQLite database. `own` is
+    /// the script for a salvage of the server's distribution.
+    #[doc(hidden)] // internal
+    pub async fn open_server(
+        host: Host,
+        (unit, own): (&str, &str),
+        bytes: u64,
+        from: impl AsyncRead + Unpin,
+    ) -> Result<Self, TwinError> {
+        let material = Material { files: 0, snapshot: bytes, host_keys: false };
+        let located = format!("locate_server {}\nprepare_sandbox\n", quote(unit));
+        let script =
+            [PREAMBLE, &server_layout(), own, &located, &settings(material, own), START].concat();
+        Self::start(host, (PREAMBLE.to_owned(), script), bytes, from).await
+    }
+
+    async fn start(
+        host: Host,
+        (preamble, script): (String, String),
+        length: u64,
+        mut from: impl AsyncRead + Unpin,
+    ) -> Result<Self, TwinError> {
+        let command = Command::new(script).run_as(host.run_as.clone());
         let Piped { mut input, output: mut said, running } =
             Piped::start(&host.connection, command.deadline(LIFETIME))
                 .map_err(|error| TwinError::Cut(error.to_string()))?;
-        let length = material.files + material.snapshot;
         let sent = send(&mut from, length, &mut input).await;
         // From here on, the end of its input ends it.
         let beats = tokio::spawn(beat(input));
@@ -182,9 +208,22 @@ impl Drop for Twin {
 fn script(host: &str, etcd: &EtcdPaths, kube: Box<KubeLayout>, material: Material) -> String {
     let server = kube.pod("kube-apiserver").cloned().unwrap_or_default();
     let flags = server.flags.iter().flat_map(|(name, value)| ["--", name, "=", value, "\n"]);
-    let settings = [
+    let of_pod = [
         ("written", flags.collect()),
         ("server_version", server.version().unwrap_or_default().to_owned()),
+    ];
+    Layout { kubernetes: Some(kube), ..Layout::declared(etcd) }.script(etcd, host)
+        + &variables(&of_pod)
+        + &settings(material, "")
+        + HOST
+        + START
+}
+
+/// Returns the variables of `start.sh`. `own` is a distribution's script that replaces etcd and the API server.
+fn settings(material: Material, own: &str) -> String {
+    variables(&[
+        // A server unpacks its binaries.
+        ("more_room", if own.is_empty() { "0" } else { "409600" }.to_owned()),
         // The sandbox has a network of its own, in which clients need no options.
         ("etcd_port", defaults::ETCD_CLIENT_PORT.to_string()),
         ("server_port", defaults::API_PORT.to_string()),
@@ -192,11 +231,8 @@ fn script(host: &str, etcd: &EtcdPaths, kube: Box<KubeLayout>, material: Materia
         ("bytes", material.snapshot.to_string()),
         ("host_keys", if material.host_keys { "yes" } else { "no" }.to_owned()),
         ("lifetime", LIFETIME.as_secs().to_string()),
-        ("sealed", [CA, SCRATCH_ETCD, SEALED].concat()),
-    ];
-    Layout { kubernetes: Some(kube), ..Layout::declared(etcd) }.script(etcd, host)
-        + &variables(&settings)
-        + HOST
+        ("sealed", [CA, SCRATCH_ETCD, own, SEALED].concat()),
+    ])
 }
 
 /// Sends exactly `length` bytes: heartbeats must never be read as data. A host that stops reading reports why itself.

@@ -1,6 +1,6 @@
 # shellcheck shell=sh
 # Runs the sandbox, as the first process of its namespaces. When this script exits for any reason, the kernel kills all
-# other processes in them and discards their mounts. host.sh sets the variables. Follows scratch_etcd.sh.
+# other processes in them and discards their mounts. start.sh sets the variables. Follows scratch_etcd.sh.
 #
 # Prints `lacks FILE` if the received files lack the encryption keys, and `ready PROCESS` when the API server answers.
 # After the snapshot, each byte on standard input is a heartbeat of the client.
@@ -52,7 +52,7 @@ saved_keys() {
 }
 if [ "$files_bytes" != 0 ]; then
 	saved_keys
-elif [ -n "$keys" ]; then
+elif [ -n "${keys-}" ]; then
 	cat "$keys" >keys.yaml
 fi
 head -c "$bytes" >snapshot.db
@@ -108,9 +108,9 @@ start_server() {
 	server_process=$!
 }
 
-# Runs the API server, and returns when it or etcd has exited. $log is then the log that explains why.
+# Waits for the API server, and returns when it or etcd has exited. $log is then the log that explains why.
 serve() {
-	start_server
+	[ ! -e client.sh ] || eval "$(cat client.sh)"
 	# A client that connects before the port is open waits a second before it retries.
 	until grep -q ":$(printf %04X "$server_port") 00000000:0000 0A " /proc/self/net/tcp; do
 		alive || return
@@ -136,7 +136,7 @@ alive() {
 
 exec 3<&0
 {
-	if start_etcd; then
+	if if command -v start_own_server >/dev/null; then start_own_server; else start_etcd && start_server; fi; then
 		serve || :
 		tail -n 3 "$log" >&2
 	fi </dev/null 3<&-
