@@ -110,3 +110,13 @@ fn ssh_config() {
 fn text() {
     run("text", bodies::text::run);
 }
+
+#[test]
+fn etcd_files() {
+    run("etcd_files", bodies::datastore::etcd);
+}
+
+#[test]
+fn sqlite_files() {
+    run("sqlite_files", bodies::datastore::sqlite);
+}

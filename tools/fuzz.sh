@@ -15,7 +15,7 @@ fi
 
 seconds=${1:-600}
 [ "$#" -gt 0 ] && shift
-[ "$#" -gt 0 ] || set -- ini yaml_inventory host_pattern vault playbook template ssh_config text
+[ "$#" -gt 0 ] || set -- ini yaml_inventory host_pattern vault playbook template ssh_config text etcd_files sqlite_files
 
 # Fuzzing needs compiler flags that are not stable yet; the stable compiler has them.
 export RUSTC_BOOTSTRAP=1

@@ -1,8 +1,9 @@
 //! What each fuzz target does with its input: nothing is run, nothing is contacted, and no file is
-//! read but those of the machine that `ssh_config` may include.
+//! read but those of the machine that `ssh_config` may include, and the temporary ones of `datastore`.
 //!
 //! `tests/fuzz_corpus.rs` runs the same functions over the committed corpus.
 
+pub mod datastore;
 pub mod host_pattern;
 pub mod ini;
 mod inventory;
