@@ -12,6 +12,7 @@
 #   repair   etcd has quorum, but members are missing        -> 2, 4, 6, 7, 8, 9, 10
 #   restore  quorum is lost, or a rollback was requested     -> 3, 4, 5, 7, 8, 9, 10
 #            (if the members don't find a quorum together, the old data is put back, and one is restored alone)
+#            (damaged files are salvaged first: salvage.yml)
 #   join     etcd is healthy, but nodes are missing          -> 10
 #
 # On the screen, consecutive plays with the same `rr_phase` are one phase, which a play with `rr_same_phase` continues.
@@ -21,6 +22,7 @@
 # Data is never deleted: it is moved to <data directory>.rrecover-<run>, or if the data directory is a mount
 # point, to <data directory>/rrecover-<run>. Both are on the same disk.
 
+- import_playbook: salvage.yml
 - import_playbook: host-repairs.yml
 - import_playbook: signing-requests.yml
 
@@ -358,6 +360,18 @@
         min_revision: "{{ restore.revision_before if restore.bump_revision else 0 }}"
         write_probe: true
         deadline: 120
+
+- name: Note that the salvaged data is in place
+  hosts: "{{ [cluster.etcd.salvage.host] if cluster.etcd.salvage is defined else [] }}"
+  gather_facts: false
+  become: true
+  vars:
+    rr_same_phase: true
+  tasks:
+    - name: Remove the mark of the damaged files
+      salvage:
+        state: restored
+      vars: {rr_detail: true}
 
 # One member is a quorum, and learners don't change that. So the API comes back here, before the others are set up.
 - import_playbook: kubeadm/api-servers.yml

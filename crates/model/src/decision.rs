@@ -34,7 +34,7 @@ pub enum Verdict {
     DegradedQuorumKept,
     /// Quorum is lost, but starting or fixing members with intact data brings it back without a restore.
     QuorumLostRecoverable,
-    /// Quorum is lost, and only a restore can bring it back. At least one member's data is intact.
+    /// Quorum is lost, and only a restore can bring it back. At least one member's data is intact, or can be salvaged.
     QuorumLostSurvivor,
     /// There is no quorum, and no host has data.
     QuorumLostNoData,

@@ -6,7 +6,7 @@ use self::troubles::troubles;
 use super::chain::health::{may_have_quorum, severity, verdict};
 use super::chain::{judge, obstacles};
 use super::decision::{Diagnosis, Finding, MemberVerdict, Remedy, Severity, Verdict};
-use super::etcd_view::{EtcdNode, EtcdView, names, not_checked};
+use super::etcd_view::{EtcdNode, EtcdView, best_salvage, may_salvage, names, not_checked};
 use super::quorum_options::{QuorumOptions, has_no_data, with_data};
 use super::words::are;
 
@@ -181,6 +181,19 @@ fn lost(view: &EtcdView<'_>, options: &QuorumOptions<'_, '_>) -> String {
         let (idle, were) = (names(&idle), are(idle.len(), "was", "were"));
         return format!(
             "quorum is lost, but no data is lost: the only cause is that {idle} {were} added and never started"
+        );
+    }
+    let damaged: Vec<&EtcdNode<'_>> =
+        view.nodes.iter().filter(|node| may_salvage(node).is_some()).collect();
+    if !damaged.is_empty() && with_data(view).is_empty() {
+        let left = match best_salvage(view).map(|(_, it)| &it.holes) {
+            Some(None) => "its writes can be salvaged",
+            Some(Some(_)) => "it can be salvaged with holes",
+            None => "it has not been examined yet",
+        };
+        return format!(
+            "etcd has no quorum: the data on {} is damaged, but {left}",
+            names(&damaged)
         );
     }
     let data = names(&with_data(view));

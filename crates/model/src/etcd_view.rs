@@ -5,11 +5,13 @@ mod configured;
 mod divergence;
 mod member_health;
 mod peers;
+mod salvage;
 mod trouble;
 mod words;
 
 pub(super) use self::clusters::{Cluster, rank};
 pub(super) use self::peers::{not_checked, unreachable_peers};
+pub(super) use self::salvage::{best_salvage, may_salvage};
 pub(super) use self::words::{names, option, seen};
 
 use self::clusters::clusters;
@@ -20,7 +22,7 @@ use super::paths::Deployment;
 use super::replica::{Replica, stragglers};
 use super::status::{
     Alarm, ClusterStatus, DataContent, EtcdHost, HostStatus, LeftoverKind, LogSign, Member,
-    MemberView, PeerList, Reach, Unit,
+    MemberView, PeerList, Reach, Salvaged, Unit,
 };
 use super::url::{same_url, share_url};
 use crate::distribution::{Advice, Distribution, Manager, Strategy, Topic};
@@ -57,6 +59,8 @@ pub(super) struct EtcdView<'a> {
     pub(super) quorum: Quorum,
     /// The snapshot to restore; `None` if there is none, or if an interrupted run has already restored it.
     pub(super) snapshot: Option<&'a SnapshotFile>,
+    /// The host whose damaged files `snapshot` was salvaged from.
+    pub(super) salvaged: Option<(&'a str, &'a Salvaged)>,
     /// The members, followed by the inventory hosts that are not members.
     pub(super) nodes: Vec<EtcdNode<'a>>,
 }
@@ -87,6 +91,7 @@ impl<'a> EtcdView<'a> {
             membership_seen,
             quorum,
             snapshot,
+            salvaged: None,
             nodes,
         };
         if !view.has_etcd() {

@@ -198,7 +198,9 @@ pub(super) fn can_start(view: &EtcdView<'_>, node: &EtcdNode<'_>) -> bool {
     // A server keeps running when its etcd fails to open the database.
     let is_lost =
         view.embedded() && etcd.running_for.is_some() && node.verdict == MemberVerdict::StorageLost;
-    down && !tried && !crashes && !is_lost && complete && !etcd.data.read_only
+    // A failing start may write to the database, over what could be salvaged.
+    let is_damaged = etcd.damaged().is_some();
+    down && !tried && !crashes && !is_lost && !is_damaged && complete && !etcd.data.read_only
 }
 
 /// Whether the member's log shows no error that would block a start. A disk-full error is ignored once space is free.

@@ -32,9 +32,21 @@ impl<'a> Replica<'a> {
         self.view().filter(|view| view.linearizable_read)
     }
 
-    /// Returns the revision that the member reports, or else the revision of its database file.
+    /// Returns the revision that the member reports, or else that of its database with the log, or of the database alone.
     pub(super) fn revision(self) -> Option<i64> {
-        self.view().map(|view| view.revision).or_else(|| self.etcd.data_revision())
+        let logged = || self.etcd.exact().map(|it| it.revision);
+        self.view().map(|view| view.revision).or_else(logged).or_else(|| self.etcd.data_revision())
+    }
+
+    /// Whether an exact salvage of this replica has every acknowledged write of a cluster of at least `voters`: a
+    /// majority of the logs was read to its end, and none has more.
+    pub(super) fn salvages_all(self, status: &ClusterStatus, voters: usize) -> bool {
+        let Some(own) = self.etcd.exact() else { return false };
+        let logs = Replica::all(status)
+            .filter(|one| !one.is_superseded(status))
+            .filter_map(|one| one.etcd.exact());
+        logs.clone().all(|it| it.revision <= own.revision)
+            && logs.count() >= crate::quorum::needed(voters.max(self.members(false).len()))
     }
 
     /// Returns the sorted IDs in this replica's member list; empty if unknown. Omits learners unless `learners` is set.

@@ -10,6 +10,7 @@ mod data;
 mod evidence;
 mod history;
 mod member;
+mod salvage;
 mod sample;
 mod second_cluster;
 
@@ -21,6 +22,8 @@ pub use history::{DataCopy, RunMark, RunState, UnsafeSetting};
 use indexmap::IndexMap;
 pub use member::{Alarm, Directory, MemberView, PeerAnswer, PeerList};
 pub use rrecover_base::etcd_data::{DataTime, EtcdConfig, Member, Progress, StoredMember};
+#[doc(hidden)] // internal
+pub use salvage::{Holes, Salvage, SalvageMarks, Salvaged};
 pub use sample::{DataSample, HashSample, RevisionSample};
 use serde::{Deserialize, Serialize};
 
@@ -177,6 +180,14 @@ pub struct EtcdHost {
     #[doc(hidden)]
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub database_damaged: bool,
+    /// What a copy of the datastore's files has shown; `None` unless they may be damaged, and no quorum has the data.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub salvage: Option<Box<Salvage>>,
+    /// What an earlier salvage has left to do.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "SalvageMarks::is_empty")]
+    pub salvage_marks: SalvageMarks,
     /// Whether etcd served clients on this host before its present data directory was created.
     #[doc(hidden)]
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
@@ -270,6 +281,8 @@ impl Default for EtcdHost {
             running_for: None,
             crash: None,
             database_damaged: false,
+            salvage: None,
+            salvage_marks: SalvageMarks::default(),
             served_other_data: false,
             slow_disk: None,
             facts: Box::default(),

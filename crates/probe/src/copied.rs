@@ -2,7 +2,7 @@
 
 use rrecover_formats::snapshot_file::bolt::{BoltError, Database};
 use rrecover_ssh::{Command, Connection, RunAs, Sink, files, quote};
-use std::io::Write as _;
+use std::io::Write;
 use std::time::Duration;
 
 /// The timeout for one copy. A database has up to 8 GiB.
@@ -39,7 +39,7 @@ pub async fn download(
     connection: &dyn Connection,
     run_as: Option<RunAs>,
     path: &str,
-    file: &std::fs::File,
+    file: impl Write,
 ) -> Result<u64, String> {
     save_output(connection, run_as, format!("cat -- {}", quote(path)), file).await
 }
@@ -49,7 +49,7 @@ pub async fn save_output(
     connection: &dyn Connection,
     run_as: Option<RunAs>,
     script: String,
-    mut file: &std::fs::File,
+    mut file: impl Write,
 ) -> Result<u64, String> {
     let (sender, mut pieces) = tokio::sync::mpsc::channel::<bytes::Bytes>(16);
     let command = Command::new(script).run_as(run_as);

@@ -2,7 +2,9 @@
 
 use super::sections::Sections;
 use rrecover_model::goal::NAMES;
-use rrecover_model::status::{DataCopy, RestoreRecord, RunMark, RunState, UnsafeSetting};
+use rrecover_model::status::{
+    DataCopy, RestoreRecord, RunMark, RunState, SalvageMarks, UnsafeSetting,
+};
 use rrecover_model::unsafe_settings::{FORCE, NEW, Source, without_force, without_new};
 
 /// Parses a restore record. Its lines are: the cluster token, the time, the source (`given SHA-256` or `own`), the
@@ -35,6 +37,13 @@ pub(super) fn copies(lines: &[&str]) -> Vec<DataCopy> {
         })
     };
     lines.iter().filter_map(copy).collect()
+}
+
+pub(super) fn salvage_marks(sections: &Sections<'_>) -> SalvageMarks {
+    SalvageMarks {
+        is_pending: sections.get("salvage_pending").is_some(),
+        unconfirmed: sections.lines("salvage_report").first().map(ToString::to_string),
+    }
 }
 
 /// Returns each unsafe setting with its source: a file, or `systemd` or `docker` if no file has the setting.

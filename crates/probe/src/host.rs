@@ -13,11 +13,12 @@ use rrecover_base::redact::Secret;
 use rrecover_model::env_file::EnvFile;
 use rrecover_model::layout::Layout;
 use rrecover_model::paths::Deployment;
+use rrecover_model::script::variables;
 use rrecover_model::status::{
-    DataContent, DataDir, EtcdConfig, EtcdHost, Leftover, LeftoverKind, LogSign, Tools, Unit,
-    beside_data,
+    DataContent, DataDir, EtcdConfig, EtcdHost, Leftover, LeftoverKind, LogSign, SalvageMarks,
+    Tools, Unit, beside_data,
 };
-use rrecover_ssh::{Connection, RunAs, TransportError, quote};
+use rrecover_ssh::{Connection, RunAs, TransportError};
 
 const SCRIPT: &str = include_str!("host.sh");
 /// The probe script for the many hosts that do not run etcd. It reports only the user ID and the time.
@@ -92,7 +93,11 @@ pub(super) async fn look(
     let script = [
         &script::prelude(limits),
         &layout.script(declared, &target.name),
-        &format!("data={}\n", quote(&layout.data_dir)),
+        &variables(&[
+            ("data", &*layout.data_dir),
+            ("pending", SalvageMarks::PENDING),
+            ("report", SalvageMarks::REPORT),
+        ]),
         &left_places(),
         CERTIFICATES,
         CANDIDATES,
@@ -145,6 +150,7 @@ pub(super) fn read(text: &str, data_dir: &str, our_ms: i64) -> Result<Look, Look
         running_for: running_for(sections.lines("unit")),
         crash,
         database_damaged,
+        salvage_marks: history::salvage_marks(&sections),
         facts: Box::new(node::read(&sections, &IndexMap::new())),
         config: settings.as_ref().map(|settings| config(settings, &sections)),
         data,

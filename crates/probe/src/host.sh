@@ -7,7 +7,7 @@
 # without it the output is incomplete.
 : inputs "${bin_dir-} ${client_ca-} ${client_certificate-} ${client_key-} ${config_dir-} ${configured-} ${data-}"
 : inputs "${deployment-} ${env_file-} ${etcd_bin_dir-} ${image-} ${instance-} ${manifest-} ${pod-} ${profile-} ${programs-}"
-: inputs "${unit-} ${wal_dir-} ${binary-} ${pod_logs-} ${server_snapshots-}"
+: inputs "${unit-} ${wal_dir-} ${binary-} ${pod_logs-} ${server_snapshots-} ${pending-} ${report-}"
 
 file() { [ ! -f "$1" ] || { cat -- "$1" && echo; } 2>/dev/null | lines; }
 
@@ -152,6 +152,12 @@ file "/var/lib/rrecover/joined$suffix"
 if [ -d /var/lib/rrecover/tokens ]; then
 	section tokens
 	cat /var/lib/rrecover/tokens/* 2>/dev/null | lines
+fi
+
+if [ -e "$pending$suffix" ]; then section salvage_pending; fi
+if [ -s "$report$suffix" ]; then
+	section salvage_report
+	head -n 1 "$report$suffix" | lines
 fi
 
 section moved

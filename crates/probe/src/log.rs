@@ -28,6 +28,13 @@ const SIGNS: &[(&str, LogSign)] = &[
     ("failed to read wal, cannot be repaired", LogSign::DiskBroken),
     ("freepages: failed to get all reachable pages", LogSign::DiskBroken),
     ("invalid database", LogSign::DiskBroken),
+    ("snapshot file doesn't exist", LogSign::DiskBroken),
+    ("failed to find database snapshot file", LogSign::DiskBroken),
+    ("wal: max entry size limit exceeded", LogSign::DiskBroken),
+    ("wal: file not found", LogSign::DiskBroken),
+    ("wal: snapshot not found", LogSign::DiskBroken),
+    ("wal: slice bounds out of range", LogSign::DiskBroken),
+    ("failed to unmarshal mvccpb.keyvalue", LogSign::DiskBroken),
     ("file already closed", LogSign::DiskBroken),
     ("input/output error", LogSign::DiskBroken),
 ];

@@ -26,7 +26,7 @@ pub(super) fn same_way(shown: &Decision, now: &Decision) -> bool {
             restore,
             lists,
             (decision.rebuild.clone(), decision.repairs.clone()),
-            etcd.forget_certificates_of,
+            (etcd.forget_certificates_of, etcd.salvage, etcd.release),
             kube,
         )
     };

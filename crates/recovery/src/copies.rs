@@ -77,7 +77,7 @@ impl Session {
     }
 
     /// Returns the snapshots that runs on this cluster have saved on this machine.
-    fn snapshots(&self, status: &ClusterStatus) -> Vec<DataCopy> {
+    pub(super) fn snapshots(&self, status: &ClusterStatus) -> Vec<DataCopy> {
         let runs = directory().ok().and_then(|root| list(&root).ok()).unwrap_or_default();
         let files = runs.iter().filter(|run| self.has_inventory_of(run)).flat_map(|run| {
             status.hosts.keys().map(|host| run.directory.join(format!("etcd-snapshot-{host}.db")))

@@ -59,6 +59,7 @@ impl Session {
             survey: AssertUnwindSafe::default(),
             repair_source: AssertUnwindSafe(None),
             past: std::sync::Mutex::default(),
+            examined: Mutex::default(),
             confirmed_repairs: self.confirmed_repairs.clone(),
             patience: self.patience.clone(),
             second: self.second,

@@ -34,6 +34,7 @@ mod restore_loss;
 mod rounds;
 mod routes;
 mod run;
+mod salvage;
 mod same_cluster;
 pub mod screen;
 mod selection;

@@ -170,6 +170,7 @@ impl Environment for Live<'_> {
         self.run
             .check_keys(self.pool, (decision, status), self.snapshot.as_ref(), self.acted)
             .await?;
+        Box::pin(self.run.check_salvage(self.pool, (plan, decision), self.acted)).await?;
         self.run.operator.propose(plan, Some(decision), first);
         Ok(())
     }

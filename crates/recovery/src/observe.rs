@@ -245,6 +245,7 @@ impl Session {
                 self.check_datastores(pool, wanted, status, limits.hash_bytes).await;
                 self.add_evidence(pool, wanted, status, limits.hash_bytes).await;
             }
+            Box::pin(self.examine(pool, wanted, status, limits.hash_bytes)).await;
         }
         records::save(wanted, status);
     }

@@ -146,6 +146,7 @@ impl Session {
             survey: AssertUnwindSafe::default(),
             repair_source: AssertUnwindSafe(None),
             past: Mutex::default(),
+            examined: Mutex::default(),
             confirmed_repairs,
             patience: Patience::new(options.probe_timeout.map(Duration::from_secs), |text| {
                 Screen::new(OutputForm::Human, 0).talk(text);

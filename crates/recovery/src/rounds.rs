@@ -10,7 +10,7 @@ use super::observe::hashes_postponed;
 use super::run::RunOptions;
 use rrecover_base::error::{Failure, Kind};
 use rrecover_model::chain::{Before, Transaction, is_settling, is_stuck};
-use rrecover_model::decide::{decide, run_of_restore};
+use rrecover_model::decide::{CONTROLLERS, decide, run_of_restore};
 use rrecover_model::decision::{
     Action, DeadMember, Decision, Refusal, Verification, WantedCluster,
 };
@@ -217,8 +217,13 @@ impl<'e, E: Environment> Rounds<'e, E> {
             Acted::Failed(_) if decision.is_at_once() && self.was_taken_back().await? => {
                 return Ok(None);
             }
+            Acted::Failed(_) if self.has_newer_files(decision).await? => return Ok(None),
             Acted::Failed(code) | Acted::Stopped(code) => return Ok(Some(code)),
             Acted::Done => {}
+        }
+        if decision.etcd.salvage.is_some() {
+            // A report cannot have been confirmed before its data is restored.
+            self.wanted.confirmed_repairs.retain(|name| name != CONTROLLERS);
         }
         if self.options.check {
             if decision.action.looks_again() {
@@ -231,7 +236,7 @@ impl<'e, E: Environment> Rounds<'e, E> {
         if !decision.repairs.is_empty() {
             return Box::pin(self.check_repairs(decision)).await;
         }
-        if decision.action.looks_again() {
+        if decision.action.looks_again() || decision.etcd.is_held {
             self.status = self.environment.observe(&self.wanted).await?;
             let etcd = &decision.etcd;
             // Hosts that only had unsafe settings removed count as started too, so that this round is not repeated.
@@ -333,6 +338,23 @@ impl<'e, E: Environment> Rounds<'e, E> {
                 .notice("not all members started together, so the run probes the cluster again");
         }
         Ok(undone)
+    }
+
+    /// Whether a salvage has failed because the datastore wrote to its files before it was stopped.
+    async fn has_newer_files(&mut self, decision: &Decision) -> Result<bool, Failure> {
+        let Some(planned) = &decision.etcd.salvage else { return Ok(false) };
+        self.status = self.environment.observe(&self.wanted).await?;
+        let etcd = self.status.hosts.get(&planned.host).and_then(|host| host.etcd.as_ref());
+        let now = etcd
+            .and_then(|it| it.salvage.as_ref().filter(|it| !it.damage.is_empty())?.found.as_ref());
+        let is_newer = now.is_some_and(|it| it.fingerprint != planned.salvaged.fingerprint);
+        if is_newer {
+            self.environment.forget_failure();
+            self.environment.notice(
+                "the datastore is stopped now, so the run salvages a new copy of its files",
+            );
+        }
+        Ok(is_newer)
     }
 
     /// Ends a run that has nothing left to do, after waiting for the cluster to settle if necessary. Returns

@@ -68,6 +68,8 @@ pub struct Session {
     pub repair_source: AssertUnwindSafe<Option<Arc<RepairSource>>>,
     /// What the cluster's objects have shown about the past of broken hosts.
     pub(crate) past: Mutex<super::evidence::Past>,
+    /// The examinations of damaged datastores, with the databases that they have built.
+    pub(crate) examined: Mutex<Vec<super::salvage::Examined>>,
     /// The names of every `-e rr_repair=`. Unlike other variables, they add up.
     pub(crate) confirmed_repairs: Vec<String>,
     pub(crate) patience: super::Patience,

@@ -151,6 +151,9 @@ fn action(decision: &Decision) -> String {
     let (at_once, restore) = (decision.is_at_once(), decision.etcd.restore.as_ref());
     let text = match decision.action {
         Action::Nothing => "no changes needed",
+        Action::Start if !decision.etcd.release.is_empty() => {
+            "start the controllers, then probe again"
+        }
         Action::Start if !decision.repairs.is_empty() => "repair the hosts, then probe again",
         Action::Start if decision.etcd.start.is_empty() => {
             "remove unsafe settings, then probe again"
@@ -233,9 +236,12 @@ fn named(member: &DeadMember) -> String {
     }
 }
 
+const SALVAGED: &str = "what is salvaged of its data";
+
 /// What a restore takes its data from.
 fn source(decision: &Decision, restore: &Restore) -> String {
     match (&restore.snapshot, &decision.etcd.survivor) {
+        _ if decision.etcd.salvage.is_some() => SALVAGED.to_owned(),
         (Some(snapshot), _) => format!("the snapshot {}", snapshot.path),
         (None, Some(survivor)) if *survivor != restore.host => format!("the data of {survivor}"),
         (None, _) => "its own data".to_owned(),
@@ -264,6 +270,7 @@ fn steps(decision: &Decision) -> Vec<String> {
                 .map(|one| format!("remove `{}` from {} on {host}", one.name, one.source)),
         );
     }
+    steps.extend(etcd.release.iter().map(|host| format!("start the controllers on {host}")));
     steps.extend(etcd.start.iter().map(|host| format!("start etcd on {host}")));
     steps.extend(
         etcd.retire
@@ -278,6 +285,7 @@ fn steps(decision: &Decision) -> Vec<String> {
     if let Some(embedded) = &etcd.embedded {
         let from = embedded.snapshot.as_ref().or(embedded.aside.as_ref());
         let from = from.map_or("its own data", String::as_str);
+        let from = if etcd.salvage.is_some() { SALVAGED } else { from };
         let reset = |host| format!("make {host} a new etcd cluster of one member, from {from}");
         steps.extend(embedded.reset.iter().map(reset));
         steps.extend(

@@ -64,6 +64,7 @@ pub(super) fn restore(decision: &Decision) -> Option<(&String, Option<&String>)>
     let servers = etcd.embedded.as_ref();
     let servers = servers.and_then(|one| Some((one.reset.as_ref()?, one.snapshot.is_none())));
     let (host, own_data) = ours.or(installer).or(servers)?;
+    let own_data = own_data || etcd.salvage.is_some();
     Some((host, own_data.then(|| etcd.survivor.as_ref().unwrap_or(host))))
 }
 

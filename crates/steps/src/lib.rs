@@ -54,6 +54,7 @@ mod peer_copy;
 mod peer_pods;
 mod restore_files;
 mod rke1;
+mod salvage;
 mod static_pod;
 #[cfg(test)]
 mod testing;
@@ -66,3 +67,4 @@ use rrecover_playbook::modules::{
 
 pub use etcd_snapshot::snapshot_of_aside;
 pub use restore_files::kept_files_that_differ;
+pub use salvage::FINGERPRINT;

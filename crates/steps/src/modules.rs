@@ -43,6 +43,7 @@ static STEPS: &[&dyn Module] = &[
     &crate::restore_files::RestoreFiles,
     &crate::rke1::RkeNodes,
     &crate::rke1::RkeState,
+    &crate::salvage::Salvage,
     &crate::static_pod::StaticPod,
 ];
 

@@ -48,6 +48,6 @@
         name: "{{ item }}"
         state: restarted
       loop: [kube-controller-manager, kube-scheduler]
-      when: anew
+      when: anew and not (item == 'kube-controller-manager' and cluster.etcd.is_held is defined)
       timeout: 600
       vars: {rr_detail: true}

@@ -137,11 +137,12 @@ async fn diagnose(
     if args.identity.is_some() {
         let files = async {
             let source = keys.repair_source(&session.sources, screen).await?;
-            source.files(status.lacks_programs()).await.map(|(files, _)| files)
+            source.files(status.lacks_programs()).await.map(|(files, _)| (files, source))
         };
         match files.await {
-            Ok(files) => {
+            Ok((files, source)) => {
                 wanted.saved_files = Some(files);
+                session.salvage_with(source, &pool, &wanted, &mut status).await;
                 session.add_evidence(&pool, &wanted, &mut status, 0).await;
             }
             // Every command that the diagnosis prints would have this key, and fail.

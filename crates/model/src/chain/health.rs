@@ -3,7 +3,7 @@
 use super::Chain;
 use super::finding::{Link, Pod};
 use crate::decision::{Remedy, Severity, Verdict};
-use crate::etcd_view::{EtcdNode, EtcdView};
+use crate::etcd_view::{EtcdNode, EtcdView, may_salvage};
 use crate::kube_view::{KubeFinding, KubeVerdict, KubeView, NodeVerdict};
 use crate::quorum_options::{QuorumOptions, with_data};
 
@@ -35,7 +35,11 @@ pub(crate) fn verdict(view: &EtcdView<'_>, options: &QuorumOptions<'_, '_>) -> V
     if !seen || denied || !options.unknown(view).is_empty() {
         return Verdict::Unknown;
     }
-    if with_data(view).is_empty() { Verdict::QuorumLostNoData } else { Verdict::QuorumLostSurvivor }
+    if with_data(view).is_empty() && view.nodes.iter().all(|node| may_salvage(node).is_none()) {
+        Verdict::QuorumLostNoData
+    } else {
+        Verdict::QuorumLostSurvivor
+    }
 }
 
 /// How urgent etcd's state is. `ways` are the remedies that the diagnosis advises.

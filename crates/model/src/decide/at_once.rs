@@ -29,6 +29,8 @@ pub(super) fn begins_with_it(view: &EtcdView<'_>, restore: &Restore, host: &str)
     let etcd = view.status.hosts.get(host).and_then(|host| host.etcd.as_ref());
     restore.tool_from.is_none()
         && !view.stacked()
+        // An interrupted restore of all members is completed from the same file, which a salvage does not keep.
+        && view.salvaged.is_none()
         && !is_second_attempt(view)
         && etcd.is_some_and(|etcd| etcd.data.free_bytes >= restore.needs_free_bytes)
 }

@@ -1,8 +1,8 @@
-//! Diagnoses and recovers servers whose datastore is not etcd. SQLite is restored from a backup; any other database is
+//! Diagnoses and recovers servers whose datastore is not etcd. SQLite is salvaged, or restored from a backup; any other database is
 //! left alone.
 
 use super::draft::{DecisionBuilder, Outcome, RefusalBuilder};
-use super::{host_repairs, no_data, rebuild};
+use super::{host_repairs, no_data, rebuild, salvage};
 use crate::chain::conclude;
 use crate::decision::{
     Action, Diagnosis, HostRepair, OpenedBackup, Remedy, RepairAction, Severity, Verdict,
@@ -25,7 +25,10 @@ pub(super) fn diagnose(view: &EtcdView<'_>) -> Diagnosis {
         verdict: Verdict::Ok,
         severity: Severity::Ok,
         sentence,
-        ..diagnosis(view, Vec::new())
+        ..diagnosis(
+            view,
+            salvage::of_server(view).map(|it| salvage::ways(view, it)).unwrap_or_default(),
+        )
     }
 }
 
@@ -52,13 +55,42 @@ pub(super) fn decide(view: &EtcdView<'_>) -> Outcome {
     }
     if let Some(damage) = servers().find_map(ServerFacts::damage) {
         let refusal = RefusalBuilder::new("P12", "the SQLite database is lost or damaged");
-        return Err(refusal.seen([damage]).ways(next()));
+        let refusal = refusal.seen([damage]).ways(next());
+        return salvaged(view)?.ok_or(refusal);
     }
     if let Some(suspicion) = servers().find_map(ServerFacts::suspicion) {
         let refusal = RefusalBuilder::new("P12", "the SQLite database may be damaged");
         return Err(refusal.seen([suspicion]).remedy(roll_back(view)));
     }
     host_repairs::first(view, Ok(DecisionBuilder::new(Action::Nothing)))
+}
+
+/// Plans to replace a damaged database with what can be salvaged from it; `None` if nothing can.
+fn salvaged(view: &EtcdView<'_>) -> Result<Option<DecisionBuilder>, RefusalBuilder> {
+    let Some((_, found)) = salvage::of_server(view) else { return Ok(None) };
+    let (host, server) = only_server(view)?;
+    let ([path, _], unit) = (found.paths.clone(), server.unit.clone());
+    let what = format!("replace {path} with what is salvaged from {}", found.source);
+    let fix =
+        RepairAction::Database { path, archive: found.snapshot.path.clone(), unit: unit.clone() };
+    if view.wanted.repaired.iter().any(|it| matches!(it.fix, RepairAction::Database { .. })) {
+        return Ok(None);
+    }
+    salvage::must_be_confirmed(view, host, found)?;
+    // The files do not show that their log was deleted, but a backup may.
+    let is_behind = view.status.stored.is_some_and(|it| it.revision > found.revision);
+    if is_behind && found.holes.is_none() && view.wanted.restore_from.as_deref() != Some(host) {
+        let own = Remedy::from(format!("to keep the data of {host}"))
+            .by(format!("-e rr_restore_from={host}"));
+        let refusal =
+            RefusalBuilder::new("I-30", "the backup has writes that the damaged database lacks");
+        return Err(refusal.ways(salvage::ways(view, (host, found))).remedy(own));
+    }
+    let caveat = "the damaged database is kept next to it".to_owned();
+    let repair = HostRepair { caveat, units: vec![unit], ..HostRepair::new(host, what, fix) };
+    let mut draft = host_repairs::planned(vec![repair]);
+    salvage::complete(view, (host, found), &mut draft);
+    Ok(Some(draft))
 }
 
 fn roll_back(view: &EtcdView<'_>) -> Remedy {

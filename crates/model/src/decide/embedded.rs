@@ -41,7 +41,7 @@ fn reset(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuilder> {
     });
     confirm(view, node, &survivors, &mut draft);
     confirm_unseen(view, &mut draft);
-    if view.snapshot.is_some() {
+    if view.snapshot.is_some() && view.salvaged.is_none() {
         draft.warn("the server can't raise the revision: afterwards, restart the agents, and the pods that watch the API (I-13)");
     }
     let base = Base { kept: vec![identity], version: None, db_bytes: survivor::db_bytes(node) };

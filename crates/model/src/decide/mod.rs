@@ -5,8 +5,8 @@
 //! finished by repeating the command.
 //!
 //! `refusal_rules` is the ordered list of the safety rules. `toward_goal` calls the planner of each goal. For a recovery,
-//! `host_repairs` comes first, `recovery` and `quorum_kept` choose among `start`, `dead_members` and `restore`, and `grow`
-//! adds members back. `advice` computes the next steps that a diagnosis recommends. Imports among these files form no cycle.
+//! `host_repairs` comes first, `recovery` and `quorum_kept` choose among `start`, `dead_members` and `restore`, which may
+//! take its data from `salvage`, and `grow` adds members back. `advice` computes the next steps that a diagnosis recommends. Imports among these files form no cycle.
 
 mod address_change;
 mod advice;
@@ -24,6 +24,7 @@ mod embedded;
 mod endpoints;
 mod forecast;
 mod grow;
+mod held;
 mod host_repairs;
 mod in_place;
 mod join;
@@ -48,6 +49,7 @@ mod restarts;
 mod restore;
 mod restore_checks;
 mod restore_consent;
+mod salvage;
 mod split_brain;
 mod start;
 mod survivor;
@@ -62,6 +64,8 @@ mod tests;
 pub(super) use ca_rotation::strangers;
 #[doc(hidden)] // internal
 pub use forecast::restore_after;
+#[doc(hidden)] // internal
+pub use held::CONTROLLERS;
 pub(super) use remedy::take_out;
 pub use restore_consent::RESTART_CONTROL_PLANE;
 #[doc(hidden)] // internal
@@ -142,6 +146,10 @@ pub fn refused_unattended(
 
 /// Plans the changes for the run's goal, and checks the safety rules before and after planning.
 fn guarded(view: &EtcdView<'_>) -> Outcome {
+    held::restrict(view, unrestricted(view))
+}
+
+fn unrestricted(view: &EtcdView<'_>) -> Outcome {
     if !view.has_etcd() {
         return restarts::vetted(view, datastore::decide(view)?);
     }
@@ -183,6 +191,10 @@ fn toward_goal(view: &EtcdView<'_>) -> Outcome {
 }
 
 pub(super) fn diagnose(view: &EtcdView<'_>) -> Diagnosis {
+    held::advise(view, diagnose_datastore(view))
+}
+
+fn diagnose_datastore(view: &EtcdView<'_>) -> Diagnosis {
     if !view.has_etcd() {
         return datastore::diagnose(view);
     }

@@ -3,7 +3,7 @@
 use super::draft::RefusalBuilder;
 use crate::chain::unmounted;
 use crate::decision::Remedy;
-use crate::etcd_view::EtcdView;
+use crate::etcd_view::{EtcdView, may_salvage};
 use crate::status::DataCopy;
 use crate::words::shell_word;
 use rrecover_base::units::local_time;
@@ -15,12 +15,16 @@ fn is_offered(view: &EtcdView<'_>, copy: &DataCopy) -> bool {
     copy.kind == "snapshot" && (copy.host.is_none() || view.embedded())
 }
 
+pub(super) fn newest_snapshot<'a>(view: &EtcdView<'a>) -> Option<&'a DataCopy> {
+    view.status.all_copies().into_iter().find(|copy| is_offered(view, copy))
+}
+
 /// Returns the remediation that restores a snapshot, naming the newest if there is one.
 pub(super) fn snapshot(view: &EtcdView<'_>) -> Remedy {
-    let newest = view.status.all_copies().into_iter().find(|copy| is_offered(view, copy));
-    let file = newest.map_or("FILE".to_owned(), |DataCopy { host, path, .. }| {
-        shell_word(&host.as_ref().map_or(path.clone(), |host| format!("{host}:{path}")))
-    });
+    let file =
+        newest_snapshot(view).map_or("FILE".to_owned(), |DataCopy { host, path, .. }| {
+            shell_word(&host.as_ref().map_or(path.clone(), |host| format!("{host}:{path}")))
+        });
     let way = Remedy::default().by(format!("-e etcd_snapshot={file}"));
     way.losing("everything written after that snapshot")
 }
@@ -80,7 +84,9 @@ pub(super) fn advise(view: &EtcdView<'_>, ways: &mut Vec<Remedy>) {
     let is_stored = ["backup", "changes"].contains(&newest);
     let is_restore =
         |way: &Remedy| !way.loses.is_empty() || (is_stored && way.what.starts_with(INSTALL));
-    let restores = ways.iter().position(is_restore).unwrap_or(ways.len());
+    // A salvage has ordered itself among the newest copies.
+    let has_salvage = view.nodes.iter().any(|node| may_salvage(node).is_some());
+    let restores = ways.iter().position(is_restore).filter(|_| !has_salvage).unwrap_or(ways.len());
     // A backup includes the tools.
     let lacks_tools = ways.get(restores).is_none_or(|way| way.what.starts_with(INSTALL));
     let mut add = |way: Remedy, first: bool| {

@@ -7,7 +7,7 @@ use super::refusal_rules::{self, Stage};
 use super::restore_checks::{room, snapshot_bytes, usable_snapshot};
 use super::restore_consent::{confirm, confirm_unseen, expected_loss, highest, warn_of_caches};
 use super::survivor::{self, db_bytes, tool};
-use super::{dead_members, embedded, names as identities, operator};
+use super::{dead_members, embedded, names as identities, operator, salvage};
 use crate::decision::{Action, Restore, ToolSource};
 use crate::etcd_view::{EtcdNode, EtcdView};
 use crate::replica::Replica;
@@ -29,7 +29,17 @@ pub(super) fn as_named(view: &EtcdView<'_>) -> Option<Result<DecisionBuilder, Re
     Some(safe.and_then(|()| refusal_rules::after(Stage::MembersPlanned, view, restore(view))))
 }
 
+/// Plans a restore from the source that loses least: the operator's snapshot, a salvage, or a member's data.
 pub(super) fn restore(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuilder> {
+    let Some((host, found)) = salvage::choose(view)? else { return from_source(view) };
+    let own = EtcdView::new(view.wanted, view.status);
+    let view = EtcdView { snapshot: Some(&found.snapshot), salvaged: Some((host, found)), ..own };
+    let mut draft = from_source(&view)?;
+    salvage::complete(&view, (host, found), &mut draft);
+    Ok(draft)
+}
+
+fn from_source(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuilder> {
     if let Some(way) = operator::restore(view).or_else(|| embedded::restore(view)) {
         return way;
     }
@@ -74,7 +84,7 @@ pub(super) fn restore(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBui
     });
     draft.etcd.coordinator = Some(identity.host.clone());
     // Even when the operator's snapshot is restored, existing data is saved first.
-    let saved = view.snapshot.is_none() || etcd.has_data();
+    let saved = view.snapshot.is_none() || (etcd.has_data() && view.salvaged.is_none());
     draft.etcd.survivor = saved.then(|| identity.host.clone());
     draft.etcd.retire = dead_members::retire(view, std::slice::from_ref(&identity));
     confirm(view, node, &others, &mut draft);

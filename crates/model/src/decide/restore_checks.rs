@@ -36,7 +36,7 @@ pub(super) fn usable_snapshot(
             Err(RefusalBuilder::new("I-11", reason)
                 .remedy(format!("install etcd {held} first, or use a snapshot from etcd {server}")))
         }
-        (None, _) => {
+        (None, _) if view.salvaged.is_none() => {
             let text = format!("restore `{path}`, although the snapshot's etcd version is unknown");
             draft.confirm.push(text);
             Ok(())

@@ -1,6 +1,7 @@
 //! Builds the warnings and confirmations that the operator sees before a restore.
 
 use super::draft::DecisionBuilder;
+use super::salvage;
 use super::survivor::{Source, source};
 use crate::etcd_view::{EtcdNode, EtcdView, names, rank};
 use crate::paths::Deployment;
@@ -23,18 +24,21 @@ pub(super) fn confirm(
         none if none.is_empty() => "; nothing is lost, as this member has every write".to_owned(),
         loss => format!(", which loses {loss}"),
     };
-    let unchecked = view.snapshot.map_or_else(String::new, |snapshot| {
-        let older = highest(view).filter(|revision| *revision < snapshot.revision);
-        let older = older.map(|revision| {
-            format!("; the data on the hosts, at revision {revision}, is older and is kept aside")
+    let unchecked =
+        view.snapshot.filter(|_| view.salvaged.is_none()).map_or_else(String::new, |snapshot| {
+            let older = highest(view).filter(|revision| *revision < snapshot.revision);
+            let older = older.map(|revision| {
+                format!(
+                    "; the data on the hosts, at revision {revision}, is older and is kept aside"
+                )
+            });
+            let path = &snapshot.path;
+            let older = older.unwrap_or_default();
+            if view.wanted.snapshot_origin.is_some() {
+                return older;
+            }
+            format!("{older}; rrecover has not checked that `{path}` is a snapshot of this cluster")
         });
-        let path = &snapshot.path;
-        let older = older.unwrap_or_default();
-        if view.wanted.snapshot_origin.is_some() {
-            return older;
-        }
-        format!("{older}; rrecover has not checked that `{path}` is a snapshot of this cluster")
-    });
     let whole = format!("restore etcd on {host} as a new cluster{loss}{unchecked}");
     draft.abridged.insert(whole.clone(), unchecked.trim_start_matches("; ").to_owned());
     draft.confirm.insert(0, whole);
@@ -63,7 +67,7 @@ pub(super) fn confirm(
 /// Has the operator confirm a source that is not, or may not be, the newest data.
 fn confirm_source(view: &EtcdView<'_>, node: &EtcdNode<'_>, draft: &mut DecisionBuilder) {
     let host = node.label();
-    if let Some(snapshot) = view.snapshot {
+    if let Some(snapshot) = view.snapshot.filter(|_| view.salvaged.is_none()) {
         let ahead = highest(view).map_or(0, |highest| highest - snapshot.revision);
         if ahead > 0 && !view.quorum.present {
             draft.confirm.push(format!(
@@ -136,6 +140,9 @@ pub(super) fn highest(view: &EtcdView<'_>) -> Option<i64> {
 /// Describes the writes that the restore may lose; empty if none.
 pub(super) fn expected_loss(view: &EtcdView<'_>, node: &EtcdNode<'_>) -> String {
     let host = node.label();
+    if let Some((host, found)) = view.salvaged {
+        return salvage::loss(view, host, found);
+    }
     match (view.snapshot, node.view) {
         (Some(snapshot), _) => {
             let origin = view.wanted.snapshot_origin.clone();

@@ -47,6 +47,9 @@ pub(super) fn source(node: &EtcdNode<'_>) -> Source {
 pub(super) fn choose<'p, 'a>(
     view: &'p EtcdView<'a>,
 ) -> Result<(&'p EtcdNode<'a>, Vec<&'p EtcdNode<'a>>), RefusalBuilder> {
+    if let Some(seed) = salvaged(view) {
+        return Ok((seed, Vec::new()));
+    }
     if let Some(host) = view.wanted.restore_from.as_deref().filter(|_| view.snapshot.is_none()) {
         return named(view, host).map(|seed| (seed, Vec::new()));
     }
@@ -70,6 +73,12 @@ pub(super) fn choose<'p, 'a>(
     }
 }
 
+/// Returns the host whose files are salvaged.
+fn salvaged<'p, 'a>(view: &'p EtcdView<'a>) -> Option<&'p EtcdNode<'a>> {
+    let (host, _) = view.salvaged?;
+    view.nodes.iter().find(|node| node.host == Some(host))
+}
+
 /// Returns the host that `rr_restore_from` names, and refuses if it has no data.
 fn named<'p, 'a>(view: &'p EtcdView<'a>, host: &str) -> Result<&'p EtcdNode<'a>, RefusalBuilder> {
     let has_data = |node: &&EtcdNode<'a>| {
@@ -88,7 +97,7 @@ pub(super) fn any<'p, 'a>(view: &'p EtcdView<'a>) -> Result<&'p EtcdNode<'a>, Re
     let hosts = view.nodes.iter().filter(|node| node.in_etcd() && node.reached());
     let is_new = |node: &EtcdNode<'_>| node.etcd().is_none_or(|etcd| etcd.unit == Unit::Absent);
     let host = hosts.min_by_key(|node| (!is_its_own(node), is_new(node)));
-    survivors(view).into_iter().next().or(host).ok_or_else(|| {
+    salvaged(view).or(survivors(view).into_iter().next()).or(host).ok_or_else(|| {
         RefusalBuilder::new("I-02", "no etcd host can be reached, so none can be restored")
             .remedy("restore SSH access to an etcd host")
     })

@@ -1,7 +1,7 @@
 //! Defines the changes that a decision makes to etcd's members.
 
 use super::{Action, EtcdPlaces, Quorum, Restore};
-use crate::status::UnsafeSetting;
+use crate::status::{Salvaged, UnsafeSetting};
 use indexmap::IndexMap;
 use serde::{Deserialize, Serialize};
 
@@ -34,6 +34,18 @@ pub struct EtcdDecision {
     pub remove_first: bool,
     /// The restore parameters, if the action is a restore.
     pub restore: Option<Restore>,
+    /// The salvage of a damaged datastore, which is the source of the restore.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub salvage: Option<Box<SalvagePlan>>,
+    /// Whether the controllers are stopped until the operator has confirmed the report of a salvage.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_held: bool,
+    /// The hosts on which the controllers start again, because the operator has confirmed the report of a salvage.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub release: Vec<String>,
     /// The restore that OpenShift 4's own scripts perform. The etcd Operator then adds the other members.
     #[serde(default)]
     pub by_installer: Option<InstallerRestore>,
@@ -70,6 +82,20 @@ pub struct EtcdDecision {
     /// The highest expected revision of each host's data. `etcd_restore` refuses to move newer data aside.
     #[serde(default)]
     pub revision_limits: IndexMap<String, i64>,
+}
+
+/// The parameters of a salvage.
+#[doc(hidden)] // internal
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct SalvagePlan {
+    /// The host with the damaged files.
+    pub host: String,
+    /// The database that was built from them.
+    pub salvaged: Salvaged,
+    /// The unit of the server, if the datastore is SQLite.
+    pub server: Option<String>,
+    /// The hosts whose controllers are stopped until the operator has confirmed the report.
+    pub hold: Vec<String>,
 }
 
 /// A restore that the distribution's own script performs.

@@ -78,6 +78,8 @@ pub struct Shell {
     pub snapshot: Option<&'static str>,
     /// Defines `make_member DIRECTORY`, which restores in place of etcd's tools.
     pub restore: Option<&'static str>,
+    /// Defines how its server's controllers are stopped, and how it runs as a sandbox, for a salvage with holes.
+    pub salvage: Option<&'static str>,
 }
 
 impl Shell {
@@ -89,6 +91,7 @@ impl Shell {
         backup: None,
         snapshot: None,
         restore: None,
+        salvage: None,
     };
 }
 

@@ -237,6 +237,9 @@ fn stopped(
     logged: &[LogSign],
 ) -> Judgement {
     let data = &etcd.data;
+    if let Some(salvage) = etcd.damaged().filter(|_| !data.read_only) {
+        return (MemberVerdict::StorageLost, salvage.lines());
+    }
     match &data.content {
         DataContent::Damaged { reason } => {
             return because(MemberVerdict::StorageLost, format!("`{}`: {reason}", data.path));

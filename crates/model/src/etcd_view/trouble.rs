@@ -1,6 +1,6 @@
 //! Names the problem of one member or host, for the sentences of a diagnosis.
 
-use super::{EtcdNode, EtcdView};
+use super::{EtcdNode, EtcdView, may_salvage};
 use crate::decision::MemberVerdict;
 
 impl EtcdView<'_> {
@@ -17,6 +17,9 @@ impl EtcdView<'_> {
             MemberVerdict::NoQuorumSurvivor => "WHO ARE running without a leader",
             MemberVerdict::EtcdDown if self.crash(node).is_some() => "etcd crashes on WHO",
             MemberVerdict::EtcdDown => "etcd is down on WHO",
+            MemberVerdict::StorageLost if may_salvage(node).is_some() => {
+                "the etcd data on WHO is damaged"
+            }
             MemberVerdict::StorageLost => "the etcd data on WHO is lost",
             MemberVerdict::Corrupt if !node.differs_from.is_empty() => {
                 "the etcd data on WHO differs from the other members' data"

@@ -44,7 +44,10 @@ impl From<&EtcdDecision> for Change {
         let installer = installer.iter().map(|one| (&one.host, one.snapshot.is_some()));
         let reset =
             embedded.iter().filter_map(|one| Some((one.reset.as_ref()?, one.snapshot.is_some())));
+        // The snapshot of a salvage is the host's own data.
         let restore = restore.chain(installer).chain(reset).next();
+        let restore =
+            restore.map(|(host, is_snapshot)| (host, is_snapshot && etcd.salvage.is_none()));
         let joining = etcd.joining.iter().map(|member| &member.host);
         let joining = joining.chain(embedded.iter().flat_map(|one| &one.join));
         Self {
@@ -135,7 +138,10 @@ impl Guard {
         let named_source =
             named_snapshot || (restores && wanted.restore_from == change.restores_on);
         let mut allowed = Allowed::default();
-        if restores && remaining.may_lack_writes() {
+        let salvages_all = |one: Replica<'_>| {
+            one.etcd.damaged().is_some() && one.salvages_all(status, wanted.hosts.len())
+        };
+        if restores && remaining.may_lack_writes() && !remaining.replica.is_some_and(salvages_all) {
             allowed.losses.push(Loss { host: None, after: remaining.revision, up_to: None });
         }
         let mut newer = Vec::new();
@@ -298,7 +304,8 @@ fn newer_data(remaining: &Remaining<'_>, newer: &[Replica<'_>]) -> Veto {
         let way = way.by(format!("{PLAY} -e rr_restore_from={host}"));
         way.losing(format!("writes that only {loses} has, if any"))
     };
-    let readable = newer.iter().filter(|one| !one.etcd.database_damaged);
+    let readable =
+        newer.iter().filter(|one| !one.etcd.database_damaged || one.etcd.exact().is_some());
     let best = readable.max_by_key(|one| one.revision());
     let mut ways: Vec<Remedy> = best.iter().map(|one| restore(one.host, kept)).collect();
     let marks = hosts.iter().map(|host| format!("`rrecover inventory mark-broken {host}`"));

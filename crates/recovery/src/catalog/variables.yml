@@ -128,6 +128,16 @@
       default: "false"
       about: Replace hosts that are marked as broken even if their members are healthy.
 
+- title: Salvaging a damaged datastore
+  playbooks: [recover-control-plane]
+  variables:
+    - name: rr_salvage_base
+      value: FILE
+      about: An older snapshot or copy of etcd's database on this machine, on which the write-ahead log is replayed.
+    - name: rr_salvage_omit
+      value: PREFIX,…
+      about: Keys that a salvage with holes leaves out, such as an object that Kubernetes cannot read.
+
 - title: Restoring etcd
   playbooks: [bootstrap-from-backup, recover-control-plane, recover-single-node, restore-cluster-state]
   variables:

@@ -164,6 +164,7 @@ impl Case {
             survey: AssertUnwindSafe::default(),
             repair_source: AssertUnwindSafe(None),
             past: std::sync::Mutex::default(),
+            examined: std::sync::Mutex::default(),
             confirmed_repairs: Vec::new(),
             patience: crate::Patience::new(None, |_| ()),
             second: Duration::from_millis(20),

@@ -4,7 +4,7 @@
 
 use indexmap::IndexSet;
 use rrecover_base::error::Kind;
-use rrecover_model::decision::{Action, Decision, HostRepair, SnapshotFile};
+use rrecover_model::decision::{Action, Decision, HostRepair, SalvagePlan, SnapshotFile};
 use rrecover_playbook::event::Status;
 use rrecover_playbook::journal::{Invocation, Record, Run, State, Step, StepState};
 use serde_json::Value;
@@ -52,6 +52,8 @@ pub(super) struct Attempt {
     pub hosts: IndexSet<String>,
     /// The repairs of hosts that the run started.
     pub repairs: Vec<HostRepair>,
+    /// The last salvage that the run started.
+    pub salvage: Option<Box<SalvagePlan>>,
 }
 
 impl Attempt {
@@ -69,6 +71,7 @@ impl Attempt {
         let files = if hosts.is_empty() { Change::Nothing } else { Change::Files };
         let rounds = state.decision.as_ref().and_then(|_| rounds(&run)).unwrap_or_default();
         let repairs = rounds.iter().flat_map(|round| round.decision.repairs.clone()).collect();
+        let salvage = rounds.iter().rev().find_map(|round| round.decision.etcd.salvage.clone());
         let (decision, change) = match main_round(rounds) {
             Some(round) => {
                 let change = round.change(&run).unwrap_or(files);
@@ -76,7 +79,7 @@ impl Attempt {
             }
             None => (None, files),
         };
-        Some(Self { run, call, decision, change, hosts, repairs })
+        Some(Self { run, call, decision, change, hosts, repairs, salvage })
     }
 
     fn exit_code(&self) -> Option<u8> {

@@ -2,7 +2,8 @@
 //!
 //! An undo is an ordinary run, with a plan, a prompt, a journal and the lock, so it can be resumed and undone in turn.
 //! The modules `data` and `database` restore etcd and SQLite with the playbook `restore-cluster-state`. The module
-//! `files` restores files with `playbooks/parts/undo-files.yml`. The module `permanent` explains what cannot be undone.
+//! `files` restores files with `playbooks/parts/undo-files.yml`. The module `salvage` puts damaged
+//! files back. The module `permanent` explains what cannot be undone.
 
 mod clean;
 mod data;
@@ -11,6 +12,7 @@ mod files;
 mod history;
 mod kept;
 mod permanent;
+mod salvage;
 #[cfg(test)]
 mod tests;
 
@@ -122,7 +124,8 @@ pub(super) fn last_line(directory: &Path) -> Option<String> {
     let main = history.find(run).map(Operation::main).filter(|main| main.change == Change::Data)?;
     // A restore on empty hosts has replaced nothing.
     let etcd = &main.decision.as_ref()?.etcd;
-    (etcd.restore.is_none() || etcd.survivor.is_some() || !etcd.retire.is_empty()).then_some(())?;
+    let had_data = etcd.survivor.is_some() || etcd.salvage.is_some() || !etcd.retire.is_empty();
+    (etcd.restore.is_none() || had_data).then_some(())?;
     history.advice(run)
 }
 
@@ -150,10 +153,12 @@ impl Undo<'_> {
         let check = options.check;
         let with =
             Preparation { session: &session, pool: &pool, means, check, operator: &*operator };
-        let database = database::replaced(self.operation);
-        let prepared = match (self.operation.main().change, database) {
-            (Change::Data, _) => data::prepare(self, &with).await,
-            (_, Some(replaced)) => database::prepare(self, &with, replaced).await.map(Some),
+        let salvaged = salvage::of(self.operation);
+        let database = database::replaced(self.operation).filter(|_| salvaged.is_none());
+        let prepared = match (self.operation.main().change, database, salvaged) {
+            (.., Some(salvaged)) => salvage::prepare(self, &with, salvaged).await.map(Some),
+            (Change::Data, ..) => data::prepare(self, &with).await,
+            (_, Some(replaced), _) => database::prepare(self, &with, replaced).await.map(Some),
             _ => files::prepare(self, &with).await.map(Some),
         };
         let Ok(Some(Prepared { playbook, variables, remarks, temporary })) = prepared else {

@@ -17,7 +17,9 @@ pub(super) fn refusal(operation: &Operation) -> Option<Failure> {
             return Some(refused(message).hint(steps));
         }
         (Change::Permanent, Some(decision)) => permanent(decision),
-        (Change::Data, Some(decision)) if decision.etcd.restore.is_none() => {
+        (Change::Data, Some(decision))
+            if decision.etcd.restore.is_none() && main.salvage.is_none() =>
+        {
             vec![by_distribution(decision, operation.id())]
         }
         _ => return None,

@@ -29,6 +29,7 @@ mod remove;
 mod renew;
 mod restore;
 mod resume;
+mod salvage;
 mod stacked;
 mod tidy;
 mod upgrade;

@@ -38,6 +38,7 @@ pub(super) const CONVENTIONS: Conventions = Conventions {
         etcd: Some(include_str!("etcd.sh")),
         server: Some(include_str!("server.sh")),
         backup: Some(include_str!("backup.sh")),
+        salvage: Some(include_str!("salvage.sh")),
         ..Shell::NONE
     },
     ..Conventions::DEFAULT

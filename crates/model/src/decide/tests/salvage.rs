@@ -1,0 +1,90 @@
+//! Tests when a restore takes its data from a salvage.
+
+use super::lab::{Lab, lab, three};
+use super::{decide, decision, refusal};
+use crate::decision::{Action, SnapshotFile, Verdict, WantedCluster};
+use crate::guard::{Change, Guard};
+use crate::status::{Holes, LogSign, Salvage, Salvaged, StoredMoment};
+use crate::words::PLAY;
+
+/// The member crashes, and its files yield this revision with so many objects in doubt.
+fn damaged(lab: Lab, name: &str, revision: i64, doubtful: Option<u64>) -> Lab {
+    let found = Salvaged {
+        snapshot: SnapshotFile { revision, has_digest: true, ..SnapshotFile::default() },
+        revision,
+        holes: doubtful.map(|doubtful| Holes { doubtful, ..Holes::default() }),
+        ..Salvaged::default()
+    };
+    examined(lab, name, Salvage { found: Some(found), ..Salvage::default() })
+}
+
+fn examined(lab: Lab, name: &str, salvage: Salvage) -> Lab {
+    lab.stopped_at(name, 5).failed(name, &[LogSign::DiskBroken]).etcd(name, |etcd| {
+        etcd.database_damaged = true;
+        etcd.salvage = Some(Box::new(Salvage { damage: vec!["torn".to_owned()], ..salvage }));
+    })
+}
+
+/// Returns the salvaged host, and the losses that the decision and the guard name.
+fn salvage(lab: &Lab) -> (Option<String>, String, usize) {
+    let decision = decision(lab);
+    let allowed =
+        Guard::default().check(&lab.wanted(), &lab.status(), &Change::of(&decision)).unwrap();
+    let loss = decision.etcd.restore.unwrap().expected_loss;
+    (decision.etcd.salvage.map(|it| it.host), loss, allowed.losses.len())
+}
+
+#[test]
+fn an_exact_salvage_of_the_only_member_loses_nothing() {
+    let lab = damaged(lab(1), "node1", 900, None).unattended();
+    assert_eq!(salvage(&lab), (Some("node1".to_owned()), String::new(), 0));
+    let diagnosis = decision(&lab).diagnosis;
+    assert_eq!((diagnosis.verdict, &*diagnosis.next), (Verdict::QuorumLostSurvivor, PLAY));
+    assert!(!diagnosis.sentence.contains("lost"), "{}", diagnosis.sentence);
+}
+
+#[test]
+fn a_damaged_member_is_not_started_again() {
+    let lab = damaged(lab(1), "node1", 900, None).stopped("node1");
+    assert_eq!(decision(&lab).action, Action::Restore);
+}
+
+#[test]
+fn of_several_members_the_one_with_most_writes_is_used_and_only_a_majority_of_logs_loses_nothing() {
+    let two = damaged(damaged(three(), "node1", 800, None), "node2", 900, None);
+    let (host, loss, _) = salvage(&damaged(two.clone(), "node3", 950, Some(3)));
+    assert_eq!((host.as_deref(), &*loss), (Some("node2"), ""));
+    assert_eq!(salvage(&two.clone().stopped_at("node3", 850)).0.as_deref(), Some("node2"));
+    assert_eq!(salvage(&two.stopped_at("node3", 900)).0, None);
+    let one = damaged(three(), "node1", 900, None).wiped("node2").wiped("node3");
+    assert_eq!(salvage(&one).1, "writes after revision 900 of node1, if any");
+}
+
+#[test]
+fn holes_need_their_name_and_follow_a_backup_that_lacks_less() {
+    let lab = damaged(lab(1), "node1", 900, Some(10));
+    assert_eq!(refusal(&lab).rule, "P13");
+    let first = |revision| {
+        let mut status = lab.status();
+        status.stored = Some(StoredMoment { cluster_id: 1, revision, at: 0, first_change: None });
+        decide(&lab.wanted(), &status).unwrap_err().diagnosis.ways.swap_remove(0).command
+    };
+    assert_eq!(first(800), format!("{PLAY} -e rr_repair=holes"));
+    assert!(first(895).contains("backup=latest"), "{}", first(895));
+    let named = WantedCluster { confirmed_repairs: vec!["holes".to_owned()], ..lab.wanted() };
+    assert!(decide(&named, &lab.status()).unwrap().etcd.salvage.is_some());
+}
+
+#[test]
+fn data_is_called_lost_only_if_it_was_examined_and_has_nothing() {
+    let verdict = |salvage| refusal(&examined(lab(1), "node1", salvage)).diagnosis.verdict;
+    assert_eq!(verdict(Salvage::default()), Verdict::QuorumLostNoData);
+    let unexamined = Salvage { unexamined: Some("too large".to_owned()), ..Salvage::default() };
+    assert_eq!(verdict(unexamined), Verdict::QuorumLostSurvivor);
+}
+
+#[test]
+fn a_given_snapshot_is_restored_and_a_quorum_replaces_the_member() {
+    assert_eq!(salvage(&damaged(lab(1), "node1", 900, None).snapshot(7)).0, None);
+    assert_eq!(decision(&damaged(three(), "node1", 900, None)).action, Action::Repair);
+}

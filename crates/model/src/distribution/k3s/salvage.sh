@@ -1,0 +1,36 @@
+# shellcheck shell=sh
+# Defines what a salvage with holes needs of a k3s server. `hold_file` and `prepare_sandbox` require `locate_server`.
+: inputs "${server_config-} ${server_port-}"
+: outputs "${etcd_pid-} ${hold_setting-} ${server_process-}"
+
+# The configuration file that stops the controller manager, and its content.
+hold_file() { printf '%s\n' "${server_config%% *}.d/zz-rrecover-salvage.yaml"; }
+hold_setting='disable-controller-manager: true'
+
+# Passes the token and the setting for Secrets into the sandbox.
+prepare_sandbox() {
+	K3S_TOKEN=$(server_token) encrypts=false
+	! server_encrypts || encrypts=true
+	export K3S_TOKEN encrypts
+}
+
+# In the sandbox, makes `snapshot.db` the SQLite database of a server that has only an API server.
+start_own_server() {
+	mkdir -p data/server/db
+	mv snapshot.db data/server/db/state.db
+	for place in /etc/rancher /run; do mount -t tmpfs -o mode=700 twin "$place"; done
+	# The server takes its addresses from the default route, which leads nowhere here.
+	ip address add 192.0.2.1/32 dev lo
+	ip route add default via 192.0.2.1 dev lo
+	echo 'kubectl() { k3s kubectl "$@"; }' >client.sh
+	rm kubeconfig
+	env -i PATH="$PATH" HOME=/mnt GOMEMLIMIT=768MiB K3S_TOKEN="$K3S_TOKEN" k3s server --data-dir /mnt/data \
+		--write-kubeconfig /mnt/kubeconfig --bind-address 127.0.0.1 --https-listen-port "$server_port" \
+		--node-ip 192.0.2.1 --advertise-address 192.0.2.1 --secrets-encryption="$encrypts" --egress-selector-mode disabled \
+		--disable-agent --disable-controller-manager --disable-scheduler --disable-cloud-controller \
+		--disable-helm-controller --disable coredns,local-storage,metrics-server,runtimes,servicelb,traefik \
+		--kube-apiserver-arg watch-cache=false \
+		--kube-apiserver-arg disable-admission-plugins=MutatingAdmissionWebhook,ValidatingAdmissionWebhook \
+		>server.log 2>&1 &
+	server_process=$! etcd_pid=$!
+}

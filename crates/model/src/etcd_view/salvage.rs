@@ -1,0 +1,24 @@
+//! Chooses the member whose damaged files yield the most.
+
+use super::{EtcdNode, EtcdView};
+use crate::status::{Salvage, Salvaged};
+
+/// Returns the examination of a member's damaged files, unless it has shown that nothing is left.
+pub(crate) fn may_salvage<'a>(node: &EtcdNode<'a>) -> Option<&'a Salvage> {
+    node.etcd()?.damaged().filter(|it| it.found.is_some() || it.unexamined.is_some())
+}
+
+/// Returns the host to salvage: the one that `rr_restore_from` names, or else that with an exact salvage, the highest
+/// revision and the fewest objects in doubt. Hosts that are marked broken, or predate a restore, come last.
+pub(crate) fn best_salvage<'a>(view: &EtcdView<'a>) -> Option<(&'a str, &'a Salvaged)> {
+    let named = view.wanted.restore_from.as_deref();
+    let candidates = view.nodes.iter().filter_map(|node| {
+        let (host, found) = (node.host?, may_salvage(node)?.found.as_ref()?);
+        let is_current =
+            !crate::replica::Replica { host, etcd: node.etcd()? }.is_superseded(view.status);
+        let doubtful = std::cmp::Reverse(found.holes.as_ref().map(|it| it.doubtful));
+        let rank = (is_current, !node.declared(), found.holes.is_none(), found.revision, doubtful);
+        (node.in_etcd() && named.is_none_or(|it| it == host)).then_some((rank, host, found))
+    });
+    candidates.rev().max_by_key(|(rank, ..)| *rank).map(|(_, host, found)| (host, found))
+}
