@@ -79,7 +79,7 @@ pub fn etcd(data: &[u8]) {
         let [path, segment, into] = ["db", "0-0.wal", "snapshot"].map(|it| directory.join(it));
         fs::write(&path, database)?;
         // Without its start, the log needs the database.
-        let log = if data.len() % 2 == 0 { sealed(&log) } else { log };
+        let log = if data.len().is_multiple_of(2) { sealed(&log) } else { log };
         fs::write(segment, &log[log.len().min(data.len() % 3 * 8000)..])?;
         let file = File::options().read(true).write(true).create_new(true).open(&into)?;
         Member::read(&path, directory, Options::default())?.write(&file, Options::default())?;

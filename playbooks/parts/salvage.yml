@@ -33,6 +33,7 @@
     - name: Stop the controller manager
       salvage:
         state: held
+        report: "{{ cluster.etcd.salvage.salvaged.holes.report }}"
       destructive: true
       undo: rrecover play recover-control-plane -e rr_repair=controllers
 

@@ -1,6 +1,6 @@
 # Puts back the damaged files that a salvage replaced. `rrecover undo` runs this, and sets `rr_undo`:
 #
-#   hosts           for each etcd host or server, the arguments of its step; without `run`, it is only stopped
+#   hosts           for each etcd host or server, the arguments of its step; `database` only for the salvaged one
 #   control_planes  the hosts whose controllers may still be stopped
 #
 # The datastore stays stopped, because it would only crash. What it has written since the salvage is kept.
@@ -15,9 +15,10 @@
     - name: Stop the datastore, and put the damaged files back
       salvage:
         state: undone
-        run: "{{ own.run or omit }}"
+        run: "{{ own.run }}"
+        joined: "{{ own.joined }}"
         server: "{{ own.server or omit }}"
-        database: "{{ own.database }}"
+        database: "{{ own.database or omit }}"
         data_dir: "{{ own.data_dir }}"
         token: "{{ own.token }}"
       timeout: 600
@@ -36,7 +37,7 @@
         wait: false
 
 - name: Remove the report
-  hosts: "{{ rr_undo.hosts | list }}"
+  hosts: "{{ rr_undo.hosts | list | union(rr_undo.control_planes) }}"
   gather_facts: false
   become: true
   tasks:

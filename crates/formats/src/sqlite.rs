@@ -90,10 +90,11 @@ impl Writer {
         numbers: [i64; 5],
         value: &[u8],
     ) -> Result<(), Error> {
-        let (name, [a, b, c, d, e]) = (String::from_utf8_lossy(name), numbers);
+        let (name, [created, deleted, first, previous, lease]) =
+            (String::from_utf8_lossy(name), numbers);
         self.0.execute(
             "INSERT INTO kine VALUES (?, ?, ?, ?, ?, ?, ?, ?, x'')",
-            (id, name, a, b, c, d, e, value),
+            (id, name, created, deleted, first, previous, lease, value),
         )?;
         Ok(())
     }

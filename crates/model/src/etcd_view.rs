@@ -14,15 +14,15 @@ pub(super) use self::peers::{not_checked, unreachable_peers};
 pub(super) use self::salvage::{best_salvage, may_salvage};
 pub(super) use self::words::{names, option, seen};
 
-use self::clusters::clusters;
+use self::clusters::{clusters, peer_list};
 use self::configured::configured_members;
 use super::decision::{MemberVerdict, Quorum, SnapshotFile, WantedCluster, WantedHost};
 use super::goal::Goal;
 use super::paths::Deployment;
-use super::replica::{Replica, stragglers};
+use super::replica::Replica;
 use super::status::{
     Alarm, ClusterStatus, DataContent, EtcdHost, HostStatus, LeftoverKind, LogSign, Member,
-    MemberView, PeerList, Reach, Salvaged, Unit,
+    MemberView, Reach, Salvaged, Unit,
 };
 use super::url::{same_url, share_url};
 use crate::distribution::{Advice, Distribution, Manager, Strategy, Topic};
@@ -492,14 +492,4 @@ impl<'a> EtcdNode<'a> {
 pub(super) fn is_stacked(status: &ClusterStatus) -> bool {
     let etcd = status.hosts.values().filter_map(|host| host.etcd.as_ref());
     etcd.filter_map(|etcd| etcd.deployment).any(|one| one == Deployment::Kubeadm)
-}
-
-/// Returns the longest member list served on a peer port. Used when no member answers on its client port.
-fn peer_list(status: &ClusterStatus) -> Option<&PeerList> {
-    let stragglers = stragglers(status);
-    let hosts =
-        status.hosts.iter().filter(|(name, _)| stragglers.iter().all(|one| one.host != *name));
-    let etcd = hosts.filter_map(|(_, host)| host.etcd.as_ref());
-    let lists = etcd.filter_map(|etcd| etcd.peer_list.as_ref());
-    lists.filter(|list| !list.members.is_empty()).max_by_key(|list| list.members.len())
 }

@@ -32,20 +32,35 @@ impl<'a> Replica<'a> {
         self.view().filter(|view| view.linearizable_read)
     }
 
-    /// Returns the revision that the member reports, or else that of its database with the log, or of the database alone.
+    /// Returns the revision that the member reports, or else that of its database with the log, or the highest
+    /// one in its files.
     pub(super) fn revision(self) -> Option<i64> {
         let logged = || self.etcd.exact().map(|it| it.revision);
-        self.view().map(|view| view.revision).or_else(logged).or_else(|| self.etcd.data_revision())
+        let readable = self.etcd.damaged().and_then(|it| Some(it.found.as_ref()?.revision));
+        let stored = || self.etcd.data_revision().max(readable);
+        self.view().map(|view| view.revision).or_else(logged).or_else(stored)
+    }
+
+    /// Whether `other` has writes that this replica lacks. Of two whole logs, the one with the later last entry has every
+    /// committed write, whatever their revisions: a deposed leader may have logged writes that have failed.
+    pub(super) fn is_behind(self, other: Self) -> bool {
+        let logs = self.etcd.exact().zip(other.etcd.exact());
+        match logs.filter(|_| self.etcd.lineage() == other.etcd.lineage()) {
+            Some((own, other)) => {
+                own.last_entry < other.last_entry && own.revision != other.revision
+            }
+            None => self.revision().zip(other.revision()).is_some_and(|(own, other)| own < other),
+        }
     }
 
     /// Whether an exact salvage of this replica has every acknowledged write of a cluster of at least `voters`: a
-    /// majority of the logs was read to its end, and none has more.
+    /// majority of the logs was read to its end, and none ends later.
     pub(super) fn salvages_all(self, status: &ClusterStatus, voters: usize) -> bool {
         let Some(own) = self.etcd.exact() else { return false };
         let logs = Replica::all(status)
             .filter(|one| !one.is_superseded(status))
             .filter_map(|one| one.etcd.exact());
-        logs.clone().all(|it| it.revision <= own.revision)
+        logs.clone().all(|it| it.last_entry <= own.last_entry)
             && logs.count() >= crate::quorum::needed(voters.max(self.members(false).len()))
     }
 

@@ -116,6 +116,7 @@ impl Session {
         let backups = rrecover_backup::Settings::of(&sources.inventory).unwrap_or_default();
         let run_id = rrecover_playbook::journal::new_id();
         let inventory = Arc::new(inventory);
+        let configured = configuration.connection_vars().into_iter().chain(options.ssh_args());
         Ok(Self {
             scopes: HostScopes::new(&inventory, &run_id),
             inventory,
@@ -124,11 +125,7 @@ impl Session {
             redactor,
             forks: configuration.forks(options)?,
             roles_path: configuration.roles_path(),
-            configured: configuration
-                .connection_vars()
-                .into_iter()
-                .chain(options.ssh_args())
-                .collect(),
+            configured: configured.collect(),
             given: Given {
                 user: options.user.clone(),
                 private_key: options.private_key.clone(),

@@ -139,6 +139,13 @@ fn row(host: &str, seen: Option<&HostStatus>, finding: Option<&Finding>) -> Vec<
         finding.map_or_else(unknown, |finding| match finding.verdict {
             MemberVerdict::ServingWithoutSsh if slow => member(MemberVerdict::Healthy).to_owned(),
             MemberVerdict::Denied if slow => member(MemberVerdict::Unknown).to_owned(),
+            MemberVerdict::StorageLost
+                if etcd
+                    .and_then(|it| it.salvage.as_ref())
+                    .is_some_and(|it| it.found.is_some() || it.unexamined.is_some()) =>
+            {
+                DAMAGED.to_owned()
+            }
             verdict => member(verdict).to_owned(),
         }),
         marked(finding.is_some_and(|finding| finding.declared_broken)),
@@ -222,6 +229,9 @@ fn clock(offset_ms: i64) -> String {
     let offset = offset_ms.unsigned_abs();
     format!("the host's clock is {}.{:03} s {way} this machine's", offset / 1000, offset % 1000)
 }
+
+/// The state of a member whose storage is not lost, because it can be salvaged.
+pub(super) const DAMAGED: &str = "data damaged";
 
 /// A member's state in words.
 pub(super) fn member(verdict: MemberVerdict) -> &'static str {

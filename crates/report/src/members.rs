@@ -30,6 +30,11 @@ pub fn rows(decision: &Decision) -> Vec<Row> {
         let now = match finding.verdict {
             // Without a member list, it is not known who is a member.
             MemberVerdict::NotAMember if decision.diagnosis.quorum.voters == 0 => "not serving",
+            MemberVerdict::StorageLost
+                if decision.etcd.salvage.as_ref().is_some_and(|it| it.host == *host) =>
+            {
+                super::diagnosis::DAMAGED
+            }
             verdict => member(verdict),
         };
         Row {

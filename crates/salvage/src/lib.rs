@@ -27,6 +27,8 @@ pub struct Salvaged {
     pub doubt: Option<String>,
     /// The last revision that the files show.
     pub revision: i64,
+    /// The Raft term and index of the log's last entry; zeros for SQLite.
+    pub last_entry: (u64, u64),
     /// The objects of the new database, and those that are known to be missing.
     pub report: Report,
 }

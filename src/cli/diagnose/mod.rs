@@ -111,8 +111,8 @@ async fn diagnose(
     args: &DiagnoseArgs,
     screen: &Screen,
 ) -> Result<(Session, Pool, Diagnosed), Failure> {
-    let target = &args.target;
-    let mut session = Session::load(Opening::for_diagnosis(target)?, target, Vec::new())?;
+    let mut session =
+        Session::load(Opening::for_diagnosis(&args.target)?, &args.target, Vec::new())?;
     session.for_its_cluster()?;
     session.warn_of_unread_variables();
     typed::leave_out(session.unread_variables());
@@ -157,12 +157,9 @@ async fn diagnose(
     not_checked.extend(not_probed(&wanted, &status, kubernetes.is_some()));
     not_checked.extend(survey.clone().and_then(Result::err));
     // Without quorum, the follower has stopped for a known reason.
-    let backups = survey
-        .iter()
-        .flatten()
-        .filter(|_| diagnosis.quorum.present || !diagnosis.has_etcd())
-        .flat_map(|survey| warnings(survey, &session.backups))
-        .collect();
+    let judged =
+        survey.iter().flatten().filter(|_| diagnosis.quorum.present || !diagnosis.has_etcd());
+    let backups = judged.flat_map(|survey| warnings(survey, &session.backups)).collect();
     let diagnosed = Diagnosed {
         diagnosis,
         status,

@@ -40,7 +40,7 @@ pub(super) fn restrict(view: &EtcdView<'_>, outcome: Outcome) -> Outcome {
     {
         let mut draft = DecisionBuilder::new(Action::Start);
         let others = control_planes(view).filter(|it| *it != host && is_probed(view, it));
-        // The mark on the salvaged host goes last.
+        // A report stays until the end, so that an interrupted run is taken up again.
         draft.etcd.release = others.cloned().chain([host.to_owned()]).collect();
         return Ok(draft);
     }

@@ -38,10 +38,10 @@ pub(super) fn choose<'a>(view: &EtcdView<'a>) -> Result<Option<Source<'a>>, Refu
             RefusalBuilder::new("P13", "the only etcd data is damaged, and has not been examined");
         return Err(refusal.seen(seen(&unexamined)).remedy(way));
     };
+    let replica = |name: &str| Replica::all(view.status).find(|one| one.host == name);
     let is_behind = |node: &&EtcdNode<'_>| {
-        let revision =
-            node.host.zip(node.etcd()).and_then(|(host, etcd)| Replica { host, etcd }.revision());
-        !is_survivor(node) || revision.is_some_and(|it| it < found.revision)
+        let both = node.host.and_then(replica).zip(replica(host));
+        !is_survivor(node) || both.is_some_and(|(other, own)| other.is_behind(own))
     };
     let loses_least = match found.holes {
         None => others.iter().all(is_behind),
@@ -180,6 +180,9 @@ pub(super) fn complete(
     let mut hold = Vec::new();
     if found.holes.is_some() {
         hold.extend(control_planes(view).filter(|it| is_probed(view, it)).cloned());
+        draft.confirm.push(
+            "let the kubelets stop the pods whose objects are missing, and delete their `emptyDir` volumes".to_owned(),
+        );
         draft.confirm.push(if hold.is_empty() {
             "continue although Kubernetes has not read the objects, as the inventory has no control plane: keep \
              every controller manager stopped until you have read the report"

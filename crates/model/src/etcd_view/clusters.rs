@@ -2,7 +2,7 @@
 
 use crate::quorum::{Count, count};
 use crate::replica::stragglers;
-use crate::status::{ClusterStatus, LeftoverKind, Member, MemberView};
+use crate::status::{ClusterStatus, LeftoverKind, Member, MemberView, PeerList};
 use std::collections::BTreeMap;
 
 /// One etcd cluster, as reported by its members.
@@ -76,4 +76,14 @@ fn say(cluster: &Cluster<'_>, status: &ClusterStatus) -> (bool, bool, usize, (u6
 /// Returns a sort key for a member's progress: raft term, then log index, then revision.
 pub(crate) fn rank(view: &MemberView) -> (u64, u64, i64) {
     (view.raft_term, view.raft_index, view.revision)
+}
+
+/// Returns the longest member list served on a peer port. Used when no member answers on its client port.
+pub(super) fn peer_list(status: &ClusterStatus) -> Option<&PeerList> {
+    let stragglers = stragglers(status);
+    let hosts =
+        status.hosts.iter().filter(|(name, _)| stragglers.iter().all(|one| one.host != *name));
+    let etcd = hosts.filter_map(|(_, host)| host.etcd.as_ref());
+    let lists = etcd.filter_map(|etcd| etcd.peer_list.as_ref());
+    lists.filter(|list| !list.members.is_empty()).max_by_key(|list| list.members.len())
 }

@@ -112,7 +112,8 @@ impl<'a> Remaining<'a> {
     }
 
     fn is_behind(&self, other: Replica<'_>) -> bool {
-        self.revision.zip(other.revision()).is_some_and(|(own, other)| other > own)
+        let by_revision = self.revision.zip(other.revision()).is_some_and(|(own, it)| it > own);
+        self.replica.map_or(by_revision, |own| own.is_behind(other))
     }
 
     /// Returns whether `other` is a member of `own`'s cluster, and has not split off into a cluster of its own.

@@ -304,8 +304,9 @@ fn newer_data(remaining: &Remaining<'_>, newer: &[Replica<'_>]) -> Veto {
         let way = way.by(format!("{PLAY} -e rr_restore_from={host}"));
         way.losing(format!("writes that only {loses} has, if any"))
     };
-    let readable =
-        newer.iter().filter(|one| !one.etcd.database_damaged || one.etcd.exact().is_some());
+    let readable = newer.iter().filter(|one| {
+        !one.etcd.database_damaged || one.etcd.damaged().is_some_and(|it| it.found.is_some())
+    });
     let best = readable.max_by_key(|one| one.revision());
     let mut ways: Vec<Remedy> = best.iter().map(|one| restore(one.host, kept)).collect();
     let marks = hosts.iter().map(|host| format!("`rrecover inventory mark-broken {host}`"));

@@ -24,6 +24,8 @@ pub struct Salvaged {
     pub source: String,
     /// The last revision that the files show.
     pub revision: i64,
+    /// The Raft term and index of the log's last entry.
+    pub last_entry: (u64, u64),
     /// What it may lack; `None` if it has every write of the files.
     pub holes: Option<Holes>,
     /// The paths of the database and of its log on the host.

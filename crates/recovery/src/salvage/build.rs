@@ -108,10 +108,11 @@ impl Work<'_> {
         };
         let holes =
             salvaged.doubt.as_ref().map(|reason| self.report(&salvaged, reason)).transpose()?;
-        let salvage::Salvaged { damage, source, revision, .. } = salvaged;
+        let salvage::Salvaged { damage, source, revision, last_entry, .. } = salvaged;
+        let paths = paths.clone();
         Ok((
             damage,
-            Some(Salvaged { snapshot, source, revision, holes, paths: paths.clone(), fingerprint }),
+            Some(Salvaged { snapshot, source, revision, last_entry, holes, paths, fingerprint }),
         ))
     }
 
@@ -133,7 +134,7 @@ impl Work<'_> {
                 }
                 Ok(None) => {}
                 Err(why) => {
-                    tracing::warn!("warning: an older copy is not used for the salvage: {why}")
+                    tracing::warn!("warning: an older copy is not used for the salvage: {why}");
                 }
             }
         }

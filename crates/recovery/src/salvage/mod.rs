@@ -12,7 +12,7 @@ use super::session::Session;
 use rrecover_backup::{RepairSource, Temporary};
 use rrecover_base::units::mebibytes;
 use rrecover_model::decision::{RepairAction, WantedCluster};
-use rrecover_model::kube::server::Datastore;
+use rrecover_model::kube::server::{Datastore, ServerFacts};
 use rrecover_model::quorum::needed;
 use rrecover_model::status::{
     ClusterStatus, DataContent, EtcdHost, HostStatus, LeftoverKind, LogSign, Salvage,
@@ -101,7 +101,7 @@ impl Session {
 
 /// Adds the result of an examination to its host. The files also count as damaged if only the datastore says so.
 fn note(host: &mut HostStatus, mut salvage: Salvage, is_database_damaged: bool) {
-    let of_server = host.server().and_then(|it| it.damage());
+    let of_server = host.server().and_then(ServerFacts::damage);
     let Some(etcd) = &mut host.etcd else { return };
     if salvage.damage.is_empty() {
         let of_etcd = match &etcd.data.content {

@@ -54,6 +54,8 @@ pub(super) struct Attempt {
     pub repairs: Vec<HostRepair>,
     /// The last salvage that the run started.
     pub salvage: Option<Box<SalvagePlan>>,
+    /// The hosts whose etcd members the run started to add.
+    pub joined: Vec<String>,
 }
 
 impl Attempt {
@@ -72,6 +74,11 @@ impl Attempt {
         let rounds = state.decision.as_ref().and_then(|_| rounds(&run)).unwrap_or_default();
         let repairs = rounds.iter().flat_map(|round| round.decision.repairs.clone()).collect();
         let salvage = rounds.iter().rev().find_map(|round| round.decision.etcd.salvage.clone());
+        let joined = rounds.iter().map(|round| &round.decision.etcd).flat_map(|etcd| {
+            let servers = etcd.embedded.iter().flat_map(|it| &it.join);
+            etcd.joining.iter().map(|it| &it.host).chain(servers).cloned()
+        });
+        let joined = joined.collect();
         let (decision, change) = match main_round(rounds) {
             Some(round) => {
                 let change = round.change(&run).unwrap_or(files);
@@ -79,7 +86,7 @@ impl Attempt {
             }
             None => (None, files),
         };
-        Some(Self { run, call, decision, change, hosts, repairs, salvage })
+        Some(Self { run, call, decision, change, hosts, repairs, salvage, joined })
     }
 
     fn exit_code(&self) -> Option<u8> {

@@ -13,7 +13,13 @@ const PLAYBOOK: &str = "parts/undo-salvage.yml";
 
 /// Returns the last salvage that an operation has started, and the ID of its run.
 pub(super) fn of(operation: &Operation) -> Option<(&SalvagePlan, &str)> {
-    operation.attempts().filter_map(|it| Some((it.salvage.as_deref()?, &*it.run.id))).last()
+    operation.attempts().filter_map(|it| Some((it.salvage.as_deref()?, &*it.run.id))).next_back()
+}
+
+/// Whether a host has joined the salvaged cluster. Its data has to go, also if it had none before.
+fn has_joined(undo: &Undo<'_>, host: &str) -> bool {
+    let since = std::iter::once(undo.operation).chain(undo.history.after(undo.operation));
+    since.flat_map(Operation::attempts).flat_map(|it| &it.joined).any(|name| name == host)
 }
 
 pub(super) async fn prepare(
@@ -32,25 +38,31 @@ pub(super) async fn prepare(
     let wanted = with.session.wanted("recover-control-plane", None)?;
     let names: Vec<String> = wanted.hosts.iter().map(|it| it.host.clone()).collect();
     let kept = Kept::on(&names, with.session, with.pool).await?;
-    let etcd = operation.attempts().filter_map(|it| it.decision.as_ref()).last().map(|it| &it.etcd);
+    let etcd =
+        operation.attempts().filter_map(|it| it.decision.as_ref()).next_back().map(|it| &it.etcd);
     let mut hosts = Map::new();
     for name in &names {
         let asides = kept.items.iter().filter(|it| it.kind == ItemKind::Aside && it.host == *name);
         let aside = asides.filter(|it| operation.has(&it.run)).min_by_key(|it| &it.run);
-        let run = if salvage.server.is_some() { Some(run) } else { aside.map(|it| &*it.run) };
-        if (run.is_none() && *name == salvage.host) || kept.unseen.contains_key(name) {
+        let is_salvaged = *name == salvage.host;
+        if (is_salvaged && aside.is_none() && salvage.server.is_none())
+            || kept.unseen.contains_key(name)
+        {
             let mut failure =
                 refused(format!("the data from before {label} was not found on {name}"));
             failure.causes.extend(kept.unseen.values().cloned());
             return Err(failure);
         }
+        let run = aside.map_or(run, |it| &it.run);
         let token = etcd.and_then(|it| it.restore.as_ref()).map(|it| it.token.clone());
-        let token = token.unwrap_or(format!("embedded-rr-{}", run.unwrap_or_default()));
-        let data_dir =
-            aside.and_then(|it| it.path.rsplit_once("rrecover-")).map_or("", |(start, _)| start);
-        let (data_dir, database) =
-            (data_dir.trim_end_matches(['.', '/']), &salvage.salvaged.paths[0]);
-        let own = json!({"run": run, "server": salvage.server, "database": database, "data_dir": data_dir, "token": token});
+        let data_dir = match aside.and_then(|it| it.path.rsplit_once("rrecover-")) {
+            Some((start, _)) => start.trim_end_matches(['.', '/']).to_owned(),
+            None => with.session.paths(name)?.data_dir,
+        };
+        let own = json!({
+            "run": run, "server": salvage.server, "database": is_salvaged.then_some(&salvage.salvaged.paths[0]),
+            "data_dir": data_dir, "token": token.unwrap_or(format!("embedded-rr-{run}")), "joined": has_joined(undo, name),
+        });
         hosts.insert(name.clone(), own);
     }
     let mut remarks = vec![

@@ -13,6 +13,7 @@ use std::io;
 
 /// What the log says about one key.
 #[derive(Clone, Copy, Default)]
+#[expect(clippy::struct_excessive_bools, reason = "they are independent")]
 pub(super) struct Trace {
     /// Its last record. One that was taken from the log has revision 0.
     pub(super) last: Option<RecordId>,
@@ -153,7 +154,7 @@ impl Audit {
             Condition::Always => trace.is_unsure = false,
             Condition::At(0) if trace.last.is_none() => {}
             Condition::At(revision) if revision > trace.passed && !trace.is_deleted => {
-                trace.passed = revision
+                trace.passed = revision;
             }
             Condition::At(_) => return false,
             Condition::Unknown => {

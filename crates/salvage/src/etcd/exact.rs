@@ -79,29 +79,26 @@ pub(super) fn from_commit(
     let revision = store.records[prefix[end]].revision.main;
     let replay =
         Replay { table, revision, compacted: root.compacting, conditions, changes: Vec::new() };
-    let needs = needs(store, log, scan, &tree, std::ptr::eq(scan, damaged));
+    let needs = needs(store, scan, &tree);
     finish(store, log, damaged, Base { buckets, replay, index, applied: root.index, needs })
 }
 
 /// Returns the quality that a value needs if the log does not have it.
 ///
-/// A page inside a value can be outdated without any sign. So such a value is trusted only if the damage is of a kind
-/// that spares it: a torn last commit, lost pages, an old database, a damaged log, or a copy from before the failure.
-fn needs(store: &Store, log: &Log, scan: &Scan, tree: &Tree, is_damaged_file: bool) -> Quality {
+/// A page inside a value can be outdated without any sign. So such a value is not trusted once another page of its commit
+/// is known to be outdated.
+fn needs(store: &Store, scan: &Scan, tree: &Tree) -> Quality {
     let is_torn = |page: &u64| {
         let last = scan.root(*page).map(|it| Tree::of(store, scan, it)).unwrap_or_default();
         last.records.is_empty() || !last.holes.is_empty()
     };
-    let is_old = scan.roots.iter().all(|it| it.index < log.entries.snapshot);
     if tree.holes.iter().any(|it| it.is_stale) {
         Quality::Good
     } else if tree.holes.is_empty() && scan.committed.first().is_some_and(is_torn) {
         // The torn commit's copy of a value says nothing against this one.
         Quality::Disputed
-    } else if !tree.holes.is_empty() || is_old || log.entries.damaged > 0 || !is_damaged_file {
-        Quality::Opaque
     } else {
-        Quality::Good
+        Quality::Opaque
     }
 }
 

@@ -7,11 +7,12 @@ use super::audit::{Audit, Trace};
 use super::log::Log;
 use super::replay::depends_on_users;
 use super::scan::{Buckets, KeyNode, Root, Scan};
-use super::store::{Record, RecordId, Revision, Store, Table};
+use super::store::{KeyId, Record, RecordId, Revision, Store, Table};
 use super::tree::{Hole, Tree};
 use super::write::Content;
 use crate::Certainty;
 use crate::value::Quality;
+use std::collections::HashSet;
 use std::io;
 
 /// Added to the highest known revision, because clients may have seen later ones whose records are lost.
@@ -29,6 +30,8 @@ struct Evidence<'a> {
     covered: i64,
     /// Whether the log's last entry is the cluster's last write, and its entries can be taken at their word.
     is_log_complete: bool,
+    /// The keys that the database has deleted after the log's last readable entry.
+    deleted_later: HashSet<KeyId>,
 }
 
 /// Returns the content, and the certainty of each key that has existed as far as is known.
@@ -66,6 +69,7 @@ pub(super) fn salvage(
                 Some(Certainty::Certain)
             }
             (Some(_), _) if is_unchanged || is_newer => Some(Certainty::Uncertain),
+            (None, Some(id)) if evidence.deleted_later.contains(&store.records[id].key) => None,
             (_, Some(id)) => {
                 revision += 1;
                 let record = &mut store.records[id];
@@ -115,7 +119,10 @@ impl<'a> Evidence<'a> {
             _ => 0,
         };
         let doubted = tree.holes.iter().map(hides).max().unwrap_or_default();
-        Ok(Self { log, tree, reached, doubted, covered, is_log_complete })
+        let logged = records.iter().filter(|it| log.has(it)).map(|it| it.revision).max();
+        let later = records.iter().filter(|it| is_ahead && Some(it.revision) > logged);
+        let deleted_later = later.filter(|it| it.is_deletion).map(|it| it.key).collect();
+        Ok(Self { log, tree, reached, doubted, covered, is_log_complete, deleted_later })
     }
 
     /// Returns the newest usable record of each key, and whether the key has a newer one that is damaged.

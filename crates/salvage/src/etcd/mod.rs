@@ -89,7 +89,7 @@ impl Member {
             let copy = Scan::of(&mut self.store, path, options.progress)?;
             match first_exact(&mut self.store, &self.log, &self.scan, &copy)? {
                 Some(Ok(content)) => {
-                    self.exact = Ok((content, format!("{name} and the write-ahead log")))
+                    self.exact = Ok((content, format!("{name} and the write-ahead log")));
                 }
                 _ => self.store.records.truncate(known),
             }
@@ -158,7 +158,9 @@ impl Member {
                 Some(_) => report.relate(key, value),
             }
         })?;
-        Ok(Salvaged { damage, source, doubt, revision, report })
+        let index = self.log.entries.last();
+        let last_entry = (self.log.entries.term(index).unwrap_or_default(), index);
+        Ok(Salvaged { damage, source, doubt, revision, last_entry, report })
     }
 }
 

@@ -76,10 +76,10 @@ impl Conditions {
     /// Applies a request to the leases and alarms. Returns a lease that ends, with the keys that may have it.
     pub(super) fn apply(&mut self, request: &Request) -> Option<(i64, BTreeSet<KeyId>)> {
         match request.alarm {
-            Some(Alarm { action: 1, member, alarm: alarm @ 1.. }) => {
-                self.alarms.insert((member, alarm))
+            Some(Alarm { action: 1, member, kind: kind @ 1.. }) => {
+                self.alarms.insert((member, kind))
             }
-            Some(Alarm { action: 2, member, alarm }) => self.alarms.remove(&(member, alarm)),
+            Some(Alarm { action: 2, member, kind }) => self.alarms.remove(&(member, kind)),
             _ => false,
         };
         if let Some(grant) = request.grant.filter(|_| self.alarms.is_empty()) {
@@ -165,7 +165,7 @@ impl Replay {
             match op {
                 Op::Put(put) => self.put(store, entry, put, self.changes.len() - before)?,
                 Op::Delete(it) => {
-                    store.range(&it.key, &it.end).into_iter().for_each(|key| self.delete(key))
+                    store.range(&it.key, &it.end).into_iter().for_each(|key| self.delete(key));
                 }
                 _ => {}
             }

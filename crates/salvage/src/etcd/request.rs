@@ -124,7 +124,7 @@ pub(super) struct Alarm {
     #[prost(uint64, tag = "2")]
     pub(super) member: u64,
     #[prost(int32, tag = "3")]
-    pub(super) alarm: i32,
+    pub(super) kind: i32,
 }
 
 #[derive(Clone, Message)]

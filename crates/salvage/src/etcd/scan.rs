@@ -155,8 +155,8 @@ impl Scan {
             // The key of the next element would show that the value's last page is outdated.
             let later = page_of(element.value.end - 1) - page_of(element.key.start);
             let is_blind = later + usize::from(number + 1 == all.len()) > 1;
-            let mut quality =
-                quality(&stored.value, (value.offset % SECTOR as u64) as usize, is_blind);
+            let in_sector = usize::try_from(value.offset % SECTOR as u64).unwrap_or_default();
+            let mut quality = quality(&stored.value, in_sector, is_blind);
             // The key of a revision inside a value is left from an earlier leaf.
             if quality == Quality::Opaque
                 && stored.value.windows(7).any(|it| it == b"_\0\0\0\0\0\0")
@@ -181,7 +181,9 @@ impl Scan {
         if records.len() == all.len() && is_sorted && page::ends_cleanly(bytes, all) {
             self.nodes.insert(page, KeyNode::Leaf(first..first + all.len()));
         } else {
-            records.iter_mut().for_each(|it| it.quality = it.quality.min(Quality::Suspect));
+            for record in records {
+                record.quality = record.quality.min(Quality::Suspect);
+            }
         }
     }
 

@@ -58,7 +58,7 @@ pub fn salvage(
                 chosen.push(row);
             }
             _ if doubt.is_some() && (row.is_some() || unreadable[*key]) => {
-                report.add(name, Certainty::Missing)
+                report.add(name, Certainty::Missing);
             }
             _ => {}
         }
@@ -74,14 +74,7 @@ pub fn salvage(
     chosen.dedup_by_key(|row| row.id);
     let writer = Writer::create(into).map_err(io::Error::other)?;
     for row in chosen {
-        let cells =
-            Node::parse(row.page, &pages.read(row.page)?).map(|it| it.cells).unwrap_or_default();
-        let cell = cells.iter().find(|cell| cell.id == row.id);
-        let payload = cell
-            .map(|it| it.payload(&pages, &mut { usize::MAX }))
-            .transpose()?
-            .flatten()
-            .unwrap_or_default();
+        let payload = payload(&pages, row)?;
         let columns =
             Columns::parse(&payload).ok_or_else(|| io::Error::other("the copy has changed"))?;
         writer
@@ -99,7 +92,22 @@ pub fn salvage(
         "the readable pages"
     };
     let doubt = doubt.map(str::to_owned);
-    Ok(Salvaged { damage, source: source.to_owned(), doubt, revision: evidence.last, report })
+    Ok(Salvaged {
+        damage,
+        source: source.to_owned(),
+        doubt,
+        revision: evidence.last,
+        last_entry: (0, 0),
+        report,
+    })
+}
+
+/// Reads a row again; empty if it is no longer there.
+fn payload(pages: &Pages, row: &Row) -> io::Result<Vec<u8>> {
+    let cells =
+        Node::parse(row.page, &pages.read(row.page)?).map(|it| it.cells).unwrap_or_default();
+    let Some(cell) = cells.iter().find(|cell| cell.id == row.id) else { return Ok(Vec::new()) };
+    Ok(cell.payload(pages, &mut { usize::MAX })?.unwrap_or_default())
 }
 
 impl<'a> Evidence<'a> {

@@ -21,17 +21,23 @@ pub(super) struct Columns<'a> {
 impl<'a> Columns<'a> {
     pub(super) fn parse(payload: &'a [u8]) -> Option<Self> {
         use Column::{Bytes, Integer, Null};
-        let [Null, Bytes(name), a, b, c, d, e, value, _] = columns(payload)?[..] else {
-            return None;
-        };
-        let [Integer(a @ 0..=1), Integer(b @ 0..=1), Integer(c), Integer(d), Integer(e)] =
-            [a, b, c, d, e]
+        let [
+            Null,
+            Bytes(name),
+            Integer(created @ 0..=1),
+            Integer(deleted @ 0..=1),
+            Integer(first),
+            Integer(previous),
+            Integer(lease),
+            value,
+            _,
+        ] = columns(payload)?[..]
         else {
             return None;
         };
         Some(Self {
             name,
-            numbers: [a, b, c, d, e],
+            numbers: [created, deleted, first, previous, lease],
             value: if let Bytes(value) = value { value } else { &[] },
         })
     }

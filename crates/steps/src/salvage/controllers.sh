@@ -23,6 +23,8 @@ hold() {
 		mkdir -p "${file%/*}" && printf '%s\n' "$hold_setting" >"$file" || exit
 		relabel "$file"
 		sync_disks "$file"
+		# A server reads its configuration only when it starts, and may be waiting for etcd.
+		systemctl try-restart --no-block "$unit"
 		return
 	fi
 	mkdir -p "$held"

@@ -37,6 +37,7 @@ const PARAMETERS: &[Parameter] = &[
     Parameter::optional("run"),
     Parameter::optional("data_dir"),
     Parameter::optional("token"),
+    Parameter::optional("joined"),
     Parameter::optional("wait"),
 ];
 
@@ -45,6 +46,13 @@ const KILL_SERVER: &str = r#"systemctl disable --quiet "$unit"
 systemctl stop --no-block "$unit" || exit
 systemctl kill --kill-who=main --signal=KILL "$unit" 2>/dev/null
 systemctl stop "$unit""#;
+
+/// A server may still serve, so it is not stopped unless a copy of the files in the arguments fits, with 16 MiB for a log.
+const HAS_ROOM: &str = r#"needed=$(($(du -Lkc -- "$@" 2>/dev/null | awk 'END { print $1 }') + 16384))
+[ "$(df -Pk "${1%/*}" | awk 'END { print $(NF - 2) }')" -gt "$needed" ] || {
+    echo "${1%/*} needs $((needed / 1024 + 1)) MiB of free space; the database and its server were not changed" >&2
+    exit 1
+}"#;
 
 #[async_trait::async_trait]
 impl Module for Salvage {
@@ -61,7 +69,7 @@ impl Module for Salvage {
                 .stop()
                 .await
                 .map(|()| "stopped the datastore, whose files are as they were copied"),
-            "held" => task.controllers("hold").await.map(|()| "stopped the controllers"),
+            "held" => task.hold().await.map(|()| "stopped the controllers"),
             "released" => {
                 let when =
                     if args.boolean("wait", true)? { "release ready" } else { "release now" };
@@ -114,7 +122,9 @@ impl Task<'_> {
     }
 
     async fn stop_datastore(&self) -> Result<(), ModuleError> {
-        self.marks(r#": >"$pending""#, Input::Empty).await?;
+        if given(self.args, "database")?.is_some() {
+            self.marks(r#": >"$pending""#, Input::Empty).await?;
+        }
         let Some(unit) = given(self.args, "server")? else {
             return self
                 .delegate(self.context, &EtcdService, json!({"state": "stopped", "grace": 0}))
@@ -126,8 +136,13 @@ impl Task<'_> {
 
     /// Ends the crash loop, and refuses if the datastore has logged anything since its files were copied.
     async fn stop(&self) -> Result<(), ModuleError> {
-        self.stop_datastore().await?;
         let path = |name| absolute(name, &self.args.required_text(name)?).map(|it| quote(&it));
+        if given(self.args, "server")?.is_some() {
+            let files = format!("set -- {} {}", path("database")?, path("log")?);
+            let script = Self::script().then(&files).then(HAS_ROOM);
+            script.run(self.context, "checking the free space", "df").await?;
+        }
+        self.stop_datastore().await?;
         let script = Self::script().then(FINGERPRINT).then(&format!(
             "fingerprint {} {}",
             path("database")?,
@@ -142,6 +157,16 @@ impl Task<'_> {
                 hint: "run the same command again, which takes a new copy".to_owned(),
             });
         }
+        self.store_report().await
+    }
+
+    async fn hold(&self) -> Result<(), ModuleError> {
+        self.store_report().await?;
+        self.controllers("hold").await
+    }
+
+    /// Each host keeps the report, so that the state is known without the others.
+    async fn store_report(&self) -> Result<(), ModuleError> {
         let Some(report) = given(self.args, "report")? else { return Ok(()) };
         self.marks(
             r#"cat >"$report.new" && mv "$report.new" "$report""#,
@@ -171,16 +196,22 @@ impl Task<'_> {
     /// Stops the datastore, keeps its data, and puts back what the run `run` has replaced.
     async fn undo(&self) -> Result<(), ModuleError> {
         self.stop_datastore().await?;
-        let Some(run_id) = given(self.args, "run")? else { return Ok(()) };
-        let (then, argument) =
-            (Context { run_id, ..self.context.clone() }, |name| self.args.required_text(name));
+        let argument = |name| self.args.required_text(name);
+        let then = Context { run_id: argument("run")?, ..self.context.clone() };
         if let Some(unit) = given(self.args, "server")? {
             let of = json!({"kind": "database", "path": argument("database")?, "archive": "", "unit": unit});
             return self
                 .delegate(&then, &HostRepair, json!({"fix": {"kind": "revert", "of": of}}))
                 .await;
         }
-        let args = json!({"state": "undone", "data_dir": argument("data_dir")?, "token": argument("token")?});
+        let token = argument("token")?;
+        if self.args.boolean("joined", false)? {
+            // Only data with the record of the restore is taken out.
+            let records = r#""${report%/*}/restored""#;
+            let record = format!("mkdir -p {records} && touch {records}/{}", quote(&token));
+            self.marks(&record, Input::Empty).await?;
+        }
+        let args = json!({"state": "undone", "data_dir": argument("data_dir")?, "token": token});
         self.delegate(&then, &EtcdRestore, args).await
     }
 }

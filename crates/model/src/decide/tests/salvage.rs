@@ -12,6 +12,7 @@ fn damaged(lab: Lab, name: &str, revision: i64, doubtful: Option<u64>) -> Lab {
     let found = Salvaged {
         snapshot: SnapshotFile { revision, has_digest: true, ..SnapshotFile::default() },
         revision,
+        last_entry: (2, revision.unsigned_abs()),
         holes: doubtful.map(|doubtful| Holes { doubtful, ..Holes::default() }),
         ..Salvaged::default()
     };
@@ -52,12 +53,29 @@ fn a_damaged_member_is_not_started_again() {
 #[test]
 fn of_several_members_the_one_with_most_writes_is_used_and_only_a_majority_of_logs_loses_nothing() {
     let two = damaged(damaged(three(), "node1", 800, None), "node2", 900, None);
-    let (host, loss, _) = salvage(&damaged(two.clone(), "node3", 950, Some(3)));
+    let (host, loss, _) = salvage(&damaged(two.clone(), "node3", 900, Some(3)));
     assert_eq!((host.as_deref(), &*loss), (Some("node2"), ""));
     assert_eq!(salvage(&two.clone().stopped_at("node3", 850)).0.as_deref(), Some("node2"));
     assert_eq!(salvage(&two.stopped_at("node3", 900)).0, None);
     let one = damaged(three(), "node1", 900, None).wiped("node2").wiped("node3");
     assert_eq!(salvage(&one).1, "writes after revision 900 of node1, if any");
+}
+
+#[test]
+fn an_exact_salvage_is_not_preferred_to_later_writes_with_holes_unasked() {
+    let lab = damaged(damaged(three(), "node1", 800, None), "node2", 900, Some(3)).wiped("node3");
+    let change = Change::of(&decision(&lab));
+    let veto = Guard::default().check(&lab.wanted(), &lab.status(), &change).unwrap_err();
+    assert!(format!("{veto:?}").contains("rr_restore_from=node2"), "{veto:?}");
+}
+
+#[test]
+fn the_failed_writes_of_a_deposed_leader_do_not_count() {
+    let both = damaged(damaged(three(), "node1", 950, None), "node2", 905, None).wiped("node3");
+    let lab = both.etcd("node2", |etcd| {
+        etcd.salvage.as_mut().unwrap().found.as_mut().unwrap().last_entry.0 += 1;
+    });
+    assert_eq!(salvage(&lab), (Some("node2".to_owned()), String::new(), 0));
 }
 
 #[test]

@@ -87,7 +87,7 @@ impl Writer {
         let put = json!({"key": encoded(&key), "value": encoded(testing::value(&key, &mut self.random)), "lease": lease});
         match self.random.u8(..100) {
             // Like the API server, it compacts what is one interval old.
-            _ if self.steps % 60 == 0 => {
+            _ if self.steps.is_multiple_of(60) => {
                 let (now, before) = self.revisions;
                 self.call("kv/compaction", &json!({"revision": before, "physical": true}));
                 self.revisions.1 = now;
@@ -97,7 +97,7 @@ impl Writer {
                 self.leases.push(id);
             }
             3..5 => {
-                drop(self.call("lease/revoke", &json!({"ID": self.leases[self.leases.len() / 2]})))
+                drop(self.call("lease/revoke", &json!({"ID": self.leases[self.leases.len() / 2]})));
             }
             5..8 => drop(self.call("kv/put", &put)),
             8 => drop(self.call(

@@ -12,7 +12,7 @@ use super::scan::Scan;
 use super::store::Store;
 use super::tree::Tree;
 use crate::testing::{self, PAGE, Rate};
-use crate::{Certainty, Error, Options, Salvaged};
+use crate::{Certainty, Damage, Error, Options, Salvaged};
 use fastrand::Rng;
 use rrecover_testing::etcd::programs;
 use rrecover_testing::newest_etcd;
@@ -21,6 +21,7 @@ use std::collections::BTreeMap;
 use std::fs::{self, File};
 use std::path::Path;
 use std::process::Command;
+use std::time::Duration;
 
 type Keys = (BTreeMap<String, Stored>, Vec<i64>);
 
@@ -80,17 +81,21 @@ fn try_seed(bin: &Path, state: &State, (name, crashes): (&str, bool), rate: &mut
     let data = directory.path();
     state.write(data);
     for _ in 0..2 * u8::from(crashes) {
-        Server::try_start(bin, data, std::time::Duration::from_secs(2));
+        Server::try_start(bin, data, Duration::from_secs(2));
     }
     let salvaged = salvage(data, None).unwrap();
     let (keys, leases) = read(data);
+    // Only an outdated page inside a value leaves no sign. etcd then starts too, so nothing is salvaged.
+    if salvaged.damage == Damage::default() && salvaged.doubt.is_none() && keys != state.keys {
+        assert!(Server::try_start(bin, data, Duration::from_secs(60)).is_some(), "{name}");
+        rate.seeds += 1;
+        return;
+    }
     let certain = keys.keys().filter(|key| salvaged.report.certainty(key) == Certainty::Certain);
     for key in certain.clone() {
-        assert!(
-            keys.get(key) == state.keys.get(key),
-            "{name}: {key} is not certain: {:?}",
-            salvaged.doubt
-        );
+        // An etcd that has started on the damage may have numbered the last writes differently.
+        let [found, right] = [&keys, &state.keys].map(|it| it.get(key).map(|it| (&it.0, it.1[3])));
+        assert!(found == right, "{name}: {key} is not certain: {:?}", salvaged.doubt);
     }
     // etcd reads the first of each kind.
     if rate.seeds == 0 {
@@ -191,6 +196,22 @@ fn a_whole_log_suffices_unless_it_starts_with_a_restore_which_needs_a_copy() {
         exact_source(&last, &[], Some(&copy.database)).unwrap(),
         "the copy and the write-ahead log"
     );
+}
+
+#[test]
+fn a_deletion_after_the_end_of_a_cut_log_holds() {
+    let (bin, directory) = (programs(newest_etcd()), tempfile::tempdir().unwrap());
+    let mut writer = Writer::start(&bin, &directory.path().join("data"), 4);
+    let put = |key| json!({"key": encoded(key), "value": encoded(key)});
+    writer.server.call("kv/put", &put("/revoked"));
+    let earlier = after(&mut writer, 10);
+    writer.server.call("kv/deleterange", &json!({"key": encoded("/revoked")}));
+    writer.server.call("kv/put", &put("/later"));
+    let data = directory.path().join("cut");
+    State { log: earlier.log, ..after(&mut writer, 0) }.write(&data);
+    assert!(salvage(&data, None).unwrap().doubt.is_some());
+    let (keys, _) = read(&data);
+    assert!(keys.contains_key("/later") && !keys.contains_key("/revoked"));
 }
 
 #[test]
