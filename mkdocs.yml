@@ -38,6 +38,7 @@ nav:
   - In an outage:
       - docs/guides/diagnose.md
       - docs/guides/connection-refused.md
+      - docs/guides/power-cut.md
       - docs/guides/quorum-lost.md
       - docs/guides/control-plane-dead.md
       - docs/guides/certificates-expired.md
