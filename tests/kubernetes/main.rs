@@ -44,6 +44,7 @@ mod application;
 mod authority;
 mod balanced;
 mod bootstrapped;
+mod crashed;
 mod diagnosed;
 mod external_ca;
 mod faults;

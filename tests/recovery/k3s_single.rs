@@ -64,6 +64,14 @@ async fn a_server_with_etcd_comes_back_from_its_own_snapshot() {
     is_maintained(&lab, CONFIG, &lab.back_up("etcd,control-plane", store.path())).await;
     on(&lab, "k3s etcd-snapshot save --snapshot-compress").await;
 
+    // k3s takes the key from its datastore, and issues the listener's certificate again.
+    let (tls, key) =
+        ("/var/lib/rancher/k3s/server/tls", "cksum /var/lib/rancher/k3s/server/tls/service.key");
+    let (before, tear) =
+        (on(&lab, key).await, format!("truncate -s 0 {tls}/service.key {tls}/dynamic-cert.json"));
+    follow(&lab, &crashes_after(&lab, &tear).await.says("dynamic-cert.json")).await;
+    assert_eq!(on(&lab, key).await, before);
+
     on(&lab, WEBHOOK).await;
     typed(&lab, "diagnose --exit-code")
         .exits(11)

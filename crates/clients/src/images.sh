@@ -16,6 +16,8 @@ find_client() {
 		esac
 		[ -z "$found" ] || { client=$one && return; }
 	done
+	# A containerd that has lost its database has no containers.
+	if [ "${runtime-}" = containerd ] && timeout 20 ctr version >/dev/null 2>&1; then client=ctr && return; fi
 	echo "no container runtime client on this host lists any Kubernetes containers" >&2
 	exit 1
 }

@@ -12,6 +12,7 @@ pub struct Warning(&'static str);
 impl Warning {
     pub(super) const ADMIN_CONF: Self = Self("no-admin-conf");
     pub(super) const CERTIFICATES: Self = Self("certificates-expire");
+    pub(super) const CLOCK: Self = Self("clock-differs");
     pub(super) const DIFFERENCES: Self = Self("control-planes-differ");
     pub(super) const DISK: Self = Self("disk-space");
     pub(super) const KUBECONFIG: Self = Self("operator-kubeconfig");
@@ -23,9 +24,10 @@ impl Warning {
     pub(super) const UNLISTED: Self = Self("unlisted-node");
     pub(super) const UNMOUNTED: Self = Self("unmounted-disk");
     pub(super) const UPGRADE: Self = Self("upgrade-drops-settings");
-    const ALL: [Self; 13] = [
+    const ALL: [Self; 14] = [
         Self::ADMIN_CONF,
         Self::CERTIFICATES,
+        Self::CLOCK,
         Self::DIFFERENCES,
         Self::DISK,
         Self::KUBECONFIG,

@@ -2,7 +2,9 @@
 
 use crate::scrubber::redact_quote;
 use rrecover_formats::log;
-use rrecover_model::kube::facts::Exit;
+use rrecover_model::kube::facts::{
+    AT_MEMORY_LIMIT, Exit, HOST_OUT_OF_MEMORY, KILLED, OUT_OF_MEMORY,
+};
 use serde_json::Value;
 
 pub const EXITS: &str = include_str!("exits.sh");
@@ -67,10 +69,24 @@ pub(super) fn of_unit(lines: &[&str]) -> Option<Exit> {
         Some((_, (_, signal))) => Some(format!("signal {signal}")),
         None => None,
     };
-    Some(Exit { status, error: error.map(|error| redact_quote(&error.text)) })
+    Some(with_killer(lines, Exit { status, error: error.map(|error| redact_quote(&error.text)) }))
 }
 
-const OUT_OF_MEMORY: &str = "out of memory";
+/// Adds the kernel's reason to the exit of a process that was killed. Its last error is then not the cause.
+fn with_killer(lines: &[&str], exit: Exit) -> Exit {
+    let is_killed = exit.status.as_deref().is_some_and(|it| [KILLED, OUT_OF_MEMORY].contains(&it));
+    let Some(report) = value(lines, "oom").filter(|_| is_killed) else { return exit };
+    let cgroup = |key: &str| report.split(',').find_map(|it| it.strip_prefix(key));
+    // The cgroup of all pods, or of all units, has what the host can spare.
+    let is_own = |full: &str| {
+        let name = full.rsplit(['/', '-']).next().unwrap_or_default();
+        Some(full) == cgroup("task_memcg=") || name.starts_with("pod")
+    };
+    let is_limit = cgroup("oom_memcg=").is_some_and(is_own);
+    let status = if is_limit { AT_MEMORY_LIMIT } else { HOST_OUT_OF_MEMORY };
+    Exit { status: Some(status.to_owned()), error: None }
+}
+
 const TIMEOUT: &str = "start timed out";
 
 /// Strips the unit's name from a message of systemd.
@@ -86,12 +102,12 @@ pub(super) fn of_container(lines: &[&str]) -> Option<Exit> {
         (Some("OOMKilled"), _) => Some(OUT_OF_MEMORY.to_owned()),
         // The runtime reports `Unknown` for containers that were running when the host went down.
         (Some("Unknown"), _) | (_, None | Some(0)) => None,
-        (_, Some(137)) => Some("signal KILL".to_owned()),
+        (_, Some(137)) => Some(KILLED.to_owned()),
         (_, Some(code)) => Some(format!("exit code {code}")),
     };
     let error = log::exit_reason(&log_of(lines)).filter(|error| error.fatal || status.is_some());
     let error = error.map(|error| redact_quote(&error.text));
-    (status.is_some() || error.is_some()).then_some(Exit { status, error })
+    (status.is_some() || error.is_some()).then(|| with_killer(lines, Exit { status, error }))
 }
 
 /// Parses the output of `etcd_exit`, and describes the crash. Returns `None` if the process was killed from outside, or
@@ -158,6 +174,22 @@ mod tests {
                 "etcd.service: Main process exited, code={status}\netcd.service: Failed with result '{result}'."
             );
             assert_eq!(crash_of(&[], &log), None);
+        }
+    }
+
+    #[test]
+    fn the_kernel_tells_a_memory_limit_from_the_memory_of_the_host() {
+        let task = "task_memcg=/kubepods/burstable/pod12/ab,task=etcd";
+        for (full, expected) in [
+            ("oom_memcg=/kubepods/burstable/pod12/ab", AT_MEMORY_LIMIT),
+            ("oom_memcg=/kubepods/burstable/pod12", AT_MEMORY_LIMIT),
+            ("oom_memcg=/kubepods.slice/kubepods-burstable-pod12.slice", AT_MEMORY_LIMIT),
+            ("oom_memcg=/kubepods", HOST_OUT_OF_MEMORY),
+            ("global_oom", HOST_OUT_OF_MEMORY),
+        ] {
+            let report = format!("oom oom-kill:constraint=X,{full},{task}");
+            let head = ["age 1", r#"status {"ExitCode":137,"Reason":"Error"}"#, &report];
+            assert_eq!(crash_of(&head, r#"{"level":"error","msg":"slow"}"#).unwrap(), expected);
         }
     }
 

@@ -10,9 +10,16 @@ log_lines() {
 	echo
 }
 
+# oom_kill NAME: prints the kernel's last report of a kill for lack of memory in the cgroup whose name contains NAME.
+oom_kill() {
+	{ dmesg || command timeout "${command_seconds:-5}" journalctl -k -n 2000 --no-pager -o cat; } 2>/dev/null |
+		grep -ao 'oom-kill:.*' | grep -a "task_memcg=[^,]*$1" | tail -n 1 | sed 's/^/|oom /'
+}
+
 # unit_log UNIT: prints the unit's restart count, and its log with systemd's messages about it.
 unit_log() {
 	command timeout "${command_seconds:-5}" systemctl show "$1" -p NRestarts 2>/dev/null | sed 's/^NRestarts=/|attempt /'
+	oom_kill "/$1.service,"
 	command timeout "${command_seconds:-5}" journalctl -u "$1" -n 2000 --no-pager -o cat 2>/dev/null |
 		grep -avE '^(I[0-9]{4} |time="[^"]*" level=info|[{]"level":"info")' | log_lines
 }
@@ -26,8 +33,10 @@ container_log() {
 		[ "$(readlink "$link")" = "$1" ] || continue
 		id=${link##*-}
 		status=${runtime_root-}/io.containerd.grpc.v1.cri/containers/${id%.log}/status
-		printf '|status %s\n' "$(head -n 1 "$status" 2>/dev/null || command timeout "${command_seconds:-5}" crictl inspect -o go-template \
-			--template '{"ExitCode":{{.status.exitCode}},"Reason":"{{.status.reason}}"}' "${id%.log}" 2>/dev/null | head -n 1)"
+		status=$(head -n 1 "$status" 2>/dev/null || command timeout "${command_seconds:-5}" crictl inspect -o go-template \
+			--template '{"ExitCode":{{.status.exitCode}},"Reason":"{{.status.reason}}"}' "${id%.log}" 2>/dev/null | head -n 1)
+		printf '|status %s\n' "$status"
+		case $status in *'"ExitCode":137'* | *OOMKilled*) oom_kill "${id%.log}" ;; esac
 	done
 	tail -n 2000 -- "$1" 2>/dev/null | log_lines
 }

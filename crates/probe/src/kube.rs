@@ -4,6 +4,7 @@ use super::certificates::{self, CERTIFICATES};
 use super::exits::{EXITS, value};
 use super::host::LookError;
 use super::node::{self, NODE, SERVICE};
+use super::node_state::SCRIPTS;
 use super::sections::Sections;
 use super::server::{SERVER, server_layout};
 use super::{ProbeLimits, REQUEST, components, kube_layout, objects, script};
@@ -112,6 +113,8 @@ async fn inspect(
         ("pod_path", layout.static_pod_path.clone().unwrap_or_default()),
         ("of_pods", layout.paths_of_pods().join(" ")),
         ("kubelet_needs", layout.kubelet_needs().join(" ")),
+        ("runtime_helpers", layout.runtime_helpers.join(" ")),
+        ("pod_probes", layout.pod_probes().join("\n")),
         ("kubelet_flags", layout.kubelet_flags.join(" ")),
         ("api_servers", api_servers.join("\n")),
         ("endpoint_name", layout.endpoint_name().unwrap_or_default().to_owned()),
@@ -123,7 +126,7 @@ async fn inspect(
         + &server_layout()
         + REQUEST
         + include_str!("api_client.sh");
-    let text = format!("{start}{CERTIFICATES}{EXITS}{SERVICE}{NODE}{SERVER}{SCRIPT}");
+    let text = format!("{start}{CERTIFICATES}{EXITS}{SERVICE}{SCRIPTS}{NODE}{SERVER}{SCRIPT}");
     // With sections missing, a control plane node would be mistaken for a worker.
     let mut answer = script::run(connection, run_as.clone(), text, limits).await?.complete()?;
     let pods = components::pod_lists(&Sections::parse(&answer)?);

@@ -6,8 +6,8 @@
 # Runs after script.sh, endpoint.sh and api.sh, and prints sections as host.sh does. Prints certificates, but never their keys.
 : inputs "${api_port-} ${api_server_process-} ${data-} ${encryption-} ${known-} ${kubelet_kubeconfig-} ${kubelet_root-}"
 : inputs "${manifests-} ${namespace_prefix-} ${other_kubelet_units-} ${pod_log_dir-} ${runtime_root-} ${server_root-}"
-: inputs "${endpoint_name-} ${server_ca-} ${server_unit-} ${shared_balancer-}"
-: outputs "${patience-} ${settled-}"
+: inputs "${endpoint_name-} ${server_ca-} ${server_unit-} ${shared_balancer-} ${helpers-}"
+: outputs "${patience-} ${restarting-} ${settled-}"
 
 # Prints `UNIT STATE` for each systemd unit. The state of one that does not exist is `absent`.
 units() {
@@ -28,10 +28,10 @@ unit() { units "$1" | cut -d ' ' -f 2; }
 # A third of their start is garbage collection.
 versions=
 version_of() {
-	file=$1:$(stat -L -c %i:%s:%Z "$(command -v "$1")" 2>/dev/null || echo $$)
+	file=${1##*/}:$(stat -L -c %i:%s:%Z "$(command -v "$1")" 2>/dev/null || echo $$)
 	case $known in
 	*"$file="*) version=${known#*"$file="} && version=${version%% *} ;;
-	*) version=$(export GOGC=off && timeout 2 "$@" 2>/dev/null | sed 's/^containerd [^ ]* \([^ ]*\).*/\1/; s/.* v//; s/^v//; s/ .*//; q') ;;
+	*) version=$(export GOGC=off && timeout 2 "$@" 2>/dev/null | sed 's/^containerd [^ ]* \([^ ]*\).*/\1/; s/.* version //; s/.* v//; s/^v//; s/ .*//; q') ;;
 	esac
 	[ -z "$version" ] || versions="$versions $file=$version"
 }
@@ -47,11 +47,13 @@ age() {
 }
 section processes
 read -r uptime _ </proc/uptime
-now=$(date +%s) settled=' ' running=' '
+has_containers=
+now=$(date +%s) settled=' ' steady=' ' running=' '
 for process in /proc/[0-9]*; do
 	read -r name 2>/dev/null <"$process/comm" || continue
 	# The kernel truncates process names to 15 characters.
 	case $name in haproxy | keepalived | kube-vip | nginx) running="$running$name " ;; esac
+	case $name in containerd-shim | conmon) has_containers=yes ;; esac
 	case $name in
 	kubelet | kubeadm | kube-apiserver | kube-controller | kube-scheduler | "${api_server_process:-etcd}" | etcd | nginx | haproxy)
 		# Calico's `kube-controllers` is truncated to the same name as the controller manager.
@@ -59,13 +61,17 @@ for process in /proc/[0-9]*; do
 		age=$(age "$process") || continue
 		printf '|%s %s\n' "$name" $((now - age))
 		[ "$age" -lt 120 ] || settled="$settled$name "
+		# With kubeadm's settings, a startup probe fails for up to five minutes before the process is killed.
+		[ "$age" -lt 600 ] || steady="$steady$name "
 		;;
 	esac
 done
+section containers
+[ -z "$has_containers" ] || echo '|yes'
 
 # With every runtime, a container's log file is named after its restart count.
 section logs
-api_log=
+api_log='' restarting=''
 for pod in kube-apiserver kube-controller-manager kube-scheduler etcd nginx-proxy haproxy; do
 	last=
 	for one in "$pod_log_dir"/kube-system_"$pod"-*/*/*.log "$pod_log_dir/$namespace_prefix${pod}_$pod"-*/"$pod"/*.log; do
@@ -75,6 +81,7 @@ for pod in kube-apiserver kube-controller-manager kube-scheduler etcd nginx-prox
 	[ -n "$last" ] || continue
 	number=${last##*/}
 	printf '|%s %s\n' "$pod" "${number%.log}"
+	case $number:$steady in 0.log:* | *" ${pod%-manager} "*) ;; *) restarting=yes ;; esac
 	tail -n 15 "$last" 2>/dev/null | cut -c 1-400 | sed 's/^/|-/'
 	[ "$pod" != kube-apiserver ] || api_log=$last
 done
@@ -123,6 +130,11 @@ local_facts() {
 		printf '|%s %s\n' "$one" "$version"
 	done
 	! command -v containerd >/dev/null || version_of containerd --version
+	find_helpers
+	# A shim has the version of containerd.
+	for one in $helpers; do
+		case $one in */containerd-shim*) ;; /*) version_of "$one" --version ;; esac
+	done
 	[ -z "$server_ca" ] || version_of "${server_unit%-server}" --version
 	section versions
 	printf '|%s\n' "$versions"

@@ -28,6 +28,7 @@ mod largest_prefix;
 mod layout;
 mod log;
 mod node;
+mod node_state;
 mod objects;
 mod past;
 mod peer;

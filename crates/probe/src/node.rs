@@ -1,6 +1,7 @@
 //! Parses the output of `service.sh` and `node.sh`, and the API checks of `api.sh` that explain a failure.
 
 use super::exits::{self, value, values};
+use super::node_state;
 use super::sections::Sections;
 use crate::scrubber::{redact_flag, redact_quote};
 use indexmap::IndexMap;
@@ -60,6 +61,12 @@ pub(super) fn read(sections: &Sections<'_>, processes: &IndexMap<String, i64>) -
         cri_error: value(sections.lines("runtime"), "cri").and_then(quoted),
         etcd_error: sections.lines("no_etcd").first().map(|line| redact_quote(line)),
         cri_unasked: value(sections.lines("runtime"), "unasked").is_some(),
+        lacks_sandbox_image: value(sections.lines("runtime"), "lacks_sandbox").map(str::to_owned),
+        lacks_images: all(sections.lines("runtime"), "lacks_image"),
+        runtime_database: node_state::runtime_database(sections),
+        state_files: node_state::files(sections),
+        stops: node_state::stops(sections),
+        has_containers: !sections.lines("containers").is_empty(),
         etcd: service(sections.lines("etcd_unit")),
         upgrading: value(host, "upgrading").is_some(),
         kubelet: service(sections.lines("kubelet")),
@@ -185,6 +192,7 @@ pub(super) fn service(lines: &[&str]) -> Service {
         exit: exits::of_unit(lines),
         needs: all(lines, "needs"),
         reads: all(lines, "reads"),
+        helpers: all(lines, "helper"),
         unloaded: all(lines, "unloaded"),
         started: value(lines, "started").and_then(|at| at.parse().ok()),
         unknown_flags: all(lines, "unknown_flag"),
@@ -226,7 +234,11 @@ fn container_exits(
         let runs = processes.contains_key(pod.trim_end_matches("-manager"));
         let lines = logs.get(usize::from(runs))?;
         let age: i64 = value(lines, "age")?.parse().ok()?;
-        Some((pod.to_owned(), exits::of_container(lines).filter(|_| !runs || age < RECENT)?))
+        let exit = exits::of_container(lines).filter(|_| !runs || age < RECENT)?;
+        // Another manifest may have another memory limit.
+        let directory = |lines| Some(value(lines, "attempt")?.rsplit_once('/')?.0);
+        (!exit.lacked_memory() || directory(lines) == directory(logs[0]))
+            .then(|| (pod.to_owned(), exit))
     };
     logs.into_iter().filter_map(last).collect()
 }

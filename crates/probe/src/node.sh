@@ -1,10 +1,12 @@
 # shellcheck shell=sh
-# Prints what the kubelet and the static pods depend on, and writes nothing. Requires exits.sh and service.sh.
+# Prints what the kubelet and the static pods depend on, and writes nothing. Requires exits.sh, service.sh,
+# node_state.sh and node_containers.sh.
 # `settled` lists the processes that have been running for a while: their logs are not needed.
 # `kubelet_needs` and `of_pods` list the paths in the kubelet's configuration, and in the manifests in its `pod_path`.
 : inputs "${binary-} ${command_seconds-} ${config-} ${inspected-} ${kubelet_config-} ${kubelet_config_dir-} ${kubelet_flags-}"
 : inputs "${kubelet_kubeconfig-} ${kubelet_needs-} ${kubelet_root-} ${of_pods-} ${patch_dir-} ${pod_log_dir-} ${pod_path-}"
 : inputs "${runtime-} ${runtime_config-} ${runtime_root-} ${runtime_socket-} ${runtime_state-} ${settled-}"
+: inputs "${binaries-} ${helpers-} ${kubelet_cert_dir-} ${restarting-}"
 
 # service UNIT: prints the unit's state and files, and its log if it has failed. Sets `properties`, and `failing` if so.
 service() {
@@ -40,13 +42,18 @@ kubelet_service() {
 	[ -z "$binary" ] || [ -z "$kubelet_needs" ] || uses needs $kubelet_needs \
 		$(grep -ashE '^ *(client-certificate|client-key|certificate-authority):' "$kubelet_kubeconfig" | paths)
 	[ -z "$kubelet_config_dir" ] || uses reads $(find "$kubelet_config_dir/" -name '*.conf' 2>/dev/null)
+	[ -z "$failing" ] || {
+		section state_files
+		checkpoints
+		state_files cache "$kubelet_cert_dir/kubelet.crt" "$kubelet_cert_dir/kubelet.key"
+	}
 
 	# The running kubelet's latest error from each place in its code, for each pod or manifest. Errors that
 	# print a whole container are left out, because its environment may contain secrets.
 	section kubelet_errors
 	# A pod that has run before waits for up to five minutes after a failed pull, as after a crash. That back-off does not
 	# replace the pull's error; the next longer one does, because the container has then started again.
-	{
+	errors=$({
 		kubelet_log --since=-6min --until=-3min | grep -a 'Error syncing pod'
 		kubelet_log --since=-3min
 	} | awk '/^[EF][0-9]/ && !/&Container[{]/ {
@@ -58,7 +65,16 @@ kubelet_service() {
 			}
 			last[key] = NR " " substr($0, 1, 1200)
 		}
-		END { for (key in last) print last[key] }' | sort -n | tail -n 25 | sed 's/^[0-9]* /|/'
+		END { for (key in last) print last[key] }' | sort -n | tail -n 25 | sed 's/^[0-9]* /|/')
+	printf '%s\n' "$errors"
+}
+
+# containerd_database UNIT: asks containerd's log for a damaged database, if containerd or a container fails.
+containerd_database() {
+	[ "$1" = containerd ] || return 0
+	case $failing:$errors in yes:* | *CreatePodSandbox* | *CreateContainerError*) ;; *) return 0 ;; esac
+	command timeout "$command_seconds" journalctl -u containerd -n 3000 --no-pager -o cat 2>/dev/null |
+		runtime_database "$runtime_root" "$runtime_state"
 }
 
 # runtime_service UNIT: UNIT counts unless the kubelet's endpoint names another runtime. If the endpoint's socket exists,
@@ -72,7 +88,12 @@ runtime_service() {
 	service "$named"
 	uses reads ${runtime_config:+"$runtime_config"}
 	[ "$named" != crio ] || uses reads /etc/crio/crio.conf.d/*.conf
+	for path in $helpers; do
+		printf '|helper %s\n' "$path"
+		case $path in /*) inspected="$inspected $path" binaries="$binaries$path " ;; esac
+	done
 	[ "$(property ActiveState)" = active ] || return 0
+	missing_images "$errors"
 	if [ -z "$runtime_socket" ] || ! command -v crictl >/dev/null; then
 		echo '|unasked yes'
 	elif ! answer=$(command timeout "$command_seconds" crictl --runtime-endpoint "unix://$runtime_socket" version 2>&1); then
@@ -80,6 +101,7 @@ runtime_service() {
 		own=$(command timeout "$command_seconds" journalctl "_PID=$(property MainPID)" -b --no-pager -o cat 2>/dev/null |
 			head -n 500 | grep -aim 1 'failed to load plugin.*cri')
 		printf '|cri %s\n' "$(printf '%s\n' "${own:-${answer:-no answer in time}}" | tail -n 1)"
+		failing=yes
 	fi
 }
 
@@ -150,7 +172,9 @@ node_facts() {
 	failing=
 	kubelet_service
 	runtime_service "$1"
+	containerd_database "$named"
 	static_pods
+	[ -z "$restarting" ] || stopped_containers
 	[ -z "$failing" ] || listeners
 	inspected="$inspected $of_pods $config/admin.conf"
 	inspect_files "$kubelet_kubeconfig" "$kubelet_config"

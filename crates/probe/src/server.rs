@@ -30,6 +30,7 @@ pub(super) fn read(sections: &Sections<'_>) -> Option<ServerFacts> {
         born,
         created,
         deleted: deleted(lines),
+        has_token: value(sections.lines("state_files"), "token").is_some(),
         integrity: None,
     })
 }

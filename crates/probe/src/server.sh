@@ -1,7 +1,7 @@
 # shellcheck shell=sh
 # Prints the state of a server that `locate_server` has found, and writes nothing. Requires node.sh.
 : inputs "${command_seconds-} ${datastore-} ${failing-} ${server_born-} ${server_ca-} ${server_config-}"
-: inputs "${server_root-} ${server_unit-}"
+: inputs "${server_caches-} ${server_containerd-} ${server_root-} ${server_stored-} ${server_unit-}"
 
 # database_facts PATH: prints whether a SQLite database is lost, and the server's open files: the `database` and its `log`,
 # each with `detached_` in front if it is no longer at its path.
@@ -19,6 +19,17 @@ database_facts() {
 		[ "$descriptor" -ef "$file" ] || [ ! -e "$descriptor" ] || kind=detached_$kind
 		echo "|$kind $descriptor"
 	done
+}
+
+# Prints the state that a server keeps for itself.
+# shellcheck disable=SC2086 # patterns, and paths without spaces
+server_state() {
+	section state_files
+	[ -z "$(server_token 2>/dev/null | tr -d '\0[:space:]')" ] || echo '|token yes'
+	checkpoints
+	state_files stored $server_stored
+	state_files cache $server_caches
+	[ -z "$server_containerd" ] || tail -n 3000 "${server_containerd% *}/containerd.log" 2>/dev/null | runtime_database $server_containerd
 }
 
 server_facts() {
@@ -42,5 +53,6 @@ server_facts() {
 		awk '/^[EF][0-9]|level=error/ && !/&Container[{]|Failed to set sysctl| 503 response to / { last[/^time=/ ? $3 $4 $5 : $4] = NR " " substr($0, 1, 1200) }
 			END { for (key in last) print last[key] }' | sort -n | tail -n 25 | sed 's/^[0-9]* /|/'
 	[ -z "$failing" ] || listeners
+	[ "$failing$(property ActiveState)" = active ] || server_state
 	inspect_files
 }

@@ -1,7 +1,7 @@
 # shellcheck shell=sh
 # Locates the files of a server that runs the whole control plane, and writes nothing. Requires adapt_server.
 : outputs "${datastore-} ${server_born-} ${server_kubeconfig-} ${server_kubectl-} ${server_node-} ${server_root-}"
-: outputs "${server_ca-} ${server_snapshots-} ${server_without_api-}"
+: outputs "${server_ca-} ${server_caches-} ${server_containerd-} ${server_snapshots-} ${server_stored-} ${server_without_api-}"
 
 # locate_server UNIT: sets these variables, as far as the distribution knows them.
 #   server_root, server_config          the data directory; the patterns of the configuration files
@@ -10,11 +10,13 @@
 #   server_born                         a file that is as old as the cluster
 #   server_ca                           the CA that its clients trust
 #   server_snapshots                    the directory of the server's own snapshots
+#   server_caches, server_stored        the patterns of the files that it creates again, or takes from its datastore
+#   server_containerd                   the root and the state directory of its own containerd
 #   server_without_api                  `yes` if it runs no API server
 #   datastore                           `etcd`, `sqlite PATH` or `external SCHEME`
 locate_server() {
 	server_unit=$1 server_root='' server_config='' server_kubeconfig='' server_kubectl='' server_node='' server_born=''
-	server_ca='' server_snapshots='' server_without_api='' datastore=etcd
+	server_ca='' server_snapshots='' server_caches='' server_stored='' server_containerd='' server_without_api='' datastore=etcd
 	[ -n "$server_unit" ] || return 0
 	server_shown=$(timeout 2 systemctl show "$server_unit" -p Environment,EnvironmentFiles,ExecStart,MainPID 2>/dev/null) || :
 	server_env=$(printf '%s\n' "$server_shown" | sed -n 's/^EnvironmentFiles=\([^ ]*\).*/\1/p')

@@ -5,7 +5,7 @@ use super::repair_tests::Scene;
 use indexmap::IndexMap;
 use rrecover_inventory::wanted::wanted;
 use rrecover_model::chain::{Conclusion, conclude, is_starting, is_stuck, judge};
-use rrecover_model::decision::{Severity, WantedCluster};
+use rrecover_model::decision::{Action, Severity, WantedCluster};
 use rrecover_model::status::{ClusterStatus, StoredMoment};
 use rrecover_model::{assess, decide};
 use rrecover_playbook::inventory::{Inventory, Sources};
@@ -99,15 +99,20 @@ static ALL: LazyLock<Vec<Judged>> = LazyLock::new(|| {
     all
 });
 
-/// Returns a fault of the single control plane. The labs had different subnets, so all get the same here.
+/// Returns a fault of the single control plane.
 pub(super) fn recorded(fault: &str) -> (WantedCluster, ClusterStatus) {
-    let found = ALL.iter().find(|it| it.shape == "kubeadm-1" && it.recording.fault == fault);
+    recorded_on("kubeadm-1", fault)
+}
+
+/// Returns a fault of a shape. The labs had different subnets, so all get the same here.
+pub(super) fn recorded_on(shape: &str, fault: &str) -> (WantedCluster, ClusterStatus) {
+    let found = ALL.iter().find(|it| it.shape == shape && it.recording.fault == fault);
     let Recording { addresses, status, .. } = &found.unwrap().recording;
     let text = serde_json::json!([addresses, status])
         .to_string()
         .replace(addresses[0].trim_end_matches(char::is_numeric), "10.0.0.");
     let (addresses, status) = serde_json::from_str(&text).unwrap();
-    (inventory("kubeadm-1", &addresses), status)
+    (inventory(shape, &addresses), status)
 }
 
 /// Prints the screens of the selected faults that fail a check, and returns how many are selected and fail.
@@ -167,6 +172,18 @@ fn the_sweep_names_what_is_at_fault() {
         println!("{shape}: {named} of {all}");
         assert!(named * 10 >= all * 9, "{shape}");
     }
+}
+
+#[test]
+fn the_sweep_advises_no_recovery_that_would_do_nothing() {
+    let is_play = |it: &Judged| {
+        it.conclusion.next.first().is_some_and(|next| next.ends_with("recover-control-plane`"))
+    };
+    let acts = |Judged { shape, recording, .. }: &Judged| {
+        decide(&inventory(shape, &recording.addresses), &recording.status)
+            .is_ok_and(|it| it.action != Action::Nothing)
+    };
+    assert_eq!(count(is_play, acts).1, 0);
 }
 
 #[test]

@@ -2,9 +2,9 @@
 
 use super::{kubeadm, kubespray, with_load_balancer};
 use crate::{
-    application, authority, bootstrapped, external_ca, faults, followed, grown, killed, like_peers,
-    lone_control_plane, lone_worker, maintained, misfit, moved, networked, other_port, owners,
-    renewed, sandbox, scheduled, stacked, tidied, undone, unharmed,
+    application, authority, bootstrapped, crashed, external_ca, faults, followed, grown, killed,
+    like_peers, lone_control_plane, lone_worker, maintained, misfit, moved, networked, other_port,
+    owners, renewed, sandbox, scheduled, stacked, tidied, undone, unharmed,
 };
 use rrecover::lab::Spec;
 
@@ -23,6 +23,9 @@ story!(slow kubeadm_is_maintained: kubeadm(1, 1) =>
     maintained::a_wait_for_the_api_server_does_not_blame_its_host,
     maintained::a_half_way_upgrade_is_rolled_back,
     maintained::a_file_and_a_missing_image_come_from_the_backup,
+    crashed::a_torn_checkpoint_is_moved_aside,
+    crashed::runc_comes_from_the_worker,
+    crashed::containerd_starts_again_without_its_database,
     renewed::only_a_known_node_gets_its_certificate,
     maintained::a_raised_quota_reaches_kubeadms_configuration,
 );

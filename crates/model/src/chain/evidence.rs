@@ -31,9 +31,11 @@ pub fn gaps(wanted: &WantedCluster, status: &ClusterStatus) -> IndexMap<String, 
     let (cluster, etcd) = (KubeView::new(wanted, status), EtcdView::new(wanted, status));
     let chain = Chain::of(&cluster, &etcd);
     let gap = |host: &Host<'_>| {
-        let own = chain.of_host.get(&Some(host.name.clone())).filter(|_| is_ours(host))?;
+        let own = chain.of_host.get(&Some(host.name.clone()))?;
         let causes = || own.iter().map(|at| &chain.broken[*at]).filter(|it| it.cause.is_none());
-        let is_lost = has_lost_etcd(host);
+        // The server of another distribution has a few repairs too.
+        (is_ours(host) || causes().any(|it| !it.fault.repairs.is_empty())).then_some(())?;
+        let is_lost = is_ours(host) && has_lost_etcd(host);
         let searches =
             is_lost || causes().flat_map(|it| &it.fault.repairs).any(|it| it.starts_etcd);
         let objects = host.node().is_some_and(|node| {

@@ -18,6 +18,8 @@ pub enum Link {
     Hostname,
     Clock,
     Disks,
+    /// The host has the memory for its static pods.
+    Memory,
     Certificates,
     /// The host has the same CAs and keys as the other control planes.
     Shared,
@@ -37,6 +39,8 @@ pub enum Link {
     /// A pod's connection: to etcd for the API server, and to the API for a controller.
     Edge(Pod),
     ApiServer,
+    /// No static pod that works at the moment is killed again and again.
+    Restarts,
     /// The API serves this cluster's objects, and not those of an empty one.
     Objects,
     AdminKubeconfig,
@@ -65,6 +69,8 @@ impl Link {
             Self::Hostname => "hostname",
             Self::Clock => "clock",
             Self::Mounts | Self::Disks => "disks",
+            Self::Memory => "memory",
+            Self::Restarts => "restarts",
             Self::Certificates => "certificates",
             Self::Runtime => "runtime",
             Self::Kubelet => "kubelet",

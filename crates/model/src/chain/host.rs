@@ -1,12 +1,10 @@
-//! Checks the links of the host itself: access, addresses, hostname, clock and certificates.
+//! Checks the links of the host itself: access, addresses and hostname.
 
 use super::api::not_ready;
 use super::finding::{Fault, Pod, State};
 use super::{Host, Node};
 use crate::decision::{Remedy, WantedNode};
-use crate::kube::certificates::{Issuer, day};
 use crate::kube::server::ServerFacts;
-use crate::kube::status::Certificate;
 use crate::kube_view::NodeVerdict;
 use crate::status::{Reach, Unit};
 use crate::url::host_of;
@@ -113,34 +111,4 @@ pub(super) fn hostname(node: &Node<'_>) -> Option<State> {
     let seen =
         format!("the hostname is `{hostname}`, but the kubelet's certificate is for `{name}`");
     Some(Fault::new("the hostname of WHO has changed", remedy).seen([seen, error.clone()]).into())
-}
-
-pub(super) fn clock(node: &Node<'_>) -> Option<State> {
-    let ours = node.host.cluster.now();
-    let theirs = ours + node.host.status?.clock_offset_ms? / 1000;
-    let valid = |one: &Certificate, at| (one.not_before..=one.not_after).contains(&at);
-    let one = needed(node).find(|one| valid(one, ours) && !valid(one, theirs))?;
-    let seen = format!("the host's date is {}, on which {} is not valid", day(theirs), one.path);
-    let remedy = "set the clock of WHO (chrony or systemd-timesyncd)";
-    Some(Fault::new("the clock of WHO is wrong", remedy).seen([seen]).into())
-}
-
-pub(super) fn certificates(node: &Node<'_>) -> Option<State> {
-    let mut expired = needed(node).filter(|one| one.not_after < node.host.cluster.now());
-    let first = expired.next()?;
-    let more = match expired.count() {
-        0 => String::new(),
-        more => format!(", and {more} more have expired"),
-    };
-    let seen =
-        format!("the certificate in {} expired on {}{more}", first.path, day(first.not_after));
-    let remedy = Remedy::from("check that the clock of WHO is right, then renew the certificates")
-        .by("rrecover play recover-certificates");
-    let fault = Fault::new("certificates on WHO have expired", remedy).seen([seen]);
-    Some(fault.verdict(NodeVerdict::CertExpired).into())
-}
-
-/// Returns the certificates that the cluster depends on.
-fn needed<'a>(node: &Node<'a>) -> impl Iterator<Item = &'a Certificate> {
-    node.kube.certificates.iter().filter(|one| one.issuer() != Issuer::Other)
 }

@@ -1,9 +1,10 @@
 //! Adds a remedy to the errors that rrecover knows. An unknown error is shown too, with the command for the whole log.
 
+use super::clocks::RENEW;
 use super::finding::{Fault, on_hosts};
 use crate::decision::Remedy;
 use crate::distribution::Distribution;
-use crate::kube::facts::Listener;
+use crate::kube::facts::{AT_MEMORY_LIMIT, HOST_OUT_OF_MEMORY, Listener};
 use std::net::IpAddr;
 
 /// What an error says about the links before the process that logged it.
@@ -39,12 +40,21 @@ const KNOWN: &[(&[&str], Origin, &str, &str)] = &[
     (&["no space left"], Origin::Any, "free up disk space on WHO", ""),
     (&["read-only file system"], Origin::Any,
         "check the disk of WHO for errors, then remount it read-write", "rrecover exec -b HOSTS -- dmesg --level err"),
-    (&["certificate has expired"], Origin::Any, "renew the certificates", "rrecover play recover-certificates"),
+    // Go says "has expired or is not yet valid" of both.
+    (&[" is before 2"], Origin::Any,
+        "a certificate is not valid yet: check the clock of WHO; if that is right, issue the certificate again", RENEW),
+    (&["certificate has expired"], Origin::Any, "renew the certificates", RENEW),
     (&NO_IMAGE, Origin::Own,
         "correct the name of that image, or make the image available on WHO", ""),
+    (&[AT_MEMORY_LIMIT], Origin::Own, "raise or remove the memory limit of that process on WHO", ""),
+    (&[HOST_OUT_OF_MEMORY], Origin::Any,
+        "give WHO more memory, or stop what uses it", "rrecover exec -b HOSTS -- ps -eo rss,pid,comm --sort=-rss"),
     (&["(out of memory)"], Origin::Own, "free up memory on WHO, or raise the memory limit of the process", ""),
     (&["dial unix"], Origin::Any, "check that the container runtime on WHO listens on that socket", ""),
     (&["no such file"], Origin::Any, "restore that file on WHO from a backup, or correct its path", ""),
+    (&["(signal kill)"], Origin::Any,
+        "find out what kills it on WHO: neither the kernel nor the kubelet has recorded a reason",
+        "rrecover exec -b HOSTS -- journalctl -n 100 --no-pager"),
 ];
 
 /// Returns the fault of a process that fails with `error`. `log` is the command that shows its log on the host.

@@ -7,6 +7,8 @@
 mod api;
 mod before;
 mod changes;
+mod clocks;
+mod containers;
 mod copies;
 pub(crate) mod disks;
 mod edges;
@@ -15,8 +17,10 @@ mod evidence;
 mod finding;
 pub(crate) mod health;
 mod host;
+mod kills;
 mod known_errors;
 mod messages;
+mod own_state;
 mod pods;
 mod progress;
 mod reference;
@@ -39,7 +43,7 @@ pub(super) use self::etcd::{log_command, obstacles};
 pub use self::evidence::{Gap, gaps, records};
 pub use self::finding::Link;
 pub use self::progress::{SERVER_START, is_settling, is_starting, is_stuck};
-pub(super) use self::progress::{repairs, unrepaired};
+pub(super) use self::progress::{cannot_start, repairs, unrepaired};
 pub(super) use self::repair::confirming;
 pub(super) use self::summary::does_not_work;
 pub use self::summary::{Cause, Conclusion, conclude};
@@ -72,7 +76,8 @@ enum Check {
 use Link::{
     Access, Addons, Address, AdminKubeconfig, Admission, ApiServer, Certificates, Clock,
     Controller, Database, Disks, Edge, Endpoint, EtcdPod, EtcdUnit, Hostname, Identity, Kubelet,
-    Leases, Manifest, Mounts, Objects, Quorum, Role, Runtime, Server, Shared, Stale,
+    Leases, Manifest, Memory, Mounts, Objects, Quorum, Restarts, Role, Runtime, Server, Shared,
+    Stale,
 };
 
 /// The links in the order of their dependencies: each with its check, and the earlier links that it needs.
@@ -83,10 +88,13 @@ const CHAIN: &[(Link, Check, &[Link])] = &[
     (Identity, Check::Node(host::identity), &[]),
     (Address, Check::Node(host::address), &[]),
     (Hostname, Check::Node(host::hostname), &[]),
-    (Clock, Check::Node(host::clock), &[]),
+    (Clock, Check::Node(clocks::clock), &[]),
+    (Clock, Check::Server(|node, _| clocks::clock(node)), &[]),
     (Disks, Check::Node(disks::writable), &[]),
     (Disks, Check::Server(|node, _| disks::writable(node)), &[]),
-    (Certificates, Check::Node(host::certificates), &[]),
+    (Memory, Check::Node(kills::memory), &[]),
+    (Certificates, Check::Node(clocks::certificates), &[Clock]),
+    (Certificates, Check::Server(|node, _| clocks::authorities(node)), &[Clock]),
     (Shared, Check::Node(shared_keys::check), &[]),
     (Runtime, Check::Node(services::runtime), &[Disks]),
     (Kubelet, Check::Node(services::kubelet), &[Clock, Disks, Certificates, Runtime]),
@@ -95,14 +103,15 @@ const CHAIN: &[(Link, Check, &[Link])] = &[
     (Manifest(Pod::ControllerManager), Check::Node(|node| pods::manifest(node, Pod::ControllerManager)), &[]),
     (Manifest(Pod::Scheduler), Check::Node(|node| pods::manifest(node, Pod::Scheduler)), &[]),
     (Database, Check::Server(server::database), &[Disks]),
-    (Server, Check::Server(server::unit), &[Disks, Database]),
+    (Server, Check::Server(server::unit), &[Clock, Disks, Certificates, Database]),
     (EtcdUnit, Check::Host(etcd::unit), &[Access, Server]),
-    (EtcdPod, Check::Host(etcd::pod), &[Access, Address, Clock, Disks, Certificates, Runtime, Kubelet, Manifest(Pod::Etcd)]),
+    (EtcdPod, Check::Host(etcd::pod), &[Access, Address, Clock, Disks, Memory, Certificates, Runtime, Kubelet, Manifest(Pod::Etcd)]),
     (Quorum, Check::Cluster(etcd::quorum), &[Server, EtcdUnit, EtcdPod]),
     (Edge(Pod::ApiServer), Check::Node(edges::to_etcd),
-        &[Clock, Disks, Certificates, Runtime, Kubelet, Manifest(Pod::ApiServer), EtcdPod, Quorum]),
-    (ApiServer, Check::Node(pods::api_server), &[Clock, Disks, Certificates, Runtime, Kubelet, Manifest(Pod::ApiServer), EtcdPod, Quorum, Edge(Pod::ApiServer)]),
-    (ApiServer, Check::Server(server::api), &[Disks, Database, Server, EtcdUnit, Quorum]),
+        &[Clock, Disks, Memory, Certificates, Runtime, Kubelet, Manifest(Pod::ApiServer), EtcdPod, Quorum]),
+    (ApiServer, Check::Node(pods::api_server), &[Clock, Disks, Memory, Certificates, Runtime, Kubelet, Manifest(Pod::ApiServer), EtcdPod, Quorum, Edge(Pod::ApiServer)]),
+    (ApiServer, Check::Server(server::api), &[Clock, Disks, Certificates, Database, Server, EtcdUnit, Quorum]),
+    (Restarts, Check::Node(kills::repeated), &[Memory, EtcdPod, Quorum, ApiServer]),
     (Objects, Check::Cluster(api::objects), &[Manifest(Pod::Etcd)]),
     (AdminKubeconfig, Check::Node(api::admin_kubeconfig), &[Access, Clock, Certificates, Manifest(Pod::ApiServer), ApiServer, Objects]),
     (Endpoint, Check::Node(api::endpoint), &[Access, Address, Clock, Certificates, Runtime, Kubelet, Manifest(Pod::ApiServer), ApiServer, Objects]),
@@ -112,18 +121,18 @@ const CHAIN: &[(Link, Check, &[Link])] = &[
         &[Access, Address, Clock, Certificates, Manifest(Pod::ControllerManager), Manifest(Pod::ApiServer), ApiServer, Objects]),
     (Edge(Pod::Scheduler), Check::Node(|node| Some(edges::to_api(node, Pod::Scheduler.name())?.into())),
         &[Access, Address, Clock, Certificates, Manifest(Pod::Scheduler), Manifest(Pod::ApiServer), ApiServer, Objects]),
-    (Controller(Pod::ControllerManager), Check::Node(|node| pods::controller(node, Pod::ControllerManager)), &[Clock, Disks, Certificates, Runtime, Kubelet, Manifest(Pod::ControllerManager), Manifest(Pod::ApiServer), Edge(Pod::ControllerManager), ApiServer, Objects, Admission]),
-    (Controller(Pod::Scheduler), Check::Node(|node| pods::controller(node, Pod::Scheduler)), &[Clock, Disks, Certificates, Runtime, Kubelet, Manifest(Pod::Scheduler), Manifest(Pod::ApiServer), Edge(Pod::Scheduler), ApiServer, Objects, Admission]),
+    (Controller(Pod::ControllerManager), Check::Node(|node| pods::controller(node, Pod::ControllerManager)), &[Clock, Disks, Memory, Certificates, Runtime, Kubelet, Manifest(Pod::ControllerManager), Manifest(Pod::ApiServer), Edge(Pod::ControllerManager), ApiServer, Restarts, Objects, Admission]),
+    (Controller(Pod::Scheduler), Check::Node(|node| pods::controller(node, Pod::Scheduler)), &[Clock, Disks, Memory, Certificates, Runtime, Kubelet, Manifest(Pod::Scheduler), Manifest(Pod::ApiServer), Edge(Pod::Scheduler), ApiServer, Restarts, Objects, Admission]),
     (Stale(None), Check::Node(stale::kubelet), &[Runtime, Kubelet, Admission]),
     (Stale(Some(Pod::ApiServer)), Check::Node(stale::api_server), &[Shared, Kubelet, Manifest(Pod::ApiServer)]),
     (Stale(Some(Pod::ControllerManager)), Check::Node(|node| stale::controller(node, Pod::ControllerManager)),
         &[Shared, Kubelet, Manifest(Pod::ControllerManager), Admission]),
     (Stale(Some(Pod::Scheduler)), Check::Node(|node| stale::controller(node, Pod::Scheduler)),
         &[Shared, Kubelet, Manifest(Pod::Scheduler), Admission]),
-    (Leases, Check::Cluster(api::leases), &[Server, Quorum, Objects, Admission, Controller(Pod::ControllerManager), Controller(Pod::Scheduler),
+    (Leases, Check::Cluster(api::leases), &[Server, Quorum, Restarts, Objects, Admission, Controller(Pod::ControllerManager), Controller(Pod::Scheduler),
         Edge(Pod::ControllerManager), Edge(Pod::Scheduler), Stale(Some(Pod::ControllerManager)), Stale(Some(Pod::Scheduler))]),
     (Link::Node, Check::Node(api::node), &[Address, Hostname, Clock, Disks, Certificates, Runtime, Kubelet, ApiServer, Objects, Endpoint, Admission, Stale(None)]),
-    (Link::Node, Check::Server(server::node), &[Disks, Database, Server, ApiServer, Objects, Admission]),
+    (Link::Node, Check::Server(server::node), &[Clock, Disks, Certificates, Database, Server, ApiServer, Objects, Admission]),
     (Role, Check::Node(api::role), &[ApiServer, Objects, AdminKubeconfig, Admission]),
     (Addons, Check::Cluster(api::addons), &[Quorum, Objects, Admission, Leases]),
 ];
@@ -169,6 +178,12 @@ impl<'a> Host<'a> {
         self.cluster.node(&self.cluster.name(self.wanted?))
     }
 
+    /// Whether the run has repaired this file. A process's last error may then be from before the repair.
+    fn was_changed(&self, path: &str) -> bool {
+        let mut own = self.cluster.wanted.repaired.iter().filter(|tried| tried.host == self.name);
+        own.any(|tried| tried.fix.path().is_some_and(|it| it == path))
+    }
+
     /// Returns the distribution that installed the host, if rrecover checks only etcd there.
     fn other_distribution(&self) -> Option<Distribution> {
         let found = Distribution::recognized(self.status?.etcd.as_ref()?)?;
@@ -202,6 +217,7 @@ impl<'a> Host<'a> {
     fn examine(&self, link: Link, check: &Check) -> Option<State> {
         let mut state = self.check(check)?;
         if let State::Broken(fault) = &mut state {
+            clocks::without_idle_renewal(self.cluster, fault);
             repair::of_host(self, link, fault);
         }
         Some(state)

@@ -1,7 +1,7 @@
 //! Checks the static pods of the control plane: their manifests, the files that these name, and their containers.
 
 use super::finding::{Fault, Pod, State};
-use super::{Node, changes, known_errors};
+use super::{Node, changes, containers, kills, known_errors};
 use crate::decision::Remedy;
 use crate::kube::facts::{MISSING, NodeFacts, PodManifest};
 use crate::kube_view::NodeVerdict;
@@ -134,6 +134,11 @@ fn unusable(node: &Node<'_>, pod: Pod, manifest: &PodManifest) -> Option<Fault> 
 /// starting the container.
 pub(super) fn failure(node: &Node<'_>, pod: Pod, summary: &str) -> Fault {
     let (facts, name) = (&node.kube.facts, pod.name());
+    let is_unstarted = containers::unstarted(node).any(|(it, _)| it == pod);
+    if let Some(fault) = kills::fault(node, pod, summary).filter(|_| !is_unstarted) {
+        let independent = fault.independent && node.kube.kubelet == Unit::Active;
+        return Fault { independent, changes: changes::of_pod(node, pod), ..fault };
+    }
     let exit = facts.exits.get(name).map(|exit| format!("{name} exited: {exit}"));
     let (quote, log) = match (not_started(facts, name).filter(|_| !runs(node, pod)), exit) {
         (None, Some(exit)) => (Some(exit), log(&node.kube.layout.pod_log_dir, pod)),
@@ -161,20 +166,29 @@ pub(super) fn failure(node: &Node<'_>, pod: Pod, summary: &str) -> Fault {
     }
     // Without a kubelet the container is not started again, so its last exit may be long past.
     fault.independent &= node.kube.kubelet == Unit::Active;
+    // What keeps all containers from starting is the runtime's fault.
+    fault.independent &=
+        !(is_unstarted && matches!(super::services::runtime(node), Some(State::Broken(_))));
     if quote.is_none() {
         fault.remedy.what = format!("find out why {name} does not work on WHO");
     }
-    Fault { changes: changes::of_pod(node, pod), ..fault.seen(quote) }
+    Fault {
+        changes: changes::of_pod(node, pod),
+        ..fault.seen(quote).seen(kills::suspected_limit(node, pod))
+    }
 }
 
-/// Returns all errors of a pod that does not work: its last exit, its connection to etcd, and the kubelet's.
+/// Returns all errors of a pod that does not work: its last exit, its connection to etcd, the kubelet's, and the
+/// memory limit that it has reached.
 pub(super) fn error(node: &Node<'_>, pod: Pod) -> Option<String> {
     let facts = &node.kube.facts;
     let exit = facts.exits.get(pod.name()).and_then(|exit| exit.error.as_ref());
+    let limit = kills::blamed_limit(node, pod);
     let all = [
         exit,
         facts.etcd_error.as_ref().filter(|_| pod == Pod::ApiServer),
         not_started(facts, pod.name()),
+        limit.as_ref(),
     ];
     all.into_iter()
         .flatten()
@@ -222,7 +236,10 @@ pub(super) fn api_server(node: &Node<'_>) -> Option<State> {
         _ => "the API server is not ready on WHO",
     };
     let mut fault = failure(node, Pod::ApiServer, summary).verdict(verdict);
-    if waits_for_etcd(node) && !fault.independent {
+    // Its probes also fail while it cannot connect to etcd.
+    let was_killed =
+        kube.facts.etcd_error.is_none() && kills::fault(node, Pod::ApiServer, summary).is_some();
+    if waits_for_etcd(node) && !fault.independent && !was_killed {
         let has_quorum = node.host.etcd.is_some_and(|(view, _)| view.quorum.present);
         let first = if has_quorum { "" } else { "repair etcd first; if etcd is healthy, " };
         fault.remedy =
@@ -248,7 +265,7 @@ fn crashes(node: &Node<'_>) -> bool {
 }
 
 /// Whether the host's stacked member has no leader, or the end of the API server's log shows that etcd does not answer.
-fn waits_for_etcd(node: &Node<'_>) -> bool {
+pub(super) fn waits_for_etcd(node: &Node<'_>) -> bool {
     let etcd = node.host.status.and_then(|status| status.etcd.as_ref());
     let stacked = etcd.filter(|etcd| etcd.deployment == Some(Deployment::Kubeadm));
     let leaderless =

@@ -1,8 +1,8 @@
 //! Tells a recovery which repairs are due, when they have taken effect, and what is still broken.
 
-use super::finding::Link;
+use super::finding::{Link, Pod};
 use super::messages::summaries;
-use super::{Broken, Chain};
+use super::{Broken, Chain, Host, Node, containers, pods, services};
 use crate::decision::{HostRepair, RepairAction, WantedCluster};
 use crate::etcd_view::EtcdView;
 use crate::kube::status::KubeHost;
@@ -11,6 +11,9 @@ use crate::status::{ClusterStatus, Unit};
 
 /// How many seconds a server may take from its start until its node and controllers work.
 pub const SERVER_START: u32 = 60;
+
+/// Lower-case parts of the errors with which a pod exits while the API or etcd is down.
+const NO_API: [&str; 3] = ["leader", "connection refused", "deadline exceeded"];
 
 /// Returns the repairs of all causes, in the order of the chain, without those that the run has tried.
 pub(crate) fn repairs(view: &EtcdView<'_>) -> Vec<HostRepair> {
@@ -36,12 +39,18 @@ fn was_repaired(wanted: &WantedCluster, broken: &Broken) -> bool {
 /// A process's last error stays on record until it runs again. A repair that such an error suggests, and that the
 /// operator would have to confirm, is therefore no reason to stop waiting.
 pub fn is_settling(wanted: &WantedCluster, status: &ClusterStatus) -> bool {
-    let chain = Chain::of(&KubeView::new(wanted, status), &EtcdView::new(wanted, status));
+    let (cluster, etcd) = (KubeView::new(wanted, status), EtcdView::new(wanted, status));
+    let (chain, hosts) = (Chain::of(&cluster, &etcd), Host::all(&cluster, &etcd));
     let is_stopped = |broken: &Broken| {
         let etcd = broken.host.as_ref().and_then(|host| status.hosts.get(host)?.etcd.as_ref());
         broken.link.is_etcd() && etcd.is_some_and(|etcd| etcd.unit == Unit::Inactive)
     };
+    let cannot_pull = |broken: &Broken| {
+        let node = broken.host.as_ref().and_then(|host| hosts.get(host)?.node());
+        node.is_some_and(|node| lacks_images(&node))
+    };
     let may_heal = |broken: &Broken| match broken.link {
+        Link::Runtime if cannot_pull(broken) => false,
         Link::Quorum | Link::Admission | Link::Leases => true,
         Link::Server if broken.fault.verdict == Some(NodeVerdict::ApiServerCrash) => false,
         Link::Access
@@ -83,11 +92,21 @@ pub fn is_starting(wanted: &WantedCluster, status: &ClusterStatus) -> bool {
     !chain.broken.is_empty() && chain.causes().all(may_end)
 }
 
-/// Whether the control plane fails for a cause that no waiting ends: a damaged file, a disk, or an empty etcd.
+/// Whether the control plane fails for a cause that no waiting ends: a damaged file, a disk, or an empty etcd. If
+/// the run has changed nothing, also a clock, a certificate, the runtime, or a crash loop.
 pub fn is_stuck(wanted: &WantedCluster, status: &ClusterStatus) -> bool {
-    let chain = Chain::of(&KubeView::new(wanted, status), &EtcdView::new(wanted, status));
+    let (cluster, etcd) = (KubeView::new(wanted, status), EtcdView::new(wanted, status));
+    let (chain, hosts) = (Chain::of(&cluster, &etcd), Host::all(&cluster, &etcd));
     let down =
         chain.broken.iter().filter(|it| matches!(it.link, Link::ApiServer | Link::Controller(_)));
+    let stays = |it: &Broken| {
+        let cause = it.cause.map_or(it, |at| &chain.broken[at]);
+        let node = cause.host.as_ref().and_then(|host| hosts.get(host)?.node());
+        node.is_some_and(|node| stays_broken(&node, cause))
+    };
+    if wanted.repaired.is_empty() && wanted.started.is_empty() && down.clone().any(stays) {
+        return true;
+    }
     let mut causes = down.filter_map(|it| chain.broken.get(it.cause?));
     // A server with peers may have exited for lack of a quorum that has just returned.
     let mut servers = status.hosts.values().filter_map(|host| host.server());
@@ -103,6 +122,52 @@ pub fn is_stuck(wanted: &WantedCluster, status: &ClusterStatus) -> bool {
             .values()
             .filter_map(|host| host.kube())
             .any(|kube| kube.facts.lacks_kubeadm_config)
+}
+
+fn lacks_images(node: &Node<'_>) -> bool {
+    !containers::missing_images(node).is_empty()
+}
+
+/// Whether the runtime lacks something without which it starts no static pod.
+fn starts_nothing(node: &Node<'_>) -> bool {
+    lacks_images(node) || !containers::lost_helpers(node).is_empty()
+}
+
+/// Whether the running kubelet of a host cannot start etcd's pod, so that a recovery cannot either.
+pub(crate) fn cannot_start(view: &EtcdView<'_>, name: &str) -> bool {
+    let cluster = KubeView::new(view.wanted, view.status);
+    let hosts = Host::all(&cluster, view);
+    let node = hosts.get(name).and_then(Host::node).filter(|_| view.stacked());
+    node.is_some_and(|node| node.kube.kubelet == Unit::Active && starts_nothing(&node))
+}
+
+/// Whether a cause stays until something on its host is changed.
+fn stays_broken(node: &Node<'_>, cause: &Broken) -> bool {
+    let facts = &node.kube.facts;
+    let pod = match cause.link {
+        Link::Address | Link::Clock | Link::Certificates => return true,
+        Link::Runtime => {
+            return facts.runtime.restarts > 2 || starts_nothing(node);
+        }
+        Link::Kubelet => return facts.kubelet.restarts > 2 && services::exits(node),
+        Link::EtcdPod => Pod::Etcd,
+        Link::ApiServer if cause.fault.independent || !pods::waits_for_etcd(node) => Pod::ApiServer,
+        Link::Controller(pod) => pod,
+        _ => return false,
+    };
+    let Some(exit) = facts.exits.get(pod.name()).map(|it| it.to_string().to_lowercase()) else {
+        return false;
+    };
+    // The kubelet may not have tried an edit yet.
+    let mut files =
+        facts.manifests_of(pod.name()).flat_map(|it| it.inputs_on_host().chain([it.path.clone()]));
+    let is_edited = facts.logged_pods.get(pod.name()).is_some_and(|(_, logged)| {
+        files.any(|path| facts.changed.get(&path).is_some_and(|at| at > logged))
+    });
+    let repeats = node.kube.logs.get(pod.name()).is_some_and(|it| it.restarts > 1)
+        && !pods::runs(node, pod)
+        && !NO_API.iter().any(|part| exit.contains(part));
+    !is_edited && (cause.fault.independent || repeats)
 }
 
 /// Describes the causes that remain on repaired hosts.

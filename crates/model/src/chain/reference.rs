@@ -96,7 +96,8 @@ impl<'a> Host<'a> {
         });
         // The container runtime is upgraded on its own, and keeps its configuration.
         let has_other_version = self.versions().iter().any(|(name, now)| {
-            name != "containerd" && record.versions.get(name).is_some_and(|then| now != then)
+            let is_runtime = name == "containerd" || self.facts().any(|it| it.is_helper(name));
+            !is_runtime && record.versions.get(name).is_some_and(|then| now != then)
         });
         let has_other_image = |node: &Node<'_>, pod: Pod| {
             let now = node.kube.facts.manifests_of(pod.name()).next();

@@ -1,7 +1,7 @@
 //! Checks the links of a server that runs the whole control plane: its database, its unit, its API and its node.
 
 use super::finding::{Fault, State, on_hosts};
-use super::{Node, api, known_errors, services};
+use super::{Node, api, known_errors, own_state, services};
 use crate::decision::Remedy;
 use crate::kube::facts::EMPTY;
 use crate::kube::server::{Datastore, ServerFacts};
@@ -46,6 +46,17 @@ pub(super) fn unit(node: &Node<'_>, server: &ServerFacts) -> Option<State> {
     let is_young = service.started.is_none_or(|at| node.kube.facts.now - at < UNPROVEN);
     let crashes =
         server.has_exited() || (is_young && service.restarts > 1 && service.exit.is_some());
+    let works =
+        server.state == Unit::Active && !crashes && node.host.cluster.serves(&node.host.name);
+    let of_state =
+        || own_state::fault(node.host, unit).or_else(|| own_state::of_runtime(node.host));
+    if let Some(fault) = of_state().filter(|_| !works && server.state != Unit::Absent) {
+        return Some(services::with_changes(
+            node,
+            service,
+            fault.verdict(NodeVerdict::ApiServerDown),
+        ));
+    }
     let summary = match server.state {
         Unit::Absent => server.born.map(|_| format!("{unit} is down on WHO"))?,
         Unit::Inactive => format!("{unit} is down on WHO"),

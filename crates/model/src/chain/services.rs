@@ -1,7 +1,7 @@
 //! Checks the two systemd units that run the static pods: the container runtime and the kubelet.
 
 use super::finding::{Fault, State, on_hosts};
-use super::{Host, Node, changes, host, known_errors};
+use super::{Host, Node, changes, containers, host, known_errors, own_state};
 use crate::kube::facts::{EMPTY, MISSING, NodeFacts, Service};
 use crate::kube_view::NodeVerdict;
 use crate::status::Unit;
@@ -19,13 +19,19 @@ pub(super) fn runtime(node: &Node<'_>) -> Option<State> {
         facts.kubelet_errors.iter().rfind(|it| OF_RUNTIME.iter().any(|part| it.contains(part)));
     let lost = of_pod.and_then(|_| lost_files(node.host, facts, (&facts.runtime, *state)).next());
     let fault = if *state != Unit::Active {
-        down(node, summary, unit, *state, &facts.runtime).verdict(NodeVerdict::RuntimeDown)
+        let fault = down(node, summary, unit, *state, &facts.runtime);
+        let of_database = own_state::of_runtime(node.host).filter(|_| !fault.independent);
+        of_database.unwrap_or(fault).verdict(NodeVerdict::RuntimeDown)
+    } else if let Some(fault) = own_state::of_runtime(node.host) {
+        fault
     } else if let Some(error) = &facts.cri_error {
         let fault = known_errors::fault(summary, error, &log(unit));
         fault.seen([format!("{unit} does not answer CRI requests: {error}")])
     } else if let Some((path, damage)) = lost {
         let summary = "the container runtime on WHO has lost its configuration";
         known_errors::damaged_file(summary, path, damage).seen(of_pod.cloned())
+    } else if let Some(fault) = containers::fault(node, unit) {
+        fault
     } else {
         // A ready node shows that the runtime answers the kubelet.
         let is_ready = node.object.is_some_and(|object| object.ready == "True");
@@ -48,6 +54,8 @@ pub(super) fn kubelet(node: &Node<'_>) -> Option<State> {
             verdict: (kube.kubelet != Unit::Active).then_some(NodeVerdict::KubeletDown),
             ..fault
         }
+    } else if let Some(fault) = own_state::fault(node.host, "kubelet").filter(|_| exits(node)) {
+        fault.verdict(NodeVerdict::KubeletDown)
     } else if kube.kubelet != Unit::Active {
         let fault = down(node, summary, "kubelet", kube.kubelet, service);
         let repaired_by_start = kube.kubelet == Unit::Inactive && !fault.independent;
@@ -60,6 +68,11 @@ pub(super) fn kubelet(node: &Node<'_>) -> Option<State> {
         known_errors::damaged_file("the kubelet on WHO needs a damaged file", path, damage)
     };
     Some(with_changes(node, service, fault))
+}
+
+/// Whether the kubelet was started, and does not stay running.
+pub(super) fn exits(node: &Node<'_>) -> bool {
+    matches!(node.kube.kubelet, Unit::Activating | Unit::Failed) || is_in_crash_loop(node)
 }
 
 /// Whether a running kubelet was only just restarted after it had exited several times.

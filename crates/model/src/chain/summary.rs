@@ -1,5 +1,6 @@
 //! Turns the state of the chain into one verdict, its causes, and the next steps.
 
+use super::clocks::RENEW;
 use super::finding::{Fault, Link, State};
 use super::health::Overall;
 use super::messages::{fill, remedies, summaries};
@@ -56,16 +57,22 @@ pub fn conclude(wanted: &WantedCluster, status: &ClusterStatus, etcd: &Diagnosis
     if !explained && !chain.is_broken(Link::Objects) {
         sentence.push(etcd.sentence.clone());
     }
-    let ways = etcd.ways.iter().map(ToString::to_string);
+    // etcd's log calls a certificate expired also if it is not valid yet, or if the clock is wrong.
+    let of_clock = own.iter().any(|it| {
+        it.link == Link::Clock || (it.link == Link::Certificates && it.fault.verdict.is_none())
+    });
+    let of_members = || etcd.ways.iter().filter(|way| !of_clock || way.command != RENEW);
+    let ways = of_members().map(ToString::to_string);
     let repairs = own.iter().any(|broken| !broken.fault.repairs.is_empty());
     let of_own = remedies(own, cluster);
     // A cause that keeps a member from starting is already among etcd's remedies.
     let is_new = |remedy: &Remedy| {
-        remedy.command.is_empty() || etcd.ways.iter().all(|way| way.command != remedy.command)
+        remedy.command.is_empty() || of_members().all(|way| way.command != remedy.command)
     };
     // etcd's advice treats a symptom if it lacks the repair of the cause, or if no member is at fault.
     let members_wait = of_etcd().all(|it| it.link == Link::Quorum);
-    let repairs_first = explained && (repairs || members_wait) && of_own.iter().all(is_new);
+    let repairs_first =
+        explained && (repairs || members_wait || of_clock) && of_own.iter().all(is_new);
     let steps =
         of_own.into_iter().filter(is_new).map(|remedy| remedy.to_string()).chain(summary.upkeep());
     let next: IndexSet<String> =

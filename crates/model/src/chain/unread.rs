@@ -111,20 +111,21 @@ impl<'a> Host<'a> {
         let mut unread: IndexSet<String> =
             service.needs.iter().chain(&service.reads).filter(is_unread).cloned().collect();
         unread.extend(service.unloaded.iter().cloned());
-        if unit == "kubelet" && facts.has_swap && !self.allows_swap(facts) {
+        if unit == "kubelet" && facts.has_swap && !self.sets(&facts.kubelet, "failswaponfalse") {
             unread.insert(SWAPS.to_owned());
         }
         unread
     }
 
-    /// Whether one of the kubelet's files sets `failSwapOn` or its flag to false.
-    fn allows_swap(&self, facts: &NodeFacts) -> bool {
-        let files = facts.kubelet.needs.iter().chain(&facts.kubelet.reads);
+    /// Whether one of a unit's files has a setting, as a key or as a flag. `setting` is its name and value, in lower-case
+    /// letters only.
+    pub(super) fn sets(&self, service: &Service, setting: &str) -> bool {
+        let files = service.needs.iter().chain(&service.reads);
         files.filter_map(|path| self.file(path)?.text.as_ref()).any(|text| {
             let lines = text.lines().filter(|line| !line.trim_start().starts_with('#'));
             let letters: String =
                 lines.collect::<String>().to_lowercase().matches(char::is_alphabetic).collect();
-            letters.contains("failswaponfalse")
+            letters.contains(setting)
         })
     }
 

@@ -1,8 +1,8 @@
 //! Puts the repairs of hosts before a recovery: a member that can run again needs no replacement or restore.
 
 use super::draft::{DecisionBuilder, Outcome, RefusalBuilder};
-use crate::chain::{confirming, repairs};
-use crate::decision::{Action, HostRepair, REPAIR, Remedy, RepairAction};
+use crate::chain::{cannot_start, confirming, repairs};
+use crate::decision::{Action, HostRepair, REPAIR, Remedy, RepairAction, WantedCluster};
 use crate::etcd_view::EtcdView;
 use crate::guard::repair::{Effect, Objection, Start, objections};
 use crate::kube_view::KubeView;
@@ -40,6 +40,7 @@ pub(super) fn first(view: &EtcdView<'_>, way: Outcome) -> Outcome {
         Ok(planned(allowed))
     } else if withheld.is_empty() {
         way.and_then(|draft| on_newest_data(view, draft))
+            .and_then(|draft| unless_futile(view, draft))
     } else {
         let others = without(view, &withheld, way).and_then(|draft| on_newest_data(view, draft));
         let has_work = others.as_ref().is_ok_and(|draft| draft.action != Action::Nothing);
@@ -128,6 +129,17 @@ fn on_newest_data(view: &EtcdView<'_>, draft: DecisionBuilder) -> Outcome {
         )
     });
     refusal.map_or(Ok(draft), Err)
+}
+
+/// If none of the members that a plan starts can run, returns the refusal that would follow their start.
+fn unless_futile(view: &EtcdView<'_>, draft: DecisionBuilder) -> Outcome {
+    let start = &draft.etcd.start;
+    if start.is_empty() || !start.iter().all(|host| cannot_start(view, host)) {
+        return Ok(draft);
+    }
+    let started = [&view.wanted.started[..], start].concat();
+    let wanted = WantedCluster { started, ..view.wanted.clone() };
+    super::recovery::decide(&EtcdView::new(&wanted, view.status)).map(|_| draft)
 }
 
 /// Returns a round that makes these repairs.

@@ -133,7 +133,7 @@ pub enum RepairAction {
     },
     /// Turns swap off, now and at boot.
     SwapOff,
-    /// Moves a file out of the kubelet's sight.
+    /// Moves a file aside that its process creates again.
     MoveAside {
         path: String,
     },
@@ -208,6 +208,19 @@ pub enum RepairAction {
     Image {
         image: String,
         from: String,
+    },
+    /// Copies those of these container images that the host lacks, each from the first peer that has it.
+    Images {
+        images: Vec<String>,
+        peers: Vec<String>,
+    },
+    /// Stops `unit` and all containers, and moves the databases and images in containerd's `root` aside. `database` is
+    /// the damaged one, and `state` the directory of the running containers.
+    ClearRuntime {
+        database: String,
+        root: String,
+        state: String,
+        unit: String,
     },
     /// Imports the container images of a backup. `archive` is a tar file on this machine.
     SavedImages {

@@ -20,6 +20,11 @@ pub enum Issuer {
     Other,
 }
 
+/// The difference between two clocks, in seconds, above which neither can tell whether a certificate has expired.
+pub(crate) const FAR_OFF: i64 = 3600;
+/// How many seconds may pass between reading the clock and a certificate, which may be issued meanwhile.
+const JUST_ISSUED: i64 = 60;
+
 /// Path suffixes of the CA certificates that openshift-ansible and RKE create.
 const THEIR_AUTHORITIES: &[&str] = &["ca.crt", "ca-bundle.crt", "service-signer.crt", "-ca.pem"];
 
@@ -80,8 +85,18 @@ impl Certificate {
         self.not_after.saturating_sub(now) < seconds.min(most)
     }
 
-    /// Returns "expires on DATE" for messages, or "expired on DATE" once the Unix time `now` is past it.
+    /// Whether the certificate is not valid yet, as one that was issued while a clock was ahead.
+    #[doc(hidden)] // internal
+    pub fn is_early(&self, now: i64) -> bool {
+        self.not_before > now.saturating_add(JUST_ISSUED)
+    }
+
+    /// Returns "expires on DATE" for messages, "expired on DATE" once the Unix time `now` is past it, or when it
+    /// becomes valid.
     pub(crate) fn expiry(&self, now: i64) -> String {
+        if self.is_early(now) {
+            return format!("is not valid before {}", day(self.not_before));
+        }
         let verb = if self.not_after < now { "expired" } else { "expires" };
         format!("{verb} on {}", day(self.not_after))
     }
@@ -112,14 +127,25 @@ impl Certificate {
 
 /// Returns a host's renewable certificates that are due. kubeadm certificates count only on API server hosts.
 pub fn due(all: &[Certificate], now: i64, seconds: i64) -> impl Iterator<Item = &Certificate> {
+    renewable(all).filter(move |one| one.is_due(now, seconds))
+}
+
+/// Like [`due`], with those that are not valid yet, neither by this machine's clock nor by that of their `host`.
+#[doc(hidden)] // internal
+pub fn to_renew(
+    all: &[Certificate],
+    (now, host): (i64, i64),
+    seconds: i64,
+) -> impl Iterator<Item = &Certificate> {
+    renewable(all).filter(move |one| one.is_due(now, seconds) || one.is_early(now.max(host)))
+}
+
+fn renewable(all: &[Certificate]) -> impl Iterator<Item = &Certificate> {
     let serves = all.iter().any(|one| one.path.ends_with("/apiserver.crt"));
-    all.iter().filter(move |one| {
-        let here = match one.issuer() {
-            Issuer::Kubeadm => serves,
-            Issuer::Kubelet | Issuer::Etcd | Issuer::Installer => true,
-            Issuer::Nobody | Issuer::Other => false,
-        };
-        here && one.is_due(now, seconds)
+    all.iter().filter(move |one| match one.issuer() {
+        Issuer::Kubeadm => serves,
+        Issuer::Kubelet | Issuer::Etcd | Issuer::Installer => true,
+        Issuer::Nobody | Issuer::Other => false,
     })
 }
 

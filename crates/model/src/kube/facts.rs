@@ -2,9 +2,11 @@
 //!
 //! Text from logs and manifests is already redacted, except in the fields that are never serialized.
 
+use super::adapt::file_name;
 use super::last_ran::secrets::shown_value;
 use crate::kube::endpoint::EndpointFacts;
 use crate::kube::last_ran::{Container, Evidence, File, PodSpec};
+use crate::kube::own_state::{RuntimeDatabase, StateFile, Stops};
 use indexmap::IndexMap;
 use serde::{Deserialize, Serialize, Serializer};
 use std::fmt;
@@ -18,6 +20,14 @@ pub const MISSING: &str = "is missing";
 pub const EMPTY: &str = "is empty";
 /// The damage of a binary whose content is intact.
 pub const NOT_EXECUTABLE: &str = "is not executable";
+/// The status of a process that was killed, for an unknown reason.
+pub const KILLED: &str = "signal KILL";
+/// The status of a process that was killed for lack of memory, if the kernel's report is gone.
+pub const OUT_OF_MEMORY: &str = "out of memory";
+/// The status of a process that has reached the limit of its container or unit.
+pub const AT_MEMORY_LIMIT: &str = "killed by the kernel at its memory limit";
+/// The status of a process that the kernel has killed to free memory for others.
+pub const HOST_OUT_OF_MEMORY: &str = "killed by the kernel, because the host is out of memory";
 
 /// The facts of one node, or of a host whose etcd unit is down. All are empty on any other host.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -48,6 +58,24 @@ pub struct NodeFacts {
     pub etcd_error: Option<String>,
     /// Whether no CRI request was sent to the running runtime: the host has no `crictl`, or the endpoint is unknown.
     pub cri_unasked: bool,
+    /// The sandbox image, if the runtime lacks it and has failed to pull it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub lacks_sandbox_image: Option<String>,
+    /// The images of static pods that the runtime lacks. Checked only if a pull has failed.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub lacks_images: Vec<String>,
+    /// The database that containerd has failed to read since its last start.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub runtime_database: Option<RuntimeDatabase>,
+    /// The files that a failing kubelet or server would create again, by path.
+    #[serde(skip_serializing_if = "IndexMap::is_empty")]
+    pub state_files: IndexMap<String, StateFile>,
+    /// The recent stops of the control plane's containers, by pod.
+    #[serde(skip_serializing_if = "IndexMap::is_empty")]
+    pub stops: IndexMap<String, Stops>,
+    /// Whether any container runs. Containers outlive their runtime and the kubelet.
+    #[serde(skip)]
+    pub has_containers: bool,
     pub etcd: Service,
     pub kubelet: Service,
     /// The server, on a host that has one in place of a kubelet and static pods.
@@ -145,12 +173,18 @@ impl NodeFacts {
         *self == Self::default()
     }
 
-    /// Whether the unit of the kubelet, the runtime, etcd or a server executes this file.
+    /// Whether the unit of the kubelet, the runtime, etcd or a server executes this file, also for a container.
     pub(crate) fn is_binary(&self, path: &str) -> bool {
         [&self.kubelet, &self.runtime, &self.etcd]
             .into_iter()
             .chain(self.server.iter().map(|it| &it.service))
             .any(|it| it.needs.first().is_some_and(|first| first == path))
+            || self.is_helper(path)
+    }
+
+    /// Whether the runtime starts containers with a binary that has the name of this file.
+    pub(crate) fn is_helper(&self, path: &str) -> bool {
+        self.runtime.helpers.iter().any(|it| file_name(it) == file_name(path))
     }
 
     /// Returns the manifests that define the pod `name`.
@@ -172,6 +206,9 @@ pub struct Service {
     pub needs: Vec<String>,
     /// The unit files and the optional configuration files.
     pub reads: Vec<String>,
+    /// The binaries with which a runtime starts containers, such as runc. One that was not found has only its name.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub helpers: Vec<String>,
     /// The drop-ins that systemd has not loaded yet.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub unloaded: Vec<String>,
@@ -206,15 +243,30 @@ impl Listener {
 /// How and why a process last exited.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Exit {
-    /// `exit code 1`, `signal KILL` or `out of memory`; `None` if the status is not recorded.
+    /// `exit code 1`, `signal KILL`, or why the kernel has killed it; `None` if the status is not recorded.
     pub status: Option<String>,
     /// The message of the fatal error or panic, or else of the last error.
     pub error: Option<String>,
 }
 
+impl Exit {
+    /// Whether the kernel has killed the process for lack of memory.
+    pub fn lacked_memory(&self) -> bool {
+        [OUT_OF_MEMORY, AT_MEMORY_LIMIT, HOST_OUT_OF_MEMORY].iter().any(|it| self.has_status(it))
+    }
+
+    pub(crate) fn has_status(&self, status: &str) -> bool {
+        self.status.as_deref() == Some(status)
+    }
+}
+
 /// `listen tcp :6443: address already in use (exit code 1)`
 impl fmt::Display for Exit {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let is_explained = self.lacked_memory() && !self.has_status(OUT_OF_MEMORY);
+        if let Some(reason) = self.status.as_ref().filter(|_| is_explained) {
+            return f.write_str(reason);
+        }
         f.write_str(self.error.as_deref().unwrap_or("no error was logged"))?;
         self.status.iter().try_for_each(|status| write!(f, " ({status})"))
     }
@@ -256,7 +308,7 @@ impl PodManifest {
     /// Returns the image's tag, such as `v1.36.3`.
     pub(crate) fn tag(&self) -> &str {
         // A digest may follow the tag, or replace it.
-        let name = super::adapt::file_name(&self.image);
+        let name = file_name(&self.image);
         name.split(':').nth(1).and_then(|it| it.split('@').next()).unwrap_or(&self.image)
     }
 

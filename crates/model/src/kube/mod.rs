@@ -13,6 +13,7 @@ pub mod facts;
 pub mod keepalived;
 pub mod last_ran;
 pub(super) mod layout;
+pub mod own_state;
 pub mod paths;
 pub mod saved;
 pub mod server;

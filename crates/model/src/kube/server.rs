@@ -27,6 +27,9 @@ pub struct ServerFacts {
     pub created: Option<i64>,
     /// The SQLite database that the running process has open, if it or its log was deleted, moved or replaced.
     pub deleted: Option<DeletedDatabase>,
+    /// Whether the server has a token with which it can read the credentials in its datastore. Checked only if it fails.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub has_token: bool,
     /// The result of SQLite's integrity check on a copy of the database; `None` if none was made.
     pub integrity: Option<Result<(), String>>,
 }

@@ -1,13 +1,16 @@
-//! Finds what needs attention on nodes that work: certificates, API proxies, and differences between control planes.
+//! Finds what needs attention on nodes that work: clocks, certificates, API proxies, and differences between control planes.
 
 use super::KubeView;
 use crate::decision::WantedNode;
-use crate::kube::certificates::due;
+use crate::kube::certificates::{FAR_OFF, due};
 use crate::kube::edge::{BrokenEdge, OPERATOR, Stage};
 use crate::kube::status::KubeHost;
 use crate::warning::Warning;
 use crate::words::listed;
 use rrecover_base::units::RENEW_BEFORE_SECONDS;
+
+/// The difference between two hosts' clocks, in seconds, above which one may reject a new token of the other.
+const MOST_SKEW: i64 = 60;
 
 /// Describes the settings of a control plane that are only in its manifests.
 fn dropped_by_upgrade(kube: &KubeHost) -> Option<String> {
@@ -39,6 +42,25 @@ impl KubeView<'_> {
         self.unlisted().map(|it| it.node).filter(|node| !self.is_ready(node)).collect()
     }
 
+    /// Returns the hosts whose clock differs from most others, and those that agree with these but not with this machine.
+    fn odd_clocks(&self) -> (Vec<String>, Vec<String>) {
+        let offset =
+            |it: &WantedNode| Some(self.status.hosts.get(&it.host)?.clock_offset_ms? / 1000);
+        let mut all: Vec<i64> = self.hosts().iter().filter_map(offset).collect();
+        // This machine's clock decides between two halves.
+        all.extend(all.len().is_multiple_of(2).then_some(0));
+        all.sort_unstable();
+        let (usual, mut odd, mut far) = (all[all.len() / 2], Vec::new(), Vec::new());
+        for (node, own) in self.hosts().iter().filter_map(|it| Some((it, offset(it)?))) {
+            if (own - usual).abs() > MOST_SKEW {
+                odd.push(node.host.clone());
+            } else if own.abs() > FAR_OFF {
+                far.push(node.host.clone());
+            }
+        }
+        (odd, far)
+    }
+
     /// Returns the advice for a healthy cluster, each with the hosts that `WHO` stands for.
     pub(crate) fn upkeep(&self) -> Vec<(String, Vec<String>)> {
         let hosts = |test: &dyn Fn(&KubeHost) -> bool| -> Vec<String> {
@@ -50,7 +72,20 @@ impl KubeView<'_> {
             due(&kube.certificates, self.now, RENEW_BEFORE_SECONDS).next().is_some()
                 || kube.outdated(self.now).next().is_some()
         });
+        let (odd, far) = self.odd_clocks();
+        // No renewal is made while a clock is far off.
+        let are_due = if far.is_empty() { are_due } else { Vec::new() };
         let steps = [
+            (
+                Warning::CLOCK,
+                "set the clock of WHO, which differs from those of the other hosts (chrony or systemd-timesyncd)",
+                odd,
+            ),
+            (
+                Warning::CLOCK,
+                "the clock of WHO differs from this machine's by more than an hour: set the one that is wrong",
+                far,
+            ),
             (
                 Warning::KUBECONFIG,
                 "replace the kubeconfig that fails on WHO with a copy of admin.conf",

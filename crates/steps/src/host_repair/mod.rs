@@ -3,6 +3,7 @@
 mod content;
 mod database;
 mod flags;
+mod images;
 mod node;
 mod regenerate;
 mod restore;
@@ -15,6 +16,7 @@ use super::args::wrong;
 use super::host_script::{HostScript, absolute, run_directory};
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter, SYNC_DISKS};
 use crate::container_images::ContainerImages;
+use crate::restore_files::RUNTIME;
 use async_trait::async_trait;
 use rrecover_clients::RELABEL;
 use rrecover_clients::kubectl::{self, Answer, Kubectl};
@@ -63,6 +65,9 @@ impl Module for HostRepair {
                     .delegate(&ContainerImages, json!({"from": from, "images": [image]}))
                     .await;
             }
+            RepairAction::Images { images, peers } => {
+                return images::copy(task, images, peers).await;
+            }
             RepairAction::SavedImages { archive } => {
                 return task.delegate(&ContainerImages, json!({"archive": archive})).await;
             }
@@ -108,6 +113,10 @@ fn script(fix: &RepairAction) -> Result<String, ModuleError> {
             let paths =
                 [path, from].into_iter().chain(aside).map(|it| Ok(quote(&absolute("fix", it)?)));
             format!("use_manifest {}", paths.collect::<Result<Vec<_>, ModuleError>>()?.join(" "))
+        }
+        RepairAction::ClearRuntime { root, state, unit, .. } => {
+            let (root, state) = (absolute("fix", root)?, absolute("fix", state)?);
+            format!("{RUNTIME}clear_runtime {} {} {}", quote(unit), quote(&state), quote(&root))
         }
         RepairAction::Revert { .. } => "revert".to_owned(),
         RepairAction::SwapOff => "swap_off".to_owned(),
@@ -170,6 +179,12 @@ fn command(fix: &RepairAction) -> String {
         }
         RepairAction::Image { from, .. } => {
             format!("ctr images export (on `{from}`) | ctr images import")
+        }
+        RepairAction::Images { peers, .. } => {
+            format!("ctr images export (on `{}`) | ctr images import", peers.join("`, `"))
+        }
+        RepairAction::ClearRuntime { root, .. } => {
+            format!("mv {root}/io.containerd.* {root}/rrecover-RUN/")
         }
         RepairAction::SavedImages { .. } => "ctr images import".to_owned(),
         RepairAction::IgnoreWebhook { object, .. } => format!("kubectl patch {object}"),

@@ -19,7 +19,7 @@ use rrecover_clients::etcdctl::{self, cert_dir};
 use rrecover_clients::kube_layout::{kube_layout, script_of};
 use rrecover_clients::kubectl::node_name;
 use rrecover_clients::signer::Signer;
-use rrecover_model::kube::certificates::{Issuer, day, due};
+use rrecover_model::kube::certificates::{Issuer, day, to_renew};
 use rrecover_model::kube::status::Certificate;
 use rrecover_model::layout::KubeLayout;
 use rrecover_probe::{CERTIFICATES, read_certificates};
@@ -69,11 +69,13 @@ impl Module for KubeCertificates {
         let mut host = Host {
             context,
             args,
+            time: 0,
             script: places(context, args).await?,
             seconds: i64::try_from(days).unwrap_or(i64::MAX).saturating_mul(86_400),
         };
         if given(args, "state")?.as_deref() == Some("renewed") {
-            return host.renew(&host.look().await?).await;
+            let found = host.look().await?;
+            return host.renew(&found).await;
         }
         let layout = etcdctl::layout(context, args).await?;
         let of_etcd: Vec<&str> = layout.certificates().collect();
@@ -81,7 +83,7 @@ impl Module for KubeCertificates {
         let mut found = host.look().await?;
         let mut seen = HashSet::new();
         found.retain(|one| seen.insert((one.path.clone(), one.not_after)));
-        Ok(told(found, &of_etcd, host.seconds))
+        Ok(told(found, &of_etcd, host.time, host.seconds))
     }
 }
 
@@ -101,24 +103,30 @@ struct Host<'a> {
     args: &'a Args,
     script: HostScript,
     seconds: i64,
+    /// The time by the host's clock when it was last inspected, in seconds since 1970.
+    time: i64,
 }
 
 impl Host<'_> {
-    async fn look(&self) -> Result<Vec<Certificate>, ModuleError> {
+    async fn look(&mut self) -> Result<Vec<Certificate>, ModuleError> {
         let script = self.script.clone().then(CERTIFICATES);
+        let script = script.then("echo '== time'; date '+|now %s'");
         let script = script.then("echo '== certificates'; certificates; echo '== end'");
         let output = script.run(self.context, "inspecting the certificates", "sed").await?;
-        read_certificates(&output.stdout_text())
-            .map_err(|error| ModuleError::Failed(error.to_string()))
+        let text = output.stdout_text();
+        let time = text.lines().find_map(|line| line.strip_prefix("|now ")?.parse().ok());
+        self.time = time.unwrap_or_default();
+        read_certificates(&text).map_err(|error| ModuleError::Failed(error.to_string()))
     }
 
     /// Returns the paths of this issuer's certificates that are due for renewal.
     fn due<'c>(&self, found: &'c [Certificate], issuer: Issuer) -> Vec<&'c str> {
-        let due = due(found, now(), self.seconds).filter(|one| one.issuer() == issuer);
+        let due =
+            to_renew(found, (now(), self.time), self.seconds).filter(|one| one.issuer() == issuer);
         due.map(|one| one.path.as_str()).collect()
     }
 
-    async fn renew(&self, found: &[Certificate]) -> Result<Outcome, ModuleError> {
+    async fn renew(&mut self, found: &[Certificate]) -> Result<Outcome, ModuleError> {
         let by_kubeadm = self.due(found, Issuer::Kubeadm);
         let of_kubelet = self.due(found, Issuer::Kubelet);
         let all = [by_kubeadm.as_slice(), &of_kubelet].concat().join(", ");
@@ -144,7 +152,7 @@ impl Host<'_> {
             return Ok(Outcome::changed(format!("renewed {all}")));
         }
         Err(ModuleError::Failed(format!(
-            "{} still expires soon after the renewal: check that the CA key is on this host and \
+            "{} is still due after the renewal: check that the CA key is on this host and \
              that the clock is correct",
             still.join(", ")
         )))
@@ -182,15 +190,21 @@ impl Host<'_> {
 }
 
 /// Returns an outcome that lists every certificate with its expiry date, earliest first. `of_etcd` has the paths in etcd's
-/// configuration.
-fn told(mut found: Vec<Certificate>, of_etcd: &[&str], seconds: i64) -> Outcome {
+/// configuration, and `time` is the host's.
+fn told(mut found: Vec<Certificate>, of_etcd: &[&str], time: i64, seconds: i64) -> Outcome {
     let now = now();
+    let is_early = |one: &Certificate| one.is_early(now.max(time));
     found.sort_by_key(|one| one.not_after);
-    let ending: Vec<&Certificate> =
-        found.iter().filter(|one| one.counts() && one.is_due(now, seconds)).collect();
+    let ending: Vec<&Certificate> = found
+        .iter()
+        .filter(|one| one.counts() && (one.is_due(now, seconds) || is_early(one)))
+        .collect();
     let mut msg = match (found.first(), ending.len()) {
         (None, _) => "no certificates found".to_owned(),
         (_, 0) => format!("{} certificates, none expires soon", found.len()),
+        (_, count) if ending.iter().any(|one| is_early(one)) => {
+            format!("{count} of {} certificates are not valid yet, or expire soon", found.len())
+        }
         (_, count) => {
             format!("{count} of {} certificates have expired or expire soon", found.len())
         }
@@ -198,6 +212,7 @@ fn told(mut found: Vec<Certificate>, of_etcd: &[&str], seconds: i64) -> Outcome 
     for one in &found {
         let note = match one {
             _ if !one.counts() => "  (self-signed by the kubelet, and not verified by clients)",
+            _ if is_early(one) => "  is not valid yet",
             _ if !one.is_due(now, seconds) => "",
             _ if one.not_after < now => "  has expired",
             _ => "  expires soon",

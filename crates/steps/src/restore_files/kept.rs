@@ -1,6 +1,6 @@
 //! `kept_files`: restores the saved copies of the files that earlier runs replaced on this host.
 
-use super::{FROM_INPUT, RESTORE, SYNC_DISKS, UNPACK, outcome, settings};
+use super::{FROM_INPUT, RESTORE, RUNTIME, SYNC_DISKS, UNPACK, outcome, settings};
 use crate::host_script::HostScript;
 use crate::{Args, Context, Module, ModuleError, Outcome, Parameter};
 use async_trait::async_trait;
@@ -54,5 +54,7 @@ fn script(settings: HostScript, layout: &Layout, paths: &EtcdPaths, runs: &[Stri
         .set("manifest_dir", parent(&layout.manifest(paths)))
         .then(RELABEL)
         .then(&format!("restore() (\n{FROM_INPUT}\n{UNPACK}{SYNC_DISKS}{RESTORE})"))
+        .then(SYNC_DISKS)
+        .then(RUNTIME)
         .then(include_str!("kept.sh"))
 }

@@ -77,6 +77,17 @@ for run in $runs; do
 	done <"$from/permissions"
 done
 
+# Of containerd's databases too, the oldest copy is used.
+for run in $runs; do
+	[ -e "${directory%/*}/$run/runtime" ] || continue
+	read -r unit state aside <"${directory%/*}/$run/runtime"
+	if [ -d "$aside" ]; then
+		echo "file ${aside%/*}"
+		[ "$check" = yes ] || put_runtime_back "$unit" "$state" "$aside"
+	fi
+	break
+done
+
 said=$(tar -C "$stage" -cf - . | restore)
 printf '%s\n' "$said"
 # The copies have the SELinux context of the directory where they were saved.

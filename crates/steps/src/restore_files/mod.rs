@@ -32,6 +32,8 @@ const PARAMETERS: &[Parameter] = &[
 ];
 
 /// Defines the shell function `archive` for [`UNPACK`] so that the archive is read from standard input.
+/// Defines the shell functions that move containerd's databases and images aside, and back. Requires [`SYNC_DISKS`].
+pub(crate) const RUNTIME: &str = include_str!("runtime.sh");
 const FROM_INPUT: &str = "archive() { cat; }";
 const UNPACK: &str = include_str!("unpack.sh");
 const RESTORE: &str =

@@ -1,5 +1,6 @@
 //! Tests what `--yes` does to clusters that have a past.
 
+mod crashed;
 mod scene;
 mod verified;
 

@@ -28,7 +28,7 @@ impl<'a> Copy<'a> {
     /// Returns `None` if the repair installs no file.
     pub(super) fn of(host: &Host<'a>, repair: &'a HostRepair) -> Option<Self> {
         let path = repair.fix.path()?;
-        let (half, binary) = (other_half(path).unwrap_or_default(), file_name(path));
+        let (half, binary) = (other_half(path).unwrap_or_default(), versioned(path));
         let mut copy =
             Self { path, file: None, other: None, version: None, peer: None, regeneration: None };
         match &repair.fix {
@@ -82,6 +82,12 @@ impl<'a> Copy<'a> {
     }
 }
 
+/// Returns the name of the binary that has the version of this one. A shim is released with containerd.
+fn versioned(path: &str) -> &str {
+    let name = file_name(path);
+    if name.starts_with("containerd-shim") { "containerd" } else { name }
+}
+
 /// Returns the path on the host of the API server's encryption configuration.
 pub(in crate::chain) fn encryption_configuration(node: &Node<'_>) -> Option<String> {
     encryption::configuration(node.kube.facts.manifests_of(Pod::ApiServer.name()).next()?)
@@ -99,10 +105,10 @@ pub(super) fn effect(host: &Host<'_>, copy: &Copy<'_>) -> Effect {
     let recorded = host.record().and_then(|record| record.files.get(path));
     if host.is_binary(path) && recorded.is_none() {
         let line = |it: String| vec![format!("version {} {}", file_name(path), as_reported(&it))];
-        return comparing(
-            host.last_version(file_name(path)).map(line),
-            copy.version.clone().map(line),
-        );
+        let binary = versioned(path);
+        let installed = host.versions().swap_remove(binary).filter(|_| binary != file_name(path));
+        let last = installed.or_else(|| host.last_version(binary));
+        return comparing(last.map(line), copy.version.clone().map(line));
     }
     if let Some(how) = copy.regeneration.filter(|how| how.phase != Regeneration::KUBELET_CONFIG) {
         return reissued(host, path, how);

@@ -1,7 +1,7 @@
 //! Derives what a repair would do from its [`RepairAction`] and the probed files, for the guard. It takes no claim from the planner.
 
 use super::super::finding::Pod;
-use super::super::{Host, Node, pods};
+use super::super::{Host, Node, own_state, pods};
 use super::contents::{self, Copy};
 use super::manifests::parked;
 use super::scope::{self, Scope};
@@ -229,6 +229,15 @@ fn decisions(host: &Host<'_>, repair: &HostRepair, pod: Option<Pod>) -> Vec<(Str
             all.extend(moved.map(|it| {
                 (path.clone(), format!("it may have been moved to {} on purpose", it.path))
             }));
+        }
+        _ => {}
+    }
+    match &repair.fix {
+        RepairAction::MoveAside { path } => {
+            all.extend(own_state::doubt(host, path).map(|why| (path.clone(), why.to_owned())));
+        }
+        RepairAction::ClearRuntime { database, .. } if host.facts().any(|it| it.has_containers) => {
+            all.push((database.clone(), "containers still run, and are stopped".to_owned()));
         }
         _ => {}
     }

@@ -7,7 +7,7 @@ use super::super::finding::Pod;
 use super::super::reference::Origin;
 use super::super::{Host, Node};
 use super::contents::{encryption_configuration, replaced_by_kubeadm};
-use super::{best, was_changed, writing};
+use super::{best, writing};
 use crate::decision::{HostRepair, Regeneration, RepairAction, Source};
 use crate::kube::adapt::{is_authority, is_pem, manifest_stem, other_half};
 use crate::kube::certificates::day;
@@ -59,6 +59,12 @@ pub(super) fn restore(host: &Host<'_>, path: &str) -> Option<HostRepair> {
     best(host, all)
 }
 
+/// Returns the repair of a binary that is intact, but not executable.
+pub(super) fn executable(host: &Host<'_>, path: &str) -> HostRepair {
+    let fix = RepairAction::Permissions { path: path.to_owned(), owner: None };
+    HostRepair::new(&host.name, format!("make {path} executable"), fix)
+}
+
 /// Returns the host or archive that a repair copies from.
 fn origin_of(repair: &HostRepair) -> Option<&String> {
     match &repair.fix {
@@ -75,7 +81,7 @@ pub(super) fn replace(host: &Host<'_>, path: &str) -> Option<HostRepair> {
     let own = host.file(path).and_then(|file| file.text.as_ref());
     let others =
         candidates(host, path).into_iter().filter(|it| own.is_none() || it.content.as_ref() != own);
-    best(host, others).filter(|_| !was_changed(host, path))
+    best(host, others).filter(|_| !host.was_changed(path))
 }
 
 /// Returns all ways to restore a file. The host's own copies come first, except for keys that control planes share.
@@ -127,15 +133,18 @@ fn from_record(host: &Host<'_>, path: &str) -> Option<HostRepair> {
     ))
 }
 
-/// Like [`restore`] for a unit's file that systemd no longer knows. The copies tell the whole path.
+/// Like [`restore`] for a unit's file that systemd no longer knows, or a binary that is not found. The copies tell the whole path.
 pub(super) fn restore_named(host: &Host<'_>, end: &str) -> Option<HostRepair> {
     let of_peers = host.peers().flat_map(|peer| peer.kube.facts.changed.keys());
-    let saved = host.archive().into_iter().flat_map(|archive| &archive.files);
+    let programs = host.cluster.wanted.saved_files.iter().flat_map(|saved| &saved.programs);
+    let saved = host.archive().into_iter().chain(programs).flat_map(|archive| &archive.files);
     let recorded = host.record().into_iter().flat_map(|record| record.files.keys());
     let mut paths = recorded
         .chain(saved)
         .chain(of_peers)
-        .filter(|path| path.ends_with(end) && !path.contains(".wants/"));
+        .filter(|path| path.ends_with(end) && !path.contains(".wants/"))
+        // A backup keeps optional files in a directory of its own.
+        .filter(|path| !path.starts_with("/var/lib/rrecover/"));
     paths.find_map(|path| restore(host, path))
 }
 

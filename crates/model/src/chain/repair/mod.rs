@@ -1,6 +1,6 @@
 //! Chooses the smallest change that repairs a broken link.
 //!
-//! `units`, `pods`, `manifests` and `ports` tell from a host's facts what has to change, and `files` lists where a lost
+//! `units`, `runtime`, `pods`, `manifests` and `ports` tell from a host's facts what has to change, and `files` lists where a lost
 //! file may come from. None of them decides whether a repair needs consent: `effect` and `contents` derive what it would
 //! do, and `guard::repair` compares that with what the host last ran.
 
@@ -11,6 +11,7 @@ mod fit;
 mod manifests;
 mod pods;
 mod ports;
+mod runtime;
 mod scope;
 #[cfg(test)]
 mod tests;
@@ -165,7 +166,7 @@ fn vetted(
 /// that, so it is left out if the kubelet would load a file that it has never run.
 fn ending_back_off(host: &Host<'_>, mut repairs: Vec<HostRepair>) -> Vec<HostRepair> {
     let mut unread = host.unread_by("kubelet");
-    unread.retain(|path| !was_changed(host, path) && repairs.iter().all(|it| !it.fix.writes(path)));
+    unread.retain(|path| !host.was_changed(path) && repairs.iter().all(|it| !it.fix.writes(path)));
     for repair in &mut repairs {
         let is_read = |service: &Service| {
             service.needs.iter().any(|path| repair.fix.writes(path) && !is_pem(path))
@@ -228,12 +229,6 @@ pub(crate) fn confirming<'n>(names: impl Iterator<Item = &'n str>) -> Option<Str
 
 fn was_tried(cluster: &KubeView<'_>, repair: &HostRepair) -> bool {
     cluster.wanted.repaired.iter().any(|tried| tried.host == repair.host && tried.fix == repair.fix)
-}
-
-/// Whether the run has repaired this file. A process's last error may then be from before the repair.
-fn was_changed(host: &Host<'_>, path: &str) -> bool {
-    let mut own = host.cluster.wanted.repaired.iter().filter(|tried| tried.host == host.name);
-    own.any(|tried| tried.fix.path().is_some_and(|it| it == path))
 }
 
 /// Returns a repair that writes `text`. Without `permissions`, only root can read the file.

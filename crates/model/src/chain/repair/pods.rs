@@ -4,7 +4,7 @@ use super::super::finding::Pod;
 use super::super::known_errors::{is_missing_image, missing_resolv_conf, rejected_flag};
 use super::super::pods::{error, not_started, runs};
 use super::super::{Node, changes};
-use super::{ending_back_off, files, manifests, was_changed, was_tried};
+use super::{ending_back_off, files, manifests, runtime, was_tried};
 use crate::decision::{HostRepair, RepairAction, Source};
 use crate::guard::repair::blames;
 use crate::kube::facts::{NodeFacts, PodManifest, REDACTED};
@@ -90,7 +90,7 @@ pub(super) fn container(node: &Node<'_>, pod: Pod) -> Option<Vec<HostRepair>> {
 }
 
 /// Ends the kubelet's back-off, unless its restart would register a deleted Node again.
-fn without_back_off(node: &Node<'_>, repairs: Vec<HostRepair>) -> Vec<HostRepair> {
+pub(super) fn without_back_off(node: &Node<'_>, repairs: Vec<HostRepair>) -> Vec<HostRepair> {
     let facts = &node.kube.facts;
     let can_restart = node.kube.kubelet == Unit::Active
         && (node.object.is_some() || !node.host.cluster.lists_nodes())
@@ -141,9 +141,7 @@ fn image(node: &Node<'_>, pod: Pod, own: &PodManifest) -> Option<HostRepair> {
     let (host, image) = (&node.host.name, own.image.clone());
     let Some(from) = peer.map(|peer| peer.wanted.host.clone()) else {
         node.last_ran(pod).is_none_or(|last| last.spec.image() == image).then_some(())?;
-        let archive = node.host.cluster.wanted.saved_files.as_ref()?.images.clone()?;
-        let what = format!("import the images of the newest backup, to get {image}");
-        return Some(HostRepair::new(host, what, RepairAction::SavedImages { archive }));
+        return runtime::saved_images(node.host, &image);
     };
     Some(HostRepair::new(
         host,
@@ -154,7 +152,9 @@ fn image(node: &Node<'_>, pod: Pod, own: &PodManifest) -> Option<HostRepair> {
 
 /// Whether the kubelet cannot get the image of a static pod.
 fn lacks_image(facts: &NodeFacts, pod: &str) -> bool {
-    not_started(facts, pod).is_some_and(|error| is_missing_image(error))
+    // The reason may be in the part of a long error that is left out.
+    let is_lacked = facts.manifests_of(pod).any(|it| facts.lacks_images.contains(&it.image));
+    not_started(facts, pod).is_some_and(|error| is_lacked || is_missing_image(error))
 }
 
 /// Brings back the kubelet's `resolvConf`: by the service that writes it, or else by another copy of the setting.
@@ -193,7 +193,7 @@ fn reverted(node: &Node<'_>, pod: Pod, own: &PodManifest) -> Option<HostRepair> 
         let value = own.flags.get(flag)?;
         flags.retain(|name, old| !own.flags.contains_key(name) && old.as_ref() == Some(value));
         flags.insert_before(0, flag.to_owned(), None);
-    } else if was_changed(node.host, &own.path) || own.flags.values().any(|it| it.contains(" - --"))
+    } else if node.host.was_changed(&own.path) || own.flags.values().any(|it| it.contains(" - --"))
     {
         return None;
     } else if flags.keys().any(is_named) {
@@ -218,14 +218,14 @@ fn edit_reverted(node: &Node<'_>, pod: Pod, own: &PodManifest) -> Option<HostRep
     let (last, error) = (node.last_ran(pod)?, error(node, pod)?);
     let is_due = last.spec.settings() != own.spec.as_ref()?.settings()
         && rejected_flag(&error).is_none()
-        && !was_changed(node.host, &own.path)
+        && !node.host.was_changed(&own.path)
         && (last.spec.image() == own.image
             || (last.is_latest() && lacks_image(&node.kube.facts, pod.name())));
     manifests::as_it_last_ran(node, pod, &own.path).filter(|_| is_due)
 }
 
 impl ClusterStatus {
-    /// Whether a host has lost a binary, or cannot get the image of a static pod.
+    /// Whether a host has lost a binary or containerd's database, or cannot get the image of a static pod.
     #[doc(hidden)] // internal
     pub fn lacks_programs(&self) -> bool {
         let of_etcd = self.hosts.values().filter_map(|host| Some(&*host.etcd.as_ref()?.facts));
@@ -233,6 +233,9 @@ impl ClusterStatus {
             self.hosts.values().filter_map(HostStatus::kube).map(|it| &*it.facts).chain(of_etcd);
         facts.any(|it| {
             it.damaged.keys().any(|path| it.is_binary(path))
+                || it.runtime.helpers.iter().any(|path| !path.contains('/'))
+                || it.runtime_database.is_some()
+                || it.lacks_sandbox_image.is_some()
                 || it.manifests.iter().any(|pod| lacks_image(it, &pod.name))
         })
     }

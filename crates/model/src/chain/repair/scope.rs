@@ -5,7 +5,8 @@ use crate::decision::{HostRepair, RepairAction};
 
 /// What a repair changes. Each variant has the names that confirm it.
 pub(super) enum Scope {
-    /// No setting and no data: only what the host's own configuration asks for is provided.
+    /// No setting and no data: only what the host's own configuration asks for is provided, or what a process creates
+    /// again is moved aside.
     Prerequisite,
     /// Settings, which have to equal those that last ran. If they cannot be compared, they count as unknown.
     Settings(Vec<String>),
@@ -25,9 +26,10 @@ pub(super) fn of(repair: &HostRepair) -> Scope {
         | RepairAction::Permissions { .. }
         | RepairAction::Role { .. }
         | RepairAction::Image { .. }
+        | RepairAction::Images { .. }
+        | RepairAction::MoveAside { .. }
         | RepairAction::SavedImages { .. } => Scope::Prerequisite,
-        RepairAction::MoveAside { path }
-        | RepairAction::UseManifest { path, .. }
+        RepairAction::UseManifest { path, .. }
         | RepairAction::Write { path, .. }
         | RepairAction::Restore { path, .. } => Scope::Settings(vec![path.clone()]),
         RepairAction::SetFlags { flags, .. } => Scope::Settings(flags.keys().cloned().collect()),
@@ -38,6 +40,7 @@ pub(super) fn of(repair: &HostRepair) -> Scope {
         RepairAction::SwapOff => Scope::Override("swap".to_owned()),
         RepairAction::Stop { unit: name }
         | RepairAction::IgnoreWebhook { webhook: name, .. }
+        | RepairAction::ClearRuntime { database: name, .. }
         | RepairAction::Database { path: name, .. } => Scope::Override(name.clone()),
         RepairAction::Unmask { unit } => {
             Scope::Decision(unit.clone(), format!("{unit} may have been masked on purpose"))

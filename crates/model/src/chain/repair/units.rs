@@ -1,9 +1,9 @@
 //! Plans the repairs of the systemd units: the container runtime, the kubelet, etcd and a server.
 
 use super::super::known_errors::{SWAP, file_in_the_way, rejected_flag};
-use super::super::services::{lost_files, unconfigured};
-use super::super::{Host, Node};
-use super::{ending_back_off, files};
+use super::super::services::{exits, lost_files, unconfigured};
+use super::super::{Host, Node, own_state};
+use super::{ending_back_off, files, must_not_start, pods, runtime};
 use crate::decision::{HostRepair, RepairAction};
 use crate::kube::facts::{EMPTY, NOT_EXECUTABLE, NodeFacts, Service};
 use crate::kube::server::Datastore;
@@ -25,8 +25,13 @@ pub(super) fn runtime(node: &Node<'_>) -> Option<Vec<HostRepair>> {
     let ((unit, state), facts) = (node.kube.runtime.as_ref()?, &*node.kube.facts);
     let broken = Broken { host: node.host, facts, unit, state: *state, service: &facts.runtime };
     let of_cri = || broken.with_directory(facts.cri_error.as_deref()?);
-    let repairs =
-        restarting(broken.repairs().or_else(of_cri).or_else(|| broken.start())?, [unit.as_str()]);
+    let cleared = || Some(vec![runtime::cleared(node.host, unit)?]);
+    let of_unit = broken.repairs().or_else(of_cri).or_else(|| broken.start()).or_else(cleared);
+    if of_unit.is_none() && *state == Unit::Active {
+        let repairs = runtime::helpers(node).or_else(|| Some(vec![runtime::images(node)?]))?;
+        return Some(pods::without_back_off(node, repairs));
+    }
+    let repairs = restarting(of_unit.or_else(|| runtime::helpers(node))?, [unit.as_str()]);
     let has_kubelet = matches!(node.kube.kubelet, Unit::Active | Unit::Activating);
     Some(if has_kubelet { ending_back_off(node.host, repairs) } else { repairs })
 }
@@ -38,18 +43,44 @@ pub(super) fn kubelet(node: &Node<'_>) -> Option<Vec<HostRepair>> {
     (node.kube.is_node() || !node.kube.manifests.is_empty()).then_some(())?;
     let repairs = match unconfigured(node) {
         Some(_) => vec![files::restore_named(host, "/kubelet.service.d/10-kubeadm.conf")?],
-        None => broken.repairs().or_else(|| broken.start())?,
+        None => without_state(host)
+            .filter(|_| exits(node))
+            .or_else(|| broken.repairs())
+            .or_else(|| broken.start())?,
     };
     Some(restarting(repairs, ["kubelet"]))
 }
 
-/// A server with etcd is left to the planner that starts members. One without its database would start empty.
+/// Moves aside the files that the kubelet or a server fails to read, if it creates all of them again.
+fn without_state(host: &Host<'_>) -> Option<Vec<HostRepair>> {
+    let repair = |(path, _): (&String, &str)| {
+        let fix = RepairAction::MoveAside { path: path.clone() };
+        own_state::is_rebuilt(host, path).then(|| HostRepair {
+            caveat: "it is created again".to_owned(),
+            ..HostRepair::new(&host.name, format!("move {path} aside"), fix)
+        })
+    };
+    let repairs: Vec<_> =
+        own_state::unusable(host).into_iter().map(repair).collect::<Option<_>>()?;
+    (!repairs.is_empty()).then_some(repairs)
+}
+
+/// Apart from its own state, a server with etcd is left to the planner that starts members. One without its database
+/// would start empty.
 pub(super) fn server(host: &Host<'_>) -> Option<Vec<HostRepair>> {
     let facts = &*host.status?.kube()?.facts;
-    let server = facts.server.as_ref().filter(|it| host.etcd.is_none() && it.damage().is_none())?;
+    let server = facts.server.as_ref().filter(|it| it.damage().is_none())?;
+    let of_state =
+        without_state(host).or_else(|| Some(vec![runtime::cleared(host, &server.unit)?]));
+    if let Some((_, member)) = host.etcd {
+        let was_started = server.state != Unit::Inactive;
+        let repairs = of_state.filter(|_| must_not_start(host).is_none() && !member.declared())?;
+        return Some(restarting(repairs, was_started.then_some(&*server.unit)));
+    }
     let broken =
         Broken { host, facts, unit: &server.unit, state: server.state, service: &server.service };
-    Some(restarting(broken.repairs().or_else(|| broken.start())?, [broken.unit]))
+    let repairs = of_state.or_else(|| broken.repairs()).or_else(|| broken.start())?;
+    Some(restarting(repairs, [broken.unit]))
 }
 
 /// Writes back the database that only the running server still has.
@@ -143,10 +174,9 @@ impl Broken<'_> {
     }
 
     /// Returns the repair of a damaged file.
-    fn replaced(&self, path: &String, damage: &str) -> Option<HostRepair> {
+    fn replaced(&self, path: &str, damage: &str) -> Option<HostRepair> {
         if damage == NOT_EXECUTABLE {
-            let fix = RepairAction::Permissions { path: path.clone(), owner: None };
-            return Some(HostRepair::new(&self.host.name, format!("make {path} executable"), fix));
+            return Some(files::executable(self.host, path));
         }
         files::restore(self.host, path)
     }

@@ -2,12 +2,9 @@
 
 use super::super::draft::{DecisionBuilder, RefusalBuilder};
 use super::Ending;
-use crate::kube::certificates::{Issuer, day};
+use crate::kube::certificates::{FAR_OFF, Issuer, day};
 use crate::kube::status::Certificate;
 use crate::status::Reach;
-
-/// The maximum clock offset. A larger offset could make a valid certificate look expired, or the reverse.
-const MOST_OFF_MS: i64 = 3_600_000;
 
 impl Ending<'_, '_> {
     /// Refuses if a host responds but can't be probed, as its certificates may have expired. An unreachable host only
@@ -47,7 +44,7 @@ impl Ending<'_, '_> {
             .hosts
             .iter()
             .filter_map(|(host, seen)| Some((host, seen.clock_offset_ms?)))
-            .filter(|(_, offset)| offset.abs() > MOST_OFF_MS)
+            .filter(|(_, offset)| offset.abs() > FAR_OFF * 1000)
             .map(|(host, offset)| {
                 let way = if offset > 0 { "ahead of" } else { "behind" };
                 format!("the clock of {host} is {} s {way} this machine's", offset.abs() / 1000)

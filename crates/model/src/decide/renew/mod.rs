@@ -1,4 +1,4 @@
-//! Plans the renewal of certificates that have expired or expire soon.
+//! Plans the renewal of certificates that have expired, expire soon, or are not valid yet.
 
 mod doubts;
 
@@ -7,7 +7,7 @@ use super::{approve_csrs, grow};
 use crate::decision::{Action, MemberVerdict, Remedy, WantedNode};
 use crate::distribution::{Conventions, Distribution, Topic};
 use crate::etcd_view::{EtcdNode, EtcdView, names};
-use crate::kube::certificates::{Issuer, due};
+use crate::kube::certificates::{Issuer, to_renew};
 use crate::kube::decision::{CopiedCertificate, KubeDecision, Renewal};
 use crate::kube::status::{Certificate, KubeHost};
 use crate::kube_view::KubeView;
@@ -80,7 +80,8 @@ impl<'a> Ending<'_, 'a> {
     /// Returns the certificates to renew on a host. Leftover certificates of removed hosts are left to expire.
     fn due(&self, host: &str, certificates: &'a [Certificate]) -> Vec<&'a Certificate> {
         let is_node = self.view.wanted.nodes.iter().any(|node| node.host == host);
-        let all = due(certificates, self.kube_view.now(), self.seconds);
+        let (now, offset) = (self.kube_view.now(), self.view.status.hosts[host].clock_offset_ms);
+        let all = to_renew(certificates, (now, now + offset.unwrap_or(0) / 1000), self.seconds);
         all.filter(|one| match one.issuer() {
             Issuer::Etcd => self.view.status.hosts.contains_key(one.owner()),
             // Skip certificates that the operator obtained from a CA outside the cluster.

@@ -2,7 +2,7 @@
 # Locates a k3s or RKE2 server, and chooses its datastore in the order in which the server does.
 : inputs "${server_unit-}"
 : outputs "${datastore-} ${server_born-} ${server_config-} ${server_kubeconfig-} ${server_kubectl-} ${server_node-}"
-: outputs "${server_ca-} ${server_snapshots-} ${server_without_api-}"
+: outputs "${server_ca-} ${server_caches-} ${server_containerd-} ${server_snapshots-} ${server_stored-} ${server_without_api-}"
 
 if [ "$server_unit" = k3s ] || [ "$server_unit" = rke2-server ]; then
 	product=${server_unit%-server}
@@ -19,6 +19,14 @@ if [ "$server_unit" = k3s ] || [ "$server_unit" = rke2-server ]; then
 	[ "$product" != k3s ] || server_kubectl='k3s kubectl'
 	server_born=$server_root/server/cred/ipsec.psk server_ca=$server_root/server/tls/server-ca.crt
 	server_snapshots=$(server_setting etcd-snapshot-dir "$server_root/server/db/snapshots")
+	tls=$server_root/server/tls cred=$server_root/server/cred
+	server_stored="$tls/service.key $cred/passwd $cred/ipsec.psk $cred/encryption-config.json $cred/encryption-state.json"
+	server_caches="$tls/dynamic-cert.json $server_root/agent/*.key"
+	for half in crt key; do
+		for ca in server client request-header etcd/server etcd/peer; do server_stored="$server_stored $tls/$ca-ca.$half"; done
+		server_caches="$server_caches $tls/client-*.$half $tls/serving-*.$half $tls/kube-*/*.$half $tls/etcd/*client.$half"
+	done
+	server_containerd="$server_root/agent/containerd /run/k3s/containerd"
 	server_has disable-agent || server_node=$server_root/agent/client-kubelet.crt
 	! server_has disable-apiserver || server_without_api=yes
 

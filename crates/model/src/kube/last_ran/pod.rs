@@ -83,6 +83,28 @@ impl PodSpec {
             .map(|it| text(&it["image"]))
     }
 
+    /// Returns the memory limit of the first container, such as `512Mi`.
+    pub(crate) fn memory_limit(&self) -> Option<String> {
+        let limit = self.container().pointer("/resources/limits/memory")?;
+        Some(limit.as_str().map_or_else(|| limit.to_string(), str::to_owned))
+    }
+
+    /// Returns the URLs of the first container's liveness and startup probes, if these name a host and need no headers.
+    pub(crate) fn probes(&self) -> impl Iterator<Item = String> {
+        let container = self.container();
+        ["livenessProbe", "startupProbe"].into_iter().filter_map(|kind| {
+            let get = Some(&container[kind]["httpGet"]).filter(|it| it["httpHeaders"].is_null())?;
+            let named = items(&container["ports"]).find(|it| it["name"] == get["port"]);
+            let port = named.map_or(&get["port"], |it| &it["containerPort"]).as_u64()?;
+            let scheme = if get["scheme"] == "HTTPS" { "https" } else { "http" };
+            let host = get["host"].as_str()?;
+            let host = if host.contains(':') { format!("[{host}]") } else { host.to_owned() };
+            let url =
+                format!("{scheme}://{host}:{port}/{}", text(&get["path"]).trim_start_matches('/'));
+            (!url.contains(char::is_whitespace)).then_some(url)
+        })
+    }
+
     /// Returns the command line of the first container's binary as kubeadm spells it, also if a shell starts the binary.
     pub fn command(&self) -> Vec<String> {
         match words(self.container()).collect::<Vec<_>>()[..] {

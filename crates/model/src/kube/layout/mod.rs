@@ -87,6 +87,9 @@ pub struct KubeLayout {
     /// The configuration files of the runtime, and the paths that these name.
     #[serde(skip)]
     pub runtime_files: Vec<String>,
+    /// The names or paths of the binaries with which the runtime starts a container by default.
+    #[serde(skip)]
+    pub runtime_helpers: Vec<String>,
     /// The URL at which the runtime itself is configured to serve CRI; empty if it is unknown.
     #[serde(skip)]
     pub cri_endpoint: String,
@@ -295,6 +298,13 @@ impl KubeLayout {
                 .collect()
         };
         self.read_pods().iter().flat_map(of_pod).collect()
+    }
+
+    /// Returns `POD URL` for each probe whose failure makes the kubelet kill a static pod.
+    #[doc(hidden)] // internal
+    pub fn pod_probes(&self) -> Vec<String> {
+        let specs = self.read_pods().iter().filter_map(|pod| pod.spec.as_ref());
+        specs.flat_map(|it| it.probes().map(|url| format!("{} {url}", it.name()))).collect()
     }
 
     /// Returns the manifest of a static pod. A copy next to it has a longer name.

@@ -63,6 +63,12 @@ const CNI_CONFIG: [&str; 3] = [
     "/crio/network/network_dir",
 ];
 
+/// The tables of containerd 1 and 2 that define its runtimes.
+const OF_CONTAINERD: [&str; 2] = [
+    "/plugins/io.containerd.grpc.v1.cri/containerd",
+    "/plugins/io.containerd.cri.v1.runtime/containerd",
+];
+
 /// A runtime as one host has configured it.
 struct Configured {
     runtime: &'static Runtime,
@@ -98,6 +104,28 @@ impl Configured {
         self.files.0.extend(
             reader.files(pattern).into_iter().map(|(path, text)| (path.clone(), parse(text))),
         );
+    }
+
+    /// Returns the names or paths of the binaries with which a container starts by default.
+    fn helpers(&self) -> Vec<String> {
+        let setting = |tables: &[&str], key: &str| {
+            let values = tables.iter().flat_map(|table| self.files.get(&format!("{table}/{key}")));
+            values.map(|it| it.value).rfind(|it| !it.is_empty())
+        };
+        let mut all = Vec::new();
+        if self.runtime.unit == "containerd" {
+            let name = setting(&OF_CONTAINERD, "default_runtime_name").unwrap_or("runc".into());
+            let own = |key: &str| setting(&OF_CONTAINERD, &format!("runtimes/{name}/{key}"));
+            if own("runtime_type").is_none_or(|it| it == "io.containerd.runc.v2") {
+                all.push(own("runtime_path").unwrap_or("containerd-shim-runc-v2".into()));
+                all.push(own("options/BinaryName").unwrap_or("runc".into()));
+            }
+        } else if let Some(name) = setting(&["/crio/runtime"], "default_runtime") {
+            let own = |key: &str| setting(&["/crio/runtime"], &format!("runtimes/{name}/{key}"));
+            all.extend(["monitor_path", "runtime_path"].into_iter().filter_map(own));
+        }
+        all.retain(|it| it.chars().all(|it| it.is_ascii_alphanumeric() || "_./+@-".contains(it)));
+        all
     }
 
     fn get(&self, [flag, pointer, default]: Setting) -> Located {
@@ -155,6 +183,7 @@ impl KubeLayout {
         self.runtime_socket =
             if endpoint.is_empty() { found.get(runtime.socket) } else { endpoint.clone() };
         self.cri_endpoint = format!("unix://{}", found.get(runtime.socket));
+        self.runtime_helpers = found.helpers();
         self.runtime_root = found.get(runtime.root);
         self.runtime_state = found.get(runtime.state);
         self.cni_path.offer(CNI.iter().flat_map(|pointer| found.files.get(pointer)));

@@ -67,6 +67,30 @@ fn an_imported_file_tells_where_containerd_listens() {
 }
 
 #[test]
+fn containers_start_with_the_binaries_of_the_default_runtime() {
+    let table = "[plugins.'io.containerd.cri.v1.runtime'.containerd]\ndefault_runtime_name = 'own'";
+    for (config, expected) in [
+        (String::new(), "containerd-shim-runc-v2 runc"),
+        (
+            format!("{table}\nruntimes.own.options.BinaryName = '/a/crun'"),
+            "containerd-shim-runc-v2 /a/crun",
+        ),
+        (format!("{table}\nruntimes.own.runtime_type = 'io.containerd.kata.v2'"), ""),
+    ] {
+        let mut sources = host(&[("/etc/containerd/config.toml", &config)]);
+        sources.units.insert("containerd".into(), vec!["ActiveState=active".into()]);
+        assert_eq!(read(&sources).runtime_helpers.join(" "), expected);
+    }
+}
+
+#[test]
+fn a_probe_may_name_its_port() {
+    let probe = "ports: [{name: p, containerPort: 1}], livenessProbe: {httpGet: {host: '::1', port: p, path: /livez}}";
+    let spec = PodSpec::parse(&pod("etcd", probe)).unwrap();
+    assert_eq!(spec.probes().collect::<Vec<_>>(), ["http://[::1]:1/livez"]);
+}
+
+#[test]
 fn an_address_that_a_restart_would_change_is_shown() {
     let mut sources = host(&[("/k/env", "MORE=--node-ip=10.0.0.2")]);
     sources.processes.insert("kubelet".into(), vec!["kubelet".into(), "--node-ip=10.0.0.1".into()]);

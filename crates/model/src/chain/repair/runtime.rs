@@ -1,0 +1,76 @@
+//! Plans to give a container runtime what it needs to start containers: a database, its binaries, and images.
+
+use super::super::containers::{lost_helpers, missing_images};
+use super::super::copies::Peer;
+use super::super::{Host, Node, own_state};
+use super::{files, was_tried};
+use crate::decision::{HostRepair, RepairAction};
+use crate::kube::facts::{NOT_EXECUTABLE, NodeFacts, PodManifest};
+use crate::kube::own_state::RuntimeDatabase;
+use crate::words::listed;
+
+/// How many peers are asked for images.
+const MOST_PEERS: usize = 3;
+
+/// Lets containerd start without its damaged database. Its other databases refer to that one, so all are moved aside.
+pub(super) fn cleared(host: &Host<'_>, unit: &str) -> Option<HostRepair> {
+    let RuntimeDatabase { path, root, state, .. } = own_state::runtime_database(host)?.clone();
+    let what = format!("move containerd's databases and images aside, within {root}");
+    let caveat =
+        "all containers are created again, and their images have to be pulled or copied".to_owned();
+    let fix = RepairAction::ClearRuntime { database: path, root, state, unit: unit.to_owned() };
+    Some(HostRepair { caveat, ..HostRepair::new(&host.name, what, fix) })
+}
+
+/// Brings back runc or the shim. The runtime executes them for each container, so it needs no restart.
+pub(super) fn helpers(node: &Node<'_>) -> Option<Vec<HostRepair>> {
+    let repair = |(path, damage): (&String, &str)| match damage {
+        NOT_EXECUTABLE => Some(files::executable(node.host, path)),
+        _ if path.contains('/') => files::restore(node.host, path),
+        _ => files::restore_named(node.host, &format!("bin/{path}")),
+    };
+    let repairs: Vec<_> = lost_helpers(node).into_iter().filter_map(repair).collect();
+    (!repairs.is_empty()).then_some(repairs)
+}
+
+/// Gets the images that the host has lost: from peers that run one of them, or else from the backup.
+pub(super) fn images(node: &Node<'_>) -> Option<HostRepair> {
+    let (host, facts) = (node.host, &node.kube.facts);
+    let missing = Some(missing_images(node)).filter(|it| !it.is_empty())?;
+    let has_one = |peer: &Peer<'_>| {
+        let theirs = &peer.kube.facts;
+        let has_sandbox = facts.lacks_sandbox_image.as_ref().is_some_and(|image| {
+            names(theirs, image) || !(names(facts, image) || names(theirs, "pause:"))
+        });
+        let runs = |it: &PodManifest| {
+            missing.contains(&it.image) && !theirs.lacks_images.contains(&it.image)
+        };
+        peer.kube.machine == node.kube.machine
+            && theirs.lacks_sandbox_image.is_none()
+            && (has_sandbox || theirs.manifests.iter().any(runs))
+    };
+    let peers: Vec<_> =
+        host.peers().filter(has_one).take(MOST_PEERS).map(|it| it.wanted.host.clone()).collect();
+    // The kubelet asks for the pods' images only once it has the sandbox image. The step skips those that the host has.
+    let of_pods = facts.manifests.iter().map(|it| &it.image).filter(|it| !it.is_empty());
+    let images = facts.lacks_sandbox_image.iter().chain(of_pods).cloned().collect();
+    let what = format!("copy the missing images from {}", listed(&peers, "or"));
+    let copy = (!peers.is_empty())
+        .then(|| HostRepair::new(&host.name, what, RepairAction::Images { images, peers }));
+    copy.filter(|it| !was_tried(host.cluster, it))
+        .or_else(|| saved_images(host, "the missing ones"))
+}
+
+/// Whether the runtime's configuration has this text. Two that name no sandbox image have the default one.
+fn names(facts: &NodeFacts, text: &str) -> bool {
+    let mut files =
+        facts.runtime.reads.iter().filter_map(|path| facts.files.get(path)?.text.as_ref());
+    files.any(|it| it.contains(text))
+}
+
+/// Imports the images of the newest backup. `wanted` names those that are needed.
+pub(super) fn saved_images(host: &Host<'_>, wanted: &str) -> Option<HostRepair> {
+    let archive = host.cluster.wanted.saved_files.as_ref()?.images.clone()?;
+    let what = format!("import the images of the newest backup, to get {wanted}");
+    Some(HostRepair::new(&host.name, what, RepairAction::SavedImages { archive }))
+}
