@@ -7,8 +7,9 @@ use crate::kube::facts::EMPTY;
 use crate::kube::server::{Datastore, ServerFacts};
 use crate::kube::status::KubeHost;
 use crate::kube_view::{KubeView, NodeVerdict};
-use crate::status::{ClusterStatus, Unit};
+use crate::status::{ClusterStatus, Salvage, Unit};
 use crate::warning::Warning;
+use indexmap::IndexSet;
 use rrecover_base::units::local_time;
 
 /// For how many seconds after a restart a server has not yet shown that it survives starting its kubelet.
@@ -34,7 +35,15 @@ pub(super) fn database(node: &Node<'_>, server: &ServerFacts) -> Option<State> {
         let remedy = format!("do not stop {unit} on WHO: first copy {open} and its log");
         Fault::new("the SQLite database on WHO exists only as an open file", remedy).seen([seen])
     } else if let Some(damage) = server.damage() {
-        Fault::new("the SQLite database on WHO is lost or damaged", remedy).seen([damage])
+        let salvage = node.host.status.and_then(|it| it.etcd.as_ref()?.damaged());
+        let lines = salvage.map(Salvage::lines).unwrap_or_default();
+        if salvage.is_some_and(|it| it.found.is_some()) {
+            // The datastore's diagnosis compares the salvage with the backups.
+            Fault::new("the SQLite database on WHO is damaged", Remedy::default()).seen(lines)
+        } else {
+            let seen = IndexSet::<String>::from_iter([damage].into_iter().chain(lines));
+            Fault::new("the SQLite database on WHO is lost or damaged", remedy).seen(seen)
+        }
     } else {
         Fault::new("the SQLite database on WHO may be damaged", remedy).seen([server.suspicion()?])
     };

@@ -1,7 +1,7 @@
 //! Turns the state of the chain into one verdict, its causes, and the next steps.
 
 use super::clocks::RENEW;
-use super::finding::{Fault, Link, State};
+use super::finding::{Fault, Link, Pod, State};
 use super::health::Overall;
 use super::messages::{fill, remedies, summaries};
 use super::{Broken, Chain, api};
@@ -64,7 +64,8 @@ pub fn conclude(wanted: &WantedCluster, status: &ClusterStatus, etcd: &Diagnosis
     let of_members = || etcd.ways.iter().filter(|way| !of_clock || way.command != RENEW);
     let ways = of_members().map(ToString::to_string);
     let repairs = own.iter().any(|broken| !broken.fault.repairs.is_empty());
-    let of_own = remedies(own, cluster);
+    let mut of_own = remedies(own, cluster);
+    of_own.retain(|remedy| *remedy != Remedy::default());
     // A cause that keeps a member from starting is already among etcd's remedies.
     let is_new = |remedy: &Remedy| {
         remedy.command.is_empty() || of_members().all(|way| way.command != remedy.command)
@@ -75,12 +76,14 @@ pub fn conclude(wanted: &WantedCluster, status: &ClusterStatus, etcd: &Diagnosis
         explained && (repairs || members_wait || of_clock) && of_own.iter().all(is_new);
     let steps =
         of_own.into_iter().filter(is_new).map(|remedy| remedy.to_string()).chain(summary.upkeep());
-    let next: IndexSet<String> =
-        if of_etcd().next().is_some() && !repairs_first && !chain.is_broken(Link::Mounts) {
-            ways.chain(steps).collect()
-        } else {
-            steps.chain(ways).collect()
-        };
+    let etcd_first = of_etcd().next().is_some() && !repairs_first && !chain.is_broken(Link::Mounts);
+    // Other changes are refused until the report of a salvage is confirmed.
+    let is_held = status.unconfirmed_salvage().is_some() && cluster.has_api();
+    let next: IndexSet<String> = if etcd_first || is_held {
+        ways.chain(steps).collect()
+    } else {
+        steps.chain(ways).collect()
+    };
     let cause = |broken: &Broken| {
         let own = remedies([broken], cluster).into_iter().find(|own| *own != Remedy::default());
         Cause {
@@ -114,6 +117,7 @@ pub fn judge(wanted: &WantedCluster, status: &ClusterStatus) -> Option<KubeDiagn
     let of_causes = remedies(causes.iter().copied(), &summary.cluster);
     let mut steps: Vec<String> =
         of_causes.iter().map(ToString::to_string).chain(summary.upkeep()).collect();
+    steps.retain(|step| !step.is_empty());
     let needs_etcd = |broken: &Broken| {
         broken.link == Link::ApiServer
             && broken.cause.is_some_and(|at| summary.chain.broken[at].link.is_etcd())
@@ -163,6 +167,9 @@ impl<'a> Summary<'a> {
             let fault = other_node(&cluster, &mut other);
             chain.add(Some(&other.node), Link::Node, &[], fault.map(State::from));
             findings.push(other);
+        }
+        if status.unconfirmed_salvage().is_some() {
+            chain.broken.iter_mut().for_each(explain_hold);
         }
         Self { state: Overall::of(&cluster, &chain, &findings), cluster, chain, findings }
     }
@@ -250,6 +257,17 @@ impl<'a> Summary<'a> {
         }
         steps.extend(self.cluster.single_endpoint());
         steps
+    }
+}
+
+/// A controller manager that a salvage keeps stopped needs no repair of its own.
+fn explain_hold(broken: &mut Broken) {
+    use Link::{Controller, Leases, Manifest};
+    if let Manifest(Pod::ControllerManager) | Controller(Pod::ControllerManager) | Leases =
+        broken.link
+    {
+        let fault = Fault::new("the controller manager is kept stopped", Remedy::default());
+        broken.fault = Fault { fatal: broken.fault.fatal, ..fault };
     }
 }
 
