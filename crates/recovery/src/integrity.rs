@@ -5,7 +5,7 @@ use rrecover_backup::Temporary;
 use rrecover_formats::{sqlite, wal};
 use rrecover_model::decision::WantedCluster;
 use rrecover_model::kube::server::Datastore;
-use rrecover_model::status::{ClusterStatus, DataContent, EtcdHost, HostStatus, LogSign};
+use rrecover_model::status::{ClusterStatus, DataContent, EtcdHost, HostStatus, LogSign, Unit};
 use rrecover_probe::{blames_data, download, read_copy};
 use rrecover_ssh::{Command, Connection, Pool, RunAs, quote};
 use std::path::Path;
@@ -14,6 +14,9 @@ use std::time::Duration;
 
 /// The timeout for listing a datastore's files.
 const LISTING: Duration = Duration::from_secs(30);
+
+/// A server usually starts within so many seconds.
+const STARTS_WITHIN: i64 = 60;
 
 /// Whether the files are intact, or else what is wrong with them.
 pub(super) type Integrity = Result<(), String>;
@@ -60,9 +63,18 @@ impl Session {
     }
 }
 
-/// Returns the path of the host's SQLite database, if its server has logged that one is damaged.
+/// Returns the path of the host's SQLite database, if its server has logged that one is damaged, was stopped for a
+/// salvage, or hangs in its start. k3s logs that error for five minutes, and then nothing.
 fn suspect_sqlite(host: &HostStatus) -> Option<String> {
-    let server = host.server().filter(|it| it.suspicion().is_some())?;
+    let (server, now) = (host.server()?, host.kube()?.facts.now);
+    let is_pending = host.etcd.as_ref().is_some_and(|it| it.salvage_marks.is_pending);
+    let hangs = server.service.started.is_some_and(|at| now - at > STARTS_WITHIN);
+    let is_suspect = match server.state {
+        Unit::Active => false,
+        Unit::Activating => is_pending || hangs,
+        _ => is_pending,
+    };
+    (is_suspect || server.suspicion().is_some()).then_some(())?;
     let Datastore::Sqlite { path, .. } = &server.datastore else { return None };
     Some(path.clone())
 }

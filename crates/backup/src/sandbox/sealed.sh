@@ -138,7 +138,7 @@ exec 3<&0
 {
 	if if command -v start_own_server >/dev/null; then start_own_server; else start_etcd && start_server; fi; then
 		serve || :
-		tail -n 3 "$log" >&2
+		tail -n 3 "$log" >&2 || :
 	fi </dev/null 3<&-
 	: >ended
 } &

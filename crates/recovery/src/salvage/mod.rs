@@ -13,13 +13,17 @@ use rrecover_backup::{RepairSource, Temporary};
 use rrecover_base::units::mebibytes;
 use rrecover_model::decision::{RepairAction, WantedCluster};
 use rrecover_model::kube::server::{Datastore, ServerFacts};
+use rrecover_model::paths::Deployment;
 use rrecover_model::quorum::needed;
 use rrecover_model::status::{
-    ClusterStatus, DataContent, EtcdHost, HostStatus, LeftoverKind, LogSign, Salvage,
+    ClusterStatus, DataContent, EtcdHost, HostStatus, LeftoverKind, LogSign, Salvage, Unit,
 };
 use rrecover_probe::{ProbeLimits, blames_data};
 use rrecover_ssh::Pool;
 use std::sync::{Arc, PoisonError};
+
+/// A server's etcd usually answers within so many seconds of its start.
+const OPENS_WITHIN: u64 = 5;
 
 /// One examination. Its database lasts as long as the session.
 #[derive(Debug)]
@@ -146,8 +150,14 @@ fn candidates(status: &ClusterStatus) -> Vec<(String, Files)> {
 /// Whether there is a sign that a member's files are damaged. A panic is one, because bbolt has many messages.
 fn is_suspect(etcd: &EtcdHost) -> bool {
     let panics = |error: &String| error.starts_with("panic: ") || blames_data(error);
+    // k3s hangs instead of exiting when its etcd panics, and logs no error.
+    let hangs = matches!(etcd.deployment, Some(Deployment::Embedded | Deployment::Server))
+        && etcd.unit == Unit::Activating
+        && etcd.has_data()
+        && etcd.running_for.is_some_and(|seconds| seconds >= OPENS_WITHIN);
     etcd.own_view.is_err()
-        && (etcd.database_damaged
+        && (hangs
+            || etcd.database_damaged
             || etcd.salvage_marks.is_pending
             || etcd.log_signs.contains(&LogSign::DiskBroken)
             || etcd.crash.iter().any(panics)

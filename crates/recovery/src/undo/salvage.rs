@@ -28,8 +28,8 @@ pub(super) async fn prepare(
     (salvage, run): (&SalvagePlan, &str),
 ) -> Result<Prepared, Failure> {
     let (operation, label) = (undo.operation, undo.operation.label());
-    let mut later = undo.history.after(operation);
-    if later
+    let mut all = undo.history.0.iter();
+    if all
         .any(|it| it.main().undoes().is_some_and(|run| operation.has(run)) && it.last().succeeded())
     {
         return Err(refused(format!("{label} has been undone already"))

@@ -45,7 +45,8 @@ const PARAMETERS: &[Parameter] = &[
 const KILL_SERVER: &str = r#"systemctl disable --quiet "$unit"
 systemctl stop --no-block "$unit" || exit
 systemctl kill --kill-who=main --signal=KILL "$unit" 2>/dev/null
-systemctl stop "$unit""#;
+systemctl stop "$unit" || exit
+systemctl reset-failed "$unit" 2>/dev/null || :"#;
 
 /// A server may still serve, so it is not stopped unless a copy of the files in the arguments fits, with 16 MiB for a log.
 const HAS_ROOM: &str = r#"needed=$(($(du -Lkc -- "$@" 2>/dev/null | awk 'END { print $1 }') + 16384))

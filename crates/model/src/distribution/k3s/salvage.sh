@@ -24,7 +24,9 @@ start_own_server() {
 	ip route add default via 192.0.2.1 dev lo
 	echo 'kubectl() { k3s kubectl "$@"; }' >client.sh
 	rm kubeconfig
-	env -i PATH="$PATH" HOME=/mnt GOMEMLIMIT=768MiB K3S_TOKEN="$K3S_TOKEN" k3s server --data-dir /mnt/data \
+	# It looks for this CNI plugin even without an agent, and never runs it.
+	mkdir bin && : >bin/host-local && chmod 700 bin/host-local
+	env -i PATH="$PATH:/mnt/bin" HOME=/mnt GOMEMLIMIT=768MiB K3S_TOKEN="$K3S_TOKEN" k3s server --data-dir /mnt/data \
 		--write-kubeconfig /mnt/kubeconfig --bind-address 127.0.0.1 --https-listen-port "$server_port" \
 		--node-ip 192.0.2.1 --advertise-address 192.0.2.1 --secrets-encryption="$encrypts" --egress-selector-mode disabled \
 		--disable-agent --disable-controller-manager --disable-scheduler --disable-cloud-controller \
@@ -32,5 +34,5 @@ start_own_server() {
 		--kube-apiserver-arg watch-cache=false \
 		--kube-apiserver-arg disable-admission-plugins=MutatingAdmissionWebhook,ValidatingAdmissionWebhook \
 		>server.log 2>&1 &
-	server_process=$! etcd_pid=$!
+	server_process=$! etcd_pid=$$
 }
